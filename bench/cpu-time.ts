@@ -18,13 +18,21 @@ export function endedChildrenSeconds(): number {
 export interface ProcessTreeUse {
   /** Processor time since they started, with that of descendants that have ended. */
   seconds: number;
+  /** How often it went to sleep; only the process itself, and its main thread. */
+  wakeUps: number;
   /** Resident memory, without files that other processes map as well. */
   bytes: number;
 }
 
 /** Of a descendant that ends meanwhile, the time counts and the memory does not. */
 export function processTreeUse(pid: number): ProcessTreeUse {
-  const own = { seconds: secondsIn(pid, 11) + secondsIn(pid, 13), bytes: ownMemory(pid) };
+  const status = readFileSync(`/proc/${pid}/status`, 'utf8');
+  const fieldOf = (name: string) => Number(new RegExp(`^${name}:\\s*(\\d+)`, 'm').exec(status)?.[1] ?? 0);
+  const own = {
+    seconds: secondsIn(pid, 11) + secondsIn(pid, 13),
+    wakeUps: fieldOf('voluntary_ctxt_switches'),
+    bytes: fieldOf('RssAnon') * 1024,
+  };
   for (const child of childProcesses(pid)) {
     try {
       const { seconds, bytes } = processTreeUse(child);
@@ -33,11 +41,6 @@ export function processTreeUse(pid: number): ProcessTreeUse {
     } catch {} // it has ended
   }
   return own;
-}
-
-function ownMemory(pid: number): number {
-  const kilobytes = /^RssAnon:\s*(\d+) kB/m.exec(readFileSync(`/proc/${pid}/status`, 'utf8'))?.[1];
-  return Number(kilobytes ?? 0) * 1024;
 }
 
 /** Two fields of /proc/PID/stat, user and system time, counted from the process's state. */

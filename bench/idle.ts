@@ -20,6 +20,14 @@ interface MeasuredProcess {
   pid: number;
 }
 
+/** What a process took of one round. */
+interface ProcessLoad {
+  percent: number;
+  /** Each second. */
+  wakeUps: number;
+  megabytes: number;
+}
+
 /**
  * What daemons take while nothing happens: processor time and memory of each with its child processes. Three managers and a worker, with one service
  * that publishes a port on an overlay network and one without either; beside them the same for Docker's Swarm mode, and for another build of Shoal.
@@ -34,6 +42,7 @@ export async function run(args: string[]): Promise<void> {
       settle: { type: 'string', default: '60' },
       before: { type: 'string' },
       'no-swarm': { type: 'boolean', default: false },
+      'no-services': { type: 'boolean', default: false },
     },
   });
   const sides: MeasuredSide[] = [];
@@ -41,18 +50,21 @@ export async function run(args: string[]): Promise<void> {
     if (!values['no-swarm']) sides.push(await startSwarm());
     if (values.before !== undefined) sides.push(await startShoal('bbefore', 'Shoal before', values.before));
     sides.push(await startShoal('bshoal', 'Shoal'));
-    for (const side of sides) await startServices(side);
+    for (const side of sides) {
+      await formCluster(side);
+      if (!values['no-services']) await startServices(side);
+    }
     const processes = (await Promise.all(sides.map(findProcesses))).flat();
     await pause(Number(values.settle));
-    const rounds: { percent: number; megabytes: number }[][] = [];
+    const rounds: ProcessLoad[][] = [];
     for (let round = 0; round < Number(values.rounds); round++) {
       rounds.push(await measure(processes, Number(values.seconds)));
     }
     const rows = processes.map(({ name }, at) => {
-      const of = (field: 'percent' | 'megabytes') => median(rounds.map((round) => round[at]![field]));
-      return [name, `${of('percent').toFixed(2)} %`, `${of('megabytes').toFixed(0)} MB`];
+      const of = (field: keyof ProcessLoad) => median(rounds.map((round) => round[at]![field]));
+      return [name, `${of('percent').toFixed(2)} %`, of('wakeUps').toFixed(1), `${of('megabytes').toFixed(0)} MB`];
     });
-    printTable(['', 'of a core', 'memory'], rows);
+    printTable(['', 'of a core', 'wake-ups a second', 'memory'], rows);
   } finally {
     for (const { lab } of sides) await lab.down();
   }
@@ -86,7 +98,6 @@ async function startShoal(name: string, title: string, installation?: string): P
 }
 
 async function startServices(side: MeasuredSide): Promise<void> {
-  await formCluster(side);
   const [host] = side.lab.hosts as [Host];
   await ask(side, host, 'POST', '/networks/create', { Name: 'net', Driver: 'overlay' });
   const published = {
@@ -125,15 +136,16 @@ function processWith(words: readonly string[]): number {
   throw new Error(`no process runs with ${words.join(' ')}`);
 }
 
-async function measure(processes: readonly MeasuredProcess[], seconds: number) {
+async function measure(processes: readonly MeasuredProcess[], seconds: number): Promise<ProcessLoad[]> {
   const now = () => processes.map(({ pid }): ProcessTreeUse => processTreeUse(pid));
   const before = now();
   const began_ms = performance.now();
   await pause(seconds);
   const after = now();
   const passed = (performance.now() - began_ms) / 1000;
-  return after.map(({ seconds: used, bytes }, at) => ({
+  return after.map(({ seconds: used, wakeUps, bytes }, at) => ({
     percent: (100 * (used - before[at]!.seconds)) / passed,
+    wakeUps: (wakeUps - before[at]!.wakeUps) / passed,
     megabytes: bytes / 1e6,
   }));
 }

@@ -11,8 +11,10 @@ const benches: Record<string, () => Promise<{ run(args: string[]): Promise<void>
   'lb-loopback': () => import('./load-balancing/loopback.js'),
   'lb-update': () => import('./load-balancing/endpoint-changes.js'),
   place: () => import('./placement.js'),
+  rebalance: () => import('./rebalance.js'),
   raft: () => import('./raft/run.js'),
   'raft-snapshot': () => import('./raft/snapshot.js'),
+  takeover: () => import('./takeover.js'),
 };
 
 const [name = '', ...args] = process.argv.slice(2);

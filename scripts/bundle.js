@@ -4,6 +4,7 @@ import { createHash } from 'node:crypto';
 import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { basename, join, resolve } from 'node:path';
 import { build, transform } from 'esbuild';
+import { buildDashboard } from './dashboard.js';
 
 process.chdir(join(import.meta.dirname, '..'));
 const folder = 'dist/bundle';
@@ -70,7 +71,9 @@ for (const { path, text } of outputFiles) {
 for (const name of ['shoal', 'http-client', 'interim-dns']) write(`${name}.js`, `import './${name}.cjs';\n`);
 
 const licences = 'third-party-licences.txt';
-write(licences, thirdPartyLicences(Object.keys(metafile.inputs)));
+const dashboard = await buildDashboard(join(folder, 'ui'));
+written.add('ui');
+write(licences, thirdPartyLicences([metafile, dashboard].flatMap(({ inputs }) => Object.keys(inputs))));
 
 // Tells builds of one version apart (src/model/build.ts).
 const hash = createHash('sha256');

@@ -2,10 +2,8 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { parseArgs } from 'node:util';
 import { createLogger, transports } from 'winston';
-import { systemClock } from '../../src/model/async/clock.js';
 import type { Route } from '../../src/model/types.js';
-import { KernelNetworks } from '../../src/network/kernel/kernel-networks.js';
-import { systemTools } from '../../src/network/tools/kernel-tools.js';
+import { singleNodeKernel } from '../../test/helpers/network/single-node-kernel.js';
 import { median, printTable } from '../figures.js';
 import { requestsPerSecond } from './haproxy.js';
 
@@ -36,23 +34,7 @@ export async function run(args: string[]): Promise<void> {
 
 async function measure(services: number, rounds: number): Promise<void> {
   const log = createLogger({ level: 'warn', transports: [new transports.Console()] });
-  const kernel = new KernelNetworks({
-    nodeID: 'n1',
-    tools: systemTools,
-    ingress: { publishAddress: '', closesKeepAlive: true },
-    clock: systemClock,
-    log,
-  });
-  const self = {
-    ID: 'n1',
-    Number: 1,
-    Address: asked,
-    DataPathPort: 4789,
-    EncryptionEpoch: 0,
-    OtherAddresses: [],
-    TunnelSubnets: [],
-  };
-  await kernel.apply({ peers: new Map([[self.ID, self]]), networks: new Map(), services: new Map() });
+  const kernel = await singleNodeKernel('n1', asked, log);
   // A process of its own: this one is busy with the changes.
   const server = spawn(process.execPath, ['-e', serve, served], { stdio: ['ignore', 'pipe', 'inherit'] });
   await once(server.stdout!, 'data');
@@ -122,6 +104,7 @@ function route(port: number, hosts: readonly string[]): Route {
     })),
     UsesSourceNat: false,
     HostIPs: [],
+    TakesBusyPort: false,
     Sticky: false,
     KeepsHttpUntouched: false,
   };

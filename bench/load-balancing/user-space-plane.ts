@@ -21,6 +21,7 @@ const { failed } = await plane.apply(
       ],
       UsesSourceNat: false,
       HostIPs: [],
+      TakesBusyPort: false,
       Sticky: false,
       KeepsHttpUntouched: false,
     };

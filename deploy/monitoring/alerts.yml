@@ -41,6 +41,10 @@ groups:
         expr: sum by (service) (increase(shoal_service_restarts_total[15m])) > 5
         labels: {severity: warning}
         annotations: {summary: "Tasks of service {{ $labels.service }} end again and again"}
+      - alert: ShoalRunFailed
+        expr: max by (service) (shoal_service_last_run_failed) > 0
+        labels: {severity: warning}
+        annotations: {summary: "The last run of {{ $labels.service }} failed or was missed"}
       - alert: ShoalUpdatePaused
         expr: max by (service, state) (shoal_service_update_state{state=~"paused|rollback_paused"}) > 0
         labels: {severity: warning}

@@ -23,6 +23,8 @@ export function layOut(prefix, { architecture, runtime, version, time_s }) {
   for (const file of readdirSync('dist/bundle')) {
     if (/\.(?:c?js|txt)$/.test(file)) addFile(join('dist/bundle', file), join(home, 'dist/bundle', file));
   }
+  for (const file of readdirSync('dist/bundle/ui'))
+    addFile(join('dist/bundle/ui', file), join(home, 'dist/bundle/ui', file));
   for (const file of readdirSync('proto')) addFile(join('proto', file), join(home, 'proto', file));
   addFile('LICENSE', join(home, 'LICENSE'));
   const { name, description, license, type } = JSON.parse(readFileSync('package.json', 'utf8'));
@@ -41,6 +43,7 @@ export function layOut(prefix, { architecture, runtime, version, time_s }) {
   mkdirSync(join(prefix, 'bin'));
   symlinkSync('../lib/shoal/bin/shoal', join(prefix, 'bin/shoal'));
   addFile('deploy/shoal.service', join(prefix, 'lib/systemd/system/shoal.service'));
+  addFile('deploy/docker-socket.conf', join(home, 'deploy/docker-socket.conf'));
   addReference(prefix, time_s);
 }
 

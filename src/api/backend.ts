@@ -1,7 +1,8 @@
 import type { Duplex } from 'node:stream';
 import type { SwarmUpdate } from '../manager/ca/update-swarm.js';
+import type { NodeUsageSource } from '../manager/usage/node-usage-client.js';
 import type { NetworkCheckResult } from '../model/network/network-check.js';
-import type { Node } from '../model/types.js';
+import type { Actor, Node } from '../model/types.js';
 import type { Commit, Proposer, View } from '../store/view.js';
 import type { UnmanagedContainers } from '../worker/networks/unmanaged-containers.js';
 
@@ -113,10 +114,12 @@ export interface ManagerBackend extends Proposer {
   managers(): ReadonlyMap<string, { leader: boolean; reachable: boolean; address: string }>;
   /** A byte stream to the Docker Engine API of any node of the cluster. Throws `unavailable` when it cannot be reached. */
   connectEngineOf(node: Node): Promise<Duplex>;
+  /** How busy a node of the cluster is. Throws `unavailable` if its address is not known. */
+  openUsageOf(node: Node): NodeUsageSource;
   /** Throws when giving the node this role must be refused (the last manager, quorum). Called before a node's spec is written. */
   checkRoleChange(node: Node, role: string): void;
   /** Removes a node for good: its membership, its certificate's rights, its object. Refused as Docker refuses unless `force`. */
-  removeNode(node: Node, force: boolean): Promise<void>;
+  removeNode(node: Node, force: boolean, actor?: Actor): Promise<void>;
   /** Changes the cluster's settings and replaces tokens and keys, all or nothing. Throws `out-of-sequence` when `version` is not the last. */
   updateSwarm(change: SwarmUpdate): Promise<void>;
 }

@@ -1,4 +1,11 @@
+import { sessionRoutes } from './access/session.js';
+import { accessTokenRoutes } from './access/tokens.js';
+import { liveRoutes } from './dashboard/live-routes.js';
+import { replicaRoutes } from './dashboard/replica-routes.js';
+import { shellRoutes } from './dashboard/shell.js';
+import { uiRoutes } from './dashboard/ui-routes.js';
 import type { Route } from './http/router.js';
+import { importRoutes } from './import/import.js';
 import { logRoutes } from './logs/logs.js';
 import { monitoringRoutes } from './metrics/monitoring-routes.js';
 import { containerNetworkRoutes } from './networks/container-networks.js';
@@ -9,6 +16,8 @@ import { secretOrConfigRoutes } from './objects/secrets-and-configs.js';
 import { swarmRoutes } from './objects/swarm.js';
 import { taskRoutes } from './objects/tasks.js';
 import { serviceRoutes } from './services/services.js';
+import { updateControlRoutes } from './services/update-control.js';
+import { stackRoutes } from './stacks/stacks.js';
 import { eventRoutes } from './system/events.js';
 import { systemRoutes } from './system/system.js';
 
@@ -17,17 +26,26 @@ import { systemRoutes } from './system/system.js';
 
 /** Every endpoint that we answer ourselves. */
 export const routes: readonly Route[] = [
+  ...stackRoutes,
   ...systemRoutes,
   ...eventRoutes,
   ...swarmRoutes,
   ...backupRoutes,
+  ...importRoutes,
   ...nodeRoutes,
   ...serviceRoutes,
+  ...updateControlRoutes,
+  ...replicaRoutes,
   ...taskRoutes,
   ...logRoutes,
+  ...shellRoutes,
   ...secretOrConfigRoutes('Secret'),
   ...secretOrConfigRoutes('Config'),
   ...networkRoutes,
   ...containerNetworkRoutes,
   ...monitoringRoutes,
+  ...sessionRoutes,
+  ...uiRoutes,
+  ...liveRoutes,
+  ...accessTokenRoutes,
 ];

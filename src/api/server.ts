@@ -1,3 +1,4 @@
+import type { EventEmitter } from 'node:events';
 import http from 'node:http';
 import https from 'node:https';
 import type net from 'node:net';
@@ -5,9 +6,14 @@ import type { Duplex } from 'node:stream';
 import type { Logger } from 'winston';
 import type { EventStore } from '../manager/event-store/event-store.js';
 import { type Clock, systemClock } from '../model/async/clock.js';
-import { messageOf, ShoalError } from '../model/errors.js';
+import { codeOf, messageOf, ShoalError } from '../model/errors.js';
 import { type Random, systemRandom } from '../model/random.js';
+import { AccessControl } from './access/access-control.js';
+import { type AddressAccess, connectedCaller, describeCaller } from './access/caller.js';
+import { authorizeRequest, isForEveryone } from './access/permissions.js';
+import { restrictBackend } from './access/restricted-backend.js';
 import type { Backend } from './backend.js';
+import { ReplicaHistory } from './dashboard/replica-history.js';
 import { EngineRouter } from './engine/engine-router.js';
 import { proxyRequest } from './engine/proxy.js';
 import { proxyUpgrade } from './engine/upgrade.js';
@@ -57,19 +63,26 @@ export function createApiServer(backend: Backend, options: ApiServerOptions): Ap
   const clock = options.clock ?? systemClock;
   const engines = new EngineRouter(backend, clock);
   const metrics = options.metrics ?? new MetricsRegistry();
+  const { log } = options;
+  const random = options.random ?? systemRandom;
   const api: Api = {
     backend,
-    log: options.log,
+    log,
     clock,
-    random: options.random ?? systemRandom,
+    random,
+    access: new AccessControl({ backend, clock, random, log }),
     engines,
     events: new EventLog(() => clock.now(), options.newHistory),
+    replicas: new ReplicaHistory(() => clock.now()),
     limits: { ...defaultApiLimits, ...options.limits },
     answerCommand: options.answerCommand ?? (async () => undefined),
     metrics,
     monitoring: new Monitoring({ backend, clock, engines, metrics }),
   };
-  backend.onManagerChange(() => api.events.attachTo(backend.manager()));
+  backend.onManagerChange(() => {
+    api.events.attachTo(backend.manager());
+    api.replicas.attachTo(backend.manager());
+  });
   const router = new Router(routes);
   const servers: http.Server[] = [];
   const upgraded = new Set<Duplex>();
@@ -80,11 +93,13 @@ export function createApiServer(backend: Backend, options: ApiServerOptions): Ap
       const admission = new ConcurrencyLimit(api.limits.requests);
       const silent = new IdleConnectionLimit(api.limits.idleConnections);
       const pipelines = new PipelineLimit(api.limits.pipelined);
+      const access = 'path' in address ? 'socket' : tls?.needsToken ? 'token' : 'open';
       const server = newServer(api.limits, tls, (request, response) => {
         silent.remove(request.socket);
         if (!pipelines.tryAcquire(request.socket, response)) return;
-        if (admission.tryAcquire(response)) void handleRequest(api, router, request, response);
-        else sendError(api, createRequestContext(api, request, response), tooManyRequests());
+        const context = createRequestContext(api, request, response, access);
+        if (admission.tryAcquire(response)) void handleRequest(api, router, context, access);
+        else sendError(api, context, tooManyRequests());
       });
       server.on('connection', (socket) => silent.add(socket));
       server.on('tlsClientError', (error, socket) => {
@@ -98,9 +113,10 @@ export function createApiServer(backend: Backend, options: ApiServerOptions): Ap
         upgraded.add(socket);
         socket.once('close', () => upgraded.delete(socket));
         socket.on('error', () => socket.destroy());
-        if (admission.tryAcquire(socket)) void handleUpgrade(api, router, request, socket, head);
+        if (admission.tryAcquire(socket)) void handleUpgrade(api, router, request, socket, head, access);
         else socket.end('HTTP/1.1 503 Service Unavailable\r\nConnection: close\r\nContent-Length: 0\r\n\r\n');
       });
+      tls?.onRenewal?.((renewed) => (server as https.Server).setSecureContext({ ...renewed, minVersion }));
       servers.push(server);
       return 'path' in address ? listenUnix(server, address, options.log) : listenTCP(server, address);
     },
@@ -111,6 +127,7 @@ export function createApiServer(backend: Backend, options: ApiServerOptions): Ap
     },
     async close() {
       api.events.attachTo(undefined);
+      api.replicas.attachTo(undefined);
       api.engines.close();
       await Promise.all(
         servers.splice(0).map((server) => {
@@ -124,13 +141,15 @@ export function createApiServer(backend: Backend, options: ApiServerOptions): Ap
   };
 }
 
+const minVersion = 'TLSv1.2'; // dockerd's
+
 function newServer(limits: ApiLimits, tls: ApiTLS | undefined, listener: http.RequestListener): http.Server {
   const bounds = {
     maxHeaderSize: limits.headers_bytes,
     headersTimeout: limits.headers_ms,
     requestTimeout: 0, // an image may be uploaded for hours; readBody bounds what we read ourselves
     keepAliveTimeout: limits.idle_ms,
-    connectionsCheckingInterval: Math.min(2_000, limits.headers_ms),
+    connectionsCheckingInterval: limits.headers_ms / 2,
   };
   const server =
     tls === undefined
@@ -138,8 +157,9 @@ function newServer(limits: ApiLimits, tls: ApiTLS | undefined, listener: http.Re
       : https.createServer(
           {
             ...bounds,
-            ...tls,
-            minVersion: 'TLSv1.2', // dockerd's
+            ...(tls.cert !== '' && { cert: tls.cert, key: tls.key }),
+            ca: tls.ca,
+            minVersion,
             handshakeTimeout: limits.headers_ms,
             requestCert: tls.ca !== undefined,
             rejectUnauthorized: tls.ca !== undefined,
@@ -154,41 +174,69 @@ function tooManyRequests(): ShoalError {
   return new ShoalError('overloaded', 'too many concurrent requests on this daemon. Try again later.');
 }
 
-async function handleRequest(
+/**
+ * Finds out who sends the request, and checks that they may. The result is the API as they may use it. `lifetime` closes with the request, or with
+ * the connection that it becomes.
+ */
+async function admit(
   api: Api,
-  router: Router,
-  request: http.IncomingMessage,
-  response: http.ServerResponse,
-): Promise<void> {
-  const context = createRequestContext(api, request, response);
+  context: RequestContext,
+  route: RouteMatch | undefined,
+  access: AddressAccess,
+  lifetime: EventEmitter,
+): Promise<Api> {
+  const { request, response, path } = context;
+  const { method = 'GET' } = request;
+  try {
+    context.caller = await api.access.identify(request, access).catch((error) => {
+      if (isForEveryone(method, route?.pattern)) return context.caller; // such as a login when the last session has ended
+      throw error;
+    });
+    authorizeRequest(context.caller, method, path, route?.pattern);
+  } catch (error) {
+    if (codeOf(error) === 'unauthorized') response.setHeader('WWW-Authenticate', 'Bearer realm="shoal"');
+    throw error;
+  }
+  api.access.endWithAccess(context.caller, request.socket, lifetime);
+  if (route === undefined && method !== 'GET' && method !== 'HEAD' && context.caller.kind !== 'socket') {
+    api.log.info('request to an engine through the API', { by: describeCaller(context.caller), method, path });
+  }
+  return { ...api, backend: restrictBackend(api.backend, context.caller, api.log) };
+}
+
+async function handleRequest(api: Api, router: Router, context: RequestContext, access: AddressAccess): Promise<void> {
   try {
     const match = resolveRoute(context, router);
-    if (match === undefined) await proxyRequest(api, context, await api.engines.engineFor(context.path));
-    else await match.handle(api, context);
+    const admitted = await admit(api, context, match, access, context.response);
+    if (match === undefined) await proxyRequest(admitted, context, await api.engines.engineFor(context.path));
+    else await match.handle(admitted, context);
   } catch (thrown) {
     sendError(api, context, thrown);
   }
 }
 
-/** Handles a request for a protocol upgrade. Only the engine's endpoints support that. */
+/** Handles a request for a protocol upgrade. Only the engine's endpoints and shells of tasks support that. */
 async function handleUpgrade(
   api: Api,
   router: Router,
   request: http.IncomingMessage,
   socket: Duplex,
   head: Buffer,
+  access: AddressAccess,
 ): Promise<void> {
   const response = new http.ServerResponse(request);
   response.shouldKeepAlive = false;
   response.assignSocket(socket as net.Socket);
   response.once('finish', () => socket.end());
-  const context = createRequestContext(api, request, response);
+  const context = createRequestContext(api, request, response, access);
   try {
     const match = resolveRoute(context, router);
+    const admitted = await admit(api, context, match, access, socket);
     if (match === undefined) {
       await proxyUpgrade(context, await api.engines.engineFor(context.path), socket, head);
     } else if (request.method === 'GET' || request.method === 'HEAD') {
-      await match.handle(api, context); // a client that offers HTTP/2 with every request, as curl --http2 does
+      context.upgrade = { socket, head };
+      await match.handle(admitted, context); // most ignore the offer: curl --http2 offers HTTP/2 with every request
     } else {
       throw new ShoalError('invalid-argument', 'Upgrade: this endpoint does not support protocol upgrades');
     }
@@ -197,7 +245,12 @@ async function handleUpgrade(
   }
 }
 
-function createRequestContext(api: Api, request: http.IncomingMessage, response: http.ServerResponse): RequestContext {
+function createRequestContext(
+  api: Api,
+  request: http.IncomingMessage,
+  response: http.ServerResponse,
+  access: AddressAccess,
+): RequestContext {
   setEngineHeaders(response, api.engines.local.version.lastPing);
   response.setHeader('Ostype', 'linux');
   response.setHeader('Server', `Shoal/${api.backend.version} (linux)`);
@@ -207,6 +260,7 @@ function createRequestContext(api: Api, request: http.IncomingMessage, response:
   return {
     request,
     response,
+    caller: connectedCaller(request, access),
     closed: over.signal,
     minor: 0,
     hasExplicitVersion: false,

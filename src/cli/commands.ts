@@ -14,6 +14,12 @@ export const nodeCommands: readonly CommandEntry[] = [
     load: () => import('./node/role.js').then((m) => m.nodeDemote),
   },
   {
+    name: 'drain',
+    summary: 'Move all tasks away from one or more nodes, and wait until they have left',
+    isShoalOnly: true,
+    load: () => import('./node/drain.js').then((m) => m.nodeDrain),
+  },
+  {
     name: 'inspect',
     summary: 'Display detailed information on one or more nodes',
     load: () => import('./node/inspect.js').then((m) => m.nodeInspect),
@@ -114,6 +120,12 @@ export const swarmCommands: readonly CommandEntry[] = [
     load: () => import('./swarm/backup.js').then((m) => m.swarmBackup),
   },
   { name: 'ca', summary: 'Display and rotate the root CA', load: () => import('./swarm/ca.js').then((m) => m.swarmCa) },
+  {
+    name: 'import',
+    summary: 'Import the services, networks, secrets and configs of a Docker Swarm',
+    isShoalOnly: true,
+    load: () => import('./swarm/import/import.js').then((m) => m.swarmImport),
+  },
   { name: 'init', summary: 'Initialize a swarm', load: () => import('./swarm/init.js').then((m) => m.swarmInit) },
   {
     name: 'join',
@@ -131,6 +143,12 @@ export const swarmCommands: readonly CommandEntry[] = [
     summary: 'Restore a swarm from a backup, with this node as its manager',
     isShoalOnly: true,
     load: () => import('./swarm/backup.js').then((m) => m.swarmRestore),
+  },
+  {
+    name: 'takeover',
+    summary: 'Move the running services of a Docker Swarm here, or back',
+    isShoalOnly: true,
+    load: () => import('./swarm/takeover/takeover.js').then((m) => m.swarmTakeover),
   },
   { name: 'unlock', summary: 'Unlock swarm', load: () => import('./swarm/unlock.js').then((m) => m.swarmUnlock) },
   {
@@ -206,6 +224,12 @@ export const serviceCommands: readonly CommandEntry[] = [
     load: () => import('./service/ls.js').then((m) => m.serviceLs),
   },
   {
+    name: 'promote',
+    summary: 'Let an update that waits for its canaries replace all tasks',
+    isShoalOnly: true,
+    load: () => import('./service/promote.js').then((m) => m.servicePromote),
+  },
+  {
     name: 'ps',
     summary: 'List the tasks of one or more services',
     load: () => import('./service/ps.js').then((m) => m.servicePs),
@@ -214,7 +238,7 @@ export const serviceCommands: readonly CommandEntry[] = [
     name: 'restart',
     summary: 'Restart the tasks of one or more services, one after the other',
     isShoalOnly: true,
-    load: () => import('./service/restart.js').then((m) => m.serviceRestart),
+    load: () => import('./service/runs/restart.js').then((m) => m.serviceRestart),
   },
   {
     name: 'rm',
@@ -226,6 +250,18 @@ export const serviceCommands: readonly CommandEntry[] = [
     name: 'rollback',
     summary: "Revert changes to a service's configuration",
     load: () => import('./service/rollback.js').then((m) => m.serviceRollback),
+  },
+  {
+    name: 'run',
+    summary: 'Run a job, or a service with a schedule, now',
+    isShoalOnly: true,
+    load: () => import('./service/runs/run.js').then((m) => m.serviceRun),
+  },
+  {
+    name: 'runs',
+    summary: 'List the runs of a service with a schedule',
+    isShoalOnly: true,
+    load: () => import('./service/runs/runs.js').then((m) => m.serviceRuns),
   },
   {
     name: 'scale',
@@ -261,6 +297,31 @@ export const secretCommands: readonly CommandEntry[] = [
     aliases: ['remove'],
     summary: 'Remove one or more secrets',
     load: () => import('./secrets-and-configs/secret.js').then((m) => m.secretRm),
+  },
+];
+
+export const tokenCommands: readonly CommandEntry[] = [
+  {
+    name: 'create',
+    summary: 'Create an access token for the API and the dashboard',
+    load: () => import('./token/create.js').then((m) => m.tokenCreate),
+  },
+  {
+    name: 'inspect',
+    summary: 'Display detailed information on one or more access tokens',
+    load: () => import('./token/tokens.js').then((m) => m.tokenInspect),
+  },
+  {
+    name: 'ls',
+    aliases: ['list'],
+    summary: 'List access tokens',
+    load: () => import('./token/tokens.js').then((m) => m.tokenLs),
+  },
+  {
+    name: 'rm',
+    aliases: ['remove', 'revoke'],
+    summary: 'Revoke one or more access tokens',
+    load: () => import('./token/tokens.js').then((m) => m.tokenRm),
   },
 ];
 
@@ -319,6 +380,12 @@ export const stackCommands: readonly CommandEntry[] = [
     summary: 'Show what deploying a stack would change',
     isShoalOnly: true,
     load: () => import('./stack/diff.js').then((m) => m.stackDiff),
+  },
+  {
+    name: 'export',
+    summary: 'Print a compose file that deploys a stack as it is now',
+    isShoalOnly: true,
+    load: () => import('./stack/export.js').then((m) => m.stackExport),
   },
   {
     name: 'logs',

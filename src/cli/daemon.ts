@@ -81,6 +81,17 @@ const genericFlag = listFlag(
   'Advertise a user-defined resource ("ssd=3", "gpu=uuid1")',
   (word) => word,
 );
+const imageRetentionFlag = valueFlag(
+  'image-retention',
+  'duration',
+  'How long to keep images that the cluster brought to this node, or built, once nothing needs them',
+  (word) => {
+    const retention_ms = parseDuration(word) / 1e6;
+    if (retention_ms < 1_000) throw new Error('at least 1s');
+    return retention_ms;
+  },
+  { defaultText: '1h' },
+);
 const eventStoreFlag = textFlag('event-store', 'Redis in which all managers store cluster events (redis://HOST:PORT)', {
   aliases: ['history'],
 });
@@ -147,6 +158,11 @@ const metricsFlag = textFlag(
   'Set default address and port to serve the metrics api on (format: "<ip>:<port>"; default none)',
 );
 
+const dashboardFlag = textFlag(
+  'dashboard-addr',
+  'While this node is a manager, serve the dashboard and the API over TLS, to holders of access tokens (format: "<ip>:<port>"; default none)',
+);
+
 export const daemonFlags = [
   daemonStateDirFlag,
   hostFlag,
@@ -166,6 +182,7 @@ export const daemonFlags = [
   privilegedFlag,
   genericFlag,
   eventStoreFlag,
+  imageRetentionFlag,
   backupDirFlag,
   backupPassphraseFlag,
   backupIntervalFlag,
@@ -173,6 +190,7 @@ export const daemonFlags = [
   backupCommandFlag,
   levelFlag,
   metricsFlag,
+  dashboardFlag,
 ];
 
 /** `shoal daemon` runs until it receives a signal. `runCommandLine` runs the commands that it answers itself. */
@@ -204,10 +222,12 @@ export const createDaemonSpec = (runCommandLine: CommandLineRunner): CommandSpec
         ...(values.get(privilegedFlag) && { [allowPrivilegedLabel]: 'true' }),
       },
       genericResources: parseGenericResources(values.get(genericFlag) ?? []),
+      imageRetention_ms: values.get(imageRetentionFlag) ?? defaults.imageRetention_ms,
       eventStoreURL: values.get(eventStoreFlag) ?? defaults.eventStoreURL,
       backups,
       logLevel: values.get(levelFlag) ?? defaults.logLevel,
       metricsAddress: values.get(metricsFlag) ?? defaults.metricsAddress,
+      dashboardAddress: values.get(dashboardFlag) ?? defaults.dashboardAddress,
     };
     await runDaemon(options, (args, host) => answerCommand(runCommandLine, args, host));
   },

@@ -16,6 +16,7 @@ import {
   serviceCommands,
   stackCommands,
   swarmCommands,
+  tokenCommands,
 } from './commands.js';
 
 const hostFlag = listFlag('host', 'Daemon socket to connect to', (host) => host, {
@@ -77,6 +78,14 @@ export function createProgram(contextFor: ContextFactory): DockerCommand {
   );
   root.addCommand(
     lazy({
+      name: 'dashboard',
+      summary: 'Open the dashboard in a browser, through the API socket',
+      isShoalOnly: true,
+      load: () => import('./dashboard/dashboard.js').then((m) => m.dashboard),
+    }),
+  );
+  root.addCommand(
+    lazy({
       name: 'info',
       summary: 'Display system-wide information',
       load: () => import('./system/info.js').then((m) => m.info),
@@ -90,6 +99,7 @@ export function createProgram(contextFor: ContextFactory): DockerCommand {
   root.addCommand(group('service', 'Manage Swarm services', serviceCommands));
   root.addCommand(group('stack', 'Manage Swarm stacks', stackCommands));
   root.addCommand(group('swarm', 'Manage Swarm', swarmCommands));
+  root.addCommand(shoalOnly(group('token', 'Manage access tokens', tokenCommands)));
   root.addCommand(
     lazy({
       name: 'upgrade',

@@ -79,6 +79,14 @@ function tlsSettings(options: ApiOptions): ApiTLS | undefined {
   );
 }
 
+/** How the dashboard is protected with a certificate of the user's own; undefined without one. */
+export function tokenTLS(options: ApiOptions, log: Logger): ApiTLS | undefined {
+  if (options.tlsCert === '' && options.tlsKey === '') return undefined;
+  const tls = { cert: read('tlscert', options.tlsCert), key: read('tlskey', options.tlsKey), needsToken: true };
+  warnAboutExpiry(options, tls, log);
+  return tls;
+}
+
 /**
  * The group that owns the unix sockets (dockerd's --group: a name or a number, '' for none). The default one may be missing; one that
  * was asked for may not.

@@ -11,16 +11,17 @@ import { messageOf, ShoalError } from '../model/errors.js';
 import { systemRandom } from '../model/random.js';
 import { type Runtime, runtimeOf } from '../model/runtime.js';
 import { DockerEngine } from '../worker/engine/docker-engine.js';
-import { apiAddresses } from './api-addresses.js';
+import { apiAddresses, tokenTLS } from './api-addresses.js';
 import { Daemon } from './daemon.js';
+import { clusterCertificate } from './dashboard-certificate.js';
 import type { DaemonDependencies } from './dependencies.js';
 import { eventStoreFactory } from './event-store.js';
 import { connectBufferedEngineSocket } from './host/buffered-engine-socket.js';
 import { connectEngineSocket } from './host/engine-socket.js';
 import { acquireKernelTools, detectEncryptionSupport, selectKernelPlane } from './host/kernel-features.js';
+import { dashboardAddress, metricsAddress } from './listen-addresses.js';
 import { removeNodeResources, startLocalWorker } from './membership/local-worker.js';
 import { openRaft, prepareRaft } from './membership/raft.js';
-import { metricsAddress } from './metrics-address.js';
 import { type DaemonOptions, defaultDaemonOptions } from './options.js';
 import { hardenProcess } from './process/hardening.js';
 import { createLog } from './process/log.js';
@@ -66,14 +67,12 @@ async function serve(api: ApiServer, host: ApiAddress): Promise<void> {
   }
 }
 
-/** Throws `failed-precondition`, which names the address, when nothing can be served there. */
-async function serveMetrics(api: ApiServer, address: { host: string; port: number }, given: string): Promise<void> {
+/** Throws `failed-precondition`, which names the option, when nothing can be served there. */
+async function serveAt(option: string, listen: () => Promise<ApiAddress>): Promise<void> {
   try {
-    await api.listenForMonitoring(address);
+    await listen();
   } catch (error) {
-    throw new ShoalError('failed-precondition', `--metrics-addr ${given}: cannot be served: ${messageOf(error)}`, {
-      cause: error,
-    });
+    throw new ShoalError('failed-precondition', `${option}: cannot be served: ${messageOf(error)}`, { cause: error });
   }
 }
 
@@ -105,6 +104,8 @@ export async function runDaemon(
   const log = createLog(options.logLevel);
   const hosts = apiAddresses(options, log);
   const monitoringAddress = metricsAddress(options);
+  const dashboard = dashboardAddress(options);
+  const dashboardTLS = dashboard && tokenTLS(options, log);
   hardenProcess(log);
   raisePriority(log);
   const lock = await lockStateDirectory(resolve(options.stateDirectory));
@@ -133,11 +134,17 @@ export async function runDaemon(
     startWorker: (place) =>
       startLocalWorker(place, {
         engine,
-        images: { store: engine.images, directory: join(resolve(options.stateDirectory), 'images') },
+        usageFromEngine: (id) => engine.usage(id),
+        images: {
+          store: engine.images,
+          directory: join(resolve(options.stateDirectory), 'images'),
+          retention_ms: options.imageRetention_ms,
+        },
         hostname: options.hostname || hostname(),
         labels: options.labels,
         genericResources: options.genericResources,
         publishAddress: options.publishAddress,
+        apiPorts: [...hosts, monitoringAddress, dashboard].flatMap((one) => (one && 'port' in one ? one.port : [])),
         kernelTools,
         kernelPlane,
         encryption,
@@ -160,7 +167,14 @@ export async function runDaemon(
     const started = daemon.start();
     await daemon.stateRead;
     for (const host of hosts) await serve(api, host);
-    if (monitoringAddress !== undefined) await serveMetrics(api, monitoringAddress, options.metricsAddress);
+    if (monitoringAddress !== undefined) {
+      await serveAt(`--metrics-addr ${options.metricsAddress}`, () => api.listenForMonitoring(monitoringAddress));
+    }
+    if (dashboard !== undefined) {
+      const certificate = { backend: daemon, clock, log, hostname: options.hostname, host: dashboard.host };
+      const tls = dashboardTLS ?? clusterCertificate(certificate);
+      await serveAt(`--dashboard-addr ${options.dashboardAddress}`, () => api.listen({ ...dashboard, tls }));
+    }
     log.info('daemon started', {
       version: build.Version,
       build: build.Build,

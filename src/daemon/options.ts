@@ -33,6 +33,8 @@ export interface DaemonOptions {
   labels: Readonly<Record<string, string>>;
   /** Generic resources, such as GPUs; added to those of the engine. */
   genericResources: readonly GenericResource[];
+  /** How long images are kept that the cluster brought, and nothing needs any longer. */
+  imageRetention_ms: number;
   /** Redis (redis:// or rediss://) that keeps the cluster's events for all managers; '' keeps them in memory. */
   eventStoreURL: string;
   /** Undefined: no backups by itself. */
@@ -40,6 +42,8 @@ export interface DaemonOptions {
   logLevel: 'error' | 'warn' | 'info' | 'debug';
   /** `host:port` that serves metrics and health, without authentication; '' does not. */
   metricsAddress: string;
+  /** `host:port` that serves the dashboard and the API over TLS, to holders of access tokens; '' does not. */
+  dashboardAddress: string;
 }
 
 export const defaultGroup = 'docker';
@@ -61,8 +65,10 @@ export const defaultDaemonOptions: DaemonOptions = {
   hostname: '',
   labels: {},
   genericResources: [],
+  imageRetention_ms: 3_600_000,
   eventStoreURL: '',
   backups: undefined,
   logLevel: 'info',
   metricsAddress: '',
+  dashboardAddress: '',
 };

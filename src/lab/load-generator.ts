@@ -1,10 +1,13 @@
 import { Agent } from 'node:http';
+import { parseArgs } from 'node:util';
 import { httpGet } from './http.js';
 
 /** The result of a run, printed as one line of JSON on SIGTERM. */
 export interface LoadReport {
   requests: number;
   failed: number;
+  /** Connections that failed, and whose request went to an alternative URL. */
+  failovers?: number;
   /** Failures by message. */
   errors: Record<string, number>;
   /** Responses by first word: the version that answered. */
@@ -14,15 +17,17 @@ export interface LoadReport {
 }
 
 const clients = 4;
-const pause_ms = 10; // moderate load: the CPUs are shared with the engines under test
+const defaultPause_ms = 10; // moderate load: the CPUs are shared with the engines under test
 
 /**
- * The program: `node load-generator.js [--keep-alive] URL…` sends GET requests to the URLs in turn from four clients until SIGTERM.
- * Failed requests are counted, not retried.
+ * The program: `node load-generator.js [--keep-alive] [--pause=MS] URL…` sends GET requests to the URLs in turn from four clients until SIGTERM.
+ * Failed requests are counted, not retried. `URL,URL` names alternatives for when a connection fails, as a load balancer has them.
  */
 async function main(args: string[]): Promise<void> {
-  const keepAlive = args[0] === '--keep-alive';
-  const urls = keepAlive ? args.slice(1) : args;
+  const options = { 'keep-alive': { type: 'boolean' }, pause: { type: 'string' } } as const;
+  const { values, positionals: urls } = parseArgs({ args, options, allowPositionals: true });
+  const keepAlive = values['keep-alive'] ?? false;
+  const pause_ms = Number(values.pause ?? defaultPause_ms);
   const report: LoadReport = { requests: 0, failed: 0, errors: {}, answers: {}, replicas: {} };
   const agent = new Agent({ keepAlive, maxSockets: clients });
   let going = true;
@@ -30,13 +35,19 @@ async function main(args: string[]): Promise<void> {
     going = false;
   });
   process.stdout.write('ready\n');
+  const get = ([url = '', ...alternatives]: string[]): Promise<string> =>
+    httpGet(url, agent).catch((error: Error) => {
+      if (alternatives.length === 0 || error.message.startsWith('status ')) throw error;
+      report.failovers = (report.failovers ?? 0) + 1;
+      return get(alternatives);
+    });
   let turn = 0;
   const client = async () => {
     while (going) {
       const url = urls[turn++ % urls.length] as string;
       report.requests += 1;
       try {
-        const words = (await httpGet(url, agent)).trim().split(/\s+/);
+        const words = (await get(url.split(','))).trim().split(/\s+/);
         count(report.answers, words[0] ?? '');
         count(report.replicas, words.at(-1) ?? '');
       } catch (error) {

@@ -15,6 +15,7 @@ export const errorCodes = {
   conflict: 409,
   'in-use': 400,
   'failed-precondition': 400, // so Docker answers swarmkit's FailedPrecondition
+  'too-many-requests': 429,
   'not-supported': 501,
   unavailable: 503,
   internal: 500,

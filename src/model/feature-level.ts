@@ -27,6 +27,18 @@ const features = {
   'volume-locations': 3,
   /** Tasks name the container whose namespaces they share. */
   'shared-namespaces': 3,
+  /** Updates try a few tasks first. */
+  canaries: 3,
+  /** Tasks stop to make room for those with a higher priority. */
+  preemption: 3,
+  /** Services run at planned times. */
+  schedules: 3,
+  /** The store has access tokens. */
+  'access-tokens': 3,
+  /** Tasks move to nodes that have fewer. */
+  rebalancing: 3,
+  /** The number of replicas follows the load. */
+  autoscaling: 3,
 } as const;
 
 /** The level of the cluster's state. A new cluster starts with the newest one. */
@@ -38,6 +50,11 @@ export function featureLevelOf(cluster: Pick<Cluster, 'FeatureLevel' | 'LastAllo
 
 export function isEnabled(feature: keyof typeof features, cluster: Cluster | undefined): boolean {
   return featureLevelOf(cluster) >= features[feature];
+}
+
+/** The level that the feature needs. */
+export function levelOf(feature: keyof typeof features): number {
+  return features[feature];
 }
 
 /** The first version that supports the level, which must be one of this build's. */

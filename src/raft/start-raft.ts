@@ -78,7 +78,8 @@ async function startMember(
   const electionTicks = options.electionTicks ?? defaultLimits.electionTicks;
   // Five heartbeats within an election timeout. More would cost each idle member a few percent of a processor.
   const heartbeatTicks = Math.max(1, Math.floor(electionTicks / 5));
-  const timing = { electionTicks, heartbeatTicks };
+  const idleHeartbeatTicks = Math.max(1, Math.floor(electionTicks / 2));
+  const timing = { electionTicks, heartbeatTicks, idleHeartbeatTicks };
   const core = new RaftCore({ ...defaultLimits, ...options.limits, ...timing, id: self.id, random }, start);
   const member = new RaftMember(options, core, storage, {
     tick_ms: options.tick_ms ?? 100,

@@ -2,13 +2,14 @@ import { requiredLevelOfSpec } from '../model/encoding/field-levels.js';
 import { oldestLevel, supportedLevelOf, versionOfLevel } from '../model/feature-level.js';
 import { canEncrypt } from '../model/network/encrypted-networks.js';
 import { parseConstraints, satisfies } from '../model/node/constraints.js';
+import { isPlatform } from '../model/node/platforms.js';
 import {
   allowPrivilegedLabel,
   allowsPrivileged,
   requirementsOfOptions,
 } from '../model/service/container-options/node-requirements.js';
 import { engineMajor, requiredEngineMajor } from '../model/service/engine-requirements.js';
-import type { Node, Platform, TaskSpec } from '../model/types.js';
+import type { Node, TaskSpec } from '../model/types.js';
 import { demandOf } from './demand.js';
 import type { Candidate, NodePool } from './nodes.js';
 
@@ -226,29 +227,6 @@ function hasPlugin(node: Node, type: string, name: string): boolean {
 
 function listsPlugins(node: Node, type: string): boolean {
   return (node.Description?.Engine?.Plugins ?? []).some((plugin) => plugin.Type === type);
-}
-
-/** Other names of the same architecture, as kernels and image manifests write it. */
-const architectures: Readonly<Record<string, string>> = {
-  x86_64: 'amd64',
-  'x86-64': 'amd64',
-  aarch64: 'arm64',
-  armhf: 'arm',
-  armel: 'arm',
-  i386: '386',
-  i686: '386',
-};
-
-function architectureOf(name: string): string {
-  const lower = name.toLowerCase();
-  return Object.hasOwn(architectures, lower) ? architectures[lower]! : lower;
-}
-
-function isPlatform(actual: Platform | null, required: Platform): boolean {
-  if (required.OS !== '' && required.OS.toLowerCase() !== (actual?.OS ?? '').toLowerCase()) return false;
-  return (
-    required.Architecture === '' || architectureOf(required.Architecture) === architectureOf(actual?.Architecture ?? '')
-  );
 }
 
 function nodesOf(count: number): string {

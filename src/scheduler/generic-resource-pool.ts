@@ -5,19 +5,23 @@ import type { GenericDemand } from './demand.js';
 export class GenericResourcePool {
   readonly #counted = new Map<string, number>();
   readonly #named = new Map<string, Set<string>>();
-  /** All named resources of the node, free or not: a task may still have one that was removed from the node. */
-  readonly #known = new Map<string, Set<string>>();
+  /**
+   * All named resources of the node (a task may still have one that was removed from it), each with 1 less the tasks that have it: there are two while a
+   * task takes one over from another that stops.
+   */
+  readonly #known = new Map<string, Map<string, number>>();
 
   constructor(resources: readonly GenericResource[]) {
     for (const { NamedResourceSpec: named } of resources) {
       if (!named) continue;
       if (!this.#known.has(named.Kind)) {
-        this.#known.set(named.Kind, new Set());
+        this.#known.set(named.Kind, new Map());
         this.#named.set(named.Kind, new Set());
       }
-      this.#known.get(named.Kind)?.add(named.Value);
+      this.#known.get(named.Kind)?.set(named.Value, 1);
+      this.#named.get(named.Kind)?.add(named.Value);
     }
-    this.#change(resources, 1);
+    this.add(resources.filter(({ NamedResourceSpec }) => !NamedResourceSpec));
   }
 
   has(demands: readonly GenericDemand[]): boolean {
@@ -60,8 +64,10 @@ export class GenericResourcePool {
   #change(resources: readonly GenericResource[], sign: 1 | -1): void {
     for (const { NamedResourceSpec: named, DiscreteResourceSpec: discrete } of resources) {
       if (named) {
-        if (!this.#known.get(named.Kind)?.has(named.Value)) continue;
-        if (sign === 1) this.#named.get(named.Kind)?.add(named.Value);
+        const free = this.#known.get(named.Kind)?.get(named.Value);
+        if (free === undefined) continue;
+        this.#known.get(named.Kind)?.set(named.Value, free + sign);
+        if (free + sign > 0) this.#named.get(named.Kind)?.add(named.Value);
         else this.#named.get(named.Kind)?.delete(named.Value);
       } else if (discrete) {
         this.#counted.set(discrete.Kind, (this.#counted.get(discrete.Kind) ?? 0) + sign * discrete.Value);

@@ -44,6 +44,12 @@ export class Candidate {
     this.gpuKind = gpuKindOf(resources?.GenericResources ?? []);
   }
 
+  /** The share of the node's CPUs or memory that tasks reserve, whichever is larger. */
+  get reservedShare(): number {
+    const { NanoCPUs = 0, MemoryBytes = 0 } = this.node.Description?.Resources ?? {};
+    return Math.max(NanoCPUs && 1 - this.nanoCPUs / NanoCPUs, MemoryBytes && 1 - this.memory_bytes / MemoryBytes);
+  }
+
   hasResources(demand: Demand): boolean {
     const generic = this.#genericDemands(demand);
     return this.#hasCPUsAndMemory(demand) && (generic.length === 0 || this.generic.has(generic));

@@ -89,6 +89,33 @@ export class SharedHeapPicker implements NodePicker {
   }
 }
 
+/** Fills one node after the other, the fullest first. Nodes where the service keeps failing come last. */
+export class BinpackPicker implements NodePicker {
+  readonly #state: GroupState;
+  /** The best one last. It only gets fuller, so the order holds. */
+  readonly #nodes: Candidate[];
+
+  constructor(candidates: readonly Candidate[], state: GroupState) {
+    this.#state = state;
+    this.#nodes = candidates
+      .filter((candidate) => state.fits(candidate))
+      .sort(
+        (a, b) =>
+          state.failuresOn(b) - state.failuresOn(a) ||
+          a.reservedShare - b.reservedShare ||
+          a.tasks - b.tasks ||
+          b.index - a.index,
+      );
+  }
+
+  next(): Candidate | undefined {
+    while (this.#nodes.length > 0 && !this.#state.fits(this.#nodes.at(-1)!)) this.#nodes.pop();
+    return this.#nodes.at(-1);
+  }
+
+  done(): void {}
+}
+
 /** `preferred` if it is as good as `best` for the spread of the service, regardless of other tasks; otherwise `best`. */
 export function preferIfAsGood(state: GroupState, best: Candidate, preferred: Candidate | undefined): Candidate {
   if (preferred === undefined || preferred === best || !state.fits(preferred)) return best;

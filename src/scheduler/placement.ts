@@ -15,6 +15,10 @@ export interface PlacementGroup {
   requests: readonly PlacementRequest[];
   /** Undefined: no volume decides where the tasks go. */
   volumes?: VolumeRequirements | undefined;
+  /** Tasks go to the fullest node that has room, not to the emptiest. */
+  isBinpacked?: boolean;
+  /** Groups with a higher one are placed first, and may take the room of tasks with a lower one. Default: 0. */
+  priority?: number;
 }
 
 export interface PlacementRequest {
@@ -52,4 +56,6 @@ export interface PlacedTask {
   generic: GenericResource[];
   /** Why its predecessor must stop first, if the task takes over its resources; else ''. */
   stopFirstReason: string;
+  /** Tasks of other slots whose resources it takes over: they have to end before it starts. */
+  displaces?: readonly Task[];
 }

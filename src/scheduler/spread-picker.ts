@@ -1,6 +1,13 @@
 import { GrowingHeap } from './heap.js';
 import type { Candidate } from './nodes.js';
-import { type GroupState, type NodePicker, preferIfAsGood, scoreOf, serviceTaskWeight } from './pickers.js';
+import {
+  BinpackPicker,
+  type GroupState,
+  type NodePicker,
+  preferIfAsGood,
+  scoreOf,
+  serviceTaskWeight,
+} from './pickers.js';
 import { type Branch, loadOf, type SpreadTree } from './spread.js';
 
 /**
@@ -20,8 +27,11 @@ export class SpreadPicker implements NodePicker {
   /** Branches with no room left: room only shrinks during a batch. */
   readonly #full = new Set<Branch>();
   readonly #taken: (() => void)[] = [];
+  /** By innermost branch, if the nodes within each are filled one after the other. */
+  readonly #binpackers: Map<Branch, BinpackPicker> | undefined;
 
-  constructor(tree: SpreadTree, state: GroupState) {
+  constructor(tree: SpreadTree, state: GroupState, isBinpacked = false) {
+    this.#binpackers = isBinpacked ? new Map() : undefined;
     this.#tree = tree;
     this.#state = state;
     for (const candidate of state.occupiedNodes()) this.#count(tree.pathOf(candidate), state.runningOn(candidate));
@@ -50,6 +60,11 @@ export class SpreadPicker implements NodePicker {
   }
 
   #pick(branch: Branch, preferred: Candidate | undefined, preferredPath: readonly Branch[]): Candidate | undefined {
+    if (branch.nodes !== undefined && this.#binpackers !== undefined) {
+      const picker = this.#binpackers.get(branch) ?? new BinpackPicker(branch.members, this.#state);
+      this.#binpackers.set(branch, picker);
+      return picker.next();
+    }
     if (branch.nodes !== undefined) {
       const best = this.#bestNode(branch, branch.nodes);
       const isThere = preferredPath.includes(branch);

@@ -46,14 +46,14 @@ export interface Branch {
   readonly children: GrowingHeap<Branch>;
   /** Nodes by number of tasks; only at the innermost level. */
   readonly nodes: GrowingHeap<Candidate> | undefined;
-  readonly size: number;
+  readonly members: readonly Candidate[];
   /** Tasks on the branch's nodes when the batch began, plus those placed since through this tree. */
   tasks: number;
 }
 
 /** Tasks per node. It breaks ties between branches, so that many small services fill them evenly. */
 export function loadOf(branch: Branch): number {
-  return branch.tasks / branch.size;
+  return branch.tasks / branch.members.length;
 }
 
 /**
@@ -89,7 +89,7 @@ export class SpreadTree {
       byValue,
       children: new GrowingHeap<Branch>([], loadOf),
       nodes: isInnermost ? new GrowingHeap(members, (candidate) => candidate.tasks) : undefined,
-      size: members.length,
+      members,
       tasks: members.reduce((sum, member) => sum + member.tasks, 0),
     };
     if (isInnermost) return branch;

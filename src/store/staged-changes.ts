@@ -16,6 +16,7 @@ export class StagedChanges {
     Secret: new Map(),
     Config: new Map(),
     VolumeLocation: new Map(),
+    AccessToken: new Map(),
   };
   /** All pending changes, one per object, in the order in which the objects were first changed. */
   private readonly changes: Change[] = [];

@@ -89,7 +89,8 @@ export class Store implements View, StateMachine {
     }
     const { result, changes } = applyTransaction(this.tables, index, transaction);
     this.tables.index = index;
-    if (changes.length > 0) this.notifyWatchers({ index, changes, origin: transaction.Origin, time: transaction.Time });
+    const { Origin: origin, Time: time, Actor } = transaction;
+    if (changes.length > 0) this.notifyWatchers({ index, changes, origin, time, actor: Actor ?? undefined });
     done?.();
     return result;
   }

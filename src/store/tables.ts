@@ -21,6 +21,7 @@ export class ObjectTables implements View {
     Secret: new Map(),
     Config: new Map(),
     VolumeLocation: new Map(),
+    AccessToken: new Map(),
   };
   private readonly names = new Map<string, string>(); // "Service/web" → id
   private readonly ports = new Map<string, string>(); // "tcp/8080" → id of the service that publishes it

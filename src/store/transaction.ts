@@ -218,9 +218,11 @@ function checkFileUnused(
 }
 
 function fileIDs(service: Service, kind: 'Secret' | 'Config'): string[] {
-  const container = service.Spec?.TaskTemplate?.ContainerSpec;
-  if (kind === 'Secret') return (container?.Secrets ?? []).map((one) => one.SecretID);
-  return (container?.Configs ?? []).map((one) => one.ConfigID);
+  const containers = [service.Spec?.TaskTemplate, service.CanaryStatus?.StableSpec].flatMap(
+    (spec) => spec?.ContainerSpec ?? [],
+  );
+  if (kind === 'Secret') return containers.flatMap(({ Secrets }) => Secrets.map((one) => one.SecretID));
+  return containers.flatMap(({ Configs }) => Configs.map((one) => one.ConfigID));
 }
 
 /** Merges a report; one about an object that was removed is dropped. */

@@ -1,4 +1,6 @@
 import type {
+  AccessToken,
+  Actor,
   Cluster,
   Config,
   Network,
@@ -21,6 +23,7 @@ export interface ObjectTypes {
   Secret: Secret;
   Config: Config;
   VolumeLocation: VolumeLocation;
+  AccessToken: AccessToken;
 }
 export type ObjectKind = keyof ObjectTypes;
 export const objectKinds: readonly ObjectKind[] = [
@@ -32,6 +35,7 @@ export const objectKinds: readonly ObjectKind[] = [
   'Secret',
   'Config',
   'VolumeLocation',
+  'AccessToken',
 ];
 /** Kinds whose objects have a name in their spec. */
 export type NamedKind = Exclude<ObjectKind, 'Task' | 'VolumeLocation'>;
@@ -66,6 +70,8 @@ export interface Commit {
   index: number;
   changes: readonly Change[];
   origin: string;
+  /** Undefined for what the cluster does by itself. */
+  actor?: Actor | undefined;
   /** RFC 3339: Transaction.Time; empty for a snapshot, which has no times of changes. */
   time: string;
 }

@@ -3,6 +3,7 @@
 // template.ts runs what parser.ts makes of the tokens of lexer.ts; functions.ts and printf.ts are Go's and Docker's functions, values.ts is how
 // templates see values. task-templates.ts expands the templates of a task on its node.
 
+export { withForeignTemplates } from './foreign-templates.js';
 export { dockerFunctions, type Functions, type TemplateFunction } from './functions.js';
 export {
   expandContainer,

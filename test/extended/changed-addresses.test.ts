@@ -54,7 +54,7 @@ describe('machines that get new addresses', function () {
       const found = nodes.filter(({ ManagerStatus }) => ManagerStatus).length;
       return found === managerCount ? undefined : `${found} managers`;
     });
-    await converged(seenBy, 'web', 4);
+    for (const service of ['web', 'inner']) await converged(seenBy, service, 4);
     for (const [host, address] of addresses) {
       await eventually(async () => ((await getFromClient(lab(), address, port)) ? undefined : `${address} is silent`));
       await eventually(() => networkDifferences(host));

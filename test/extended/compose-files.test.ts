@@ -3,7 +3,7 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import type { Host } from '../../src/lab/hosts/host.js';
 import { docker, eventually, formCluster, getFromClient, shoal, useTestLab } from '../helpers/lab.js';
-import { nodesReady, runningOf } from '../helpers/service.js';
+import { nodesReady, runningOf, tasksOf } from '../helpers/service.js';
 
 // What a compose file says is compared with what its containers see.
 describe('a deployed compose file', function () {
@@ -165,6 +165,27 @@ configs: {settings: {content: "on"}}
     });
     await answers();
     await together();
+  });
+
+  it('lets a health check use the name of its service, and another service its anonymous volumes', async () => {
+    await must(
+      'media',
+      `services:
+  reader: {image: "shoal/web:1", volumes_from: ["storage:ro"]}
+  storage:
+    image: shoal/web:1
+    volumes: [/kept]
+    command: ["sh", "-c", "trap 'exit 0' TERM; hostname > /kept/name; httpd -f -p 80 -h /www & wait"]
+    healthcheck: {test: "wget -q -O /dev/null http://storage/", interval: 500ms, timeout: 2s, retries: 3}
+`,
+    );
+    const [name] = await inside('media_storage', 'hostname');
+    assert.deepEqual(await inside('media_reader', 'cat /kept/name; touch /kept/new 2>/dev/null || echo read-only'), [
+      name,
+      'read-only',
+    ]);
+    const tasks = await tasksOf(manager(), 'media_storage');
+    assert.equal(tasks.length, 1, 'the first task became healthy');
   });
 
   it('restarts what depends on an updated service with restart', async () => {

@@ -4,7 +4,16 @@ import type { Host } from '../../src/lab/hosts/host.js';
 import type { NamespaceHost } from '../../src/lab/hosts/namespace-host.js';
 import { tryRun } from '../../src/lab/run.js';
 import { onHost, prepareFirewalls, restartFirewalld, stopFirewalld } from '../helpers/host-firewalls.js';
-import { docker, eventually, formCluster, getFromClient, shoal, startClient, useTestLab } from '../helpers/lab.js';
+import {
+  docker,
+  eventually,
+  formCluster,
+  getFromClient,
+  shoal,
+  shoalOutput,
+  startClient,
+  useTestLab,
+} from '../helpers/lab.js';
 import type { Reachability } from '../helpers/network/reachability.js';
 import { converged, nodesReady, runningOf } from '../helpers/service.js';
 
@@ -14,10 +23,7 @@ describe('published ports and networks on a node whose firewall changes', functi
   this.timeout(300_000);
   const lab = useTestLab(2, { daemonFlags: ['--data-plane', 'kernel'], addresses: ['lan0=192.168.50.1/24'] });
   const host = (at: number) => lab().hosts[at] as NamespaceHost;
-  const must = async (...args: string[]) => {
-    const { code, stderr } = await shoal(host(0), ...args);
-    assert.equal(code, 0, stderr);
-  };
+  const must = (...args: string[]) => shoalOutput(host(0), ...args);
   const create = (name: string, on: string, ...args: string[]) =>
     must(
       'service',

@@ -197,7 +197,7 @@ describe('published ports between nodes on one link', function () {
       await converged(host(0), name, 1);
       await eventually(async () => {
         const rules = await onHost(host(0), `nft list chain ip shoal pub_tcp_${port}`);
-        return rules.includes('246.198.0.2') ? undefined : rules;
+        return /246\.198\.0\.[23]\b/.test(rules) ? undefined : rules;
       });
     }
     const { code, stderr } = await docker(host(0), 'engine', 'network', 'create', 'own');

@@ -51,6 +51,11 @@ describe('a swarm whose only manager is destroyed', function () {
     await lost.crash();
 
     await shoal(heir, 'swarm', 'restore', '--passphrase-file', passphrase, file);
+    // The engines are asked first: in the restored state the tasks of the lost manager still count as running.
+    await eventually(async () => {
+      const running = (await Promise.all([worker, heir].map(containersOf))).flat().filter((id) => id !== '');
+      return running.length === 4 ? undefined : `${running.length} containers`;
+    });
     await eventually(async () => {
       const { body } = await api<{ ServiceStatus: { RunningTasks: number } }[]>(heir, 'GET', '/services?status=true');
       return body[0]?.ServiceStatus.RunningTasks === 4 ? undefined : JSON.stringify(body[0]?.ServiceStatus);

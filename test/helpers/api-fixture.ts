@@ -3,6 +3,7 @@ import http from 'node:http';
 import type { Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { Writable } from 'node:stream';
 import winston from 'winston';
 import type { ApiLimits } from '../../src/api/http/request-limits.js';
 import { type ApiServer, createApiServer } from '../../src/api/server.js';
@@ -69,10 +70,19 @@ export class ApiFixture {
   readonly backend = new MemoryBackend();
   readonly socket = join(this.folder, 'api.sock');
   readonly server: ApiServer;
+  /** What the daemon's log would have. */
+  readonly logged: Record<string, unknown>[] = [];
   private readonly engines: FakeEngine[] = [];
 
   constructor(limits: Partial<ApiLimits> = {}, clock: Clock = systemClock) {
-    this.server = createApiServer(this.backend, { log: winston.createLogger({ silent: true }), limits, clock });
+    const stream = new Writable({
+      write: (line, _encoding, done) => {
+        this.logged.push(JSON.parse(String(line)));
+        done();
+      },
+    });
+    const log = winston.createLogger({ transports: [new winston.transports.Stream({ stream })] });
+    this.server = createApiServer(this.backend, { log, limits, clock });
   }
 
   async start(): Promise<this> {
@@ -94,9 +104,9 @@ export class ApiFixture {
   }
 
   /** The body of an answer as it comes, until `signal` hangs up. */
-  async *stream(path: string, signal: AbortSignal): AsyncGenerator<string> {
+  async *stream(path: string, signal: AbortSignal, headers: http.OutgoingHttpHeaders = {}): AsyncGenerator<string> {
     const answer = await new Promise<http.IncomingMessage>((resolve, reject) => {
-      const request = http.get({ socketPath: this.socket, path, agent: false, signal }, resolve);
+      const request = http.get({ socketPath: this.socket, path, headers, agent: false, signal }, resolve);
       request.on('error', reject);
     });
     answer.on('error', () => {}); // of hanging up

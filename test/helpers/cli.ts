@@ -1,6 +1,7 @@
 import { readFile } from 'node:fs/promises';
 import { PassThrough, Readable, Writable } from 'node:stream';
 import { createClient } from '../../src/cli/base/client/client.js';
+import type { ClientTLS } from '../../src/cli/base/client/client-tls.js';
 import type { CommandContext, OutputStream } from '../../src/cli/base/context.js';
 import { runCommandLine } from '../../src/cli/program.js';
 import type { FakeDaemon } from './fake-daemon.js';
@@ -16,6 +17,7 @@ export interface CliResult {
 
 export interface CliEnvironment {
   env?: Record<string, string>;
+  tls?: ClientTLS;
   files?: Record<string, string>;
   /** A directory whose files can be read in addition to `files`. */
   folder?: string;
@@ -26,28 +28,36 @@ export interface CliEnvironment {
   onSleep?: (delay_ms: number) => void;
   /** Receives a function that simulates Ctrl-C. */
   interrupt?: (press: () => void) => void;
+  /** Called with each piece of standard output. */
+  onOutput?: (text: string) => void;
 }
 
 class Sink extends Writable {
   text = '';
+  constructor(private readonly onText: (text: string) => void = () => {}) {
+    super();
+  }
   override _write(chunk: Buffer, _encoding: string, done: () => void): void {
     this.text += chunk.toString();
+    this.onText(chunk.toString());
     done();
   }
 }
 
 /** Runs a command line in this process against a fake daemon. */
 export async function cli(
-  daemon: FakeDaemon,
+  daemon: Pick<FakeDaemon, 'host'>,
   args: readonly string[],
   environment: CliEnvironment = {},
 ): Promise<CliResult> {
-  const out: OutputStream & Sink = new Sink();
+  const out: OutputStream & Sink = new Sink(environment.onOutput);
   const err = new Sink();
   if (environment.columns !== undefined) Object.assign(out, { isTTY: true, columns: environment.columns });
   let elapsed_ms = 0;
   const context = (host: string | undefined): CommandContext => {
-    const client = createClient(host ?? daemon.host);
+    const client = createClient(host ?? daemon.host, environment.tls, {
+      accessToken: environment.env?.SHOAL_TOKEN,
+    });
     return {
       out,
       err,

@@ -154,6 +154,10 @@ const differences: readonly (readonly [string, string])[] = [
     'stops it first, one after the other, and says why in `UpdateStatus.Message`; in Docker the update never ends',
   ],
   [
+    'a node that joins or returns',
+    'gets its share of the running tasks, unless [rebalancing](../guide/services.md#even-out-nodes) is off; Docker leaves it empty',
+  ],
+  [
     'a task with a [local volume](../guide/services.md#volumes) whose node is lost, drained or full',
     'waits for that node; Docker starts it elsewhere with an empty volume',
   ],

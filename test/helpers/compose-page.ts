@@ -31,7 +31,8 @@ const meanings: Readonly<Record<string, string>> = {
   extends: 'resolved when the stack is deployed',
   extra_hosts: 'as on one machine',
   group_add: 'as on one machine',
-  healthcheck: 'as on one machine. An unhealthy task is replaced',
+  healthcheck:
+    'as on one machine. An unhealthy task is replaced: give a check that needs other services a `start_period`',
   hostname: 'as on one machine',
   image: 'pinned to its digest (`--resolve-image`)',
   init: 'as on one machine',

@@ -22,6 +22,7 @@ export class DaemonProcess {
     readonly address: string,
     private readonly socketName = 'api.sock',
     private readonly nodeFlags: readonly string[] = [],
+    private readonly daemonFlags: readonly string[] = [],
   ) {}
 
   /** Undefined while it does not run. */
@@ -48,7 +49,14 @@ export class DaemonProcess {
       '--hostname': this.address,
     };
     const program = join(packageRoot(), 'bin', 'shoal');
-    const command = [...nodeFlags(), ...this.nodeFlags, program, 'daemon', ...Object.entries(options).flat()];
+    const command = [
+      ...nodeFlags(),
+      ...this.nodeFlags,
+      program,
+      'daemon',
+      ...Object.entries(options).flat(),
+      ...this.daemonFlags,
+    ];
     const child = spawn(process.execPath, command, { stdio: ['ignore', 'pipe', 'pipe'] });
     this.#process = child;
     this.#output = '';

@@ -133,6 +133,7 @@ export class Daemons {
           labels: options.labels,
           genericResources: options.genericResources,
           publishAddress: '127.0.0.1',
+          apiPorts: [],
           kernelTools: undefined,
           kernelPlane: undefined,
           encryption: { unsupportedReason: 'the kernel is not ours' },

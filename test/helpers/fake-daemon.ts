@@ -80,7 +80,7 @@ function answerTo(routes: Record<string, Answer>, request: Recorded, response: S
 }
 
 function respond(answer: unknown, response: ServerResponse): void {
-  if (response.writableEnded || response.headersSent) return;
+  if (response.writableEnded || response.headersSent || response.destroyed) return;
   const refused = answer instanceof ErrorResponse;
   response.statusCode = refused ? answer.status : 200;
   response.setHeader('Content-Type', 'application/json');

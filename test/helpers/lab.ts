@@ -85,7 +85,8 @@ export async function formCluster({ hosts }: Lab, managers: number): Promise<voi
     return answer.body;
   };
   const ListenAddr = '0.0.0.0:2377';
-  await must(first, 'POST', '/swarm/init', { ListenAddr });
+  // Most tests look at where tasks are after a node is back, so those stay unless a test asks for more.
+  await must(first, 'POST', '/swarm/init', { ListenAddr, Spec: { Labels: { 'shoal.rebalance': 'off' } } });
   const { JoinTokens } = await must<{ JoinTokens: { Manager: string; Worker: string } }>(first, 'GET', '/swarm');
   const join = (host: Host, JoinToken: string) =>
     must(host, 'POST', '/swarm/join', { ListenAddr, RemoteAddrs: [`${first.address}:2377`], JoinToken });
@@ -170,4 +171,11 @@ export function startClient(
       return output;
     },
   };
+}
+
+/** What a `shoal` command prints; throws if it fails. */
+export async function shoalOutput(host: Host, ...args: string[]): Promise<string> {
+  const { code, stdout, stderr } = await shoal(host, ...args);
+  if (code !== 0) throw new Error(`shoal ${args.join(' ')}: ${stderr}`);
+  return stdout;
 }

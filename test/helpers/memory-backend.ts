@@ -12,6 +12,7 @@ import { connectBufferedEngineSocket } from '../../src/daemon/host/buffered-engi
 import { connectEngineSocket } from '../../src/daemon/host/engine-socket.js';
 import { openBackup } from '../../src/manager/backup/open-backup.js';
 import { updateSwarm } from '../../src/manager/ca/update-swarm.js';
+import type { NodeUsageSource } from '../../src/manager/usage/node-usage-client.js';
 import { systemClock } from '../../src/model/async/clock.js';
 import { complete } from '../../src/model/encoding/codec.js';
 import { ShoalError } from '../../src/model/errors.js';
@@ -164,6 +165,11 @@ export class MemoryBackend implements Backend {
     this.isManager = false;
   }
 
+  /** How busy nodes are. */
+  usage: (node: string) => NodeUsageSource = () => {
+    throw new ShoalError('unavailable', 'the node is not there');
+  };
+
   private readonly asManager: ManagerBackend = {
     view: this.view,
     read: async () => {
@@ -178,6 +184,7 @@ export class MemoryBackend implements Backend {
     watch: (call: (commit: Commit) => void) => this.proposer.store.watch(call),
     managers: () => this.raftMembers,
     connectEngineOf: (node: Node) => this.connect(node.ID === localNodeID ? '' : node.ID),
+    openUsageOf: ({ ID }) => this.usage(ID),
     checkRoleChange: (node, role) => {
       if (role === 'worker' && node.Spec?.Role === 'manager' && this.raftMembers.size === 1) {
         throw new ShoalError('failed-precondition', 'attempting to demote the last manager of the swarm');

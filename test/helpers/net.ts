@@ -10,12 +10,15 @@ export async function until(done: () => boolean | Promise<boolean>): Promise<voi
   }
 }
 
-let lastPort = 10_000 + (process.pid % 1000) * 20;
+/** Processes of mocha that run at once have ports of their own: another one could take a port between the look and its use. */
+const firstPort = process.env.MOCHA_WORKER_ID === '1' ? 20_000 : 10_000;
+const ports = 10_000;
+let lastPort = firstPort + ((process.pid * 20) % ports);
 
 /** A TCP port that nobody has, below those that the system gives to outgoing connections. */
 export async function freePort(): Promise<number> {
   for (;;) {
-    lastPort = lastPort >= 30_000 ? 10_000 : lastPort + 1;
+    lastPort = lastPort + 1 < firstPort + ports ? lastPort + 1 : firstPort;
     const server = createServer();
     const isFree = await new Promise<boolean>((resolve) => {
       server.once('error', () => resolve(false));
@@ -102,5 +105,14 @@ export class TestClient {
     this.socket.destroy();
     if (this.error !== undefined) throw new Error(this.error);
     return this.text;
+  }
+
+  /** Has an echo server send these, one after the other. */
+  async echo(...messages: string[]): Promise<void> {
+    for (const message of messages) {
+      const expected = this.text + message;
+      this.socket.write(message);
+      await until(() => this.text === expected);
+    }
   }
 }

@@ -2,6 +2,9 @@ import { appendFileSync } from 'node:fs';
 import mocha from 'mocha';
 import { recordEngineResults, type TestCounts, testName } from './engine-results.js';
 
+/** Enough for a comparison to get to what differs. */
+const messageLines_max = 40;
+
 /**
  * Mocha's spec reporter that also leaves its counts for scripts/test, which prints the totals of all groups, and names what failed: in the end
  * of a long output that is read first, and may be all that is kept. Where the engine was chosen, it is named too, and counts are recorded if
@@ -23,7 +26,7 @@ export default class TotalsReporter extends mocha.reporters.Spec {
     runner.on('fail', (test: mocha.Runnable, error: Error) => {
       count(test, 'failed');
       failed.push(
-        `failed${on}: ${test.titlePath().join(' › ')}\n  ${error.message.trim().split('\n').slice(0, 5).join('\n  ')}\n`,
+        `failed${on}: ${test.titlePath().join(' › ')}\n  ${error.message.trim().split('\n').slice(0, messageLines_max).join('\n  ')}\n`,
       );
     });
     runner.once('end', () => {

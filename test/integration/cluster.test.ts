@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import type { Host } from '../../src/lab/hosts/host.js';
 import type { LoadReport } from '../../src/lab/load-generator.js';
 import { packageRoot } from '../../src/model/package-root.js';
-import { docker, eventually, getFromClient, shoal, startClient } from '../helpers/lab.js';
+import { docker, eventually, getFromClient, shoal, shoalOutput, startClient } from '../helpers/lab.js';
 import { converged, nodesOf, nodesReady, runningOf, tasksOf } from '../helpers/service.js';
 import { useSharedLab } from '../helpers/shared-lab.js';
 
@@ -17,20 +17,15 @@ describe('three managers on three real engines', function () {
   const lab = useSharedLab();
   const host = (at: number) => lab().hosts[at] as Host;
 
-  const must = async (on: Host, ...args: string[]) => {
-    const output = await shoal(on, ...args);
-    assert.equal(output.code, 0, `shoal ${args.join(' ')}: ${output.stderr}`);
-    return output.stdout;
-  };
   const containersOn = async (on: Host, filter: string) =>
     (await docker(on, 'engine', 'ps', '-a', '-q', '--filter', filter)).stdout.split('\n').filter(Boolean);
 
   it('make a cluster with swarm init and swarm join', async () => {
-    await must(host(0), 'swarm', 'init');
-    const token = (await must(host(0), 'swarm', 'join-token', '-q', 'manager')).trim();
-    for (const at of [1, 2]) await must(host(at), 'swarm', 'join', '--token', token, `${host(0).address}:2377`);
+    await shoalOutput(host(0), 'swarm', 'init');
+    const token = (await shoalOutput(host(0), 'swarm', 'join-token', '-q', 'manager')).trim();
+    for (const at of [1, 2]) await shoalOutput(host(at), 'swarm', 'join', '--token', token, `${host(0).address}:2377`);
     await nodesReady(host(0), 3);
-    const listed = await must(
+    const listed = await shoalOutput(
       host(2),
       'node',
       'ls',
@@ -45,7 +40,7 @@ describe('three managers on three real engines', function () {
   });
 
   it('run a replicated service spread evenly, created through a follower', async () => {
-    await must(
+    await shoalOutput(
       host(1),
       'service',
       'create',
@@ -90,9 +85,9 @@ describe('three managers on three real engines', function () {
   });
 
   it('scale up and down, newest slots first', async () => {
-    await must(host(2), 'service', 'scale', 'web=9');
+    await shoalOutput(host(2), 'service', 'scale', 'web=9');
     await converged(host(2), 'web', 9);
-    await must(host(0), 'service', 'scale', 'web=3');
+    await shoalOutput(host(0), 'service', 'scale', 'web=3');
     const tasks = await converged(host(0), 'web', 3);
     assert.equal(new Set(tasks.map((task) => task.NodeID)).size, 3);
     await eventually(async () => {
@@ -109,7 +104,7 @@ describe('three managers on three real engines', function () {
       loadProgram,
       ...lab().hosts.map((one) => `http://${one.address}:8080/`),
     ]);
-    await must(host(0), 'service', 'update', '--image', 'shoal/web:2', 'web');
+    await shoalOutput(host(0), 'service', 'update', '--image', 'shoal/web:2', 'web');
     await converged(host(0), 'web', 3, (task) => task.Spec.ContainerSpec.Image.startsWith('shoal/web:2'));
     const report = JSON.parse((await load.stop()).split('\n')[1] ?? '') as LoadReport;
     assert.equal(report.failed, 0, JSON.stringify(report));
@@ -123,7 +118,7 @@ describe('three managers on three real engines', function () {
       '--keep-alive',
       ...lab().hosts.map((one) => `http://${one.address}:8080/`),
     ]);
-    await must(host(1), 'service', 'update', '--force', 'web');
+    await shoalOutput(host(1), 'service', 'update', '--force', 'web');
     const report = JSON.parse((await load.stop()).split('\n')[1] ?? '') as LoadReport;
     assert.equal(report.failed, 0, JSON.stringify(report));
   });
@@ -134,12 +129,20 @@ describe('three managers on three real engines', function () {
       loadProgram,
       ...lab().hosts.map((one) => `http://${one.address}:8080/`),
     ]);
-    await must(host(0), 'node', 'update', '--availability', 'drain', 'node3');
+    await shoalOutput(host(0), 'node', 'update', '--availability', 'drain', 'node3');
     const drained = (await nodesOf(host(0))).find((node) => node.Description.Hostname === 'node3');
     await converged(host(0), 'web', 3, (task) => task.NodeID !== drained?.ID);
     const report = JSON.parse((await load.stop()).split('\n')[1] ?? '') as LoadReport;
     assert.equal(report.failed, 0, JSON.stringify(report));
-    await must(host(0), 'node', 'update', '--availability', 'active', 'node3');
+  });
+
+  it('give that node its share again when it is active', async () => {
+    await shoalOutput(host(0), 'node', 'update', '--availability', 'active', 'node3');
+    await eventually(async () => {
+      const running = (await tasksOf(host(0), 'web')).filter(({ Status }) => Status.State === 'running');
+      const nodes = new Set(running.map(({ NodeID }) => NodeID)).size;
+      return running.length === 3 && nodes === 3 ? undefined : `${running.length} tasks run on ${nodes} nodes`;
+    });
   });
 
   it('restart a task that was killed, in its slot', async () => {
@@ -165,17 +168,27 @@ describe('three managers on three real engines', function () {
   });
 
   it('reject a task whose image is nowhere, in the words of the engine, and try again', async () => {
-    await must(host(0), 'service', 'create', '-d', '--name', 'ghost', '--restart-delay', '200ms', 'shoal/none:9');
+    await shoalOutput(
+      host(0),
+      'service',
+      'create',
+      '-d',
+      '--name',
+      'ghost',
+      '--restart-delay',
+      '200ms',
+      'shoal/none:9',
+    );
     await eventually(async () => {
       const rejected = (await tasksOf(host(0), 'ghost')).filter((task) => task.Status.State === 'rejected');
       if (rejected.length < 2) return `${rejected.length} tasks were rejected`;
       return /shoal\/none/.test(rejected[0]?.Status.Err ?? '') ? undefined : `the error is ${rejected[0]?.Status.Err}`;
     });
-    await must(host(0), 'service', 'rm', 'ghost');
+    await shoalOutput(host(0), 'service', 'rm', 'ghost');
   });
 
   it("bind a host-mode port on the task's node only", async () => {
-    await must(
+    await shoalOutput(
       host(0),
       'service',
       'create',
@@ -190,11 +203,11 @@ describe('three managers on three real engines', function () {
     );
     assert.match(String(await getFromClient(lab(), host(1).address, 9090)), /^v1 /);
     assert.equal(await getFromClient(lab(), host(0).address, 9090), undefined);
-    await must(host(0), 'service', 'rm', 'local');
+    await shoalOutput(host(0), 'service', 'rm', 'local');
   });
 
   it("send a service's logs from every node", async () => {
-    await must(
+    await shoalOutput(
       host(0),
       'service',
       'create',
@@ -213,11 +226,11 @@ describe('three managers on three real engines', function () {
       const lines = stdout.split('\n').filter((line) => /^talk\.\d\.\S+@node\d\s+\| hello from /.test(line));
       return lines.length === 3 ? undefined : `the logs are: ${stdout}`;
     });
-    await must(host(0), 'service', 'rm', 'talk');
+    await shoalOutput(host(0), 'service', 'rm', 'talk');
   });
 
   it('leave nothing of a removed service', async () => {
-    await must(host(2), 'service', 'rm', 'web');
+    await shoalOutput(host(2), 'service', 'rm', 'web');
     await eventually(async () => {
       const left = (
         await Promise.all(lab().hosts.map((one) => containersOn(one, 'label=com.docker.swarm.service.name=web')))

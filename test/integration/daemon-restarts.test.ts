@@ -1,8 +1,9 @@
 import assert from 'node:assert/strict';
 import { shoalCommand } from '../../src/lab/hosts/daemon-command.js';
 import type { Host } from '../../src/lab/hosts/host.js';
+import { tryRun } from '../../src/lab/run.js';
 import { docker, dockerOutput, eventually, formCluster, startClient } from '../helpers/lab.js';
-import { converged, nodesOf, nodesReady, runningOf } from '../helpers/service.js';
+import { converged, type ListedTask, nodesOf, nodesReady, runningOf } from '../helpers/service.js';
 import { useSharedLab } from '../helpers/shared-lab.js';
 
 /** Keeps connections for as long as clients do. */
@@ -49,6 +50,22 @@ interface Report {
   errors: Record<string, number>;
 }
 
+/** Answers each datagram with the name of its container. */
+const udpServer = `const socket = require('dgram').createSocket('udp4');
+socket.on('message', (_, { port, address }) => socket.send(require('os').hostname(), port, address)).bind(53);
+process.on('SIGTERM', () => process.exit());`;
+
+/** Always sends from the same port, so that the kernel takes all of its runs for one flow. Prints the answer. */
+const udpClient = `const socket = require('dgram').createSocket('udp4');
+socket.on('message', (answer) => { console.log(String(answer)); process.exit(); });
+socket.bind(40053, () => socket.send('?', 8053, process.argv[1]));
+setTimeout(() => process.exit(), 1000);`;
+
+const nodeProgram = (source: string) => [
+  ...['--mount', 'type=bind,source=/,target=/host,readonly', 'shoal/web:1'],
+  ...['chroot', '/host', process.execPath, '-e', source],
+];
+
 /** Of this host: it has processes of its own. */
 const endClients =
   'cd /proc; for p in [0-9]*; do if tr "\\0" " " <$p/cmdline 2>/dev/null | grep -q "^[^ ]*node -e const { Agent"; then kill -TERM $p; fi; done';
@@ -80,10 +97,8 @@ describe('a restart of the daemons', function () {
       'blue',
       'shoal/web:1',
     );
-    const program = ['chroot', '/host', process.execPath, '-e', server];
-    const mount = ['--mount', 'type=bind,source=/,target=/host,readonly', 'shoal/web:1'];
     const ports = ['--network', 'blue', '-p', '8080:80', '--replicas', '3'];
-    await dockerOutput(first(), 'service', 'create', '-d', '--name', 'web', ...ports, ...mount, ...program);
+    await dockerOutput(first(), 'service', 'create', '-d', '--name', 'web', ...ports, ...nodeProgram(server));
     await converged(first(), 'web', 3);
     await converged(first(), 'client', 3);
     const format = '{{(index .Endpoint.VirtualIPs 0).Addr}}';
@@ -162,6 +177,32 @@ describe('a restart of the daemons', function () {
       assert.deepEqual([Node, Restarted, Problems], [host.name, true, []]);
       assert.ok(Tasks > 0);
     }));
+
+  it('sends a client on to another task when its own was replaced meanwhile', async () => {
+    const [one, , three] = hosts() as [Host, Host, Host];
+    const options = ['-p', '8053:53/udp', '--constraint', 'node.hostname==node1', '--stop-grace-period', '1s'];
+    await dockerOutput(one, 'service', 'create', '-d', '--name', 'udp', ...options, ...nodeProgram(udpServer));
+    const isAnsweredBy = ({ Status }: ListedTask) =>
+      eventually(async () => {
+        const [program = '', ...args] = [...lab().clientPrefix(), process.execPath, '-e', udpClient, three.address];
+        const answer = (await tryRun(program, args)).stdout.trim();
+        return answer === Status.ContainerStatus!.ContainerID.slice(0, 12) ? undefined : `the answer is "${answer}"`;
+      });
+    // A flow that begins before the node has its rules would stay with the daemon's own listener.
+    await eventually(async () => {
+      const { code, stderr } = await three.exec(['nft', 'list', 'chain', 'ip', 'shoal', 'pub_udp_8053']);
+      return code === 0 ? undefined : stderr;
+    });
+    const [former] = await converged(one, 'udp', 1);
+    await isAnsweredBy(former!);
+    await three.signalDaemon('SIGTERM');
+    const move = ['--constraint-rm', 'node.hostname==node1', '--constraint-add', 'node.hostname==node2'];
+    await dockerOutput(one, 'service', 'update', '-d', ...move, 'udp');
+    const [next] = await converged(one, 'udp', 1, ({ ID }) => ID !== former!.ID);
+    await three.startDaemon();
+    await isAnsweredBy(next!);
+    await nodesReady(three, 3);
+  });
 
   it('does not follow from an upgrade that has nothing to do, or would cost the managers their quorum', async () => {
     const [one, two, three] = hosts() as [Host, Host, Host];

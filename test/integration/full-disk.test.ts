@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { dirname, join } from 'node:path';
+import { shoalCommand } from '../../src/lab/hosts/daemon-command.js';
 import type { Host } from '../../src/lab/hosts/host.js';
 import { api, docker, eventually, shoal, useTestLab } from '../helpers/lab.js';
 import { converged, createService, webSpec } from '../helpers/service.js';
@@ -20,7 +21,7 @@ describe('a manager whose disk is full', function () {
     return api(host(), 'POST', '/configs/create', { Name: `config${number}`, Data });
   }
 
-  it('refuses writes with the reason, serves reads, lets tasks run, and goes on by itself when there is room', async () => {
+  it('refuses writes and backups with the reason, serves reads, lets tasks run, and goes on by itself when there is room', async () => {
     const state = join(dirname(host().daemonLog), 'shoal');
     await host().signalDaemon('SIGTERM');
     await must('mount', '-t', 'tmpfs', '-o', 'size=2m', 'tmpfs', state);
@@ -31,6 +32,16 @@ describe('a manager whose disk is full', function () {
     await converged(host(), 'web', 2);
     const containers = async () => (await docker(host(), 'engine', 'ps', '-q', '--no-trunc')).stdout;
     const before = await containers();
+
+    const file = join(state, 'swarm.backup');
+    const backUp = [
+      'env',
+      'SHOAL_BACKUP_PASSPHRASE=phrase',
+      ...shoalCommand('-H', `unix://${host().apiSocket}`, 'swarm', 'backup', file),
+    ];
+    const backups = async () => (await host().exec(['sh', '-c', `sha256sum ${file}*`])).stdout;
+    await must(...backUp);
+    const goodBackup = await backups();
 
     await must('dd', 'if=/dev/zero', `of=${join(state, 'filler')}`, 'bs=1k', 'count=1500');
     let made = 0;
@@ -46,6 +57,10 @@ describe('a manager whose disk is full', function () {
     assert.equal(body.length, made);
     assert.equal((await docker(host(), 'cluster', 'service', 'ls')).code, 0);
     assert.equal(await containers(), before);
+
+    await host().exec(['sh', '-c', `head -c 2M /dev/zero >>${join(state, 'filler')}`]); // the last blocks, too
+    assert.match((await host().exec(backUp)).stderr, /swarm.backup: no space left/i);
+    assert.equal(await backups(), goodBackup);
 
     await must('rm', join(state, 'filler'));
     await eventually(async () => {

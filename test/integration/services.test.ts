@@ -2,8 +2,10 @@ import assert from 'node:assert/strict';
 import { dirname, join } from 'node:path';
 import { shoalCommand } from '../../src/lab/hosts/daemon-command.js';
 import type { Host } from '../../src/lab/hosts/host.js';
+import type { LoadReport } from '../../src/lab/load-generator.js';
 import { tryRun } from '../../src/lab/run.js';
-import { api, docker, eventually, formCluster, shoal } from '../helpers/lab.js';
+import { packageRoot } from '../../src/model/package-root.js';
+import { api, docker, eventually, formCluster, shoal, shoalOutput, startClient } from '../helpers/lab.js';
 import { converged, nodesOf, nodesReady, runningOf, tasksOf, webSpec } from '../helpers/service.js';
 import { useSharedLab } from '../helpers/shared-lab.js';
 
@@ -20,6 +22,7 @@ interface Preview {
   Steps: number;
 }
 
+const loadProgram = join(packageRoot(), 'dist', 'src', 'lab', 'load-generator.js');
 /** How long commands wait to see that tasks are stable. */
 const briefly = ['--update-monitor', '100ms'];
 
@@ -27,11 +30,7 @@ describe('all that a service can ask for', function () {
   this.timeout(180_000);
   const lab = useSharedLab();
   const manager = () => lab().hosts[0] as Host;
-  const must = async (...args: string[]): Promise<string> => {
-    const { code, stdout, stderr } = await shoal(manager(), ...args);
-    assert.equal(code, 0, `shoal ${args.join(' ')}: ${stderr}`);
-    return stdout;
-  };
+  const must = (...args: string[]) => shoalOutput(manager(), ...args);
   const named = async () => new Map((await nodesOf(manager())).map((node) => [node.ID, node.Description.Hostname]));
   /** How many running tasks each node has. */
   const spreadOf = async (service: string): Promise<Record<string, number>> => {
@@ -47,6 +46,42 @@ describe('all that a service can ask for', function () {
   before(async () => {
     await formCluster(lab(), 1);
     await nodesReady(manager(), 3);
+  });
+
+  it('runs a service at its planned times, with labels that any client can set', async () => {
+    const labels = ['--label', 'shoal.schedule=@every 4s', '--label', 'shoal.schedule.overlap=replace'];
+    const args = ['service', 'create', '-d', '--name', 'tick', ...labels, 'shoal/web:1', 'true'];
+    const created = await docker(manager(), 'cluster', ...args);
+    assert.equal(created.code, 0, created.stderr);
+    const runs = async () =>
+      (await must('service', 'runs', '--format', '{{.Planned}} {{.State}}', 'tick')).trim().split('\n');
+    await eventually(async () => {
+      const seen = await runs();
+      return seen.filter((run) => run.endsWith('complete')).length >= 2 ? undefined : `runs: ${seen.join()}`;
+    });
+    const planned = (await runs()).map((run) => Date.parse(run.split(' ')[0]!));
+    for (const [at, time] of planned.slice(1).entries()) assert.equal(planned[at]! - time, 4_000);
+    await must('service', 'rm', 'tick');
+  });
+
+  it('moves tasks to a node that returns, as the dry run says, and loses no request', async () => {
+    const drained = lab().hosts[2] as Host;
+    await must('node', 'update', '--availability', 'drain', drained.name);
+    await must('service', 'create', '--name', 'even', '--replicas', '6', '-p', '8088:80', ...briefly, 'shoal/web:1');
+    await must('node', 'update', '--availability', 'active', drained.name);
+    const preview = JSON.parse(await must('swarm', 'update', '--rebalance', 'on', '--dry-run=json')) as Preview;
+    assert.deepEqual(preview.Nodes.map(({ Started }) => Started).sort(), [0, 0, 2]);
+    assert.deepEqual((await spreadOf('even'))[drained.name], undefined);
+    const load = startClient(lab(), [process.execPath, loadProgram, `http://${manager().address}:8088/`]);
+    await must('swarm', 'update', '--rebalance', 'on');
+    await eventually(async () => {
+      const counts = Object.values(await spreadOf('even'));
+      return counts.join() === '2,2,2' ? undefined : `tasks on each node: ${counts.join()}`;
+    });
+    const report = JSON.parse((await load.stop()).split('\n')[1] ?? '') as LoadReport;
+    assert.equal(report.failed, 0, JSON.stringify(report));
+    await must('swarm', 'update', '--rebalance', 'off');
+    await must('service', 'rm', 'even');
   });
 
   describe('looked at before it is done', () => {

@@ -110,6 +110,29 @@ describe('the Debian package on a machine with systemd', function () {
     assert.equal(await containers(), before);
   });
 
+  it("serves clients of Docker's socket with the drop-in for that, also after a restart of the machine", async () => {
+    const dropIn = '/etc/systemd/system/docker.socket.d/shoal.conf';
+    const change = async (commands: string) => {
+      await machine.run('systemctl', 'stop', 'docker.socket', 'docker');
+      await machine.shell(`${commands} && systemctl daemon-reload && systemctl restart docker shoal`);
+      await serves();
+    };
+    const services = async () => (await machine.tryRun('docker', 'service', 'ls', '--format={{.Name}}')).stdout.trim();
+    await change(
+      `install -D -m 644 /usr/lib/shoal/deploy/docker-socket.conf ${dropIn} && ` +
+        `echo 'SHOAL_FLAGS="--engine-socket /run/docker-engine.sock"' >>/etc/default/shoal`,
+    );
+    assert.equal(await services(), 'web');
+    await machine.restart();
+    await serves();
+    assert.equal(await services(), 'web');
+    await change(`rm ${dropIn} && echo SHOAL_FLAGS= >/etc/default/shoal`);
+    assert.equal(await services(), '');
+    await eventually(async () =>
+      (await containers()).trim().split('\n').length === 2 ? undefined : 'a task is missing',
+    );
+  });
+
   it('leaves containers and state when it is removed, and nothing when it is purged', async () => {
     const before = await containers();
     await succeeds(machine.tryRun('apt-get', 'remove', '-y', 'shoal'));

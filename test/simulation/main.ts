@@ -1,19 +1,26 @@
 import { parseArgs } from 'node:util';
+import { simulateAutoscaling } from './cluster/autoscaling/scenario.js';
+import { simulateCanaries } from './cluster/canaries/scenario.js';
 import { simulate as simulateCluster } from './cluster/scenario.js';
+import { simulateSchedules } from './cluster/schedules.js';
 import { simulate as simulateRaft } from './raft/scenario.js';
 
-// npm run simulate -- [raft|cluster|services|clocks|upgrades] [--seeds N] [--seed FIRST] [--until-failure]: runs N scenarios from seed FIRST on (one, if only
+// npm run simulate -- [SCENARIO] [--seeds N] [--seed FIRST] [--until-failure]: runs N scenarios from seed FIRST on (one, if only
 // --seed is given).
 
 const scenarios = {
   raft: simulateRaft,
+  autoscaling: simulateAutoscaling,
   cluster: (seed: number) => simulateCluster(seed),
   services: (seed: number) => simulateCluster(seed, 'services'),
+  placement: (seed: number) => simulateCluster(seed, 'placement'),
+  canaries: simulateCanaries,
   clocks: (seed: number) => simulateCluster(seed, 'clocks'),
   upgrades: (seed: number) => simulateCluster(seed, 'upgrades'),
+  rebalancing: (seed: number) => simulateCluster(seed, 'rebalancing'),
+  schedules: (seed: number) => simulateSchedules(seed),
 };
-const usage =
-  'usage: npm run simulate -- [raft|cluster|services|clocks|upgrades] [--seeds N] [--seed FIRST] [--until-failure], N and FIRST integers';
+const usage = `usage: npm run simulate -- [${Object.keys(scenarios).join('|')}] [--seeds N] [--seed FIRST] [--until-failure], N and FIRST integers`;
 
 const { values, positionals } = parseArgs({
   options: { seeds: { type: 'string' }, seed: { type: 'string' }, 'until-failure': { type: 'boolean' } },

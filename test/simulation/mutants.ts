@@ -2,10 +2,13 @@ import { spawnSync } from 'node:child_process';
 import { cpSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { packageRoot } from '../../src/model/package-root.js';
-import { servicesMutants, upgradesMutants } from './cluster/mutants.js';
+import { autoscalingMutants } from './cluster/autoscaling/mutants.js';
+import { canaryMutants } from './cluster/canaries/mutants.js';
+import { rebalancingMutants, schedulesMutants, servicesMutants, upgradesMutants } from './cluster/mutants.js';
+import { placementMutants } from './cluster/placement-mutants.js';
 import { raftMutants } from './raft/mutants.js';
 
-// npm run simulate:mutants -- [raft|services|upgrades] [--seeds N] [NAME…]: puts one deliberate bug after the other into a copy of the built
+// npm run simulate:mutants -- [one of `hunts`] [--seeds N] [NAME…]: puts one deliberate bug after the other into a copy of the built
 // program and runs the simulation on it. A bug that the simulation does not find is a hole in the simulation.
 
 export interface Mutant {
@@ -20,7 +23,12 @@ export interface Mutant {
 const hunts = {
   raft: { mutants: raftMutants, source: 'src/raft', seeds: 1000, scenario: 'raft' },
   services: { mutants: servicesMutants, source: 'src', seeds: 60, scenario: 'clocks' }, // the one that asks for most
+  autoscaling: { mutants: autoscalingMutants, source: 'src', seeds: 20, scenario: 'autoscaling' },
+  placement: { mutants: placementMutants, source: 'src', seeds: 100, scenario: 'placement' },
+  canaries: { mutants: canaryMutants, source: 'src', seeds: 40, scenario: 'canaries' },
   upgrades: { mutants: upgradesMutants, source: 'src', seeds: 60, scenario: 'upgrades' },
+  rebalancing: { mutants: rebalancingMutants, source: 'src', seeds: 60, scenario: 'rebalancing' },
+  schedules: { mutants: schedulesMutants, source: 'src', seeds: 5, scenario: 'schedules' },
 };
 
 const root = packageRoot();
@@ -62,7 +70,7 @@ function hunt(scenario: string, seeds: number): string | undefined {
 }
 
 const arguments_ = process.argv.slice(2);
-const kind = arguments_[0] === 'services' || arguments_[0] === 'upgrades' ? arguments_[0] : 'raft';
+const kind = Object.hasOwn(hunts, arguments_[0] ?? '') ? (arguments_[0] as keyof typeof hunts) : 'raft';
 if (arguments_[0] === kind) arguments_.shift();
 const { mutants, source, seeds: usual, scenario } = hunts[kind];
 const seedsAt = arguments_.indexOf('--seeds');

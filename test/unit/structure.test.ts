@@ -2,7 +2,15 @@ import assert from 'node:assert/strict';
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join, relative, resolve } from 'node:path';
 import { packageRoot } from '../../src/model/package-root.js';
-import { servicesMutants, upgradesMutants } from '../simulation/cluster/mutants.js';
+import { autoscalingMutants } from '../simulation/cluster/autoscaling/mutants.js';
+import { canaryMutants } from '../simulation/cluster/canaries/mutants.js';
+import {
+  rebalancingMutants,
+  schedulesMutants,
+  servicesMutants,
+  upgradesMutants,
+} from '../simulation/cluster/mutants.js';
+import { placementMutants } from '../simulation/cluster/placement-mutants.js';
 import { raftMutants } from '../simulation/raft/mutants.js';
 
 // What can be checked of the sources' structure is checked here (docs/internals/architecture.md, "Layout").
@@ -25,17 +33,32 @@ const mayImport: Record<string, readonly string[]> = {
   daemon: ['model', 'template', 'raft', 'store', 'scheduler', 'network', 'security', 'manager', 'worker', 'api'],
   lab: ['model'],
   cli: ['model', 'template', 'daemon', 'lab'],
+  dashboard: ['model', 'manager', 'api'], // in the browser: their types, and what uses nothing of Node.js
 };
 
 function sourcesBelow(folder: string): string[] {
   return readdirSync(folder, { recursive: true, encoding: 'utf8' })
-    .filter((name) => name.endsWith('.ts') && !name.startsWith('generated') && !name.includes('/generated/'))
+    .filter(
+      (name) =>
+        /\.tsx?$/.test(name) &&
+        !name.endsWith('.d.ts') &&
+        !name.startsWith('generated') &&
+        !name.includes('/generated/'),
+    )
     .map((name) => join(folder, name));
 }
 
+function sourceOf(imported: string): string {
+  const path = imported.replace(/\.js$/, '.ts');
+  return existsSync(path) ? path : `${path}x`;
+}
+
+/** The sources that a file imports. */
 function importsOf(file: string): string[] {
   const text = readFileSync(file, 'utf8');
-  return [...text.matchAll(/(?:from|import\()\s*'(\.[^']+)'/g)].map((match) => resolve(file, '..', match[1] as string));
+  return [...text.matchAll(/(?:from|import\()\s*'(\.[^']+)'/g)].map((match) =>
+    sourceOf(resolve(file, '..', match[1] as string)),
+  );
 }
 
 /** Packages that are loaded together with `files`: not those of types, nor those behind an `import()`. */
@@ -60,8 +83,7 @@ function circularImports(files: readonly string[]): string[] {
     if (isDone.get(file) === false) found.push([...path.slice(path.indexOf(file)), file].map(fromRoot).join(' → '));
     if (isDone.has(file)) return;
     isDone.set(file, false);
-    for (const target of importsOf(file)) {
-      const source = target.replace(/\.js$/, '.ts');
+    for (const source of importsOf(file)) {
       if (files.includes(source)) follow(source, [...path, file]);
     }
     isDone.set(file, true);
@@ -100,7 +122,7 @@ describe('the structure of the sources', () => {
 
   it('loads no package for a command that only the daemon needs', () => {
     const commands = files.filter((file) => fromRoot(file).startsWith('src/cli/'));
-    assert.deepEqual([...packagesLoadedBy(commands)].sort(), ['commander', 'protobufjs', 'yaml']); // the last two for stacks
+    assert.deepEqual([...packagesLoadedBy(commands)].sort(), ['commander', 'croner', 'protobufjs', 'yaml']); // all but the first for stacks
   });
 
   it('has no circle of imports', () => {
@@ -119,7 +141,13 @@ describe('the structure of the sources', () => {
   });
 
   it('keeps time, chance and I/O out of the pure parts', () => {
-    const pure = ['src/scheduler/', 'src/raft/core/', 'src/manager/reconcile/', 'src/manager/controllers/'];
+    const pure = [
+      'src/scheduler/',
+      'src/raft/core/',
+      'src/manager/reconcile/',
+      'src/manager/autoscaling/',
+      'src/manager/controllers/',
+    ];
     const reached =
       /Date\.now|new Date\(\)|Math\.random|setTimeout|setInterval|performance\.now|from 'node:(fs|net|http|child_process|crypto)/;
     const wrong = files.filter(
@@ -144,7 +172,12 @@ describe('the structure of the sources', () => {
     const all = [
       ...raftMutants.map((one) => ({ ...one, file: `raft/${one.file}` })),
       ...servicesMutants,
+      ...canaryMutants,
+      ...autoscalingMutants,
+      ...placementMutants,
       ...upgradesMutants,
+      ...schedulesMutants,
+      ...rebalancingMutants,
     ];
     const places = ({ file, find }: (typeof all)[number]) =>
       readFileSync(join(root, 'dist/src', file), 'utf8').split(find).length - 1;
@@ -161,7 +194,7 @@ describe('the structure of the sources', () => {
 
   it('has no source that nothing imports', () => {
     const everywhere = [...files, ...['test', 'bench', 'deploy'].flatMap((folder) => sourcesBelow(join(root, folder)))];
-    const imported = new Set(everywhere.flatMap(importsOf).map((path) => path.replace(/\.js$/, '.ts')));
+    const imported = new Set(everywhere.flatMap(importsOf));
     // started by path, not imported
     const programs = [
       'cli/main',
@@ -170,6 +203,7 @@ describe('the structure of the sources', () => {
       'lab/http-client',
       'network/dns/interim-program',
     ].map((name) => `src/${name}.ts`);
+    programs.push('src/dashboard/main.tsx');
     const dead = files.filter((file) => !imported.has(file)).map((file) => relative(root, file));
     assert.deepEqual(
       dead.filter((file) => !programs.includes(file)),

@@ -2,6 +2,7 @@ import type http from 'node:http';
 import type { IncomingMessage } from 'node:http';
 import { pipeline } from 'node:stream/promises';
 import { ShoalError } from '../../model/errors.js';
+import { authorizeEngineRequest } from '../access/permissions.js';
 import type { Api, RequestContext } from '../http/request-context.js';
 import { setEngineHeaders, waitForDrain } from '../http/response.js';
 import {
@@ -41,6 +42,7 @@ export async function proxyRequest(
   body?: Buffer,
 ): Promise<void> {
   const { request, response, closed: over } = context;
+  authorizeEngineRequest(context.caller, request.method ?? 'GET', context.path);
   const path = await engineRequestTarget(context, engine.version);
   setEngineHeaders(response, api.engines.local.version.lastPing); // of the first request, they are known only now
   const headers: http.OutgoingHttpHeaders = forwardedHeaders(request);

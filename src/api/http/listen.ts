@@ -4,11 +4,15 @@ import net from 'node:net';
 import type { Logger } from 'winston';
 import { ShoalError } from '../../model/errors.js';
 
-/** PEM. With `ca` only clients are served that show a certificate from it. */
+/** PEM. With `ca` only clients are served that show a certificate from it, with `needsToken` those that have an access token. */
 export interface ApiTLS {
   ca?: string;
+  needsToken?: boolean;
+  /** '' until `onRenewal` calls back. */
   cert: string;
   key: string;
+  /** Calls back with each certificate that replaces the one before. */
+  onRenewal?(call: (renewed: { cert: string; key: string }) => void): void;
 }
 
 /** A unix socket, of this group: where this process may not give it to the group it stays its owner's, unless it must have it. */

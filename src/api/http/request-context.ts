@@ -1,8 +1,12 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
+import type { Duplex } from 'node:stream';
 import { ShoalError } from '../../model/errors.js';
 import type { Runtime } from '../../model/runtime.js';
 import { parseUnsignedInteger } from '../../model/unsigned-integer.js';
+import type { AccessControl } from '../access/access-control.js';
+import type { Caller } from '../access/caller.js';
 import type { Backend, ManagerBackend } from '../backend.js';
+import type { ReplicaHistory } from '../dashboard/replica-history.js';
 import type { EngineRouter } from '../engine/engine-router.js';
 import type { MetricsRegistry } from '../metrics/metrics-registry.js';
 import type { Monitoring } from '../metrics/monitoring.js';
@@ -16,17 +20,21 @@ export interface Api extends Runtime {
   backend: Backend;
   engines: EngineRouter;
   events: EventLog;
+  replicas: ReplicaHistory;
   limits: ApiLimits;
   /** See ApiServerOptions. */
   answerCommand(args: readonly string[]): Promise<string | undefined>;
   metrics: MetricsRegistry;
   monitoring: Monitoring;
+  access: AccessControl;
 }
 
 /** One request and its response. */
 export interface RequestContext {
   request: IncomingMessage;
   response: ServerResponse;
+  /** Known once the request was admitted. */
+  caller: Caller;
   /** Aborted once the response is complete or the client has disconnected. Everything that a response uses must end with it. */
   closed: AbortSignal;
   /** Minor of the API version that the client speaks: 47 for v1.47. */
@@ -38,6 +46,8 @@ export interface RequestContext {
   query: URLSearchParams;
   /** Decoded path parameters, by their name in the route's pattern. */
   params: Readonly<Record<string, string>>;
+  /** Of a request that offers another protocol: the connection, and what was received after the request. */
+  upgrade?: { socket: Duplex; head: Buffer };
 }
 
 export type Handler = (api: Api, context: RequestContext) => Promise<void>;

@@ -12,12 +12,13 @@ export interface Route {
 }
 
 export interface RouteMatch {
+  pattern: string;
   handle: Handler;
   supportsDryRun: boolean;
   params: Readonly<Record<string, string>>;
 }
 
-/** Top-level paths that are the cluster's. They never reach the engine, whose own swarm mode must stay off. */
+/** Top-level paths that are the cluster's. They never reach the engine, which may still be in a Swarm of its own. */
 const clusterPaths: ReadonlySet<string> = new Set(['swarm', 'nodes', 'services', 'tasks', 'secrets', 'configs']);
 
 /** Finds the handler of a path (percent-encoded, without version); undefined if the request is for the engine. */
@@ -34,7 +35,9 @@ export class Router {
     for (const route of this.routes) {
       if (route.method !== method || route.segments.length !== segments.length) continue;
       const params = matchSegments(route.segments, segments);
-      if (params !== undefined) return { handle: route.handle, supportsDryRun: route.supportsDryRun === true, params };
+      if (params === undefined) continue;
+      const { pattern, handle, supportsDryRun = false } = route;
+      return { pattern, handle, supportsDryRun, params };
     }
     if (clusterPaths.has(segments[0] ?? '')) throw new ShoalError('not-found', 'page not found');
     return undefined;

@@ -1,11 +1,13 @@
 import { X509Certificate } from 'node:crypto';
+import { observedRun } from '../../manager/schedules/observed-run.js';
 import { yieldToEventLoop } from '../../model/async/yield-to-event-loop.js';
 import { featureLevelOf, shoalVersionOf } from '../../model/feature-level.js';
 import { contains, familyOf, lastAddress, looksLikeIPv6 } from '../../model/network/ip.js';
 import { subnetsOf } from '../../model/network/subnets.js';
 import { nodeDisplayName } from '../../model/node/node-names.js';
+import { scalePolicyOf } from '../../model/service/scaling/scale-policy.js';
 import { isFinal, taskStates } from '../../model/task/task-states.js';
-import type { Network, Task } from '../../model/types.js';
+import type { Network, Service, Task } from '../../model/types.js';
 import type { View } from '../../store/view.js';
 import type { LastBackup, ManagerBackend } from '../backend.js';
 import { countServiceTasks } from '../services/service-status.js';
@@ -121,10 +123,20 @@ async function addServices(scrape: Scrape, view: View, addresses: Map<string, nu
   for (const service of [...view.list('Service')]) {
     const name = { service: service.Spec?.Name ?? '' };
     const { RunningTasks, DesiredTasks, CompletedTasks } = countServiceTasks(view, service);
+    if (service.CanaryStatus)
+      scrape.add('shoal_service_canary_state', 1, { ...name, state: service.CanaryStatus.State });
     const total = service.Spec?.Mode?.ReplicatedJob?.TotalCompletions ?? Number.POSITIVE_INFINITY;
-    const remaining = Math.max(0, total - CompletedTasks); // a job that is done is to have none
+    const runs = service.ScheduleStatus?.Runs.map((run) => observedRun(service, run, view.tasksOfService(service.ID)));
+    const isBetweenRuns = runs?.every(({ State }) => State !== 'running') ?? false;
+    const remaining = isBetweenRuns ? 0 : Math.max(0, total - CompletedTasks); // a job that is done is to have none
+    if (runs !== undefined) {
+      const lastRun = runs.findLast(({ State }) => State !== 'running' && State !== 'skipped')?.State ?? '';
+      const hasFailed = lastRun === 'failed' || lastRun === 'missed' || failsAgainAndAgain(view, service);
+      scrape.add('shoal_service_last_run_failed', hasFailed ? 1 : 0, name);
+    }
     scrape.add('shoal_service_desired_replicas', Math.min(DesiredTasks, remaining), name);
     scrape.add('shoal_service_running_replicas', RunningTasks, name);
+    addAutoscaling(scrape, service);
     const state = service.UpdateStatus?.State ?? '';
     if (state !== '') scrape.add('shoal_service_update_state', 1, { ...name, state });
     for (const { NetworkID, Addr } of service.Endpoint?.VirtualIPs ?? []) {
@@ -135,6 +147,23 @@ async function addServices(scrape: Scrape, view: View, addresses: Map<string, nu
     counted = 0;
     await yieldToEventLoop();
   }
+}
+
+function addAutoscaling(scrape: Scrape, { Spec, ScaleStatus }: Service): void {
+  const policy = scalePolicyOf(Spec);
+  if (policy === undefined) return;
+  const service = Spec?.Name ?? '';
+  scrape.add('shoal_service_min_replicas', policy.min, { service });
+  scrape.add('shoal_service_max_replicas', policy.max, { service });
+  if (ScaleStatus !== null) scrape.add('shoal_service_scale_state', 1, { service, state: ScaleStatus.State });
+}
+
+/** Whether tasks of the job's current iteration have failed three times: with the default restart policy such a run never ends. */
+function failsAgainAndAgain(view: View, { ID, JobStatus }: Service): boolean {
+  const tasks = [...view.tasksOfService(ID)].filter(
+    ({ JobIteration, Status }) => JobIteration?.Index === JobStatus?.JobIteration?.Index && Status?.State === 'failed',
+  );
+  return tasks.length >= 3;
 }
 
 /** The IPv4 addresses that a network has for services and tasks. */

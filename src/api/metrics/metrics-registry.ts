@@ -69,11 +69,11 @@ class RegisteredMetrics implements PartMetrics {
 }
 
 function registerMetric(registry: Registry, name: string, description: MetricDescription): RegisteredMetric {
-  const { type, help, labels = [], initial = [] } = description;
+  const { type, help, labels = [], initial = [], buckets } = description;
   const options = { name, help, labelNames: labels, registers: [registry] };
   const limit = new SeriesLimit(description);
   if (type === 'histogram') {
-    const histogram = new Histogram(options); // its default buckets are Docker's, too
+    const histogram = new Histogram({ ...options, ...(buckets && { buckets: [...buckets] }) }); // its default buckets are Docker's, too
     for (const series of initial) histogram.zero(series);
     return {
       limit,

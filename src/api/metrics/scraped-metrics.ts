@@ -66,8 +66,23 @@ export const scrapedMetrics = {
   shoal_root_certificate_remaining_days: gauge("Days until the cluster's root certificate ends"),
   shoal_service_desired_replicas: ofService('Tasks that a service is to have'),
   shoal_service_running_replicas: ofService('Tasks of a service that run, without those on lost nodes'),
+  shoal_service_last_run_failed: ofService(
+    'Whether the last run of a service with a schedule failed or was missed, or the present one has failed three times',
+  ),
+  shoal_service_min_replicas: ofService('The fewest replicas that autoscaling may give a service'),
+  shoal_service_max_replicas: ofService('The most replicas that autoscaling may give a service'),
+  shoal_service_scale_state: gauge(
+    'Autoscaled services by their state: active, idle, at-maximum or unmeasured',
+    ['service', 'state'],
+    ['service'],
+  ),
   shoal_service_update_state: gauge(
     'Services by the state of their last update; none for a service that was never updated',
+    ['service', 'state'],
+    ['service'],
+  ),
+  shoal_service_canary_state: gauge(
+    'Services that have had canaries, by the state of the last ones',
     ['service', 'state'],
     ['service'],
   ),

@@ -1,8 +1,9 @@
 import { Limiter } from '../../model/async/limiter.js';
 import { labelNames } from '../../worker/container/labels.js';
+import { type ControlGroups, controlGroupsOf, readUsage, type TaskUsage } from '../../worker/usage/cgroup-usage.js';
+import { usageFromStats } from '../../worker/usage/engine-stats.js';
 import { getJSON } from '../engine/engine-request.js';
 import type { EngineRouter } from '../engine/engine-router.js';
-import { type ControlGroups, controlGroupsOf, readUsage, type TaskUsage } from './cgroup-usage.js';
 import type { Scrape } from './scrape.js';
 import { seriesMax } from './series-limit.js';
 
@@ -13,12 +14,6 @@ const requests_max = 8;
 interface ListedContainer {
   Id: string;
   Labels?: Readonly<Record<string, string>>;
-}
-
-/** The fields of `GET /containers/ID/stats` that are used; the memory's differ between versions of control groups. */
-interface ContainerStats {
-  cpu_stats?: { cpu_usage?: { total_usage?: number } };
-  memory_stats?: { usage?: number; stats?: { inactive_file?: number; total_inactive_file?: number } };
 }
 
 type Query = <T>(path: string) => Promise<T | undefined>;
@@ -68,15 +63,7 @@ export class TaskUsageReader {
     }
     const groups = this.groups.get(id);
     return (
-      (groups && readUsage(groups)) ?? usageFrom(await query(`/containers/${id}/stats?stream=false&one-shot=true`))
+      (groups && readUsage(groups)) ?? usageFromStats(await query(`/containers/${id}/stats?stream=false&one-shot=true`))
     );
   }
-}
-
-function usageFrom(stats: ContainerStats | undefined): TaskUsage | undefined {
-  const cpu_ns = stats?.cpu_stats?.cpu_usage?.total_usage;
-  const { usage: used_bytes, stats: details } = stats?.memory_stats ?? {};
-  if (cpu_ns === undefined || used_bytes === undefined) return undefined; // the container has just ended
-  const cache_bytes = details?.inactive_file ?? details?.total_inactive_file ?? 0;
-  return { cpu_seconds: cpu_ns / 1e9, memory_bytes: Math.max(0, used_bytes - cache_bytes) };
 }

@@ -4,10 +4,11 @@ import { ShoalError } from '../../model/errors.js';
 import { newID } from '../../model/ids.js';
 import { encryptionUnsupportedReason, requestsEncryption } from '../../model/network/encrypted-networks.js';
 import { checkTunnelOverlap } from '../../model/network/tunnel-subnet.js';
-import type { Network, NetworkSpec } from '../../model/types.js';
+import type { IPAMOptions, Network, NetworkInit, NetworkSpec } from '../../model/types.js';
 import { validateNetworkSpec } from '../../model/validate/network.js';
 import type { View } from '../../store/view.js';
 import { networkLabel } from '../../worker/networks/network-labels.js';
+import { wholeView } from '../access/visible-view.js';
 import type { ManagerBackend } from '../backend.js';
 import { getJSON } from '../engine/engine-request.js';
 import { engineRequestTarget, proxyRequest } from '../engine/proxy.js';
@@ -30,7 +31,7 @@ import { isNetworkInUse, pruneNetworks } from './prune.js';
 
 /**
  * Lists the cluster's networks together with those of the node's engine. The engine's bridges for cluster networks, which have our label, are never
- * shown as networks of their own.
+ * shown as networks of their own. Callers who are limited to stacks get nothing of the engine's: it does not know whose its networks and containers are.
  */
 export const networkRoutes: readonly Route[] = [
   { method: 'GET', pattern: '/networks', handle: list },
@@ -46,6 +47,7 @@ const attemptsMax = 5;
 
 interface EngineNetwork {
   Id?: unknown;
+  Scope?: unknown;
   Labels?: Record<string, string> | null;
   Containers?: unknown;
 }
@@ -60,24 +62,12 @@ async function create(api: Api, context: RequestContext): Promise<void> {
   const ID = newID(api.random);
   let Warning = '';
   for (let left = attemptsMax; ; left--) {
-    const view = await manager.read();
-    if (view.byName('Network', spec.Name) !== undefined) {
-      throw new ShoalError('name-conflict', `network with name ${spec.Name} already exists`);
-    }
-    checkEncryption(spec, view);
-    checkTunnelOverlap('IPAM.Config', spec.IPAMOptions?.Configs ?? [], view.cluster());
-    const IPAMOptions = allocateSubnets(spec, view);
-    if (typeof IPAMOptions === 'number') {
-      throw new ShoalError(
-        'invalid-argument',
-        `could not find an available, non-overlapping IPv${IPAMOptions} address pool among the defaults to assign to the network: overlay networks and the nodes' hosts use all of them; request a subnet with IPAM.Config (--subnet)`,
-      );
-    }
+    const view = wholeView(await manager.read()); // subnets of other stacks are taken, too
+    const network = newNetwork(view, ID, spec);
+    const { IPAMOptions } = network;
     Warning = hostOverlapWarning(IPAMOptions, view.list('Node'));
     try {
-      await propose(api, manager, [
-        { Action: 'create', ID, Network: { ID, Spec: spec, DriverState: { Name: 'overlay' }, IPAMOptions } },
-      ]);
+      await propose(api, manager, [{ Action: 'create', ID, Network: network }]);
       break;
     } catch (error) {
       const isTaken = error instanceof ShoalError && error.code === 'out-of-sequence';
@@ -88,6 +78,23 @@ async function create(api: Api, context: RequestContext): Promise<void> {
     }
   }
   sendJSON(context, 201, { Id: ID, Warning });
+}
+
+/** The object of a new network, with its subnets. Throws when the cluster cannot have it. */
+export function newNetwork(view: View, ID: string, spec: NetworkSpec): NetworkInit & { IPAMOptions: IPAMOptions } {
+  if (view.byName('Network', spec.Name) !== undefined) {
+    throw new ShoalError('name-conflict', `network with name ${spec.Name} already exists`);
+  }
+  checkEncryption(spec, view);
+  checkTunnelOverlap('IPAM.Config', spec.IPAMOptions?.Configs ?? [], view.cluster());
+  const IPAMOptions = allocateSubnets(spec, view);
+  if (typeof IPAMOptions === 'number') {
+    throw new ShoalError(
+      'invalid-argument',
+      `could not find an available, non-overlapping IPv${IPAMOptions} address pool among the defaults to assign to the network: overlay networks and the nodes' hosts use all of them; request a subnet with IPAM.Config (--subnet)`,
+    );
+  }
+  return { ID, Spec: spec, DriverState: { Name: 'overlay' }, IPAMOptions };
 }
 
 /** Rejects an encrypted network if no node supports it: its tasks would stay pending. */
@@ -116,9 +123,12 @@ function parseBody(body: Buffer): unknown {
 
 async function list(api: Api, context: RequestContext): Promise<void> {
   const filters = parseFilters(context, ['dangling', 'driver', 'id', 'label', 'name', 'scope', 'type']);
+  const manager = api.backend.manager();
+  if (manager !== undefined && context.caller.stack !== '') {
+    return sendJSON(context, 200, await listClusterNetworks(manager, filters, context));
+  }
   const { local: own } = api.engines;
   const { response, body } = await getJSON(own.keepAlive, await engineRequestTarget(context, own.version));
-  const manager = api.backend.manager();
   if (response.statusCode !== 200 || !Array.isArray(body)) {
     return sendJSON(context, response.statusCode ?? 502, body);
   }
@@ -138,10 +148,22 @@ async function list(api: Api, context: RequestContext): Promise<void> {
       once.map(({ network }) => network),
     );
   }
-  const local = (body as EngineNetwork[]).filter((network) => clusterNetworkID(network) === undefined);
+  // Those of the engine's own Swarm, which may run beside this cluster, cannot be used here, and may have the same names.
+  const local = (body as EngineNetwork[]).filter(
+    (network) => clusterNetworkID(network) === undefined && network.Scope !== 'swarm',
+  );
+  sendJSON(context, 200, [...local, ...(await listClusterNetworks(manager, filters, context))]);
+}
+
+async function listClusterNetworks(
+  manager: ManagerBackend,
+  filters: Filters,
+  { minor }: RequestContext,
+): Promise<Record<string, unknown>[]> {
   const view = await manager.read();
-  const cluster = [...view.list('Network')].filter((network) => matches(network, filters, view));
-  sendJSON(context, 200, [...local, ...cluster.map((network) => networkToJSON(network, context.minor))]);
+  const all = wholeView(view); // a network that only other stacks use is in use
+  const found = [...view.list('Network')].filter((network) => matches(network, filters, all));
+  return found.map((network) => networkToJSON(network, minor));
 }
 
 /** The cluster's id for an engine network that is the bridge of a cluster network. */
@@ -169,7 +191,7 @@ async function inspect(api: Api, context: RequestContext): Promise<void> {
   const found = scope === 'local' ? undefined : await findClusterNetwork(api, context);
   if (found === undefined) return inspectLocal(api, context);
   const { network, view } = found;
-  const containers = await localContainersOn(api, network);
+  const containers = context.caller.stack === '' ? await localContainersOn(api, network) : null;
   const shown = networkToJSON(network, context.minor, containers);
   if (booleanParameter(context, 'verbose'))
     return sendJSON(context, 200, { ...shown, ...verboseNetworkJSON(network, view) });

@@ -1,4 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
+import { checkOperations } from '../../manager/dry-run/cluster-simulation.js';
 import { previewChange } from '../../manager/dry-run/preview.js';
 import type { MessageName, MessageTypes } from '../../model/encoding/codec.js';
 import { complete } from '../../model/encoding/codec.js';
@@ -6,6 +7,8 @@ import { stringifyJSON } from '../../model/encoding/exact-json.js';
 import { toJSON } from '../../model/encoding/message-json.js';
 import { ShoalError } from '../../model/errors.js';
 import type { OperationInit, PreviewChange } from '../../model/types.js';
+import { authorizeChange } from '../access/change-rules.js';
+import { wholeView, withoutHiddenNames } from '../access/visible-view.js';
 import type { ManagerBackend } from '../backend.js';
 import { type Api, booleanParameter, type RequestContext } from '../http/request-context.js';
 import { sendJSON } from '../http/response.js';
@@ -21,7 +24,7 @@ export function rejectUnsupportedDryRun(context: RequestContext, supportsDryRun:
   if (supportsDryRun || readOnlyMethods.has(method) || !isDryRun(context)) return;
   throw new ShoalError(
     'invalid-argument',
-    `${method} ${context.path} does not support dryRun; supported: creating, updating and removing a service, and updating a node, secret or config`,
+    `${method} ${context.path} does not support dryRun; supported: creating, updating and removing a service, updating a node, secret, config or the swarm, and importing a swarm`,
   );
 }
 
@@ -35,7 +38,16 @@ export async function sendDryRun(
   operations: readonly OperationInit[],
   changes: readonly PreviewChange[] = [],
 ): Promise<void> {
-  const found = await previewChange(await manager.read(), operations, api.clock.now(), api.random);
+  authorizeChange(context.caller, manager.view, operations);
+  const view = await manager.read();
+  if (context.caller.stack !== '') {
+    try {
+      checkOperations(wholeView(view), operations, api.clock.now()); // others may have the name, or the port
+    } catch (thrown) {
+      throw withoutHiddenNames(view, thrown);
+    }
+  }
+  const found = await previewChange(view, operations, api.clock.now(), api.random);
   sendJSON(context, 200, toJSON('Preview', complete('Preview', { ...found, Changes: changes })));
 }
 

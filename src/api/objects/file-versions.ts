@@ -5,6 +5,7 @@ import type { Random } from '../../model/random.js';
 import { stackLabel } from '../../model/service/stack-label.js';
 import type { Config, ConfigSpec, OperationInit, Secret, SecretSpec } from '../../model/types.js';
 import type { View } from '../../store/view.js';
+import { wholeView } from '../access/visible-view.js';
 import type { ManagerBackend } from '../backend.js';
 import type { Api } from '../http/request-context.js';
 import { propose } from './propose.js';
@@ -39,7 +40,7 @@ export function newVersion(
   file: StoredFile,
   spec: SecretSpec | ConfigSpec,
 ): OperationInit[] {
-  const suffix = `.${Math.max(0, ...earlierVersions(view, kind, spec.Name).map(versionNumber)) + 1}`;
+  const suffix = `.${Math.max(0, ...earlierVersions(wholeView(view), kind, spec.Name).map(versionNumber)) + 1}`;
   const Name = `${spec.Name.slice(0, nameLength_max - suffix.length)}${suffix}`;
   const Labels = { ...file.Spec?.Labels, [versionOfLabel]: spec.Name };
   const earlier = complete(kind, { ...file, Spec: { ...file.Spec, Name, Labels } });

@@ -1,3 +1,4 @@
+import { volumesOfNode } from '../../manager/reconcile/placement/volumes.js';
 import { complete } from '../../model/encoding/codec.js';
 import { fromJSON, toJSON } from '../../model/encoding/message-json.js';
 import type { Node, OperationInit } from '../../model/types.js';
@@ -85,7 +86,15 @@ async function update(api: Api, context: RequestContext): Promise<void> {
 
 async function remove(api: Api, context: RequestContext): Promise<void> {
   const manager = requireManager(api);
-  const node = resolveReference(await manager.read(), 'Node', context.params.id!);
+  const view = await manager.read();
+  const node = resolveReference(view, 'Node', context.params.id!);
+  const name = node.Description?.Hostname || node.ID;
+  const Warnings = [...volumesOfNode(view, node.ID)].map(
+    ([volume, services]) =>
+      `the volume ${volume} of ${services.join(', ')} stays behind on ${name}: other nodes start with an empty one`,
+  );
   await manager.removeNode(node, booleanParameter(context, 'force'));
-  sendEmpty(context, 200);
+  // Docker answers without a body.
+  if (Warnings.length > 0) sendJSON(context, 200, { Warnings });
+  else sendEmpty(context, 200);
 }

@@ -10,7 +10,7 @@ type ReferencedKind = Exclude<keyof ObjectTypes, 'Cluster' | 'VolumeLocation'>;
 export function resolveReference<K extends ReferencedKind>(view: View, kind: K, reference: string): ObjectTypes[K] {
   const exact = view.get(kind, reference);
   if (exact !== undefined) return exact;
-  const word = kind.toLowerCase();
+  const word = kind === 'AccessToken' ? 'access token' : kind.toLowerCase();
   let matches = findByName(view, kind, reference);
   if (matches.length === 0) {
     matches = [...view.list(kind)].filter((one) => one.ID.startsWith(reference));

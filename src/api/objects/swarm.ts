@@ -18,13 +18,14 @@ import {
 } from '../http/request-context.js';
 import { sendEmpty, sendJSON } from '../http/response.js';
 import type { Route } from '../http/router.js';
+import { isDryRun, sendDryRun, specChanges } from './dry-run.js';
 
 export const swarmRoutes: readonly Route[] = [
   { method: 'GET', pattern: '/swarm', handle: inspect },
   { method: 'POST', pattern: '/swarm/init', handle: init },
   { method: 'POST', pattern: '/swarm/join', handle: join },
   { method: 'POST', pattern: '/swarm/leave', handle: leave },
-  { method: 'POST', pattern: '/swarm/update', handle: update },
+  { method: 'POST', pattern: '/swarm/update', handle: update, supportsDryRun: true },
   { method: 'GET', pattern: '/swarm/unlockkey', handle: unlockKey },
   { method: 'POST', pattern: '/swarm/unlock', handle: unlock },
 ];
@@ -175,6 +176,14 @@ async function update(api: Api, context: RequestContext): Promise<void> {
   // What was allowed once is no reason to refuse another change.
   if (spec.Labels[tunnelSubnetLabel] !== current?.Labels[tunnelSubnetLabel]) {
     checkTunnelSubnetFree(spec, (subnet) => tunnelCollision(subnet, view));
+  }
+  if (isDryRun(context)) {
+    if (Object.values(rotate).includes(true))
+      throw new ShoalError('invalid-argument', 'dryRun: new tokens and keys cannot be foreseen');
+    const cluster = view.cluster()!;
+    const Cluster = { ...cluster, Spec: spec };
+    const operation = { Action: 'update', ID: cluster.ID, ExpectedVersion: version, Cluster };
+    return sendDryRun(api, context, manager, [operation], specChanges('SwarmSpec', current, spec));
   }
   await manager.updateSwarm({ version, spec, rotate });
   sendEmpty(context, 200);

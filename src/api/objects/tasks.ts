@@ -10,11 +10,13 @@ import { type Filters, parseFilters } from '../http/filters.js';
 import { type Api, type RequestContext, requireManager } from '../http/request-context.js';
 import { sendJSON, sendJSONList } from '../http/response.js';
 import type { Route } from '../http/router.js';
+import { stopReplacedTask } from '../import/takeover.js';
 import { resolveReference } from './resolve-reference.js';
 
 export const taskRoutes: readonly Route[] = [
   { method: 'GET', pattern: '/tasks', handle: list },
   { method: 'GET', pattern: '/tasks/{id}', handle: inspect },
+  { method: 'POST', pattern: '/shoal/tasks/{id}/stop', handle: stopReplacedTask },
 ];
 
 async function list(api: Api, context: RequestContext): Promise<void> {

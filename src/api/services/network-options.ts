@@ -7,6 +7,7 @@ import { isFinal } from '../../model/task/task-states.js';
 import type { Network, NetworkAttachmentConfig, ServiceSpec } from '../../model/types.js';
 import { fail, quotedValue } from '../../model/validate/check.js';
 import type { View } from '../../store/view.js';
+import { wholeView } from '../access/visible-view.js';
 import { findNetwork } from './spec-references.js';
 
 /**
@@ -42,7 +43,9 @@ function checkAddress(view: View, where: string, network: Network, text: string,
   const subnet = subnetsOf(network).find(({ block }) => contains(block, address));
   if (subnet === undefined) fail(where, `${text} is not in a subnet of network ${name}`);
   if (subnet.reserved.has(address)) fail(where, `${text} is reserved in network ${name}`);
-  const owner = ownerOf(view, network.ID, address, serviceID);
+  const all = wholeView(view);
+  const isTaken = ownerOf(all, network.ID, address, serviceID) !== undefined;
+  const owner = ownerOf(view, network.ID, address, serviceID) ?? (isTaken ? 'another stack' : undefined);
   if (owner !== undefined) {
     throw new ShoalError(
       'invalid-argument',

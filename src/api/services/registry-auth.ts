@@ -1,5 +1,7 @@
 import { ShoalError } from '../../model/errors.js';
-import type { Service } from '../../model/types.js';
+import { openCanariesOf } from '../../model/service/canaries/canary-status.js';
+import { registryOf } from '../../model/service/image-name.js';
+import type { Service, ServiceSpec } from '../../model/types.js';
 import type { RequestContext } from '../http/request-context.js';
 
 /**
@@ -19,11 +21,13 @@ export function receivedRegistryAuth({ request }: RequestContext): string {
 
 /**
  * The registry credentials of an updated service: those sent with the update, else, depending on `registryAuthFrom`, those of the current or of the
- * previous spec. Throws `invalid-argument` with Docker's message.
+ * previous spec. For callers who are no admins, a login that others have stored stays with its registry: they could name one that records it. Throws
+ * `invalid-argument` with Docker's message.
  */
 export function updatedRegistryAuth(
   context: RequestContext,
   current: Service,
+  next: ServiceSpec,
 ): Pick<Service, 'RegistryAuth' | 'PreviousRegistryAuth'> {
   const from = context.query.get('registryAuthFrom') ?? '';
   if (!['', 'spec', 'previous-spec'].includes(from)) {
@@ -32,6 +36,15 @@ export function updatedRegistryAuth(
   if (from === 'previous-spec' && !current.PreviousSpec) {
     throw new ShoalError('failed-precondition', 'service does not have a previous spec (registryAuthFrom)');
   }
-  const kept = from === 'previous-spec' ? current.PreviousRegistryAuth : current.RegistryAuth;
-  return { RegistryAuth: receivedRegistryAuth(context) || kept, PreviousRegistryAuth: current.RegistryAuth };
+  const [kept, keptFor] =
+    from === 'previous-spec'
+      ? [current.PreviousRegistryAuth, current.PreviousSpec]
+      : [current.RegistryAuth, current.Spec];
+  const mayKeep = context.caller.role === 'admin' || registryOfService(next) === registryOfService(keptFor);
+  return {
+    RegistryAuth: receivedRegistryAuth(context) || (mayKeep ? kept : ''),
+    PreviousRegistryAuth: openCanariesOf(current) ? current.PreviousRegistryAuth : current.RegistryAuth,
+  };
 }
+
+const registryOfService = (spec: ServiceSpec | null) => registryOf(spec?.TaskTemplate?.ContainerSpec?.Image ?? '');

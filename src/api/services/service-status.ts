@@ -1,6 +1,8 @@
+import { preemptorOf } from '../../manager/reconcile/placement/priorities.js';
+import { isBeingMoved } from '../../manager/reconcile/placement/rebalancing.js';
 import { isJob } from '../../model/service/service-mode.js';
 import { stateOrder } from '../../model/task/task-states.js';
-import type { Service, ServiceStatus, Task } from '../../model/types.js';
+import type { PlacementStatus, Service, ServiceStatus, Task } from '../../model/types.js';
 import type { View } from '../../store/view.js';
 
 /** The numbers of running and desired tasks of a service, for `service ls` (swarmkit controlapi ListServiceStatuses). */
@@ -31,4 +33,14 @@ function desiredTasks({ Spec }: Service): number | undefined {
   const { Replicated, ReplicatedJob } = Spec?.Mode ?? {};
   if (Replicated) return Replicated.Replicas ?? 1;
   return ReplicatedJob ? ReplicatedJob.MaxConcurrent || (ReplicatedJob.TotalCompletions ?? 1) : undefined;
+}
+
+/** Which tasks the cluster is moving, or has stopped for others; null if none. */
+export function placementStatusOf(view: View, service: Service): PlacementStatus | null {
+  const [Moving, Preempted]: [string[], string[]] = [[], []];
+  for (const task of view.tasksOfService(service.ID)) {
+    if (isBeingMoved(task) && isRunning(view, task)) Moving.push(task.Name);
+    if (task.NodeID === '' && preemptorOf(view, task)) Preempted.push(task.Name);
+  }
+  return Moving.length + Preempted.length === 0 ? null : { Moving, Preempted };
 }

@@ -1,13 +1,17 @@
 import { giveUpVolumes } from '../../manager/reconcile/placement/volumes.js';
+import { updateIfUnchanged } from '../../manager/replicated-store/optimistic-updates.js';
 import { timestamp } from '../../model/async/clock.js';
 import { complete } from '../../model/encoding/codec.js';
 import { fromJSON, toJSON } from '../../model/encoding/message-json.js';
 import { ShoalError } from '../../model/errors.js';
 import { newID } from '../../model/ids.js';
+import { isUpToDate } from '../../model/service/background-writes.js';
 import { ignoredOptionWarnings } from '../../model/service/engine-requirements.js';
+import { placementWarnings } from '../../model/service/placement-labels.js';
+import { replicasOf, scaledTo } from '../../model/service/scaling/scale-policy.js';
 import { isJob, serviceMode } from '../../model/service/service-mode.js';
 import { withEffectiveDefaults, withStoredDefaults } from '../../model/service/spec-defaults.js';
-import type { JobStatus, OperationInit, Service, ServiceInit, ServiceSpec } from '../../model/types.js';
+import type { OperationInit, Service, ServiceInit, ServiceSpec } from '../../model/types.js';
 import { validateServiceSpec } from '../../model/validate/service.js';
 import type { View } from '../../store/view.js';
 import { validateTemplates } from '../../template/index.js';
@@ -23,16 +27,20 @@ import {
 } from '../http/request-context.js';
 import { sendEmpty, sendJSON, sendJSONList } from '../http/response.js';
 import type { Route } from '../http/router.js';
+import { keepTakeoverLimit } from '../import/takeover.js';
 import { isDryRun, sendDryRun, specChanges } from '../objects/dry-run.js';
 import { outOfSequenceError, propose } from '../objects/propose.js';
 import { resolveReference } from '../objects/resolve-reference.js';
+import { keptReplicasWarnings, withKeptReplicas } from './autoscaled-services.js';
 import { generateServiceName } from './name-generator.js';
 import { applyNetworkOptions } from './network-options.js';
 import { receivedRegistryAuth, updatedRegistryAuth } from './registry-auth.js';
-import { countServiceTasks } from './service-status.js';
+import { changesSchedule, statusOfNewJob, withNextIteration, withScheduleStatus } from './scheduled-jobs.js';
+import { countServiceTasks, placementStatusOf } from './service-status.js';
 import { specForVersion } from './spec-for-version.js';
 import { rejectLocalNetworks, resolveSpecReferences } from './spec-references.js';
 import { withStackDefaults } from './stack-defaults.js';
+import { mayHaveMetBackgroundWrite, rollbackTarget } from './update-control.js';
 
 /** Attempts when a referenced secret or config is removed concurrently, or a generated name is taken. */
 const attemptsMax = 5;
@@ -60,18 +68,22 @@ async function list(api: Api, context: RequestContext): Promise<void> {
     found.push(service);
   }
   await sendJSONList(context, found, (service) =>
-    toJSON('Service', { ...service, ServiceStatus: withStatus ? countServiceTasks(view, service) : null }),
+    toJSON('Service', {
+      ...withScheduleStatus(api, view, service),
+      ServiceStatus: withStatus ? countServiceTasks(view, service) : null,
+    }),
   );
 }
 
 async function inspect(api: Api, context: RequestContext): Promise<void> {
   const manager = requireManager(api);
-  const service = resolveReference(await manager.read(), 'Service', context.params.id!);
+  const view = await manager.read();
+  const service = withScheduleStatus(api, view, resolveReference(view, 'Service', context.params.id!));
   const shown =
     booleanParameter(context, 'insertDefaults') && service.Spec
       ? { ...service, Spec: withEffectiveDefaults(service.Spec) }
       : service;
-  sendJSON(context, 200, toJSON('Service', shown));
+  sendJSON(context, 200, toJSON('Service', { ...shown, PlacementStatus: placementStatusOf(view, service) }));
 }
 
 async function create(api: Api, context: RequestContext): Promise<void> {
@@ -82,7 +94,7 @@ async function create(api: Api, context: RequestContext): Promise<void> {
   let Warnings: string[] | null = null;
   for (let attemptsLeft = attemptsMax; ; attemptsLeft--) {
     const spec = withStoredDefaults(isNamed ? given : { ...given, Name: generateServiceName(api.random) });
-    validateSpec(spec);
+    validateSpecAndTemplates(spec);
     const view = await manager.read();
     await rejectLocalNetworks(api, view, spec);
     Warnings = warningsOf(view, spec);
@@ -90,9 +102,9 @@ async function create(api: Api, context: RequestContext): Promise<void> {
     applyNetworkOptions(view, spec, id);
     const service: ServiceInit = {
       ID: id,
-      Spec: spec,
+      Spec: scaledTo(spec, replicasOf(spec)),
       Endpoint: {},
-      JobStatus: nextJobStatus(api, spec),
+      ...statusOfNewJob(spec, api.clock.now()),
       RegistryAuth: receivedRegistryAuth(context),
     };
     const operation: OperationInit = { Action: 'create', ID: id, Service: service };
@@ -108,16 +120,6 @@ async function create(api: Api, context: RequestContext): Promise<void> {
   sendJSON(context, 201, context.minor >= 44 ? { ID: id, Warnings } : { ID: id });
 }
 
-/** Every update of a job starts its next iteration, which runs it again. */
-function nextJobStatus(api: Api, spec: ServiceSpec, previous?: Service): JobStatus | null {
-  if (!isJob(spec.Mode)) return null;
-  const iteration = previous?.JobStatus?.JobIteration;
-  return {
-    JobIteration: { Index: iteration ? iteration.Index + 1 : 0 },
-    LastExecution: timestamp(api.clock),
-  };
-}
-
 async function update(api: Api, context: RequestContext): Promise<void> {
   const manager = requireManager(api);
   const rollback = context.query.get('rollback') ?? '';
@@ -131,17 +133,18 @@ async function update(api: Api, context: RequestContext): Promise<void> {
   for (let attemptsLeft = attemptsMax; ; attemptsLeft--) {
     const view = await manager.read();
     const current = resolveReference(view, 'Service', context.params.id!);
-    if (current.Version?.Index !== version) throw outOfSequenceError();
+    if (!isUpToDate(current, version)) throw outOfSequenceError();
     const service =
       rollback === ''
-        ? { ...updatedService(api, current, body), ...updatedRegistryAuth(context, current) }
-        : rolledBackService(api, current);
+        ? { ...updatedService(api, view, current, body), ...updatedRegistryAuth(context, current, body) }
+        : rolledBackService(api, view, current);
+    keepTakeoverLimit(current.Spec!, service.Spec!);
     await rejectLocalNetworks(api, view, service.Spec!);
-    Warnings = warningsOf(view, service.Spec!);
+    Warnings = warningsOf(view, service.Spec!, rollback === '' ? keptReplicasWarnings(service, current, body) : []);
     const checks = resolveSpecReferences(view, service.Spec!);
     if (rollback === '') applyNetworkOptions(view, service.Spec!, current.ID);
     const operations: OperationInit[] = [
-      { Action: 'update', ID: current.ID, ExpectedVersion: version, Service: service },
+      updateIfUnchanged('Service', { ...service, BackgroundWrites: null }),
       ...(startsEmpty ? giveUpVolumes(view, current) : []),
     ];
     if (isDryRun(context)) {
@@ -151,50 +154,57 @@ async function update(api: Api, context: RequestContext): Promise<void> {
       await propose(api, manager, [...operations, ...checks]);
       break;
     } catch (thrown) {
-      if (attemptsLeft <= 1 || !isReferenceRemoved(thrown, checks)) throw thrown;
+      if (attemptsLeft <= 1 || !(mayHaveMetBackgroundWrite(thrown, current) || isReferenceRemoved(thrown, checks)))
+        throw thrown;
     }
   }
   sendJSON(context, 200, { Warnings });
 }
 
 /** As in Docker, null if there are none. */
-function warningsOf(view: View, { TaskTemplate }: ServiceSpec): string[] | null {
-  const warnings = TaskTemplate === null ? [] : ignoredOptionWarnings(TaskTemplate, view.list('Node'));
+function warningsOf(view: View, spec: ServiceSpec, others: readonly string[] = []): string[] | null {
+  const { TaskTemplate } = spec;
+  const warnings = [
+    ...(TaskTemplate === null ? [] : ignoredOptionWarnings(TaskTemplate, view.list('Node'))),
+    ...placementWarnings(spec),
+    ...others,
+  ];
   return warnings.length === 0 ? null : warnings;
 }
 
-function updatedService(api: Api, current: Service, body: ServiceSpec): Service {
+/** The service with another spec. */
+export function updatedService(api: Api, view: View, current: Service, body: ServiceSpec): Service {
   const before = current.Spec;
   const spec = withStoredDefaults(body);
-  validateSpec(spec);
+  validateSpecAndTemplates(spec);
   if (spec.Name !== before?.Name) {
     throw new ShoalError(
       'not-supported',
       `rpc error: code = Unimplemented desc = renaming services is not supported (Spec.Name: the service is named ${before?.Name})`,
     );
   }
-  if (serviceMode(spec.Mode) !== serviceMode(before?.Mode)) {
+  if (serviceMode(spec.Mode) !== serviceMode(before?.Mode) && !changesSchedule(before, spec)) {
     throw new ShoalError(
       'not-supported',
       'rpc error: code = Unimplemented desc = service mode change is not allowed (Spec.Mode)',
     );
   }
-  return complete('Service', {
+  const updated = complete('Service', {
     ...current,
     Spec: spec,
-    PreviousSpec: before,
+    PreviousSpec: rollbackTarget(current, spec),
     UpdateStatus: null,
-    JobStatus: nextJobStatus(api, spec, current),
   });
+  return withNextIteration(view, withKeptReplicas(updated, current, body), current, api.clock.now(), false);
 }
 
-function validateSpec(spec: ServiceSpec): void {
+export function validateSpecAndTemplates(spec: ServiceSpec): void {
   validateServiceSpec(spec);
   validateTemplates(spec);
 }
 
 /** Docker's `rollback=previous`: swaps the two specs; the body is ignored. */
-function rolledBackService(api: Api, current: Service): Service {
+function rolledBackService(api: Api, view: View, current: Service): Service {
   if (!current.PreviousSpec) {
     throw new ShoalError(
       'failed-precondition',
@@ -206,22 +216,28 @@ function rolledBackService(api: Api, current: Service): Service {
     Message: 'manually requested rollback',
     StartedAt: timestamp(api.clock),
   };
-  const JobStatus = nextJobStatus(api, current.PreviousSpec, current);
-  return complete('Service', {
+  const rolledBack = complete('Service', {
     ...current,
     Spec: current.PreviousSpec,
     PreviousSpec: current.Spec,
     RegistryAuth: current.PreviousRegistryAuth,
     PreviousRegistryAuth: current.RegistryAuth,
-    UpdateStatus: JobStatus === null ? UpdateStatus : null, // a job runs again from the start: no rolling update
-    JobStatus,
+    UpdateStatus: isJob(current.PreviousSpec.Mode) ? null : UpdateStatus, // a job runs again from the start: no rolling update
   });
+  return withNextIteration(view, withKeptReplicas(rolledBack, current), current, api.clock.now(), true);
 }
 
 async function remove(api: Api, context: RequestContext): Promise<void> {
   const manager = requireManager(api);
   const service = resolveReference(await manager.read(), 'Service', context.params.id!);
-  const operation: OperationInit = { Action: 'remove', Kind: 'Service', ID: service.ID };
+  const version = context.query.has('version') ? versionParameter(context, 'service') : undefined;
+  if (version !== undefined && service.Version?.Index !== version) throw outOfSequenceError();
+  const operation: OperationInit = {
+    Action: 'remove',
+    Kind: 'Service',
+    ID: service.ID,
+    ...(version !== undefined && { ExpectedVersion: version }),
+  };
   if (isDryRun(context)) return sendDryRun(api, context, manager, [operation]);
   await propose(api, manager, [operation]);
   sendEmpty(context, 200);

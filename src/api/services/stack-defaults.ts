@@ -1,5 +1,6 @@
 import { stackLabel } from '../../model/service/stack-label.js';
 import type { BindOptions, ServiceSpec } from '../../model/types.js';
+import { withForeignTemplates } from '../../template/index.js';
 
 const createsFolder: BindOptions = {
   Propagation: '',
@@ -10,16 +11,17 @@ const createsFolder: BindOptions = {
 };
 
 /**
- * In a compose file the folder of a bind mount is created where it is missing. Docker's client does not ask for that: it sends such mounts without
- * `BindOptions`. Services without a stack stay as they are.
+ * What compose files mean, and clients do not send. The folder of a bind mount is created where it is missing: Docker's client sends such mounts without
+ * `BindOptions`. And text in double braces that is no template of the cluster is for the program. Services without a stack stay as they are.
  */
 export function withStackDefaults(spec: ServiceSpec): ServiceSpec {
   const container = spec.TaskTemplate?.ContainerSpec;
   const isPlainBind = ({ Type, BindOptions }: NonNullable<typeof container>['Mounts'][number]) =>
     Type === 'bind' && BindOptions === null;
-  if (!container || spec.Labels[stackLabel] === undefined || !container.Mounts.some(isPlainBind)) return spec;
+  if (!container || spec.Labels[stackLabel] === undefined) return spec;
   const Mounts = container.Mounts.map((mount) =>
     isPlainBind(mount) ? { ...mount, BindOptions: createsFolder } : mount,
   );
-  return { ...spec, TaskTemplate: { ...spec.TaskTemplate!, ContainerSpec: { ...container, Mounts } } };
+  const ContainerSpec = withForeignTemplates({ ...container, Mounts });
+  return { ...spec, TaskTemplate: { ...spec.TaskTemplate!, ContainerSpec } };
 }

@@ -1,6 +1,7 @@
-import type { ServerResponse } from 'node:http';
+import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { ClusterEvent } from '../../manager/event-store/cluster-events.js';
 import { ShoalError } from '../../model/errors.js';
+import { isVisibleEvent } from '../access/visible-view.js';
 import { sendSafeRequest } from '../engine/engine-request.js';
 import { engineRequestTarget } from '../engine/proxy.js';
 import { type Filters, parseFilters } from '../http/filters.js';
@@ -13,7 +14,7 @@ export const eventRoutes: readonly Route[] = [{ method: 'GET', pattern: '/events
 const backlogMax_bytes = 4 * 1024 * 1024;
 const lineMax_bytes = 1024 * 1024;
 
-/** The engine's events and the cluster's in one stream, one JSON object a line. */
+/** The engine's events and the cluster's in one stream, one JSON object a line. Those of the engine, which tell of every container, are for admins. */
 async function events(api: Api, context: RequestContext): Promise<void> {
   const filters = parseFilters(context, undefined);
   const since = timestampParameter(context, 'since');
@@ -22,18 +23,14 @@ async function events(api: Api, context: RequestContext): Promise<void> {
     .manager()
     ?.read()
     .catch(() => undefined); // what was committed before the request belongs to the past; without a leader as far as it is known
-  const { response, closed: over } = context;
-  const { local: own } = api.engines;
-  const answer = await sendSafeRequest(own.connectBuffered, {
-    method: 'GET',
-    path: await engineRequestTarget(context, own.version),
-    signal: over,
-  });
-  response.writeHead(answer.statusCode ?? 502, { 'Content-Type': 'application/json' });
+  const { response, caller } = context;
+  const ofEngine = caller.role === 'admin' ? await openEngineEvents(api, context) : undefined;
+  response.writeHead(ofEngine?.statusCode ?? 200, { 'Content-Type': 'application/json' });
   response.flushHeaders();
   let sent: ReadonlySet<string> = new Set();
   const send = (event: ClusterEvent) => {
-    if (matchesFilters(filters, event) && !sent.has(eventKey(event))) write(response, `${JSON.stringify(event)}\n`);
+    if (!matchesFilters(filters, event) || sent.has(eventKey(event)) || !isVisibleEvent(caller, event)) return;
+    write(response, `${JSON.stringify({ ...event, stack: undefined })}\n`);
   };
   // Events that occur while the past is read are buffered, and not sent twice.
   let buffered: ClusterEvent[] | undefined = [];
@@ -46,13 +43,34 @@ async function events(api: Api, context: RequestContext): Promise<void> {
     }
     for (const event of buffered) send(event);
     buffered = undefined;
-    await forwardLines(answer, response);
+    if (ofEngine === undefined) await waitForEnd(api, context, until);
+    else await forwardLines(ofEngine, response);
   } catch (thrown) {
     if (!response.destroyed) throw thrown; // else the client has gone, and the engine's stream with it
   } finally {
     stop();
     response.end();
   }
+}
+
+async function openEngineEvents({ engines: { local: own } }: Api, context: RequestContext): Promise<IncomingMessage> {
+  const path = await engineRequestTarget(context, own.version);
+  return sendSafeRequest(own.connectBuffered, { method: 'GET', path, signal: context.closed });
+}
+
+/** Resolves at `until` (nanoseconds since 1970), or once the client has disconnected. */
+async function waitForEnd({ clock }: Api, { closed }: RequestContext, until: number | undefined): Promise<void> {
+  const left_ms = until === undefined ? undefined : until / 1e6 - clock.now();
+  if (left_ms !== undefined && left_ms <= 0) return;
+  await new Promise<void>((resolve) => {
+    const cancel = left_ms === undefined ? () => {} : clock.after(left_ms, resolve);
+    const end = () => {
+      cancel();
+      resolve();
+    };
+    if (closed.aborted) end();
+    else closed.addEventListener('abort', end);
+  });
 }
 
 function eventKey(event: ClusterEvent): string {

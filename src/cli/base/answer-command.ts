@@ -35,7 +35,7 @@ export async function answerCommand(
     isComplete = false;
     throw new CliError('not possible within the daemon');
   };
-  const client = createClient(host, undefined, response_bytes_max);
+  const client = createClient(host, undefined, { response_bytes_max });
   const reader: Client = {
     host,
     // Some commands leave out what they cannot read.

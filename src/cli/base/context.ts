@@ -41,7 +41,9 @@ export function createContext(host: string | undefined, globalFlags: FlagValues 
     env: process.env,
     clock: systemClock,
     get client() {
-      client ??= createClient(address, readClientTLS(process.env, globalFlags));
+      client ??= createClient(address, readClientTLS(process.env, globalFlags), {
+        accessToken: process.env.SHOAL_TOKEN,
+      });
       return client;
     },
     // Loaded when needed: most commands do without.

@@ -73,6 +73,7 @@ const sources: Readonly<Record<string, CompletedValue['source']>> = {
   SECRET: 'secret',
   SERVICE: 'service',
   STACK: 'stack',
+  TOKEN: 'token',
   FILE: 'file',
   file: 'file',
   FOLDER: 'directory',

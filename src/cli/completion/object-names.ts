@@ -18,6 +18,7 @@ const readers: Readonly<Record<NamedObject, (client: Client) => Promise<(string 
   service: specNames('/services'),
   stack: async (client) =>
     (await client.get<Service[]>('/services', limits)).map(({ Spec }) => Spec?.Labels?.[stackLabel]),
+  token: specNames('/shoal/tokens'),
 };
 
 /** `shoal __names KIND`, for completion scripts: prints names, a line each. Prints nothing if the daemon does not answer soon. */

@@ -12,8 +12,10 @@ export const nodeRm: CommandSpec = {
   async run(context, values, references) {
     await forEachReference(references, async (reference) => {
       const query = { force: values.get(forceFlag) || undefined };
-      await context.client.delete(objectPath('nodes', reference), { query });
+      const path = objectPath('nodes', reference);
+      const answer = await context.client.delete<{ Warnings?: string[] } | undefined>(path, { query });
       context.out.write(`${reference}\n`);
+      for (const warning of answer?.Warnings ?? []) context.err.write(`${warning}\n`);
     });
   },
 };

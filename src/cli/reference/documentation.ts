@@ -24,7 +24,9 @@ const examples_max = 6; // of one command
 /** Reads the pages in `folder`. `paths` are those of all commands. */
 export function readDocumentation(folder: string, paths: readonly string[]): Documentation {
   const read = (...names: string[]) => readFileSync(join(folder, ...names), 'utf8');
-  const guide = readdirSync(join(folder, 'guide')).sort();
+  const guide = readdirSync(join(folder, 'guide'))
+    .filter((name) => name.endsWith('.md'))
+    .sort();
   const filesPage = read('reference', 'ports-and-files.md');
   const [belowState, elsewhere] = tablesOf(filesPage, 'Files');
   const [environment] = tablesOf(filesPage, 'Environment variables');

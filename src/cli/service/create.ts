@@ -5,10 +5,14 @@ import { textFlag } from '../base/command-line/flag.js';
 import { CliError } from '../base/errors.js';
 import { dryRunFlag, dryRunQuery, printPreview } from '../base/output/dry-run.js';
 import { applyFlags } from './flags/apply-flags.js';
+import { scaleFlags } from './flags/autoscaling.js';
+import { canaryFlags } from './flags/canaries.js';
 import { createOptionFlags } from './flags/container-options.js';
 import { dependsOnFlag } from './flags/depends-on.js';
 import { createListFlags } from './flags/list-flags.js';
+import { priorityFlag } from './flags/placement.js';
 import * as scalars from './flags/scalar-flags.js';
+import { scheduleFlags } from './flags/schedule.js';
 import { volumePlacementFlag } from './flags/volumes.js';
 import { waitForService } from './output/progress.js';
 import { pinImage, registryAuthFor } from './pin-image.js';
@@ -52,7 +56,11 @@ export const serviceCreate: CommandSpec = {
     ...scalars.scalarFlags,
     ...createListFlags,
     dependsOnFlag,
+    ...Object.values(canaryFlags),
+    priorityFlag,
     volumePlacementFlag,
+    ...Object.values(scaleFlags),
+    ...Object.values(scheduleFlags),
     ...createOptionFlags,
     dryRunFlag,
   ],

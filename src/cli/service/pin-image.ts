@@ -1,3 +1,4 @@
+import { registryOf } from '../../model/service/image-name.js';
 import type { ServiceSpec } from '../base/client/api-types.js';
 import { storedRegistryAuth } from '../base/client/registry-auth.js';
 import type { CommandContext } from '../base/context.js';
@@ -32,8 +33,5 @@ export async function pinImage(context: CommandContext, spec: ServiceSpec, auth:
 
 /** The X-Registry-Auth header for an image from the user's stored logins; undefined when there is none. */
 export async function registryAuthFor(context: CommandContext, image: string): Promise<string | undefined> {
-  const slash = image.indexOf('/');
-  const first = slash < 0 ? '' : image.slice(0, slash);
-  const isHost = first.includes('.') || first.includes(':') || first === 'localhost';
-  return storedRegistryAuth(context, isHost ? first : 'docker.io');
+  return storedRegistryAuth(context, registryOf(image));
 }

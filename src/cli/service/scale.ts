@@ -1,4 +1,5 @@
 import { cloneExact } from '../../model/encoding/int64.js';
+import { isAutoscaled, replicasFollowLoad } from '../../model/service/scaling/scale-labels.js';
 import type { Service, ServiceSpec } from '../base/client/api-types.js';
 import type { CommandSpec } from '../base/command-line/command.js';
 import type { CommandContext } from '../base/context.js';
@@ -71,6 +72,8 @@ async function scaledSpec(
 ): Promise<{ service: Service; spec: ServiceSpec }> {
   const service = await getService(context, reference);
   const spec = cloneExact(service.Spec ?? {});
+  if (isAutoscaled(spec.Labels ?? {}))
+    throw new CliError(`${reference}: ${replicasFollowLoad} (service update --scale-min, --scale-max)`);
   if (spec.Mode?.Replicated) spec.Mode.Replicated.Replicas = replicas;
   else if (spec.Mode?.ReplicatedJob) spec.Mode.ReplicatedJob.TotalCompletions = replicas;
   else throw new CliError(`${reference}: scale can only be used with replicated or replicated-job mode`);

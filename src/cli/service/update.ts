@@ -9,10 +9,14 @@ import { CliError } from '../base/errors.js';
 import { dryRunFlag, printPreview } from '../base/output/dry-run.js';
 import { setList, splitCommandFlag } from './flags/apply-container-flags.js';
 import { applyFlags } from './flags/apply-flags.js';
+import { scaleFlags } from './flags/autoscaling.js';
+import { canaryFlags } from './flags/canaries.js';
 import { updateOptionFlags } from './flags/container-options.js';
 import { dependsOnFlag } from './flags/depends-on.js';
 import { updateListFlags } from './flags/list-flags.js';
+import { priorityFlag } from './flags/placement.js';
 import * as scalars from './flags/scalar-flags.js';
+import { scheduleFlags } from './flags/schedule.js';
 import { startEmptyFlag, volumePlacementFlag } from './flags/volumes.js';
 import { waitForService } from './output/progress.js';
 import { pinImage, registryAuthFor } from './pin-image.js';
@@ -40,8 +44,12 @@ export const serviceUpdate: CommandSpec = {
     ...scalars.scalarFlags.map(withoutDefault),
     ...updateListFlags,
     dependsOnFlag,
+    ...Object.values(canaryFlags).map(withoutDefault),
+    withoutDefault(priorityFlag),
     withoutDefault(volumePlacementFlag),
     startEmptyFlag,
+    ...Object.values(scaleFlags).map(withoutDefault),
+    ...Object.values(scheduleFlags).map(withoutDefault),
     ...updateOptionFlags,
     dryRunFlag,
   ],

@@ -2,9 +2,10 @@ import type { CommandSpec } from '../base/command-line/command.js';
 import { booleanFlag } from '../base/command-line/flag.js';
 import { loadProject } from './compose/load.js';
 import { printProject } from './compose/print.js';
+import { withoutBuildSecrets } from './convert/files.js';
 import { planStack } from './convert/plan.js';
 import {
-  composeFileFlag,
+  composeFilesOf,
   envFileFlag,
   profileFlag,
   projectFlags,
@@ -22,14 +23,14 @@ export const stackConfig: CommandSpec = {
   flags: [...projectFlags, skipInterpolationFlag],
   async run(context, values) {
     const skipInterpolation = values.get(skipInterpolationFlag) ?? false;
-    const loaded = await loadProject(context, values.get(composeFileFlag) ?? [], {
+    const loaded = await loadProject(context, composeFilesOf(context, values), {
       skipInterpolation,
       envFiles: values.get(envFileFlag),
     });
     const profiles = requestedProfiles(loaded, values.get(profileFlag));
     const { project } = selectProfiles(loaded, profiles);
     // Unreplaced variables cannot be validated.
-    if (!skipInterpolation) await planStack(context, anyName, project);
+    if (!skipInterpolation) await planStack(context, anyName, withoutBuildSecrets(project, project));
     project.notes.print(context, project.services);
     context.out.write(printProject(project));
   },

@@ -12,7 +12,7 @@ import { createOrUpdateFile } from './apply/stored-files.js';
 import { waitForStack } from './apply/wait.js';
 import { buildImages } from './build/build-images.js';
 import { type BuildMode, chooseImages } from './build/choose-images.js';
-import { addFileReferences } from './convert/files.js';
+import { addFileReferences, withoutBuildSecrets } from './convert/files.js';
 import { planStack, type StackPlan } from './convert/plan.js';
 import { printObjects } from './diff.js';
 import { checkStackName, scopedName } from './names.js';
@@ -80,7 +80,7 @@ export const stackDeploy: CommandSpec = {
     const { project: selected, names } = await loadSelectedProject(context, values, stack);
     const { project, present } = await chooseImages(context, stack, selected, buildMode);
     // Everything is read and validated before the first change.
-    const plan = await planStack(context, stack, project);
+    const plan = await planStack(context, stack, withoutBuildSecrets(project, selected));
     project.notes.print(context, project.services);
     for (const name of plan.networks.external) await checkExternalNetwork(context, name);
     const kept = names.map((name) => scopedName(stack, name));

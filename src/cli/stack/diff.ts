@@ -5,6 +5,7 @@ import { CliError } from '../base/errors.js';
 import { formatChanges, formatSummary, printPreview } from '../base/output/dry-run.js';
 import { type ObjectPreview, previewStack } from './apply/preview.js';
 import { chooseImages } from './build/choose-images.js';
+import { withoutBuildSecrets } from './convert/files.js';
 import { planStack } from './convert/plan.js';
 import { checkStackName, scopedName } from './names.js';
 import { loadSelectedProject, projectFlags } from './project-flags.js';
@@ -24,7 +25,7 @@ export const stackDiff: CommandSpec = {
       throw new CliError(`invalid format ${JSON.stringify(form)}: use text, json`);
     const { project: selected, names } = await loadSelectedProject(context, values, stack);
     const { project, present } = await chooseImages(context, stack, selected, 'missing');
-    const plan = await planStack(context, stack, project);
+    const plan = await planStack(context, stack, withoutBuildSecrets(project, selected));
     const kept = values.get(pruneFlag) ? names.map((name) => scopedName(stack, name)) : undefined;
     const options = { resolve: 'never', withAuth: false, built: present };
     const previews = await previewStack(context, stack, plan, options, kept);

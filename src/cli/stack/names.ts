@@ -1,9 +1,6 @@
 import { stackLabel } from '../../model/service/stack-label.js';
 import { CliError } from '../base/errors.js';
 
-/** The image as written in the compose file, to detect changes independently of the pinned digest. */
-export const imageLabel = 'com.docker.stack.image';
-
 /** The name in the cluster of a stack's object: `STACK_NAME`. */
 export function scopedName(stack: string, name: string): string {
   return `${stack}_${name}`;

@@ -30,6 +30,12 @@ export const envFileFlag = {
 /** Flags that select what is deployed. */
 export const projectFlags = [composeFileFlag, envFileFlag, profileFlag];
 
+/** The files of --compose-file, or those that COMPOSE_FILE names. */
+export function composeFilesOf({ env }: CommandContext, values: FlagValues): readonly string[] {
+  const named = (env.COMPOSE_FILE ?? '').split(env.COMPOSE_PATH_SEPARATOR || ':').filter((path) => path !== '');
+  return values.get(composeFileFlag) ?? named;
+}
+
 /**
  * Loads the project that the flags select for a stack, and says what was left out. `names` are the keys of all services, with those of profiles that are
  * not enabled.
@@ -40,7 +46,7 @@ export async function loadSelectedProject(
   stack: string,
 ): Promise<{ project: Project; names: string[] }> {
   const options = { envFiles: values.get(envFileFlag), projectName: stack };
-  const loaded = await loadProject(context, values.get(composeFileFlag) ?? [], options);
+  const loaded = await loadProject(context, composeFilesOf(context, values), options);
   const { project, skipped } = selectProfiles(loaded, requestedProfiles(loaded, values.get(profileFlag)));
   if (skipped.length > 0) {
     context.err.write(`Skipping services of profiles that are not enabled (--profile): ${skipped.join(', ')}\n`);

@@ -1,6 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { createReadStream, createWriteStream } from 'node:fs';
 import { open, realpath, rename, rm, stat } from 'node:fs/promises';
+import type { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import type { CommandSpec } from '../base/command-line/command.js';
 import { type FlagValues, textFlag } from '../base/command-line/flag.js';
@@ -10,7 +11,7 @@ import { decodeText } from '../base/input-files.js';
 import { isTerminal, readSecrets } from '../base/prompt.js';
 import { advertiseFlag, dataPathFlag, defaultListenAddress, listenFlag, withPort } from './flags.js';
 
-const passphraseFlag = textFlag(
+export const passphraseFlag = textFlag(
   'passphrase-file',
   'File with the passphrase in its first line (default: $SHOAL_BACKUP_PASSPHRASE, or a prompt)',
   { kind: 'file', values: 'file' },
@@ -31,33 +32,45 @@ export const swarmBackup: CommandSpec = {
   operands: { min: 1, max: 1 },
   flags: [passphraseFlag],
   async run(context, values, [name = '']) {
-    const file = await realpath(name).catch(() => name);
-    await checkRegular(file, { mayBeMissing: true }); // a device would be replaced by the backup
+    await checkBackupFile(name);
     const passphrase = await readPassphrase(context, values, { isNew: true });
-    const draft = `${file}.${randomBytes(4).toString('hex')}.part`; // of this command alone: another one may write the same backup
-    const interruption = new AbortController();
-    const release = context.onInterrupt(() => interruption.abort());
-    try {
-      const response = await context.client.stream('/shoal/backup', {
-        method: 'POST',
-        body: { Passphrase: passphrase },
-      });
-      const { signal } = interruption;
-      await pipeline(response, createWriteStream(draft, { mode: 0o600, flags: 'wx', flush: true }), { signal });
-      const content = await check(context, draft, passphrase);
-      signal.throwIfAborted();
-      await rename(draft, file);
-      await syncFolderOf(file);
-      context.out.write(`${name}: ${describe(content)}\n`);
-    } catch (thrown) {
-      await rm(draft, { force: true });
-      if (interruption.signal.aborted) throw new CliError('interrupted: no backup was made', { exitCode: 130 });
-      throw thrown instanceof CliError ? thrown : new CliError(fileErrorMessage(name, thrown), { cause: thrown });
-    } finally {
-      release();
-    }
+    const request = { method: 'POST', body: { Passphrase: passphrase } };
+    await saveBackup(context, name, passphrase, () => context.client.stream('/shoal/backup', request));
   },
 };
+
+/** Throws `CliError` unless a backup can take the file's place: a device would be replaced by it. */
+export async function checkBackupFile(name: string): Promise<void> {
+  await checkRegular(await realpath(name).catch(() => name), { mayBeMissing: true });
+}
+
+/** Writes a backup that the daemon sends, and puts it in the place of the file once the daemon has opened it again. */
+export async function saveBackup(
+  context: CommandContext,
+  name: string,
+  passphrase: string,
+  request: () => Promise<Readable>,
+): Promise<void> {
+  const file = await realpath(name).catch(() => name);
+  const draft = `${file}.${randomBytes(4).toString('hex')}.part`; // of this command alone: another one may write the same backup
+  const interruption = new AbortController();
+  const release = context.onInterrupt(() => interruption.abort());
+  try {
+    const { signal } = interruption;
+    await pipeline(await request(), createWriteStream(draft, { mode: 0o600, flags: 'wx', flush: true }), { signal });
+    const content = await check(context, draft, passphrase);
+    signal.throwIfAborted();
+    await rename(draft, file);
+    await syncFolderOf(file);
+    context.out.write(`${name}: ${describe(content)}\n`);
+  } catch (thrown) {
+    await rm(draft, { force: true });
+    if (interruption.signal.aborted) throw new CliError('interrupted: no backup was made', { exitCode: 130 });
+    throw thrown instanceof CliError ? thrown : new CliError(fileErrorMessage(name, thrown), { cause: thrown });
+  } finally {
+    release();
+  }
+}
 
 async function checkRegular(file: string, { mayBeMissing }: { mayBeMissing: boolean }): Promise<void> {
   const found = await stat(file).catch((thrown: NodeJS.ErrnoException) => {
@@ -116,7 +129,8 @@ async function syncFolderOf(file: string): Promise<void> {
   await folder.sync().finally(() => folder.close());
 }
 
-async function readPassphrase(
+/** From the file, the environment or a prompt. `isNew`: at a terminal it is asked for twice. */
+export async function readPassphrase(
   context: CommandContext,
   values: FlagValues,
   { isNew }: { isNew: boolean },

@@ -1,5 +1,6 @@
 import { tunnelSubnetLabel } from '../../model/network/tunnel-subnet.js';
 import { defaultClusterPort } from '../../model/node/cluster-port.js';
+import { rebalancingLabel, rebalancingValues } from '../../model/rebalancing-labels.js';
 import type { SwarmSpec } from '../base/client/api-types.js';
 import { booleanFlag, type FlagValues, textFlag, valueFlag } from '../base/command-line/flag.js';
 import type { CommandContext } from '../base/context.js';
@@ -68,6 +69,13 @@ const tunnelSubnetFlag = {
   }),
   isShoalOnly: true,
 };
+const rebalanceFlag = {
+  ...textFlag('rebalance', 'Move tasks to nodes that join or return ("on", "off")', {
+    defaultText: '"on"',
+    values: rebalancingValues,
+  }),
+  isShoalOnly: true,
+};
 /** Flags of both `swarm init` and `swarm update`. */
 export const specFlags = [
   autolockFlag,
@@ -78,6 +86,7 @@ export const specFlags = [
   historyFlag,
   externalCaFlag,
   tunnelSubnetFlag,
+  rebalanceFlag,
 ];
 
 /**
@@ -110,6 +119,8 @@ export async function mergeSpec(
     const { [tunnelSubnetLabel]: _before, ...labels } = spec.Labels ?? {};
     merged.Labels = tunnelSubnet === 'auto' ? labels : { ...labels, [tunnelSubnetLabel]: tunnelSubnet };
   }
+  const rebalance = values.get(rebalanceFlag);
+  if (rebalance !== undefined) merged.Labels = { ...(merged.Labels ?? spec.Labels), [rebalancingLabel]: rebalance };
   return merged;
 }
 

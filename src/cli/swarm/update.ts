@@ -1,16 +1,22 @@
-import type { Swarm } from '../base/client/api-types.js';
+import type { Preview, Swarm } from '../base/client/api-types.js';
 import type { CommandSpec } from '../base/command-line/command.js';
+import { dryRunFlag, dryRunQuery, printPreview } from '../base/output/dry-run.js';
 import { autolockFlag, mergeSpec, specFlags } from './flags.js';
 import { printUnlockKey } from './unlock.js';
 
 export const swarmUpdate: CommandSpec = {
   usage: '[OPTIONS]',
   operands: { min: 0, max: 0 },
-  flags: specFlags,
+  flags: [...specFlags, dryRunFlag],
   needsFlag: true,
   async run(context, values) {
     const { Spec = {}, Version, TLSInfo } = await context.client.get<Swarm>('/swarm');
     const body = await mergeSpec(context, Spec, values, TLSInfo?.TrustRoot ?? '');
+    const dryRun = values.get(dryRunFlag);
+    if (dryRun !== undefined) {
+      const query = { version: Version?.Index, ...dryRunQuery };
+      return printPreview(context, await context.client.post<Preview>('/swarm/update', { query, body }), dryRun);
+    }
     await context.client.post('/swarm/update', { query: { version: Version?.Index }, body });
     context.out.write('Swarm updated.\n');
     if (values.get(autolockFlag) && !Spec.EncryptionConfig?.AutoLockManagers) {

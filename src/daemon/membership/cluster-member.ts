@@ -92,9 +92,8 @@ export class ClusterMember {
       log: this.#log,
     });
     this.#managers = new KnownManagers(
-      () => this.state.advertiseAddress,
-      () => this.state.managers,
-      () => this.manager?.raft.status().members,
+      () => this.state,
+      () => this.manager?.raft.status(),
     );
     this.#recovery = new CertificateRecovery({
       certificate,
@@ -203,6 +202,7 @@ export class ClusterMember {
   async managersMoved(addresses: readonly string[]): Promise<void> {
     await this.#stateFile.update({ managers: addresses.map((Addr) => ({ NodeID: '', Addr })) });
     this.#worker?.managersMoved(addresses);
+    this.#roleController.trigger(); // an expired certificate can be renewed there
   }
   /** Whether the node fully has the role in its certificate: a manager counts for the quorum only once it has caught up. */
   get hasJoined(): boolean {
@@ -248,6 +248,7 @@ export class ClusterMember {
         onManagers: (managers, trusted) => {
           void this.#stateFile.saveManagers(managers, trusted);
           if (this.manager === undefined) this.#listener.closeUnauthorized();
+          if (this.#managers.haveFormerAddress(true)) this.#roleController.trigger();
         },
         onConnected: () => {
           this.#rejection = '';
@@ -288,11 +289,7 @@ export class ClusterMember {
 
   /** Has the Raft group know this manager under its current address. */
   async reportAddress(): Promise<void> {
-    const { advertiseAddress, raftID } = this.state;
-    const { members, leader } = this.manager?.raft.status() ?? { members: [], leader: 0 };
-    const self = members.find(({ id }) => id === raftID);
-    if (leader === 0 || self === undefined || self.address === advertiseAddress) return;
-    await this.#requestMembership();
+    if (this.#managers.haveFormerAddress(this.hasSession)) await this.#requestMembership();
   }
 
   /** Throws when Raft has stopped; the manager is restarted after a delay. */

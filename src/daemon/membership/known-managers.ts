@@ -1,4 +1,6 @@
 import { ShoalError } from '../../model/errors.js';
+import type { RaftStatus } from '../../raft/node.js';
+import type { NodeState } from '../state/state-directory.js';
 
 /** Errors that may not occur with another manager or later: not reachable, or no leader yet. */
 const temporaryErrors: ReadonlySet<string> = new Set(['unavailable', 'no-leader', 'overloaded', 'not-a-manager']);
@@ -13,26 +15,47 @@ const isRefusal = (error: unknown) =>
 /** The managers that a node can call: the members of the Raft group while it is one of them, else those that were last reported to it. */
 export class KnownManagers {
   constructor(
-    /** host:port of this node. */
-    private readonly own: () => string,
-    private readonly reported: () => readonly { Addr: string }[],
-    /** Of the group that this node belongs to; undefined while it is no manager. */
-    private readonly members: () => readonly { address: string }[] | undefined,
+    private readonly state: () => Pick<NodeState, 'nodeID' | 'advertiseAddress' | 'managers'>,
+    /** Undefined while this node is no manager. */
+    private readonly raftStatus: () => Pick<RaftStatus, 'role' | 'leader' | 'members'> | undefined,
   ) {}
 
   /** Addresses of every manager but this node. */
   otherAddresses(): string[] {
-    const members = this.members()?.map(({ address }) => address) ?? [];
-    const others = new Set([...members, ...this.reported().map(({ Addr }) => Addr)]);
-    others.delete(this.own());
+    const { nodeID, advertiseAddress } = this.state();
+    const known = [...(this.raftStatus()?.members ?? []), ...this.reported()];
+    const others = new Set(known.filter((one) => one.nodeID !== nodeID).map(({ address }) => address));
+    others.delete(advertiseAddress);
     return [...others];
   }
 
-  /** Returns the first response of any manager; this node's own is asked last. Throws the last error, but a refusal rather than a missing response. */
+  /**
+   * Whether the Raft group knows this manager by an address that it no longer has. Its own log tells that only while it has a leader. If the leader has
+   * moved too, neither can call the other, and only the node's session with a third manager tells.
+   */
+  haveFormerAddress(hasSession: boolean): boolean {
+    const { nodeID, advertiseAddress } = this.state();
+    const status = this.raftStatus();
+    if (status === undefined) return false;
+    const current = [...(status.leader === 0 ? [] : status.members), ...(hasSession ? this.reported() : [])];
+    return current.some((one) => one.nodeID === nodeID && one.address !== advertiseAddress);
+  }
+
+  private reported(): { nodeID: string; address: string }[] {
+    return this.state().managers.map(({ NodeID, Addr }) => ({ nodeID: NodeID, address: Addr }));
+  }
+
+  /** This node's own manager comes last, unless it leads and has moved: the others would forward the call to its former address. */
+  private addressesToCall(): string[] {
+    const [own, others, status] = [this.state().advertiseAddress, this.otherAddresses(), this.raftStatus()];
+    if (status === undefined) return others;
+    return status.role === 'leader' && this.haveFormerAddress(false) ? [own, ...others] : [...others, own];
+  }
+
+  /** Returns the first response of any manager. Throws the last error, but a refusal rather than a missing response. */
   async callAny<T>(call: (address: string) => Promise<T>): Promise<T> {
-    const addresses = this.members() === undefined ? this.otherAddresses() : [...this.otherAddresses(), this.own()];
     let failure: unknown = new ShoalError('unavailable', 'no manager is known');
-    for (const address of addresses) {
+    for (const address of this.addressesToCall()) {
       try {
         return await call(address);
       } catch (error) {

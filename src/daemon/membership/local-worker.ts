@@ -9,19 +9,20 @@ import { machineAddresses } from '../../network/host/machine-addresses.js';
 import { DirectRouting } from '../../network/ingress/direct-routing/direct-routing.js';
 import { probePath } from '../../network/ingress/direct-routing/path-probe.js';
 import { KernelDataPlane } from '../../network/ingress/kernel-data-plane.js';
-import { PortCounters } from '../../network/ingress/port-counters.js';
 import { type IngressSettings, KernelNetworks } from '../../network/kernel/kernel-networks.js';
+import { PortCounters } from '../../network/port-metrics/port-counters.js';
 import { type KernelTools, systemTools } from '../../network/tools/kernel-tools.js';
+import { NodeTraffic } from '../../network/traffic/node-traffic.js';
 import { UserSpaceDataPlane } from '../../network/user-space/user-space-data-plane.js';
 import type { Credentials } from '../../security/credentials.js';
 import type { ServiceHost } from '../../security/identity.js';
 import { publicPortRange } from '../../worker/container/ports.js';
 import type { Engine } from '../../worker/engine/engine.js';
-import type { ImageStore } from '../../worker/images/image-store.js';
-import { NodeImages } from '../../worker/images/node-images.js';
+import { NodeImages, type NodeImagesOptions } from '../../worker/images/node-images.js';
 import { HostNetwork, hostAddresses, hostNameservers } from '../../worker/networks/host-network.js';
 import { cleanUpEngine } from '../../worker/node-cleanup.js';
 import { NodeWorker, type WorkerEvents } from '../../worker/node-worker.js';
+import { type NodeUsageOptions, nodeUsageHandlers } from '../../worker/usage/node-usage.js';
 import { splitHostPort } from '../addresses/node-addresses.js';
 import type { EncryptionSupport } from '../host/kernel-features.js';
 import { createTmpfsDirectory, removeTmpfsDirectories, tmpfsLocations } from '../host/tmpfs-directory.js';
@@ -52,16 +53,18 @@ export interface WorkerMembership {
   callManager: CallManager;
 }
 
-export interface WorkerDependencies extends Runtime {
+export interface WorkerDependencies extends Runtime, Pick<NodeUsageOptions, 'usageFromEngine'> {
   engine: Engine;
   /** The engine's images, and a directory for those on their way. Undefined: images come from registries only. */
-  images?: { store: ImageStore; directory: string } | undefined;
+  images?: Pick<NodeImagesOptions, 'store' | 'directory' | 'retention_ms'> | undefined;
   hostname: string;
   /** Added to the engine's own. */
   labels: Readonly<Record<string, string>>;
   genericResources: readonly GenericResource[];
   /** Address that published ports listen on; '' is all of the node's. */
   publishAddress: string;
+  /** TCP ports at which this daemon serves its API. */
+  apiPorts: readonly number[];
   /** Undefined: this process may not change the kernel's networking. */
   kernelTools: KernelTools | undefined;
   /** How the kernel balances published ports; undefined: it does not. */
@@ -78,6 +81,7 @@ export function startLocalWorker(
   const { host, port } = splitHostPort(state.advertiseAddress, 0, '');
   const { kernelTools: tools, kernelPlane } = parts;
   const { nodeID } = state;
+  const ownPorts = [port, splitHostPort(state.listenAddress, port, '').port, ...parts.apiPorts];
   const networksLog = log.child({ part: 'networks' });
   const encryption =
     'unsupportedReason' in parts.encryption
@@ -100,9 +104,13 @@ export function startLocalWorker(
       log: networksLog,
     });
   if (kernel !== undefined && parts.metrics !== undefined) {
-    const counters = new PortCounters(tools!, parts.metrics);
+    const counters = new PortCounters(tools!, parts.metrics, networksLog);
     parts.metrics.onRead('port', () => counters.collect());
   }
+  const ownRoutes = () => {
+    const tunnelPort = kernel?.underlay.dataPathPort;
+    return [...ownPorts.map((own) => `tcp/${own}`), ...(tunnelPort === undefined ? [] : [`udp/${tunnelPort}`])];
+  };
   const isInKernel = kernelPlane !== undefined && kernel !== undefined;
   const userSpace = new UserSpaceDataPlane({
     ...runtimeOf(parts, 'plane'),
@@ -138,6 +146,8 @@ export function startLocalWorker(
       ...createImageDirectoryClient(callManager, credentials),
       ...runtimeOf(parts, 'images'),
     });
+  const traffic = new NodeTraffic([userSpace, ...(kernel ? [kernel.traffic] : [])], clock);
+  clusterPort.addService(serviceDefinition('NodeUsage'), nodeUsageHandlers({ ...parts, traffic }));
   if (images !== undefined) clusterPort.addService(serviceDefinition('ImageSource'), images.handlers());
   return new NodeWorker({
     node: {
@@ -153,7 +163,7 @@ export function startLocalWorker(
     connect: (manager) => serviceClient('Dispatcher', manager, credentials.credentials({ role: 'manager' })),
     engine,
     images,
-    dataPlane: isInKernel ? new KernelDataPlane({ userSpace, kernel }) : userSpace,
+    dataPlane: isInKernel ? new KernelDataPlane({ userSpace, kernel, ownRoutes }) : userSpace,
     kernel,
     encryption,
     hostNetwork: new HostNetwork({

@@ -25,10 +25,6 @@ export async function prepareRestoredRaft(
   await initialiseFromState(await nodeDisk(directory), self, index, chunks, sealer);
 }
 
-// A machine that stalls reads responses late, and reopening streams would add to its load. So the ping timeout is longer than the stalls of a busy
-// machine.
-const options = { ...noProxy, 'grpc.keepalive_timeout_ms': 5_000 };
-
 /** This manager's membership of the Raft group: its log on disk, its streams on the cluster port, each with the node it is meant for. */
 export async function openRaft(
   { self, directory, sealer, isFirst, forceNewCluster, stateMachine, listener, dialer, onFatal }: RaftMemberOptions,
@@ -39,7 +35,7 @@ export async function openRaft(
     clock,
     random,
     log,
-    dial: ({ nodeID }) => ({ credentials: dialer.credentials({ role: 'manager', nodeID }), options }),
+    dial: ({ nodeID }) => ({ credentials: dialer.credentials({ role: 'manager', nodeID }), options: noProxy }),
     authorise: (call) => listener.identityOf(call).nodeID,
     build: () => ({ level: stateMachine.featureLevel, newestLevel, version }),
   });

@@ -1,7 +1,11 @@
 import { X509Certificate } from 'node:crypto';
 import { ShoalError } from '../../model/errors.js';
 import type { CAConfig, Cluster } from '../../model/types.js';
-import { requestedPublicKey, signNodeCertificate } from '../../security/certificates/authority.js';
+import {
+  createServerCertificate,
+  requestedPublicKey,
+  signNodeCertificate,
+} from '../../security/certificates/authority.js';
 import { findIssuer, isSamePEM, joinPEM, parseCertificates, publicKeyOf } from '../../security/certificates/chain.js';
 import { type ClientIdentity, signRequestFor, signWithExternalCA } from '../../security/certificates/external-ca.js';
 import { clockBehindMessage, rootExpiredMessage, validityOf } from '../../security/certificates/validity.js';
@@ -93,4 +97,20 @@ export async function issueCertificate(
     );
   }
   return joinPEM(await signNodeCertificate(signer, requestPEM, identity, validity), intermediatePEM);
+}
+
+/**
+ * A key and a certificate by which browsers and API clients that trust the cluster's root know this manager under the names `hosts`. Undefined where only
+ * an external CA can sign. Throws as `checkRootValidity` does.
+ */
+export async function issueServerCertificate(
+  { RootCA }: Pick<InitialisedCluster, 'RootCA'>,
+  hosts: readonly string[],
+  validity: Validity,
+): Promise<ClientIdentity | undefined> {
+  const { signer, intermediatePEM } = trustOf(RootCA);
+  if (signer.keyPEM === '') return undefined;
+  checkRootValidity(signer, validity.now_ms);
+  const { certificatePEM, keyPEM } = await createServerCertificate(signer, hosts, validity);
+  return { certificatePEM: joinPEM(certificatePEM, intermediatePEM), keyPEM };
 }

@@ -1,7 +1,7 @@
 import type { Clock } from '../../model/async/clock.js';
 import { timestamp } from '../../model/async/clock.js';
 import { outOfSequenceText, ShoalError } from '../../model/errors.js';
-import type { CAConfig, Cluster, RootCA, SwarmSpec } from '../../model/types.js';
+import type { Actor, CAConfig, Cluster, RootCA, SwarmSpec } from '../../model/types.js';
 import type { ClientIdentity } from '../../security/certificates/external-ca.js';
 import { newJoinToken } from '../../security/join/tokens.js';
 import { newUnlockKey } from '../../security/storage/unlock-key.js';
@@ -16,6 +16,8 @@ export interface SwarmUpdate {
   /** With its defaults filled in. */
   spec: SwarmSpec;
   rotate: { workerToken: boolean; managerToken: boolean; unlockKey: boolean };
+  /** Who requests them. */
+  actor?: Actor;
 }
 
 /** The unlock key of managers. Without autolock there is none, and rotating it is not an error, as in Docker. */
@@ -54,6 +56,7 @@ export async function updateSwarm(
   const RootCA = await applyCAConfig(cluster, config, { now_ms: clock.now(), client });
   await store.propose({
     Origin: 'api',
+    Actor: change.actor ?? null,
     Time: timestamp(clock),
     Operations: [
       {

@@ -1,11 +1,16 @@
 import { newestLevel } from '../../model/feature-level.js';
 import type { RaftStatus } from '../../raft/node.js';
 import type { View } from '../../store/view.js';
+import type { LoadSource } from '../usage/service-load.js';
+import { AutoscalingController } from './autoscaling.js';
+import { CanaryController } from './canaries.js';
 import type { Controller } from './controller.js';
 import { featureLevelController } from './feature-level.js';
 import { membershipController } from './membership.js';
 import { overlayKeysController } from './overlay-keys.js';
+import { RebalancingController } from './rebalancing.js';
 import { rootRotationController } from './root-rotation.js';
+import { scheduledRunsController } from './scheduled-runs.js';
 import { ServiceController } from './services/service-controller.js';
 import { tunnelSubnetController } from './tunnel-subnet.js';
 import { volumeLocationsController } from './volume-locations.js';
@@ -15,6 +20,8 @@ export interface ControllerInputs {
   raftStatus: () => RaftStatus | undefined;
   /** For a dry run: a state that needs no plan, so that only later changes are planned. */
   upToDate?: View;
+  /** Undefined in a dry run. */
+  load?: LoadSource;
   /** The highest feature level that this manager supports: lower ones are for simulations of mixed versions. */
   newestLevel?: number | undefined;
 }
@@ -23,15 +30,20 @@ export interface ControllerInputs {
 export function createControllers({
   raftStatus,
   upToDate,
+  load,
   newestLevel: level = newestLevel,
 }: ControllerInputs): Controller[] {
   return [
     membershipController(raftStatus),
     new ServiceController(upToDate),
+    new CanaryController(load),
     rootRotationController,
     overlayKeysController,
     tunnelSubnetController,
     featureLevelController(level),
     volumeLocationsController,
+    scheduledRunsController,
+    new AutoscalingController(load),
+    new RebalancingController(upToDate !== undefined),
   ];
 }

@@ -20,7 +20,9 @@ export function membershipController(raftStatus: () => RaftStatus | undefined): 
       const status = raftStatus();
       const isReady = status?.role === 'leader' && view.cluster() !== undefined;
       const step = isReady ? (planRemoval(view, status, now) ?? planAddition(view, status)) : undefined;
-      return { transactions: [], wakeAt: step === undefined ? now + reachabilityCheck_ms : now, ...step };
+      if (step !== undefined) return { transactions: [], wakeAt: now, ...step };
+      const isSettled = isReady && status.members.every((member) => isExpectedMember(view, member));
+      return { transactions: [], wakeAt: isSettled ? undefined : now + reachabilityCheck_ms };
     },
   };
 }

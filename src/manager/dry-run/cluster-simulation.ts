@@ -150,12 +150,7 @@ export class ClusterSimulation {
   }
 
   #commit(operations: readonly OperationInit[], origin: string): void {
-    const transaction = { Operations: [...operations], Origin: origin, Time: new Date(this.#now).toISOString() };
-    const verdict = this.store.apply(
-      this.store.index + 1,
-      encodeTransaction(transaction, featureLevelOf(this.store.cluster())),
-    );
-    if (!verdict.ok) throw new ShoalError(verdict.code, verdict.message);
+    applyOperations(this.store, operations, origin, this.#now);
   }
 
   #recordCommit(commit: Commit): void {
@@ -196,4 +191,15 @@ function withoutPacing(service: Service): Service {
       Mode: job ? { ...spec.Mode!, ReplicatedJob: { ...job, MaxConcurrent: job.TotalCompletions } } : spec.Mode,
     },
   };
+}
+
+/** Throws as the store would reject the change. `now`: milliseconds since 1970. */
+export function checkOperations(view: View, operations: readonly OperationInit[], now: number): void {
+  applyOperations(Store.copyOf(view), operations, 'api', now);
+}
+
+function applyOperations(store: Store, operations: readonly OperationInit[], origin: string, now: number): void {
+  const transaction = { Operations: [...operations], Origin: origin, Time: new Date(now).toISOString() };
+  const verdict = store.apply(store.index + 1, encodeTransaction(transaction, featureLevelOf(store.cluster())));
+  if (!verdict.ok) throw new ShoalError(verdict.code, verdict.message);
 }

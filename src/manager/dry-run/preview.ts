@@ -51,8 +51,10 @@ function warningsOf({ store, plannedServices, truncated }: ClusterSimulation): s
   const stuck = [...plannedServices]
     .map((id) => store.get('Service', id))
     .filter((service) => isUpdating(service?.UpdateStatus ?? null));
-  return stuck.map(
-    (service) => `the update of ${service?.Spec?.Name} would not complete until pending tasks can be placed`,
+  return stuck.map((service) =>
+    service?.CanaryStatus?.State === 'passed'
+      ? `the update of ${service.Spec?.Name} would wait until you promote its canaries`
+      : `the update of ${service?.Spec?.Name} would not complete until pending tasks can be placed`,
   );
 }
 
@@ -114,6 +116,7 @@ function rowOf(
   const startsFirst = stopped > started && !stoppedFirst.has(from?.ID ?? '');
   const isStopFirstInstead = replaces && updatePolicyOf(service).startFirst && (to?.StopFirstReason ?? '') !== '';
   const stopFirstReason = isStopFirstInstead ? `stop-first: ${to?.StopFirstReason}` : '';
+  const preemptor = from && from !== to && store.get('Task', from.ID)?.PreemptedBy;
   const action = isPending ? 'wait' : from === to ? 'keep' : to === undefined ? 'stop' : replaces ? 'replace' : 'start';
   return {
     Service: service.Spec?.Name ?? '',
@@ -126,7 +129,7 @@ function rowOf(
     ToNode: nodeName(to?.NodeID ?? ''),
     Order: action !== 'replace' ? '' : startsFirst ? 'start-first' : 'stop-first',
     Step: action === 'keep' ? 0 : to === undefined ? stopped : started,
-    Reason: isPending ? (to.Status?.Err ?? '') : stopFirstReason,
+    Reason: isPending ? (to.Status?.Err ?? '') : preemptor ? `makes room for ${preemptor}` : stopFirstReason,
   };
 }
 

@@ -1,3 +1,4 @@
+import { stackLabel } from '../../model/service/stack-label.js';
 import type { Service } from '../../model/types.js';
 import type { Change, Commit, ObjectKind, ObjectTypes } from '../../store/view.js';
 
@@ -10,6 +11,8 @@ export interface ClusterEvent {
   /** Seconds since 1970, and the same in nanoseconds. */
   time: number;
   timeNano: number;
+  /** Of the object, '' if it has none; decides who may see the event. Events of former versions, and those of nodes, do not have it. */
+  stack?: string;
 }
 
 const types: Partial<Record<ObjectKind, ClusterEvent['Type']>> = {
@@ -33,11 +36,16 @@ export function eventsOfCommit(commit: Commit, now_ms: number): ClusterEvent[] {
     const Action = change.before === undefined ? 'create' : change.after === undefined ? 'remove' : 'update';
     const Attributes = attributesOf(change);
     if (Action === 'update' && !isReported(change, Attributes)) return [];
+    if (commit.actor !== undefined) {
+      Attributes['actor.kind'] = commit.actor.Kind;
+      Attributes['actor.name'] = commit.actor.Name;
+    }
     return [
       {
         Type,
         Action,
         Actor: { ID: change.id, Attributes },
+        ...(change.kind !== 'Node' && { stack: stackOfChange(change) }),
         scope: 'swarm',
         time: Math.floor(at_ms / 1000),
         timeNano: at_ms * 1e6,
@@ -83,6 +91,10 @@ function nameOf(kind: ObjectKind, subject: ObjectTypes[ObjectKind] | undefined):
   if (subject === undefined || kind === 'Task') return '';
   if (kind === 'Node') return (subject as ObjectTypes['Node']).Description?.Hostname ?? '';
   return (subject as ObjectTypes['Service']).Spec?.Name ?? '';
+}
+
+function stackOfChange({ before, after }: Change): string {
+  return ((after ?? before) as ObjectTypes['Service']).Spec?.Labels[stackLabel] ?? '';
 }
 
 const imageOf = (service: Service | undefined) => service?.Spec?.TaskTemplate?.ContainerSpec?.Image;

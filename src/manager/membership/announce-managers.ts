@@ -2,6 +2,7 @@ import type { Clock } from '../../model/async/clock.js';
 import type { Node } from '../../model/types.js';
 import type { RaftStatus } from '../../raft/node.js';
 import type { View } from '../../store/view.js';
+import { trackFormerAddress } from './moved-manager.js';
 
 export interface ManagerAnnouncerOptions {
   store: View;
@@ -14,7 +15,7 @@ export interface ManagerAnnouncerOptions {
 const interval_ms = 2_000;
 /** A node that does not answer is called less and less often. */
 const pause_ms_max = 60_000;
-const calls_max = 32;
+const calls_max = 48;
 
 /**
  * The leader calls nodes that have no session with any manager: after a restore, and when all managers have new addresses, nodes look for them where they
@@ -24,10 +25,14 @@ export class ManagerAnnouncer {
   readonly #options: ManagerAnnouncerOptions;
   /** When to call each node again, and the pause after that. */
   readonly #calls = new Map<string, { next_ms: number; pause_ms: number }>();
+  readonly #knowsFormerAddress: (node: Node) => boolean;
   #cancel: () => void = () => {};
 
   constructor(options: ManagerAnnouncerOptions) {
     this.#options = options;
+    const { id, members } = options.raftStatus();
+    const self = members.find((member) => member.id === id);
+    this.#knowsFormerAddress = self === undefined ? () => false : trackFormerAddress(options.store, self.nodeID);
     this.#schedule();
   }
 
@@ -51,7 +56,7 @@ export class ManagerAnnouncer {
       return;
     }
     const managers = new Set(members.map(({ nodeID }) => nodeID));
-    const lost = [...store.list('Node')].filter((node) => !managers.has(node.ID) && hasNoManager(node, managers));
+    const lost = [...store.list('Node')].filter((node) => !managers.has(node.ID) && this.#hasNoManager(node, managers));
     const lostIDs = new Set(lost.map(({ ID }) => ID));
     for (const nodeID of this.#calls.keys()) if (!lostIDs.has(nodeID)) this.#calls.delete(nodeID);
     const now_ms = clock.monotonic();
@@ -62,10 +67,11 @@ export class ManagerAnnouncer {
       announce({ nodeID, address: Status!.ClusterAddr }, self).catch(() => {}); // it is called again
     }
   }
-}
 
-/** The node is down, or had its last session with a former manager. */
-function hasNoManager({ Status }: Node, managers: ReadonlySet<string>): boolean {
-  if (Status === null || Status.ClusterAddr === '') return false;
-  return Status.State === 'down' || !managers.has(Status.SessionManager);
+  /** The node is down, or had its last session with a former manager or at the former address of this one. */
+  #hasNoManager(node: Node, managers: ReadonlySet<string>): boolean {
+    const { Status } = node;
+    if (Status === null || Status.ClusterAddr === '') return false;
+    return Status.State === 'down' || !managers.has(Status.SessionManager) || this.#knowsFormerAddress(node);
+  }
 }

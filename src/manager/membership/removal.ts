@@ -2,7 +2,7 @@ import type { Clock } from '../../model/async/clock.js';
 import { timestamp } from '../../model/async/clock.js';
 import { ShoalError } from '../../model/errors.js';
 import { isFinal } from '../../model/task/task-states.js';
-import type { OperationInit, RemovedNode } from '../../model/types.js';
+import type { Actor, OperationInit, RemovedNode } from '../../model/types.js';
 import type { View } from '../../store/view.js';
 import { retryOnConflict, updateIfUnchanged } from '../replicated-store/optimistic-updates.js';
 import type { ReplicatedStore } from '../replicated-store/replicated-store.js';
@@ -54,7 +54,13 @@ function removeVolumeLocations(view: View, nodeID: string): OperationInit[] {
 }
 
 /** Removes a node for good and records its removal. Throws as `checkRemoval` does. */
-export async function removeNode(store: ReplicatedStore, clock: Clock, nodeID: string, force: boolean): Promise<void> {
+export async function removeNode(
+  store: ReplicatedStore,
+  clock: Clock,
+  nodeID: string,
+  force: boolean,
+  actor?: Actor,
+): Promise<void> {
   await retryOnConflict(async () => {
     const view = await store.read();
     const [node, cluster] = [view.get('Node', nodeID), view.cluster()];
@@ -65,6 +71,7 @@ export async function removeNode(store: ReplicatedStore, clock: Clock, nodeID: s
     const RemovedNodes = recordRemovedNode(cluster.RemovedNodes, entry, now);
     await store.propose({
       Origin: 'membership',
+      Actor: actor ?? null,
       Time: now,
       Operations: [
         updateIfUnchanged('Cluster', { ...cluster, RemovedNodes }),

@@ -16,7 +16,7 @@ import type {
   Node,
 } from '../../model/types.js';
 import type { RaftNode, RaftStatus } from '../../raft/node.js';
-import { callOnce, unaryHandler } from '../../security/grpc-calls.js';
+import { type CallOptions, callOnce, unaryHandler } from '../../security/grpc-calls.js';
 import type { Dialer, IdentityOf } from '../../security/identity.js';
 import { retryOnConflict, updateIfUnchanged } from '../replicated-store/optimistic-updates.js';
 import type { ReplicatedStore } from '../replicated-store/replicated-store.js';
@@ -51,13 +51,15 @@ const changeTimeout = (action: string) => ({
 export function membershipHandlers(options: MembershipOptions): MembershipHandlers {
   const { raft, store, dialer, identityOf, clock, log } = options;
 
-  /** The leader's address when this manager is not the leader. Throws `no-leader` when there is none. */
-  function remoteLeaderAddress(): string | undefined {
+  /** How to call the leader when this manager is not the leader. Throws `no-leader` when there is none. */
+  function remoteLeader(): (CallOptions & { address: string }) | undefined {
     const { role, leader, members } = raft.status();
     if (role === 'leader') return undefined;
-    const address = members.find((member) => member.id === leader)?.address;
-    if (address === undefined) throw new ShoalError('no-leader', 'The swarm does not have a leader. Try again later.');
-    return address;
+    const member = members.find(({ id }) => id === leader);
+    if (member === undefined) throw new ShoalError('no-leader', 'The swarm does not have a leader. Try again later.');
+    // Its address may be another manager's by now, which would forward the request to itself without end.
+    const credentials = dialer.credentials({ role: 'manager', nodeID: member.nodeID });
+    return { address: member.address, credentials, timeout_ms: forwardTimeout_ms };
   }
 
   /** The node that the request is for: the caller, or the one that a member of the group names. */
@@ -145,23 +147,15 @@ export function membershipHandlers(options: MembershipOptions): MembershipHandle
   return {
     JoinRaft: unaryHandler<JoinRaftRequest, JoinRaftResponseInit>(async (request, call) => {
       const NodeID = requestedNodeID(identityOf(call).nodeID, request.NodeID);
-      const leader = remoteLeaderAddress();
+      const leader = remoteLeader();
       if (leader === undefined) return join(NodeID, request);
-      const credentials = dialer.credentials({ role: 'manager' });
-      return callOnce(
-        'Membership',
-        'JoinRaft',
-        leader,
-        { ...request, NodeID },
-        { credentials, timeout_ms: forwardTimeout_ms },
-      );
+      return callOnce('Membership', 'JoinRaft', leader.address, { ...request, NodeID }, leader);
     }),
     LeaveRaft: unaryHandler<LeaveRaftRequest, LeaveRaftResponseInit>(async (request, call) => {
       const NodeID = requestedNodeID(identityOf(call).nodeID, request.NodeID);
-      const leader = remoteLeaderAddress();
+      const leader = remoteLeader();
       if (leader === undefined) return leave(NodeID);
-      const credentials = dialer.credentials({ role: 'manager' });
-      return callOnce('Membership', 'LeaveRaft', leader, { NodeID }, { credentials, timeout_ms: forwardTimeout_ms });
+      return callOnce('Membership', 'LeaveRaft', leader.address, { NodeID }, leader);
     }),
     Drain: unaryHandler<DrainRequest, DrainResponseInit>(async (_request, call) => {
       const { nodeID } = identityOf(call);

@@ -1,3 +1,4 @@
+import { totalCompletions } from '../../model/service/service-mode.js';
 import type { Service } from '../../model/types.js';
 import { markOrphaned } from './cleanup/orphaned-tasks.js';
 import { trimHistory } from './cleanup/task-history.js';
@@ -11,8 +12,10 @@ import { replaceTasks, stopRedundantTasks } from './restarts/replace-tasks.js';
 import { countsAsRestartAttempt } from './restarts/restart-attempts.js';
 import { ServiceReconciler } from './service-reconciler.js';
 import { fillEligibleNodes } from './slots/global.js';
-import { startJobTasks, stopRedundantSuccessors, totalCompletions } from './slots/job.js';
+import { startJobTasks, stopRedundantSuccessors } from './slots/job.js';
 import { scaleDown, scaleUp } from './slots/replicated.js';
+import { awaitsFirstRun, runOf, withoutKeptRuns } from './slots/scheduled-runs.js';
+import { prepareCanaries, recordCanaries } from './updates/canaries.js';
 import { restartAfterUpdates } from './updates/restart-after-updates.js';
 import { advanceUpdate, checkFailureRatio, isUpdateTask } from './updates/rolling-update.js';
 
@@ -21,17 +24,35 @@ import { advanceUpdate, checkFailureRatio, isUpdateTask } from './updates/rollin
  * Undefined when the service must not get new tasks in this plan.
  */
 export function reconcileService(context: ReconcileContext, service: Service): ServiceReconciler | undefined {
-  const mode = service.Spec?.Mode;
   const withEndpoint = updateEndpoint(context, service);
   if (withEndpoint === undefined) return undefined;
   const reconciler = new ServiceReconciler(context, withEndpoint);
   finishRemoval(context, reconciler.beingRemoved);
-  removeTasks(context, reconciler.fromPreviousIterations);
+  removeTasks(context, withoutKeptRuns(reconciler));
+  if (awaitsFirstRun(reconciler.service)) return reconciler;
+  return reconcileTasks(reconciler);
+}
+
+/** Plans the tasks of one run of a job that goes on beside the latest one. */
+export function reconcileEarlierRun(context: ReconcileContext, service: Service, iteration: number): ServiceReconciler {
+  const reconciler = new ServiceReconciler(context, service, iteration);
+  reconcileTasks(reconciler);
+  return reconciler;
+}
+
+function reconcileTasks(reconciler: ServiceReconciler): ServiceReconciler | undefined {
+  const { context, service } = reconciler;
+  const mode = service.Spec?.Mode;
   const job = reconciler.jobIteration !== undefined;
+  if (prepareCanaries(reconciler)) return undefined;
   if (!job && checkFailureRatio(reconciler)) return undefined;
   if (restartAfterUpdates(reconciler)) return undefined;
   followNamespaceService(reconciler);
-  const replicas = job ? totalCompletions(mode?.ReplicatedJob ?? null) : (mode?.Replicated?.Replicas ?? 1);
+  const run = runOf(reconciler);
+  if (run !== undefined && run.State !== 'running') return reconciler; // what is updated or joins meanwhile is for the next run
+  const replicatedJob =
+    run && mode?.ReplicatedJob ? { ...mode.ReplicatedJob, TotalCompletions: run.Completions } : mode?.ReplicatedJob;
+  const replicas = job ? totalCompletions(replicatedJob ?? null) : (mode?.Replicated?.Replicas ?? 1);
   if (!reconciler.isGlobal) scaleDown(reconciler, replicas);
   for (const slot of reconciler.slots.values()) {
     if (!context.plan.hasRoom()) return reconciler;
@@ -40,9 +61,10 @@ export function reconcileService(context: ReconcileContext, service: Service): S
     stopRedundantTasks(reconciler, slot);
   }
   if (reconciler.isGlobal) fillEligibleNodes(reconciler);
-  else if (job) startJobTasks(reconciler, mode!.ReplicatedJob!);
+  else if (job) startJobTasks(reconciler, replicatedJob!);
   else scaleUp(reconciler, replicas);
   if (!job) advanceUpdate(reconciler);
+  recordCanaries(reconciler);
   const updating = isUpdating(reconciler.service.UpdateStatus);
   for (const slot of reconciler.slots.values()) {
     if (!context.plan.hasRoom()) return reconciler;

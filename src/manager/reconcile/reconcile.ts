@@ -1,17 +1,15 @@
 import type { Random } from '../../model/random.js';
 import type { View } from '../../store/view.js';
 import { removeTasks } from './cleanup/task-removal.js';
-import type { ReconcileContext } from './context.js';
+import { createReconcileContext } from './create-context.js';
 import { reconcileAttachedContainers, unmanagedServiceID } from './networking/attached-containers.js';
-import { PublishedPorts } from './networking/endpoint.js';
-import { IPAllocator, recordReleased } from './networking/ip-allocator.js';
-import { ClusterNodes } from './placement/cluster-nodes.js';
+import { recordReleased } from './networking/ip-allocator.js';
 import { placeTasks } from './placement/placement.js';
 import { recordLocations } from './placement/volumes.js';
 import { earliestOf, type Plan } from './plan/plan.js';
-import { PlanBuilder } from './plan/plan-builder.js';
-import { reconcileService } from './reconcile-service.js';
+import { reconcileEarlierRun, reconcileService } from './reconcile-service.js';
 import type { ServiceReconciler } from './service-reconciler.js';
+import { overlappingRuns } from './slots/scheduled-runs.js';
 
 /**
  * Compares what services ask for with the tasks there are, and plans what is missing: tasks to create, with their nodes, and tasks to stop.
@@ -20,14 +18,17 @@ import type { ServiceReconciler } from './service-reconciler.js';
  * | question | decided in |
  * |---|---|
  * | how many tasks a service has, and which stop when it is scaled down | slots/ |
+ * | which tasks of a scheduled service's earlier runs stay | slots/scheduled-runs.ts |
  * | whether a task is restarted, and after what delay | restarts/restart-attempts.ts, restarts/restart-delay.ts |
  * | why a task with a node does not start yet (desired state `ready`) | restarts/release-tasks.ts |
  * | whether a service waits for others before its first start | placement/dependencies.ts |
  * | which task of another service a task runs beside, to share its network | placement/shared-namespaces.ts |
  * | whether a service restarts because another one was updated | updates/restart-after-updates.ts |
  * | why a task has no node (state `pending`; the reason is in `Status.Err`) | placement/placement.ts; the filters are in src/scheduler |
+ * | which tasks make room for one with a higher priority | placement/priorities.ts |
  * | which node has the data of a task's volumes | placement/volumes.ts |
  * | which tasks an update replaces next, when it pauses or rolls back | updates/rolling-update.ts |
+ * | which slots get canaries, and what the others run meanwhile | updates/canaries.ts |
  * | whether a task may stay on its node | restarts/replace-tasks.ts `mustRelocate` |
  * | published ports, virtual IPs, addresses of tasks | networking/ |
  * | when ended tasks leave the store | cleanup/ |
@@ -48,16 +49,8 @@ export function reconcile(
   services?: ReadonlySet<string>,
   nodesWithinCapacity?: ReadonlySet<string>,
 ): Plan {
-  const plan = new PlanBuilder();
-  const context: ReconcileContext = {
-    view,
-    now,
-    random,
-    nodes: new ClusterNodes(view, nodesWithinCapacity),
-    ports: new PublishedPorts(view),
-    addresses: new IPAllocator(view, now),
-    plan,
-  };
+  const context = createReconcileContext(view, now, random, nodesWithinCapacity);
+  const { plan } = context;
   const reconcilers: ServiceReconciler[] = [];
   const deferred = new Set<string>();
   const truncated: string[] = []; // the next plan takes them after those that this one did not get to
@@ -77,6 +70,9 @@ export function reconcile(
     const before = plan.size;
     const reconciler = reconcileService(context, service);
     if (reconciler !== undefined) reconcilers.push(reconciler);
+    for (const iteration of overlappingRuns(view, service)) {
+      reconcilers.push(reconcileEarlierRun(context, service, iteration));
+    }
     if (reconciler === undefined || reconciler.awaitsProgress) plan.awaitingProgress.add(id);
     if (plan.truncated) truncated.push(id);
     if (plan.size > before) plan.checkService(service);

@@ -5,6 +5,7 @@ import type { Node, Service, Task, TaskSpec } from '../../model/types.js';
 import { constraintMatcher } from '../../scheduler/filters.js';
 import type { ReconcileContext } from './context.js';
 import type { ClusterNodes } from './placement/cluster-nodes.js';
+import { isBeingMoved } from './placement/rebalancing.js';
 import { recentFailures } from './placement/recent-failures.js';
 import type { PlanBuilder } from './plan/plan-builder.js';
 import {
@@ -17,6 +18,7 @@ import {
 } from './policy.js';
 import { groupBySlot, mayStillRun, Slot } from './slots/slot.js';
 import { isOlder } from './slots/task-state.js';
+import { canariesAwaitedBy } from './updates/canary-slots.js';
 import { SpecMatch } from './updates/spec-match.js';
 
 /**
@@ -36,7 +38,8 @@ export class ServiceReconciler {
   readonly slots: Map<string, Slot>;
   /** Tasks with the desired state `remove`: they hold no slot. */
   readonly beingRemoved: readonly Task[];
-  readonly fromPreviousIterations: readonly Task[];
+  /** Of a job only. */
+  readonly fromOtherIterations: readonly Task[];
   readonly restartPolicy: RestartPolicy;
   readonly specMatch: SpecMatch;
   /** Whether a node satisfies the constraints of new tasks. */
@@ -45,25 +48,31 @@ export class ServiceReconciler {
   readonly historyLimit: number;
   readonly #newTasks = new Set<Task>();
 
-  constructor(context: ReconcileContext, service: Service) {
+  /** `jobIteration`: of a run that goes on beside the latest one. */
+  constructor(context: ReconcileContext, service: Service, jobIteration?: number) {
     const cluster = context.view.cluster()?.Spec;
     this.context = context;
     this.service = service;
     this.taskTemplate = taskTemplateOf(service, cluster?.TaskDefaults?.LogDriver ?? null);
     const mode = service.Spec?.Mode;
     this.isGlobal = isGlobal(mode);
-    this.jobIteration = isJob(mode) ? (service.JobStatus?.JobIteration?.Index ?? 0) : undefined;
+    this.jobIteration = isJob(mode) ? (jobIteration ?? service.JobStatus?.JobIteration?.Index ?? 0) : undefined;
     const tasks = [...context.view.tasksOfService(service.ID)];
-    this.fromPreviousIterations = tasks.filter((task) => !this.#isOfCurrentIteration(task));
+    this.fromOtherIterations = tasks.filter((task) => !this.#isOfCurrentIteration(task));
     const { slots, removing } = groupBySlot(
-      this.fromPreviousIterations.length === 0 ? tasks : tasks.filter((task) => this.#isOfCurrentIteration(task)),
+      this.fromOtherIterations.length === 0 ? tasks : tasks.filter((task) => this.#isOfCurrentIteration(task)),
       this.isGlobal,
       context.nodes,
     );
     this.slots = slots;
     this.beingRemoved = removing;
     this.restartPolicy = restartPolicyOf(this.taskTemplate);
-    this.specMatch = new SpecMatch(service, this.taskTemplate, context.nodes);
+    this.specMatch = new SpecMatch(
+      service,
+      this.taskTemplate,
+      context.nodes,
+      (task) => canariesAwaitedBy(this.service, task.Slot) !== undefined,
+    );
     this.matchesConstraints = constraintMatcher(this.taskTemplate.Placement?.Constraints ?? []);
     this.historyLimit = historyLimitOf(cluster?.Orchestration?.TaskHistoryRetentionLimit, this.restartPolicy);
   }
@@ -96,6 +105,11 @@ export class ServiceReconciler {
     if (isUpdating(this.service.UpdateStatus)) return true;
     for (const { live } of this.slots.values()) if (live.length > 1) return true;
     return false;
+  }
+
+  /** Whether the successor of the running task starts before that one stops. */
+  startsFirst(runningTask: Task | undefined): boolean {
+    return this.updatePolicy.startFirst || (runningTask !== undefined && isBeingMoved(runningTask));
   }
 
   /** Whether this plan creates the task. */
@@ -142,9 +156,11 @@ export class ServiceReconciler {
    */
   createTask(slot: Slot, options: { replaces?: Task; startAfter?: number } = {}): Task {
     const { now, service } = this;
-    const isPreparedFirst = slot.runningTask !== undefined && !this.updatePolicy.startFirst;
+    const isPreparedFirst = slot.runningTask !== undefined && !this.startsFirst(slot.runningTask);
     const waits = options.startAfter !== undefined || slot.stopping.length > 0 || isPreparedFirst;
     const createdAt = new Date(now).toISOString();
+    const canaries = canariesAwaitedBy(service, slot.number);
+    const SpecVersion = canaries?.StableSpecVersion ?? service.SpecVersion;
     const task: Task = {
       ID: newID(this.context.random),
       Version: null,
@@ -152,7 +168,7 @@ export class ServiceReconciler {
       UpdatedAt: createdAt,
       Name: `${service.Spec?.Name ?? ''}.${this.isGlobal ? slot.nodeID : slot.number}`,
       Labels: {},
-      Spec: this.taskTemplate,
+      Spec: canaries?.StableSpec ?? this.taskTemplate,
       ServiceID: service.ID,
       Slot: slot.number,
       NodeID: '',
@@ -163,27 +179,34 @@ export class ServiceReconciler {
       JobIteration: this.jobIteration === undefined ? null : { Index: this.jobIteration },
       ServiceName: service.Spec?.Name ?? '',
       ServiceLabels: service.Spec?.Labels ?? {},
-      SpecVersion: service.SpecVersion,
+      SpecVersion,
       StartAfter: options.startAfter === undefined ? '' : new Date(options.startAfter).toISOString(),
       ReplacesTaskID: options.replaces?.ID ?? '',
       TargetNodeID: slot.nodeID,
       CreatedIndex: this.context.view.index + 1, // higher than that of any existing task; the store sets the real one
       RegistryAuth: '',
-      Failures: options.replaces === undefined ? [] : recentFailures(options.replaces, service.SpecVersion, now),
+      Failures: options.replaces === undefined ? [] : recentFailures(options.replaces, SpecVersion, now),
       StopFirstReason: '',
       NamespaceContainer: '',
+      Rebalancing: '',
+      PreemptedBy: '',
+      AwaitedTaskIDs: [],
     };
     slot.live.push(task);
     this.#newTasks.add(task);
     this.plan.addTask({
       task,
-      preferredNodeID: options.startAfter === undefined ? options.replaces?.NodeID : undefined,
+      preferredNodeID:
+        options.startAfter === undefined && options.replaces !== undefined && !isBeingMoved(options.replaces)
+          ? options.replaces.NodeID
+          : undefined,
     });
     return task;
   }
 
   #isOfCurrentIteration(task: Task): boolean {
-    return this.jobIteration === undefined || (task.JobIteration?.Index ?? 0) === this.jobIteration;
+    if (this.jobIteration === undefined) return task.JobIteration === null; // else the service was a job until its schedule was removed
+    return (task.JobIteration?.Index ?? 0) === this.jobIteration;
   }
 }
 

@@ -1,10 +1,12 @@
 import { ShoalError } from '../../model/errors.js';
-import type { ClusterInit, NetworkInit, NodeInit, OperationInit } from '../../model/types.js';
+import type { ClusterInit, NetworkInit, NodeInit, OperationInit, ServiceInit, TaskInit } from '../../model/types.js';
 
 interface Updatable {
   Cluster: ClusterInit;
   Node: NodeInit;
   Network: NetworkInit;
+  Service: ServiceInit;
+  Task: TaskInit;
 }
 
 /** Writes the object, unless it has changed since it was read: then the transaction is rejected with `out-of-sequence`. */

@@ -1,10 +1,14 @@
 import type protobuf from 'protobufjs';
-import { messageType } from '../../model/encoding/codec.js';
+import { type MessageName, messageType } from '../../model/encoding/codec.js';
 import { newestField } from '../../model/encoding/field-levels.js';
 import { copyUnknownFields } from '../../model/encoding/unknown-fields.js';
 import { ShoalError } from '../../model/errors.js';
-import { featureLevelOf, newestLevel, versionOfLevel } from '../../model/feature-level.js';
+import { featureLevelOf, levelOf, newestLevel, versionOfLevel } from '../../model/feature-level.js';
+import { canaryLabels } from '../../model/service/canaries/canary-labels.js';
 import { containerOptionLabels } from '../../model/service/container-options/container-options.js';
+import { priorityLabel } from '../../model/service/placement-labels.js';
+import { scaleLabels } from '../../model/service/scaling/scale-labels.js';
+import { scheduleLabels } from '../../model/service/schedule/schedule-labels.js';
 import type { Operation, ServiceSpec, TransactionInit } from '../../model/types.js';
 import { carriedObject } from '../../store/transaction.js';
 import type { View } from '../../store/view.js';
@@ -22,14 +26,42 @@ export function prepareUserChange({ Operations = [] }: TransactionInit, view: Vi
     const stored = specOf(view.get(carried.kind, carried.id));
     if (stored !== undefined) copyUnknownFields(stored, spec);
     if (level >= newestLevel) continue;
-    const type = messageType(carried.kind).fields.Spec!.resolvedType as protobuf.Type;
-    const field = newestField(type, spec, 'Spec');
-    if (field === undefined || field.level <= level) continue;
+    const field = newerLabel(carried.kind, spec, level) ?? newerField(carried.kind, spec, level);
+    if (field === undefined) continue;
     throw new ShoalError(
       'failed-precondition',
-      `${labelBehind(field.path, spec) ?? field.path}: not available before all managers run shoal ${versionOfLevel(field.level)} or newer ("shoal info" lists the others)`,
+      `${field.path}: not available before all managers run shoal ${versionOfLevel(field.level)} or newer ("shoal info" lists the others)`,
     );
   }
+}
+
+interface NewerField {
+  path: string;
+  /** The level that it needs. */
+  level: number;
+}
+
+function newerField(kind: string, spec: object, level: number): NewerField | undefined {
+  const type = messageType(kind as MessageName).fields.Spec!.resolvedType as protobuf.Type;
+  const field = newestField(type, spec, 'Spec');
+  if (field === undefined || field.level <= level) return undefined;
+  return { level: field.level, path: labelBehind(field.path, spec) ?? field.path };
+}
+
+/** The labels that turn features on. */
+const featureLabels = [
+  ['schedules', scheduleLabels.times],
+  ['autoscaling', scaleLabels.max],
+  ['canaries', canaryLabels.replicas],
+  ['preemption', priorityLabel],
+] as const;
+
+/** A label whose effect older managers do not know. */
+function newerLabel(kind: string, spec: object, level: number): NewerField | undefined {
+  const labels = (kind === 'Service' && (spec as Partial<ServiceSpec>).Labels) || {};
+  const [feature, label] =
+    featureLabels.find(([one, name]) => levelOf(one) > level && labels[name] !== undefined) ?? [];
+  return feature && { level: levelOf(feature), path: `Spec.Labels["${label}"]` };
 }
 
 /** Users know the options of containers by the labels that set them. */

@@ -2,7 +2,7 @@ import type { Duplex } from 'node:stream';
 import { type RPCServices, type ServiceName, serviceDefinition } from '../../model/encoding/rpc.js';
 import { messageOf, ShoalError } from '../../model/errors.js';
 import { type Runtime, runtimeOf } from '../../model/runtime.js';
-import type { IssuedCertificate, ManagerPeersClient, Node, TransactionInit } from '../../model/types.js';
+import type { Actor, IssuedCertificate, ManagerPeersClient, Node, TransactionInit } from '../../model/types.js';
 import type { RaftNode, StateMachine } from '../../raft/node.js';
 import type { ClientIdentity } from '../../security/certificates/external-ca.js';
 import { callOnce } from '../../security/grpc-calls.js';
@@ -25,6 +25,8 @@ import { checkRoleChange } from '../membership/role-change-checks.js';
 import { membershipHandlers } from '../membership/rpc-handlers.js';
 import { waitForRaftStatus } from '../membership/wait-for-raft-status.js';
 import { RaftStore } from '../replicated-store/raft-store.js';
+import { LoadMonitor } from '../usage/load-monitor.js';
+import { type NodeLoadSource, type NodeUsageSource, openNodeUsage } from '../usage/node-usage-client.js';
 import { ClusterClock } from './cluster-clock.js';
 import { applyClusterSettings } from './cluster-settings.js';
 import { dispatcherLeadership, type ManagerState, managerStates } from './manager-states.js';
@@ -65,6 +67,8 @@ export interface ManagerOptions extends Runtime {
   onUnlockKey: (unlockKey: string, asOf: number) => void;
   /** A byte stream to this node's own engine. */
   connectEngine: () => Promise<Duplex>;
+  /** For simulations; by default the node's cluster port is asked. */
+  connectLoad?: (node: Node) => NodeLoadSource;
   /** See ControllerInputs. */
   newestLevel?: number | undefined;
 }
@@ -78,6 +82,13 @@ function revokesAccess({ kind, before, after }: Change): boolean {
   if (kind !== 'Node') return false;
   const isManager = (node: Change['after']) => (node as Node | undefined)?.Spec?.Role === 'manager';
   return after === undefined || (isManager(before) && !isManager(after));
+}
+
+/** Where the node's cluster port is. Throws `unavailable` if that is not known. */
+function clusterAddressOf(node: Node): string {
+  const address = node.Status?.ClusterAddr || node.ManagerStatus?.Addr || '';
+  if (address === '') throw new ShoalError('unavailable', `node ${node.ID} has no known address`);
+  return address;
 }
 
 /** Everything that runs on managers only. */
@@ -161,11 +172,16 @@ export class ManagerRuntime {
     const { metrics } = this.#options;
     if (metrics !== undefined) this.#cleanups.push(countTasks(this.#store, raft, metrics));
 
+    const { connectLoad: connect = (node) => this.openUsageOf(node) } = this.#options;
+    const load = new LoadMonitor({ view: this.#store, connect, ...runtimeOf(this.#options, 'load') });
+    this.#cleanups.push(() => load.stop());
+
     const runner = new ControllerRunner({
       createControllers: () =>
         createControllers({
           raftStatus: () => (this.#canChangeMembers ? raft.status() : undefined),
           newestLevel: this.#options.newestLevel,
+          load,
         }),
       store: this.#store,
       proposer: store,
@@ -272,17 +288,19 @@ export class ManagerRuntime {
   async connectEngineOf(node: Node): Promise<Duplex> {
     const { nodeID, dialer, connectEngine } = this.#options;
     if (node.ID === nodeID) return connectEngine();
-    const address = node.Status?.ClusterAddr || node.ManagerStatus?.Addr || '';
-    if (address === '') throw new ShoalError('unavailable', `node ${node.ID} has no known address`);
-    return openEngineTunnel(dialer, { nodeID: node.ID, address }, tunnelTimeout_ms);
+    return openEngineTunnel(dialer, { nodeID: node.ID, address: clusterAddressOf(node) }, tunnelTimeout_ms);
+  }
+
+  openUsageOf(node: Node): NodeUsageSource & NodeLoadSource {
+    return openNodeUsage(this.#options.dialer, node.ID, clusterAddressOf(node));
   }
 
   checkRoleChange(node: Node, role: string): void {
     checkRoleChange(this.#store, this.managers(), node, role);
   }
 
-  removeNode(node: Node, force: boolean): Promise<void> {
-    return removeNode(this.#replicated, this.#options.clock, node.ID, force);
+  removeNode(node: Node, force: boolean, actor?: Actor): Promise<void> {
+    return removeNode(this.#replicated, this.#options.clock, node.ID, force, actor);
   }
 
   /** For a forced new cluster; managers can be added only afterwards. Throws `unavailable` once this manager stops. */

@@ -8,16 +8,24 @@ const slack = 1 / 8;
 const approach = 1 / 50;
 /** Timers may be early by this much: one that repeats starts again a little after a tick. */
 const early_ms_max = 25;
+/** A tick may be late by this much, and what it starts still counts from when it was due. On a busy machine timers would leave the ticks otherwise. */
+const lateTick_ms_max = 125;
 
 /**
  * A clock whose monotonic time leaves out the time in which this process did not run. A process that was stopped, suspended or starved of CPU
  * has received nothing, and must not conclude that others were silent. So `monotonic` grows by at most `countedGap_ms_max` over any stall.
- * `now` is that of the underlying clock. Timers of `tick_ms` and longer fire together with a tick if one is near, up to `early_ms_max` before their time:
- * those that repeat soon do so always. An idle daemon wakes up less often then, which is most of what it costs.
+ * `now` is that of the underlying clock. Timers of about `tick_ms` and longer fire together with a tick if one is near, up to `early_ms_max` before their
+ * time: those that repeat soon do so always. An idle daemon wakes up less often then, which is most of what it costs.
  */
 export class StallTolerantClock implements Clock {
   private running_ms = 0;
   private lastRead_ms: number;
+  /** The number of the next tick: tick N comes at N * `tick_ms` of the underlying clock. */
+  private nextTick = 0;
+  /** While a tick is handled: when it was due. */
+  private tickDue_ms: number | undefined;
+  /** What is called with a tick, by its number. */
+  private readonly calls = new Map<number, Set<() => void>>();
 
   /** Reads the underlying clock every `tick_ms`, for as long as the process lives. */
   constructor(private readonly clock: Clock) {
@@ -37,21 +45,52 @@ export class StallTolerantClock implements Clock {
   }
 
   after(delay_ms: number, call: () => void): () => void {
-    return this.clock.after(delay_ms < tick_ms ? delay_ms : this.untilTick(delay_ms), call);
+    if (delay_ms < tick_ms - early_ms_max) return this.clock.after(delay_ms, call);
+    const now_ms = this.clock.monotonic();
+    const earliest_ms = Math.min(now_ms - early_ms_max, this.tickDue_ms ?? now_ms) + delay_ms;
+    const tick = Math.max(this.nextTick, Math.ceil(earliest_ms / tick_ms));
+    if (tick * tick_ms - now_ms > delay_ms * (1 + slack)) return this.clock.after(delay_ms * (1 + approach), call);
+    return this.callWithTick(tick, call);
   }
 
-  /** The delay until the first tick after `delay_ms`; hardly more than `delay_ms` if that is too late. Ticks are at multiples of `tick_ms`. */
-  private untilTick(delay_ms: number): number {
-    const now_ms = this.clock.monotonic();
-    const late_ms = Math.ceil(Math.ceil((now_ms + delay_ms - early_ms_max) / tick_ms) * tick_ms - now_ms);
-    return late_ms <= delay_ms * (1 + slack) ? late_ms : delay_ms * (1 + approach);
+  private callWithTick(tick: number, call: () => void): () => void {
+    const entry = () => call(); // the same function may be waiting twice
+    const calls = this.calls.get(tick) ?? new Set();
+    this.calls.set(tick, calls.add(entry));
+    return () => calls.delete(entry);
   }
 
   private scheduleTick(): void {
-    this.after(tick_ms, () => {
+    const now_ms = this.clock.monotonic();
+    this.nextTick = Math.max(this.nextTick, Math.floor(now_ms / tick_ms)) + 1;
+    this.clock.after(Math.ceil(this.nextTick * tick_ms - now_ms), () => {
+      const woken_ms = this.clock.monotonic();
+      const last = Math.max(this.nextTick, Math.floor(woken_ms / tick_ms)); // several after a stall
       this.monotonic();
       this.scheduleTick();
+      if (woken_ms - last * tick_ms <= lateTick_ms_max) this.tickDue_ms = last * tick_ms;
+      this.runCalls(last);
+      this.tickDue_ms = undefined;
     });
+  }
+
+  /** Runs what waits for ticks up to `last`, in their order. */
+  private runCalls(last: number): void {
+    const due = [...this.calls.keys()].filter((tick) => tick <= last).sort((a, b) => a - b);
+    for (const tick of due) {
+      const calls = this.calls.get(tick)!;
+      this.calls.delete(tick);
+      for (const call of calls) {
+        try {
+          call();
+        } catch (error) {
+          // Uncaught, as if it had a timer of its own: the others must be called nevertheless.
+          queueMicrotask(() => {
+            throw error;
+          });
+        }
+      }
+    }
   }
 }
 

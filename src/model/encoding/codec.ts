@@ -27,11 +27,15 @@ export interface MessageTypes {
   NodeSpec: model.NodeSpec;
   Secret: model.Secret;
   SecretSpec: model.SecretSpec;
+  AccessToken: model.AccessToken;
+  AccessTokenSpec: model.AccessTokenSpec;
   Config: model.Config;
   ConfigSpec: model.ConfigSpec;
   UpdateConfig: model.UpdateConfig;
   NodeResources: model.NodeResources;
   Preview: model.Preview;
+  ImportRequest: model.ImportRequest;
+  ImportResult: model.ImportResult;
   SwarmSpec: model.SwarmSpec;
   NodeDescription: model.NodeDescription;
   RaftMessage: model.RaftMessage;
@@ -64,9 +68,20 @@ export function protobufRoot(): protobuf.Root {
     root = new protobuf.Root();
     root.resolvePath = (_origin, target) => join(packageRoot(), 'proto', target);
     root.loadSync(
-      ['objects', 'store', 'dispatcher', 'ca', 'tunnel', 'images', 'buildkit', 'membership', 'raft', 'preview'].map(
-        (name) => `${name}.proto`,
-      ),
+      [
+        'objects',
+        'store',
+        'dispatcher',
+        'ca',
+        'tunnel',
+        'usage',
+        'images',
+        'buildkit',
+        'membership',
+        'raft',
+        'preview',
+        'import',
+      ].map((name) => `${name}.proto`),
       { keepCase: true },
     );
     root.resolveAll();

@@ -47,6 +47,11 @@ export interface RPCServices {
     handlers: model.ImageSourceHandlers;
     definition: model.ImageSourceDefinition;
   };
+  NodeUsage: {
+    client: model.NodeUsageClient;
+    handlers: model.NodeUsageHandlers;
+    definition: model.NodeUsageDefinition;
+  };
   Tunnel: {
     client: model.TunnelClient;
     handlers: model.TunnelHandlers;

@@ -5,6 +5,8 @@ export interface MetricDescription {
   labels?: readonly string[];
   /** Those of the labels that users and nodes choose the values of: the number of series is limited by them. */
   openLabels?: readonly string[];
+  /** Upper bounds of a histogram's buckets, if they are not Docker's. */
+  buckets?: readonly number[];
   /** Series that exist from the start, with 0. */
   initial?: readonly Readonly<Record<string, string>>[];
 }
@@ -12,6 +14,9 @@ export interface MetricDescription {
 const seconds = (help: string): MetricDescription => ({ type: 'histogram', help });
 
 const port = { labels: ['protocol', 'port'], openLabels: ['port'] } as const;
+
+/** None is below 10 ms: that is one tick of the slowest kernel timers. */
+export const responseBuckets_s: readonly number[] = [0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10];
 
 const containerActions = ['start', 'changes', 'commit', 'create', 'delete'];
 
@@ -60,6 +65,18 @@ export const eventMetrics = {
   service: {
     prefix: 'shoal_service_',
     metrics: {
+      moves_total: {
+        type: 'counter',
+        help: 'Tasks that were chosen to move to a node with fewer, counted by the leader',
+        labels: ['service'],
+        openLabels: ['service'],
+      },
+      preemptions_total: {
+        type: 'counter',
+        help: 'Tasks that had to make room for one with a higher priority, counted by the leader',
+        labels: ['service'],
+        openLabels: ['service'],
+      },
       restarts_total: {
         type: 'counter',
         help: 'Tasks that replaced one that had ended by itself, counted by the leader',
@@ -79,6 +96,23 @@ export const eventMetrics = {
       errors_total: {
         type: 'counter',
         help: 'Clients refused for want of a task or a free connection, and connections that a task refused',
+        ...port,
+      },
+      requests_total: {
+        type: 'counter',
+        help: 'HTTP/1 requests to a published TCP port of this node; a connection of another protocol, or with TLS, is one request',
+        ...port,
+      },
+      responses_total: {
+        type: 'counter',
+        help: 'HTTP/1 responses, by the class of their status: 2xx to 5xx',
+        ...port,
+        labels: [...port.labels, 'code'],
+      },
+      response_seconds: {
+        type: 'histogram',
+        help: 'Time from the first byte of a request to the first byte of its response; a sample on busy ports',
+        buckets: responseBuckets_s,
         ...port,
       },
       connect_seconds_total: {

@@ -10,6 +10,13 @@ export function normaliseImageName(image: string): string {
   return short.includes('@') || /:[^/]*$/.test(short) ? short : `${short}:latest`;
 }
 
+/** The registry that engines pull an image from: `docker.io` unless its name begins with a host. */
+export function registryOf(image: string): string {
+  const [first = '', ...rest] = image.split('/');
+  const isHost = rest.length > 0 && (/[.:]/.test(first) || first === 'localhost' || first !== first.toLowerCase());
+  return !isHost || first.toLowerCase() === 'index.docker.io' ? 'docker.io' : first.toLowerCase();
+}
+
 /**
  * What nodes call their copy of an image: its name or, if that has a digest, a tag made of it. Engines find a digest only for images that came from a
  * registry, and the name without it may stand for another version.

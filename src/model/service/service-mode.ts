@@ -1,3 +1,5 @@
+import type { ReplicatedJob } from '../types.js';
+
 /** A `ServiceMode` of the model, or of JSON from the API. */
 type Mode = { Global?: unknown; ReplicatedJob?: unknown; GlobalJob?: unknown } | null | undefined;
 
@@ -16,4 +18,9 @@ export function isJob(mode: Mode): boolean {
 /** Whether the service, or job, has one task on every eligible node. */
 export function isGlobal(mode: Mode): boolean {
   return Boolean(mode?.Global || mode?.GlobalJob);
+}
+
+/** How many tasks of the job have to complete. */
+export function totalCompletions(job: ReplicatedJob | null): number {
+  return job?.TotalCompletions ?? job?.MaxConcurrent ?? 1;
 }

@@ -7,6 +7,8 @@ import { checkOneOf, fail, quotedValue } from '../validate/check.js';
 const stickyLabel = 'shoal.lb.sticky';
 const sourceLabel = 'shoal.lb.source';
 const drainLabel = 'shoal.lb.drain';
+/** See `takesBusyPorts`. */
+export const busyPortLabel = 'shoal.lb.busy-port';
 
 /** Whether connections of one client address go to the same task. */
 export function isSticky(labels: Readonly<Record<string, string>>): boolean {
@@ -23,6 +25,11 @@ export function keepsHttpUntouched(labels: Readonly<Record<string, string>>): bo
   return labels[drainLabel] === 'wait';
 }
 
+/** Whether new connections come to the service also on nodes where another program listens on its published port: to replace that program. */
+export function takesBusyPorts(labels: Readonly<Record<string, string>>): boolean {
+  return labels[busyPortLabel] === 'take';
+}
+
 /** Throws `invalid-argument` on an unknown value. */
 export function validateShoalLabels(where: string, labels: Readonly<Record<string, string>>): void {
   const sticky = labels[stickyLabel];
@@ -31,6 +38,8 @@ export function validateShoalLabels(where: string, labels: Readonly<Record<strin
   if (source !== undefined) checkOneOf(`${where}["${sourceLabel}"]`, source, ['preserve', 'masquerade']);
   const drain = labels[drainLabel];
   if (drain !== undefined) checkOneOf(`${where}["${drainLabel}"]`, drain, ['http', 'wait']);
+  const busyPort = labels[busyPortLabel];
+  if (busyPort !== undefined) checkOneOf(`${where}["${busyPortLabel}"]`, busyPort, ['leave', 'take']);
 }
 
 /** The fields of a port that its label is found by. */

@@ -3,7 +3,8 @@ import { stopGracePeriod_ms_default } from '../task/stop-grace-period.js';
 import type { ServiceMode, ServiceSpec, SwarmSpec, UpdateConfig } from '../types.js';
 import { containerOptionLabels } from './container-options/container-options.js';
 import { monitor_ms_default, restartDelay_ms_default } from './policy-defaults.js';
-import { isJob } from './service-mode.js';
+import { isScheduledJob } from './schedule/schedule-labels.js';
+import { isGlobal, isJob } from './service-mode.js';
 import { publishedAddresses } from './shoal-labels.js';
 
 const second_ns = 1e9;
@@ -14,6 +15,7 @@ const second_ns = 1e9;
  */
 export function withStoredDefaults(given: ServiceSpec): ServiceSpec {
   const spec = complete('ServiceSpec', given);
+  if (isScheduledJob(spec.Labels) && !isJob(spec.Mode)) becomeJob(spec);
   const template = spec.TaskTemplate;
   if (template?.ContainerSpec) {
     template.Runtime ||= 'container';
@@ -40,6 +42,19 @@ export function withStoredDefaults(given: ServiceSpec): ServiceSpec {
   }
   spec.Mode = withModeDefaults(spec.Mode);
   return spec;
+}
+
+/** A service that runs at planned times ends each time: it becomes a job with as many tasks, without what jobs may not have. */
+function becomeJob(spec: ServiceSpec): void {
+  const tasks = spec.Mode?.Replicated?.Replicas || 1;
+  const mode = isGlobal(spec.Mode)
+    ? { GlobalJob: {} }
+    : { ReplicatedJob: { MaxConcurrent: tasks, TotalCompletions: tasks } };
+  spec.Mode = complete('ServiceSpec', { Mode: mode }).Mode;
+  spec.UpdateConfig = null;
+  spec.RollbackConfig = null;
+  const restart = spec.TaskTemplate?.RestartPolicy;
+  if (restart?.Condition === 'any') restart.Condition = 'on-failure';
 }
 
 function withModeDefaults(given: ServiceMode | null): ServiceMode {

@@ -1,2 +1,5 @@
 /** On every object of a stack: the stack's name. Docker's client sets it too. */
 export const stackLabel = 'com.docker.stack.namespace';
+
+/** On a service of a stack: the image as written in the compose file, to detect changes independently of the pinned digest. */
+export const imageLabel = 'com.docker.stack.image';

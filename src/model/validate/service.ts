@@ -1,9 +1,14 @@
 import { encode } from '../encoding/codec.js';
 import { ShoalError } from '../errors.js';
+import { validateRebalancing } from '../rebalancing-labels.js';
+import { validateCanaries } from '../service/canaries/canary-policy.js';
 import { validateContainerOptions } from '../service/container-options/validate-options.js';
 import { validateDependsOn } from '../service/depends-on.js';
 import { validateVolumePlacement } from '../service/local-volumes.js';
+import { validatePlacementLabels } from '../service/placement-labels.js';
 import { isIngressPort } from '../service/published-ports.js';
+import { validateScaling } from '../service/scaling/scale-policy.js';
+import { validateSchedule } from '../service/schedule/schedule.js';
 import { isJob } from '../service/service-mode.js';
 import { validatePortLabels, validateShoalLabels } from '../service/shoal-labels.js';
 import type { EndpointSpec, ServiceMode, ServiceSpec, UpdateConfig } from '../types.js';
@@ -30,11 +35,15 @@ export function validateServiceSpec(spec: ServiceSpec, where = 'Spec'): void {
   checkObjectLabels(where, spec.Labels);
   validateShoalLabels(`${where}.Labels`, spec.Labels);
   validateDependsOn(`${where}.Labels`, spec.Labels, spec.Name);
+  validatePlacementLabels(`${where}.Labels`, spec.Labels);
   validateVolumePlacement(`${where}.Labels`, spec.Labels);
+  validateSchedule(`${where}.Labels`, spec.Labels);
+  validateRebalancing(`${where}.Labels`, spec.Labels);
   if (!spec.TaskTemplate) failWith('mismatched Runtime and *Spec fields', `${where}.TaskTemplate.ContainerSpec`);
   checkTaskTemplate(`${where}.TaskTemplate`, spec.TaskTemplate);
   checkNetworkAttachments(`${where}.Networks`, spec.Networks);
   if (spec.Mode) checkMode(`${where}.Mode`, spec.Mode);
+  validateCanaries(`${where}.Labels`, spec);
   const hasJobMode = isJob(spec.Mode);
   for (const [field, actions] of [
     ['UpdateConfig', ['', 'pause', 'continue', 'rollback']],
@@ -57,6 +66,7 @@ export function validateServiceSpec(spec: ServiceSpec, where = 'Spec'): void {
     );
   }
   if (spec.EndpointSpec) checkEndpoint(`${where}.EndpointSpec`, spec.EndpointSpec);
+  validateScaling(`${where}.Labels`, spec, tasksMax);
   validateContainerOptions(where, spec);
   const onHost = [...spec.TaskTemplate.Networks, ...spec.Networks].some(({ Target }) => Target === 'host');
   validatePortLabels(`${where}.Labels`, spec.Labels, spec.EndpointSpec?.Ports ?? [], onHost);

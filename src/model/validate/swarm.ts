@@ -1,4 +1,5 @@
 import { validateTunnelSubnetLabel } from '../network/tunnel-subnet.js';
+import { validateRebalancing } from '../rebalancing-labels.js';
 import type { CAConfig, SwarmSpec } from '../types.js';
 import { checkLabels, checkNoControlCharacters, checkNotNegative, checkOneOf, fail, failWith } from './check.js';
 import { checkObjectLabels } from './names.js';
@@ -10,6 +11,7 @@ export function validateSwarmSpec(spec: SwarmSpec, where = 'Spec'): void {
   if (spec.Name !== '' && spec.Name !== 'default') failWith('swarm spec must be named "default"', `${where}.Name`);
   checkObjectLabels(where, spec.Labels);
   validateTunnelSubnetLabel(`${where}.Labels`, spec.Labels);
+  validateRebalancing(`${where}.Labels`, spec.Labels);
   const history = spec.Orchestration?.TaskHistoryRetentionLimit;
   if (history !== undefined) checkNotNegative(`${where}.Orchestration.TaskHistoryRetentionLimit`, history);
   if ((spec.Dispatcher?.HeartbeatPeriod ?? 0) < 0) {

@@ -37,18 +37,24 @@ export class DnsRecords {
   resolve(asker: DnsClient, name: string): DnsAddresses | undefined {
     const lower = name.toLowerCase();
     const desired = lower.endsWith('.') ? lower.slice(0, -1) : lower;
+    const client = this.containerOf(asker);
     for (const networkID of this.networksOf(asker)) {
       const names = this.namesByNetwork.get(networkID);
       if (names === undefined) continue;
-      const found = names.find(desired) ?? this.resolveWithoutSuffix(networkID, names, desired);
+      const found = names.find(desired, client) ?? this.resolveWithoutSuffix(networkID, names, desired, client);
       if (found !== undefined) return found;
     }
     return undefined;
   }
 
-  private resolveWithoutSuffix(networkID: string, names: NetworkNames, desired: string): DnsAddresses | undefined {
+  private resolveWithoutSuffix(
+    networkID: string,
+    names: NetworkNames,
+    desired: string,
+    client: string,
+  ): DnsAddresses | undefined {
     const suffix = `.${this.topology.networks.get(networkID)?.Spec?.Name.toLowerCase()}`;
-    return desired.endsWith(suffix) ? names.find(desired.slice(0, -suffix.length)) : undefined;
+    return desired.endsWith(suffix) ? names.find(desired.slice(0, -suffix.length), client) : undefined;
   }
 
   /** The name of an address; '' if it has none but is in one of the client's networks, undefined if it is in none of them. */
@@ -73,9 +79,13 @@ export class DnsRecords {
     return [...this.networksOf(asker)].some((id) => this.topology.networks.get(id)?.Spec?.Internal !== true);
   }
 
-  private networksOf({ networkID, address }: DnsClient): Iterable<string> {
-    const holder = this.namesByNetwork.get(networkID)?.ownerOf(address)?.containerKey;
-    return this.networksOfContainer.get(holder ?? '') ?? [networkID];
+  private networksOf(asker: DnsClient): Iterable<string> {
+    return this.networksOfContainer.get(this.containerOf(asker)) ?? [asker.networkID];
+  }
+
+  /** Its `containerKey`; '' if it is unknown. */
+  private containerOf({ networkID, address }: DnsClient): string {
+    return this.namesByNetwork.get(networkID)?.ownerOf(address)?.containerKey ?? '';
   }
 
   private add(service: NetworkService): void {

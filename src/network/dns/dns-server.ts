@@ -7,6 +7,7 @@ import { contains, formatIP, parseIP } from '../../model/network/ip.js';
 import { type Subnet, segmentsOf } from '../../model/network/subnets.js';
 import type { Network } from '../../model/types.js';
 import type { NetworkTopology } from '../routes/network-table.js';
+import { replyTo } from '../udp-reply.js';
 import { type DnsClient, DnsRecords } from './dns-records.js';
 import type { Forwarder } from './forwarder.js';
 import { answerQuery, asDatagram, type ParsedQuery, serverFailure } from './query-answer.js';
@@ -28,9 +29,6 @@ export interface DnsServerOptions {
 const tcpConnections_max = 256;
 const tcpConnectionsOfOne_max = 16;
 const idle_ms = 10_000;
-
-/** For the error of an answer that could not be sent. */
-const ignored = () => {};
 
 /** Closes the sockets of one gateway address. */
 type CloseListener = () => Promise<void>;
@@ -113,7 +111,7 @@ export class DnsServer {
       const asker = askerAt(from.address);
       if (asker === undefined) return;
       const send = (answer: Buffer | undefined) => {
-        if (answer !== undefined) socket.send(answer, from.port, from.address, ignored);
+        if (answer !== undefined) replyTo(socket, from, answer);
       };
       // Answers from our own records avoid the promise, which would be a good part of their cost.
       const answer = this.answer(bytes, asker, 'udp');

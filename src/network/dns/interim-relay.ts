@@ -1,6 +1,7 @@
 import { createSocket, type RemoteInfo, type Socket } from 'node:dgram';
 import type { Clock } from '../../model/async/clock.js';
 import type { Random } from '../../model/random.js';
+import { replyTo } from '../udp-reply.js';
 import { dnsPort } from './resolv-conf.js';
 
 /** How often the address is tried until the former daemon has released it, and how often waiting queries are sent to the next one. */
@@ -76,7 +77,7 @@ export class InterimRelay {
     if (answer.length < 12) return;
     const query = this.waiting.get(answer.readUInt16BE(0));
     this.waiting.delete(answer.readUInt16BE(0));
-    if (query) this.server?.send(withID(answer, query.id), query.from.port, query.from.address, () => {});
+    if (query && this.server) replyTo(this.server, query.from, withID(answer, query.id));
   }
 }
 

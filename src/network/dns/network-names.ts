@@ -25,14 +25,16 @@ export class NetworkNames {
   /** Aliases, container names and host names; each resolves to all containers that have it. */
   private readonly sharedNames = new NameTable();
   private readonly byAddress = new Map<string, AddressOwner & { item: string }>();
+  /** What the names of its service mean to a container that is the only one and does not serve yet, by `containerKey`. */
+  private readonly ownNames = new Map<string, ReadonlyMap<string, DnsAddresses>>();
 
   get isEmpty(): boolean {
     return this.byAddress.size === 0 && this.serviceNames.isEmpty && this.sharedNames.isEmpty;
   }
 
-  /** `name` is in lower case. Undefined if it is unknown. */
-  find(name: string): DnsAddresses | undefined {
-    return this.serviceNames.get(name) ?? this.sharedNames.get(name);
+  /** `name` is in lower case, `client` is a `containerKey`. Undefined if the name is unknown. */
+  find(name: string, client: string): DnsAddresses | undefined {
+    return this.ownNames.get(client)?.get(name) ?? this.serviceNames.get(name) ?? this.sharedNames.get(name);
   }
 
   ownerOf(address: string): AddressOwner | undefined {
@@ -51,6 +53,8 @@ export class NetworkNames {
     return Endpoints.map((endpoint) => {
       const { Name: name, Address, Address6, Nameservers: nameservers } = endpoint;
       const holder = containerKey(endpoint);
+      const ownNames = namesForItself(service);
+      if (ownNames !== undefined) this.ownNames.set(holder, ownNames);
       this.byAddress.set(Address, { item, name, containerKey: holder, nameservers });
       if (Address6 !== '') this.byAddress.set(Address6, { item, name, containerKey: holder, nameservers });
       return holder;
@@ -67,7 +71,9 @@ export class NetworkNames {
     for (const address of [VirtualIP, VirtualIP6, ...held]) {
       if (this.byAddress.get(address)?.item === item) this.byAddress.delete(address);
     }
-    return Endpoints.map(containerKey);
+    const holders = Endpoints.map(containerKey);
+    for (const holder of holders) this.ownNames.delete(holder);
+    return holders;
   }
 }
 
@@ -114,7 +120,7 @@ function withoutEmpty(addresses: readonly string[], addresses6: readonly string[
   return { addresses: addresses.filter(isThere), addresses6: addresses6.filter(isThere) };
 }
 
-function namesOf({ ServiceName, VirtualIP, VirtualIP6, Endpoints }: NetworkService): {
+function namesOf({ ServiceName, Aliases, VirtualIP, VirtualIP6, Endpoints }: NetworkService): {
   own: ReadonlyMap<string, DnsAddresses>;
   others: ReadonlyMap<string, DnsAddresses>;
 } {
@@ -141,7 +147,7 @@ function namesOf({ ServiceName, VirtualIP, VirtualIP6, Endpoints }: NetworkServi
     const found = withoutEmpty([endpoint.Address], [endpoint.Address6]);
     for (const one of namesOfTask(endpoint)) share(one, found);
   }
-  const aliases = new Set<string>();
+  const aliases = new Set(Aliases?.Names);
   for (const endpoint of Endpoints) for (const alias of endpoint.Aliases) aliases.add(alias);
   for (const alias of aliases) {
     share(alias, leadsTo);
@@ -149,6 +155,19 @@ function namesOf({ ServiceName, VirtualIP, VirtualIP6, Endpoints }: NetworkServi
     if (name !== '') share(`tasks.${alias}`, tasks);
   }
   return { own, others };
+}
+
+/**
+ * A health check may use the name of its own service, whose virtual IP leads nowhere before the check succeeds. So the name means the container itself. Where
+ * there are others, the program may look for them by this name, and must not find itself.
+ */
+function namesForItself({
+  ServiceName,
+  Endpoints: [endpoint, ...others],
+}: NetworkService): ReadonlyMap<string, DnsAddresses> | undefined {
+  if (ServiceName === '' || endpoint === undefined || endpoint.Serving || others.length > 0) return undefined;
+  const found = withoutEmpty([endpoint.Address], [endpoint.Address6]);
+  return new Map([ServiceName, ...endpoint.Aliases].map((name) => [name.toLowerCase(), found]));
 }
 
 function namesOfTask({ Name, Hostname, ContainerID }: NetworkEndpoint): string[] {

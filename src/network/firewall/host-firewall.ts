@@ -12,11 +12,10 @@ import {
 } from '../../model/network/ip.js';
 import {
   acceptMark,
-  comparisonTableName,
   encryptedTunnel,
   markMask,
+  ownTableNames,
   plainTunnel,
-  tableName,
   tunnelDevice,
 } from '../kernel/identifiers.js';
 import { Iptables } from '../tools/iptables.js';
@@ -54,7 +53,7 @@ const interval_ms = 60_000;
 /** The same for rules that two scans in a row have found unchanged. */
 const unchangedInterval_ms = 15 * 60_000;
 /** Tables that are ours, or the engine's own, which docker-user-chain.ts handles. */
-const knownTables = [tableName, comparisonTableName, 'docker-bridges'];
+const knownTables = [...ownTableNames, 'docker-bridges'];
 /** Smaller ranges are single blocked hosts, of which there may be thousands. */
 const addresses_min = 8n;
 /** Larger ranges are ignored: avoiding them would leave hardly any addresses. Some firewalls drop all of 240.0.0.0/4. */

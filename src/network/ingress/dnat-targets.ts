@@ -1,6 +1,7 @@
 import { parseIPv4 } from '../../model/network/ip.js';
 import type { Network, NetworkPeer, Route, RouteEndpoint } from '../../model/types.js';
 import { peerPairAddresses, tunnelAddresses } from '../kernel/identifiers.js';
+import { withShare } from '../routes/canary-share.js';
 import type { NetworkTopology } from '../routes/network-table.js';
 import type { DirectPeers } from './direct-routing/layer2-peers.js';
 
@@ -30,7 +31,7 @@ export interface PeerView {
 export function dnatTargets(route: Route, { nodeID, peers, direct }: PeerView): DnatTarget[] {
   if (!canBalance(route)) return [];
   const self = peers.get(nodeID);
-  return route.Endpoints.flatMap((endpoint): DnatTarget[] => {
+  return withShare(route.Endpoints, route.Canaries, ({ TaskID }) => TaskID).flatMap((endpoint): DnatTarget[] => {
     const { TaskID: taskID, NodeID, Host, Port, ContainerAddress, LocalOnly } = endpoint;
     if (!isReachable(endpoint)) return [];
     const peer = peers.get(NodeID);
@@ -71,6 +72,8 @@ export interface Destination {
   taskID: string;
   /** Whether HTTP on its connections must not be changed. */
   keepsHttpUntouched: boolean;
+  /** The task's service, if its traffic is counted. */
+  countedFor?: string;
 }
 
 /** All DNAT destinations of a node with these networks and routes. */
@@ -89,23 +92,31 @@ export function dnatDestinations(
       direct,
     })) {
       for (const led of [address, ...previousAddresses]) {
-        destinations.set(`${route.Protocol} ${led} ${port}`, { taskID, keepsHttpUntouched: route.KeepsHttpUntouched });
+        destinations.set(`${route.Protocol} ${led} ${port}`, {
+          taskID,
+          keepsHttpUntouched: route.KeepsHttpUntouched,
+          ...(route.CountsTraffic && { countedFor: route.ServiceID }),
+        });
       }
     }
   }
   const localNetworkIDs = new Set(localNetworks.map(({ ID }) => ID));
   for (const {
     NetworkID,
+    ServiceID,
+    CountsTraffic,
     VirtualIP,
     VirtualIP6,
     Endpoints,
+    Canaries,
     KeepsHttpUntouched: keepsHttpUntouched,
   } of topology.services.values()) {
     if (!localNetworkIDs.has(NetworkID)) continue;
-    for (const { TaskID, Address, Address6, Serving } of Endpoints) {
-      if (!Serving) continue;
-      if (VirtualIP !== '') destinations.set(Address, { taskID: TaskID, keepsHttpUntouched });
-      if (VirtualIP6 !== '' && Address6 !== '') destinations.set(Address6, { taskID: TaskID, keepsHttpUntouched });
+    const serving = Endpoints.filter(({ Serving }) => Serving);
+    for (const { TaskID, Address, Address6 } of withShare(serving, Canaries, (one) => one.TaskID)) {
+      const destination = { taskID: TaskID, keepsHttpUntouched, ...(CountsTraffic && { countedFor: ServiceID }) };
+      if (VirtualIP !== '') destinations.set(Address, destination);
+      if (VirtualIP6 !== '' && Address6 !== '') destinations.set(Address6, destination);
     }
   }
   return destinations;

@@ -18,13 +18,15 @@ import {
   oneOrSet,
   ourConnections,
   preroutingHook,
+  shareMatch,
   virtualIPRule,
 } from '../kernel/nft-expressions.js';
+import { connectionCounter, refusalCounter } from '../port-metrics/port-counters.js';
+import { groupByShare } from '../routes/canary-share.js';
 import { formatMark, type RuleChain } from '../tools/nft-ruleset.js';
 import type { DirectRoutingRules } from './direct-routing/direct-routing-rules.js';
 import type { DirectPeers } from './direct-routing/layer2-peers.js';
 import { type DnatTarget, dnatTargets, type PeerView } from './dnat-targets.js';
-import { connectionCounter, refusalCounter } from './port-counters.js';
 import { keepAliveCloseElements } from './transitions/http-keepalive-close.js';
 import { startupGraceElements } from './transitions/startup-grace.js';
 
@@ -36,7 +38,7 @@ import { startupGraceElements } from './transitions/startup-grace.js';
 //                   at that node's address in the tunnel or, on the same link, at their pair address (direct-routing/)
 //     output        the same for clients on the node itself
 //     forward       accepts redirected packets (kernel/nft-rules.ts)
-//     refusals      counts connections that tasks refuse (port-counters.ts)
+//     refusals      counts connections that tasks refuse (port-metrics/)
 //     postrouting   hides the client's address only where replies would not come back otherwise
 //   On the task's node, when that is another one
 //     apart         gives connections of each peer a connection tracking zone of their own
@@ -101,7 +103,10 @@ export function ingressElements(ingress: IngressConfig, nodes: PeerView) {
     const port = `${Protocol} . ${PublishedPort}`;
     if (isEverywhere(route)) ports.set(port, `goto ${chain}`);
     else for (const address of outerAddresses(route)) portsAt.set(`${address} . ${port}`, `goto ${chain}`);
-    chains.set(chain, { hook: '', rules: [balancingRule(route, targets, offset)] });
+    const rules = groupByShare(targets, route.Canaries, ({ taskID }) => taskID).map(
+      ({ endpoints, percent }) => shareMatch(percent, route.Sticky) + balancingRule(route, endpoints, offset),
+    );
+    chains.set(chain, { hook: '', rules });
     counters.add(connectionCounter(route));
     if (Protocol === 'tcp') {
       counters.add(refusalCounter(PublishedPort));

@@ -15,6 +15,8 @@ export interface KernelDataPlaneOptions {
   /** Binds the ports, so that other programs cannot, and serves the clients that no kernel rule covers. */
   userSpace: ListeningPlane;
   kernel: KernelNetworks;
+  /** Routes whose ports the node itself needs, such as `tcp/2377`: no service can replace what listens there. */
+  ownRoutes: () => readonly string[];
 }
 
 /**
@@ -63,13 +65,18 @@ export class KernelDataPlane implements DataPlane {
     await userSpace.close();
   }
 
-  /** Ports that another program has bound are left to it, though Shoal's rules would come first. Tasks here still serve them for other nodes. */
+  /**
+   * Ports that another program has bound are left to it, though Shoal's rules would come first, unless the service is to replace that program. Tasks
+   * here still serve them for other nodes.
+   */
   private publish(): Promise<void> {
     const { userSpace, kernel } = this.options;
+    const own = this.options.ownRoutes();
     const [ours, others]: [Route[], Route[]] = [[], []];
     for (const route of this.routes) {
       const addresses = userSpace.listensAt(route.ID);
-      if (addresses === undefined) others.push(route);
+      const replacesOther = route.TakesBusyPort && route.Endpoints.length > 0 && !own.includes(route.ID);
+      if (addresses === undefined) (replacesOther ? ours : others).push(route);
       else ours.push(addresses.length === 0 ? route : { ...route, HostIPs: [...addresses] });
     }
     return kernel.publish(ours, others);

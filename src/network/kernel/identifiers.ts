@@ -30,6 +30,9 @@ export function tunnelOfNetwork(network: Pick<Network, 'Spec'>): Tunnel {
 export const tableName = 'shoal';
 /** A temporary table without hooks: its listing shows how nft formats the desired rules (verify.ts). */
 export const comparisonTableName = 'shoal_compared';
+/** The table that counts requests for metrics (port-metrics/request-rules.ts). */
+export const requestTableName = 'shoal_requests';
+export const ownTableNames = [tableName, comparisonTableName, requestTableName];
 /**
  * Mark of packets that our rules accept, and of connections that they redirect. If the client connected to another node, the lower 16 bits are
  * the number of that node, through which replies must go back.
@@ -45,6 +48,12 @@ export const snatFlag = 0x00800000;
 export const directFlag = 0x00200000;
 /** Marks a path probe that has passed all firewall rules of this node. */
 export const probeFlag = 0x00100000;
+/** Marks a connection whose requests are counted, and that has had its first HTTP answer. */
+export const answeredFlag = 0x00080000;
+/** Marks a connection with a request that has had no final HTTP response yet. */
+export const requestedFlag = 0x00040000;
+/** Marks a connection whose request is being timed. */
+export const timedFlag = 0x00020000;
 /** Identifies our routes on devices that are not ours (`proto`). */
 export const directRouteProtocol = 0x53;
 /** Metric of the fallback route through the tunnel; the direct route has 0, and is preferred. */

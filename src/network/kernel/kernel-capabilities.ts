@@ -35,6 +35,7 @@ const route: Route = {
   Sticky: true,
   KeepsHttpUntouched: false,
   HostIPs: [],
+  TakesBusyPort: false,
 };
 
 const topology = {

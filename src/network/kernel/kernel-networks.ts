@@ -20,6 +20,7 @@ import { TunnelSubnetReport } from '../overlay/tunnel-subnet-report.js';
 import { isSameTopology, type NetworkTopology } from '../routes/network-table.js';
 import { type KernelTools, unlessMissing } from '../tools/kernel-tools.js';
 import type { Rulesets } from '../tools/nft-tables.js';
+import { KernelTraffic } from '../traffic/kernel-traffic.js';
 import { ChangeMonitor } from './change-monitor.js';
 import { computeDesiredState, emptyState } from './desired-state.js';
 import { type ForwardPolicy, forwardPolicies } from './forward-policies.js';
@@ -72,6 +73,7 @@ export class KernelNetworks {
   private readonly tunnelOnlyDnat: LocalDnat;
   /** Reports to the managers in which tunnel subnets the kernel has addresses. */
   readonly tunnel: TunnelSubnetReport;
+  readonly traffic: KernelTraffic;
   private readonly transitions: EndpointTransitions;
   private readonly syncLoop: SyncLoop;
   /** As of the last synchronisation. */
@@ -103,6 +105,7 @@ export class KernelNetworks {
       ...options,
       closesKeepAlive: options.ingress?.closesKeepAlive ?? false,
     });
+    this.traffic = new KernelTraffic(options.tools, options.ingress?.closesKeepAlive ?? false);
     this.hasRoutes = options.ingress === undefined;
     this.syncLoop = new SyncLoop({
       sync: (work) => this.sync(work),
@@ -345,6 +348,7 @@ export class KernelNetworks {
     const reachable = { peers: withoutAddressConflicts(topology.peers, nodeID, observed), networks, services };
     const destinations = dnatDestinations(reachable, localNetworks, this.routes, nodeID, directRouting?.current);
     this.transitions.plan(destinations);
+    this.traffic.plan(destinations, topology, localNetworks);
     const { tunnel, rules, balancesPorts } = this.desiredState(topology, observed);
     this.mayNeedCleanup = true;
     // Rules first, so that no packet passes that they would drop.
@@ -376,7 +380,7 @@ export class KernelNetworks {
       direct: directRouting?.current,
       ...this.transitions.current,
     };
-    return computeDesiredState(
+    const desired = computeDesiredState(
       {
         topology,
         nodeID,
@@ -388,6 +392,7 @@ export class KernelNetworks {
       },
       observed,
     );
+    return { ...desired, rules: this.traffic.addRules(desired.rules) };
   }
 
   private desiredPolicies(localNetworks: readonly Network[], { ipv4 }: Rulesets): ForwardPolicy[] {
@@ -430,5 +435,6 @@ export class KernelNetworks {
     this.mayNeedCleanup = false;
     this.lastState = undefined;
     this.transitions.clear();
+    this.traffic.clear();
   }
 }

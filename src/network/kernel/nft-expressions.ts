@@ -36,3 +36,21 @@ export const virtualIPRule = (family: AddressFamily) => `iifname . ${nftFamily[f
 export function clientHash(count: number, family: AddressFamily = 4): string {
   return `jhash ${family === 4 ? 'ip' : 'ip6'} saddr mod ${count} seed 0x53`;
 }
+
+/** The beginning of a rule that takes a percentage of new connections, or of clients; '' for all. Its seed is not that of the choice of a task. */
+export function shareMatch(percent: number | undefined, isSticky: boolean, family: AddressFamily = 4): string {
+  if (percent === undefined) return '';
+  return `${isSticky ? `jhash ${nftFamily[family].ip} saddr mod 100 seed 0x43` : 'numgen random mod 100'} < ${percent} `;
+}
+
+export const hexOf = (text: string) => `0x${Buffer.from(text, 'latin1').toString('hex')}`;
+export const payloadAt = (from_bytes: number, count: number) => `@ih,${from_bytes * 8},${count * 8}`;
+
+/** Matches packets with exactly this text, of at most 16 bytes, at a position of their payload. */
+export const payloadHas = (from_bytes: number, text: string) =>
+  `${payloadAt(from_bytes, text.length)} == ${hexOf(text)}`;
+
+/** Matches packets that begin an HTTP/1 response. */
+export const isHttpResponse = payloadHas(0, 'HTTP/1.');
+/** Matches those of them whose status begins with this digit. */
+export const hasStatusClass = (digit: string) => payloadHas('HTTP/1.1 '.length, digit);

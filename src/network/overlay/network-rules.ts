@@ -18,8 +18,10 @@ import {
   oneOrSet,
   ourConnections,
   quoted,
+  shareMatch,
   tunnelNames,
 } from '../kernel/nft-expressions.js';
+import { groupByShare } from '../routes/canary-share.js';
 import { containerKey, type NetworkTopology } from '../routes/network-table.js';
 import { formatMark, type RuleChain } from '../tools/nft-ruleset.js';
 import { allowedEgress, type ContainerAddress } from './egress.js';
@@ -123,12 +125,16 @@ function balance(service: NetworkService, family: AddressFamily): string[] {
 }
 
 /** Balances over the serving tasks. Without any, the packet continues to `forward`, which rejects it. */
-function balancingRules({ Endpoints, Sticky }: NetworkService, family: AddressFamily): string[] {
+function balancingRules({ Endpoints, Canaries, Sticky }: NetworkService, family: AddressFamily): string[] {
   const serving = Endpoints.filter(({ Serving, Address6 }) => Serving && (family === 4 || Address6 !== ''));
   if (serving.length === 0) return [];
-  const places = serving.map(({ Address, Address6 }, at) => `${at} : ${family === 4 ? Address : Address6}`).join(', ');
-  const pick = Sticky ? clientHash(serving.length, family) : `numgen inc mod ${serving.length}`;
-  return [`ct mark set ${formatMark(acceptMark + virtualIPFlag)} dnat to ${pick} map { ${places} }`];
+  return groupByShare(serving, Canaries, ({ TaskID }) => TaskID).map(({ endpoints, percent }) => {
+    const places = endpoints
+      .map(({ Address, Address6 }, at) => `${at} : ${family === 4 ? Address : Address6}`)
+      .join(', ');
+    const pick = Sticky ? clientHash(endpoints.length, family) : `numgen inc mod ${endpoints.length}`;
+    return `${shareMatch(percent, Sticky, family)}ct mark set ${formatMark(acceptMark + virtualIPFlag)} dnat to ${pick} map { ${places} }`;
+  });
 }
 
 /**

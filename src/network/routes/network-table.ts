@@ -1,6 +1,8 @@
 import { isDeepStrictEqual } from 'node:util';
 import { addressPart, looksLikeIPv6, parseIPv4 } from '../../model/network/ip.js';
 import { knownTunnelSubnets, legacyTunnelSubnet } from '../../model/network/tunnel-subnet.js';
+import { trafficOptions } from '../../model/service/scaling/scale-labels.js';
+import { networkAttachmentsOf } from '../../model/service/service-networks.js';
 import { isSticky, keepsHttpUntouched } from '../../model/service/shoal-labels.js';
 import { isFinal } from '../../model/task/task-states.js';
 import type {
@@ -16,6 +18,7 @@ import type {
 } from '../../model/types.js';
 import type { Commit, View } from '../../store/view.js';
 import { expandHostname } from '../../template/index.js';
+import { canaryShareOf } from './canary-share.js';
 import { type NetworkServiceChanges, NetworkServiceTable } from './network-service-table.js';
 
 /** The overlay networks with their nodes and services, as the data path of every node needs them; by id. */
@@ -193,6 +196,8 @@ function ownerIDOf(task: Task): string {
 /** The service on a network, without its tasks. For an unmanaged container, the service has no name. */
 function serviceWithoutEndpoints(NetworkID: string, ServiceID: string, { service, name }: Owner): NetworkService {
   const virtual = (service?.Endpoint?.VirtualIPs ?? []).filter((one) => one.NetworkID === NetworkID);
+  const traffic = trafficOptions(service?.Spec?.Labels ?? {});
+  const attachment = networkAttachmentsOf(service?.Spec ?? null).find(({ Target }) => Target === NetworkID);
   return {
     ID: `${NetworkID}/${ServiceID}`,
     NetworkID,
@@ -201,8 +206,11 @@ function serviceWithoutEndpoints(NetworkID: string, ServiceID: string, { service
     VirtualIP: addressPart(virtual.findLast(({ Addr }) => !looksLikeIPv6(Addr))?.Addr ?? ''),
     VirtualIP6: addressPart(virtual.findLast(({ Addr }) => looksLikeIPv6(Addr))?.Addr ?? ''),
     Endpoints: [],
+    ...canaryShareOf(service),
     Sticky: isSticky(service?.Spec?.Labels ?? {}),
     KeepsHttpUntouched: keepsHttpUntouched(service?.Spec?.Labels ?? {}),
+    ...traffic,
+    ...(traffic.StartsOnDemand && { Aliases: { Names: attachment?.Aliases ?? [] } }),
   };
 }
 

@@ -1,7 +1,9 @@
 import { isPublishedInIngress, publishedPortKey } from '../../model/service/published-ports.js';
-import { isSticky, keepsHttpUntouched, usesSourceNat } from '../../model/service/shoal-labels.js';
+import { trafficOptions } from '../../model/service/scaling/scale-labels.js';
+import { isSticky, keepsHttpUntouched, takesBusyPorts, usesSourceNat } from '../../model/service/shoal-labels.js';
 import type { PortConfig, Route, RouteEndpoint, Service, Task, TaskAddress } from '../../model/types.js';
 import type { View } from '../../store/view.js';
+import { canaryShareOf } from './canary-share.js';
 
 /**
  * The routes of `view`: one for each ingress port of each service, in order of id. Its endpoints are the tasks that run, are to keep running, and have
@@ -62,6 +64,9 @@ export function buildRoute(service: Service, id: string, port: PortConfig, tasks
     Sticky: isSticky(labels),
     KeepsHttpUntouched: keepsHttpUntouched(labels),
     HostIPs: port.HostIPs,
+    ...canaryShareOf(service),
+    TakesBusyPort: takesBusyPorts(labels),
+    ...trafficOptions(labels),
   };
 }
 

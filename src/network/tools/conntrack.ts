@@ -1,5 +1,5 @@
 import { looksLikeIPv6 } from '../../model/network/ip.js';
-import { acceptMark, markMask } from '../kernel/identifiers.js';
+import { acceptMark, markMask, nodeNumberMask } from '../kernel/identifiers.js';
 import type { KernelTools } from './kernel-tools.js';
 import { formatMark } from './nft-ruleset.js';
 
@@ -26,6 +26,7 @@ export interface TrackedConnection {
 }
 
 const ourMark = `${formatMark(acceptMark)}/${formatMark(markMask)}`;
+const balancedHereMark = `${formatMark(acceptMark)}/${formatMark(markMask + nodeNumberMask)}`;
 
 /**
  * The connections to `addresses` that have not ended. The kernel keeps entries for minutes after a connection's end: on a busy node most lines,
@@ -36,12 +37,31 @@ export async function listConnections(
   addresses: ReadonlySet<string>,
 ): Promise<TrackedConnection[]> {
   const isWanted = (line: string) => !endedPattern.test(line) && addresses.has(serverAddressOf(line));
-  const list = async (...family: string[]) =>
-    parseConnections(await tools.run('conntrack', ['-L', ...family, '-m', ourMark], undefined, isWanted));
   const all = [...addresses];
+  return listByMark(tools, ourMark, isWanted, { ipv4: !all.every(looksLikeIPv6), ipv6: all.some(looksLikeIPv6) });
+}
+
+/**
+ * The connections that this node has balanced and that may still go to another task: UDP flows, and TCP connections that are not answered yet.
+ * Throws what the tools throw.
+ */
+export async function listRedirectable(tools: KernelTools, hasIPv6: boolean): Promise<TrackedConnection[]> {
+  const isWanted = (line: string) => /^(?:udp |tcp +\d+ \d+ SYN_SENT )/.test(line);
+  return listByMark(tools, balancedHereMark, isWanted, { ipv4: true, ipv6: hasIPv6 });
+}
+
+async function listByMark(
+  tools: KernelTools,
+  mark: string,
+  isWanted: (line: string) => boolean,
+  { ipv4, ipv6 }: { ipv4: boolean; ipv6: boolean },
+): Promise<TrackedConnection[]> {
+  const list = async (...family: string[]) =>
+    parseConnections(await tools.run('conntrack', ['-L', ...family, '-m', mark], undefined, isWanted));
+  // Without a family, some versions of conntrack list both.
   return [
-    ...(all.every(looksLikeIPv6) ? [] : await list()),
-    ...(all.some(looksLikeIPv6) ? await list('-f', 'ipv6') : []),
+    ...(ipv4 ? (await list()).filter(({ address }) => !looksLikeIPv6(address)) : []),
+    ...(ipv6 ? await list('-f', 'ipv6') : []),
   ];
 }
 

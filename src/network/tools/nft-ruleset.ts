@@ -27,7 +27,7 @@ const noCounters: ReadonlySet<string> = new Set();
 /** Formats a mark as nft does. */
 export const formatMark = (mark: number) => `0x${mark.toString(16).padStart(8, '0')}`;
 
-/** The whole table as one transaction that replaces the former one. `name` is only for a temporary table. */
+/** The whole table as one transaction that replaces the former one. */
 export function renderRuleset({ family, counters, sets, chains }: Ruleset, name = tableName): string {
   const lines = [`table ${family} ${name}`, `delete table ${family} ${name}`, `table ${family} ${name} {`];
   for (const counter of counters ?? []) lines.push(`  counter ${counter} { }`);

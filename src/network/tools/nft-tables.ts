@@ -1,6 +1,6 @@
 import type { Logger } from 'winston';
 import type { Clock } from '../../model/async/clock.js';
-import { comparisonTableName, tableName } from '../kernel/identifiers.js';
+import { ownTableNames, tableName } from '../kernel/identifiers.js';
 import { type KernelTools, unlessMissing } from './kernel-tools.js';
 import { findDifference, parseNftListing } from './nft-listing.js';
 import { type Ruleset, renderChange, renderExpiry, renderRuleset } from './nft-ruleset.js';
@@ -124,8 +124,8 @@ class NftTable {
     const wasMade = this.applied !== undefined;
     this.applied = undefined;
     this.isUnknown = true;
-    // A `verify` that was killed may have left its temporary table. Without the command `nft` there is neither.
-    const text = [tableName, comparisonTableName]
+    // A `verify` that was killed may have left its temporary table. Without the command `nft` there is none.
+    const text = ownTableNames
       .map((name) => `table ${this.family} ${name}\ndelete table ${this.family} ${name}\n`)
       .join('');
     const removed = unlessMissing(this.tools.run('nft', ['-f', '-'], text));

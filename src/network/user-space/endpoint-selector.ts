@@ -1,4 +1,8 @@
 import type { Random } from '../../model/random.js';
+import type { CanaryShare } from '../../model/types.js';
+import { groupByShare, withShare } from '../routes/canary-share.js';
+import type { RecentTraffic } from '../traffic/node-traffic.js';
+import { RouteTraffic } from './route-traffic.js';
 import type { EndpointAddress } from './validated-route.js';
 
 /** A TCP connection or the flow of a UDP client. */
@@ -45,30 +49,38 @@ export class BalancedEndpoint {
 
 /** Selects among the endpoints of one route. */
 export class EndpointSelector {
+  readonly traffic = new RouteTraffic();
   /** Whether the endpoint depends on the client's address, as long as the endpoints do not change. */
   isSticky = false;
   /** HTTP on its connections is not changed. */
   keepsHttpUntouched = false;
   private endpoints: BalancedEndpoint[] = [];
   private byKey = new Map<string, BalancedEndpoint>();
-  private next = 0;
+  private readonly others = new Rotation();
+  private readonly canaries = new Rotation();
+  private canaryPercent = 0;
 
-  /** The first endpoint is random: otherwise every node would send its first client to the same task. */
   constructor(
     private readonly random: Random,
     private readonly onDrained: (target: BalancedEndpoint) => void,
   ) {}
+
+  takeTraffic(): RecentTraffic {
+    return this.traffic.take(new Map(this.endpoints.map(({ address, sessions }) => [address.taskID, sessions.size])));
+  }
 
   get size(): number {
     return this.endpoints.length;
   }
 
   /** Replaces the endpoints. Those that stay keep their object and their turn. */
-  setEndpoints(addresses: readonly EndpointAddress[]): { added: BalancedEndpoint[]; retired: BalancedEndpoint[] } {
-    const nextUp = this.endpoints[this.next];
+  setEndpoints(
+    addresses: EndpointAddress[],
+    share?: CanaryShare | null,
+  ): { added: BalancedEndpoint[]; retired: BalancedEndpoint[] } {
     const kept = new Map<string, BalancedEndpoint>();
     const added: BalancedEndpoint[] = [];
-    for (const address of addresses) {
+    for (const address of withShare(addresses, share, ({ taskID }) => taskID)) {
       let target = this.byKey.get(address.key);
       if (target === undefined) {
         target = new BalancedEndpoint(address, this.onDrained);
@@ -79,8 +91,10 @@ export class EndpointSelector {
     const retired = this.endpoints.filter((target) => !kept.has(target.address.key));
     this.byKey = kept;
     this.endpoints = [...kept.values()];
-    const turn = nextUp === undefined ? -1 : this.endpoints.indexOf(nextUp);
-    this.next = turn >= 0 ? turn : this.endpoints.length === 0 ? 0 : this.random.below(this.endpoints.length);
+    const [others, canaries] = groupByShare(this.endpoints, share, ({ address }) => address.taskID).reverse();
+    this.others.set(others!.endpoints, this.random);
+    this.canaries.set(canaries?.endpoints ?? [], this.random);
+    this.canaryPercent = canaries?.percent ?? 0;
     return { added, retired };
   }
 
@@ -89,8 +103,29 @@ export class EndpointSelector {
    * last resort. Undefined: all were tried. `client` returns the client's address.
    */
   select(now_ms: number, tried: ReadonlySet<BalancedEndpoint>, client: () => string): BalancedEndpoint | undefined {
+    const hash = this.isSticky ? hashClientAddress(client()) : undefined;
+    if (this.canaryPercent === 0) return this.others.select(now_ms, tried, hash);
+    const lot = hash === undefined ? this.random.below(100) : (hash >>> 12) % 100;
+    const [first, second] = lot < this.canaryPercent ? [this.canaries, this.others] : [this.others, this.canaries];
+    return first.select(now_ms, tried, hash) ?? second.select(now_ms, tried, hash);
+  }
+}
+
+/** Endpoints that take turns. */
+class Rotation {
+  private endpoints: readonly BalancedEndpoint[] = [];
+  private next = 0;
+
+  /** The first endpoint is random: otherwise every node would send its first client to the same task. */
+  set(endpoints: readonly BalancedEndpoint[], random: Random): void {
+    const nextUp = this.endpoints[this.next];
+    this.endpoints = endpoints;
+    const turn = nextUp === undefined ? -1 : endpoints.indexOf(nextUp);
+    this.next = turn >= 0 ? turn : endpoints.length === 0 ? 0 : random.below(endpoints.length);
+  }
+
+  select(now_ms: number, tried: ReadonlySet<BalancedEndpoint>, first = this.next): BalancedEndpoint | undefined {
     const count = this.endpoints.length;
-    const first = this.isSticky ? hashClientAddress(client()) : this.next;
     let lastResort = -1;
     for (let step = 0; step < count && step < attempts_max; step++) {
       const at = (first + step) % count;

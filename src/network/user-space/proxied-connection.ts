@@ -1,6 +1,9 @@
 import type { Clock } from '../../model/async/clock.js';
+import type { PortMetrics } from '../port-metrics/port-metrics.js';
+import { RequestMeter } from '../port-metrics/request-meter.js';
 import type { BalancedEndpoint, EndpointSelector, EndpointSession } from './endpoint-selector.js';
 import { HttpConnectionClose } from './http-connection-close.js';
+import { statusClassOf } from './route-traffic.js';
 import { closedStream, type TcpStream, type TcpStreamEvents, type TcpTransport } from './transport/tcp-transport.js';
 
 /** What a connection needs from the port that accepted it. */
@@ -8,6 +11,7 @@ export interface ProxiedConnectionHost {
   readonly clock: Clock;
   readonly transport: TcpTransport;
   readonly selector: EndpointSelector;
+  readonly metrics: PortMetrics;
   /** A removed endpoint's connection counts as idle if the server sent last, and nothing was sent for this long. */
   readonly idle_ms: number;
   readonly connectTimeout_ms: number;
@@ -15,14 +19,14 @@ export interface ProxiedConnectionHost {
   watchDeadline(connection: ProxiedConnection): void;
   /** An endpoint did not answer; `code` is the system's error, ETIMEDOUT when it took too long. */
   unreachable(target: BalancedEndpoint, code: string): void;
-  /** An endpoint has accepted the connection, this long after the client came. */
-  accepted(after_ms: number): void;
   closed(connection: ProxiedConnection): void;
 }
 
 /** Endpoints tried for one client, within `connectTotal_ms`; then the client is reset. */
 const attempts_max = 64;
 const connectTotal_ms = 10_000;
+/** How long a client waits for a service that starts on demand: its image may have to be pulled. */
+const startTimeout_ms = 120_000;
 /** A client that got our FIN has this long to close its side. */
 const closeTimeout_ms = 5000;
 
@@ -34,12 +38,16 @@ const localErrors = new Set(['EMFILE', 'ENFILE', 'ENOBUFS', 'ENOMEM', 'EADDRNOTA
  * either breaks. Nothing is read from the client before an endpoint has accepted the connection, so trying the next one loses nothing.
  */
 export class ProxiedConnection implements EndpointSession {
-  private state: 'dialing' | 'open' | 'leaving' | 'closed' = 'dialing';
+  private state: 'waiting' | 'dialing' | 'open' | 'leaving' | 'closed' = 'dialing';
   private readonly client: Side;
   private readonly server: Side;
   private endpoint: BalancedEndpoint | undefined;
   private readonly tried = new Set<BalancedEndpoint>();
   private began_ms = 0;
+  /** When the client began to wait for a task to start. */
+  private waitingSince_ms: number | undefined;
+  private hasHttpAnswer = false;
+  private readonly requests: RequestMeter;
   /** When the state `dialing` or `leaving` times out. */
   private deadline_ms = 0;
   private lastActivity_ms = 0;
@@ -52,6 +60,7 @@ export class ProxiedConnection implements EndpointSession {
     private readonly host: ProxiedConnectionHost,
     accepted: TcpStream,
   ) {
+    this.requests = new RequestMeter(host.metrics);
     this.client = new Side(this, accepted);
     this.server = new Side(this, closedStream);
     this.client.other = this.server;
@@ -66,11 +75,12 @@ export class ProxiedConnection implements EndpointSession {
 
   /** Times out a pending connect or close. False if nothing is pending any more. */
   expire(now_ms: number): boolean {
-    if (now_ms >= this.deadline_ms) {
+    if (this.state === 'waiting') this.tryAllAgain(now_ms);
+    else if (now_ms >= this.deadline_ms) {
       if (this.state === 'dialing') this.handleConnectFailure('ETIMEDOUT');
       else if (this.state === 'leaving') this.close();
     }
-    return this.state === 'dialing' || this.state === 'leaving';
+    return this.state !== 'open' && this.state !== 'closed';
   }
 
   endpointRemoved(): void {
@@ -112,7 +122,7 @@ export class ProxiedConnection implements EndpointSession {
       ? this.host.selector.select(now, this.tried, () => this.client.stream.remoteAddress())
       : undefined;
     if (target === undefined) {
-      this.reset();
+      this.waitOrReset(now);
       return;
     }
     this.tried.add(target);
@@ -131,17 +141,37 @@ export class ProxiedConnection implements EndpointSession {
     target.attach(this);
   }
 
+  /** No endpoint has taken the connection. */
+  private waitOrReset(now_ms: number): void {
+    this.waitingSince_ms ??= now_ms;
+    if (now_ms - this.waitingSince_ms < startTimeout_ms && this.host.selector.traffic.demandTask())
+      this.state = 'waiting';
+    else this.reset();
+  }
+
+  private tryAllAgain(now_ms: number): void {
+    this.state = 'dialing';
+    this.began_ms = now_ms;
+    this.tried.clear();
+    this.connectToNext();
+  }
+
   private handleConnectFailure(code: string): void {
     const target = this.endpoint;
     this.releaseEndpoint();
-    if (target !== undefined && !localErrors.has(code)) this.host.unreachable(target, code);
+    // A task that was started for this client may not listen yet.
+    if (target !== undefined && !localErrors.has(code) && this.waitingSince_ms === undefined) {
+      this.host.selector.traffic.countConnection(target.address.taskID, { hasFailed: true });
+      this.host.unreachable(target, code);
+    }
     this.connectToNext();
   }
 
   private startProxying(): void {
     this.state = 'open';
     this.lastActivity_ms = this.host.clock.monotonic();
-    this.host.accepted(this.lastActivity_ms - this.began_ms);
+    this.host.metrics.accepted(this.lastActivity_ms - this.began_ms);
+    this.host.selector.traffic.countConnection(this.endpoint!.address.taskID);
     this.client.start();
     this.server.start();
   }
@@ -165,10 +195,23 @@ export class ProxiedConnection implements EndpointSession {
     if (this.state !== 'open') return undefined;
     this.lastActivity_ms = this.host.clock.monotonic();
     this.isAwaitingResponse = side === this.client;
+    if (side === this.server) this.countAnswer(bytes);
+    else this.requests.fromClient(this.lastActivity_ms);
     if (this.httpClose === undefined) return bytes;
     if (this.isAwaitingResponse) return this.httpClose.fromClient(bytes);
     this.httpClose.fromServer(bytes);
     return bytes;
+  }
+
+  /** The connection itself was counted for its first request. */
+  private countAnswer(bytes: Uint8Array): void {
+    const counts = this.host.selector.traffic.of(this.endpoint!.address.taskID);
+    const statusClass = statusClassOf(bytes);
+    this.requests.fromTask(statusClass, this.lastActivity_ms);
+    if (counts === undefined || statusClass === undefined) return;
+    if (this.hasHttpAnswer) counts.requests += 1;
+    if (statusClass === '5') counts.failed += 1;
+    this.hasHttpAnswer = true;
   }
 
   /** A side has sent its FIN. */

@@ -1,5 +1,5 @@
 import type { Clock } from '../../model/async/clock.js';
-import type { MetricLabels, Metrics } from '../../model/metrics/metrics.js';
+import type { Metrics } from '../../model/metrics/metrics.js';
 import type { Random } from '../../model/random.js';
 import type { ConnectionLimit } from './connection-limit.js';
 import type { BalancedEndpoint, EndpointSelector } from './endpoint-selector.js';
@@ -37,41 +37,6 @@ export interface PublishedPort {
   resetAll(): void;
   /** Number of open connections or flows. */
   readonly openCount: number;
-}
-
-/** What is counted of one port. */
-export class PortMetrics {
-  private labels: MetricLabels = {};
-
-  constructor(
-    private readonly protocol: 'tcp' | 'udp',
-    private readonly metrics: Metrics | undefined,
-  ) {}
-
-  setPort(port: number): void {
-    this.labels = { protocol: this.protocol, port: String(port) };
-  }
-
-  opened(): void {
-    const metrics = this.metrics?.child('port');
-    metrics?.count('connections_total', this.labels);
-    metrics?.count('open_connections', this.labels);
-  }
-
-  /** A task has accepted a connection, after this time. */
-  accepted(after_ms: number): void {
-    const metrics = this.metrics?.child('port');
-    metrics?.count('accepted_total', this.labels);
-    metrics?.count('connect_seconds_total', this.labels, Math.max(0, after_ms) / 1000);
-  }
-
-  closed(): void {
-    this.metrics?.child('port').count('open_connections', this.labels, -1);
-  }
-
-  failed(): void {
-    this.metrics?.child('port').count('errors_total', this.labels);
-  }
 }
 
 /** Whether the machine lacks the address or its family: binding `::` on a machine without IPv6 is no conflict. */

@@ -1,8 +1,9 @@
 import { isIPv6 } from 'node:net';
 import type { Clock } from '../../model/async/clock.js';
+import { PortMetrics } from '../port-metrics/port-metrics.js';
 import type { BalancedEndpoint, EndpointSelector } from './endpoint-selector.js';
 import { ProxiedConnection, type ProxiedConnectionHost } from './proxied-connection.js';
-import { isUnsupportedFamily, PortMetrics, type PortSettings, type PublishedPort } from './published-port.js';
+import { isUnsupportedFamily, type PortSettings, type PublishedPort } from './published-port.js';
 import type { TcpListener, TcpStream, TcpTransport } from './transport/tcp-transport.js';
 
 /** A published TCP port. */
@@ -14,7 +15,7 @@ export class TcpPort implements PublishedPort, ProxiedConnectionHost {
   private readonly listeners: TcpListener[] = [];
   private readonly connections = new Set<ProxiedConnection>();
   private readonly watched = new Set<ProxiedConnection>();
-  private readonly metrics: PortMetrics;
+  readonly metrics: PortMetrics;
 
   constructor(
     readonly selector: EndpointSelector,
@@ -73,10 +74,6 @@ export class TcpPort implements PublishedPort, ProxiedConnectionHost {
     this.settings.scheduleTick();
   }
 
-  accepted(after_ms: number): void {
-    this.metrics.accepted(after_ms);
-  }
-
   unreachable(target: BalancedEndpoint, code: string): void {
     this.metrics.failed();
     this.settings.unreachable(target, code);
@@ -105,7 +102,7 @@ export class TcpPort implements PublishedPort, ProxiedConnectionHost {
 
   /** Why a client is refused; undefined if it is accepted, and counted. '' is not logged. */
   private refusal(): string | undefined {
-    if (this.selector.size === 0) return ''; // a route without endpoints is no problem of this machine
+    if (this.selector.size === 0 && !this.selector.traffic.demandTask()) return ''; // a route without endpoints is no problem of this machine
     const hasPlace = this.connections.size < this.settings.connectionsOfPort && this.settings.connections.acquire();
     return hasPlace ? undefined : 'connections';
   }

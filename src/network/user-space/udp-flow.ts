@@ -86,6 +86,7 @@ export class UdpFlow implements EndpointSession {
     const socket = createSocket(isIPv6(host) ? 'udp6' : 'udp4');
     this.socket = socket;
     target.attach(this);
+    this.host.selector.traffic.countConnection(target.address.taskID);
     socket.on('error', (error) => this.failed(socket, error));
     socket.on('message', (datagram) => this.fromServer(socket, datagram));
     socket.connect(port, host, (error?: NodeJS.ErrnoException) => {

@@ -1,7 +1,9 @@
 import { createSocket, type RemoteInfo, type Socket } from 'node:dgram';
 import { isIPv6 } from 'node:net';
+import { PortMetrics } from '../port-metrics/port-metrics.js';
+import { replyTo } from '../udp-reply.js';
 import type { EndpointSelector } from './endpoint-selector.js';
-import { isUnsupportedFamily, PortMetrics, type PortSettings, type PublishedPort } from './published-port.js';
+import { isUnsupportedFamily, type PortSettings, type PublishedPort } from './published-port.js';
 import { UdpFlow, type UdpFlowHost } from './udp-flow.js';
 
 /** A published UDP port: a flow for each client address and port that sends to it. */
@@ -99,7 +101,10 @@ export class UdpPort implements PublishedPort, UdpFlowHost {
 
   /** A new flow; if there are too many, the one that was idle for longest is ended. */
   private begin(key: string, socket: Socket, from: RemoteInfo): UdpFlow | undefined {
-    if (this.selector.size === 0) return undefined;
+    if (this.selector.size === 0) {
+      this.selector.traffic.demandTask(); // for the client's next datagram
+      return undefined;
+    }
     const { flows, flowsOfPort } = this.settings;
     const [oldest] = this.flows.values();
     if (oldest !== undefined && (this.flows.size >= flowsOfPort || flows.open >= flows.limit)) {
@@ -111,7 +116,7 @@ export class UdpPort implements PublishedPort, UdpFlowHost {
       this.settings.limitReached('UDP flows');
       return undefined;
     }
-    const flow = new UdpFlow(this, key, from.address, (bytes) => socket.send(bytes, from.port, from.address, () => {}));
+    const flow = new UdpFlow(this, key, from.address, (bytes) => replyTo(socket, from, bytes));
     this.flows.set(key, flow);
     this.metrics.opened();
     this.settings.scheduleTick();

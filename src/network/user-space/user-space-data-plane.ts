@@ -6,6 +6,7 @@ import type { Metrics } from '../../model/metrics/metrics.js';
 import { type Random, systemRandom } from '../../model/random.js';
 import type { Route } from '../../model/types.js';
 import type { DataPlane } from '../data-plane.js';
+import type { RecentTraffic } from '../traffic/node-traffic.js';
 import { ConnectionLimit, type ConnectionLimits, descriptorLimit, limitsFor } from './connection-limit.js';
 import { EndpointDraining } from './endpoint-draining.js';
 import { EndpointSelector } from './endpoint-selector.js';
@@ -42,8 +43,10 @@ export interface UserSpaceDataPlaneOptions {
 
 /** How often timeouts are checked, so they are at most this late. */
 const tick_ms = 250;
-/** Pause before a port that could not be bound is tried again. */
-const retry_ms = 5000;
+/** Pause before a port that could not be bound is tried again: no longer than clients wait that moved services from another program to this one. */
+const retry_ms = 500;
+/** Pause before the machine's addresses are looked at again. */
+const addresses_ms = 5000;
 /** Maximum share of the limits for one port. */
 const shareOfPort = 0.8;
 /** Minimum interval between equal warnings. */
@@ -158,6 +161,13 @@ export class UserSpaceDataPlane implements DataPlane {
     this.portBecameAvailable = call;
   }
 
+  /** See TrafficSource. */
+  takeTraffic(): RecentTraffic {
+    const counted = [...this.published.values()].filter(({ route }) => route.CountsTraffic);
+    const recent = counted.map(({ selector }) => selector.takeTraffic());
+    return { tasks: recent.flatMap(({ tasks }) => tasks), awaited: recent.flatMap(({ awaited }) => awaited) };
+  }
+
   /** Number of open connections and flows of all ports. */
   get openCount(): number {
     return this.settings.connections.open + this.settings.flows.open;
@@ -216,9 +226,10 @@ export class UserSpaceDataPlane implements DataPlane {
   private setEndpoints(published: PublishedRoute, route: Route, checked: ValidatedRoute): void {
     published.route = route;
     published.validated = checked;
+    published.selector.traffic.setRoute(route, checked.endpoints);
     published.selector.isSticky = route.Sticky;
     published.selector.keepsHttpUntouched = route.KeepsHttpUntouched;
-    this.draining.update(published.selector.setEndpoints(checked.endpoints));
+    this.draining.update(published.selector.setEndpoints(checked.endpoints, route.Canaries));
     if (checked.droppedCount > 0) {
       const { ID, ServiceName } = route;
       this.warn(`dropped ${ID}`, 'route has invalid endpoints, which are skipped', {
@@ -230,6 +241,7 @@ export class UserSpaceDataPlane implements DataPlane {
   }
 
   private async unpublish({ selector, ports }: PublishedRoute): Promise<void> {
+    selector.traffic.clear();
     this.draining.update(selector.setEndpoints([]));
     await Promise.all([...ports.values()].map((port) => this.stopListening(port)));
   }
@@ -248,8 +260,10 @@ export class UserSpaceDataPlane implements DataPlane {
   private retryLater(): void {
     this.stopRetrying?.();
     this.stopRetrying = undefined;
-    if (this.isClosed || this.unfinished.length === 0) return;
-    this.stopRetrying = this.clock.after(retry_ms, () => {
+    const { unfinished } = this;
+    if (this.isClosed || unfinished.length === 0) return;
+    const pause_ms = unfinished.some(({ failureReason }) => failureReason !== '') ? retry_ms : addresses_ms;
+    this.stopRetrying = this.clock.after(pause_ms, () => {
       void this.changes.run(async () => {
         const routes = this.unfinished;
         const bound = () => JSON.stringify(routes.map(({ ports }) => [...ports.keys()]));

@@ -65,11 +65,19 @@ export function validateRoute(
       dropped += 1;
       continue;
     }
-    const key = `${endpoint.TaskID} ${endpoint.Host} ${endpoint.Port}`;
-    const host = hostOf(endpoint, reach);
-    if (host !== undefined) endpoints.set(key, { key, taskID: endpoint.TaskID, host, port: endpoint.Port });
+    const target = route.StartsOnDemand ? withoutEngineProxy(endpoint, route, reach) : endpoint;
+    const key = `${target.TaskID} ${target.Host} ${target.Port}`;
+    const host = hostOf(target, reach);
+    if (host !== undefined) endpoints.set(key, { key, taskID: endpoint.TaskID, host, port: target.Port });
   }
   return { protocol, port, addresses, endpoints: [...endpoints.values()], droppedCount: dropped };
+}
+
+/** At a loopback port the engine's proxy accepts a connection before the task listens, and closes it: that would lose a client that has waited. */
+function withoutEngineProxy(endpoint: RouteEndpoint, { TargetPort }: Route, { nodeID }: LoopbackAccess): RouteEndpoint {
+  const { LocalOnly, NodeID, ContainerAddress } = endpoint;
+  if (!LocalOnly || NodeID !== nodeID || isIP(ContainerAddress) === 0 || !isPort(TargetPort)) return endpoint;
+  return { ...endpoint, LocalOnly: false, Host: ContainerAddress, Port: TargetPort };
 }
 
 /** The address to connect to; undefined for a task that only its own node can reach. */

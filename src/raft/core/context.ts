@@ -8,6 +8,8 @@ export interface CoreOptions {
   /** Ticks without a leader before an election: the timeout is random, between this and twice this. */
   readonly electionTicks: number;
   readonly heartbeatTicks: number;
+  /** The same while nothing is proposed. Each heartbeat wakes every member, which is most of what an idle one costs. */
+  readonly idleHeartbeatTicks: number;
   /** Bytes of entries in one append; a single entry may be larger. */
   readonly maxAppendBytes: number;
   readonly maxInflightMessages: number;
@@ -20,6 +22,7 @@ export interface CoreOptions {
 export const defaultLimits = {
   electionTicks: 10,
   heartbeatTicks: 1,
+  idleHeartbeatTicks: 1,
   maxAppendBytes: 1024 * 1024,
   maxInflightMessages: 256,
   maxInflightBytes: 8 * 1024 * 1024,

@@ -21,16 +21,23 @@ export interface GrpcTransportOptions extends Runtime {
 /** How long a stream may take to end by itself when the transport stops. */
 const streamCloseTimeout_ms = 500;
 
-// A host that vanishes answers no pings; without them TCP might not retry for minutes after a partition has healed.
+/**
+ * Every message is answered, or a reaction to one that is repeated. Without any for this time, the path may be cut, and TCP might not try it again for
+ * minutes after it works. A new connection does. Longer than the stalls of a busy machine: it reads late, and opening streams would add to its load.
+ */
+const unansweredTimeout_ms = 5_000;
+
+// Pings find the connections that nothing is sent on. Each costs both sides a wake-up.
 const channelDefaults: grpc.ChannelOptions = {
-  'grpc.keepalive_time_ms': 2000,
-  'grpc.keepalive_timeout_ms': 2000,
+  'grpc.keepalive_time_ms': 10_000,
+  'grpc.keepalive_timeout_ms': 5_000,
   'grpc.keepalive_permit_without_calls': 1,
   'grpc.initial_reconnect_backoff_ms': 100,
   'grpc.min_reconnect_backoff_ms': 100,
   'grpc.max_reconnect_backoff_ms': 1000,
   'grpc.use_local_subchannel_pool': 1,
   'grpc.enable_retries': 0,
+  'grpc.enable_channelz': 0,
 };
 
 function laneOf(message: Message): Lane {
@@ -42,6 +49,8 @@ interface Peer {
   member: Member;
   client: grpc.Client;
   lanes: Map<Lane, OutboundLane>;
+  /** When the first message was sent that nothing has followed from the peer. */
+  unanswered_ms: number | undefined;
 }
 
 /** Raft over gRPC: one long-lived stream per peer and lane, opened by the sender. Mount `definition` and `handlers` on the server. */
@@ -79,7 +88,11 @@ export class GrpcTransport implements Transport {
         this.closers.delete(close);
         this.removeCaller(from);
       },
-      received: (messages) => this.receiver?.receive(messages),
+      received: (from, messages) => {
+        const peer = this.peers.get(from.id);
+        if (peer !== undefined) peer.unanswered_ms = undefined;
+        this.receiver?.receive(messages);
+      },
     };
     const close = serveInbound(owner, call, callback);
     this.closers.add(close);
@@ -156,11 +169,15 @@ export class GrpcTransport implements Transport {
       random,
       log,
       build: () => this.options.build(),
-      unreachable: (lost: number) => this.receiver?.unreachable(lost),
+      unreachable: (lost: number) => {
+        peer.unanswered_ms = undefined; // the lane connects again itself
+        this.receiver?.unreachable(lost);
+      },
     };
-    const peer = {
+    const peer: Peer = {
       member,
       client,
+      unanswered_ms: undefined,
       lanes: new Map(lanes.map((lane) => [lane, new OutboundLane(parts, member, client, lane)])),
     };
     this.peers.set(id, peer);
@@ -169,14 +186,28 @@ export class GrpcTransport implements Transport {
 
   send(messages: readonly Message[]): void {
     if (this.stopped) return;
+    const now_ms = this.options.clock.monotonic();
     const touched = new Set<OutboundLane>();
     for (const message of messages) {
-      const lane = (this.peers.get(message.to) ?? this.connect(message.to))?.lanes.get(laneOf(message));
-      if (lane === undefined) continue;
+      const peer = this.connectedPeer(message.to, now_ms);
+      const lane = peer?.lanes.get(laneOf(message));
+      if (peer === undefined || lane === undefined) continue;
+      peer.unanswered_ms ??= now_ms;
       lane.send(message);
       touched.add(lane);
     }
     for (const lane of touched) lane.flush();
+  }
+
+  /** The peer, with a new connection if nothing has come back over the last one. */
+  private connectedPeer(id: number, now_ms: number): Peer | undefined {
+    const peer = this.peers.get(id);
+    if (peer !== undefined && now_ms - (peer.unanswered_ms ?? now_ms) < unansweredTimeout_ms) return peer;
+    if (peer !== undefined) {
+      this.options.log.debug('raft peer does not answer; connecting again', { peer: peer.member });
+      this.disconnect(id);
+    }
+    return this.connect(id);
   }
 
   async stop(): Promise<void> {

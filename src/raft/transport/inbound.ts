@@ -24,7 +24,7 @@ export interface InboundHandler {
   /** Throws ShoalError when the member is known under another node id. */
   opened(from: Member, build: ManagerBuild): void;
   closed(from: Member): void;
-  received(messages: readonly Message[]): void;
+  received(from: Member, messages: readonly Message[]): void;
 }
 
 /** Serves one stream of a peer: a hello, then batches in chunks. Anything else closes the stream without further effect. */
@@ -82,7 +82,7 @@ export function serveInbound(
     for (const message of messages) {
       if (message.from !== from.id) throw new WireError(`member ${from.id} sent a message of member ${message.from}`);
     }
-    handler.received(messages);
+    handler.received(from, messages);
   };
 
   let nodeID: string | undefined;

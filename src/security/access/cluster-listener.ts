@@ -114,10 +114,11 @@ export class ClusterListener implements ServiceHost {
   #server({ bytes, streams, keepsAlive }: { bytes: number; streams: number; keepsAlive: boolean }): grpc.Server {
     return new grpc.Server({
       interceptors: [this.#authorization.intercept],
+      'grpc.enable_channelz': 0, // statistics of every message, which nothing reads
       'grpc.max_receive_message_length': bytes,
       'grpc.max_send_message_length': managerLimits.bytes,
       'grpc.max_concurrent_streams': streams,
-      ...(keepsAlive && { 'grpc.keepalive_time_ms': 10_000, 'grpc.keepalive_timeout_ms': 10_000 }),
+      ...(keepsAlive && { 'grpc.keepalive_time_ms': 60_000, 'grpc.keepalive_timeout_ms': 10_000 }),
     });
   }
 

@@ -27,6 +27,8 @@ const allowedRoles: ReadonlyMap<string, readonly CallerRole[]> = new Map([
   ['/shoal.Membership/JoinRaft', managers],
   ['/shoal.Membership/LeaveRaft', managers],
   ['/shoal.Membership/Drain', nodes],
+  ['/shoal.NodeUsage/Read', managers],
+  ['/shoal.NodeUsage/ReadLoad', managers],
   ['/shoal.Raft/Messages', managers],
   ['/shoal.Raft/Stream', managers],
   ['/shoal.Tunnel/Connect', managers],

@@ -2,6 +2,7 @@
 
 import 'reflect-metadata';
 import { createPublicKey, randomBytes, type X509Certificate } from 'node:crypto';
+import { isIP } from 'node:net';
 import * as x509 from '@peculiar/x509';
 import { ShoalError } from '../../model/errors.js';
 import { certificateRole, type Identity, indexAltName } from '../identity.js';
@@ -119,6 +120,41 @@ export async function signNodeCertificate(
     ],
   });
   return certificate.toString('pem');
+}
+
+/**
+ * Creates a key and a certificate for a server that is none of the cluster's nodes to other nodes: it names no role, and is no client's. `hosts`: names
+ * and IP addresses. PEM.
+ */
+export async function createServerCertificate(
+  authority: Authority,
+  hosts: readonly string[],
+  validity: { now_ms: number; expiry_ms: number },
+): Promise<{ certificatePEM: string; keyPEM: string }> {
+  const keys = await generateKeyPair();
+  const root = new x509.X509Certificate(authority.certificatePEM);
+  const { key, algorithm } = await signingKey(authority.keyPEM);
+  const certificate = await x509.X509CertificateGenerator.create({
+    serialNumber: newSerial(),
+    subject: [{ CN: [hosts[0] ?? ''] }],
+    issuer: root.subjectName,
+    notBefore: new Date(validity.now_ms - backdate_ms),
+    notAfter: new Date(Math.min(validity.now_ms + validity.expiry_ms, root.notAfter.getTime())),
+    signingAlgorithm: algorithm,
+    publicKey: keys.publicKey,
+    signingKey: key,
+    extensions: [
+      new x509.BasicConstraintsExtension(false, undefined, true),
+      new x509.KeyUsagesExtension(x509.KeyUsageFlags.digitalSignature, true),
+      new x509.ExtendedKeyUsageExtension([x509.ExtendedKeyUsage.serverAuth]),
+      new x509.SubjectAlternativeNameExtension(
+        hosts.map((value) => ({ type: isIP(value) === 0 ? ('dns' as const) : ('ip' as const), value })),
+      ),
+      await x509.AuthorityKeyIdentifierExtension.create(root.publicKey),
+      await x509.SubjectKeyIdentifierExtension.create(keys.publicKey),
+    ],
+  });
+  return { certificatePEM: certificate.toString('pem'), keyPEM: await exportKey(keys.privateKey) };
 }
 
 /**

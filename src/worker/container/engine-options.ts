@@ -22,6 +22,8 @@ export function engineOptions({ Spec, AssignedGenericResources, NamespaceContain
   for (const field of ['NetworkMode', 'IpcMode', 'PidMode'] as const) {
     if (host[field]?.startsWith('service:')) HostConfig[field] = `container:${NamespaceContainer}`;
   }
+  if (host.VolumesFrom)
+    HostConfig.VolumesFrom = host.VolumesFrom.map((text) => text.replace(/^service:[^:]+/, NamespaceContainer));
   return { ...options, HostConfig };
 }
 

@@ -6,6 +6,8 @@ import { messageOf, ShoalError } from '../../model/errors.js';
 import type { Metrics } from '../../model/metrics/metrics.js';
 import type { ContainerHook } from '../../model/service/container-options/hooks.js';
 import type { ImageStore } from '../images/image-store.js';
+import type { TaskUsage } from '../usage/cgroup-usage.js';
+import { usageFromStats } from '../usage/engine-stats.js';
 import {
   type Container,
   type ContainerConfig,
@@ -155,6 +157,14 @@ export class DockerEngine implements Engine {
         parseContainer(await container.inspect({ abortSignal })),
       )
       .catch(ignoreStatuses(404));
+  }
+
+  /** Undefined for a container that has ended. Engines before 25 take up to a second. */
+  usage(id: string): Promise<TaskUsage | undefined> {
+    return this.requests.run('a request for statistics', readTimeout_ms, async (abortSignal) => {
+      const options = { stream: false, 'one-shot': true, abortSignal } as const;
+      return usageFromStats(await this.docker.getContainer(encodeURIComponent(id)).stats(options));
+    });
   }
 
   async list(labels: Readonly<Record<string, string>>): Promise<ContainerSummary[]> {

@@ -30,6 +30,8 @@ export interface NodeImagesOptions extends Runtime {
   find: (request: FindImageRequestInit) => Promise<FindImageResponse>;
   /** ImageDirectory.FindUnused of any manager. */
   findUnused: (names: string[]) => Promise<string[]>;
+  /** How long images are kept that the cluster brought, and nothing needs any longer. */
+  retention_ms: number;
 }
 
 /** Where a task's image may be, besides the registry. */

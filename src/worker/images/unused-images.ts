@@ -9,12 +9,11 @@ export interface UnusedImagesOptions {
   copies: ImageCopies;
   /** Asks the managers which of these names nothing in the cluster needs. */
   findUnused: (names: string[]) => Promise<string[]>;
+  /** Time between two checks. An image is removed when nothing has needed it from one to the next. */
+  retention_ms: number;
   clock: Clock;
   log: Logger;
 }
-
-/** An image is removed when nothing has needed it from one check to the next. */
-const checkInterval_ms = 3_600_000;
 
 /**
  * Removes images that the cluster brought to this node or built for a stack, once no service, rollback or task needs them. It takes only names that the
@@ -36,7 +35,7 @@ export class UnusedImages {
 
   private schedule(): void {
     if (this.isStopped) return;
-    this.cancel = this.options.clock.after(checkInterval_ms, () => {
+    this.cancel = this.options.clock.after(this.options.retention_ms, () => {
       this.check()
         .catch((error) => this.options.log.warn('unused images were not removed', { reason: messageOf(error) }))
         .finally(() => this.schedule());

@@ -21,6 +21,12 @@ export const knownDifferences: readonly KnownDifference[] = [
       /^stdout(\[\d+\]\.Description\.Engine\.Labels: undefined ≠ \{"shoal\.feature-level"|: .*"Engine Labels:".*shoal\.version=)/s,
   },
   {
+    what: 'attributes of the cluster’s events',
+    why: 'also say who made the change (`actor.kind`, `actor.name`)',
+    line: /^system events /,
+    place: /^stdout.*actor\./,
+  },
+  {
     what: 'refusals',
     why: 'are Docker’s words without `rpc error: code = … desc =` before them, and with the field and what is allowed there behind them',
     place: /^stderr\[\d+\]: /,

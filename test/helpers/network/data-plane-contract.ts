@@ -39,6 +39,7 @@ export function route(
     Sticky: false,
     KeepsHttpUntouched: false,
     HostIPs: [],
+    TakesBusyPort: false,
     ...init,
   };
 }

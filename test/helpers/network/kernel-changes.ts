@@ -236,6 +236,7 @@ class State {
       TargetPort: 80,
       KeepsHttpUntouched: false,
       HostIPs: [],
+      TakesBusyPort: false,
     };
     this.published.set(ID, { ID, ...service, PublishedPort, Endpoints, UsesSourceNat, Sticky });
   }

@@ -1,37 +1,59 @@
 // The data planes' contract on the kernel's, in a network namespace of its own: test/integration/kernel-plane.test.ts runs it there.
+import assert from 'node:assert/strict';
 import { createLogger } from 'winston';
 import { systemClock } from '../../../src/model/async/clock.js';
 import { KernelDataPlane } from '../../../src/network/ingress/kernel-data-plane.js';
-import { KernelNetworks } from '../../../src/network/kernel/kernel-networks.js';
+import { PortCounters } from '../../../src/network/port-metrics/port-counters.js';
 import { systemTools } from '../../../src/network/tools/kernel-tools.js';
 import { UserSpaceDataPlane } from '../../../src/network/user-space/user-space-data-plane.js';
 import { dataPlaneContract } from './data-plane-contract.js';
+import { httpResponse, requestMetricsContract } from './request-metrics-contract.js';
+import { singleNodeKernel } from './single-node-kernel.js';
+import { trafficContract } from './traffic-contract.js';
 
 const log = createLogger({ silent: true });
 const [asked, servers] = ['10.77.0.1', '10.77.0.2'];
 
+async function create() {
+  const kernel = await singleNodeKernel('node', asked, log);
+  const userSpace = new UserSpaceDataPlane({ log, clock: systemClock });
+  return {
+    plane: new KernelDataPlane({ userSpace, kernel, ownRoutes: () => [] }),
+    sources: [userSpace, kernel.traffic],
+  };
+}
+
 describe('the kernel data plane', () => {
-  dataPlaneContract(
-    async () => {
-      const kernel = new KernelNetworks({
-        nodeID: 'node',
-        tools: systemTools,
-        ingress: { publishAddress: '', closesKeepAlive: true },
-        clock: systemClock,
-        log,
-      });
-      const self = {
-        ID: 'node',
-        Number: 1,
-        Address: asked,
-        DataPathPort: 4789,
-        EncryptionEpoch: 0,
-        OtherAddresses: [],
-        TunnelSubnets: [],
-      };
-      await kernel.apply({ peers: new Map([[self.ID, self]]), networks: new Map(), services: new Map() });
-      return new KernelDataPlane({ userSpace: new UserSpaceDataPlane({ log, clock: systemClock }), kernel });
+  dataPlaneContract(async () => (await create()).plane, { asked, servers, carriesBytes: false });
+});
+
+describe('traffic in the kernel', () => trafficContract(create, { asked, servers }));
+
+describe('metrics of requests in the kernel', () => {
+  const { connect, value, close } = requestMetricsContract(
+    async (metrics) => {
+      const counters = new PortCounters(systemTools, metrics, log);
+      metrics.onRead('port', () => counters.collect());
+      return (await create()).plane;
     },
-    { asked, servers, carriesBytes: false },
+    { asked, servers },
   );
+
+  for (const action of ['delete', 'flush']) {
+    it(`go on after "nft ${action} table"`, async () => {
+      await connect().echo(httpResponse(200), httpResponse(200));
+      assert.equal(await value('requests_total'), 2);
+      await systemTools.run('nft', [action, 'table', 'ip', 'shoal_requests']);
+      assert.equal(await value('requests_total'), 2);
+      await connect().echo(httpResponse(200), httpResponse(200), httpResponse(200));
+      assert.equal(await value('requests_total'), 5);
+    });
+  }
+
+  it('leave no table behind, also when they are read afterwards', async () => {
+    assert.match(await systemTools.run('nft', ['list', 'tables']), /shoal_requests/);
+    await close();
+    await value('requests_total');
+    assert.doesNotMatch(await systemTools.run('nft', ['list', 'tables']), /shoal/);
+  });
 });

@@ -7,16 +7,18 @@ const program = `const { get } = require('http');
 const report = { requests: 0, slowest_ms: 0, errors: {} };
 let isStopping = false;
 process.on('SIGTERM', () => { isStopping = true; });
-const request = (url) => new Promise((resolve, reject) => {
+const request = (url, progress) => new Promise((resolve, reject) => {
   const call = get(url, { agent: false, timeout: 15000 }, (response) => response.resume().on('end', resolve).on('error', reject));
+  call.on('socket', (socket) => socket.on('connect', () => { progress.stage = 'connected from port ' + socket.localPort; }));
   call.on('timeout', () => call.destroy(new Error('timed out'))).on('error', reject);
 });
 Promise.all(process.argv.slice(1).map(async (url) => {
   while (!isStopping) {
     const began = performance.now();
     report.requests += 1;
-    await request(url).catch((error) => {
-      const what = new Date().toISOString().slice(11, 19) + ' ' + url + ': ' + error.message;
+    const progress = { time: new Date().toISOString().slice(11, 19), stage: 'not connected' };
+    await request(url, progress).catch((error) => {
+      const what = progress.time + ' ' + url + ', ' + progress.stage + ': ' + error.message;
       report.errors[what] = (report.errors[what] ?? 0) + 1;
     });
     report.slowest_ms = Math.max(report.slowest_ms, Math.round(performance.now() - began));
@@ -27,7 +29,7 @@ Promise.all(process.argv.slice(1).map(async (url) => {
 export interface RequestReport {
   requests: number;
   slowest_ms: number;
-  /** How often each error came, by second and URL. */
+  /** How often each error came, by the second in which the request began, its URL, and how far it got. */
   errors: Record<string, number>;
 }
 

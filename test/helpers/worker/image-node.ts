@@ -120,6 +120,7 @@ export class ImageNode {
       dialer: credentials,
       identityOf: listener.identityOf,
       find: () => this.find(),
+      retention_ms: 3_600_000,
       findUnused: async (names) => names.filter((name) => this.unused.includes(name)),
       clock: systemClock,
       random: systemRandom,

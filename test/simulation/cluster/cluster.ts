@@ -4,6 +4,7 @@ import type { Logger } from 'winston';
 import type { LeveledStateMachine } from '../../../src/manager/runtime/manager-runtime.js';
 import { timestamp } from '../../../src/model/async/clock.js';
 import { newestLevel, oldestLevel } from '../../../src/model/feature-level.js';
+import { rebalancingLabel } from '../../../src/model/rebalancing-labels.js';
 import type { NodeInit } from '../../../src/model/types.js';
 import type { RaftCore } from '../../../src/raft/core/core.js';
 import type { Member } from '../../../src/raft/node.js';
@@ -15,6 +16,7 @@ import { ClusterInvariants } from './invariants/cluster-invariants.js';
 import { Links } from './network/links.js';
 import { Rpc } from './network/rpc.js';
 import { Trace } from './trace.js';
+import { SimulatedTraffic } from './workload/traffic.js';
 
 /** Said at level error of what the simulation does to a daemon, not of what the daemon does. */
 const expectedErrors = ['routes could not be applied', 'the disk is full', 'cannot take a snapshot'];
@@ -25,6 +27,7 @@ export class Cluster {
   readonly links: Links;
   readonly rpc: Rpc;
   readonly raft: Network;
+  readonly traffic: SimulatedTraffic;
   readonly hosts: Host[] = [];
   readonly managers: readonly Host[];
   readonly checks: ClusterInvariants;
@@ -36,11 +39,13 @@ export class Cluster {
     readonly workers: number,
     /** Of the builds that the cluster begins with. */
     private readonly level = newestLevel,
+    private readonly rebalances = false,
   ) {
     this.trace = new Trace(() => world.now_ms);
     this.links = new Links(world);
     this.rpc = new Rpc(world, this.links, this.trace);
     this.raft = new Network(world);
+    this.traffic = new SimulatedTraffic(world, this.hosts);
     this.checks = new ClusterInvariants(world, this.links, this.hosts);
     const names = ['m1', 'm2', 'm3', ...Array.from({ length: workers }, (_, at) => `w${at + 1}`)];
     const founders: Member[] = names
@@ -51,6 +56,7 @@ export class Cluster {
       links: this.links,
       rpc: this.rpc,
       raft: this.raft,
+      traffic: this.traffic,
       founders,
       failed: (error: unknown) => this.failed(error),
       supportsLevel: (level: number) => this.managers.every(({ process }) => (process?.level ?? 0) >= level),
@@ -143,6 +149,7 @@ export class Cluster {
       ...(raftID > 0 && { ManagerStatus: { Addr: address }, RaftID: raftID }),
     }));
     const FeatureLevel = this.level > oldestLevel ? this.level : 0;
+    const Labels = { [rebalancingLabel]: this.rebalances ? 'on' : 'off' };
     const Raft = { SnapshotInterval: 60, LogEntriesForSlowFollowers: 20 }; // so that some managers need one
     leader
       .propose({
@@ -151,7 +158,7 @@ export class Cluster {
         Operations: [
           {
             Action: 'create',
-            Cluster: { ID: 'cluster', FeatureLevel, Spec: { Name: 'default', Raft }, NextRaftID: 4 },
+            Cluster: { ID: 'cluster', FeatureLevel, Spec: { Name: 'default', Labels, Raft }, NextRaftID: 4 },
           },
           ...nodes.map((Node) => ({ Action: 'create', Node })),
         ],

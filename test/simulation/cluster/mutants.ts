@@ -66,7 +66,7 @@ export const servicesMutants: readonly Mutant[] = [
   {
     name: 'labels that change under running tasks without effect',
     file: 'manager/reconcile/updates/spec-match.js',
-    find: 'if (this.#satisfies(this.isUpToDate(task) ? this.#template : task.Spec, task))',
+    find: 'if (this.#satisfies(this.hasPresentSpec(task) ? this.#template : task.Spec, task))',
     replace: 'if (true)',
   },
   {
@@ -84,8 +84,8 @@ export const servicesMutants: readonly Mutant[] = [
   {
     name: 'one replica too few after scaling down',
     file: 'manager/reconcile/slots/replicated.js',
-    find: 'occupied.length - replicas)',
-    replace: 'occupied.length - replicas + (occupied.length > replicas ? 1 : 0))',
+    find: 'occupied.length - replicas,',
+    replace: 'occupied.length - replicas + (occupied.length > replicas ? 1 : 0),',
   },
   {
     name: 'a service that crowds one node',
@@ -121,7 +121,7 @@ export const servicesMutants: readonly Mutant[] = [
   {
     name: 'an update that ignores stop-first',
     file: 'manager/reconcile/restarts/release-tasks.js',
-    find: 'if (!reconciler.updatePolicy.startFirst ||',
+    find: 'if (!reconciler.startsFirst(slot.runningTask) ||',
     replace: 'if (',
   },
   {
@@ -132,14 +132,14 @@ export const servicesMutants: readonly Mutant[] = [
   },
   {
     name: 'an update with start-first that waits for room forever',
-    file: 'scheduler/compute-placement.js',
+    file: 'scheduler/group-placement.js',
     find: 'const awaits = this.#expectsRoomFor(request);',
     replace: 'const awaits = request.startFirst !== undefined;',
   },
   {
     name: 'a successor that does not wait for its predecessor to stop',
     file: 'manager/reconcile/restarts/release-tasks.js',
-    find: 'if (slot.stopping.length > 0)',
+    find: 'if (stopping.length > 0)',
     replace: 'if (false)',
   },
   {
@@ -238,5 +238,160 @@ export const upgradesMutants: readonly Mutant[] = [
     find: '!supportsLevel(plan.featureLevel)',
     replace: 'false',
     unitTest: 'manager/controllers/runner.test.js',
+  },
+];
+
+const scheduledRuns = 'manager/schedules/scheduled-runs.test.js';
+
+// `npm run simulate:mutants -- schedules`: of what starts services at their planned times.
+export const schedulesMutants: readonly Mutant[] = [
+  {
+    name: 'a planned time that is decided again and again',
+    file: 'manager/schedules/runs.js',
+    find: 'DecidedUntil: PlannedAt || before.DecidedUntil',
+    replace: 'DecidedUntil: before.DecidedUntil',
+  },
+  {
+    name: 'a suspended service that runs',
+    file: 'manager/controllers/scheduled-runs.js',
+    find: 'schedule.isSuspended',
+    replace: 'false',
+    unitTest: scheduledRuns,
+  },
+  {
+    name: 'planned times that pass while nobody leads',
+    file: 'manager/controllers/scheduled-runs.js',
+    find: 'schedule.times.latest(decided, now)',
+    replace: 'schedule.times.latest(Math.max(decided, now - 1000), now)',
+  },
+  {
+    name: 'a new service that is due for times before it was created',
+    file: 'manager/schedules/runs.js',
+    find: 'DecidedUntil: rfc3339(now)',
+    replace: 'DecidedUntil: rfc3339(now - 86_400_000)',
+    unitTest: scheduledRuns,
+  },
+  {
+    name: 'a job that runs before it is due',
+    file: 'manager/reconcile/slots/scheduled-runs.js',
+    find: '(ScheduleStatus?.Iteration ?? 0)',
+    replace: '(JobStatus?.JobIteration?.Index ?? 0)',
+    unitTest: scheduledRuns,
+  },
+  {
+    name: 'runs that start beside one in progress',
+    file: 'manager/controllers/scheduled-runs.js',
+    find: "schedule.overlap === 'skip' ? 1 : runs_max",
+    replace: 'runs_max',
+    unitTest: scheduledRuns,
+  },
+  {
+    name: 'a deadline without effect',
+    file: 'manager/controllers/scheduled-runs.js',
+    find: 'now - plannedAt > schedule.deadline_ms',
+    replace: 'false',
+    unitTest: scheduledRuns,
+  },
+  {
+    name: 'a run in progress that is forgotten',
+    file: 'manager/schedules/runs.js',
+    find: "State !== 'running')",
+    replace: 'State)',
+    unitTest: scheduledRuns,
+  },
+  {
+    name: 'an earlier run that nobody looks after',
+    file: 'manager/reconcile/reconcile.js',
+    find: 'of overlappingRuns(view, service)',
+    replace: 'of []',
+    unitTest: scheduledRuns,
+  },
+  {
+    name: 'every run made twice beside the tool that starts them',
+    file: 'manager/controllers/scheduled-runs.js',
+    find: 'if (isToolRunning)',
+    replace: 'if (false)',
+    unitTest: scheduledRuns,
+  },
+];
+
+const rebalancing = 'manager/controllers/rebalancing.test.js';
+
+// `npm run simulate:mutants -- rebalancing`: of what moves tasks to nodes with fewer.
+export const rebalancingMutants: readonly Mutant[] = [
+  {
+    name: 'more tasks at a time than an update replaces',
+    file: 'manager/reconcile/placement/choose-moves.js',
+    find: 'Math.min(count - tasks.length, updatePolicy.parallelism)',
+    replace: 'count - tasks.length',
+  },
+  {
+    name: 'further moves while a service is busy with some',
+    file: 'manager/reconcile/placement/choose-moves.js',
+    find: 'live.length > 1',
+    replace: 'false',
+    unitTest: rebalancing,
+  },
+  {
+    name: 'a service that moves in the middle of an update',
+    file: 'manager/reconcile/placement/choose-moves.js',
+    find: "'updating', 'paused', 'rollback_started', 'rollback_paused'",
+    replace: '',
+    unitTest: rebalancing,
+  },
+  {
+    name: 'the only replica that runs twice',
+    file: 'manager/reconcile/placement/choose-moves.js',
+    find: 'replicas === 1 &&',
+    replace: 'false &&',
+    unitTest: rebalancing,
+  },
+  {
+    name: 'a host port that changes its node',
+    file: 'manager/reconcile/placement/choose-moves.js',
+    find: "PublishMode === 'host'",
+    replace: 'false',
+    unitTest: rebalancing,
+  },
+  {
+    name: 'a local volume that stays behind',
+    file: 'manager/reconcile/placement/choose-moves.js',
+    find: '!template.ContainerSpec.Mounts.some(hasDataOfNode)',
+    replace: 'true',
+  },
+  {
+    name: 'tasks that move back and forth',
+    file: 'manager/reconcile/placement/choose-moves.js',
+    find: 'target.tasks - 1 < home.tasks',
+    replace: 'true',
+    unitTest: rebalancing,
+  },
+  {
+    name: 'a task that stops before its successor on the new node runs',
+    file: 'manager/reconcile/service-reconciler.js',
+    find: 'return this.updatePolicy.startFirst ||',
+    replace: 'return this.updatePolicy.startFirst || false &&',
+    unitTest: rebalancing,
+  },
+  {
+    name: 'data that stays behind',
+    file: 'manager/reconcile/placement/choose-moves.js',
+    find: 'return !ReadOnly;',
+    replace: 'return false;',
+    unitTest: rebalancing,
+  },
+  {
+    name: 'a task that fails on the new node again and again',
+    file: 'manager/reconcile/restarts/replace-tasks.js',
+    find: 'if (hasFailed ||',
+    replace: 'if (',
+    unitTest: rebalancing,
+  },
+  {
+    name: 'a node that stays empty because the service has preferences',
+    file: 'manager/reconcile/placement/choose-moves.js',
+    find: 'else if (this.#hasSpread)',
+    replace: 'else if (false)',
+    unitTest: rebalancing,
   },
 ];

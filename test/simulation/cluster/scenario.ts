@@ -8,7 +8,7 @@ import { Cluster } from './cluster.js';
 import { Faults } from './faults.js';
 import type { Host } from './hosts/host.js';
 import { unevenness, unmetDeclaration } from './invariants/convergence.js';
-import { Turns } from './turns.js';
+import { runSeed, type Turns } from './turns.js';
 import { Upgrades } from './upgrades.js';
 import { FaultFreeUpdates } from './workload/fault-free-updates.js';
 import { ServiceFeatures } from './workload/service-features.js';
@@ -66,9 +66,10 @@ class Scenario {
     this.asksForAll = kind !== 'cluster';
     this.setsClocks = kind === 'clocks';
     this.upgrades = kind === 'upgrades';
-    this.cluster = new Cluster(this.world, this.world.between(1, 4), this.upgrades ? oldestLevel : newestLevel);
+    const level = this.upgrades ? oldestLevel : newestLevel;
+    this.cluster = new Cluster(this.world, this.world.between(1, 4), level, kind === 'rebalancing');
     const { trace, managers } = this.cluster;
-    const wishes = this.asksForAll ? new ServiceFeatures(this.world, seed % 2 === 0) : undefined;
+    const wishes = this.asksForAll ? new ServiceFeatures(this.world, seed % 2 === 0, kind === 'placement') : undefined;
     this.wishes = wishes;
     this.calm = new FaultFreeUpdates(this.world, this.cluster, (what, ask) => this.once(what, ask));
     const wentBack = (service: Service) => this.cluster.checks.rollouts.wentBack(service);
@@ -102,6 +103,7 @@ class Scenario {
       faults: this.faults.count,
       ...cluster.checks.counts,
       ...cluster.checks.rollouts.counts,
+      ...cluster.checks.displacements.counts,
     };
   }
 
@@ -220,21 +222,13 @@ class Scenario {
  * - `cluster`: users keep to the parts of a service that traffic needs
  * - `services`: they ask for everything that a service can be, jobs and constraints included
  * - `clocks`: clocks are set besides, and when all has come to rest some changes are made one after the other
+ * - `rebalancing`: as `services`, and tasks move to nodes that return
+ * - `placement`: as `services`, with priorities, binpack, and more reservations than there is room
  * - `upgrades`: as `services`, while the daemons are upgraded from the oldest build that can take part, and some go back
  */
-export type ClusterKind = 'cluster' | 'services' | 'clocks' | 'upgrades';
+export type ClusterKind = 'cluster' | 'services' | 'clocks' | 'upgrades' | 'rebalancing' | 'placement';
 
 /** Runs the scenario of a seed. What goes wrong is thrown, with the seed in the message. */
-export async function simulate(seed: number, kind: ClusterKind = 'cluster'): Promise<ScenarioResult> {
-  // In a turn of the event loop of its own: what the caller's turn has left to do would come in between.
-  await new Promise((resolve) => setTimeout(resolve, 1));
-  const turns = new Turns();
-  try {
-    return await new Scenario(seed, kind, turns).run();
-  } catch (error) {
-    const reason = error instanceof Error ? error.message : String(error);
-    throw new Error(`seed ${seed}: ${reason}\nreplay it: npm run simulate -- ${kind} --seed ${seed}`, { cause: error });
-  } finally {
-    turns.giveBack();
-  }
+export function simulate(seed: number, kind: ClusterKind = 'cluster'): Promise<ScenarioResult> {
+  return runSeed(kind, seed, (turns) => new Scenario(seed, kind, turns).run());
 }

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { simulateSeeds } from '../parallel-seeds.js';
+import { simulateEach, simulateSeeds } from '../parallel-seeds.js';
 
 // `npm run simulate -- services --seeds N` runs more of them, `.ci/run` 500.
 const seeds = Number(process.env.SERVICES_SEEDS ?? 60);
@@ -8,6 +8,10 @@ const perTest = 250;
 const clocksSeeds = Number(process.env.CLOCKS_SEEDS ?? 20);
 /** And with daemons of two versions: `npm run simulate -- upgrades --seeds N`. */
 const upgradesSeeds = Number(process.env.UPGRADES_SEEDS ?? 30);
+/** `npm run simulate -- rebalancing --seeds N`. */
+const rebalancingSeeds = Number(process.env.REBALANCING_SEEDS ?? 20);
+/** With 20 planned times each: `npm run simulate -- schedules --seeds N`. */
+const schedulesSeeds = Number(process.env.SCHEDULES_SEEDS ?? 5);
 
 describe('a cluster with jobs, constraints, reservations, rollbacks and failing specs', function () {
   this.timeout(600_000);
@@ -25,6 +29,32 @@ describe('a cluster with jobs, constraints, reservations, rollbacks and failing 
   it('converges while its daemons are upgraded one by one, and has the newest feature level then', async () => {
     const sums = await simulateSeeds('upgrades', 1, upgradesSeeds);
     assert.ok((sums.get('acknowledged') ?? 0) > 0);
+  });
+
+  it('keeps all that while tasks move to nodes that return', async () => {
+    const sums = await simulateSeeds('rebalancing', 1, rebalancingSeeds);
+    assert.ok((sums.get('moves') ?? 0) > 0);
+  });
+
+  it('lets good versions past their canaries, and no bad one', async () => {
+    const sums = await simulateSeeds('canaries', 1, Number(process.env.CANARIES_SEEDS ?? 8));
+    for (const what of ['promotions', 'refusals']) assert.ok((sums.get(what) ?? 0) > 0, `there were no ${what}`);
+  });
+
+  it('runs the services with the highest priority where room is short', async () => {
+    const sums = await simulateSeeds('placement', 1, Number(process.env.PLACEMENT_SEEDS ?? 20));
+    assert.ok((sums.get('preemptions') ?? 0) > 0);
+    await simulateEach('placement', [91, 158, 193]); // these have failed
+  });
+
+  it('gives services the replicas that their load needs, without flapping', async () => {
+    const sums = await simulateSeeds('autoscaling', 1, Number(process.env.AUTOSCALING_SEEDS ?? 2));
+    assert.ok((sums.get('changes') ?? 0) > 0);
+  });
+
+  it('runs a service once for each planned time, though its leader is killed each time', async () => {
+    const sums = await simulateSeeds('schedules', 1, schedulesSeeds);
+    assert.equal(sums.get('runs'), 20 * schedulesSeeds);
   });
 
   it('is not misled by clocks that were set, and converges when nothing fails', async () => {

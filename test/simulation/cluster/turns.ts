@@ -26,3 +26,20 @@ export class Turns {
     globalThis.setImmediate = this.real;
   }
 }
+
+/** Runs a seed of the scenario with this name. What goes wrong is thrown, with the seed in the message. */
+export async function runSeed<T>(scenario: string, seed: number, run: (turns: Turns) => Promise<T>): Promise<T> {
+  // In a turn of the event loop of its own: what the caller's turn has left to do would come in between.
+  await new Promise((resolve) => setTimeout(resolve, 1));
+  const turns = new Turns();
+  try {
+    return await run(turns);
+  } catch (error) {
+    const reason = error instanceof Error ? error.message : String(error);
+    throw new Error(`seed ${seed}: ${reason}\nreplay it: npm run simulate -- ${scenario} --seed ${seed}`, {
+      cause: error,
+    });
+  } finally {
+    turns.giveBack();
+  }
+}

@@ -43,6 +43,25 @@ describe('a compose project', () => {
     assert.deepEqual(await seen(others, {}), ['web:2', ['NAME=s', 'OWN=ab'], '']);
   });
 
+  it('is in the files that COMPOSE_FILE names, unless a flag does', async () => {
+    const files = { '/s/c.yml': 'services: {web: {image: a}}', '/s/d.yml': 'services: {web: {user: b}}' };
+    const imageAndUser = async (args: string[], separator?: string) => {
+      daemon.requests.length = 0;
+      const env = {
+        COMPOSE_FILE: ['/s/c.yml', '/s/d.yml'].join(separator ?? ':'),
+        ...(separator && { COMPOSE_PATH_SEPARATOR: separator }),
+      };
+      const { code, err } = await cli(daemon, ['stack', 'deploy', '-d', ...args, 's'], { files, env });
+      assert.equal(code, 0, err);
+      // biome-ignore lint/suspicious/noExplicitAny: the body is looked into
+      const { Image, User } = containerOf(daemon.sent('POST /services/create') as any);
+      return [Image.split(':')[0], User];
+    };
+    assert.deepEqual(await imageAndUser([]), ['a', 'b']);
+    assert.deepEqual(await imageAndUser([], ';'), ['a', 'b']);
+    assert.deepEqual(await imageAndUser(['-c', '/s/c.yml']), ['a', '']);
+  });
+
   it('reads quotes, comments and variables in env files, and nothing of it in raw ones', async () => {
     const text = `# comment
 export A=1 # one
@@ -227,7 +246,10 @@ configs: {conf: {content: x}}`,
     assert.equal(sent(), 'port 80');
     await deploy(files('environment: PORT'), [], { env: { PORT: '80' } });
     assert.equal(sent(), '80');
-    assert.match((await deploy(files('environment: PORT'))).err, /variable PORT, which is not set \(\/s\/c\.yml:3\)/);
+    assert.match(
+      (await deploy(files('environment: PORT'))).err,
+      /a variable; PORT is not set: set it in the environment or in \.env \(\/s\/c\.yml:3\)/,
+    );
     assert.match((await deploy(files('labels: {}'))).err, /configs\.conf must have a file, content or environment/);
   });
 });

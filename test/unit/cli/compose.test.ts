@@ -57,6 +57,14 @@ describe('a compose file', () => {
     assert.match(variables.err, /^\/s\/a\.env:2: invalid UTF-8/);
   });
 
+  it('may have line ends of any system', async () => {
+    for (const end of ['\r\n', '\r']) {
+      const files = { '/s/c.yml': ['services:', '  web:', '    image: a', '    env_file: a.env'].join(end) };
+      assert.equal((await run('deploy', { ...files, '/s/a.env': ['A=1', 'B=2'].join(end) })).err, '');
+      assert.deepEqual(sent().TaskTemplate.ContainerSpec.Env, ['A=1', 'B=2']);
+    }
+  });
+
   it('supports variables within default values', async () => {
     const env = { SET: 'set', EMPTY: '' };
     const cases = {
@@ -74,7 +82,7 @@ describe('a compose file', () => {
     const required = await deploy("labels: {a: '${NO:?say ${SET}}'}", { env });
     assert.match(
       required.err,
-      /services\.web\.labels\.a: "required variable NO is missing a value: say set".*\(\/s\/c\.yml:4\)/,
+      /services\.web\.labels\.a: required variable NO is missing a value: say set; set it in the environment or in \.env \(\/s\/c\.yml:4\)/,
     );
     assert.match(
       (await deploy('labels: {a: "$NO$NO"}')).err,
@@ -96,6 +104,17 @@ describe('a compose file', () => {
       'a duplicate key',
       'services:\n  web:\n    image: a\n    image: b',
       /line 4: mapping key "image" is defined more than once/,
+    ],
+    [
+      'a no-break space',
+      'services:\n  web:\n    image:\u00a0a',
+      /services\.web must be a mapping; line 3 has a no-break space.* \(\/s\/c\.yml:2\)/,
+    ],
+    ['a no-break space in the indentation', 'services:\n  web:\n  \u00a0 image: a', /; line 3 has a no-break space/],
+    [
+      'something else than the no-break space in a text',
+      'services:\n  web:\n    image: a\n    labels: {price: "5\u00a0$$"}\n    command: "Prix :\u00a05"\n    ports: 5',
+      /ports[^;]* \(\/s\/c\.yml:6\)$/m,
     ],
     ['a tag that nobody knows', 'services: {web: {image: a, ports: !clear []}}', /line 1: Unresolved tag: !clear/],
     [
@@ -140,6 +159,16 @@ describe('a compose file', () => {
       /for service web: invalid reference format: "web:": the tag after the colon is missing/,
     ],
     [
+      'a constraint whose variable is not set',
+      'services:\n  web:\n    image: a\n    deploy: {placement: {constraints: ["node.hostname == $NAME"]}}',
+      /services\.web\.deploy\.placement\.constraints: .*; NAME is not set: set it in the environment or in \.env \(\/s\/c\.yml:4\)/,
+    ],
+    [
+      'numbers whose variables are not set',
+      'services: {web: {image: "a:$TAG", deploy: {replicas: "$A$B"}}}',
+      /replicas must be a integer; A, B are not set: set them in the environment or in \.env \(\/s\/c\.yml:1\)/,
+    ],
+    [
       'a relative folder',
       'services:\n  web:\n    image: a\n    working_dir: x',
       /services\.web\.working_dir: must be an absolute path \(\/s\/c\.yml:4\)/,
@@ -174,6 +203,26 @@ describe('a compose file', () => {
       'services that share the namespaces of each other',
       'services: {a: {image: a, pid: "service:b"}, b: {image: a, ipc: "service:a"}}',
       /wait for each other/,
+    ],
+    [
+      'a file of variables that is not there',
+      'services:\n  web:\n    image: a\n    env_file: b.env',
+      /^open \/s\/b\.env: no such file or directory \(\/s\/c\.yml:4\)/m,
+    ],
+    [
+      'a network of the node and others',
+      'services:\n  web:\n    image: a\n    network_mode: host\n    networks: [default]',
+      /service web: network_mode host and networks exclude each other \(\/s\/c\.yml:4\)/,
+    ],
+    [
+      'an undeclared volume',
+      'services:\n  web:\n    image: a\n    volumes: [data:/data]',
+      /service web: undefined volume "data" \(\/s\/c\.yml:4\)/,
+    ],
+    [
+      'the volumes of two services',
+      'services: {a: {image: a}, b: {image: a}, c: {image: a, volumes_from: [a, b]}}',
+      /services\.c\.volumes_from: a task can have the volumes of one other service; mount .* \(\/s\/c\.yml:1\)/,
     ],
     [
       'an unknown SELinux option',
@@ -218,14 +267,37 @@ describe('a compose file', () => {
     assert.deepEqual(TaskTemplate.Networks, []);
   });
 
+  it('may leave out what is mounted below a folder', async () => {
+    const mountWith = async (recursive: string) => {
+      const volume = `{type: bind, source: /a, target: /b, read_only: true, bind: {recursive: ${recursive}}}`;
+      const { err } = await deploy(`volumes: [${volume}]`);
+      return err || sent().TaskTemplate.ContainerSpec.Mounts[0].BindOptions;
+    };
+    assert.deepEqual(await mountWith('disabled'), { NonRecursive: true, CreateMountpoint: true });
+    assert.deepEqual(await mountWith('enabled'), { CreateMountpoint: true });
+    assert.match(await mountWith('never'), /recursive must be one of enabled, disabled, writable, readonly/);
+  });
+
+  it('may mount the volumes of another service', async () => {
+    const volumesFrom = async (entry: string) => {
+      const content = `services: {web: {image: a, volumes_from: [${entry}]}, app: {image: a, container_name: php}}`;
+      assert.equal((await run('deploy', { '/s/c.yml': content })).err, '');
+      assert.deepEqual(names(), ['s_app', 's_web'], 'in the order of start');
+      return sent().Labels['shoal.volumes-from'];
+    };
+    assert.equal(await volumesFrom('app'), 'service:s_app');
+    assert.equal(await volumesFrom('app:ro'), 'service:s_app:ro');
+    assert.equal(await volumesFrom('"container:php:ro"'), 'service:s_app:ro');
+  });
+
   it('leaves templates to the programs that they are meant for', async () => {
     const own = 'A: "to/{{ .GatewayID }}/{{kind}}", B: "{{.Node.Hostname}}", C: \'{{"{{"}}.ID}}\', D: "{{"';
     await deploy(`environment: {${own}}`);
     assert.deepEqual(sent().TaskTemplate.ContainerSpec.Env, [
-      'A=to/{{"{{"}} .GatewayID }}/{{"{{"}}kind}}',
+      'A=to/{{ .GatewayID }}/{{kind}}',
       'B={{.Node.Hostname}}',
       'C={{"{{"}}.ID}}',
-      'D={{"{{"}}',
+      'D={{',
     ]);
     const wrong = await deploy('hostname: "{{.Node.Hostnam}}"');
     assert.match(wrong.err, /services\.web: .*can't evaluate field Hostnam.* \(\/s\/c\.yml:2\)/);

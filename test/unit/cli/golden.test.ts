@@ -135,10 +135,10 @@ describe(`stack deploy, held against ${recording.replace('.jsonl', '')}`, () => 
         assert.deepEqual(changesSent(daemon), [], 'a stack that is wrong is refused before anything is made');
         const said = words(result.err).at(-1) ?? '';
         const golden = words(err).at(-1) ?? '';
-        const mine = /^(yaml: line \d+|services\.web\.ports\.0|.*memory)/.exec(said)?.[0];
+        const mine = /^(yaml: line \d+|services\.web\.ports\.0|.*memory|.*required variable)/.exec(said)?.[0];
         // We add the remedy, and where it is.
         assert.ok(
-          said.startsWith(golden) || (mine !== undefined && /yaml|ports|memory/.test(golden)),
+          said.startsWith(golden) || (mine !== undefined && /yaml|ports|memory|required variable/.test(golden)),
           `said:   ${said}\ndocker: ${golden}`,
         );
       }

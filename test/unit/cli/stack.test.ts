@@ -54,6 +54,13 @@ describe('a stack', () => {
     assert.equal(Spec.TaskTemplate.Networks.length, 2);
   });
 
+  it('takes canaries from update_config, and not from rollback_config', async () => {
+    const withCanaries = (key: string) => deploy(web.replace('replicas: 2', `${key}: {canaries: 2}`));
+    await withCanaries('update_config');
+    assert.equal((await service('shop_web')).Spec.Labels['shoal.canary.replicas'], '2');
+    assert.match((await withCanaries('rollback_config')).err, /rollback_config.*canaries/);
+  });
+
   it('updates only what changed, and removes services only with --prune', async () => {
     await deploy(`${web}, old: {image: "shop:1", networks: [back]}`);
     const { ID, Version, Spec } = await service('shop_web');

@@ -11,6 +11,8 @@ describe('local volumes on the command line', () => {
     daemon = await startFakeDaemon({
       'GET /services/db': service,
       'GET /nodes/n1': node,
+      'DELETE /nodes/n1': { Warnings: ['the volume data of db stays behind on n1'] },
+      'DELETE /nodes/n2': undefined,
       'POST /services/create': { ID: 'new' },
       'POST /services/id1/update': {},
       'POST /nodes/n1/update': {
@@ -39,6 +41,11 @@ describe('local volumes on the command line', () => {
     const { code, err } = await run('service update -d --start-empty db');
     assert.deepEqual([code, err], [0, '']);
     assert.equal(daemon.requests.at(-1)?.query.startEmpty, '1');
+  });
+
+  it('says which data a removed node had, beside what scripts read', async () => {
+    const { code, out, err } = await run('node rm n1 n2');
+    assert.deepEqual([code, out, err], [0, 'n1\nn2\n', 'the volume data of db stays behind on n1\n']);
   });
 
   it('says which tasks wait for a node that is drained, and drains it', async () => {

@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { type AddressInfo, connect, createServer, type Server } from 'node:net';
 import * as grpc from '@grpc/grpc-js';
 import type { Logger } from 'winston';
-import { systemClock } from '../../../src/model/async/clock.js';
+import { type Clock, systemClock } from '../../../src/model/async/clock.js';
 import { ShoalError } from '../../../src/model/errors.js';
 import { newestLevel } from '../../../src/model/feature-level.js';
 import { systemRandom } from '../../../src/model/random.js';
@@ -30,13 +30,13 @@ const open: Station[] = [];
 /** A transport on a gRPC server of its own, on loopback. `caller`: who its server takes every caller for. */
 async function station(
   id: number,
-  options: { port?: number; caller?: () => string | undefined } = {},
+  options: { port?: number; address?: string; caller?: () => string | undefined; clock?: Clock } = {},
 ): Promise<Station> {
   const warnings: string[] = [];
   const say = () => {};
   const log = { debug: say, info: say, log: say, error: say, warn: (text: string) => warnings.push(text) };
   const transport = new GrpcTransport({
-    clock: systemClock,
+    clock: options.clock ?? systemClock,
     random: systemRandom,
     log: log as unknown as Logger,
     build: () => build,
@@ -50,7 +50,7 @@ async function station(
       error === null ? resolve(bound) : reject(error),
     );
   });
-  const member = { id, nodeID: `node-${id}`, address: `127.0.0.1:${port}` };
+  const member = { id, nodeID: `node-${id}`, address: options.address ?? `127.0.0.1:${port}` };
   const received: Message[] = [];
   const unreachable: number[] = [];
   transport.start(member, {
@@ -99,7 +99,7 @@ function rawStream(to: Station, frames: Buffer[]): Promise<grpc.status> {
   });
 }
 
-const slowLinks: Server[] = [];
+const links: Server[] = [];
 
 /** A way to `port` on which little fits and which takes its time: a narrow line to another site. Gives the address of its near end. */
 async function slowLink(port: number): Promise<string> {
@@ -114,14 +114,42 @@ async function slowLink(port: number): Promise<string> {
     near.on('close', () => far.destroy()).on('error', () => {});
     far.on('close', () => near.destroy()).on('error', () => {});
   });
-  slowLinks.push(server);
+  links.push(server);
   await once(server.listen(0, '127.0.0.1'), 'listening');
   return `127.0.0.1:${(server.address() as AddressInfo).port}`;
 }
 
+/** A way to `port` whose connections can be cut, without either end being told. New ones pass. */
+async function cuttableLink(port: number): Promise<{ address: string; connections: number; cut(): void }> {
+  const open = new Set<() => void>();
+  const server = createServer((near) => {
+    const far = connect(port, '127.0.0.1');
+    near.pipe(far).pipe(near);
+    open.add(() => {
+      near.unpipe(far);
+      far.unpipe(near);
+      near.resume();
+      far.resume();
+    });
+    link.connections++;
+    near.on('close', () => far.destroy()).on('error', () => {});
+    far.on('close', () => near.destroy()).on('error', () => {});
+  });
+  links.push(server);
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  const link = {
+    address: `127.0.0.1:${(server.address() as AddressInfo).port}`,
+    connections: 0,
+    cut() {
+      for (const cut of open) cut();
+    },
+  };
+  return link;
+}
+
 describe('raft over gRPC', () => {
   afterEach(async () => {
-    for (const link of slowLinks.splice(0)) link.close();
+    for (const link of links.splice(0)) link.close();
     for (const one of open.splice(0)) await one.close();
   });
 
@@ -204,6 +232,37 @@ describe('raft over gRPC', () => {
       one.transport.send([heartbeat(1, 2)]);
       return again.received.length > 0;
     });
+  });
+
+  it('connects again to a peer that no longer answers, and only then', async () => {
+    let skipped_ms = 0;
+    const clock: Clock = {
+      now: () => systemClock.now(),
+      monotonic: () => systemClock.monotonic() + skipped_ms,
+      after: (delay_ms, call) => systemClock.after(delay_ms, call),
+    };
+    const port = await freePort();
+    const link = await cuttableLink(port);
+    const [one, two] = [await station(1, { clock }), await station(2, { port, address: link.address })];
+    one.transport.setPeers([two.member]);
+    two.transport.setPeers([one.member]);
+    for (let commit = 1; commit <= 3; commit++) {
+      one.transport.send([heartbeat(1, 2, commit)]);
+      await until('the heartbeat', () => two.received.length === commit);
+      two.transport.send([{ type: 'heartbeat-response', from: 2, to: 1, term: 1, readSequence: 0 }]);
+      await until('the answer', () => one.received.length === commit);
+      skipped_ms += 10_000;
+    }
+    assert.equal(link.connections, 1);
+    link.cut();
+    one.transport.send([heartbeat(1, 2, 4)]);
+    one.transport.send([heartbeat(1, 2, 5)]);
+    assert.equal(link.connections, 1);
+    skipped_ms += 5_000;
+    one.transport.send([heartbeat(1, 2, 6)]);
+    await until('a heartbeat over another connection', () => two.received.length === 4);
+    assert.equal(link.connections, 2);
+    assert.equal((two.received[3] as { commit?: number }).commit, 6);
   });
 
   it('cuts a peer off that sends garbage, and goes on with the others', async () => {

@@ -1,15 +1,5 @@
+import type { ApiType } from '../../../model/encoding/api-type.js';
 import type * as model from '../../../model/types.js';
-
-/** The JSON form of a model message in the API: fields are optional, bytes are base64. */
-export type ApiType<T> = T extends Uint8Array
-  ? string
-  : T extends (infer Item)[]
-    ? ApiType<Item>[]
-    : T extends object
-      ? string extends keyof T
-        ? T
-        : { [Key in keyof T]?: ApiType<NonNullable<T[Key]>> | undefined }
-      : T;
 
 export type Service = ApiType<model.Service>;
 export type ServiceSpec = ApiType<model.ServiceSpec>;
@@ -20,6 +10,7 @@ export type Node = ApiType<model.Node>;
 export type NodeSpec = ApiType<model.NodeSpec>;
 export type SwarmSpec = ApiType<model.SwarmSpec>;
 export type ReplicatedJob = ApiType<model.ReplicatedJob>;
+export type ScheduledRun = ApiType<model.ScheduledRun>;
 export type PortConfig = ApiType<model.PortConfig>;
 export type Mount = ApiType<model.Mount>;
 export type NetworkAttachmentConfig = ApiType<model.NetworkAttachmentConfig>;
@@ -32,8 +23,11 @@ export type PlacementPreference = ApiType<model.PlacementPreference>;
 export type SecretReference = ApiType<model.SecretReference>;
 export type ConfigReference = ApiType<model.ConfigReference>;
 export type Secret = ApiType<model.Secret>;
+export type AccessToken = ApiType<model.AccessToken>;
 export type Config = ApiType<model.Config>;
 export type Preview = ApiType<model.Preview>;
+export type ImportRequest = ApiType<model.ImportRequest>;
+export type ImportResult = ApiType<model.ImportResult>;
 export type ExternalCA = ApiType<model.ExternalCA>;
 
 /** The response of GET /swarm. */

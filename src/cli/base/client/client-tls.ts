@@ -36,8 +36,8 @@ export function readClientTLS(env: Env, values: FlagValues): ClientTLS | undefin
   const folder = env.DOCKER_CERT_PATH || join(homedir(), '.docker');
   const read = (flag: typeof caFlag, file: string) => {
     const path = values.get(flag) ?? join(folder, file);
-    // As in Docker, the client certificate is optional without verification.
-    if (!isVerified && !values.has(flag) && !existsSync(path)) return undefined;
+    // As in Docker, the client certificate is optional: a daemon may want an access token instead.
+    if (flag !== caFlag && !values.has(flag) && !existsSync(path)) return undefined;
     try {
       return readFileSync(path, 'utf8');
     } catch (error) {

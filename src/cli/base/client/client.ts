@@ -15,7 +15,7 @@ export interface RequestOptions {
   /** In place of `body`: sent as it is. */
   upload?: Readable;
   headers?: Readonly<Record<string, string>> | undefined;
-  /** API version, if a later one is needed: `v1.55`. */
+  /** API version, if another one is needed: `v1.55`. '' for the requests that have none. */
   version?: string;
   /** No timeout by default. */
   timeout_ms?: number;
@@ -25,6 +25,9 @@ export interface RequestOptions {
 export interface Client {
   /** As given by the user: unix:///path or tcp://host:port. */
   readonly host: string;
+  readonly tls?: ClientTLS | undefined;
+  /** The header with the access token; none without a token or TLS. */
+  readonly authorization?: Readonly<Record<string, string>>;
   get<T>(path: string, call?: RequestOptions): Promise<T>;
   post<T>(path: string, call?: RequestOptions): Promise<T>;
   delete<T>(path: string, call?: RequestOptions): Promise<T>;
@@ -36,7 +39,7 @@ export interface Client {
 }
 
 const apiVersion = 'v1.47';
-const defaultPorts = { plain: 2375, tls: 2376 }; // Docker's
+export const defaultPorts = { plain: 2375, tls: 2376 }; // Docker's
 
 /** Parses a unix://, tcp:// or http:// address. Throws `CliError` for others. */
 export function parseHost(
@@ -55,14 +58,24 @@ export function parseHost(
   return { host: tcp[1]!.replace(/^\[|\]$/g, ''), port };
 }
 
-/**
- * Creates a client that connects on first use and keeps the connection alive. `tls` applies to TCP only, `response_bytes_max` to JSON responses on unix
- * sockets: larger ones fail.
- */
-export function createClient(host: string, tls?: ClientTLS, response_bytes_max?: number): Client {
+interface ClientOptions {
+  /** Larger JSON responses on a unix socket fail. */
+  response_bytes_max?: number;
+  /** Sent over TLS only. '': none. */
+  accessToken?: string | undefined;
+}
+
+/** Creates a client that connects on first use and keeps the connection alive. `tls` applies to TCP only. */
+export function createClient(
+  host: string,
+  tls?: ClientTLS,
+  { response_bytes_max, accessToken = '' }: ClientOptions = {},
+): Client {
   const target = parseHost(host, tls === undefined ? defaultPorts.plain : defaultPorts.tls);
   const sockets = new Set<Socket>();
   let agent: Agent | undefined;
+  const authorization: Readonly<Record<string, string>> =
+    accessToken !== '' && tls !== undefined && 'host' in target ? { Authorization: `Bearer ${accessToken}` } : {};
 
   // Loaded only when needed: Node's HTTP, and with TLS all of its cryptography, take longer than most commands.
   function loadHttp() {
@@ -73,7 +86,10 @@ export function createClient(host: string, tls?: ClientTLS, response_bytes_max?:
   }
 
   function openRequest(method: string, path: string, call: RequestOptions = {}): Promise<IncomingMessage> {
-    const { payload, ...message } = requestMessage(method, path, call);
+    const { payload, ...message } = requestMessage(method, path, {
+      ...call,
+      headers: { ...authorization, ...call.headers },
+    });
     const http = loadHttp();
     return new Promise((resolve, reject) => {
       // This timeout includes connecting, unlike that of setTimeout().
@@ -120,6 +136,8 @@ export function createClient(host: string, tls?: ClientTLS, response_bytes_max?:
 
   return {
     host,
+    tls,
+    authorization,
     get: (path, call) => requestJSON('GET', path, call),
     post: (path, call) => requestJSON('POST', path, call),
     delete: (path, call) => requestJSON('DELETE', path, call),
@@ -137,7 +155,7 @@ export function createClient(host: string, tls?: ClientTLS, response_bytes_max?:
           ...(tls !== undefined && 'host' in target && tls),
           agent: false,
           ...message,
-          headers: { ...headers, Connection: 'Upgrade', Upgrade: protocol },
+          headers: { ...authorization, ...headers, Connection: 'Upgrade', Upgrade: protocol },
         });
         outgoing.on('upgrade', (_response, socket, head) => {
           sockets.add(socket as Socket);
@@ -164,7 +182,7 @@ function requestMessage(method: string, path: string, call: RequestOptions) {
   const payload = call.body === undefined ? undefined : stringifyJSON(withExactIntegers(call.body));
   return {
     method,
-    path: `/${call.version ?? apiVersion}${path}${queryString(call.query)}`,
+    path: `${call.version === '' ? '' : `/${call.version ?? apiVersion}`}${path}${queryString(call.query)}`,
     headers: {
       ...call.headers,
       ...(payload !== undefined && {

@@ -1,3 +1,4 @@
+import { canaryLabels } from '../../../model/service/canaries/canary-labels.js';
 import { monitor_ms_default, restartDelay_ms_default } from '../../../model/service/policy-defaults.js';
 import { isJob } from '../../../model/service/service-mode.js';
 import { publishedAddresses } from '../../../model/service/shoal-labels.js';
@@ -6,14 +7,19 @@ import type { Flag, FlagValues } from '../../base/command-line/flag.js';
 import type { CommandContext } from '../../base/context.js';
 import { CliError } from '../../base/errors.js';
 import { applyContainerFlags, setList } from './apply-container-flags.js';
+import { applyAutoscaling } from './autoscaling.js';
+import { canaryFlags } from './canaries.js';
 import { applyContainerOptions } from './container-options.js';
 import { applyDependencies } from './depends-on.js';
+import { applyLabelFlags } from './label-flags.js';
 import * as lists from './list-flags.js';
 import { addedItems, removedItems } from './list-flags.js';
-import { mergeByKey, mergeMap, mergeSorted } from './merge.js';
+import { mergeByKey, mergeMap } from './merge.js';
 import { getNetworkID, moveNetworkOptionsToLabels, removeNetworkOptions, resolveNetworks } from './networks.js';
+import { applyPlacement } from './placement.js';
 import { matchesAny, mergePorts, moveHostIPsToLabels, portKey, removeHostIPLabels } from './ports.js';
 import * as scalars from './scalar-flags.js';
+import { applySchedule } from './schedule.js';
 import { applyVolumePlacement } from './volumes.js';
 
 const defaultUpdate: UpdateConfig = {
@@ -35,11 +41,14 @@ export async function applyFlags(context: CommandContext, spec: ServiceSpec, val
   spec.Labels = mergeMap(spec.Labels, removedItems(values, lists.label), addedItems(values, lists.label));
   applyDependencies(spec, values);
   applyVolumePlacement(spec, values);
+  applyAutoscaling(spec, values);
+  applySchedule(spec, values);
   await applyContainerOptions(context, spec, values);
   await applyContainerFlags(context, spec.TaskTemplate.ContainerSpec, values);
   applyResources(spec.TaskTemplate, values);
   applyPolicies(spec, values);
-  applyPlacement(spec.TaskTemplate, values);
+  applyLabelFlags(spec, values, canaryFlags, canaryLabels, 'replicas');
+  applyPlacement(spec, values);
   applyMode(spec, values);
   applyLogDriver(spec.TaskTemplate, values);
   await applyNetworks(context, spec, values);
@@ -87,27 +96,6 @@ function applyPolicies(spec: ServiceSpec, values: FlagValues): void {
   if (hasFields(restart)) task.RestartPolicy = { ...(task.RestartPolicy ?? defaultRestart), ...restart };
   if (hasFields(update)) spec.UpdateConfig = { ...(spec.UpdateConfig ?? defaultUpdate), ...update };
   if (hasFields(rollback)) spec.RollbackConfig = { ...(spec.RollbackConfig ?? defaultUpdate), ...rollback };
-}
-
-function applyPlacement(task: TaskSpec, values: FlagValues): void {
-  const [adds, removes] = [addedItems(values, lists.constraint), removedItems(values, lists.constraint)];
-  if (adds.length + removes.length > 0) {
-    task.Placement = { ...task.Placement };
-    const ordered = values.has(lists.constraint.create)
-      ? adds
-      : mergeSorted(task.Placement.Constraints ?? [], removes, adds);
-    setList(task.Placement, 'Constraints', ordered);
-  }
-  const descriptor = (each: { Spread?: { SpreadDescriptor?: string | undefined } | undefined }) =>
-    each.Spread?.SpreadDescriptor;
-  const [more, fewer] = [addedItems(values, lists.preference), removedItems(values, lists.preference).map(descriptor)];
-  if (more.length + fewer.length > 0) {
-    task.Placement = { ...task.Placement };
-    const kept = (task.Placement.Preferences ?? []).filter((each) => !fewer.includes(descriptor(each)));
-    setList(task.Placement, 'Preferences', [...kept, ...more]);
-  }
-  const maxReplicas = values.get(scalars.replicasMaxPerNode);
-  if (maxReplicas !== undefined) task.Placement = { ...task.Placement, MaxReplicas: maxReplicas };
 }
 
 function applyMode(spec: ServiceSpec, values: FlagValues): void {

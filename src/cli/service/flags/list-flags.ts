@@ -119,9 +119,13 @@ function parseGenericResource(text: string): GenericResource {
   return { DiscreteResourceSpec: { Kind: match[1]!, Value: parseInteger(match[2]!, 0) } };
 }
 
-export function parsePreference(text: string): PlacementPreference {
+type Preference = PlacementPreference | 'binpack';
+
+export function parsePreference(text: string): Preference {
+  if (text === 'binpack') return text;
   const match = /^([^=]*)=(.*)$/s.exec(text);
   if (match === null) throw new Error('placement preference must be of the format "<strategy>=<arg>"');
+  if (match[1] === 'binpack') throw new Error('binpack takes no argument');
   if (match[1] !== 'spread') throw new Error(`unsupported placement preference ${match[1]} (only spread is supported)`);
   return { Spread: { SpreadDescriptor: match[2]! } };
 }
@@ -176,7 +180,7 @@ export const constraint = listFlags(
   { create: 'Placement constraints', add: 'Add or update a placement constraint', remove: 'Remove a constraint' },
   checkNotEmpty,
 );
-export const preference: ListFlags<PlacementPreference, PlacementPreference> = {
+export const preference: ListFlags<Preference, Preference> = {
   create: listFlag('placement-pref', 'Add a placement preference', parsePreference, { kind: 'pref' }),
   add: listFlag('placement-pref-add', 'Add a placement preference', parsePreference, { kind: 'pref' }),
   remove: listFlag('placement-pref-rm', 'Remove a placement preference', parsePreference, { kind: 'pref' }),

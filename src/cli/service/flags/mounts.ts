@@ -105,7 +105,7 @@ function setBindField(mount: Mount, key: string, value: string, flagged: () => b
       mount.BindOptions = { ...mount.BindOptions, CreateMountpoint: flagged() };
       return true;
     case 'bind-recursive': {
-      const options = recursions[value];
+      const options = bindRecursions[value];
       if (options === undefined) {
         throw new Error(
           `invalid value for ${key}: ${value} in '${field}' (must be "enabled", "disabled", "writable", or "readonly")`,
@@ -118,7 +118,8 @@ function setBindField(mount: Mount, key: string, value: string, flagged: () => b
   return false;
 }
 
-const recursions: Readonly<Record<string, Mount['BindOptions']>> = {
+/** Whether the mounts below the folder are there too, and read-only. */
+export const bindRecursions: Readonly<Record<string, Mount['BindOptions']>> = {
   enabled: {},
   disabled: { NonRecursive: true },
   writable: { ReadOnlyNonRecursive: true },

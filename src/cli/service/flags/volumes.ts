@@ -1,15 +1,13 @@
 import { volumePlacementLabel, volumePlacements } from '../../../model/service/local-volumes.js';
 import type { ServiceSpec } from '../../base/client/api-types.js';
-import { booleanFlag, type Flag, type FlagValues, textFlag } from '../../base/command-line/flag.js';
+import { booleanFlag, type Flag, type FlagValues } from '../../base/command-line/flag.js';
+import { shoalLabelFlag } from './label-flags.js';
 
-export const volumePlacementFlag: Flag<string> = {
-  ...textFlag(
-    'volume-placement',
-    'Where tasks with local volumes run: where their data is ("keep"), new replicas too ("shared"), or anywhere ("ignore")',
-    { defaultText: '"keep"', values: volumePlacements },
-  ),
-  isShoalOnly: true,
-};
+export const volumePlacementFlag = shoalLabelFlag(
+  'volume-placement',
+  'Where tasks with local volumes run: where their data is ("keep"), new replicas too ("shared"), or anywhere ("ignore")',
+  { defaultText: '"keep"', values: volumePlacements },
+);
 
 export const startEmptyFlag: Flag<boolean> = {
   ...booleanFlag(

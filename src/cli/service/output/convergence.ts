@@ -1,3 +1,4 @@
+import { canaryProgress } from '../../../model/service/canaries/canary-status.js';
 import { monitor_ms_default } from '../../../model/service/policy-defaults.js';
 import { isFinal, stateOrder } from '../../../model/task/task-states.js';
 import type { ReplicatedJob, Service, Task } from '../../base/client/api-types.js';
@@ -23,6 +24,8 @@ const longestState = Math.max(...progressStates.map((state) => state.length));
 export interface ServiceProgress {
   readonly lines: ProgressLine[];
   readonly converged: boolean;
+  /** It goes no further until its canaries are promoted. */
+  readonly awaitsUser?: boolean;
 }
 
 /** The display position of each slot, kept between updates. */
@@ -40,10 +43,29 @@ export function measureProgress(
   rollback: boolean,
 ): ServiceProgress {
   const mode = service.Spec?.Mode ?? {};
+  if (isBetweenRuns(service)) return { lines: [{ id: 'schedule', text: describeNextRun(service) }], converged: true };
   if (mode.ReplicatedJob) return replicatedJobProgress(tasksOfIteration(service, tasks), mode.ReplicatedJob);
   if (mode.GlobalJob) return globalJobProgress(tasksOfIteration(service, tasks));
   if (mode.Global) return globalProgress(tasks, activeNodes, rollback);
-  return replicatedProgress(tasks, activeNodes, slots, mode.Replicated?.Replicas ?? 1, rollback);
+  const progress = replicatedProgress(tasks, activeNodes, slots, mode.Replicated?.Replicas ?? 1, rollback);
+  const canaries = canaryProgress(service);
+  if (canaries === undefined) return progress;
+  const lines = [{ id: 'overall progress', text: canaries.text }, ...progress.lines.slice(1)];
+  return { lines, converged: false, awaitsUser: canaries.awaitsUser };
+}
+
+/** Whether the service runs by a schedule, and does not now. */
+export function isBetweenRuns({ ScheduleStatus: status }: Service): boolean {
+  return Boolean(status) && !status?.Runs?.some(({ State }) => State === 'running');
+}
+
+export function describeNextRun({ ScheduleStatus }: Service): string {
+  return ScheduleStatus?.NextRun ? `next run at ${shortTime(ScheduleStatus.NextRun)}` : 'no run is planned';
+}
+
+/** A time of the API without fractions of a second. */
+export function shortTime(time: string | undefined): string {
+  return (time ?? '').replace(/\.\d+Z$/, 'Z');
 }
 
 function replicatedProgress(

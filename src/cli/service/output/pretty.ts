@@ -1,4 +1,7 @@
+import { describeCanaryRequests } from '../../../model/service/canaries/canary-status.js';
 import { containerOptionOf } from '../../../model/service/container-options/container-options.js';
+import { priorityLabel, strategyLabel } from '../../../model/service/placement-labels.js';
+import { describeScaleLabels, isAutoscaled } from '../../../model/service/scaling/scale-labels.js';
 import type {
   ContainerSpec,
   PortConfig,
@@ -10,6 +13,7 @@ import type {
 import { ago, formatBytes, formatCpus, formatDuration } from '../../base/output/units.js';
 import { formatHostIPs } from '../flags/ports.js';
 import { imageWithoutDigest } from '../ls.js';
+import { shortTime } from './convergence.js';
 
 /** Formats a service as `docker service inspect --pretty` does. */
 export function describeService(
@@ -26,7 +30,10 @@ export function describeService(
     ...section('Labels:', pairs(spec.Labels, '=')),
     ...describeMode(spec),
     ...describeStatus(service, now_ms),
-    ...describePlacement(task),
+    ...describeCanaries(service, now_ms),
+    ...describeAutoscaling(service),
+    ...describeSchedule(service),
+    ...describePlacement(service),
     ...describeUpdate('UpdateConfig:', 'Update order:     ', spec.UpdateConfig),
     ...describeUpdate('RollbackConfig:', 'Rollback order:   ', spec.RollbackConfig),
     ...describeContainer(task.ContainerSpec ?? {}),
@@ -72,6 +79,18 @@ function describeMode({ Mode: mode }: ServiceSpec): string[] {
   return ['Service Mode:\tReplicated', ` Replicas:\t${mode?.Replicated?.Replicas ?? 1}`];
 }
 
+function describeCanaries({ CanaryStatus: status }: Service, now_ms: number): string[] {
+  if (!status) return [];
+  const requests = describeCanaryRequests(status);
+  return section('Canaries:', [
+    `State:\t\t${status.State}`,
+    ...(status.ObservedSince ? [`Started:\t${ago(status.ObservedSince, now_ms)}`] : []),
+    ...(status.Share ? [`Share:\t\t${status.Share}%`] : []),
+    `Requests:\t${requests}`,
+    ...(status.Message && status.Message !== requests ? [`Message:\t${status.Message}`] : []),
+  ]);
+}
+
 function describeStatus({ UpdateStatus: status }: Service, now_ms: number): string[] {
   if (!status?.State) return [];
   return section('UpdateStatus:', [
@@ -82,13 +101,42 @@ function describeStatus({ UpdateStatus: status }: Service, now_ms: number): stri
   ]);
 }
 
-function describePlacement({ Placement: placement }: TaskSpec): string[] {
+function describeSchedule(service: Service): string[] {
+  const { ScheduleStatus: status, Spec } = service;
+  if (!status) return [];
+  const last = status.Runs?.at(-1);
+  return section('Schedule:', [
+    `Times:\t\t${Spec?.Labels?.['shoal.schedule'] ?? Spec?.Labels?.['swarm.cronjob.schedule'] ?? ''}`,
+    `Next run:\t${shortTime(status.NextRun) || 'none'}`,
+    ...(last ? [`Last run:\t${shortTime(last.PlannedAt || last.StartedAt)}, ${last.State}`] : []),
+  ]);
+}
+
+function describeAutoscaling({ Spec, ScaleStatus: status }: Service): string[] {
+  const labels = Spec?.Labels ?? {};
+  if (!isAutoscaled(labels)) return [];
+  const { range, targets } = describeScaleLabels(labels);
+  return section('Autoscaling:', [
+    `Replicas:\t${range}`,
+    `Targets:\t${targets || 'none'}`,
+    `State:\t\t${status?.State ?? 'starting'}${status?.Message ? `: ${status.Message}` : ''}`,
+    ...(status?.Changes ?? []).map(({ At, From, To, Reason }) => `${shortTime(At)}\t${From} to ${To}: ${Reason}`),
+  ]);
+}
+
+function describePlacement({ Spec, PlacementStatus: status }: Service): string[] {
+  const placement = Spec?.TaskTemplate?.Placement;
+  const { [strategyLabel]: strategy, [priorityLabel]: priority } = Spec?.Labels ?? {};
   const preferences = (placement?.Preferences ?? []).map(({ Spread }) => `spread=${Spread?.SpreadDescriptor ?? ''}`);
+  if (strategy === 'binpack') preferences.push(strategy);
   return [
     'Placement:',
     ...(placement?.Constraints?.length ? [` Constraints:\t[${placement.Constraints.join(' ')}]`] : []),
     ...(preferences.length > 0 ? [` Preferences:   [${preferences.join(' ')}]`] : []),
     ...(placement?.MaxReplicas ? [` Max Replicas Per Node:   ${placement.MaxReplicas}`] : []),
+    ...(priority ? [` Priority:\t${priority}`] : []),
+    ...list(' Moving to other nodes:', status?.Moving),
+    ...list(' Made room for a higher priority:', status?.Preempted),
   ];
 }
 

@@ -5,7 +5,7 @@ import { encodeFilters } from '../../base/client/filter.js';
 import type { CommandContext } from '../../base/context.js';
 import { CliError, DaemonError } from '../../base/errors.js';
 import { createProgressLines, type ProgressLines, silentLines } from '../../base/output/progress-lines.js';
-import { measureProgress, monitorPeriod_ms, type SlotPositions } from './convergence.js';
+import { isBetweenRuns, measureProgress, monitorPeriod_ms, type SlotPositions } from './convergence.js';
 
 const poll_ms = 200;
 
@@ -29,6 +29,8 @@ class ConvergenceWatcher {
   #convergedAt_ms: number | undefined;
   #rollback = false;
   #sawUpdate = false;
+  /** Of a service with a schedule. */
+  #sawRun = false;
   #message = '';
 
   constructor(
@@ -51,10 +53,20 @@ class ConvergenceWatcher {
         if (this.#message !== '') this.lines.show({ id: 'rollback', text: this.#message });
         return;
       }
-      const { lines, converged } = measureProgress(service, tasks, activeNodes, this.#slots, this.#rollback);
+      this.#sawRun ||= service.ScheduleStatus != null && !isBetweenRuns(service);
+      const { lines, converged, awaitsUser } = measureProgress(
+        service,
+        tasks,
+        activeNodes,
+        this.#slots,
+        this.#rollback,
+      );
       for (const line of lines) this.lines.show(line);
+      if (awaitsUser) return;
       if (converged && isJob(service.Spec?.Mode)) {
-        this.lines.message('job complete');
+        const last = service.ScheduleStatus?.Runs?.findLast(({ StartedAt }) => StartedAt);
+        if (this.#sawRun && last?.State === 'failed') throw new CliError(`the run failed: ${last.Message ?? ''}`);
+        if (this.#sawRun || !service.ScheduleStatus) this.lines.message('job complete');
         return;
       }
       this.verify(converged, monitor_ms, now_ms);

@@ -1,11 +1,11 @@
 import { normaliseImageName } from '../../../model/service/image-name.js';
 import { isJob } from '../../../model/service/service-mode.js';
+import { imageLabel } from '../../../model/service/stack-label.js';
 import type { Service, ServiceSpec } from '../../base/client/api-types.js';
 import { objectPath } from '../../base/client/client.js';
 import type { CommandContext } from '../../base/context.js';
 import { pinImage, registryAuthFor } from '../../service/pin-image.js';
 import type { BuiltImage } from '../build/build-images.js';
-import { imageLabel } from '../names.js';
 import { removeServices } from '../rm.js';
 
 export interface ImageOptions {

@@ -151,6 +151,7 @@ class StackWatcher {
     countVanished(watched, tasks);
     const progress = measureProgress(service, tasks, nodes, watched.slots, watched.isRollingBack);
     const text = progress.lines[0]?.text ?? '';
+    if (progress.awaitsUser) return { state: 'done', text };
     if (progress.converged || hasCompleted(service, tasks)) {
       if (service.Spec?.Mode?.ReplicatedJob || service.Spec?.Mode?.GlobalJob) return { state: 'done', text };
       watched.runningSince ??= now;

@@ -4,7 +4,7 @@ import { allRegistryLogins, storedLogin } from '../../base/client/registry-auth.
 import type { CommandContext } from '../../base/context.js';
 import { CliError } from '../../base/errors.js';
 import { requiredPlatform } from '../../service/find-image.js';
-import { locate } from '../compose/document.js';
+import { errorAt } from '../compose/document.js';
 import { variableOf } from '../compose/interpolate.js';
 import type { Project } from '../compose/project.js';
 import { type ComposeBuild, isRemoteContext } from '../compose/schema-build.js';
@@ -83,7 +83,10 @@ class Build {
       throw this.refusal('secrets', 'need BuildKit, which this engine does not prefer; set DOCKER_BUILDKIT=1');
     const packed = isRemote
       ? undefined
-      : await packBuildContext(resolve(this.project.directory, context), dockerfile, inline);
+      : await packBuildContext(resolve(this.project.directory, context), dockerfile, inline).catch((thrown: Error) => {
+          const keys = ['services', this.request.name, 'build'];
+          throw errorAt(this.project.documents, keys, `${keys.join('.')}: ${thrown.message}`);
+        });
     const session = usesBuildKit
       ? await openBuildSession(this.context.client, {
           login: (host) => this.login(host),
@@ -160,8 +163,11 @@ class Build {
     }
     output.add(rest);
     if (output.error === '') return output.imageID;
-    const place = locate(this.project.documents, ['services', name, 'build']);
-    throw new CliError(`${hidden.join('')}services.${name}.build: the build failed: ${output.error} (${place})`);
+    throw errorAt(
+      this.project.documents,
+      ['services', name, 'build'],
+      `${hidden.join('')}services.${name}.build: the build failed: ${output.error}`,
+    );
   }
 
   private async finish(id: string): Promise<BuiltImage> {
@@ -190,6 +196,6 @@ class Build {
 
   private refusal(key: string, reason: string): CliError {
     const keys = ['services', this.request.name, 'build', key];
-    return new CliError(`${keys.join('.')} ${reason} (${locate(this.project.documents, keys)})`);
+    return errorAt(this.project.documents, keys, `${keys.join('.')} ${reason}`);
   }
 }

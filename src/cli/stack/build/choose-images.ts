@@ -1,10 +1,11 @@
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
+import { isPlatform } from '../../../model/node/platforms.js';
 import { normaliseImageName } from '../../../model/service/image-name.js';
-import type { Task } from '../../base/client/api-types.js';
+import type { Node, Task } from '../../base/client/api-types.js';
 import { encodeFilters } from '../../base/client/filter.js';
 import type { CommandContext } from '../../base/context.js';
-import { findInRegistry, findOnEngine, isImageName } from '../../service/find-image.js';
+import { findInRegistry, findOnEngine, isImageName, type RegistryImage } from '../../service/find-image.js';
 import { registryAuthFor } from '../../service/pin-image.js';
 import type { Project } from '../compose/project.js';
 import { type ComposeBuild, isRemoteContext } from '../compose/schema-build.js';
@@ -52,17 +53,36 @@ async function findImage(
   context: CommandContext,
   stack: string,
   image: string,
-  { pull_policy: policy }: ComposeService,
+  { pull_policy: policy, platform }: ComposeService,
 ): Promise<BuiltImage | 'elsewhere' | undefined> {
   if (!isImageName(image)) return 'elsewhere'; // the daemon says what is wrong with it
-  const isInRegistry = async () =>
-    (await findInRegistry(context, image, await registryAuthFor(context, image))) !== undefined;
+  const isInRegistry = async () => {
+    const found = await findInRegistry(context, image, await registryAuthFor(context, image));
+    return found !== undefined && (await canRun(context, found, platform));
+  };
   if (policy === 'always' && (await isInRegistry())) return 'elsewhere';
-  const { id, origin, isStackBuild, platform } = (await findOnEngine(context, image)) ?? {};
+  const { id, origin, isStackBuild, platform: built } = (await findOnEngine(context, image)) ?? {};
   if (id && (origin === 'built' || (origin === 'unknown' && isStackBuild)))
-    return { reference: image.includes('@') ? image : `${image}@${id}`, platform };
+    return { reference: image.includes('@') ? image : `${image}@${id}`, platform: built };
   if (id || (await runsInStack(context, stack, image))) return 'elsewhere';
   return !['always', 'never'].includes(policy ?? '') && (await isInRegistry()) ? 'elsewhere' : undefined;
+}
+
+/** Whether an image of a registry is for the platform of its service; without one, for that of any node. */
+async function canRun(
+  context: CommandContext,
+  { Platforms }: RegistryImage,
+  platform: string | undefined,
+): Promise<boolean> {
+  const offered = (Platforms ?? []).map(({ os = '', architecture = '' }) => ({ OS: os, Architecture: architecture }));
+  if (offered.length === 0) return true;
+  const [OS = '', Architecture = ''] = (platform ?? '').split('/');
+  const needed = platform
+    ? [{ OS, Architecture }]
+    : (await context.client.get<Node[]>('/nodes'))
+        .flatMap(({ Description }) => Description?.Platform ?? [])
+        .map((one) => ({ OS: one.OS ?? '', Architecture: one.Architecture ?? '' }));
+  return needed.length === 0 || needed.some((one) => offered.some((other) => isPlatform(other, one)));
 }
 
 /** Then a node has the image, and others get it from there. */

@@ -32,14 +32,18 @@ export class ComposeDocument {
   readonly root: Record<string, unknown>;
   /** The parts of earlier files that do not count, by their keys. */
   readonly replaced: readonly (readonly string[])[];
+  /** Variables that are not set, and have no default, with the keys of the text that they stand in. */
+  readonly #unset: { keys: readonly string[]; variable: string }[] = [];
 
   private constructor(
     readonly file: string,
     readonly document: Document,
     readonly lines: LineCounter,
+    /** What may be behind an error in the file. */
+    readonly hint: string,
   ) {
     this.replaced = withDepthErrors(file, () => takeReplaced(document.contents));
-    const value = withDepthErrors(file, () => readDocument(document, file));
+    const value = withDepthErrors(file, () => readDocument(document, file, hint));
     if (typeof value !== 'object' || value === null || Array.isArray(value)) {
       throw new CliError(`top-level object must be a mapping (${file})`);
     }
@@ -56,8 +60,8 @@ export class ComposeDocument {
     }
     const lines = new LineCounter();
     const errorAt = (offset: number, what: string) =>
-      new CliError(`yaml: line ${lines.linePos(offset).line}: ${what} (${file})`);
-    const text = decodeText(content, file);
+      new CliError(`yaml: line ${lines.linePos(offset).line}: ${what}${noBreakSpaceHint(text)} (${file})`);
+    const text = decodeText(content, file).replace(/\r\n?/g, '\n');
     const [document, ...more] = parse(text, lines, file);
     const second = more.find(({ contents }) => contents !== null && !(isScalar(contents) && contents.value === null));
     const unknownTag = document?.warnings.find(
@@ -74,7 +78,19 @@ export class ComposeDocument {
     if (second !== undefined)
       throw errorAt(second.range?.[0] ?? 0, 'multiple documents are not supported: use one file for each');
     if (document === undefined) throw new CliError(`top-level object must be a mapping (${file})`);
-    return new ComposeDocument(file, document, lines);
+    return new ComposeDocument(file, document, lines, noBreakSpaceHint(text));
+  }
+
+  addUnset(variable: string, keys: readonly string[]): void {
+    this.#unset.push({ keys, variable });
+  }
+
+  /** The unset variables in the text at `keys`, and in what is below it, unless that is a whole service. */
+  unsetAt(keys: readonly string[]): string[] {
+    return this.#unset
+      .filter((one) => keys.every((key, at) => one.keys[at] === key))
+      .filter((one) => keys.length > 2 || one.keys.length === keys.length)
+      .map(({ variable }) => variable);
   }
 
   /** The line of the deepest existing part along `keys`, and how many of the keys matched. */
@@ -117,6 +133,28 @@ export function locate(documents: readonly ComposeDocument[], keys: readonly str
   return line === undefined ? file : `${file}:${line}`;
 }
 
+/** YAML takes a no-break space for a letter: in the indentation and behind a key that is a mistake. They come with text from web pages. */
+function noBreakSpaceHint(text: string): string {
+  const before = /^(?:\s*(?:-\s*)*|[^#\n"':]*:)\u00a0/m.exec(text);
+  if (before === null) return '';
+  const line = text.slice(0, before.index + before[0].length).split('\n').length;
+  return `; line ${line} has a no-break space, which YAML takes for a letter: replace it by a space`;
+}
+
+/** The remedy for variables that are not set. */
+export function unsetHint(variables: readonly string[]): string {
+  if (variables.length === 0) return '';
+  const [are, them] = variables.length === 1 ? ['is', 'it'] : ['are', 'them'];
+  return `; ${variables.join(', ')} ${are} not set: set ${them} in the environment or in .env`;
+}
+
+/** The error for a part of the files, with file, line and the unset variables that it is made of. */
+export function errorAt(documents: readonly ComposeDocument[], keys: readonly string[], message: string): CliError {
+  const unset = new Set(documents.flatMap((document) => document.unsetAt(keys)));
+  const hint = documents.find((document) => document.hint !== '')?.hint ?? '';
+  return new CliError(`${message}${unsetHint([...unset])}${hint} (${locate(documents, keys)})`);
+}
+
 function parse(text: string, lineCounter: LineCounter, file: string): Document[] {
   const documents = withDepthErrors(file, () => parseAllDocuments(text, { ...parseOptions, lineCounter }));
   return Array.isArray(documents) ? documents : []; // an empty file has no document
@@ -150,13 +188,15 @@ function takeReplaced(node: unknown, keys: readonly string[] = []): (readonly st
   return found;
 }
 
-function readDocument(document: Document, file: string): unknown {
+function readDocument(document: Document, file: string, hint: string): unknown {
   try {
     return document.toJS({ maxAliasCount: -1 });
   } catch (thrown) {
     if (thrown instanceof RangeError) throw thrown;
     const isLoop = /was not resolved/.test((thrown as Error).message);
-    throw new CliError(`yaml: ${isLoop ? 'an alias refers to its own anchor' : (thrown as Error).message} (${file})`);
+    throw new CliError(
+      `yaml: ${isLoop ? 'an alias refers to its own anchor' : (thrown as Error).message}${hint} (${file})`,
+    );
   }
 }
 

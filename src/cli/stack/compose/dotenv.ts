@@ -30,9 +30,16 @@ export function parseDotenv(
   const found = new Map<string, string>();
   const lookUp = (variable: string) => variableOf(environment, variable) ?? found.get(variable);
   const variables = { lookUp, missing };
-  const source = text.replaceAll('\r\n', '\n');
+  const source = text.replace(/\r\n?/g, '\n');
   const refuse = (at: number, what: string) =>
     new CliError(`${what} (${file}:${source.slice(0, at).split('\n').length})`);
+  const replaced = (value: string, at: number) => {
+    try {
+      return substitute(value, variables);
+    } catch (thrown) {
+      throw thrown instanceof CliError ? refuse(at, thrown.message) : thrown;
+    }
+  };
   for (let at = 0; at < source.length; ) {
     const rest = source.slice(at);
     const blank = /^[ \t]*(?:#[^\n]*)?(?:\n|$)/.exec(rest);
@@ -54,7 +61,7 @@ export function parseDotenv(
     const quote = value[0] === '"' || value[0] === "'" ? value[0] : undefined;
     if (quote === undefined) {
       const plain = value.split('\n', 1)[0]!;
-      found.set(key, substitute(plain.replace(/(^|\s)#.*$/, '').trim(), variables));
+      found.set(key, replaced(plain.replace(/(^|\s)#.*$/, '').trim(), at));
       at += length + plain.length + 1;
       continue;
     }
@@ -67,11 +74,11 @@ export function parseDotenv(
       key,
       quote === "'"
         ? inner.replaceAll("\\'", "'")
-        : substitute(
+        : replaced(
             inner.replace(escapeSequence, (_, one: string) =>
               one.startsWith('0') ? String.fromCharCode(Number.parseInt(one, 8)) : escaped[one]!,
             ),
-            variables,
+            at,
           ),
     );
     at += length + end + 1;
@@ -91,7 +98,7 @@ export async function readDotenv(
     content = await context.readFile(path);
   } catch (thrown) {
     if (!isRequired && (thrown as NodeJS.ErrnoException).code === 'ENOENT') return undefined;
-    throw new CliError(fileErrorMessage(path, thrown));
+    throw new CliError(fileErrorMessage(path, thrown), { cause: thrown });
   }
   return parseDotenv(decodeText(content, path), path, environment, (variable) => context.missing(path, variable));
 }

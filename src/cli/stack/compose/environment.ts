@@ -11,7 +11,7 @@ export async function readReferencedFile(context: Pick<CommandContext, 'readFile
   try {
     return await context.readFile(path);
   } catch (thrown) {
-    throw new CliError(fileErrorMessage(path, thrown));
+    throw new CliError(fileErrorMessage(path, thrown), { cause: thrown });
   }
 }
 

@@ -9,8 +9,8 @@ const operator = /:?[-?+]/y;
 export interface Variables {
   /** The value of a variable; undefined when it is unset. */
   lookUp(variable: string): string | undefined;
-  /** Called for every variable that is unset and has no default; it is replaced by an empty string. */
-  missing(variable: string): void;
+  /** Called for every variable that is unset and has no default; it is replaced by an empty string. `keys`: where the text stands; none in env files. */
+  missing(variable: string, keys: readonly string[]): void;
 }
 
 /** Looks up variables in `environment`, whatever their names are. */
@@ -87,11 +87,13 @@ class Template {
     if (isSet) return value!;
     if (mark.endsWith('-')) return this.replaced(rest);
     const reason = this.replaced(rest);
-    throw this.#refusal(`required variable ${variable} is missing a value${reason === '' ? '' : `: ${reason}`}`);
+    const text = `required variable ${variable} is missing a value${reason === '' ? '' : `: ${reason}`}`;
+    if (this.keys === undefined) throw new CliError(`${text}; set it in the environment`);
+    throw new FieldError(this.keys, `${this.keys.join('.')}: ${text}; set it in the environment or in .env`);
   }
 
   #missing(variable: string): string {
-    this.variables.missing(variable);
+    this.variables.missing(variable, this.keys ?? []);
     return '';
   }
 

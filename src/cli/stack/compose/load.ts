@@ -1,7 +1,7 @@
 import { resolve } from 'node:path';
 import type { CommandContext } from '../../base/context.js';
 import { CliError } from '../../base/errors.js';
-import { ComposeDocument, locate, placeOf } from './document.js';
+import { ComposeDocument, errorAt, locate, placeOf } from './document.js';
 import type { EnvFileContext } from './dotenv.js';
 import { readProjectEnvironment, readReferencedFile, readServiceFiles } from './environment.js';
 import { directoryOf, resolveExtends, type ServiceSource, withAbsoluteFile, withAbsolutePaths } from './extends.js';
@@ -116,7 +116,11 @@ class ProjectLoader implements EnvFileContext {
       const service = await resolveExtends(source, name, (path) => this.#open(path, environment)).catch((thrown) =>
         failAt(document, thrown),
       );
-      services.set(name, { ...service, ...(await readServiceFiles(this, directory, environment, service)) });
+      const files = await readServiceFiles(this, directory, environment, service).catch((thrown: Error) => {
+        const isMissingFile = (thrown.cause as NodeJS.ErrnoException | undefined)?.code !== undefined;
+        throw isMissingFile ? errorAt([document], ['services', name, 'env_file'], thrown.message) : thrown;
+      });
+      services.set(name, { ...service, ...files });
     }
     const own: Project = {
       services,
@@ -204,14 +208,17 @@ class ProjectLoader implements EnvFileContext {
   }
 
   #replaceVariables(
-    { file }: ComposeDocument,
+    document: ComposeDocument,
     value: unknown,
     keys: readonly string[],
     environment: Environment,
   ): unknown {
     if (this.skipInterpolation) return value;
     const lookUp = (name: string) => variableOf(environment, name);
-    const missing = (name: string) => this.missing(file, name);
+    const missing = (name: string, at: readonly string[]) => {
+      this.missing(document.file, name);
+      document.addUnset(name, at);
+    };
     return interpolate(value, { lookUp, missing }, keys);
   }
 }
@@ -226,7 +233,7 @@ function withPlace<T>(document: ComposeDocument, read: () => T): T {
 }
 
 function failAt(document: ComposeDocument, thrown: unknown): never {
-  if (thrown instanceof FieldError) throw new CliError(`${thrown.message} (${locate([document], thrown.keys)})`);
+  if (thrown instanceof FieldError) throw errorAt([document], thrown.keys, thrown.message);
   throw thrown;
 }
 

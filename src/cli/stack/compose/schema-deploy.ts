@@ -23,21 +23,21 @@ const cpus = transform(stringOrNumber, (processors) => {
   return processors;
 });
 
-const updateConfig = object({
+const updateFields = {
   parallelism: integer,
   delay: duration,
   failure_action: string,
   monitor: duration,
   max_failure_ratio: number,
   order: string,
-});
+};
 
 export const deploy = object({
   mode: string,
   replicas: integer,
   labels: keyValues(),
-  update_config: updateConfig,
-  rollback_config: updateConfig,
+  update_config: object({ ...updateFields, canaries: integer }),
+  rollback_config: object(updateFields),
   endpoint_mode: string,
   resources: object({
     limits: object({ cpus, memory: bytes, pids: integer }),

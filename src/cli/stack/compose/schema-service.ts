@@ -135,7 +135,7 @@ const extended = shortOrLong(
 );
 
 /** Keys whose values become labels; those are validated when the service is converted. */
-const labelledKeys = [...labelledComposeKeys, 'cpu_count', 'cpu_percent', 'volumes_from'];
+const labelledKeys = [...labelledComposeKeys, 'cpu_count', 'cpu_percent'];
 
 export const serviceFields = {
   ...Object.fromEntries(silentKeys.map((key) => [key, anything])),
@@ -197,6 +197,7 @@ export const serviceFields = {
   user: stringOrNumber,
   volume_driver: string,
   volumes: mounts,
+  volumes_from: array(string),
   working_dir: string,
 };
 

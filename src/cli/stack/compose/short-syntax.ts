@@ -2,6 +2,7 @@ import { parseUnsignedInteger } from '../../../model/unsigned-integer.js';
 import type { PortConfig } from '../../base/client/api-types.js';
 import { CliError } from '../../base/errors.js';
 import { parseBytes } from '../../base/output/units.js';
+import { bindRecursions } from '../../service/flags/mounts.js';
 import { parseHostIP, parsePublish } from '../../service/flags/ports.js';
 import { bytes } from './schema-deploy.js';
 import {
@@ -74,7 +75,12 @@ export interface ComposeMount {
   target?: string | undefined;
   read_only?: boolean | undefined;
   consistency?: string | undefined;
-  bind?: { propagation?: string | undefined; create_host_path?: boolean | undefined; selinux?: string | undefined };
+  bind?: {
+    propagation?: string | undefined;
+    create_host_path?: boolean | undefined;
+    recursive?: string | undefined;
+    selinux?: string | undefined;
+  };
   volume?: { nocopy?: boolean | undefined; subpath?: string | undefined } | undefined;
   tmpfs?: { size?: number | undefined; mode?: number | undefined } | undefined;
 }
@@ -85,6 +91,13 @@ const selinuxOptions = ['z', 'Z'];
 const selinux: Validator<string> = (value, fieldPath) => {
   const option = string(value, fieldPath);
   if (!selinuxOptions.includes(option)) throw invalid(fieldPath, 'must be z (shared) or Z (private)');
+  return option;
+};
+
+const recursive: Validator<string> = (value, fieldPath) => {
+  const option = string(value, fieldPath);
+  const known = Object.keys(bindRecursions);
+  if (!known.includes(option)) throw invalid(fieldPath, `must be one of ${known.join(', ')}`);
   return option;
 };
 
@@ -122,7 +135,7 @@ const longMount: Validator<ComposeMount> = object(
     target: string,
     read_only: boolean,
     consistency: string,
-    bind: object({ propagation: string, create_host_path: boolean, selinux }),
+    bind: object({ propagation: string, create_host_path: boolean, recursive, selinux }),
     volume: object({ nocopy: boolean, subpath: string }),
     tmpfs: object({ size: bytes, mode: fileMode }),
     cluster: object({}),

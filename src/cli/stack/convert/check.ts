@@ -7,10 +7,9 @@ import { checkImage } from '../../../model/validate/image.js';
 import { validateNetworkSpec } from '../../../model/validate/network.js';
 import { validateConfigSpec, validateSecretSpec } from '../../../model/validate/secrets-and-configs.js';
 import { validateServiceSpec } from '../../../model/validate/service.js';
-import { validateTemplates } from '../../../template/index.js';
+import { validateTemplates, withForeignTemplates } from '../../../template/index.js';
 import type { ServiceSpec } from '../../base/client/api-types.js';
-import { CliError } from '../../base/errors.js';
-import { locate } from '../compose/document.js';
+import { errorAt } from '../compose/document.js';
 import type { Project } from '../compose/project.js';
 import type { FileKind, FileSpec } from './files.js';
 import type { NetworkRequest } from './networks.js';
@@ -65,8 +64,10 @@ export function checkService(project: Project, name: string, spec: ServiceSpec):
     checkImage('', normaliseImageName(image));
   } catch {
     const remedy = image.endsWith(':') ? ': the tag after the colon is missing' : '';
-    throw new CliError(
-      `invalid image reference for service ${name}: invalid reference format: ${JSON.stringify(image)}${remedy} (${locate(project.documents, ['services', name, 'image'])})`,
+    throw errorAt(
+      project.documents,
+      ['services', name, 'image'],
+      `invalid image reference for service ${name}: invalid reference format: ${JSON.stringify(image)}${remedy}`,
     );
   }
   const pinned = parseJSON(stringifyJSON(withExactIntegers(spec))) as ServiceSpec; // as it is sent
@@ -74,7 +75,9 @@ export function checkService(project: Project, name: string, spec: ServiceSpec):
   withComposeLocation(project, ['services', name], composeKeys, () => {
     const sent = fromJSON('ServiceSpec', pinned, 'Spec');
     validateServiceSpec(sent);
-    validateTemplates(sent);
+    const { TaskTemplate } = sent;
+    const ContainerSpec = withForeignTemplates(TaskTemplate!.ContainerSpec!); // as the daemon does
+    validateTemplates({ ...sent, TaskTemplate: { ...TaskTemplate!, ContainerSpec } });
   });
 }
 
@@ -116,7 +119,7 @@ function withComposeLocation(
     const [path = ''] = /\bSpec\b[^\s:,)]*/.exec(message) ?? [];
     const field = fields.find(([name]) => path.startsWith(`Spec.${name}`));
     const place = field === undefined ? keys : [...keys, ...field[1].split('.')];
-    throw new CliError(`${place.join('.')}: ${withoutPath(message, path)} (${locate(project.documents, place)})`);
+    throw errorAt(project.documents, place, `${place.join('.')}: ${withoutPath(message, path)}`);
   }
 }
 

@@ -1,6 +1,5 @@
 import type { DependencyCondition, ServiceDependency } from '../../../model/service/depends-on.js';
-import { CliError } from '../../base/errors.js';
-import { locate } from '../compose/document.js';
+import { errorAt } from '../compose/document.js';
 import { noteDifference, type Project } from '../compose/project.js';
 import type { ComposeService, Dependency } from '../compose/schema-service.js';
 import { scopedName } from '../names.js';
@@ -68,8 +67,8 @@ export function checkDependencyCircles(project: Project): void {
   const visit = (name: string, chain: readonly string[]): void => {
     if (chain.includes(name)) {
       const circle = [...chain.slice(chain.indexOf(name)), name].join(' → ');
-      const place = locate(documents, ['services', chain.at(-1)!, 'depends_on']);
-      throw new CliError(`services wait for each other, so none of them could start: ${circle} (${place})`);
+      const keys = ['services', chain.at(-1)!, 'depends_on'];
+      throw errorAt(documents, keys, `services wait for each other, so none of them could start: ${circle}`);
     }
     const service = services.get(name);
     if (service === undefined || done.has(name)) return;

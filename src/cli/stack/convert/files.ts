@@ -1,12 +1,11 @@
 import type { ServiceSpec } from '../../base/client/api-types.js';
 import type { CommandContext } from '../../base/context.js';
-import { CliError } from '../../base/errors.js';
 import {
   resolveConfigs,
   resolveSecrets,
   type FileReference as ServiceFileReference,
 } from '../../service/flags/file-references.js';
-import { locate } from '../compose/document.js';
+import { errorAt, unsetHint } from '../compose/document.js';
 import { readReferencedFile } from '../compose/environment.js';
 import { variableOf } from '../compose/interpolate.js';
 import { type Project, resolveProjectPath } from '../compose/project.js';
@@ -25,6 +24,15 @@ export interface FileSpec {
 }
 
 const readableByAll = 0o444;
+
+/** Without the secrets that only builds use: the cluster has no use for them. `selected`: the project with all its builds. */
+export function withoutBuildSecrets(project: Project, selected: Project): Project {
+  const services = [...selected.services.values()];
+  const ofBuilds = new Set(services.flatMap(({ build }) => build?.secrets ?? []).map(({ source }) => source));
+  const ofServices = new Set(services.flatMap(({ secrets = [] }) => secrets).map(({ source }) => source));
+  const isStored = ([key]: readonly [string, unknown]) => ofServices.has(key) || !ofBuilds.has(key);
+  return { ...project, secrets: new Map([...project.secrets].filter(isStored)) };
+}
 
 /** Reads the files of the secrets or configs that the stack creates. */
 export async function convertFiles(
@@ -57,15 +65,14 @@ export async function readDeclaredContent(
   key: string,
 ): Promise<Buffer> {
   const { file, content, environment: variable } = project[section].get(key)!;
-  const refuse = (what: string) =>
-    new CliError(`${section}.${key} ${what} (${locate(project.documents, [section, key])})`);
+  const refuse = (what: string) => errorAt(project.documents, [section, key], `${section}.${key} ${what}`);
   if ([file, content, variable].filter((source) => source !== undefined).length > 1)
     throw refuse('must have only one of file, content and environment');
   if (file) return readReferencedFile(context, resolveProjectPath(file, project.directory));
   if (content !== undefined) return Buffer.from(content);
   if (!variable) throw refuse('must have a file, content or environment, or be external');
   const value = variableOf(project.environment, variable);
-  if (value === undefined) throw refuse(`is the content of the variable ${variable}, which is not set`);
+  if (value === undefined) throw refuse(`is the content of a variable${unsetHint([variable])}`);
   return Buffer.from(value);
 }
 
@@ -80,7 +87,10 @@ export function convertFileReferences(
   const resolved = references.map(
     ({ source, target, uid = '0', gid = '0', mode = readableByAll }): ServiceFileReference => {
       const declared = project[`${kind}s`].get(source);
-      if (declared === undefined) throw new CliError(`service ${name}: undefined ${kind} ${JSON.stringify(source)}`);
+      if (declared === undefined) {
+        const keys = ['services', name, `${kind}s`];
+        throw errorAt(project.documents, keys, `service ${name}: undefined ${kind} ${JSON.stringify(source)}`);
+      }
       return { source: objectName(stack, source, declared), target: target || source, uid, gid, mode };
     },
   );

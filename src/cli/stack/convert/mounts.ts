@@ -1,5 +1,7 @@
 import type { Mount } from '../../base/client/api-types.js';
 import { CliError } from '../../base/errors.js';
+import { bindRecursions } from '../../service/flags/mounts.js';
+import { errorAt } from '../compose/document.js';
 import { noteDifference, type Project, resolveProjectPath } from '../compose/project.js';
 import type { ComposeService } from '../compose/schema-service.js';
 import type { ComposeMount } from '../compose/short-syntax.js';
@@ -22,7 +24,7 @@ export function convertMounts(stack: string, project: Project, name: string, ser
     try {
       return convertMount(stack, project, mount, service.volume_driver);
     } catch (thrown) {
-      throw new CliError(`service ${name}: ${(thrown as Error).message}`);
+      throw errorAt(project.documents, ['services', name, 'volumes'], `service ${name}: ${(thrown as Error).message}`);
     }
   });
 }
@@ -54,9 +56,14 @@ function convertMount(stack: string, project: Project, composeMount: ComposeMoun
   } else {
     if (!composeMount.source) throw new CliError(`invalid ${type} source, source cannot be empty`);
     mount.Source = type === 'bind' ? resolveProjectPath(composeMount.source, project.directory) : composeMount.source;
-    const { propagation, create_host_path: createsHostPath = type === 'bind' } = composeMount.bind ?? {};
+    const {
+      propagation,
+      recursive = 'enabled',
+      create_host_path: createsHostPath = type === 'bind',
+    } = composeMount.bind ?? {};
     if (propagation || createsHostPath || type === 'bind') {
       mount.BindOptions = {
+        ...bindRecursions[recursive],
         ...(propagation && { Propagation: propagation }),
         ...(createsHostPath && { CreateMountpoint: true }),
       };

@@ -1,5 +1,5 @@
 import type { NetworkAttachmentConfig } from '../../base/client/api-types.js';
-import { CliError } from '../../base/errors.js';
+import { errorAt } from '../compose/document.js';
 import { noteDifference, type Project } from '../compose/project.js';
 import type { ComposeNetwork } from '../compose/schema.js';
 import type { ComposeNetworkAttachment, ComposeService } from '../compose/schema-service.js';
@@ -27,10 +27,7 @@ const nodeNetworks = ['host', 'bridge', 'none', 'default'];
 /** The networks of a service by key; none when `network_mode` selects a network of the node, or that of another service's task. */
 function networksOfService(service: ComposeService): ReadonlyMap<string, ComposeNetworkAttachment> {
   const networks = service.networks ?? new Map<string, ComposeNetworkAttachment>();
-  if (nodeNetwork(service) !== undefined || sharesNetwork(service)) {
-    if (networks.size === 0) return networks;
-    throw new CliError(`network_mode ${service.network_mode} and networks exclude each other`);
-  }
+  if (nodeNetwork(service) !== undefined || sharesNetwork(service)) return new Map();
   return networks.size > 0 ? networks : new Map([[defaultNetwork, undefined]]);
 }
 
@@ -41,7 +38,11 @@ function nodeNetwork({ network_mode: mode = '' }: ComposeService): string | unde
 function declared(project: Project, name: string, key: string): ComposeNetwork {
   const network = project.networks.get(key);
   if (network === undefined && key !== defaultNetwork) {
-    throw new CliError(`service ${name}: undefined network ${JSON.stringify(key)}`);
+    throw errorAt(
+      project.documents,
+      ['services', name, 'networks', key],
+      `service ${name}: undefined network ${JSON.stringify(key)}`,
+    );
   }
   return network ?? {};
 }
@@ -133,6 +134,11 @@ export function convertAttachments(
 ): NetworkAttachmentConfig[] {
   const nodeNetworkName = nodeNetwork(service);
   const networks = networksOfService(service);
+  if (networks.size === 0 && service.networks?.size) {
+    const keys = ['services', name, 'network_mode'];
+    const text = `network_mode ${service.network_mode} and networks exclude each other`;
+    throw errorAt(project.documents, keys, `service ${name}: ${text}`);
+  }
   if (nodeNetworkName !== undefined) return [{ Target: nodeNetworkName }];
   const further = furtherAliases(project, name, service);
   const found = [...networks].map(([key, attachment]): NetworkAttachmentConfig => {

@@ -1,7 +1,6 @@
 import { composeOptionLabels, labelledComposeKeys } from '../../../model/service/container-options/compose-labels.js';
 import { composeNetworkLabels } from '../../../model/service/container-options/network-options.js';
-import { CliError } from '../../base/errors.js';
-import { locate } from '../compose/document.js';
+import { errorAt } from '../compose/document.js';
 import { noteDifference, type Project } from '../compose/project.js';
 import type { ComposeService } from '../compose/schema-service.js';
 import { isPrivilege } from '../compose/security-options.js';
@@ -21,7 +20,7 @@ export function convertOptions(
     try {
       Object.assign(labels, convert());
     } catch (thrown) {
-      throw new CliError(`${keys.join('.')}: ${(thrown as Error).message} (${locate(project.documents, keys)})`);
+      throw errorAt(project.documents, keys, `${keys.join('.')}: ${(thrown as Error).message}`);
     }
   };
   const options = { ...optionsOf(project, name, service), ...convertSharedNamespaces(stack, project, name, service) };
@@ -52,7 +51,7 @@ function optionsOf(project: Project, name: string, service: ComposeService): Rec
   );
   const devices = [...gpuRequests(gpus), ...(service.deploy?.resources?.reservations?.devices ?? [])];
   const options = Object.fromEntries(
-    [...labelledComposeKeys, 'cpu_count', 'cpu_percent', 'volumes_from']
+    [...labelledComposeKeys, 'cpu_count', 'cpu_percent']
       .map((key): [string, unknown] => [key, values[key]])
       .filter(([, value]) => value !== undefined && value !== false && value !== '' && value !== 0),
   );

@@ -1,19 +1,20 @@
+import { canaryLabels } from '../../../model/service/canaries/canary-labels.js';
 import { dependsOnLabel, formatDependencies } from '../../../model/service/depends-on.js';
+import { imageLabel } from '../../../model/service/stack-label.js';
 import type { PortConfig, ServiceSpec, TaskSpec, UpdateConfig } from '../../base/client/api-types.js';
-import { CliError } from '../../base/errors.js';
+import type { CliError } from '../../base/errors.js';
 import { parseCpus } from '../../base/output/units.js';
 import { requiredPlatform } from '../../service/find-image.js';
 import { moveHostIPsToLabels } from '../../service/flags/ports.js';
-import { locate } from '../compose/document.js';
+import { errorAt } from '../compose/document.js';
 import type { Project } from '../compose/project.js';
 import type { ComposeService } from '../compose/schema-service.js';
-import { builtImageName, imageLabel, scopedName, stackLabels } from '../names.js';
+import { builtImageName, scopedName, stackLabels } from '../names.js';
 import { convertContainer } from './container.js';
 import { convertDependencies, mustComplete } from './dependencies.js';
 import { convertMounts } from './mounts.js';
 import { convertAttachments } from './networks.js';
 import { convertOptions } from './options.js';
-import { withForeignTemplates } from './templates.js';
 
 type Deploy = NonNullable<ComposeService['deploy']>;
 
@@ -29,15 +30,15 @@ export function convertService(
   const image = imageNameOf(stack, project, name, service);
   const becomesJob = mustComplete(project, name) && !service.deploy?.mode?.endsWith('-job');
   const deploy: Deploy = becomesJob ? withJobMode(service) : (service.deploy ?? {});
-  const refuse = (what: string) => new CliError(`service ${name}: ${what}`);
+  const refuse = (what: string) => errorAt(project.documents, ['services', name], `service ${name}: ${what}`);
   const template: TaskSpec = {
-    ContainerSpec: withForeignTemplates({
+    ContainerSpec: {
       ...convertContainer(service, refuse),
       Image: image,
       Labels: stackLabels(stack, service.labels),
       Env: convertEnvironment(service),
       Mounts: convertMounts(stack, project, name, service),
-    }),
+    },
     Resources: convertResources(service, refuse),
     Placement: {
       Constraints: deploy.placement?.constraints ?? [],
@@ -59,7 +60,9 @@ export function convertService(
     };
   }
   const dependencies = convertDependencies(stack, project, name, service);
+  const canaries = deploy.update_config?.canaries;
   const labels = {
+    ...(canaries !== undefined && { [canaryLabels.replicas]: String(canaries) }),
     ...(dependencies.length > 0 && { [dependsOnLabel]: formatDependencies(dependencies) }),
     ...convertOptions(stack, project, name, service),
     ...stackLabels(stack, deploy.labels),
@@ -83,9 +86,8 @@ export function convertService(
 function imageNameOf(stack: string, project: Project, name: string, { image, build }: ComposeService): string {
   if (image) return image;
   if (build !== undefined) return builtImageName(stack, name);
-  throw new CliError(
-    `invalid image reference for service ${name}: no image specified (${locate(project.documents, ['services', name])})`,
-  );
+  const keys = ['services', name, 'image'];
+  throw errorAt(project.documents, keys, `invalid image reference for service ${name}: no image specified`);
 }
 
 /** Of a service that others wait for to complete. */
@@ -185,7 +187,7 @@ function convertMode(
   return { ReplicatedJob: replicas === undefined ? {} : { MaxConcurrent: replicas, TotalCompletions: replicas } };
 }
 
-function convertUpdateConfig(config: Deploy['update_config']): UpdateConfig | undefined {
+function convertUpdateConfig(config: Deploy['rollback_config']): UpdateConfig | undefined {
   if (config === undefined) return undefined;
   return {
     Parallelism: config.parallelism ?? 1,

@@ -1,16 +1,23 @@
-import { CliError } from '../../base/errors.js';
-import { locate } from '../compose/document.js';
+import { errorAt } from '../compose/document.js';
 import type { Project } from '../compose/project.js';
 import type { ComposeService } from '../compose/schema-service.js';
 import { scopedName } from '../names.js';
 
 // `network_mode`, `ipc` and `pid` may name another service of the file, as `service:KEY` or by its container's name. Its tasks then share that namespace.
+// With `volumes_from` they share its volumes.
 
-const modeKeys = ['network_mode', 'ipc', 'pid'] as const;
+const modeKeys = ['network_mode', 'ipc', 'pid', 'volumes_from'] as const;
 type ModeKey = (typeof modeKeys)[number];
 
-const sharedMode = (service: ComposeService, key: ModeKey) =>
-  /^(service|container):(.*)$/.exec(String((service as Record<string, unknown>)[key] ?? ''));
+function sharedMode(service: ComposeService, key: ModeKey): RegExpExecArray | null {
+  if (key !== 'volumes_from') {
+    return /^(service|container):(.*)$/.exec(String((service as Record<string, unknown>)[key] ?? ''));
+  }
+  const [first = ''] = service.volumes_from ?? [];
+  return /^(service|container):(.*?)(:r[ow])?$/.exec(
+    /^(?:$|service:|container:)/.test(first) ? first : `service:${first}`,
+  );
+}
 
 export const sharesNetwork = (service: ComposeService): boolean => sharedMode(service, 'network_mode') !== null;
 
@@ -46,8 +53,11 @@ export function convertSharedNamespaces(
     if (mode === null) continue;
     const refuse = (path: string, what: string) => {
       const keys = ['services', name, path];
-      return new CliError(`${keys.join('.')}: ${what} (${locate(project.documents, keys)})`);
+      return errorAt(project.documents, keys, `${keys.join('.')}: ${what}`);
     };
+    if (key === 'volumes_from' && service.volumes_from!.length > 1) {
+      throw refuse(key, 'a task can have the volumes of one other service; mount the volumes of the others by name');
+    }
     const owner = serviceBehind(project, mode);
     if (owner === undefined) {
       const what = mode[1] === 'service' ? 'service' : 'service with the container_name';
@@ -59,7 +69,7 @@ export function convertSharedNamespaces(
     const conflict =
       key === 'network_mode' && networkKeys.find((one) => isSet((service as Record<string, unknown>)[one]));
     if (conflict) throw refuse(conflict, `belongs to ${owner}, whose network the service shares; set it there`);
-    modes[key] = `service:${scopedName(stack, owner)}`;
+    modes[key] = `service:${scopedName(stack, owner)}${mode[3] ?? ''}`;
   }
   return modes;
 }

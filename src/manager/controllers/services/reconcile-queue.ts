@@ -2,6 +2,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { namespaceService } from '../../../model/service/container-options/shared-namespaces.js';
 import { dependenciesOf } from '../../../model/service/depends-on.js';
 import { volumePlacementOf } from '../../../model/service/local-volumes.js';
+import { priorityOf } from '../../../model/service/placement-labels.js';
 import { isGlobal } from '../../../model/service/service-mode.js';
 import { isFinal } from '../../../model/task/task-states.js';
 import type { Cluster, Node, Service, Task } from '../../../model/types.js';
@@ -118,8 +119,7 @@ export class ReconcileQueue {
     if (kind === 'Service') {
       this.#due.add(id);
       this.#addDependents(((after ?? before) as Service).Spec?.Name ?? '');
-      if (before && after && keepsVolumes(before as Service) !== keepsVolumes(after as Service))
-        this.add(this.#unplaced);
+      if (before && after && claimsOf(before as Service) !== claimsOf(after as Service)) this.add(this.#unplaced);
     } else if (kind === 'Task') this.#recordTaskChange(before as Task | undefined, after as Task | undefined, view);
     else if (kind === 'Node') this.#recordNodeChange(id, before as Node | undefined, after as Node | undefined, view);
     else if (kind === 'VolumeLocation')
@@ -135,6 +135,7 @@ export class ReconcileQueue {
     const hasStarted = before?.Status?.ContainerStatus?.PID !== after?.Status?.ContainerStatus?.PID;
     if (hasStarted || before?.Status?.State !== after?.Status?.State) this.#addDependents(ServiceName);
     if (affectsPlan(before, after, this.#awaitingProgress.has(ServiceID))) this.#due.add(ServiceID);
+    if (view.get('Service', ServiceID)?.CanaryStatus?.TaskIDs.includes((after ?? before)!.ID)) this.#due.add(ServiceID);
     const occupied = before !== undefined && !isFinal(before.Status?.State ?? '');
     const freed = occupied && (after === undefined || isFinal(after.Status?.State ?? ''));
     if (!freed) return;
@@ -181,9 +182,13 @@ function affectsPlan(before: Task | undefined, after: Task | undefined, awaiting
   return awaitingProgress && is === awaited && was !== awaited && after.ReplacesTaskID !== '';
 }
 
-/** Whether others wait for the service's volumes. */
-function keepsVolumes({ Spec }: Service): boolean {
-  return volumePlacementOf(Spec?.Labels ?? {}) !== 'ignore';
+/** What decides whether others wait for the service's volumes, and whether they may displace its tasks. */
+function claimsOf({ Spec }: Service): string {
+  return [
+    volumePlacementOf(Spec?.Labels ?? {}) !== 'ignore',
+    priorityOf(Spec),
+    Spec?.TaskTemplate?.RestartPolicy?.Condition === 'none',
+  ].join();
 }
 
 /** The fields that determine whether tasks may be placed on a node, and stay there. */

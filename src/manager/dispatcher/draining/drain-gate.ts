@@ -1,6 +1,7 @@
 import { stopGracePeriod_ms } from '../../../model/task/stop-grace-period.js';
 import { isLaterState } from '../../../model/task/task-states.js';
 import type { Task } from '../../../model/types.js';
+import { isBeingMoved } from '../../reconcile/placement/rebalancing.js';
 
 /** How far the nodes of one manager have applied the routes. */
 export interface DrainProgress {
@@ -12,7 +13,7 @@ export interface DrainProgress {
 
 /**
  * Decides when a task may be told to stop: when no node sends it new connections and none has open ones, or when its stop grace period is
- * over. A manager without reports blocks this for `lost_ms`; then it no longer counts, since its nodes have lost their sessions by then.
+ * over (an hour for one that moved to another node). A manager without reports blocks this for `lost_ms`; then it no longer counts, since its nodes have lost their sessions by then.
  */
 export class DrainGate {
   /** Invariant: every tracked manager is either in `progress` or in `silentSince`. */
@@ -47,7 +48,7 @@ export class DrainGate {
   /** Whether a task that is to stop must still be sent to its node as running. Such tasks are remembered, see `waitingTasks`. */
   mustKeepRunning(task: Task, now_ms: number): boolean {
     const since = this.waiting.get(task.ID) ?? now_ms;
-    const isFree = !mustDrain(task) || now_ms - since >= stopGracePeriod_ms(task.Spec) || this.isDrained(task, now_ms);
+    const isFree = !mustDrain(task) || now_ms - since >= drainTime_ms(task) || this.isDrained(task, now_ms);
     if (isFree) this.waiting.delete(task.ID);
     else this.waiting.set(task.ID, since);
     return !isFree;
@@ -78,6 +79,14 @@ export class DrainGate {
       if (revision < index || busy.has(task.ID)) return false;
     return true;
   }
+}
+
+/** Nobody waits for a task that only moved to another node, so its connections may take their time. */
+const movedDrainTime_ms = 3_600_000;
+
+/** How long a task's open connections are waited for. */
+function drainTime_ms(task: Task): number {
+  return isBeingMoved(task) && task.DesiredState === 'shutdown' ? movedDrainTime_ms : stopGracePeriod_ms(task.Spec);
 }
 
 /** Whether the task runs, has an address that clients connect to, and is to stop. */

@@ -55,13 +55,14 @@ export class ManagerPeers {
     for (const peer of this.outgoing.values()) peer.send(this.latest);
   }
 
-  /** Disconnects managers without a message for `lost_ms`. */
+  /** Disconnects managers without a message for `lost_ms`. If the path was cut, TCP might not try this manager's own stream again for minutes. */
   expire(lost_ms: number): void {
     const before = this.options.clock.monotonic() - lost_ms;
     for (const [nodeID, { call, at_ms }] of this.incoming) {
       if (at_ms > before) continue;
       this.incoming.delete(nodeID);
       call.end();
+      this.outgoing.get(nodeID)?.reopen();
       this.options.onLost(nodeID, at_ms);
     }
   }
@@ -125,6 +126,11 @@ class PeerStream {
 
   send(state: DrainStateInit): void {
     this.sender?.send(state);
+  }
+
+  /** Replaces the stream, unless there is none at the moment. */
+  reopen(): void {
+    this.stream?.cancel();
   }
 
   close(): void {

@@ -1,4 +1,6 @@
 import { isEncrypted } from '../../../model/network/encrypted-networks.js';
+import { openCanariesOf } from '../../../model/service/canaries/canary-status.js';
+import { registryOf } from '../../../model/service/image-name.js';
 import { isLaterState } from '../../../model/task/task-states.js';
 import type { AssignmentsInit, Config, NetworkAttachment, Secret, Task, TaskSpec } from '../../../model/types.js';
 import type { View } from '../../../store/view.js';
@@ -72,7 +74,7 @@ export class AssignmentLedger {
       if (sent?.desiredState === desiredState && sent.index === index) continue;
       this.tasks.set(id, { desiredState, index, spec, attachments });
       dependsOnFiles ||= usesFiles(spec);
-      const { RegistryAuth = '' } = view.get('Service', shown.ServiceID) ?? {};
+      const RegistryAuth = registryAuthOf(view, shown);
       Tasks.push(RegistryAuth === '' ? shown : { ...shown, RegistryAuth });
     }
     const files = dependsOnFiles ? this.dependencies(view) : noFiles();
@@ -141,4 +143,15 @@ export function isEmptyAssignment(assignments: AssignmentsInit): boolean {
 
 function difference(of: Iterable<string>, without: ReadonlySet<string>): string[] {
   return [...of].filter((one) => !without.has(one));
+}
+
+/** While an update waits for canaries, the stable image may be in another registry: its tasks get the newest login that was given for that one. */
+function registryAuthOf(view: View, task: Task): string {
+  const service = view.get('Service', task.ServiceID);
+  if (service === undefined) return '';
+  if (task.SpecVersion !== openCanariesOf(service)?.StableSpecVersion) return service.RegistryAuth;
+  const [own, current, previous] = [task.Spec, service.Spec?.TaskTemplate, service.PreviousSpec?.TaskTemplate].map(
+    (spec) => registryOf(spec?.ContainerSpec?.Image ?? ''),
+  );
+  return (own === current && service.RegistryAuth) || (own === previous ? service.PreviousRegistryAuth : '');
 }

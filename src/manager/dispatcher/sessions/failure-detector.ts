@@ -4,6 +4,7 @@ import { restartWindow_ms } from '../../../model/node/restart-window.js';
 import { isLaterState } from '../../../model/task/task-states.js';
 import type { Node } from '../../../model/types.js';
 import type { View } from '../../../store/view.js';
+import { trackFormerAddress } from '../../membership/moved-manager.js';
 import type { Leadership } from '../publishing/managers.js';
 import type { Session } from './session.js';
 import { SessionExpiry } from './session-expiry.js';
@@ -33,10 +34,12 @@ const missedHeartbeats_max = 3;
 /** Ends sessions without heartbeats, and finds nodes that have to be marked down. */
 export class FailureDetector {
   private readonly sessionExpiry = new SessionExpiry();
+  private readonly knowsFormerAddress: (node: Node) => boolean;
   private cancel = () => {};
 
   constructor(private readonly options: FailureDetectorOptions) {
-    this.scheduleSweep();
+    this.knowsFormerAddress = trackFormerAddress(options.store, options.self);
+    this.scheduleSweep(options.leadership());
   }
 
   get lost_ms(): number {
@@ -70,25 +73,26 @@ export class FailureDetector {
     this.cancel();
   }
 
-  private scheduleSweep(): void {
+  private scheduleSweep(last: Leadership): void {
     const heartbeat_ms = this.options.heartbeat_ms();
     const [least_ms, most_ms] = [heartbeat_ms / sweepsPerHeartbeat.most, heartbeat_ms / sweepsPerHeartbeat.least];
-    const delay_ms = this.sessionExpiry.isWaiting ? least_ms : this.lost_ms - this.longestSilence_ms();
+    const delay_ms = this.sessionExpiry.isWaiting ? least_ms : this.lost_ms - this.longestSilence_ms(last);
     this.cancel = this.options.clock.after(Math.min(most_ms, Math.max(least_ms, delay_ms)), () => {
-      this.sweep();
-      this.scheduleSweep();
+      const leadership = this.options.leadership();
+      this.sweep(leadership);
+      this.scheduleSweep(leadership);
     });
   }
 
   /** Of the nodes with a session, and the other managers. */
-  private longestSilence_ms(): number {
+  private longestSilence_ms(leadership: Leadership): number {
     let longest_ms = 0;
     for (const { silent_ms } of this.options.sessions()) longest_ms = Math.max(longest_ms, silent_ms);
-    for (const silent_ms of this.options.leadership().silence_ms.values()) longest_ms = Math.max(longest_ms, silent_ms);
+    for (const silent_ms of leadership.silence_ms.values()) longest_ms = Math.max(longest_ms, silent_ms);
     return longest_ms;
   }
 
-  private sweep(): void {
+  private sweep({ hasLeader, leads, managers, silence_ms }: Leadership): void {
     const { options } = this;
     const now_ms = options.clock.monotonic();
     for (const session of [...options.sessions()]) {
@@ -100,7 +104,6 @@ export class FailureDetector {
       options.onSilent(session);
     }
     options.onSweep(this.lost_ms);
-    const { hasLeader, leads, managers, silence_ms } = options.leadership();
     if (!hasLeader) return;
     const members = new Set(managers.map((one) => one.nodeID));
     const isManagerSilent = (id: string) => (silence_ms.get(id) ?? 0) >= this.lost_ms;
@@ -111,7 +114,8 @@ export class FailureDetector {
       leads,
       currentEpoch: (id) => options.sessionOf(id)?.epoch,
       isManagerGone: (id) => !members.has(id) || isManagerSilent(id),
-      isManagerSilent: isManagerSilent,
+      isManagerSilent,
+      knowsFormerAddress: this.knowsFormerAddress,
     });
     for (const node of lost) options.onLost(node);
   }

@@ -1,4 +1,3 @@
-import { restartWindow_ms } from '../../../model/node/restart-window.js';
 import type { Node } from '../../../model/types.js';
 import type { View } from '../../../store/view.js';
 import { isAbsent } from '../draining/absent-nodes.js';
@@ -7,6 +6,9 @@ import { isAbsent } from '../draining/absent-nodes.js';
  * Node.Status.Message of a node that is down because its heartbeats are missing. A node whose engine fails is down too, but has a session.
  */
 export const silentMessage = 'heartbeat failure';
+
+/** Enough for four calls of the ManagerAnnouncer. The tasks of lost nodes then still run again within 30 s of a restore. */
+const searchWindow_ms = 20_000;
 
 export interface SessionExpiryContext {
   now_ms: number;
@@ -20,12 +22,14 @@ export interface SessionExpiryContext {
   isManagerGone(nodeID: string): boolean;
   /** Whether the manager is lost: still a member, but not heard of for `lost_ms`. */
   isManagerSilent(nodeID: string): boolean;
+  /** Whether the node's last session was at an address that this manager no longer has. */
+  knowsFormerAddress(node: Node): boolean;
 }
 
 /**
  * Finds nodes that have to be marked down. Each manager watches the sessions that it had, and the leader those of lost managers. A node has
- * `lost_ms` from when its session is first found missing, to open one with another manager. It has `restartWindow_ms` if its manager is no member any
- * more: after a restore or a forced new cluster, it does not know the managers, and has to be called by them first.
+ * `lost_ms` from when its session is first found missing, to open one with another manager. It has `searchWindow_ms` if its manager is no member any
+ * more, or has moved: after a restore or a forced new cluster, it does not know the managers, and has to be called by them first.
  */
 export class SessionExpiry {
   private readonly missing = new Map<string, { epoch: number; since: number; return_ms?: number }>();
@@ -72,10 +76,11 @@ export class SessionExpiry {
   }
 }
 
-/** How long the node may look for the managers, if its last one was lost together with its membership. */
-function searchTime_ms({ Status }: Node, at: SessionExpiryContext): number {
-  const holder = Status?.SessionManager ?? '';
-  return holder === at.self || at.isManagerSilent(holder) ? 0 : restartWindow_ms;
+/** How long the node may look for the managers, if its last one was lost together with its membership, or has moved. */
+function searchTime_ms(node: Node, at: SessionExpiryContext): number {
+  if (at.knowsFormerAddress(node)) return searchWindow_ms;
+  const holder = node.Status?.SessionManager ?? '';
+  return holder === at.self || at.isManagerSilent(holder) ? 0 : searchWindow_ms;
 }
 
 /**

@@ -1,8 +1,9 @@
+import { priorityOf } from '../../../model/service/placement-labels.js';
 import { serviceSlotKey } from '../../../model/task/task-names.js';
 import type { Node, Task } from '../../../model/types.js';
 import { Candidate, isDesiredUp } from '../../../scheduler/nodes.js';
 import type { View } from '../../../store/view.js';
-import { isOlder, isTaskEnded, isTaskRunning } from '../slots/task-state.js';
+import { isOlder, isPreempted, isTaskEnded, isTaskRunning } from '../slots/task-state.js';
 
 /** Whether tasks may stay on a node. */
 export type NodeCondition =
@@ -51,8 +52,8 @@ export class ClusterNodes {
   }
 
   /**
-   * Whether the task's node has what it reserves, as the node is now: one can come back with less memory, or without a certain GPU. The oldest
-   * tasks keep their place. A paused node keeps all it has, as does one that does not know its engine.
+   * Whether the task's node has what it reserves, as the node is now: one can come back with less memory, or without a certain GPU. Tasks with the
+   * highest priority keep their place, then the oldest. A paused node keeps all it has, as does one that does not know its engine.
    */
   hasCapacityFor(task: Task): boolean {
     if (task.NodeID === '' || this.#knownWithinCapacity?.has(task.NodeID)) return true;
@@ -69,11 +70,16 @@ export class ClusterNodes {
     const node = this.#view.get('Node', nodeID);
     if (!node?.Description?.Resources?.NanoCPUs || node.Spec?.Availability === 'pause') return excess;
     const room = new Candidate(node, 0);
-    const desiredUp = [...this.#view.tasksOfNode(nodeID)].filter((task) => isDesiredUp(task) && !isTaskEnded(task));
+    const desiredUp = [...this.#view.tasksOfNode(nodeID)].filter(
+      (task) => isDesiredUp(task) && !isTaskEnded(task) && !isPreempted(task),
+    );
     // A successor that is only being prepared uses the room of the task that it will replace.
     const runningSlots = new Set(desiredUp.filter(isTaskRunning).map(serviceSlotKey));
     const tasks = desiredUp.filter((task) => task.DesiredState !== 'ready' || !runningSlots.has(serviceSlotKey(task)));
-    for (const task of tasks.sort((a, b) => (isOlder(a, b) ? -1 : 1))) {
+    const priority = ({ ServiceID }: Task) => priorityOf(this.#view.get('Service', ServiceID)?.Spec);
+    for (const task of tasks.sort(
+      (a, b) => (a.ServiceID === b.ServiceID ? 0 : priority(b) - priority(a)) || (isOlder(a, b) ? -1 : 1),
+    )) {
       if (room.hasRoomFor(task)) room.reserve(task);
       else excess.add(task.ID);
     }

@@ -4,13 +4,12 @@ import {
   describeDependency,
   type ServiceDependency,
 } from '../../../model/service/depends-on.js';
-import { isJob } from '../../../model/service/service-mode.js';
+import { isJob, totalCompletions } from '../../../model/service/service-mode.js';
 import type { Service, Task } from '../../../model/types.js';
 import { isDesiredUp } from '../../../scheduler/nodes.js';
 import type { View } from '../../../store/view.js';
 import { isUpdating } from '../policy.js';
 import type { ServiceReconciler } from '../service-reconciler.js';
-import { totalCompletions } from '../slots/job.js';
 import { hasContainerStarted, isTaskEnded, isTaskRunning } from '../slots/task-state.js';
 import { CurrentTasks } from '../updates/current-tasks.js';
 

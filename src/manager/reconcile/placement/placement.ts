@@ -1,6 +1,7 @@
 import { isEnabled } from '../../../model/feature-level.js';
 import { isEncrypted } from '../../../model/network/encrypted-networks.js';
 import { namespaceService } from '../../../model/service/container-options/shared-namespaces.js';
+import { isBinpacked, priorityOf } from '../../../model/service/placement-labels.js';
 import { isNetworkAttachment } from '../../../model/task/network-attachment.js';
 import { containerName } from '../../../model/task/task-names.js';
 import { isFinal } from '../../../model/task/task-states.js';
@@ -15,7 +16,9 @@ import { mustRelocate } from '../restarts/replace-tasks.js';
 import type { ServiceReconciler } from '../service-reconciler.js';
 import { isTaskEnded } from '../slots/task-state.js';
 import { parseTime } from '../time.js';
+import { canariesAwaitedBy } from '../updates/canary-slots.js';
 import { awaitedDependency } from './dependencies.js';
+import { displaceTasks, occupantsOf, withPreemptor } from './priorities.js';
 import { recentFailures } from './recent-failures.js';
 import { namespaceTask } from './shared-namespaces.js';
 import { volumeLocationsOf, volumeRequirementsOf, volumesOfCompanions } from './volumes.js';
@@ -51,6 +54,7 @@ export function placeTasks(context: ReconcileContext, reconcilers: readonly Serv
     nodePoolOf(context),
     groups,
     groups.some(({ volumes }) => volumes !== undefined) ? volumeLocationsOf(context) : undefined,
+    occupantsOf(context),
   );
   const used = new Set<string>();
   for (const [id, place] of placed) {
@@ -76,7 +80,9 @@ export function placeTasks(context: ReconcileContext, reconcilers: readonly Serv
       NetworksAttachments: attachments,
       ...(stopFirstReason !== '' && { StopFirstReason: stopFirstReason, DesiredState: 'ready' }),
       ...(unplacedTask.namespaceTask && { NamespaceContainer: containerName(unplacedTask.namespaceTask) }),
+      ...(place.displaces && { AwaitedTaskIDs: place.displaces.map(({ ID }) => ID), DesiredState: 'ready' }),
     };
+    if (place.displaces) displaceTasks(unplacedTask.reconciler, place.displaces);
     if (unplacedTask.isNew) Object.assign(unplacedTask.task, placement, { Status: status });
     else {
       context.plan.changeTask(unplacedTask.task, placement);
@@ -88,7 +94,7 @@ export function placeTasks(context: ReconcileContext, reconcilers: readonly Serv
     const { task, reconciler, runningTask } = unplacedTask;
     if (awaitingRoom.has(id) && awaitsNodeUntil(task) > context.now) reconciler.wakeAt(awaitsNodeUntil(task));
     const stopsFirst = runningTask !== undefined && !awaitingRoom.has(id) && mustRelocate(reconciler, runningTask);
-    leavePending(context, unplacedTask, reason, stopsFirst);
+    leavePending(context, unplacedTask, withPreemptor(context, task, reason), stopsFirst);
   }
   for (const nodeID of used) checkNode(context, context.view.get('Node', nodeID));
 }
@@ -110,11 +116,12 @@ function groupsOf(
       const { runningTask } = slot;
       const unplacedTask: UnplacedTask = { task, reconciler, isNew: newTask !== undefined, runningTask };
       waitsFor ??= awaitedDependency(reconciler);
-      if (waitsFor !== '') {
+      // What the new version waits for does not hold up tasks of the stable one.
+      if (waitsFor !== '' && !canariesAwaitedBy(reconciler.service, slot.number)) {
         leavePending(reconciler.context, unplacedTask, waitsFor, false);
         continue;
       }
-      const isCurrent = newTask !== undefined || task.SpecVersion === reconciler.service.SpecVersion;
+      const isCurrent = task.SpecVersion === reconciler.service.SpecVersion;
       const spec = isCurrent ? reconciler.taskTemplate : task.Spec!;
       const shared = namespaceService(spec.ContainerSpec?.OptionLabels ?? {});
       if (shared !== undefined) {
@@ -155,12 +162,14 @@ function groupsOf(
     spec,
     requests,
     volumes: volumeRequirementsOf(reconciler, spec, companions()),
+    isBinpacked: isBinpacked(reconciler.service),
+    priority: priorityOf(reconciler.service.Spec),
     ...occupancy,
   }));
 }
 
 function startsFirst(reconciler: ServiceReconciler, task: Task, runningTask: Task | undefined): boolean {
-  return runningTask !== undefined && reconciler.updatePolicy.startFirst && task.StopFirstReason === '';
+  return runningTask !== undefined && reconciler.startsFirst(runningTask) && task.StopFirstReason === '';
 }
 
 /**
@@ -174,7 +183,7 @@ function awaitsNodeUntil(task: Task): number {
 }
 
 /** How many tasks of the service each node has: those that stay, those that may still run but will leave, and recent failures. */
-function occupancyOf(reconciler: ServiceReconciler): Pick<PlacementGroup, 'running' | 'leaving' | 'failures'> {
+export function occupancyOf(reconciler: ServiceReconciler): Pick<PlacementGroup, 'running' | 'leaving' | 'failures'> {
   const running = new Map<string, number>();
   const leaving = new Map<string, number>();
   const failures = new Map<string, number>();
@@ -194,7 +203,7 @@ function occupancyOf(reconciler: ServiceReconciler): Pick<PlacementGroup, 'runni
 }
 
 /** All nodes, with the tasks that they have once the plan is applied. */
-function nodePoolOf(context: ReconcileContext): NodePool {
+export function nodePoolOf(context: ReconcileContext): NodePool {
   const encrypted = [...context.view.list('Network')].filter(isEncrypted).map(({ ID }) => ID);
   const pool = new NodePool(context.view.list('Node'), new Set(encrypted));
   for (const { node } of pool.candidates) {
@@ -209,7 +218,7 @@ function nodePoolOf(context: ReconcileContext): NodePool {
 function isWithoutFallback(context: ReconcileContext, { reconciler, runningTask }: UnplacedTask): boolean {
   return (
     runningTask !== undefined &&
-    reconciler.updatePolicy.startFirst &&
+    reconciler.startsFirst(runningTask) &&
     !isEnabled('stop-first-fallback', context.view.cluster())
   );
 }

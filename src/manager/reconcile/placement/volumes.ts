@@ -107,7 +107,7 @@ function hasRun({ Status }: Task): boolean {
   return Boolean(Status?.RunningAt) || Status?.State === 'complete';
 }
 
-function locationID(volume: string, { serviceName, slot }: Replica): string {
+export function volumeLocationID(volume: string, { serviceName, slot }: Replica): string {
   return `${volume}/${serviceName}.${slot}`;
 }
 
@@ -118,7 +118,7 @@ export function recordLocations(view: View, removed: Iterable<Task>): Map<string
   const services = new Set<string>();
   const take = (task: Task) => {
     for (const volume of hasRun(task) ? keptVolumesOf(view, task) : []) {
-      const id = locationID(volume, { serviceName: task.ServiceName, slot: task.Slot });
+      const id = volumeLocationID(volume, { serviceName: task.ServiceName, slot: task.Slot });
       if (task.CreatedIndex >= (newest.get(id)?.CreatedIndex ?? 0)) newest.set(id, task);
     }
   };
@@ -143,7 +143,7 @@ export function recordLocations(view: View, removed: Iterable<Task>): Map<string
 }
 
 function writeLocation(view: View, { replica, volume, nodeID, index }: RecordedData): OperationInit {
-  const ID = locationID(volume, replica);
+  const ID = volumeLocationID(volume, replica);
   const before = view.get('VolumeLocation', ID);
   const VolumeLocation = {
     ID,
@@ -157,6 +157,27 @@ function writeLocation(view: View, { replica, volume, nodeID, index }: RecordedD
   return { Action: 'update', ExpectedVersion: before.Version?.Index ?? 0, VolumeLocation };
 }
 
+/** The current data of each replica, by `volumeLocationID`. */
+function newestData(view: View): ReadonlyMap<string, RecordedData> {
+  const newest = new Map<string, RecordedData>();
+  for (const data of recordedData(view)) {
+    const id = volumeLocationID(data.volume, data.replica);
+    if (data.index > (newest.get(id)?.index ?? -1)) newest.set(id, data);
+  }
+  return newest;
+}
+
+/** The volumes with the current data of replicas that lies on the node, each with the names of their services. Global services have data on every node. */
+export function volumesOfNode(view: View, nodeID: string): ReadonlyMap<string, readonly string[]> {
+  const volumes = new Map<string, readonly string[]>();
+  if (rejoinedNodes(view).has(nodeID)) return volumes;
+  for (const { replica, volume, nodeID: usedOn } of newestData(view).values()) {
+    if (usedOn !== nodeID || replica.slot === 0) continue;
+    volumes.set(volume, [...new Set([...(volumes.get(volume) ?? []), replica.serviceName])].sort());
+  }
+  return volumes;
+}
+
 /**
  * Gives up the data that tasks of the service wait for, so that they start on any node with empty volumes. Other services that used the same data,
  * and have no task running with it, follow them. Throws `failed-precondition` if no task waits.
@@ -165,11 +186,7 @@ export function giveUpVolumes(view: View, service: Service): OperationInit[] {
   const name = service.Spec?.Name ?? '';
   const waiting = [...view.tasksOfService(service.ID)].filter((task) => task.NodeID === '' && isDesiredUp(task));
   const companions = volumesOfCompanions(view).get(name);
-  const newest = new Map<string, RecordedData>();
-  for (const data of recordedData(view)) {
-    const id = locationID(data.volume, data.replica);
-    if (data.index > (newest.get(id)?.index ?? -1)) newest.set(id, data);
-  }
+  const newest = newestData(view);
   const isInUse = ({ task, nodeID }: RecordedData) =>
     task !== undefined &&
     isTaskRunning(task) &&
@@ -178,7 +195,7 @@ export function giveUpVolumes(view: View, service: Service): OperationInit[] {
   const givenUp = new Set<RecordedData>();
   for (const { Slot: slot, Spec } of waiting) {
     for (const volume of withCompanions(localVolumesOf(Spec), companions)) {
-      const own = newest.get(locationID(volume, { serviceName: name, slot }));
+      const own = newest.get(volumeLocationID(volume, { serviceName: name, slot }));
       if (own?.nodeID) givenUp.add(own);
       for (const data of newest.values()) {
         const isSameCopy = data.volume === volume && (own?.nodeID ? data.nodeID === own.nodeID : data.nodeID !== '');

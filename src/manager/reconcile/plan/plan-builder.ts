@@ -152,6 +152,11 @@ export class PlanBuilder {
     return isDesiredUp(DesiredState === undefined ? task : { DesiredState, Status: task.Status });
   }
 
+  /** Whether the task has to make room for another one, by this plan or an earlier one. */
+  willBePreempted(task: Task): boolean {
+    return (this.#changes.get(task.ID)?.fields.PreemptedBy ?? task.PreemptedBy) !== '';
+  }
+
   /** How many tasks the plan changes. */
   get size(): number {
     return this.#newTasks.size + this.#changes.size + this.#removed.size;

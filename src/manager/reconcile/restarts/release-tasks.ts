@@ -1,6 +1,8 @@
 import { stopGracePeriod_ms } from '../../../model/task/stop-grace-period.js';
 import type { Task } from '../../../model/types.js';
 import { isDesiredUp } from '../../../scheduler/nodes.js';
+import { awaitsDisplacedTasks } from '../placement/priorities.js';
+import { isBeingMoved } from '../placement/rebalancing.js';
 import type { ServiceReconciler } from '../service-reconciler.js';
 import type { Slot } from '../slots/slot.js';
 import { isTaskEnded, isTaskPrepared, isTaskRunning } from '../slots/task-state.js';
@@ -16,6 +18,7 @@ const stopTimeout_ms = 60_000;
 /**
  * Lets tasks start that are held back, with `ready` as their desired state. A task has to wait
  *  - for the end of its restart delay (restart-delay.ts);
+ *  - for the tasks of lower priority whose resources it takes over (placement/priorities.ts);
  *  - unless successors start first: until it is prepared and the task before it has stopped;
  *  - for every other task of the slot that is still stopping.
  */
@@ -27,20 +30,22 @@ export function releaseReadyTasks(reconciler: ServiceReconciler, slot: Slot): vo
       reconciler.wakeAt(startAfter);
       continue;
     }
+    if (awaitsDisplacedTasks(reconciler, task)) continue;
     // A successor with an outdated spec does not displace what runs: the rolling update will get to the slot.
     if (!reconciler.specMatch.isUpToDate(task) && slot.live.some((other) => other !== task && isTaskRunning(other))) {
       reconciler.stopTask(slot, task);
       continue;
     }
-    if (!reconciler.updatePolicy.startFirst || task.StopFirstReason !== '') {
+    if (!reconciler.startsFirst(slot.runningTask) || task.StopFirstReason !== '') {
       if (slot.runningTask !== undefined && !isReadyToTakeOver(task)) continue;
       // Tasks that this plan creates are not to be stopped by it.
       for (const other of slot.live.filter((one) => one !== task && !reconciler.isNew(one))) {
         reconciler.stopTask(slot, other);
       }
     } else if (task.NodeID === '' && slot.runningTask !== undefined) continue;
-    if (slot.stopping.length > 0) {
-      const stopBy = slot.stopping.map((one) => stopRequestedAt(reconciler, one) + stopGracePeriod_ms(one.Spec));
+    const stopping = slot.stopping.filter((one) => !isBeingMoved(one)); // those may keep their connections for an hour
+    if (stopping.length > 0) {
+      const stopBy = stopping.map((one) => stopRequestedAt(reconciler, one) + stopGracePeriod_ms(one.Spec));
       const latest = Math.max(...stopBy) + stopTimeout_ms;
       if (latest > reconciler.now) {
         reconciler.wakeAt(latest);

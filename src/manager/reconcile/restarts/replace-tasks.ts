@@ -1,8 +1,10 @@
 import type { Task } from '../../../model/types.js';
+import { isBeingMoved } from '../placement/rebalancing.js';
 import { hasLostNamespaces } from '../placement/shared-namespaces.js';
 import type { ServiceReconciler } from '../service-reconciler.js';
 import type { Slot } from '../slots/slot.js';
-import { isTaskEnded, isTaskRunning } from '../slots/task-state.js';
+import { isPreempted, isTaskEnded, isTaskRunning } from '../slots/task-state.js';
+import { isBesideCanary } from '../updates/canary-slots.js';
 import { shouldRestart } from './restart-attempts.js';
 import { restartDelayedUntil, restartTime } from './restart-delay.js';
 
@@ -15,7 +17,9 @@ export function replaceTasks(reconciler: ServiceReconciler, slot: Slot): void {
   // Ended tasks first: a successor that could not be prepared is tried again after its delay, and not at once.
   for (const task of existing) if (isTaskEnded(task)) restartEndedTask(reconciler, slot, task);
   for (const task of existing) {
-    if (!isTaskEnded(task) && mustRelocate(reconciler, task)) relocateTask(reconciler, slot, task);
+    if (isTaskEnded(task)) continue;
+    if (mustRelocate(reconciler, task)) relocateTask(reconciler, slot, task);
+    else if (isBeingMoved(task)) moveTask(reconciler, slot, task);
   }
 }
 
@@ -27,6 +31,7 @@ function restartEndedTask(reconciler: ServiceReconciler, slot: Slot, task: Task)
     return;
   }
   reconciler.stopTask(slot, task); // moves it into slot.ended, which restartTime counts
+  if (slot.live.some((other) => isBeingMoved(other) && !isTaskEnded(other))) return; // see moveTask
   if (hasSuccessor(reconciler, slot, task) || !shouldRestart(reconciler, slot, task)) return;
   if (reconciler.specMatch.isUpToDate(task)) {
     reconciler.createTask(slot, { replaces: task, startAfter: restartTime(reconciler, slot, task) });
@@ -41,17 +46,30 @@ export function mustRelocate({ context, nodes, specMatch }: ServiceReconciler, t
     nodes.condition(task.NodeID) !== 'usable' ||
     !specMatch.mayKeepNode(task) ||
     !nodes.hasCapacityFor(task) ||
+    isPreempted(task) ||
     hasLostNamespaces(context.view, task)
   );
+}
+
+/** Moves the task to a node with fewer tasks. It stays if its successor gets no node, or fails. */
+function moveTask(reconciler: ServiceReconciler, slot: Slot, task: Task): void {
+  const successor = slot.live.find((other) => other !== task && isKept(reconciler, other));
+  const hasFailed = slot.ended.some(
+    ({ ReplacesTaskID, CreatedAt }) => ReplacesTaskID === task.ID && CreatedAt >= task.UpdatedAt, // not of an earlier attempt
+  );
+  if (hasFailed || successor?.NodeID === '') {
+    reconciler.plan.changeTask(task, { Rebalancing: 'failed' });
+    if (successor !== undefined) reconciler.stopTask(slot, successor, 'remove');
+  } else if (successor === undefined) reconciler.createTask(slot, { replaces: task });
 }
 
 function relocateTask(reconciler: ServiceReconciler, slot: Slot, task: Task): void {
   const { nodes, restartPolicy, specMatch } = reconciler;
   const lost = !nodes.isReachable(task.NodeID);
   const replaceable = restartPolicy.condition !== 'none' && !reconciler.isGlobal;
-  if (!lost && replaceable && isTaskRunning(task) && specMatch.mayKeepNode(task)) {
+  if (!lost && replaceable && isTaskRunning(task) && specMatch.mayKeepNode(task) && !isPreempted(task)) {
     // On a node that is drained, or has become too small, a task runs until its successor is prepared (start-first: until that runs).
-    // It stops at once where constraints forbid it the node, as with Docker, and when a successor has failed: the node must be left.
+    // It stops at once where constraints forbid it the node, as with Docker, when a successor has failed, and for a task with a higher priority.
     const successor = slot.live.find((other) => other !== task && isKept(reconciler, other));
     if (successor === undefined) reconciler.createTask(slot, { replaces: task });
     if (successor === undefined || successor.StartAfter === '') return;
@@ -78,6 +96,7 @@ function hasSuccessor(reconciler: ServiceReconciler, slot: Slot, task: Task): bo
 /** Whether the task has the service's present spec and may stay on its node. */
 function isKept(reconciler: ServiceReconciler, task: Task): boolean {
   if (reconciler.isNew(task)) return true;
+  if (isBeingMoved(task)) return false;
   return !isTaskEnded(task) && reconciler.specMatch.isUpToDate(task) && !mustRelocate(reconciler, task);
 }
 
@@ -97,6 +116,10 @@ export function stopRedundantTasks(reconciler: ServiceReconciler, slot: Slot): v
     upToDate.length === 0 && isTaskEnded(task) && reconciler.specMatch.isUpToDate(task);
   for (const task of [...slot.live]) {
     const isRedundant = task !== kept && task !== meanwhile && !reconciler.isNew(task) && !awaitsRetry(task);
-    if (isRedundant) reconciler.stopTask(slot, task);
+    if (isRedundant && !runsBesideCanary(reconciler, slot, task)) reconciler.stopTask(slot, task);
   }
+}
+
+function runsBesideCanary(reconciler: ServiceReconciler, slot: Slot, task: Task): boolean {
+  return isBesideCanary(reconciler.service, task) && task === slot.runningTask && !mustRelocate(reconciler, task);
 }

@@ -1,12 +1,8 @@
+import { totalCompletions } from '../../../model/service/service-mode.js';
 import type { ReplicatedJob } from '../../../model/types.js';
 import type { ServiceReconciler } from '../service-reconciler.js';
 import { countsAsReplica, fillSlots } from './replicated.js';
 import type { Slot } from './slot.js';
-
-/** How many tasks of the job have to complete. */
-export function totalCompletions(job: ReplicatedJob | null): number {
-  return job?.TotalCompletions ?? job?.MaxConcurrent ?? 1;
-}
 
 /**
  * Starts tasks of a replicated job, each in a new slot, up to its limit of concurrent tasks and of completions. A task that fails is

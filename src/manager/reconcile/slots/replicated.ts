@@ -1,3 +1,5 @@
+import { openCanariesOf } from '../../../model/service/canaries/canary-status.js';
+import { isBinpacked } from '../../../model/service/placement-labels.js';
 import { removeSlot } from '../cleanup/task-history.js';
 import { shouldRestart } from '../restarts/restart-attempts.js';
 import type { ServiceReconciler } from '../service-reconciler.js';
@@ -14,10 +16,23 @@ export function countsAsReplica(reconciler: ServiceReconciler, slot: Slot): bool
 /** Removes surplus replicas. */
 export function scaleDown(reconciler: ServiceReconciler, replicas: number): void {
   const occupied = [...reconciler.slots.values()].filter((slot) => countsAsReplica(reconciler, slot));
-  for (const slot of scaleDownCandidates(occupied, occupied.length - replicas)) {
+  for (const slot of scaleDownCandidates(
+    removableSlots(reconciler, occupied, replicas),
+    occupied.length - replicas,
+    isBinpacked(reconciler.service),
+  )) {
     if (!reconciler.plan.hasRoom()) return;
     removeSlot(reconciler, slot);
   }
+}
+
+/** While an update waits for canaries, one slot without a canary stays, and then as many with one as may. */
+function removableSlots({ service }: ServiceReconciler, slots: Slot[], replicas: number): Slot[] {
+  const canaries = openCanariesOf(service)?.Slots;
+  if (canaries === undefined) return slots;
+  const stable = slots.find(({ number, runningTask }) => runningTask && !canaries.includes(number));
+  const kept = [...(stable ? [stable.number] : []), ...canaries].slice(0, replicas);
+  return slots.filter(({ number }) => !kept.includes(number));
 }
 
 /** Creates missing replicas, and then removes slots that count as none. */
@@ -50,9 +65,9 @@ function occupiedNumbers(reconciler: ServiceReconciler): Set<number> {
 
 /**
  * The `count` slots to remove, in Docker's order: those without a running task first; in either group from the node that has most tasks of
- * the service; on one node the highest slot number first.
+ * the service; on one node the highest slot number first. `emptiesNodes`: from the node that has fewest instead.
  */
-function scaleDownCandidates(slots: readonly Slot[], count: number): Slot[] {
+function scaleDownCandidates(slots: readonly Slot[], count: number, emptiesNodes: boolean): Slot[] {
   const chosen: Slot[] = [];
   if (count <= 0) return chosen;
   const nodeOf = (slot: Slot) => slot.live.find(isTaskRunning)?.NodeID ?? slot.live.at(-1)?.NodeID ?? '';
@@ -67,17 +82,17 @@ function scaleDownCandidates(slots: readonly Slot[], count: number): Slot[] {
       else here.push(slot);
     }
     while (chosen.length < count && byNode.size > 0) {
-      let fullest = '';
+      let next = '';
       for (const [nodeID, here] of byNode) {
-        const best = byNode.get(fullest);
-        const ahead = (load.get(nodeID) ?? 0) - (load.get(fullest) ?? 0);
+        const best = byNode.get(next);
+        const ahead = ((load.get(nodeID) ?? 0) - (load.get(next) ?? 0)) * (emptiesNodes ? -1 : 1);
         if (best === undefined || ahead > 0 || (ahead === 0 && here.at(-1)!.number > best.at(-1)!.number))
-          fullest = nodeID;
+          next = nodeID;
       }
-      const here = byNode.get(fullest)!;
+      const here = byNode.get(next)!;
       chosen.push(here.pop()!);
-      load.set(fullest, load.get(fullest)! - 1);
-      if (here.length === 0) byNode.delete(fullest);
+      load.set(next, load.get(next)! - 1);
+      if (here.length === 0) byNode.delete(next);
     }
   }
   return chosen;

@@ -14,6 +14,11 @@ export function isTaskRunning(task: Task): boolean {
   return task.Status?.State === 'running';
 }
 
+/** Whether it has to make room for a task with a higher priority. */
+export function isPreempted(task: Task): boolean {
+  return task.PreemptedBy !== '';
+}
+
 /** Whether its container has started. One with a health check is `starting` until it is healthy, and its process is reported before. */
 export function hasContainerStarted(task: Task): boolean {
   return isTaskRunning(task) || (task.Status?.State === 'starting' && Boolean(task.Status.ContainerStatus?.PID));

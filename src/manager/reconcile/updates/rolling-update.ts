@@ -1,4 +1,5 @@
 import { isSchedulable } from '../../../model/node/availability.js';
+import { openCanariesOf } from '../../../model/service/canaries/canary-status.js';
 import type { Task, UpdateStatus } from '../../../model/types.js';
 import { isUpdating, type UpdatePolicy } from '../policy.js';
 import { hasExited, shouldRestart } from '../restarts/restart-attempts.js';
@@ -7,6 +8,7 @@ import { countsAsReplica } from '../slots/replicated.js';
 import type { Slot } from '../slots/slot.js';
 import { isTaskRunning } from '../slots/task-state.js';
 import { isInTheFuture, parseTime } from '../time.js';
+import { canariesAwaitedBy } from './canary-slots.js';
 
 /**
  * Rolling updates and rollbacks. `advanceUpdate` replaces outdated slots, as many at a time as the policy's parallelism allows;
@@ -32,21 +34,25 @@ export function isUpdateTask(reconciler: ServiceReconciler, task: Task): boolean
  */
 export function checkFailureRatio(reconciler: ServiceReconciler): boolean {
   const { service } = reconciler;
-  if (!isUpdating(service.UpdateStatus)) return false;
-  const rollingBack = service.UpdateStatus!.State === 'rollback_started';
+  if (!isUpdating(service.UpdateStatus) || openCanariesOf(service)) return false; // of canaries none may fail
   const policy = reconciler.updatePolicy;
   if (policy.failureAction === 'continue') return false;
   const { failed, attempted } = countFailures(reconciler, policy);
   if (failed.length === 0 || failed.length / attempted <= policy.maxFailureRatio) return false;
+  return stopUpdate(reconciler, `failure or early termination of task ${failed[0]!.ID}`);
+}
+
+/** Rolls the update back if its failure action says so, and pauses it otherwise. Returns what `checkFailureRatio` does. */
+export function stopUpdate(reconciler: ServiceReconciler, cause: string): boolean {
   if (!reconciler.plan.mayWriteService()) return true;
-  const failedTaskID = failed[0]!.ID;
-  if (policy.failureAction === 'rollback' && !rollingBack && canRollBack(reconciler)) {
-    rollBack(reconciler, `update rolled back due to failure or early termination of task ${failedTaskID}`);
+  const rollingBack = reconciler.service.UpdateStatus?.State === 'rollback_started';
+  if (reconciler.updatePolicy.failureAction === 'rollback' && !rollingBack && canRollBack(reconciler)) {
+    rollBack(reconciler, `update rolled back due to ${cause}`);
     return true;
   }
   writeUpdateStatus(reconciler, {
     State: rollingBack ? 'rollback_paused' : 'paused',
-    Message: `${rollingBack ? 'rollback' : 'update'} paused due to failure or early termination of task ${failedTaskID}`,
+    Message: `${rollingBack ? 'rollback' : 'update'} paused due to ${cause}`,
   });
   return false;
 }
@@ -83,7 +89,8 @@ export function advanceUpdate(reconciler: ServiceReconciler): void {
   if (state === 'paused' || state === 'rollback_paused') return;
   const outdated = [...reconciler.slots.values()].filter((slot) => isSlotOutdated(reconciler, slot));
   const started = isUpdating(reconciler.service.UpdateStatus);
-  if (outdated.length === 0 && !started) return;
+  const awaitsCanaries = openCanariesOf(reconciler.service) !== undefined;
+  if (outdated.length === 0 && !started && !awaitsCanaries) return;
   if (!started) {
     if (!reconciler.plan.mayWriteService()) return;
     startUpdate(reconciler);
@@ -99,13 +106,14 @@ export function advanceUpdate(reconciler: ServiceReconciler): void {
     updateSlot(reconciler, slot);
     replaced++;
   }
-  if (outdated.length > 0 || inProgress > 0) return;
+  if (outdated.length > 0 || inProgress > 0 || awaitsCanaries) return;
   if (monitoredUntil > reconciler.now) reconciler.wakeAt(monitoredUntil);
   else if (reconciler.plan.mayWriteService()) completeUpdate(reconciler);
 }
 
 /** Whether the slot needs a task with the present spec. That includes slots whose last task has ended and is not restarted. */
 function isSlotOutdated(reconciler: ServiceReconciler, slot: Slot): boolean {
+  if (canariesAwaitedBy(reconciler.service, slot.number)) return false;
   if (reconciler.isGlobal && !canTakeNewTask(reconciler, slot)) return false;
   if (slot.live.some((task) => reconciler.isNew(task) || reconciler.specMatch.isUpToDate(task))) return false;
   const newest = slot.newest;
@@ -122,7 +130,7 @@ function canTakeNewTask(reconciler: ServiceReconciler, slot: Slot): boolean {
 }
 
 /** Slots without a running task first, as replacing those interrupts nothing; then by number. */
-function idleSlotsFirst(a: Slot, b: Slot): number {
+export function idleSlotsFirst(a: Slot, b: Slot): number {
   return (
     Number(a.live.some(isTaskRunning)) - Number(b.live.some(isTaskRunning)) ||
     a.number - b.number ||
@@ -141,6 +149,7 @@ function measureProgress(
   let inProgress = 0;
   let monitoredUntil = Number.NEGATIVE_INFINITY;
   for (const slot of reconciler.slots.values()) {
+    if (canariesAwaitedBy(reconciler.service, slot.number)) continue;
     const attempt = slot.live.find((task) => isUpdateTask(reconciler, task));
     if (attempt === undefined) {
       if (slot.live.some((task) => isStillStarting(reconciler, slot, task))) inProgress++;

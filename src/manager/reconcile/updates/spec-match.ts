@@ -18,17 +18,25 @@ export class SpecMatch {
   /** The constraints of each spec are parsed once a plan, and checked once for each node. */
   readonly #matchers = new Map<TaskSpec, { matches: (node: Node) => boolean; known: Map<string, boolean> }>();
 
-  constructor(service: Service, template: TaskSpec, nodes: ClusterNodes) {
+  readonly #awaitsCanaries: (task: Task) => boolean;
+
+  constructor(service: Service, template: TaskSpec, nodes: ClusterNodes, awaitsCanaries = (_: Task) => false) {
+    this.#awaitsCanaries = awaitsCanaries;
     this.#service = service;
     this.#template = template;
     this.#nodes = nodes;
   }
 
-  /**
-   * Whether the task need not be replaced for its spec. If only the placement differs, a task is up to date for as long as its node satisfies
-   * the new constraints (swarmkit orchestrator/task.go IsTaskDirty); a task without a node is not, as it has to be placed by them.
-   */
+  /** Whether the task need not be replaced for its spec now. */
   isUpToDate(task: Task): boolean {
+    return this.hasPresentSpec(task) || this.#awaitsCanaries(task);
+  }
+
+  /**
+   * If only the placement differs, a task has the present spec for as long as its node satisfies
+   * the new constraints (swarmkit orchestrator/task.go IsTaskDirty); a task without a node has not, as it has to be placed by them.
+   */
+  hasPresentSpec(task: Task): boolean {
     if (task.SpecVersion === this.#service.SpecVersion) return true;
     const difference = this.#differenceOf(task);
     if (difference === 'none') return true;
@@ -40,7 +48,7 @@ export class SpecMatch {
    * in Docker (swarmkit constraint_enforcer.go).
    */
   mayKeepNode(task: Task): boolean {
-    if (this.#satisfies(this.isUpToDate(task) ? this.#template : task.Spec, task)) return true;
+    if (this.#satisfies(this.hasPresentSpec(task) ? this.#template : task.Spec, task)) return true;
     return this.#nodes.get(task.NodeID)?.Spec?.Availability === 'pause';
   }
 

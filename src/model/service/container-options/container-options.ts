@@ -16,7 +16,7 @@ import {
 import { parsePullPolicy } from './pull-policy.js';
 import { opensSystemPaths, parseSecurityOptions } from './security-options.js';
 import { parseRelabelledMounts } from './selinux-mounts.js';
-import { sharedOr } from './shared-namespaces.js';
+import { parseVolumesFrom, sharedOr } from './shared-namespaces.js';
 
 // Options of containers that Docker's service specification has no field for. Each travels as a label of its service, `shoal.` and the key of a
 // compose file with hyphens: `shm_size` is `shoal.shm-size`. This table is what the command line, the conversion of compose files (compose-labels.ts),
@@ -143,6 +143,10 @@ export const containerOptions: readonly ContainerOption[] = [
     flag: 'ipc',
     usage: 'IPC mode to use ("none", "private", "shareable", "host", "service:NAME")',
     isPrivileged: isHost,
+  }),
+  hostOption('volumes_from', 'VolumesFrom', parseVolumesFrom, {
+    flag: 'volumes-from',
+    usage: 'Mount all volumes of a task of another service, on its node ("service:NAME[:ro]")',
   }),
   hostOption('uts', 'UTSMode', oneOf('host'), {
     flag: 'uts',
@@ -295,7 +299,6 @@ export const refusedOptions: ReadonlyMap<string, string> = new Map(
   Object.entries({
     cpu_count: 'is for Windows containers; limit processors by deploy.resources.limits.cpus (--limit-cpu)',
     cpu_percent: 'is for Windows containers; limit processors by deploy.resources.limits.cpus (--limit-cpu)',
-    volumes_from: 'tasks of other services may be on other nodes; mount the same volumes in both services',
   }).map(([key, reason]) => [optionLabel(key), reason]),
 );
 

@@ -16,6 +16,8 @@ export interface EngineHostOptions {
   NetworkMode?: string;
   PidMode?: string;
   IpcMode?: string;
+  /** Containers, each with `:ro` or `:rw` if it is set. */
+  VolumesFrom?: string[];
   UTSMode?: string;
   UsernsMode?: string;
   CgroupnsMode?: string;

@@ -1,11 +1,13 @@
 import type { ServiceSpec } from '../../types.js';
 import { fail, quotedValue } from '../../validate/check.js';
 
-// `service:NAME` as `network_mode`, `ipc` or `pid`: a task shares that namespace with a task of the other service, on the same node.
+// `service:NAME` as `network_mode`, `ipc`, `pid` or `volumes_from`: a task shares that namespace, or all volumes, with a task of the other service, on the
+// same node.
 
 const networkLabel = 'shoal.network-mode';
-const labels = [networkLabel, 'shoal.ipc', 'shoal.pid'];
-const form = /^service:([\w.-]+)$/;
+const volumesLabel = 'shoal.volumes-from';
+const labels = [networkLabel, 'shoal.ipc', 'shoal.pid', volumesLabel];
+const form = /^service:([\w.-]+)(?::r[ow])?$/;
 
 const ownerOf = (text: string | undefined): string | undefined => form.exec(text ?? '')?.[1];
 
@@ -21,12 +23,18 @@ export function namespaceService(options: Readonly<Record<string, string>>): str
 /** Accepts `service:NAME`, and what `read` allows. */
 export function sharedOr(read: (text: string) => string): (text: string) => string {
   return (text) => {
-    if (ownerOf(text) !== undefined) return text;
+    if (/^service:[\w.-]+$/.test(text)) return text;
     if (/^(?:container|service):/.test(text)) {
       throw new Error('names no service; containers are replaced, so name the service of the other one: service:NAME');
     }
     return read(text);
   };
+}
+
+/** The volumes of one service: `service:NAME`, or `service:NAME:ro`. */
+export function parseVolumesFrom(text: string): string[] {
+  if (ownerOf(text) === undefined) throw new Error('expected service:NAME or service:NAME:ro, of one service');
+  return [text];
 }
 
 /** What belongs to the container that has the network. Engines refuse these options for one that shares it. */

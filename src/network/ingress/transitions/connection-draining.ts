@@ -1,9 +1,16 @@
 import type { Logger } from 'winston';
 import type { Clock } from '../../../model/async/clock.js';
 import { messageOf } from '../../../model/errors.js';
-import { deleteConnection, deleteConnections, listConnections, type TrackedConnection } from '../../tools/conntrack.js';
+import { looksLikeIPv6 } from '../../../model/network/ip.js';
+import {
+  deleteConnection,
+  deleteConnections,
+  listConnections,
+  listRedirectable,
+  type TrackedConnection,
+} from '../../tools/conntrack.js';
 import type { KernelTools } from '../../tools/kernel-tools.js';
-import type { Destinations } from '../dnat-targets.js';
+import type { Destination, Destinations } from '../dnat-targets.js';
 
 /** How often connections to removed endpoints are read. */
 const scanInterval_ms = 500;
@@ -26,6 +33,8 @@ const unobserved_ms_max = 60_000;
 const singles_max = 8;
 /** Calls of `conntrack -D` in a scan: changes of routes wait for them. */
 const calls_max = 32;
+/** Stands for the tasks that only a former daemon knew. */
+const unknownTask = '';
 
 interface Activity {
   asked_bytes: number;
@@ -68,8 +77,29 @@ export class ConnectionDraining {
     await this.scan();
   }
 
+  /**
+   * Call instead of the first `destinationsChanged`. The rules of a former daemon may have sent clients to tasks that are gone by now, and the kernel
+   * keeps a client's destination for as long as it goes on sending.
+   */
+  async adoptConnections(current: Destinations): Promise<void> {
+    const { tools, log } = this.options;
+    const former = new Map<string, Destination>();
+    try {
+      for (const { protocol, address, port } of await listRedirectable(
+        tools,
+        [...current.keys()].some(looksLikeIPv6),
+      )) {
+        if (!current.has(address))
+          former.set(`${protocol} ${address} ${port}`, { taskID: unknownTask, keepsHttpUntouched: true });
+      }
+    } catch (error) {
+      log.warn('could not list the connections that the former daemon has left', { reason: messageOf(error) });
+    }
+    await this.destinationsChanged(former, current);
+  }
+
   drainingTasks(): readonly string[] {
-    return [...this.busy];
+    return [...this.busy].filter((taskID) => taskID !== unknownTask);
   }
 
   /** Calls back when `drainingTasks` has become shorter; the returned function unsubscribes. */

@@ -21,6 +21,7 @@ export interface EndpointTransitionsOptions {
  */
 export class EndpointTransitions {
   private destinations: Destinations = new Map();
+  private hasApplied = false;
   private readonly draining: ConnectionDraining;
   private readonly lately: { came: StartupGrace; left: KeepAliveClose };
   /** The result of the last `plan`. */
@@ -70,7 +71,9 @@ export class EndpointTransitions {
   async applied(destinations: Destinations): Promise<void> {
     const before = this.destinations;
     this.destinations = destinations;
-    await this.draining.destinationsChanged(before, destinations);
+    if (this.hasApplied) return this.draining.destinationsChanged(before, destinations);
+    this.hasApplied = true;
+    await this.draining.adoptConnections(destinations);
   }
 
   /** Call once the rules are removed. */

@@ -1,6 +1,7 @@
 import type { Clock } from '../../../model/async/clock.js';
 import type { AddressFamily } from '../../../model/network/ip.js';
 import { acceptMark, markMask } from '../../kernel/identifiers.js';
+import { hexOf, payloadAt, payloadHas } from '../../kernel/nft-expressions.js';
 import { formatMark, type RuleChain } from '../../tools/nft-ruleset.js';
 import type { Destinations } from '../dnat-targets.js';
 import { dnatSets } from './dnat-sets.js';
@@ -43,7 +44,7 @@ export function keepAliveCloseElements(ending: ReadonlySet<string>, family: Addr
   const chains = new Map<string, RuleChain>();
   if (ports.size + addresses.size > 0) {
     const answer = `ct mark & ${formatMark(markMask)} == ${formatMark(acceptMark)} meta l4proto tcp ct direction reply`;
-    const begins = `${at(0, 9)} == ${words('HTTP/1.1 ')} goto last_answer`;
+    const begins = `${payloadHas(0, 'HTTP/1.1 ')} goto last_answer`;
     chains.set('last_answer', { hook: '', rules: lastAnswerRules });
     chains.set('ending', {
       hook: 'type filter hook prerouting priority -144; policy accept',
@@ -59,9 +60,6 @@ export function keepAliveCloseElements(ending: ReadonlySet<string>, family: Addr
   return { chains, ports, addresses };
 }
 
-const words = (text: string) => `0x${Buffer.from(text, 'latin1').toString('hex')}`;
-const at = (from_bytes: number, count: number) => `@ih,${from_bytes * 8},${count * 8}`;
-
 /** A header in letters of either case. At most 16 bytes are compared at once. */
 function matchText(from_bytes: number, text: string): string {
   const parts: string[] = [];
@@ -70,7 +68,7 @@ function matchText(from_bytes: number, text: string): string {
     const capital = (letter: string) => String.fromCharCode(letter.charCodeAt(0) & 0xdf);
     const mask = part.replace(/[^a-z]/gi, '\xff').replace(/[a-z]/gi, '\xdf');
     const value = part.replace(/[a-z]/gi, capital);
-    parts.push(`${at(from_bytes + done, part.length)} & ${words(mask)} == ${words(value)}`);
+    parts.push(`${payloadAt(from_bytes + done, part.length)} & ${hexOf(mask)} == ${hexOf(value)}`);
   }
   return parts.join(' ');
 }
@@ -78,7 +76,7 @@ function matchText(from_bytes: number, text: string): string {
 /** Writes from an even offset: checksums are computed over pairs of bytes. */
 function setText(from_bytes: number, text: string, before: string): string {
   const all = from_bytes % 2 === 0 ? text : before + text;
-  return `${at(from_bytes + text.length - all.length, all.length)} set ${words(all)} accept`;
+  return `${payloadAt(from_bytes + text.length - all.length, all.length)} set ${hexOf(all)} accept`;
 }
 
 const everywhere = (rule: (place: number) => string) =>

@@ -13,6 +13,8 @@ import { Replication } from './replication.js';
 const noData = new Uint8Array(0);
 /** Ticks between two timeout-now messages to the new leader, in case one is lost. */
 const transferRetryTicks = 3;
+/** After this many election timeouts without a new entry, a leader is idle. */
+const timeoutsUntilIdle = 3;
 
 export interface Proposal {
   session: number;
@@ -32,6 +34,8 @@ export class LeaderState {
   private readonly learners: LearnerRounds;
   private uncommittedBytes: number;
   private transfer: { to: number; ticks: number } | undefined;
+  /** Since the last entry was appended. */
+  private quietTicks = 0;
   private heartbeatElapsed = 0;
   private heartbeatDue = true;
   private quorumElapsed = 0;
@@ -50,6 +54,7 @@ export class LeaderState {
   private append(type: EntryType, data: Uint8Array, session: number, sequence: number): number {
     const { log, term } = this.context;
     const index = log.lastIndex + 1;
+    this.quietTicks = 0;
     log.append({ index, term, type, data, session, sequence });
     this.uncommittedBytes += log.bytesBetween(index - 1, index);
     return index;
@@ -67,13 +72,15 @@ export class LeaderState {
 
   /** True when this member must step down: no majority was active for an election timeout (dissertation 6.2). */
   tick(): boolean {
-    const { electionTicks, heartbeatTicks } = this.context.options;
+    const { electionTicks } = this.context.options;
     const { tracker } = this.replication;
+    this.quietTicks++;
     if (++this.quorumElapsed >= electionTicks) {
       this.quorumElapsed = 0;
       if (!tracker.takeQuorumActive(this.context.id)) return true;
     }
-    if (++this.heartbeatElapsed >= heartbeatTicks) {
+    // A heartbeat goes with each check of the quorum, so that an idle leader wakes once for both.
+    if (++this.heartbeatElapsed >= this.heartbeatInterval || this.quorumElapsed === 0) {
       this.heartbeatElapsed = 0;
       this.heartbeatDue = true;
     }
@@ -83,12 +90,18 @@ export class LeaderState {
     return false;
   }
 
+  /** In ticks. */
+  private get heartbeatInterval(): number {
+    const { electionTicks, heartbeatTicks, idleHeartbeatTicks } = this.context.options;
+    return this.quietTicks < timeoutsUntilIdle * electionTicks ? heartbeatTicks : idleHeartbeatTicks;
+  }
+
   /** See RaftCore. */
   get ticksUntilDue(): number {
-    const { electionTicks, heartbeatTicks } = this.context.options;
+    const { electionTicks } = this.context.options;
     const { learners } = this.replication.tracker.membership;
     if (this.transfer !== undefined || this.removedPeers > 0 || learners.length > 0) return 1;
-    return Math.max(1, Math.min(heartbeatTicks - this.heartbeatElapsed, electionTicks - this.quorumElapsed));
+    return Math.max(1, Math.min(this.heartbeatInterval - this.heartbeatElapsed, electionTicks - this.quorumElapsed));
   }
 
   appendResponse(message: MessageOf<'append-response'>): void {

@@ -16,6 +16,7 @@ import type { Network } from '../../raft/network.js';
 import { processClock, type World } from '../../world.js';
 import type { Links } from '../network/links.js';
 import { Port, type Rpc } from '../network/rpc.js';
+import type { SimulatedTraffic } from '../workload/traffic.js';
 import { SimulatedDataPlane } from './data-plane.js';
 import { type EngineWitness, engineFor, WatchedEngine } from './engine.js';
 
@@ -25,6 +26,7 @@ export interface Ground {
   links: Links;
   rpc: Rpc;
   raft: Network;
+  traffic: SimulatedTraffic;
   /** Nobody else of the cluster is known to a node that starts for the first time. */
   founders: readonly Member[];
   /** Something happened that must not. */
@@ -161,6 +163,7 @@ export class Host {
       listener: port,
       dialer: { credentials: unreachable },
       connectPeer: ({ address }) => ground.rpc.client('ManagerPeers', caller, address),
+      connectLoad: ({ ID }) => ground.traffic.connect(ID, () => this.view),
       connectEngine: async () => unreachable(),
       onUnlockKey: () => {},
       clientCertificate: () => ({ keyPEM: '', certificatePEM: '' }),

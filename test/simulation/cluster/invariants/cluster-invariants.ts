@@ -7,6 +7,7 @@ import type { World } from '../../world.js';
 import { type EngineWitness, taskOf } from '../hosts/engine.js';
 import type { Host } from '../hosts/host.js';
 import type { Links } from '../network/links.js';
+import { DisplacementInvariants } from './displacements.js';
 import { checkPlacement } from './placement.js';
 import { RollingUpdateInvariants, slotOf } from './rolling-updates.js';
 import { checkScaling } from './scaling.js';
@@ -26,6 +27,7 @@ export class ClusterInvariants {
   /** When a container was first seen that has no business to run. */
   private readonly unwantedSince = new Map<string, number>();
   readonly rollouts = new RollingUpdateInvariants();
+  readonly displacements = new DisplacementInvariants();
   private readonly volumes = new VolumeInvariants();
   readonly counts = { drains: 0, excused: 0, containers: 0 };
 
@@ -118,6 +120,7 @@ export class ClusterInvariants {
     checkPlacement(view, commit);
     checkScaling(view, commit);
     this.rollouts.check(view, commit);
+    this.displacements.check(view, commit);
     this.volumes.check(view, commit);
     for (const { kind, id, before, after } of changes) {
       if (kind !== 'Task') continue;
@@ -128,7 +131,11 @@ export class ClusterInvariants {
       const [from, to] = [was?.Status?.State ?? '', is?.Status?.State ?? ''];
       if (was === undefined || is === undefined || from === to) continue;
       assert.ok(isLaterState(to, from) && !isFinal(from), `entry ${index}: task ${id} goes from ${from} to ${to}`);
-      assert.ok(!isLaterState(was.DesiredState, is.DesiredState), `entry ${index}: ${id} is wanted again`);
+      const isHeldAsItIsPlaced = was.NodeID === '' && is.AwaitedTaskIDs.length > 0; // no node has heard of it before
+      assert.ok(
+        isHeldAsItIsPlaced || !isLaterState(was.DesiredState, is.DesiredState),
+        `entry ${index}: ${id} is wanted again`,
+      );
       assert.ok(was.NodeID === '' || was.NodeID === is.NodeID, `entry ${index}: ${id} moves between nodes`);
     }
   }

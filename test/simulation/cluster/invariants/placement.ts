@@ -51,7 +51,13 @@ function reserved(task: Task): number {
   return task.Spec?.Resources?.Reservations?.NanoCPUs ?? 0;
 }
 
-function reservedBy(tasks: readonly Task[]): number {
+/** Whether the task has to make room for those of the service. */
+export function yieldsTo(view: View, task: Task, service: Service | undefined): boolean {
+  const priority = (of: Service | undefined) => Number(of?.Spec?.Labels['shoal.priority'] ?? 0);
+  return task.TargetNodeID === '' && priority(view.get('Service', task.ServiceID)) < priority(service);
+}
+
+export function reservedBy(tasks: readonly Task[]): number {
   return tasks.reduce((sum, task) => sum + reserved(task), 0);
 }
 
@@ -90,7 +96,10 @@ export function pendingWithoutReason(view: View, task: Task): string | undefined
     if (task.TargetNodeID !== '' && task.TargetNodeID !== node.ID) continue;
     if (homes !== undefined && !homes.includes(node)) continue;
     const held = [...view.tasksOfNode(node.ID)].filter(
-      (other) => !isFinal(other.Status?.State ?? '') && !isBefore(other),
+      (other) =>
+        !isFinal(other.Status?.State ?? '') &&
+        !isBefore(other) &&
+        !yieldsTo(view, other, view.get('Service', task.ServiceID)),
     );
     const left = (node.Description?.Resources?.NanoCPUs ?? 0) - reservedBy(held);
     const others = besides(view, node, task).filter((other) => !isBefore(other));

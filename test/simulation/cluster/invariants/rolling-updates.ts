@@ -95,8 +95,11 @@ export class RollingUpdateInvariants {
     const told_ms = (other: Task) => now_ms - Date.parse(other.UpdatedAt);
     const isOutwaited = (other: Task) => !shallRun(other) && told_ms(other) >= graceOf(other) + patience_ms;
     if (live.some(isOutwaited)) this.impatient.add(task.ID);
-    const leaving = live.filter((other) => !shallRun(other) && !isOutwaited(other));
-    const most = this.isStartedFirst(task) ? 1 : 0;
+    // One that moved to another node may finish its connections there; its slot goes on.
+    const hasMoved = ({ Rebalancing }: Task) => Rebalancing === 'moving';
+    const leaving = live.filter((other) => !shallRun(other) && !isOutwaited(other) && !hasMoved(other));
+    const isMoving = wanted.some(hasMoved);
+    const most = this.isStartedFirst(task) || isMoving ? 1 : 0;
     const why = live.map(({ ID, DesiredState, Status }) => `${ID} is ${Status?.State}, and shall be ${DesiredState}`);
     assert.ok(
       leaving.length === 0 && wanted.length <= most,
@@ -107,9 +110,11 @@ export class RollingUpdateInvariants {
   /** What serves is told to stop for its successor: not before that has its image, which may take long. */
   private checkRelief(view: View, index: number, was: Task, { DesiredState }: Task): void {
     const served = was.DesiredState === 'running' && was.Status?.State === 'running' && DesiredState === 'shutdown';
-    if (!served || this.wasJustDown(index, was.NodeID) || this.runsOnlyJust(index, was)) return;
+    if (!served || was.PreemptedBy !== '' || this.wasJustDown(index, was.NodeID) || this.runsOnlyJust(index, was))
+      return;
     const node = view.get('Node', was.NodeID);
     if (node?.Status?.State !== 'ready' || !satisfiesConstraints(node, was.Spec)) return;
+    if (was.TargetNodeID !== '' && exceededCapacity(view, node) !== undefined) return; // a global one has no other node to wait for
     const successors = [...view.tasksOfService(was.ServiceID)].filter(
       (other) => other.ID !== was.ID && slotOf(other) === slotOf(was) && !isLaterState(other.DesiredState, 'running'),
     );
@@ -208,7 +213,8 @@ function isDown(node: Node | undefined): boolean {
 
 /** Whether the node goes on with the replaced task but for the update. */
 function keeps(view: View, node: Node | undefined, replaced: Task, successor: Task): boolean {
-  if (node?.Status?.State !== 'ready' || node.Spec?.Availability === 'drain') return false;
+  if (node?.Status?.State !== 'ready' || node.Spec?.Availability === 'drain' || replaced.PreemptedBy !== '')
+    return false;
   return (
     satisfiesConstraints(node, replaced.Spec) &&
     satisfiesConstraints(node, successor.Spec) &&

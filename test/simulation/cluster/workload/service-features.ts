@@ -17,7 +17,15 @@ export class ServiceFeatures {
   constructor(
     private readonly world: World,
     private readonly hasVolumes: boolean,
+    /** Whether services have priorities, and reserve so much that those matter. */
+    private readonly competes = false,
   ) {}
+
+  placementLabels(): Record<string, string> {
+    if (!this.competes) return {};
+    const { world } = this;
+    return { 'shoal.priority': String(world.between(-1, 2)), 'shoal.placement': world.oneIn(3) ? 'binpack' : 'spread' };
+  }
 
   /** Of what one of the users asks for: a volume that both services use. */
   mounts(name: string): MountInit[] {
@@ -46,13 +54,14 @@ export class ServiceFeatures {
   work(work: ServiceSpecInit, mode: ServiceModeInit, isSound: boolean): ServiceSpecInit {
     const { world } = this;
     const tier = world.pick(['node.labels.tier==a', 'node.labels.tier!=b']) as string;
+    const sizes = this.competes ? [0.5e9, 0.9e9, 1.4e9] : [0.3e9, 0.9e9];
     const template: TaskSpecInit = {
       ...work.TaskTemplate,
       Placement: {
         Constraints: world.oneIn(3) ? [tier] : [],
         MaxReplicas: mode.Replicated != null && world.oneIn(5) ? 2 : 0,
       },
-      Resources: world.oneIn(3) ? { Reservations: { NanoCPUs: world.pick([0.3e9, 0.9e9]) } } : {},
+      Resources: this.competes || world.oneIn(3) ? { Reservations: { NanoCPUs: world.pick(sizes) } } : {},
     };
     if (mode.ReplicatedJob != null || mode.GlobalJob != null) {
       const Command = ['sh', '-c', `sleep ${world.pick([0.1, 1, 4])}`];

@@ -32,7 +32,7 @@ export class ServiceSpecs {
     const spec = withStoredDefaults(
       complete('ServiceSpec', {
         Name: name,
-        Labels: { change: String(change), ...this.dependency(name, change) },
+        Labels: { change: String(change), ...this.dependency(name, change), ...this.wishes?.placementLabels() },
         EndpointSpec: { Ports },
         Mode: mode,
         ...(this.wishes?.work(this.work(name, change), mode, false) ?? this.work(name, change)),
@@ -76,7 +76,7 @@ export class ServiceSpecs {
   /** The spec another time; `isRepair`: as one that does not fail by itself. */
   changed(before: ServiceSpec, change: number, isRepair: boolean): ServiceSpec {
     const { world, wishes } = this;
-    const Labels = { change: String(change) };
+    const Labels = { change: String(change), ...wishes?.placementLabels() };
     if (wishes !== undefined) {
       const Mode = world.oneIn(2) ? wishes.changed(before.Mode) : (before.Mode as ServiceModeInit);
       const isScaled = !isRepair && !isJob(before) && world.oneIn(3);

@@ -76,6 +76,42 @@ describe('monitoring', () => {
     assert.ok(series.get('shoal_root_certificate_remaining_days')! > 1000);
   });
 
+  it('reports services whose last run failed', async () => {
+    const { backend } = fixture;
+    backend.initCluster();
+    const job = (Name: string, ...states: string[]) => ({
+      Action: 'create',
+      Service: {
+        ID: Name,
+        Spec: { ...smallSpec(Name), Mode: { ReplicatedJob: {} }, Labels: { 'shoal.schedule': '@daily' } },
+        ScheduleStatus: { Runs: states.map((State) => ({ State, StartedAt: '2030-01-01T00:00:00Z', Completions: 1 })) },
+      },
+    });
+    backend.commit({ Operations: [job('good', 'failed', 'complete', 'skipped'), job('bad', 'failed', 'running')] });
+    const series = await scrape();
+    const values = (metric: string) => ['good', 'bad'].map((service) => series.get(`${metric}{service="${service}"}`));
+    assert.deepEqual(values('shoal_service_last_run_failed'), [0, 1]);
+    assert.deepEqual(values('shoal_service_desired_replicas'), [0, 1]);
+  });
+
+  it('reports the range and the state of autoscaled services, and that of canaries', async () => {
+    fixture.backend.initCluster();
+    const Spec = { ...smallSpec('web'), Labels: { 'shoal.scale.max': '5', 'shoal.scale.cpu': '1' } };
+    fixture.backend.commit({
+      Operations: [
+        {
+          Action: 'create',
+          Service: { ID: 'web', Spec, ScaleStatus: { State: 'at-maximum' }, CanaryStatus: { State: 'failed' } },
+        },
+      ],
+    });
+    const series = await scrape();
+    assert.equal(series.get('shoal_service_canary_state{service="web",state="failed"}'), 1);
+    assert.equal(series.get('shoal_service_min_replicas{service="web"}'), 1);
+    assert.equal(series.get('shoal_service_max_replicas{service="web"}'), 5);
+    assert.equal(series.get('shoal_service_scale_state{service="web",state="at-maximum"}'), 1);
+  });
+
   it('sums up the services beyond a thousand', async () => {
     const { backend } = fixture;
     backend.initCluster();

@@ -40,6 +40,17 @@ describe('what Docker’s client sends of a stack', () => {
     assert.deepEqual(await creates('alone', {}), [false, false]);
   });
 
+  it('has text in double braces that is no template of the cluster passed to the program', async () => {
+    const Env = ['A={{ .GatewayID }}', 'B={{.Node.Hostname}}'];
+    const TaskTemplate = { ContainerSpec: { Image: 'shop', Env } };
+    const create = (name: string, labels: object) =>
+      api.call('POST', '/services/create', smallSpec(name, { Labels: labels, TaskTemplate }));
+    const { body } = await create('shop_web', Labels);
+    const { Spec } = (await api.call('GET', `/services/${body.ID}`)).body;
+    assert.deepEqual(Spec.TaskTemplate.ContainerSpec.Env, ['A={{"{{"}} .GatewayID }}', 'B={{.Node.Hostname}}']);
+    assert.equal((await create('alone', {})).status, 400);
+  });
+
   it('finds changed content of a secret or config under the same name', async () => {
     for (const kind of ['secrets', 'configs']) {
       const file = { Name: 'shop_key', Labels, Data: 'b25l' };

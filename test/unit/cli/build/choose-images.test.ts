@@ -11,6 +11,11 @@ const presentID = `sha256:${'c'.repeat(64)}`;
 const digest = `sha256:${'d'.repeat(64)}`;
 
 const inRegistry = { 'GET /distribution/app:1/json': { Descriptor: { digest } } };
+const forPlatforms = (...names: string[]) => {
+  const Platforms = names.map((name) => ({ os: name.split('/')[0], architecture: name.split('/')[1] }));
+  return { 'GET /distribution/app:1/json': { Descriptor: { digest }, Platforms } };
+};
+const armNodes = { 'GET /nodes': [{ Description: { Platform: { OS: 'linux', Architecture: 'aarch64' } } }] };
 const pulled = { 'GET /images/app:1/json': { Id: presentID, RepoDigests: [`app@${digest}`] } };
 const builtBefore = { 'GET /images/app:1/json': { Id: presentID, RepoDigests: [] } };
 const runningTask = { Status: { State: 'running' }, Spec: { ContainerSpec: { Image: `app:1@${digest}` } } };
@@ -24,10 +29,11 @@ describe('the image of a service with `build`', () => {
   writeFileSync(join(directory, 'app', 'Dockerfile'), 'FROM scratch');
   after(() => rmSync(directory, { recursive: true, force: true }));
 
-  const deploy = async (service: string, answers: Record<string, Answer>, flags: string[] = []) => {
+  const deploy = async (service: string, answers: Record<string, Answer>, flags: string[] = [], more = '') => {
     const daemon = await startFakeDaemon({
       ...stackRoutes,
       'GET /tasks': [],
+      'GET /nodes': [],
       'GET /images/app:1/json': new ErrorResponse(404, 'No such image'),
       'GET /distribution/app:1/json': new ErrorResponse(404, 'not in the registry'),
       'GET /_ping': {},
@@ -37,14 +43,17 @@ describe('the image of a service with `build`', () => {
       ...answers,
     });
     const file = join(directory, 'compose.yml');
-    const text = `services: {web: {${service}}}`;
+    const text = `services: {web: {${service}}}\n${more}`;
     const args = ['stack', 'deploy', '-d', '--resolve-image=never', '-c', file, ...flags, 's'];
-    const result = await cli(daemon, args, { files: { [file]: text } });
+    const result = await cli(daemon, args, { files: { [file]: text }, env: { KEY: 'x' } });
     await daemon.close();
     // biome-ignore lint/suspicious/noExplicitAny: the body is looked into
     const spec = daemon.sent('POST /services/create') as any;
+    const stored = daemon.requests
+      .filter(({ path }) => path === '/secrets/create')
+      .map(({ body }) => (body as { Name: string }).Name);
     const isBuilt = daemon.requests.some(({ path }) => path === '/build');
-    return { ...result, isBuilt, spec, image: spec?.TaskTemplate.ContainerSpec.Image };
+    return { ...result, isBuilt, spec, stored, image: spec?.TaskTemplate.ContainerSpec.Image };
   };
 
   const cases: [what: string, service: string, answers: Record<string, Answer>, flags: string[], image: string][] = [
@@ -53,6 +62,27 @@ describe('the image of a service with `build`', () => {
     ['is built with --build', both, { ...inRegistry, ...pulled }, ['--build'], `app:1@${builtID}`],
     ['is built if it is nowhere', both, {}, [], `app:1@${builtID}`],
     ['is that of the registry', both, inRegistry, [], 'app:1'],
+    [
+      'is built if the registry has it for other platforms only',
+      `${both}, platform: wasi/wasm`,
+      forPlatforms('linux/amd64', 'linux/arm64'),
+      [],
+      `app:1@${builtID}`,
+    ],
+    [
+      'is built if the registry has it for no node of the cluster',
+      both,
+      { ...forPlatforms('linux/amd64'), ...armNodes },
+      [],
+      `app:1@${builtID}`,
+    ],
+    [
+      'is that of the registry if it is for a node of the cluster',
+      both,
+      { ...forPlatforms('linux/amd64', 'linux/arm64'), ...armNodes },
+      [],
+      'app:1',
+    ],
     ['is that of the registry, without sources', 'image: app:1, build: ./none', inRegistry, [], 'app:1'],
     ['is named as it is where neither it nor its sources are', 'image: app:1, build: ./none', {}, [], 'app:1'],
     ['needs a Dockerfile to be built', 'image: app:1, build: .', {}, [], 'app:1'],
@@ -105,6 +135,16 @@ describe('the image of a service with `build`', () => {
     assert.deepEqual(spec.TaskTemplate.Placement.Platforms, [{ OS: 'linux' }]);
   });
 
+  it('keeps the secrets that only builds need out of the cluster', async () => {
+    const declared = 'secrets: {token: {environment: KEY}, own: {environment: KEY}, spare: {environment: KEY}}';
+    const build = 'build: {context: ./app, secrets: [token, own]}, secrets: [own]';
+    const existing = { 'GET /secrets': [{ ID: 'id', Spec: { Name: 's_own' } }] };
+    assert.deepEqual((await deploy(`image: app:1, ${build}`, { ...existing, ...inRegistry }, [], declared)).stored, [
+      's_own',
+      's_spare',
+    ]);
+  });
+
   it('cannot be built and not built', async () => {
     const { code, err } = await deploy(both, {}, ['--build', '--no-build']);
     assert.deepEqual([code, err], [1, '--build and --no-build cannot be used together\n']);
@@ -113,6 +153,6 @@ describe('the image of a service with `build`', () => {
   it('is missed with the name of the file where its build is requested without sources', async () => {
     const { code, err } = await deploy('image: app:1, build: ./none', inRegistry, ['--build']);
     assert.equal(code, 1);
-    assert.match(err, /open .*\/none\/Dockerfile: no such file or directory/);
+    assert.match(err, /^services\.web\.build: open .*\/none\/Dockerfile: no such file .*compose\.yml:1\)$/m);
   });
 });

@@ -1,9 +1,12 @@
 import assert from 'node:assert/strict';
 import { cp } from 'node:fs/promises';
 import { join } from 'node:path';
+import { Readable } from 'node:stream';
+import { buffer } from 'node:stream/consumers';
 import type { Daemon } from '../../../../src/daemon/daemon.js';
 import type { DaemonOptions } from '../../../../src/daemon/options.js';
 import { NodeKeyStore } from '../../../../src/daemon/state/node-key-store.js';
+import { createBackup } from '../../../../src/manager/backup/create-backup.js';
 import { systemClock, timestamp } from '../../../../src/model/async/clock.js';
 import { complete } from '../../../../src/model/encoding/codec.js';
 import type { Node } from '../../../../src/model/types.js';
@@ -56,6 +59,24 @@ describe('a cluster that was off until its certificates had expired', function (
   const isActive = (daemon: Daemon) => daemon.local().state === 'active' && daemon.local().error === '';
   const expiryOnDisk = async ({ stateDirectory }: DaemonOptions) =>
     new Credentials((await NodeKeyStore.open(join(stateDirectory, 'certificates'))).material).validity.to_ms;
+
+  it('is restored on another machine from a backup of that time, which its worker is told to join', async () => {
+    const founder = await daemons.start(await daemons.options());
+    await founder.init(initRequest());
+    const all = [founder, await admit(founder, 'worker')];
+    const { view } = founder.manager()!;
+    const [, options] = await stopWith(all);
+    const backup = Readable.from([await buffer(createBackup(view, 'phrase', systemClock))]);
+    const worker = await daemons.start(options!);
+    const heir = await daemons.start(await daemons.options());
+    const { listenAddress } = daemons.optionsOf(heir);
+    await heir.restore({ listenAddress, advertiseAddress: '', dataPathAddress: '', passphrase: 'phrase', backup });
+    const { nodeID } = worker.local();
+    await worker.join(joinRequest(view.cluster()!.JoinTokens!.Worker, listenAddress));
+    await waitUntil(() => isActive(worker), 'the worker is back');
+    assert.equal(worker.local().nodeID, nodeID);
+    assert.ok((await expiryOnDisk(options!)) > Date.now());
+  });
 
   it('forms again by itself, whichever node starts first', async () => {
     const founder = await daemons.start(await daemons.options());

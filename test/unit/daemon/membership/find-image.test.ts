@@ -9,8 +9,7 @@ describe('the search for an image', () => {
   /** What the caller gets from managers that fail with these codes. */
   const failure = async (...codes: ErrorCode[]) => {
     const managers = new KnownManagers(
-      () => 'self',
-      () => codes.map((Addr) => ({ Addr })),
+      () => ({ nodeID: 'self', advertiseAddress: 'own', managers: codes.map((Addr) => ({ NodeID: '', Addr })) }),
       () => undefined,
     );
     const call = async (code: string) => {

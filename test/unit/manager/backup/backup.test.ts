@@ -37,6 +37,18 @@ describe('a backup', () => {
     assert.ok(!file.includes('the root key') && !file.includes('hunter2'));
   });
 
+  it('is of the moment at which it began, whatever is written while it is read', async () => {
+    const { index } = local.store;
+    const chunks: Uint8Array[] = [];
+    for await (const chunk of createBackup(local.store, passphrase, new ManualClock())) {
+      local.commit({
+        Operations: [{ Action: 'create', Task: { ID: `later${chunks.push(chunk)}`, ServiceID: 'web' } }],
+      });
+    }
+    const { store } = await open(Buffer.concat(chunks));
+    assert.deepEqual([store.index, store.count('Task')], [index, 3_000]);
+  });
+
   it('opens with a passphrase that was typed on another system', async () => {
     await open(file, passphrase.normalize('NFD'));
   });

@@ -128,6 +128,16 @@ describe('the membership controller', () => {
     );
   });
 
+  it('plans again by itself only while a removal waits for managers to be reachable', () => {
+    const manager: Shape = { role: 'manager', isMember: true, hasID: true, isUp: true };
+    const lost = { ...manager, isUp: false };
+    assert.equal(build([manager, lost, manager]).plan().wakeAt, undefined);
+    assert.deepEqual(build([manager, lost, { ...manager, role: 'worker' }]).plan(), {
+      transactions: [],
+      wakeAt: 1_000,
+    });
+  });
+
   it('makes exactly the managers members when all are reachable', () => {
     fc.assert(
       fc.property(worlds, (shapes) => {

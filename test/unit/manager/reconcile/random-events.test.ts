@@ -199,7 +199,10 @@ function planChecked(world: ReconcileHarness): void {
     const startFirst = [found.Spec?.UpdateConfig?.Order, found.Spec?.RollbackConfig?.Order].includes('start-first');
     const patient = world.tasks(name).every((task) => world.now - Date.parse(task.CreatedAt) < 60_000);
     for (const [slot, tasks] of mayRun(world, name)) {
-      const fresh = tasks.filter((task) => task.Version?.Index === world.store.index);
+      // Only a start counts: a node that returns may bring a second task, of which the plan can only stop one.
+      const fresh = tasks.filter(
+        (task) => task.DesiredState === 'running' && task.Version?.Index === world.store.index,
+      );
       // What may run at once of one slot: two where the new start first, else one.
       if (fresh.length > 0 && patient && !startFirst) {
         assert.ok(tasks.length <= 1, `${name}.${slot} has ${tasks.length} tasks that may run`);
@@ -262,6 +265,17 @@ function checkSettled(world: ReconcileHarness): void {
   );
 }
 
+const updateAfterNodeReturned: Event[] = [
+  { kind: 'create', service: 'web', replicas: 2, policy: 0 },
+  { kind: 'plan' },
+  { kind: 'down', node: 'n2' },
+  { kind: 'work' },
+  { kind: 'plan' },
+  { kind: 'image', service: 'web', number: 0 },
+  { kind: 'up', node: 'n2' },
+  { kind: 'plan' },
+];
+
 describe('reconcile with random events', () => {
   const histories = fc.array(event, { minLength: 5, maxLength: 60 });
 
@@ -278,7 +292,7 @@ describe('reconcile with random events', () => {
         world.advanceClock(24 * 3_600_000);
         assert.deepEqual(world.reconcile().transactions, [], 'nor when time passes');
       }),
-      { numRuns: 400 },
+      { numRuns: 400, examples: [[updateAfterNodeReturned, 0]] },
     );
   });
 

@@ -26,4 +26,16 @@ describe('a change that a user requests while managers of two versions work toge
     local.commit({ Operations: [{ Action: 'update', Cluster: { ID: 'c', FeatureLevel: 3 } }] });
     create({ SwapBytes: 5 })();
   });
+
+  it('is refused, naming the label, if the older ones would not act on it', () => {
+    const local = new LocalProposer();
+    local.commit({ Operations: [{ Action: 'create', Cluster: { ID: 'c' } }] }, 2);
+    for (const label of ['shoal.schedule', 'shoal.scale.max', 'shoal.canary.replicas', 'shoal.priority']) {
+      const Service = { ID: 's', Spec: { Labels: { [label]: '1' } } };
+      assert.throws(
+        () => prepareUserChange({ Operations: [{ Action: 'create', Service }] }, local.store),
+        new RegExp(`"${label}"\\]: not available before all managers run`),
+      );
+    }
+  });
 });

@@ -37,6 +37,72 @@ describe('the stall-tolerant clock', () => {
     );
   });
 
+  it('wakes the process once for all timers that are due at about the same time', async () => {
+    const real = new ManualClock();
+    const clock = new StallTolerantClock(real);
+    const calls: string[] = [];
+    const repeat = (name: string, delay_ms: number) => {
+      clock.after(delay_ms, () => {
+        calls.push(`${name} ${real.monotonic()}`);
+        repeat(name, delay_ms);
+      });
+    };
+    await real.advance(7);
+    repeat('a', 500);
+    await real.advance(300);
+    repeat('b', 496);
+    repeat('c', 1_000);
+    await real.advance(60_000 - 307);
+    assert.equal(real.waiting, 1);
+    calls.length = 0;
+    await real.advance(1_000);
+    assert.deepEqual(calls.sort(), ['a 60500', 'a 61000', 'b 60500', 'b 61000', 'c 60500']);
+  });
+
+  it('keeps timers that repeat together while it is late itself', async () => {
+    const real = new ManualClock();
+    const clock = new StallTolerantClock(real);
+    let calls = 0;
+    const repeat = () =>
+      clock.after(500, () => {
+        calls++;
+        repeat();
+      });
+    repeat();
+    repeat();
+    for (let tick = 0; tick < 20; tick++) {
+      await real.advance(400);
+      real.skip(200);
+      await real.advance(0);
+      assert.equal(real.waiting, 1);
+      await real.advance(400);
+    }
+    assert.equal(calls, 80);
+  });
+
+  it('calls the others nevertheless when one fails or is cancelled, also by one of them', async () => {
+    const real = new ManualClock();
+    const clock = new StallTolerantClock(real);
+    const calls: string[] = [];
+    const uncaught = new Promise((resolve) => {
+      const listeners = process.listeners('uncaughtException');
+      process.removeAllListeners('uncaughtException').once('uncaughtException', (error) => {
+        for (const listener of listeners) process.on('uncaughtException', listener);
+        resolve(error.message);
+      });
+    });
+    clock.after(1_000, () => {
+      cancel();
+      throw new Error('broken');
+    });
+    const cancel = clock.after(1_000, () => calls.push('cancelled'));
+    clock.after(1_000, () => calls.push('other'));
+    clock.after(1_500, () => calls.push('later'));
+    await real.advance(2_000);
+    assert.equal(await uncaught, 'broken');
+    assert.deepEqual(calls, ['other', 'later']);
+  });
+
   it('keeps a deadline from expiring with the first timer after a stall', async () => {
     const real = new ManualClock();
     const clock = new StallTolerantClock(real);

@@ -67,6 +67,7 @@ const world = items(
   ),
   service('a', 'db', '', task('t3', '10.0.0.4'), task('t4', '10.0.0.5', { Serving: false })),
   service('a', 'idle', ''),
+  service('a', 'new', '10.0.0.251', task('t7', '10.0.0.6', { Serving: false, Aliases: ['fresh'] })),
   service('b', 'far', '11.0.0.250', task('t5', '11.0.0.2'), task('t1', '11.0.0.3')),
   service('c', 'closed', '12.0.0.250', task('t6', '12.0.0.2')),
 );
@@ -91,6 +92,9 @@ describe('names on networks of the cluster', () => {
     assert.deepEqual(ask('tasks.web', 'A', '10.0.0.3', 'a', 1), ['10.0.0.3', '10.0.0.2']);
     assert.deepEqual(ask('tasks.www'), ['10.0.0.2', '10.0.0.3'], 'by what a compose file calls a service, too');
     assert.deepEqual(ask('db'), ['10.0.0.4'], 'a task that does not serve is not named');
+    assert.deepEqual([ask('new'), ask('fresh')], [['10.0.0.251'], ['10.0.0.251']]);
+    const itself = ['new', 'fresh', 'new.a-net', 'web'].map((name) => ask(name, 'A', '10.0.0.6'));
+    assert.deepEqual(itself, [['10.0.0.6'], ['10.0.0.6'], ['10.0.0.6'], ['10.0.0.250']], 'for its health check');
     assert.deepEqual(ask('web.1.t2'), ['10.0.0.3']);
     assert.deepEqual(ask('boss'), ['10.0.0.2']);
     assert.deepEqual(ask('t20000000000'), ['10.0.0.3']);

@@ -47,6 +47,7 @@ const route = (Endpoints: Route['Endpoints'], init: Partial<Route> = {}): Route 
   Sticky: false,
   KeepsHttpUntouched: false,
   HostIPs: [],
+  TakesBusyPort: false,
   ...init,
 });
 const ingress = (routes: Route[], init: Partial<IngressConfig> = {}): IngressConfig => ({

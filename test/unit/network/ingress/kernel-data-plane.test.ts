@@ -73,7 +73,7 @@ describe('the kernel data plane', () => {
       TunnelSubnets: [],
     };
     await kernel.apply({ peers: new Map([[self.ID, self]]), networks: new Map(), services: new Map() });
-    plane = new KernelDataPlane({ userSpace: base, kernel });
+    plane = new KernelDataPlane({ userSpace: base, kernel, ownRoutes: () => ['tcp/2377'] });
   });
   afterEach(() => plane.close());
 
@@ -88,6 +88,21 @@ describe('the kernel data plane', () => {
     await clock.advance(0);
     assert.match(machine.told.at(-1)!, /tcp \. 81 : goto pub_tcp_81/);
     assert.deepEqual(plane.drainingTasks(), ['b']);
+  });
+
+  it('replaces the program that has a port, if the service is to, while it has running tasks', async () => {
+    base.missing.add('tcp/81');
+    await plane.apply([{ ...web(81), TakesBusyPort: true }]);
+    assert.match(machine.told.at(-1)!, /tcp \. 81 : goto pub_tcp_81/);
+    await plane.apply([{ ...web(81), TakesBusyPort: true, Endpoints: [] }]);
+    assert.match(machine.told.at(-1)!, /delete element ip shoal ports \{ tcp \. 81/);
+  });
+
+  it('never takes a port that the node itself needs', async () => {
+    for (const id of ['tcp/81', 'tcp/2377']) base.missing.add(id);
+    await plane.apply([81, 2377].map((port) => ({ ...web(port), TakesBusyPort: true })));
+    assert.match(machine.told.at(-1)!, /tcp \. 81 : goto pub_tcp_81/);
+    assert.doesNotMatch(machine.told.at(-1)!, /pub_tcp_2377/);
   });
 
   it('lets other nodes reach tasks of a port that it does not publish itself', async () => {

@@ -80,7 +80,13 @@ describe('routes', () => {
       put(task('t2'), 'Task'),
       put(task('t1', { NodeID: 'n2' }), 'Task'),
     ]);
-    const asDocker = { UsesSourceNat: false, Sticky: false, KeepsHttpUntouched: false, HostIPs: [] };
+    const asDocker = {
+      UsesSourceNat: false,
+      Sticky: false,
+      KeepsHttpUntouched: false,
+      HostIPs: [],
+      TakesBusyPort: false,
+    };
     const address = { Host: '10.0.0.1', Port: 4001, ContainerAddress: '', LocalOnly: false };
     assert.deepEqual(publishedRoutes(objects), [
       {

@@ -249,7 +249,7 @@ describe('the user-space data plane with invalid input or overload', () => {
     const { failed } = await plane.apply([good()]);
     assert.equal(failed.length, 1);
     holder.end();
-    await clock.advance(5000);
+    await clock.advance(500);
     await until(() =>
       new TestClient(published).rest().then(
         () => true,

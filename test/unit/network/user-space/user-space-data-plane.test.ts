@@ -5,6 +5,8 @@ import { LibuvTransport } from '../../../../src/network/user-space/transport/lib
 import { SocketTransport } from '../../../../src/network/user-space/transport/socket-transport.js';
 import { UserSpaceDataPlane } from '../../../../src/network/user-space/user-space-data-plane.js';
 import { dataPlaneContract } from '../../../helpers/network/data-plane-contract.js';
+import { requestMetricsContract } from '../../../helpers/network/request-metrics-contract.js';
+import { trafficContract } from '../../../helpers/network/traffic-contract.js';
 
 const log = createLogger({ silent: true });
 
@@ -25,4 +27,15 @@ describe('the user-space plane', () => {
       () => new UserSpaceDataPlane({ log, clock: systemClock, idle_ms: 300, transport: new SocketTransport() }),
     );
   });
+});
+
+describe('traffic in user space', () => {
+  trafficContract(async () => {
+    const plane = new UserSpaceDataPlane({ log, clock: systemClock });
+    return { plane, sources: [plane] };
+  });
+});
+
+describe('metrics of requests in user space', () => {
+  requestMetricsContract(async (metrics) => new UserSpaceDataPlane({ log, clock: systemClock, metrics }));
 });

@@ -363,6 +363,8 @@ describe('the container of a task', () => {
     const { NetworkMode, PidMode, IpcMode } = HostConfig;
     assert.deepEqual([NetworkMode, PidMode, IpcMode], ['container:vpn.1.id', 'container:vpn.1.id', 'private']);
     assert.equal(NetworkingConfig, undefined);
+    const volumes = { OptionLabels: { 'shoal.volumes-from': 'service:app:ro' } };
+    assert.deepEqual(ofTask(volumes, { NamespaceContainer: 'app.1.id' }).HostConfig.VolumesFrom, ['app.1.id:ro']);
   });
 
   it('has the files of its secrets and configs in addition to its mounts', () => {

@@ -42,7 +42,7 @@ describe('unused images', () => {
       asked.push(names);
       return names.filter((name) => name !== needed);
     };
-    const unused = new UnusedImages({ store, copies, findUnused, clock, log });
+    const unused = new UnusedImages({ store, copies, findUnused, retention_ms: hour_ms, clock, log });
     await clock.advance(hour_ms);
     await waitUntil(() => asked.length === 1 && clock.waiting === 1, 'the first check ended');
     assert.deepEqual([...store.images.keys()], [copied, needed, rebuilt, pulled, plain, 'own']);

@@ -56,6 +56,41 @@ describe('drain reports between managers', () => {
     });
   });
 
+  it('go over a new stream to a manager that has become silent itself', async () => {
+    const heard: number[] = [];
+    const connections: number[] = [];
+    const [one, two] = await Promise.all(
+      ['one', 'two'].map(async (self) => {
+        const peers: { address: string; manager: ManagerPeers } = { address: '', manager: undefined as never };
+        peers.manager = peersOf(self, () => '', {
+          identityOf: () => ({
+            nodeID: self === 'one' ? 'two' : 'one',
+            role: 'manager',
+            clusterID: '',
+            validAtIndex: 0,
+          }),
+          connect: ({ address }) => {
+            connections.push(Number(address.split(':')[1]));
+            return serviceClient('ManagerPeers', address, grpc.credentials.createInsecure());
+          },
+          onProgress: (_nodeID, { revision }) => heard.push(revision),
+        });
+        peers.address = await serve(peers.manager);
+        return peers;
+      }),
+    );
+    one!.manager.setManagers([{ nodeID: 'two', address: two!.address }]);
+    two!.manager.setManagers([{ nodeID: 'one', address: one!.address }]);
+    one!.manager.broadcast({ revision: 1, tasksWithConnections: new Set() });
+    two!.manager.broadcast({ revision: 2, tasksWithConnections: new Set() });
+    await until('both reports', () => heard.length === 2);
+    one!.manager.expire(0);
+    await until('new streams of both', () => {
+      void clock.advance(1_000);
+      return connections.length === 4;
+    });
+  });
+
   it('carry the time of the leader, which the others use', async () => {
     let leads = false;
     let heard = 0;
@@ -86,18 +121,23 @@ describe('drain reports between managers', () => {
     assert.equal(time.now(), clock.now() + 5_000, 'what a message was on its way does not move it');
   });
 
-  /** Two managers, of which one tells the other. */
-  async function pair(hearing: Partial<ManagerPeersOptions>, telling: Partial<ManagerPeersOptions> = {}) {
-    const hearer = peersOf('hearer', () => '', hearing);
+  /** Resolves with the address. */
+  async function serve(peers: ManagerPeers): Promise<string> {
     const server = new grpc.Server();
     servers.push(server);
-    server.addService(serviceDefinition('ManagerPeers'), hearer.handlers());
+    server.addService(serviceDefinition('ManagerPeers'), peers.handlers());
     const port = await new Promise<number>((resolve, reject) => {
       server.bindAsync('127.0.0.1:0', grpc.ServerCredentials.createInsecure(), (error, bound) =>
         error ? reject(error) : resolve(bound),
       );
     });
-    const address = `127.0.0.1:${port}`;
+    return `127.0.0.1:${port}`;
+  }
+
+  /** Two managers, of which one tells the other. */
+  async function pair(hearing: Partial<ManagerPeersOptions>, telling: Partial<ManagerPeersOptions> = {}) {
+    const hearer = peersOf('hearer', () => '', hearing);
+    const address = await serve(hearer);
     const teller = peersOf('teller', () => address, telling);
     teller.setManagers([{ nodeID: 'hearer', address }]);
     return { teller, hearer };

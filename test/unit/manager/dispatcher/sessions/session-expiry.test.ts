@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { SessionExpiry } from '../../../../../src/manager/dispatcher/sessions/session-expiry.js';
+import { trackFormerAddress } from '../../../../../src/manager/membership/moved-manager.js';
 import { LocalProposer } from '../../../../helpers/local-proposer.js';
 
 describe('nodes that are marked down', () => {
@@ -18,6 +19,7 @@ describe('nodes that are marked down', () => {
     currentEpoch: () => undefined,
     isManagerGone: () => false,
     isManagerSilent: () => false,
+    knowsFormerAddress: () => false,
     ...over,
   });
   const lost = (expiry: SessionExpiry, store: ReturnType<typeof view>, when: ReturnType<typeof at>) =>
@@ -63,8 +65,30 @@ describe('nodes that are marked down', () => {
     const [expiry, store] = [new SessionExpiry(), view('former')];
     const restored = { leads: true, isManagerGone: () => true };
     assert.deepEqual(lost(expiry, store, at(0, restored)), []);
-    assert.deepEqual(lost(expiry, store, at(29_999, restored)), []);
-    assert.deepEqual(lost(expiry, store, at(30_000, restored)), ['n']);
+    assert.deepEqual(lost(expiry, store, at(19_999, restored)), []);
+    assert.deepEqual(lost(expiry, store, at(20_000, restored)), ['n']);
+  });
+
+  it('had time to find this manager, if their session was at its former address', () => {
+    const local = new LocalProposer();
+    const register = (ID: string) => {
+      local.commit({ Operations: [{ Action: 'create', Node: { ID } }] });
+      local.commit({
+        Operations: [{ Action: 'observe', Node: { ID, Status: { State: 'ready', SessionManager: 'me' } } }],
+      });
+    };
+    const manager = (Addr: string) => ({ ID: 'me', ManagerStatus: { Addr } });
+    local.commit({ Operations: [{ Action: 'create', Node: manager('192.0.2.1:2377') }] });
+    register('before');
+    const started = { knowsFormerAddress: trackFormerAddress(local.store, 'me') };
+    register('after');
+    const expiry = new SessionExpiry();
+    const lostAt = (now_ms: number) => lost(expiry, local.store, at(now_ms, started)).sort();
+    assert.deepEqual(lostAt(0), []);
+    assert.deepEqual(lostAt(3_000), ['after', 'before'], 'it has not moved');
+    local.commit({ Operations: [{ Action: 'update', ID: 'me', Node: manager('192.0.2.2:2377') }] });
+    assert.deepEqual(lostAt(19_999), ['after']);
+    assert.deepEqual(lostAt(20_000), ['after', 'before']);
   });
 
   it('include lost managers that served their own node, without delay', () => {

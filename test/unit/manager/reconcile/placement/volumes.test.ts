@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { giveUpVolumes } from '../../../../../src/manager/reconcile/placement/volumes.js';
+import { giveUpVolumes, volumesOfNode } from '../../../../../src/manager/reconcile/placement/volumes.js';
 import { oldestLevel } from '../../../../../src/model/feature-level.js';
 import type { MountInit, ServiceSpecInit } from '../../../../../src/model/types.js';
 import { ReconcileHarness } from '../../../../helpers/manager/reconcile-harness.js';
@@ -187,6 +187,16 @@ describe('a service with a local volume', () => {
 
   it('starts empty once its node was removed from the cluster', () => {
     const home = start('db');
+    cluster.create('agent', 0, mounting([volume('logs')], { Mode: { Global: {} } }));
+    cluster.settle();
+    const known = ['node1', 'node2', 'node3'].map((id): [string, unknown[]] => [
+      id,
+      [...volumesOfNode(cluster.store, id)],
+    ]);
+    assert.deepEqual(
+      known.filter(([, volumes]) => volumes.length > 0),
+      [[home, [['data', ['db']]]]],
+    );
     cluster.setNodeState(home, 'down');
     cluster.settle();
     cluster.removeNode(home);

@@ -61,6 +61,7 @@ const routeTo = (...nodes: number[]): Route => ({
   Sticky: false,
   KeepsHttpUntouched: false,
   HostIPs: [],
+  TakesBusyPort: false,
 });
 const network = (Subnet: string) =>
   complete('Network', {

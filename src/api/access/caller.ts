@@ -1,0 +1,38 @@
+import type { IncomingMessage } from 'node:http';
+import { TLSSocket } from 'node:tls';
+import type { AccessRole } from '../../model/access/roles.js';
+
+/** Who sent a request, and what they may do. */
+export interface Caller {
+  /** How the caller is known: `anonymous` on a TCP address that serves everyone, and before a login. */
+  kind: 'socket' | 'certificate' | 'token' | 'anonymous';
+  /** Of the token, the certificate's common name, or the address that an anonymous request came from; '' on the unix socket. */
+  name: string;
+  /** Undefined: may do only what needs no role. */
+  role: AccessRole | undefined;
+  /** The stacks that the caller is limited to, as a pattern; '' for the whole cluster. */
+  stack: string;
+  /** RFC 3339; '' if the caller's access does not end by itself. */
+  expires: string;
+  /** '' without a token. */
+  tokenID: string;
+}
+
+/** How the address protects itself at which a request came in. */
+export type AddressAccess = 'socket' | 'open' | 'token';
+
+/** Who is at the other end of a connection, by what the connection alone tells. */
+export function connectedCaller({ socket }: IncomingMessage, access: AddressAccess): Caller {
+  const limits = { role: access === 'token' ? undefined : ('admin' as const), stack: '', expires: '', tokenID: '' };
+  if (access === 'socket') return { kind: 'socket', name: '', ...limits };
+  if (socket instanceof TLSSocket && socket.authorized) {
+    const { CN } = socket.getPeerCertificate().subject ?? {};
+    return { kind: 'certificate', name: String(CN ?? ''), ...limits };
+  }
+  return { kind: 'anonymous', name: socket.remoteAddress ?? '', ...limits };
+}
+
+/** For logs. */
+export function describeCaller({ kind, name }: Pick<Caller, 'kind' | 'name'>): string {
+  return name === '' ? kind : `${kind} ${name}`;
+}

@@ -1,0 +1,128 @@
+import { isDeepStrictEqual } from 'node:util';
+import { matchesStack } from '../../model/access/roles.js';
+import { complete } from '../../model/encoding/codec.js';
+import { ShoalError } from '../../model/errors.js';
+import { namespaceService } from '../../model/service/container-options/shared-namespaces.js';
+import { dependenciesOf } from '../../model/service/depends-on.js';
+import { priorityLabel, priorityOf } from '../../model/service/placement-labels.js';
+import { stackLabel } from '../../model/service/stack-label.js';
+import type { Node, OperationInit, Service, ServiceSpec } from '../../model/types.js';
+import type { ObjectTypes, View } from '../../store/view.js';
+import type { Caller } from './caller.js';
+import { addedHostAccess } from './host-access.js';
+import { requireRole } from './permissions.js';
+
+/** What operators may create, update and remove. */
+const stackKinds = ['Service', 'Secret', 'Config', 'Network'] as const;
+type StackKind = (typeof stackKinds)[number];
+
+/** The stack of an object; '' without one. */
+export function stackOf({ Spec }: ObjectTypes[StackKind]): string {
+  return Spec?.Labels[stackLabel] ?? '';
+}
+
+/** Throws `forbidden` if the caller may not make a change to the replicated state. `view`: the state before, as it is. */
+export function authorizeChange(caller: Caller, view: View, operations: readonly OperationInit[]): void {
+  if (caller.role === 'admin') return;
+  requireRole(caller, 'operate', 'changing the swarm');
+  for (const operation of operations) if (operation.Action !== 'check') authorizeOperation(caller, view, operation);
+}
+
+function authorizeOperation(caller: Caller, view: View, operation: OperationInit): void {
+  if (operation.Node && operation.Action === 'update') {
+    authorizeNodeUpdate(caller, view, complete('Node', operation.Node));
+    return;
+  }
+  if (operation.VolumeLocation) {
+    // Of a service whose tasks wait for data that is given up.
+    const owner = view.byName('Service', operation.VolumeLocation.ServiceName ?? '');
+    if (owner !== undefined) requireStack(caller, 'Service', owner);
+    return;
+  }
+  const kind = stackKinds.find((one) => operation[one] || operation.Kind === one);
+  if (kind === undefined) {
+    requireRole(caller, 'admin', 'this change');
+    return;
+  }
+  const given = operation[kind];
+  const after = given && complete(kind, given);
+  const before = view.get(kind, after?.ID || operation.ID || '');
+  for (const object of [before, after]) if (object) requireStack(caller, kind, object);
+  if (operation.Service) authorizeService(caller, view, (before as Service | undefined)?.Spec, after as Service);
+}
+
+function requireStack({ name, stack }: Caller, kind: StackKind, object: ObjectTypes[StackKind]): void {
+  const actual = stackOf(object);
+  if (stack === '' || matchesStack(stack, actual)) return;
+  throw new ShoalError(
+    'forbidden',
+    `the access token ${name} is limited to the stacks ${stack}: a ${kind.toLowerCase()} needs the label ${stackLabel} with one of them, not ${JSON.stringify(actual)}`,
+  );
+}
+
+function authorizeNodeUpdate(caller: Caller, view: View, after: Node): void {
+  const before = view.get('Node', after.ID)?.Spec;
+  const Availability = after.Spec?.Availability ?? '';
+  if (isDeepStrictEqual({ ...before, Availability }, { ...after.Spec, Availability })) return;
+  requireRole(caller, 'admin', 'changing more of a node than its availability');
+}
+
+function authorizeService(caller: Caller, view: View, before: ServiceSpec | null | undefined, { Spec }: Service): void {
+  if (Spec === null) return;
+  const added = addedHostAccess(before, Spec);
+  if (added !== undefined)
+    requireRole(caller, 'admin', `adding ${added} to a service, which reaches the node that it runs on,`);
+  if (caller.stack === '') return;
+  if (priorityOf(Spec) > Math.max(0, priorityOf(before)))
+    requireRole(caller, 'admin', `raising ${priorityLabel} above 0, which can stop tasks of other stacks,`);
+  const volumes = new Set(before ? foreignVolumesOf(before) : []);
+  const volume = foreignVolumesOf(Spec).find((one) => !volumes.has(one));
+  if (volume !== undefined) requireOwnName(Spec, `the volume ${volume}`, volume);
+  requireOwnNamespaces(caller, view, before, Spec);
+  if (!before) requireUnclaimedName(caller, view, Spec.Name);
+}
+
+/** What does not exist yet belongs to the stack whose name it begins with. */
+function requireOwnName({ Labels }: ServiceSpec, what: string, name: string): void {
+  const prefix = `${Labels[stackLabel]}_`;
+  if (name.startsWith(prefix)) return;
+  throw new ShoalError('forbidden', `${what} is none of the stack: its name must begin with ${JSON.stringify(prefix)}`);
+}
+
+/** Tasks may share namespaces and volumes with services of the caller's stacks only, also with those that are created later. */
+function requireOwnNamespaces(
+  caller: Caller,
+  view: View,
+  before: ServiceSpec | null | undefined,
+  after: ServiceSpec,
+): void {
+  for (const [label, value] of Object.entries(after.Labels)) {
+    const name = namespaceService({ [label]: value });
+    if (name === undefined || before?.Labels[label] === value) continue;
+    const owner = view.byName('Service', name);
+    if (owner !== undefined) requireStack(caller, 'Service', owner);
+    else requireOwnName(after, `the service ${name}`, name);
+  }
+}
+
+/** Whoever creates a service that others wait for, or share namespaces with, gets access to their tasks. */
+function requireUnclaimedName({ name: token, stack }: Caller, view: View, name: string): void {
+  for (const service of view.list('Service')) {
+    const labels = service.Spec?.Labels ?? {};
+    const isNamed =
+      namespaceService(labels) === name || dependenciesOf(labels).some((dependency) => dependency.service === name);
+    if (!isNamed || matchesStack(stack, stackOf(service))) continue;
+    throw new ShoalError(
+      'forbidden',
+      `the access token ${token} is limited to the stacks ${stack}, and a service of another stack depends on the name ${name}`,
+    );
+  }
+}
+
+/** Volumes whose names are not those that the service's stack gives: they may have the data of others. */
+function foreignVolumesOf({ TaskTemplate, Labels }: ServiceSpec): string[] {
+  const volumes = (TaskTemplate?.ContainerSpec?.Mounts ?? []).filter(({ Type }) => Type === 'volume');
+  return volumes
+    .map(({ Source }) => Source)
+    .filter((source) => source !== '' && !source.startsWith(`${Labels[stackLabel]}_`));
+}

@@ -1,0 +1,89 @@
+import { concealArguments, concealPair, concealValue } from '../../model/access/secret-text.js';
+import type {
+  Config,
+  ContainerSpec,
+  Network,
+  Secret,
+  Service,
+  ServiceSpec,
+  Task,
+  TaskSpec,
+} from '../../model/types.js';
+import type { ObjectKind, ObjectTypes } from '../../store/view.js';
+
+// Specifications often have secrets where none belong: in the environment, in arguments and in labels. Who may only look gets them covered. Who may
+// change a service needs them, since an update sends the whole specification.
+
+function concealMap(values: Readonly<Record<string, string>>): Record<string, string> {
+  return Object.fromEntries(Object.entries(values).map(([name, value]) => [name, concealValue(name, value)]));
+}
+
+function concealContainer(container: ContainerSpec): ContainerSpec {
+  return {
+    ...container,
+    Env: container.Env.map(concealPair),
+    Command: concealArguments(container.Command),
+    Args: concealArguments(container.Args),
+    Labels: concealMap(container.Labels),
+    OptionLabels: concealMap(container.OptionLabels),
+    Healthcheck: container.Healthcheck && {
+      ...container.Healthcheck,
+      Test: concealArguments(container.Healthcheck.Test),
+    },
+    Mounts: container.Mounts.map((mount) => {
+      const driver = mount.VolumeOptions?.DriverConfig;
+      if (!driver) return mount;
+      // As of mount(8): `o=username=web,password=…`.
+      const Options = Object.fromEntries(
+        Object.entries(driver.Options).map(([name, value]) => [name, value.split(',').map(concealPair).join(',')]),
+      );
+      return { ...mount, VolumeOptions: { ...mount.VolumeOptions!, DriverConfig: { ...driver, Options } } };
+    }),
+  };
+}
+
+/** Specs are immutable and shared by the tasks of a service. */
+const concealedSpecs = new WeakMap<TaskSpec, TaskSpec>();
+
+function concealTaskSpec(spec: TaskSpec | null): TaskSpec | null {
+  if (spec === null) return null;
+  let concealed = concealedSpecs.get(spec);
+  if (concealed === undefined) {
+    const { ContainerSpec, LogDriver } = spec;
+    concealed = {
+      ...spec,
+      ContainerSpec: ContainerSpec && concealContainer(ContainerSpec),
+      LogDriver: LogDriver && { ...LogDriver, Options: concealMap(LogDriver.Options) },
+    };
+    concealedSpecs.set(spec, concealed);
+  }
+  return concealed;
+}
+
+function concealServiceSpec(spec: ServiceSpec | null): ServiceSpec | null {
+  return spec && { ...spec, Labels: concealMap(spec.Labels), TaskTemplate: concealTaskSpec(spec.TaskTemplate) };
+}
+
+/** The object without what looks like a secret in it. A config has no content then: often it is a file with passwords. */
+export function concealSecrets<K extends ObjectKind>(kind: K, object: ObjectTypes[K]): ObjectTypes[K];
+export function concealSecrets(kind: ObjectKind, object: ObjectTypes[ObjectKind]): ObjectTypes[ObjectKind] {
+  if (kind === 'Task') {
+    const task = object as Task;
+    const [Labels, ServiceLabels] = [concealMap(task.Labels), concealMap(task.ServiceLabels)];
+    return { ...task, Labels, ServiceLabels, Spec: concealTaskSpec(task.Spec) };
+  }
+  if (kind === 'Service') {
+    const service = object as Service;
+    const [Spec, PreviousSpec] = [concealServiceSpec(service.Spec), concealServiceSpec(service.PreviousSpec)];
+    return { ...service, Spec, PreviousSpec };
+  }
+  if (kind === 'Config') {
+    const { Spec } = object as Config;
+    return { ...object, Spec: Spec && { ...Spec, Labels: concealMap(Spec.Labels), Data: Buffer.alloc(0) } } as Config;
+  }
+  if (kind === 'Secret' || kind === 'Network') {
+    const { Spec } = object as Secret | Network;
+    return { ...object, Spec: Spec && { ...Spec, Labels: concealMap(Spec.Labels) } } as Secret | Network;
+  }
+  return object;
+}

@@ -1,0 +1,99 @@
+import { isDeepStrictEqual } from 'node:util';
+import { comparableTaskSpec } from '../../model/service/comparable-spec.js';
+import { containerOptionOf } from '../../model/service/container-options/container-options.js';
+import { parseSecurityOptions } from '../../model/service/container-options/security-options.js';
+import { busyPortLabel, takesBusyPorts } from '../../model/service/shoal-labels.js';
+import type { Mount, ServiceSpec } from '../../model/types.js';
+
+/** Something of a service that could take over its node. */
+interface HostAccess {
+  name: string;
+  /** All that decides how far it reaches. */
+  extent: unknown;
+}
+
+/** What a service would get of its node that it did not have before; undefined if that is nothing. */
+export function addedHostAccess(before: ServiceSpec | null | undefined, after: ServiceSpec): string | undefined {
+  const known = before ? hostAccessOf(before) : [];
+  return hostAccessOf(after).find((one) => !known.some((other) => isDeepStrictEqual(one, other)))?.name;
+}
+
+function hostAccessOf(spec: ServiceSpec): HostAccess[] {
+  const { TaskTemplate, Networks, Labels } = spec;
+  const container = TaskTemplate?.ContainerSpec;
+  const attached = [...(TaskTemplate?.Networks ?? []), ...Networks].some(({ Target }) => Target === 'host');
+  return [
+    ...mountsOf(spec),
+    ...privilegesOf(spec),
+    ...(container?.CapabilityAdd ?? []).map((capability) => whole(`the capability ${capability}`)),
+    ...(attached ? [whole('the network host')] : []),
+    ...Object.entries(Labels)
+      .filter(([label, value]) => reachesNode(label, value))
+      .map(([label, value]) => whole(`${label}=${value}`)),
+    ...takenPortsOf(spec),
+  ];
+}
+
+const whole = (name: string): HostAccess => ({ name, extent: undefined });
+
+/** Clients may leave defaults out: without them, an unchanged mount is the same one. */
+function comparableContainer({ TaskTemplate }: ServiceSpec): {
+  Mounts?: object[];
+  Privileges?: Record<string, object>;
+} {
+  return (TaskTemplate && comparableTaskSpec(TaskTemplate).ContainerSpec) ?? {};
+}
+
+function mountsOf(spec: ServiceSpec): HostAccess[] {
+  const mounts = spec.TaskTemplate?.ContainerSpec?.Mounts ?? [];
+  if (!mounts.some(mountsHost)) return [];
+  const { Mounts = [] } = comparableContainer(spec);
+  return mounts.flatMap((mount, at) => {
+    if (!mountsHost(mount)) return [];
+    // A template can make a path of the service's labels.
+    const labels = /\{\{.*Labels/s.test(JSON.stringify(mount)) ? spec.Labels : undefined;
+    return [{ name: `the ${mount.Type} mount of ${mount.Source}`, extent: { mount: Mounts[at], labels } }];
+  });
+}
+
+/** Options of a volume can name any folder or disk of the node. */
+function mountsHost({ Type, VolumeOptions }: Mount): boolean {
+  if (Type === 'tmpfs') return false;
+  return Type !== 'volume' || Object.keys(VolumeOptions?.DriverConfig?.Options ?? {}).length > 0;
+}
+
+function privilegesOf(spec: ServiceSpec): HostAccess[] {
+  const { Seccomp, AppArmor, SELinuxContext } = spec.TaskTemplate?.ContainerSpec?.Privileges ?? {};
+  const extents = comparableContainer(spec).Privileges ?? {};
+  return [
+    ...(Seccomp?.Mode && Seccomp.Mode !== 'default'
+      ? [{ name: `the seccomp profile ${Seccomp.Mode}`, extent: extents.Seccomp }]
+      : []),
+    ...(AppArmor?.Mode && AppArmor.Mode !== 'default'
+      ? [{ name: `the AppArmor profile ${AppArmor.Mode}`, extent: extents.AppArmor }]
+      : []),
+    ...(extents.SELinuxContext && SELinuxContext
+      ? [{ name: 'another SELinux context', extent: extents.SELinuxContext }]
+      : []),
+  ];
+}
+
+/** Labels that nodes need not allow, as a service's own fields can do the same, and those that nodes must allow. */
+function reachesNode(label: string, value: string): boolean {
+  if (label === 'shoal.volumes.selinux') return true; // changes the labels of the node's files
+  if (label === 'shoal.security-opt') return parseSecurityOptions(value).some((one) => !isRestriction.test(one));
+  return containerOptionOf(label)?.isPrivileged(value) ?? false;
+}
+
+const isRestriction = /^(?:no-new-privileges|seccomp=builtin$)/;
+
+/** Published ports that are taken from other programs of the nodes. */
+function takenPortsOf({ Labels, EndpointSpec }: ServiceSpec): HostAccess[] {
+  if (!takesBusyPorts(Labels)) return [];
+  const name = `${busyPortLabel}=take`;
+  const ports = (EndpointSpec?.Ports ?? []).map(({ PublishedPort, Protocol, HostIPs }) => ({
+    name: `${name} for port ${PublishedPort}/${Protocol}`,
+    extent: HostIPs,
+  }));
+  return [whole(name), ...ports];
+}

@@ -1,0 +1,91 @@
+import type { Logger } from 'winston';
+import type { Actor, OperationInit } from '../../model/types.js';
+import type { View } from '../../store/view.js';
+import type { Backend, ManagerBackend } from '../backend.js';
+import { type Caller, describeCaller } from './caller.js';
+import { authorizeChange } from './change-rules.js';
+import { VisibleView } from './visible-view.js';
+
+/** The backend as a caller may use it: what they see of the cluster, and what they may change. Changes are recorded with who made them. */
+export function restrictBackend(backend: Backend, caller: Caller, log: Logger): Backend {
+  let known: ManagerBackend | undefined;
+  let restricted: ManagerBackend | undefined;
+  const manager = () => {
+    const current = backend.manager();
+    if (current !== known) {
+      known = current;
+      restricted = current && restrictManager(current, caller, log, backend.local().nodeID);
+    }
+    return restricted;
+  };
+  return new Proxy(backend, {
+    get(target, name) {
+      if (name === 'manager') return manager;
+      const value: unknown = Reflect.get(target, name, target);
+      return typeof value === 'function' ? value.bind(target) : value;
+    },
+  });
+}
+
+function restrictManager(manager: ManagerBackend, caller: Caller, log: Logger, nodeID: string): ManagerBackend {
+  const isFree = caller.role === 'admin';
+  const show = (view: ManagerBackend['view']) => (isFree ? view : new VisibleView(view, caller));
+  const actor = (): Actor => {
+    const hostname = manager.view.get('Node', nodeID)?.Description?.Hostname;
+    return { Kind: caller.kind, Name: caller.kind === 'socket' ? hostname || nodeID : caller.name };
+  };
+  const record = (change: string) => log.info('changed through the API', { by: describeCaller(caller), change });
+  const requireAdmin = () => authorizeChange(caller, manager.view, [{ Action: 'update', Kind: 'Cluster' }]);
+  return {
+    read: async () => show(await manager.read()),
+    get view() {
+      return show(manager.view);
+    },
+    watch(call) {
+      if (isFree) return manager.watch(call);
+      const visible = new VisibleView(manager.view, caller);
+      return manager.watch((commit) => {
+        const shown = visible.commit(commit);
+        if (shown !== undefined) call(shown);
+      });
+    },
+    async propose(transaction, term) {
+      const { Operations = [] } = transaction;
+      authorizeChange(caller, manager.view, Operations);
+      const change = describeChange(Operations, manager.view); // before: what is removed has its name only now
+      const result = await manager.propose({ ...transaction, Actor: actor() }, term);
+      record(change);
+      return result;
+    },
+    managers: () => manager.managers(),
+    connectEngineOf: (node) => manager.connectEngineOf(node),
+    openUsageOf: (node) => manager.openUsageOf(node),
+    checkRoleChange: (node, role) => manager.checkRoleChange(node, role),
+    async removeNode(node, force) {
+      requireAdmin();
+      await manager.removeNode(node, force, actor());
+      record(`remove node ${node.Description?.Hostname ?? node.ID}`);
+    },
+    async updateSwarm(change) {
+      requireAdmin();
+      await manager.updateSwarm({ ...change, actor: actor() });
+      record('update swarm');
+    },
+  };
+}
+
+const namedKinds = ['Service', 'Node', 'Secret', 'Config', 'Network', 'AccessToken'] as const;
+
+/** Such as `update service web`. `view`: the state before. */
+function describeChange(operations: readonly OperationInit[], view: View): string {
+  const texts = operations.flatMap((operation) => {
+    if (operation.Action === 'check') return [];
+    const kind = namedKinds.find((one) => operation[one] || operation.Kind === one);
+    const id = operation.ID || (kind && operation[kind]?.ID) || '';
+    const known = kind && view.get(kind, id);
+    const hostname = known && 'Description' in known ? known.Description?.Hostname : '';
+    const name = (kind && operation[kind]?.Spec?.Name) || known?.Spec?.Name || hostname || id;
+    return [`${operation.Action} ${(kind ?? operation.Kind ?? 'object').toLowerCase()} ${name}`];
+  });
+  return texts.join(', ');
+}

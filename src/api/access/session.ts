@@ -1,0 +1,36 @@
+import { ShoalError } from '../../model/errors.js';
+import { JSONBody, readJSON } from '../http/request-body.js';
+import type { Api, RequestContext } from '../http/request-context.js';
+import { sendEmpty, sendJSON } from '../http/response.js';
+import type { Route } from '../http/router.js';
+import type { Caller } from './caller.js';
+import { requireRole } from './permissions.js';
+
+/** By these the dashboard's page knows who uses it, and logs in and out. */
+export const sessionRoutes: readonly Route[] = [
+  { method: 'GET', pattern: '/shoal/session', handle: current },
+  { method: 'POST', pattern: '/shoal/session', handle: logIn },
+  { method: 'DELETE', pattern: '/shoal/session', handle: logOut },
+];
+
+async function current(_api: Api, context: RequestContext): Promise<void> {
+  requireRole(context.caller, 'view', 'the dashboard');
+  sendJSON(context, 200, toSessionJSON(context.caller));
+}
+
+const toSessionJSON = ({ role, stack, name, expires }: Caller) => ({ role, stack, name, expires });
+
+async function logIn(api: Api, context: RequestContext): Promise<void> {
+  const token = new JSONBody(await readJSON(api, context)).string('token');
+  if (context.caller.kind !== 'token' && context.caller.role !== undefined) {
+    throw new ShoalError('failed-precondition', 'this address needs no login: whoever reaches it has all rights');
+  }
+  const { caller, cookie } = await api.access.openSession(token.trim(), context.request);
+  context.response.setHeader('Set-Cookie', cookie);
+  sendJSON(context, 200, toSessionJSON(caller));
+}
+
+async function logOut(api: Api, context: RequestContext): Promise<void> {
+  context.response.setHeader('Set-Cookie', api.access.closeSession(context.request));
+  sendEmpty(context, 204);
+}

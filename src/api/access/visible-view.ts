@@ -1,0 +1,120 @@
+import type { ClusterEvent } from '../../manager/event-store/cluster-events.js';
+import { matchesStack } from '../../model/access/roles.js';
+import { ShoalError } from '../../model/errors.js';
+import { stackLabel } from '../../model/service/stack-label.js';
+import type { Task } from '../../model/types.js';
+import type { Change, Commit, NamedKind, ObjectKind, ObjectTypes, View } from '../../store/view.js';
+import type { Caller } from './caller.js';
+import { stackOf } from './change-rules.js';
+import { concealSecrets } from './conceal.js';
+
+/** The same for events, by the object that they are about. */
+export function isVisibleEvent({ stack }: Pick<Caller, 'stack'>, event: ClusterEvent): boolean {
+  if (stack === '' || event.Type === 'node') return true;
+  return (event.Type === 'network' && event.stack === '') || matchesStack(stack, event.stack ?? '');
+}
+
+/**
+ * What a caller may see of the cluster's state. For one who is limited to stacks, services, tasks, secrets and configs of others do not exist, and neither
+ * do their networks; those of no stack are for all. Who may only look gets what looks like a secret covered.
+ */
+export class VisibleView implements View {
+  constructor(
+    readonly all: View,
+    readonly caller: Pick<Caller, 'role' | 'stack'>,
+  ) {}
+
+  get index(): number {
+    return this.all.index;
+  }
+
+  get<K extends ObjectKind>(kind: K, id: string): ObjectTypes[K] | undefined {
+    return this.show(kind, this.all.get(kind, id));
+  }
+
+  byName<K extends NamedKind>(kind: K, name: string): ObjectTypes[K] | undefined {
+    return this.show(kind, this.all.byName(kind, name));
+  }
+
+  *list<K extends ObjectKind>(kind: K): Iterable<ObjectTypes[K]> {
+    yield* this.showAll(kind, this.all.list(kind));
+  }
+
+  count(kind: ObjectKind): number {
+    if (this.caller.stack === '' && kind !== 'AccessToken') return this.all.count(kind);
+    let count = 0;
+    for (const object of this.all.list(kind)) if (this.isVisible(kind, object)) count += 1;
+    return count;
+  }
+
+  tasksOfService(serviceID: string): Iterable<Task> {
+    return this.showAll('Task', this.all.tasksOfService(serviceID));
+  }
+
+  tasksOfNode(nodeID: string): Iterable<Task> {
+    return this.showAll('Task', this.all.tasksOfNode(nodeID));
+  }
+
+  cluster() {
+    return this.all.cluster();
+  }
+
+  /** The part of a commit that is visible; undefined if that is nothing. */
+  commit(commit: Commit): Commit | undefined {
+    const changes = commit.changes.flatMap((change): Change[] => {
+      const before = this.show(change.kind, change.before);
+      const after = this.show(change.kind, change.after);
+      return before === undefined && after === undefined
+        ? []
+        : [{ kind: change.kind, id: change.id, before, after } as Change];
+    });
+    return changes.length === 0 ? undefined : { ...commit, changes };
+  }
+
+  private *showAll<K extends ObjectKind>(kind: K, objects: Iterable<ObjectTypes[K]>): Iterable<ObjectTypes[K]> {
+    for (const object of objects) {
+      const shown = this.show(kind, object);
+      if (shown !== undefined) yield shown;
+    }
+  }
+
+  private show<K extends ObjectKind>(kind: K, object: ObjectTypes[K] | undefined): ObjectTypes[K] | undefined {
+    if (object === undefined || !this.isVisible(kind, object)) return undefined;
+    return this.caller.role === 'view' ? concealSecrets(kind, object) : object;
+  }
+
+  private isVisible(kind: ObjectKind, object: ObjectTypes[ObjectKind]): boolean {
+    if (kind === 'AccessToken') return false;
+    const { stack } = this.caller;
+    if (stack === '' || kind === 'Node' || kind === 'Cluster' || kind === 'VolumeLocation') return true;
+    if (kind === 'Task') return matchesStack(stack, this.stackOfTask(object as Task));
+    const actual = stackOf(object as ObjectTypes['Service']);
+    return (kind === 'Network' && actual === '') || matchesStack(stack, actual);
+  }
+
+  /** Its service may be removed already. */
+  private stackOfTask({ ServiceID, Spec }: Task): string {
+    const service = this.all.get('Service', ServiceID);
+    return service === undefined ? (Spec?.ContainerSpec?.Labels[stackLabel] ?? '') : stackOf(service);
+  }
+}
+
+/**
+ * The whole state behind a caller's view, for choosing and checking what must be unique in the cluster, such as subnets. What it has of other stacks must
+ * not reach the caller.
+ */
+export function wholeView(view: View): View {
+  return view instanceof VisibleView ? view.all : view;
+}
+
+/** The store's error on a rejected change, without the names of services and networks that the caller does not see. */
+export function withoutHiddenNames(view: View, error: unknown): unknown {
+  if (!(error instanceof ShoalError && view instanceof VisibleView) || view.caller.stack === '') return error;
+  const message = error.message
+    .replace(/ by service '[^']*' \((\w+)\)/, (text, id) => (view.get('Service', id) ? text : ' by another stack'))
+    .replace(/ of network (\S+)$/, (text, name) => (view.byName('Network', name) ? text : ' of another stack'))
+    .replace(/ by the following services?: (.+)$/, (text, names: string) =>
+      names.split(', ').every((name) => view.byName('Service', name)) ? text : ' by services of other stacks',
+    );
+  return new ShoalError(error.code, message);
+}

@@ -1,0 +1,167 @@
+import type { ClusterEvent } from '../../manager/event-store/cluster-events.js';
+
+// What the dashboard shows of the cluster, and the stream in which a page gets it: one JSON object a line, first everything, then what changes.
+// Fields that would be empty are left out of rows.
+
+export interface NodeRow {
+  id: string;
+  name: string;
+  role: 'manager' | 'worker';
+  /** active | pause | drain */
+  availability: string;
+  /** unknown | down | ready | disconnected */
+  state: string;
+  /** Why it is in that state. */
+  message?: string;
+  address?: string;
+  cpus: number;
+  memory_bytes: number;
+  /** Versions of Docker Engine and of Shoal. */
+  engine?: string;
+  version?: string;
+  platform?: string;
+  labels?: Record<string, string>;
+  /** RFC 3339 */
+  certificateEnd?: string;
+}
+
+export interface PortRow {
+  protocol: string;
+  target: number;
+  published: number;
+  isHostMode: boolean;
+}
+
+export interface ServiceRow {
+  id: string;
+  /** Of the service's object: what an update must name. */
+  version: number;
+  name: string;
+  stack?: string;
+  image: string;
+  mode: 'replicated' | 'global' | 'replicated-job' | 'global-job';
+  /** Tasks that it is to have; of a job, those that are to complete. Not set for one task on each node. */
+  replicas?: number;
+  /** Of a job: its current run. Tasks of earlier runs have another one. */
+  iteration?: number;
+  /** RFC 3339: when a service with a schedule runs next. */
+  nextRun?: string;
+  ports?: readonly PortRow[];
+  /** Ids. */
+  networks?: readonly string[];
+  secrets?: readonly string[];
+  configs?: readonly string[];
+  /** What each task reserves. */
+  reservedCPUs?: number;
+  reservedMemory_bytes?: number;
+  update?: { state: string; message?: string; startedAt?: string };
+  /** While they hold up the update. `share`: percentage of new connections. */
+  canaries?: { state: string; tasks: readonly string[]; share: number; result: string } | undefined;
+  /** Changes with what its tasks are made from: those of an earlier version have another one. */
+  specVersion?: number;
+  /** How long updates watch a new task, if the service says so. */
+  monitor_ms?: number;
+  createdAt: string;
+  updatedAt: string;
+}
+
+export interface TaskRow {
+  id: string;
+  /** Id; '' for a container of `docker run` on an overlay network. */
+  service: string;
+  /** 0 in a service with one task on each node. */
+  slot?: number;
+  /** Id; not set while no node has the task. */
+  node?: string;
+  state: string;
+  desired: string;
+  /** RFC 3339: when the state last changed. */
+  since: string;
+  image?: string;
+  error?: string;
+  exitCode?: number;
+  /** It leaves its node, or has left it, for one with fewer tasks. */
+  isMoved?: true | undefined;
+  /** The service with a higher priority that it made room for. */
+  preemptedBy?: string | undefined;
+  /** Of a job: the run that it belongs to. */
+  iteration?: number;
+  /** Its service's when it was created. */
+  specVersion?: number;
+}
+
+export interface NetworkRow {
+  id: string;
+  name: string;
+  stack?: string;
+  subnets: readonly string[];
+  isEncrypted?: boolean;
+  isAttachable?: boolean;
+  isInternal?: boolean;
+  createdAt: string;
+}
+
+/** A secret or a config, without its value. */
+export interface StoredFileRow {
+  id: string;
+  name: string;
+  stack?: string;
+  createdAt: string;
+  labels?: Record<string, string>;
+}
+
+export interface LiveRows {
+  nodes: NodeRow;
+  services: ServiceRow;
+  tasks: TaskRow;
+  networks: NetworkRow;
+  secrets: StoredFileRow;
+  configs: StoredFileRow;
+}
+export type LiveTable = keyof LiveRows;
+
+/** What concerns the cluster as a whole, as the manager sees it that sends the stream. */
+export interface ClusterStatus {
+  id: string;
+  /** Of Shoal, on this manager. */
+  version: string;
+  /** Node id of this manager. */
+  manager: string;
+  managers: readonly { id: string; isLeader: boolean; isReachable: boolean }[];
+  /** RFC 3339 */
+  rootCertificateEnd?: string;
+  /** This manager's scheduled backups, if it makes any; `time` is '' before the first. */
+  backup?: { time: string; failure: string };
+  /** How many tasks a slot keeps, with the present one; negative: all. */
+  taskHistory?: number;
+}
+
+/** One line of the stream. */
+export type LiveUpdate = {
+  /** The first line; what the page had before is outdated. */
+  isStart?: true;
+  /** Everything was sent: from now on lines are changes. */
+  isComplete?: true;
+  cluster?: ClusterStatus;
+  /** New ones, oldest first. */
+  events?: readonly ClusterEvent[];
+} & {
+  /** Changed rows by id; null for a removed one. */
+  [table in LiveTable]?: Readonly<Record<string, LiveRows[table] | null>>;
+};
+
+/** An empty line at least this often shows that the manager is there. */
+export const heartbeat_ms = 5_000;
+
+export interface LoadRow {
+  /** Processors that were busy on average: 1.5 are one and a half. */
+  cpus: number;
+  /** In use, without what the kernel can drop. */
+  memory_bytes: number;
+}
+
+/** One line of the stream of loads: by the ids of nodes and tasks. What is missing is not known. */
+export interface LoadUpdate {
+  nodes: Readonly<Record<string, LoadRow>>;
+  tasks: Readonly<Record<string, LoadRow>>;
+}

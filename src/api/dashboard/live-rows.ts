@@ -1,0 +1,183 @@
+import { isBeingMoved } from '../../manager/reconcile/placement/rebalancing.js';
+import { awaitsFirstRun } from '../../manager/reconcile/slots/scheduled-runs.js';
+import { shoalVersionOf } from '../../model/feature-level.js';
+import { isEncrypted } from '../../model/network/encrypted-networks.js';
+import { nodeDisplayName } from '../../model/node/node-names.js';
+import { describeCanaryRequests, openCanariesOf } from '../../model/service/canaries/canary-status.js';
+import { scheduleOf } from '../../model/service/schedule/schedule.js';
+import { isJob, serviceMode } from '../../model/service/service-mode.js';
+import { stackLabel } from '../../model/service/stack-label.js';
+import { isFinal } from '../../model/task/task-states.js';
+import type { Config, Network, Node, Secret, Service, Task } from '../../model/types.js';
+import type { ObjectKind, ObjectTypes } from '../../store/view.js';
+import type { LiveRows, LiveTable, NetworkRow, NodeRow, ServiceRow, StoredFileRow, TaskRow } from './live-data.js';
+
+const nano = 1e9;
+
+/** Which table of the page shows which objects, and how. */
+export const liveTables: { readonly [K in ObjectKind]?: LiveTable } = {
+  Node: 'nodes',
+  Service: 'services',
+  Task: 'tasks',
+  Network: 'networks',
+  Secret: 'secrets',
+  Config: 'configs',
+};
+
+export function liveRow<K extends ObjectKind>(kind: K, object: ObjectTypes[K]): LiveRows[LiveTable] {
+  switch (kind) {
+    case 'Node':
+      return nodeRow(object as Node);
+    case 'Service':
+      return serviceRow(object as Service);
+    case 'Task':
+      return taskRow(object as Task);
+    case 'Network':
+      return networkRow(object as Network);
+    default:
+      return storedFileRow(object as Secret | Config);
+  }
+}
+
+function nodeRow(node: Node): NodeRow {
+  const { Spec, Status, Description } = node;
+  const { Architecture = '', OS = '' } = Description?.Platform ?? {};
+  return {
+    id: node.ID,
+    name: Spec?.Name || nodeDisplayName(node),
+    role: Spec?.Role === 'manager' ? 'manager' : 'worker',
+    availability: Spec?.Availability || 'active',
+    state: Status?.State || 'unknown',
+    message: optional(Status?.Message),
+    address: optional(Status?.Addr),
+    cpus: (Description?.Resources?.NanoCPUs ?? 0) / nano,
+    memory_bytes: Description?.Resources?.MemoryBytes ?? 0,
+    engine: optional(Description?.Engine?.EngineVersion),
+    version: optional(shoalVersionOf(node)),
+    platform: optional([OS, Architecture].filter(Boolean).join('/')),
+    labels: optionalLabels(Spec?.Labels),
+    certificateEnd: optional(node.CertificateExpiry),
+  };
+}
+
+function serviceRow(service: Service): ServiceRow {
+  const { Spec, UpdateStatus: update } = service;
+  const template = Spec?.TaskTemplate;
+  const container = template?.ContainerSpec;
+  const { Replicated, ReplicatedJob } = Spec?.Mode ?? {};
+  const reserved = template?.Resources?.Reservations;
+  const networks = [...(template?.Networks ?? []), ...(Spec?.Networks ?? [])].map(({ Target }) => Target);
+  const mode = serviceMode(Spec?.Mode);
+  const canaries = openCanariesOf(service);
+  return {
+    id: service.ID,
+    version: service.Version?.Index ?? 0,
+    name: Spec?.Name ?? '',
+    stack: optional(Spec?.Labels[stackLabel]),
+    image: shortImage(container?.Image ?? ''),
+    mode,
+    replicas: awaitsFirstRun(service)
+      ? 0
+      : mode === 'replicated'
+        ? (Replicated?.Replicas ?? 1)
+        : (ReplicatedJob?.TotalCompletions ?? ReplicatedJob?.MaxConcurrent ?? undefined),
+    iteration: isJob(Spec?.Mode) ? (service.JobStatus?.JobIteration?.Index ?? 0) : undefined,
+    nextRun: nextRunOf(service),
+    ports: optionalList(
+      (service.Endpoint?.Ports ?? []).map((port) => ({
+        protocol: port.Protocol || 'tcp',
+        target: port.TargetPort,
+        published: port.PublishedPort,
+        isHostMode: port.PublishMode === 'host',
+      })),
+    ),
+    networks: optionalList([...new Set(networks)]),
+    secrets: optionalList((container?.Secrets ?? []).map(({ SecretID }) => SecretID)),
+    configs: optionalList((container?.Configs ?? []).map(({ ConfigID }) => ConfigID)),
+    reservedCPUs: reserved?.NanoCPUs ? reserved.NanoCPUs / nano : undefined,
+    reservedMemory_bytes: reserved?.MemoryBytes || undefined,
+    update: update?.State
+      ? { state: update.State, message: optional(update.Message), startedAt: optional(update.StartedAt) }
+      : undefined,
+    canaries: canaries && {
+      state: canaries.State,
+      tasks: canaries.TaskIDs,
+      share: canaries.Share,
+      result: canaries.Message || describeCanaryRequests(canaries),
+    },
+    specVersion: service.SpecVersion || undefined,
+    monitor_ms: Spec?.UpdateConfig?.Monitor ? Spec.UpdateConfig.Monitor / 1e6 : undefined,
+    createdAt: service.CreatedAt,
+    updatedAt: service.UpdatedAt,
+  };
+}
+
+/** It changes with the service, which remembers each run. */
+function nextRunOf(service: Service): string | undefined {
+  const schedule = scheduleOf(service);
+  const next = schedule?.isSuspended ? undefined : schedule?.times.next(Date.now());
+  return next === undefined ? undefined : new Date(next).toISOString();
+}
+
+function taskRow(task: Task): TaskRow {
+  const { Status } = task;
+  const state = Status?.State || 'new';
+  return {
+    id: task.ID,
+    service: task.ServiceID,
+    slot: task.Slot || undefined,
+    node: optional(task.NodeID),
+    state,
+    desired: task.DesiredState,
+    since: Status?.AppliedAt || Status?.Timestamp || task.CreatedAt,
+    image: optional(shortImage(task.Spec?.ContainerSpec?.Image ?? '')),
+    error: optional(Status?.Err),
+    isMoved: isBeingMoved(task) || undefined,
+    preemptedBy: optional(task.PreemptedBy),
+    exitCode: isFinal(state) ? Status?.ContainerStatus?.ExitCode || undefined : undefined,
+    iteration: task.JobIteration?.Index || undefined,
+    specVersion: task.SpecVersion || undefined,
+  };
+}
+
+function networkRow(network: Network): NetworkRow {
+  const { Spec } = network;
+  return {
+    id: network.ID,
+    name: Spec?.Name ?? '',
+    stack: optional(Spec?.Labels[stackLabel]),
+    subnets: (network.IPAMOptions?.Configs ?? []).map(({ Subnet }) => Subnet),
+    isEncrypted: isEncrypted(network) || undefined,
+    isAttachable: Spec?.Attachable || undefined,
+    isInternal: Spec?.Internal || undefined,
+    createdAt: network.CreatedAt,
+  };
+}
+
+function storedFileRow({ ID, CreatedAt, Spec }: Secret | Config): StoredFileRow {
+  return {
+    id: ID,
+    name: Spec?.Name ?? '',
+    stack: optional(Spec?.Labels[stackLabel]),
+    createdAt: CreatedAt,
+    labels: optionalLabels(Spec?.Labels),
+  };
+}
+
+/** Without the digest that pins it. */
+function shortImage(image: string): string {
+  return image.replace(/(?<=.)@sha256:[0-9a-f]+$/, '');
+}
+
+function optional(text: string | undefined): string | undefined {
+  return text || undefined;
+}
+
+function optionalList<T>(list: readonly T[]): readonly T[] | undefined {
+  return list.length === 0 ? undefined : list;
+}
+
+function optionalLabels(labels: Record<string, string> = {}): Record<string, string> | undefined {
+  const shown = Object.entries(labels).filter(([name]) => name !== stackLabel);
+  return shown.length === 0 ? undefined : Object.fromEntries(shown);
+}

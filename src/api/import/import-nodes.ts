@@ -1,0 +1,81 @@
+import { volumeLocationID } from '../../manager/reconcile/placement/volumes.js';
+import { complete } from '../../model/encoding/codec.js';
+import { isEnabled } from '../../model/feature-level.js';
+import type { ImportedNode, ImportedVolume, Node } from '../../model/types.js';
+import { checkObjectLabels } from '../../model/validate/names.js';
+import { created, kept, type StagedCluster } from './staged-cluster.js';
+
+const skip = (Reason: string) => ({ Action: 'skip', Reason });
+
+/** The node with this host name, or why there is none that can be meant. */
+function findNode(staged: StagedCluster, hostname: string): Node | string {
+  const found = [...staged.store.list('Node')].filter(({ Description }) => Description?.Hostname === hostname);
+  if (found.length === 1) return found[0]!;
+  return found.length === 0
+    ? `${hostname} has not joined this cluster yet: import again when it has`
+    : `several nodes of this cluster have the host name ${hostname}`;
+}
+
+/** Adds the labels to those that the node has here. */
+export function importNodeLabels(staged: StagedCluster, { Hostname, Labels }: ImportedNode): void {
+  staged.stage('node', Hostname, () => {
+    checkObjectLabels('Spec', Labels);
+    const node = findNode(staged, Hostname);
+    if (typeof node === 'string') return skip(node);
+    const present = node.Spec?.Labels ?? {};
+    const missing = Object.entries(Labels).filter(([name, value]) => present[name] !== value);
+    if (missing.length === 0) return kept;
+    const addLabels = () => {
+      const Spec = { ...node.Spec!, Labels: { ...present, ...Labels } };
+      staged.apply([
+        {
+          Action: 'update',
+          ID: node.ID,
+          ExpectedVersion: node.Version?.Index ?? 0,
+          Node: complete('Node', { ...node, Spec }),
+        },
+      ]);
+    };
+    const changed = missing.map(([name]) => name).filter((name) => present[name] !== undefined);
+    if (changed.length > 0)
+      return staged.resolveDifference(`other values of the labels ${changed.join(', ')}`, addLabels);
+    addLabels();
+    return { Action: 'update', Reason: '' };
+  });
+}
+
+/** Records where the data of volumes is, so that the tasks that have used it start there. */
+export function importVolumes(staged: StagedCluster, volumes: readonly ImportedVolume[]): void {
+  const { store } = staged;
+  for (const name of new Set(volumes.map(({ Volume }) => Volume))) {
+    staged.stage('volume', name, () => {
+      if (!isEnabled('volume-locations', store.cluster()))
+        return skip('a manager with an older version does not know of volumes: upgrade it, and import again');
+      const missing = new Set<string>();
+      let isNew = false;
+      for (const { Volume, ServiceName, Slot, Hostname } of volumes.filter((one) => one.Volume === name)) {
+        const ID = volumeLocationID(Volume, { serviceName: ServiceName, slot: Slot });
+        const service = store.byName('Service', ServiceName);
+        const hasRun = service && [...store.tasksOfService(service.ID)].some(({ NodeID }) => NodeID !== '');
+        if (service === undefined || hasRun) continue;
+        const node = findNode(staged, Hostname);
+        if (typeof node === 'string') {
+          missing.add(node);
+          continue;
+        }
+        // A record may be older than the task's last move in the other swarm.
+        const known = store.get('VolumeLocation', ID);
+        if (known?.NodeID === node.ID || (known !== undefined && staged.onDifference !== 'overwrite')) continue;
+        const VolumeLocation = { ID, Volume, ServiceName, Slot, NodeID: node.ID, TaskIndex: known?.TaskIndex ?? 0 };
+        staged.apply([
+          known === undefined
+            ? { Action: 'create', VolumeLocation }
+            : { Action: 'update', ExpectedVersion: known.Version?.Index ?? 0, VolumeLocation },
+        ]);
+        isNew = true;
+      }
+      if (missing.size > 0) return skip([...missing].join('; '));
+      return isNew ? created : kept;
+    });
+  }
+}

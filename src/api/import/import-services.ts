@@ -1,0 +1,113 @@
+import { isDeepStrictEqual } from 'node:util';
+import { addressesOf } from '../../manager/reconcile/networking/ip-allocator.js';
+import { toJSON } from '../../model/encoding/message-json.js';
+import { ShoalError } from '../../model/errors.js';
+import { newID } from '../../model/ids.js';
+import { contains, parseCIDR } from '../../model/network/ip.js';
+import { subnetsOf } from '../../model/network/subnets.js';
+import { comparableTaskSpec } from '../../model/service/comparable-spec.js';
+import { importHoldConstraint } from '../../model/service/import-hold.js';
+import { withEffectiveDefaults, withStoredDefaults } from '../../model/service/spec-defaults.js';
+import type { ImportedService, Network, ServiceSpec } from '../../model/types.js';
+import type { View } from '../../store/view.js';
+import type { Api } from '../http/request-context.js';
+import { applyNetworkOptions } from '../services/network-options.js';
+import { statusOfNewJob } from '../services/scheduled-jobs.js';
+import { updatedService, validateSpecAndTemplates } from '../services/services.js';
+import { resolveSpecReferences } from '../services/spec-references.js';
+import { withStackDefaults } from '../services/stack-defaults.js';
+import { created, kept, type StagedCluster } from './staged-cluster.js';
+
+export function importService(
+  api: Api,
+  staged: StagedCluster,
+  { Spec, VirtualIPs, Ports, RegistryAuth }: ImportedService,
+  mustHold: boolean,
+): void {
+  const { store } = staged;
+  staged.stage('service', Spec?.Name ?? '', () => {
+    const spec = withStoredDefaults(withStackDefaults(withFileIDs(store, Spec!)));
+    validateSpecAndTemplates(spec);
+    const existing = store.byName('Service', spec.Name);
+    const ID = existing?.ID ?? newID(api.random);
+    const isHeld = existing === undefined ? mustHold : isHeldBack(existing.Spec);
+    const checks = resolveSpecReferences(store, spec);
+    applyNetworkOptions(store, spec, ID);
+    if (existing !== undefined) {
+      if (isDeepStrictEqual(comparable(existing.Spec!), comparable(spec))) return kept;
+      return staged.resolveDifference('its specification differs', () => {
+        const service = updatedService(api, store, existing, isHeld ? heldBack(spec) : spec);
+        staged.apply([
+          {
+            Action: 'update',
+            ID,
+            ExpectedVersion: existing.Version?.Index ?? 0,
+            Service: { ...service, ...(RegistryAuth && { RegistryAuth }) },
+          },
+          ...checks,
+        ]);
+      });
+    }
+    const addresses = VirtualIPs.flatMap(({ NetworkID: name, Addr }) => {
+      const network = store.byName('Network', name);
+      return network === undefined || !isFreeAddress(store, network, Addr) ? [] : [{ NetworkID: network.ID, Addr }];
+    });
+    const service = {
+      ID,
+      Spec: isHeld ? heldBack(spec) : spec,
+      Endpoint: { Ports, VirtualIPs: addresses },
+      ...statusOfNewJob(spec, api.clock.now()),
+      RegistryAuth,
+    };
+    staged.apply([{ Action: 'create', ID, Service: service }, ...checks]);
+    return created;
+  });
+}
+
+/** Whether the address is one of the network's that no gateway, service or task has. */
+function isFreeAddress(view: View, network: Network, cidr: string): boolean {
+  const address = parseCIDR(cidr)?.address;
+  if (address === undefined) return false;
+  const virtual = [...view.list('Service')].flatMap(({ Endpoint }) => Endpoint?.VirtualIPs ?? []);
+  const attached = [...view.list('Task')].flatMap((task) => [...addressesOf(task)]);
+  return (
+    subnetsOf(network).some(({ block, gateway }) => contains(block, address) && gateway !== address) &&
+    !virtual.some(({ NetworkID, Addr }) => NetworkID === network.ID && parseCIDR(Addr)?.address === address) &&
+    !attached.some((one) => one.networkID === network.ID && one.address === address)
+  );
+}
+
+/** With the ids that secrets and configs of these names have here. */
+function withFileIDs(view: View, spec: ServiceSpec): ServiceSpec {
+  const container = spec.TaskTemplate?.ContainerSpec;
+  if (!container) throw new ShoalError('invalid-argument', 'TaskTemplate.ContainerSpec: must be given');
+  const Secrets = container.Secrets.map((one) => ({
+    ...one,
+    SecretID: view.byName('Secret', one.SecretName)?.ID ?? '',
+  }));
+  const Configs = container.Configs.map((one) => ({
+    ...one,
+    ConfigID: view.byName('Config', one.ConfigName)?.ID ?? '',
+  }));
+  return { ...spec, TaskTemplate: { ...spec.TaskTemplate!, ContainerSpec: { ...container, Secrets, Configs } } };
+}
+
+const constraintsOf = (spec: ServiceSpec | null) => spec?.TaskTemplate?.Placement?.Constraints ?? [];
+const isHeldBack = (spec: ServiceSpec | null): boolean => constraintsOf(spec).includes(importHoldConstraint);
+
+function withConstraints(spec: ServiceSpec, Constraints: string[]): ServiceSpec {
+  const Placement = { Preferences: [], MaxReplicas: 0, Platforms: [], ...spec.TaskTemplate?.Placement, Constraints };
+  return { ...spec, TaskTemplate: { ...spec.TaskTemplate!, Placement } };
+}
+
+const heldBack = (spec: ServiceSpec) => withConstraints(spec, [...constraintsOf(spec), importHoldConstraint]);
+
+/** Whether it is held back is the owner's business here, and does not count. */
+function comparable(spec: ServiceSpec): unknown {
+  const released = withConstraints(
+    spec,
+    constraintsOf(spec).filter((one) => one !== importHoldConstraint),
+  );
+  const { TaskTemplate: _, ...rest } = toJSON('ServiceSpec', withEffectiveDefaults(released));
+  return { rest, task: comparableTaskSpec(released.TaskTemplate!) };
+}

@@ -1,0 +1,85 @@
+import { Readable } from 'node:stream';
+import { pipeline } from 'node:stream/promises';
+import { createBackup } from '../../manager/backup/create-backup.js';
+import { complete } from '../../model/encoding/codec.js';
+import { fromJSON, toJSON } from '../../model/encoding/message-json.js';
+import { codeOf, ShoalError } from '../../model/errors.js';
+import type { ImportRequest } from '../../model/types.js';
+import { checkOneOf } from '../../model/validate/check.js';
+import type { View } from '../../store/view.js';
+import { readRequiredJSON } from '../http/request-body.js';
+import { type Api, type RequestContext, requireManager } from '../http/request-context.js';
+import { sendJSON } from '../http/response.js';
+import type { Route } from '../http/router.js';
+import { isDryRun } from '../objects/dry-run.js';
+import { removeUnusedVersions } from '../objects/file-versions.js';
+import { propose } from '../objects/propose.js';
+import { importFile } from './import-files.js';
+import { importNetwork } from './import-networks.js';
+import { importNodeLabels, importVolumes } from './import-nodes.js';
+import { importService } from './import-services.js';
+import { type OnDifference, StagedCluster } from './staged-cluster.js';
+
+export const importRoutes: readonly Route[] = [
+  { method: 'POST', pattern: '/shoal/import', handle: importSwarm, supportsDryRun: true }, // not in Docker's API
+];
+
+/** All secrets and configs of a large swarm; one message between managers has at most twice that. */
+const body_bytes_max = 32 * 1024 * 1024;
+const body_ms_max = 300_000;
+/** Attempts when something else changes the same objects meanwhile. */
+const attemptsMax = 5;
+
+/** Creates what another swarm declares, all or nothing. See proto/import.proto. */
+async function importSwarm(api: Api, context: RequestContext): Promise<void> {
+  const manager = requireManager(api);
+  const limits = { ...api.limits, body_bytes: body_bytes_max, body_ms: body_ms_max };
+  const request = fromJSON('ImportRequest', await readRequiredJSON({ ...api, limits }, context), '');
+  const onDifference = request.Existing as OnDifference;
+  checkOneOf('Existing', onDifference, ['', 'skip', 'overwrite']);
+  for (let attemptsLeft = attemptsMax; ; attemptsLeft--) {
+    const staged = stageImport(api, await manager.read(), request, onDifference, !isDryRun(context));
+    const result = toJSON('ImportResult', complete('ImportResult', { Objects: staged.results }));
+    if (isDryRun(context)) return sendJSON(context, 200, result);
+    const refused = staged.results.filter(({ Action }) => Action === 'refuse');
+    if (refused.length > 0) {
+      const lines = refused.map(({ Kind, Name, Reason }) => `${Kind} ${Name}: ${Reason}`);
+      throw new ShoalError('name-conflict', `nothing was imported:\n${lines.join('\n')}`);
+    }
+    if (request.Passphrase !== '') {
+      const file = createBackup(staged.store, request.Passphrase, api.clock);
+      context.response.writeHead(200, { 'Content-Type': 'application/octet-stream' });
+      return pipeline(Readable.from(file), context.response);
+    }
+    try {
+      if (staged.operations.length > 0) await propose(api, manager, staged.operations);
+    } catch (thrown) {
+      const isOvertaken = ['out-of-sequence', 'name-conflict', 'not-found'].includes(codeOf(thrown));
+      if (attemptsLeft <= 1 || !isOvertaken) throw thrown;
+      continue;
+    }
+    for (const { Kind, Name, Action } of staged.results) {
+      if (Action !== 'update' || (Kind !== 'secret' && Kind !== 'config')) continue;
+      await removeUnusedVersions(api, manager, Kind === 'secret' ? 'Secret' : 'Config', Name);
+    }
+    return sendJSON(context, 200, result);
+  }
+}
+
+/** In the order in which they refer to each other. */
+function stageImport(
+  api: Api,
+  view: View,
+  request: ImportRequest,
+  onDifference: OnDifference,
+  hasSecretValues: boolean,
+): StagedCluster {
+  const staged = new StagedCluster(view, api.clock, onDifference);
+  for (const network of request.Networks) importNetwork(api, staged, network);
+  for (const spec of request.Secrets) importFile(api, staged, 'Secret', spec, hasSecretValues);
+  for (const spec of request.Configs) importFile(api, staged, 'Config', spec);
+  for (const service of request.Services) importService(api, staged, service, request.Hold);
+  for (const node of request.Nodes) importNodeLabels(staged, node);
+  importVolumes(staged, request.Volumes);
+  return staged;
+}

@@ -1,0 +1,113 @@
+import { updateIfUnchanged } from '../../manager/replicated-store/optimistic-updates.js';
+import { timestamp } from '../../model/async/clock.js';
+import { complete } from '../../model/encoding/codec.js';
+import { ShoalError } from '../../model/errors.js';
+import { isUpToDate } from '../../model/service/background-writes.js';
+import { openCanariesOf, promoted, untriedCanaries } from '../../model/service/canaries/canary-status.js';
+import { isAutoscaled } from '../../model/service/scaling/scale-labels.js';
+import type { Service, ServiceSpec, UpdateStatus } from '../../model/types.js';
+import { type Handler, requireManager, versionParameter } from '../http/request-context.js';
+import { sendEmpty } from '../http/response.js';
+import type { Route } from '../http/router.js';
+import { isDryRun, sendDryRun } from '../objects/dry-run.js';
+import { outOfSequenceError, propose } from '../objects/propose.js';
+import { resolveReference } from '../objects/resolve-reference.js';
+
+// Docker pauses an update when it fails, and continues it with the next update of the service, after which a rollback no longer leads to what was
+// there before. These routes change the state of the update alone.
+
+export const updateControlRoutes: readonly Route[] = [
+  { method: 'POST', pattern: '/shoal/services/{id}/pause', handle: changeUpdate(pausedUpdate), supportsDryRun: true },
+  { method: 'POST', pattern: '/shoal/services/{id}/resume', handle: changeUpdate(resumedUpdate), supportsDryRun: true },
+  {
+    method: 'POST',
+    pattern: '/shoal/services/{id}/promote',
+    handle: changeUpdate(promotedUpdate),
+    supportsDryRun: true,
+  },
+];
+
+const attempts_max = 5;
+
+/** Whether a proposed update may have been rejected only because the leader wrote the service in the same moment. */
+export function mayHaveMetBackgroundWrite(thrown: unknown, service: Service): boolean {
+  const isWritten = isAutoscaled(service.Spec?.Labels ?? {}) || openCanariesOf(service) !== undefined;
+  return isWritten && thrown instanceof ShoalError && thrown.code === 'out-of-sequence';
+}
+
+function changeUpdate(next: (service: Service, now: string) => Partial<Service>): Handler {
+  return async (api, context) => {
+    const manager = requireManager(api);
+    const version = versionParameter(context, 'service');
+    for (let attemptsLeft = attempts_max; ; attemptsLeft--) {
+      const current = resolveReference(await manager.read(), 'Service', context.params.id!);
+      if (!isUpToDate(current, version)) throw outOfSequenceError();
+      const service = complete('Service', {
+        ...current,
+        ...next(current, timestamp(api.clock)),
+        BackgroundWrites: null,
+      });
+      const operation = updateIfUnchanged('Service', service);
+      if (isDryRun(context)) return sendDryRun(api, context, manager, [operation]);
+      try {
+        await propose(api, manager, [operation]);
+        break;
+      } catch (thrown) {
+        if (attemptsLeft <= 1 || !mayHaveMetBackgroundWrite(thrown, current)) throw thrown;
+      }
+    }
+    sendEmpty(context, 200);
+  };
+}
+
+const pausedStates: Readonly<Record<string, string>> = { updating: 'paused', rollback_started: 'rollback_paused' };
+
+function pausedUpdate({ UpdateStatus: status, Spec }: Service): Partial<Service> {
+  const State = pausedStates[status?.State ?? ''];
+  if (!status || State === undefined) {
+    throw new ShoalError(
+      'failed-precondition',
+      `service ${Spec?.Name} is not being updated: there is nothing to pause`,
+    );
+  }
+  return {
+    UpdateStatus: { ...status, State, Message: `${State === 'paused' ? 'update' : 'rollback'} paused by a user` },
+  };
+}
+
+/** Tasks that failed before `StartedAt` no longer count as failures of the update. */
+function continuedAt(StartedAt: string): UpdateStatus {
+  return { State: 'updating', StartedAt, CompletedAt: '', Message: 'update in progress' };
+}
+
+/** Canaries that had failed are observed anew. */
+function resumedUpdate(service: Service, now: string): Partial<Service> {
+  if (!Object.values(pausedStates).includes(service.UpdateStatus?.State ?? '')) {
+    throw new ShoalError('failed-precondition', `the update of service ${service.Spec?.Name} is not paused`);
+  }
+  const canaries = openCanariesOf(service);
+  return {
+    UpdateStatus: continuedAt(now),
+    ...(canaries?.State === 'failed' && { CanaryStatus: { ...canaries, ...untriedCanaries } }),
+  };
+}
+
+/** Lets the update replace all tasks, whatever its canaries have shown. */
+export function promotedUpdate(service: Service, now: string): Partial<Service> {
+  const canaries = openCanariesOf(service);
+  if (canaries?.SpecVersion !== service.SpecVersion) {
+    throw new ShoalError(
+      'failed-precondition',
+      `no update of service ${service.Spec?.Name} waits for canaries: there is nothing to promote`,
+    );
+  }
+  return { UpdateStatus: continuedAt(now), CanaryStatus: promoted(canaries, 'promoted by a user') };
+}
+
+/** What a rollback leads to after an update to `next`. Never a spec whose canaries were not promoted; scaling meanwhile stays. */
+export function rollbackTarget(current: Service, next: ServiceSpec): ServiceSpec | null {
+  const { Spec, PreviousSpec } = current;
+  if (openCanariesOf(current) === undefined || PreviousSpec === null) return Spec;
+  const isScaled = next.Mode?.Replicated && next.Mode.Replicated.Replicas !== Spec?.Mode?.Replicated?.Replicas;
+  return isScaled ? { ...PreviousSpec, Mode: next.Mode } : PreviousSpec;
+}

@@ -1,0 +1,85 @@
+import { isFinal } from '../../model/task/task-states.js';
+import type { Node, Task } from '../base/client/api-types.js';
+import { encodeFilters } from '../base/client/filter.js';
+import type { CommandSpec } from '../base/command-line/command.js';
+import { booleanFlag, valueFlag } from '../base/command-line/flag.js';
+import type { CommandContext } from '../base/context.js';
+import { CliError } from '../base/errors.js';
+import { createProgressLines, type ProgressLines, silentLines } from '../base/output/progress-lines.js';
+import { formatDuration, parseDuration } from '../base/output/units.js';
+import { getNode, updateNodes } from './common.js';
+
+const poll_ms = 500;
+
+const timeoutFlag = valueFlag('timeout', 'duration', 'Fail if tasks still run there after this time', (text) => {
+  const timeout_ms = parseDuration(text) / 1e6;
+  if (timeout_ms <= 0) throw new Error('the time must be more than 0');
+  return timeout_ms;
+});
+const detachFlag = booleanFlag('detach', 'Exit immediately instead of waiting for the tasks to leave', { short: 'd' });
+const quietFlag = booleanFlag('quiet', 'Suppress progress output', { short: 'q' });
+
+/** Drains nodes and waits until they run no task, so that the machines can be stopped. */
+export const nodeDrain: CommandSpec = {
+  usage: '[OPTIONS] NODE [NODE...]',
+  operands: { min: 1, max: Number.POSITIVE_INFINITY },
+  flags: [timeoutFlag, detachFlag, quietFlag],
+  async run(context, values, references) {
+    const drained = ({ Spec }: Node) => ({ ...Spec, Availability: 'drain' });
+    await updateNodes(context, references, drained, (reference) => reference);
+    if (values.get(detachFlag)) return;
+    const lines = values.get(quietFlag) ? silentLines : createProgressLines(context.out);
+    await waitForTasks(context, references, lines, values.get(timeoutFlag) ?? Number.POSITIVE_INFINITY);
+  },
+};
+
+async function waitForTasks(
+  context: CommandContext,
+  references: readonly string[],
+  lines: ProgressLines,
+  timeout_ms: number,
+): Promise<void> {
+  const interrupt = new AbortController();
+  const stopListening = context.onInterrupt(() => interrupt.abort());
+  const start_ms = context.clock.monotonic();
+  try {
+    for (;;) {
+      const left = await Promise.all(references.map((reference) => runningTasks(context, reference)));
+      for (const [at, tasks] of left.entries()) {
+        const text =
+          tasks.length === 0
+            ? 'drained'
+            : `${tasks.length} ${tasks.length === 1 ? 'task' : 'tasks'} left: ${namesOf(tasks)}`;
+        lines.show({ id: references[at]!, text });
+      }
+      const tasks = left.flat();
+      if (tasks.length === 0) return;
+      if (context.clock.monotonic() - start_ms >= timeout_ms) {
+        const time = formatDuration(timeout_ms * 1e6);
+        throw new CliError(`after ${time} these tasks still run: ${namesOf(tasks)}. The nodes stay drained.`);
+      }
+      await context.sleep(poll_ms, interrupt.signal);
+      if (interrupt.signal.aborted) {
+        lines.message('The nodes are being drained in the background.');
+        return;
+      }
+    }
+  } finally {
+    stopListening();
+  }
+}
+
+async function runningTasks(context: CommandContext, reference: string): Promise<Task[]> {
+  const { ID = '', Status } = await getNode(context, reference);
+  if (Status?.State === 'down') return []; // nobody knows what runs there; the cluster has replaced it
+  const tasks = await context.client.get<Task[]>('/tasks', { query: { filters: encodeFilters([['node', ID]]) } });
+  return tasks.filter((task) => task.ServiceID && task.NodeID === ID && !isFinal(task.Status?.State ?? ''));
+}
+
+const names_max = 5;
+
+function namesOf(tasks: readonly Task[]): string {
+  const names = tasks.map(({ Name, ID }) => Name || (ID ?? '')).sort();
+  const more = names.length > names_max ? `, and ${names.length - names_max} more` : '';
+  return names.slice(0, names_max).join(', ') + more;
+}

@@ -1,0 +1,42 @@
+import type { Client } from '../../base/client/client.js';
+import { createClient, parseHost } from '../../base/client/client.js';
+import { readClientTLS } from '../../base/client/client-tls.js';
+import { FlagValues } from '../../base/command-line/flag.js';
+import type { CommandContext } from '../../base/context.js';
+import { openSSHTunnel } from './ssh-tunnel.js';
+
+/** A Docker Engine that is not the one the command talks to otherwise. */
+export interface DockerHost {
+  client: Client;
+  /** Whether nobody else reads what passes: not with TCP to another machine without TLS. */
+  isPrivate: boolean;
+  close(): Promise<void>;
+}
+
+/** Connects on first use. `certPath`: the folder with ca.pem, cert.pem and key.pem; else Docker's environment variables say it. */
+export async function openDockerHost(
+  { env }: CommandContext,
+  address: string,
+  certPath: string | undefined,
+): Promise<DockerHost> {
+  if (address.startsWith('ssh://')) {
+    const tunnel = await openSSHTunnel(address);
+    const client = createClient(tunnel.address);
+    return {
+      client: { ...client, host: address },
+      isPrivate: true,
+      async close() {
+        client.close();
+        await tunnel.close();
+      },
+    };
+  }
+  const tls = readClientTLS(
+    certPath === undefined ? env : { DOCKER_TLS_VERIFY: '1', DOCKER_CERT_PATH: certPath },
+    new FlagValues(),
+  );
+  const client = createClient(address, tls);
+  const target = parseHost(address);
+  const isLocal = 'socketPath' in target || /^(localhost|127\..*|::1)$/.test(target.host);
+  return { client, isPrivate: isLocal || tls !== undefined, close: async () => client.close() };
+}

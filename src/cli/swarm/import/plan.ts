@@ -1,0 +1,299 @@
+import { localVolumesOf } from '../../../model/service/local-volumes.js';
+import type { TaskSpec } from '../../../model/types.js';
+import type { ImportRequest, Mount, Node, Secret, Service, ServiceSpec, Task } from '../../base/client/api-types.js';
+import { compareNames } from '../../base/output/name-order.js';
+import { isSecretReader } from './read-secrets.js';
+import type { DockerNetwork, DockerSwarm } from './read-swarm.js';
+
+export type ImportedKind = 'service' | 'network' | 'secret' | 'config' | 'node' | 'volume';
+
+/** What becomes of an object of the Docker Swarm. */
+export interface ReportedObject {
+  Kind: ImportedKind;
+  Name: string;
+  /** `unchanged`: it is the same here. `adapted`: with the changes in the remarks. `omitted`: it does not come along. */
+  Result: 'unchanged' | 'adapted' | 'omitted';
+  /** What is to know or to do, a sentence each. */
+  Remarks: string[];
+}
+
+export interface ImportPlan {
+  /** Without the values of secrets, and without credentials for registries. */
+  request: ImportRequest & Required<Pick<ImportRequest, 'Secrets' | 'Services'>>;
+  report: ReportedObject[];
+}
+
+/** How a Docker Swarm is declared to a Shoal cluster, and what its owner must know of it. Pure. */
+export function planImport(swarm: DockerSwarm): ImportPlan {
+  const report: ReportedObject[] = [];
+  const add = (Kind: ImportedKind, Name: string, Result: ReportedObject['Result'], Remarks: string[] = []): boolean => {
+    report.push({ Kind, Name, Result, Remarks });
+    return Result !== 'omitted';
+  };
+  const names = new Names(swarm);
+  const omitted = new Set<string>(); // ids
+
+  const networks = swarm.networks.filter(isSwarmNetwork).filter((network) => {
+    if (network.Driver === 'overlay') return add('network', network.Name ?? '', 'unchanged');
+    omitted.add(network.Id ?? '');
+    return add('network', network.Name ?? '', 'omitted', [
+      `networks of a cluster have the driver overlay, not ${network.Driver}. Move its services to an overlay network, or to the network host`,
+    ]);
+  });
+  const secrets = swarm.secrets.filter(({ Spec }) => {
+    const reason = unreadableReason(Spec);
+    if (reason === undefined) return add('secret', Spec?.Name ?? '', 'unchanged');
+    return add('secret', Spec?.Name ?? '', 'omitted', [
+      `${reason}. Create it here by hand, before the services that use it are imported`,
+    ]);
+  });
+  for (const { Spec } of swarm.configs) add('config', Spec?.Name ?? '', 'unchanged');
+  const services = swarm.services.filter((service) => {
+    if (isSecretReader(service)) return false;
+    const reason = omissionReason(service, names, omitted);
+    if (reason !== undefined) return add('service', service.Spec?.Name ?? '', 'omitted', [reason]);
+    const { changes, notes } = remarksOn(service, names);
+    return add('service', service.Spec?.Name ?? '', changes.length > 0 ? 'adapted' : 'unchanged', [
+      ...changes,
+      ...notes,
+    ]);
+  });
+  const nodes = swarm.nodes.filter((node) => {
+    const name = hostnameOf(node);
+    const hasLabels = Object.keys(node.Spec?.Labels ?? {}).length > 0;
+    if (hasLabels && names.isAmbiguous(name)) {
+      return add('node', name, 'omitted', [
+        'several nodes have this host name. Set their labels here with `shoal node update --label-add`',
+      ]);
+    }
+    const isActive = (node.Spec?.Availability ?? 'active') === 'active';
+    add(
+      'node',
+      name,
+      'unchanged',
+      isActive ? [] : [`only its labels come along, not that its availability is ${node.Spec?.Availability}`],
+    );
+    return hasLabels;
+  });
+  const volumes = volumesOf(services, swarm.tasks, names);
+  for (const [name, remark] of remarksOnVolumes(services, volumes)) add('volume', name, 'unchanged', [remark]);
+
+  const order: readonly ImportedKind[] = ['service', 'network', 'secret', 'config', 'node', 'volume'];
+  report.sort((a, b) => order.indexOf(a.Kind) - order.indexOf(b.Kind) || compareNames(a.Name, b.Name));
+  return {
+    report,
+    request: {
+      Networks: networks.map((network) => ({
+        Network: networkRequest(network),
+        UsedAddresses: usedAddresses(network.Id ?? '', swarm),
+      })),
+      Secrets: secrets.map(({ Spec }) => ({ ...Spec })),
+      Configs: swarm.configs.map(({ Spec }) => ({ ...Spec })),
+      Services: services.map((service) => ({
+        Spec: translatedSpec(service, names),
+        VirtualIPs: (service.Endpoint?.VirtualIPs ?? [])
+          .map(({ NetworkID = '', Addr }) => ({ NetworkID: names.network(NetworkID), Addr }))
+          .filter(({ NetworkID, Addr }) => Addr && networks.some(({ Name }) => Name === NetworkID)),
+        Ports: service.Endpoint?.Ports ?? [],
+      })),
+      Nodes: nodes.map((node) => ({ Hostname: hostnameOf(node), Labels: node.Spec?.Labels ?? {} })),
+      Volumes: volumes,
+    },
+  };
+}
+
+export const hostnameOf = ({ ID = '', Description }: Node): string => Description?.Hostname || ID;
+
+/** Why nobody can read the value of a secret as it was created; undefined if it can be read. */
+function unreadableReason(spec: Secret['Spec']): string | undefined {
+  if (spec?.Driver?.Name) return `its value comes from the plugin ${spec.Driver.Name}, which is not supported`;
+  return spec?.Templating?.Name ? 'its value is a template, which the Swarm gives out only filled in' : undefined;
+}
+
+/** Neither those of a single engine, nor those that the Swarm makes for itself. */
+function isSwarmNetwork({ Scope, Ingress, Labels }: DockerNetwork): boolean {
+  return Scope === 'swarm' && !Ingress && Labels?.['com.docker.swarm.predefined'] === undefined;
+}
+
+/** Names by the ids of the Docker Swarm. */
+class Names {
+  readonly #networks: ReadonlyMap<string, string>;
+  readonly #nodes: ReadonlyMap<string, string>;
+
+  constructor({ networks, nodes }: DockerSwarm) {
+    this.#networks = new Map(networks.map(({ Id = '', Name = '' }) => [Id, Name]));
+    this.#nodes = new Map(nodes.map((node) => [node.ID ?? '', hostnameOf(node)]));
+  }
+
+  network(id: string): string {
+    return this.#networks.get(id) ?? id;
+  }
+
+  node(id: string): string | undefined {
+    return this.#nodes.get(id);
+  }
+
+  isAmbiguous(hostname: string): boolean {
+    return [...this.#nodes.values()].filter((one) => one === hostname).length > 1;
+  }
+}
+
+/** Why a service cannot come along, and what to do; undefined if it can. */
+function omissionReason({ Spec }: Service, names: Names, omitted: ReadonlySet<string>): string | undefined {
+  const container = Spec?.TaskTemplate?.ContainerSpec;
+  if (Spec?.TaskTemplate?.Runtime === 'plugin' || container === undefined)
+    return 'it installs a plugin, which services cannot do here. Run `docker plugin install` on each node';
+  const network = attachmentsOf(Spec).find(({ Target = '' }) => omitted.has(Target));
+  if (network !== undefined) return `its network ${names.network(network.Target ?? '')} does not come along`;
+  const volume = (container.Mounts ?? []).find(({ Type }) => Type === 'cluster');
+  if (volume !== undefined) {
+    return `cluster volumes (${volume.Source}) are not supported. Mount the storage with a volume driver of the engine, or as NFS`;
+  }
+  const port = (Spec?.EndpointSpec?.Ports ?? []).find(isIngressSCTP);
+  if (port !== undefined) {
+    return `port ${port.PublishedPort || port.TargetPort}/sctp is published in ingress mode. Publish it with mode=host, then import again`;
+  }
+  return undefined;
+}
+
+type Port = NonNullable<NonNullable<ServiceSpec['EndpointSpec']>['Ports']>[number];
+const isIngressSCTP = ({ Protocol, PublishMode }: Port): boolean => Protocol === 'sctp' && PublishMode !== 'host';
+
+export const attachmentsOf = (spec: ServiceSpec | undefined) => [
+  ...(spec?.TaskTemplate?.Networks ?? []),
+  ...(spec?.Networks ?? []),
+];
+
+const unfinishedUpdate: Readonly<Record<string, string>> = {
+  updating: 'is being updated',
+  paused: 'has a paused update',
+  rollback_started: 'is being rolled back',
+  rollback_paused: 'has a paused rollback',
+};
+
+/** What differs here, and what else its owner must know. */
+function remarksOn({ Spec, UpdateStatus }: Service, names: Names): { changes: string[]; notes: string[] } {
+  const changes: string[] = [];
+  const notes: string[] = [];
+  for (const constraint of Spec?.TaskTemplate?.Placement?.Constraints ?? []) {
+    const translated = translateConstraint(constraint, names);
+    if (translated !== constraint)
+      changes.push(`the constraint ${constraint} becomes ${translated}, as nodes have other ids here`);
+    else if (nodeIDConstraint.test(constraint))
+      notes.push(`the constraint ${constraint} fits no node here, as nodes have other ids. Change it to a host name`);
+  }
+  const update = unfinishedUpdate[UpdateStatus?.State ?? ''];
+  if (update !== undefined) notes.push(`it ${update} in the Docker Swarm; its latest specification is taken`);
+  if (Spec?.Mode?.ReplicatedJob || Spec?.Mode?.GlobalJob)
+    notes.push('a job: it runs once more here as soon as it may start');
+  return { changes, notes };
+}
+
+const nodeIDConstraint = /^\s*node\.id\s*(==|!=)\s*(\S+)\s*$/i;
+
+/** Nodes have other ids here, and the same host names. A node that is unknown, or shares its name, stays as it is. */
+function translateConstraint(constraint: string, names: Names): string {
+  const [, operator, id = ''] = nodeIDConstraint.exec(constraint) ?? [];
+  const hostname = names.node(id);
+  return hostname === undefined || names.isAmbiguous(hostname) ? constraint : `node.hostname${operator}${hostname}`;
+}
+
+function translatedSpec({ Spec = {} }: Service, names: Names): ServiceSpec {
+  const { TaskTemplate = {} } = Spec;
+  const translateTargets = (networks: ServiceSpec['Networks']) =>
+    networks?.map((one) => ({ ...one, Target: names.network(one.Target ?? '') }));
+  const { Placement } = TaskTemplate;
+  return {
+    ...Spec,
+    ...(Spec.Networks && { Networks: translateTargets(Spec.Networks) }),
+    TaskTemplate: {
+      ...TaskTemplate,
+      ...(TaskTemplate.Networks && { Networks: translateTargets(TaskTemplate.Networks) }),
+      ...(Placement?.Constraints && {
+        Placement: { ...Placement, Constraints: Placement.Constraints.map((one) => translateConstraint(one, names)) },
+      }),
+    },
+  };
+}
+
+/** VXLAN ids are the Swarm's own, as every network has one here. */
+const vxlanOption = 'com.docker.network.driver.overlay.vxlanid_list';
+
+function networkRequest(
+  network: DockerNetwork,
+): NonNullable<NonNullable<ImportRequest['Networks']>[number]['Network']> {
+  const { Name, Driver, EnableIPv6, IPAM, Internal, Attachable, Labels } = network;
+  const { [vxlanOption]: _, ...Options } = network.Options ?? {};
+  return { Name, Driver, Scope: 'swarm', EnableIPv6, IPAM, Internal, Attachable, Options, Labels: Labels ?? {} };
+}
+
+/** The addresses that services and tasks have on a network. */
+function usedAddresses(networkID: string, { services, tasks }: DockerSwarm): string[] {
+  const virtual = services
+    .flatMap(({ Endpoint }) => Endpoint?.VirtualIPs ?? [])
+    .filter((one) => one.NetworkID === networkID);
+  const attached = tasks
+    .flatMap(({ NetworksAttachments }) => NetworksAttachments ?? [])
+    .filter(({ Network }) => Network?.ID === networkID);
+  const all = [...virtual.map(({ Addr = '' }) => Addr), ...attached.flatMap(({ Addresses }) => Addresses ?? [])];
+  return [...new Set(all)].filter((address) => address !== '').sort();
+}
+
+type LocatedVolume = NonNullable<ImportRequest['Volumes']>[number] & {
+  Volume: string;
+  ServiceName: string;
+  Hostname: string;
+};
+
+/** Where the replicas of services have their local volumes: on the node of the latest task that ran. */
+function volumesOf(services: readonly Service[], tasks: readonly Task[], names: Names): LocatedVolume[] {
+  return services.flatMap(({ ID, Spec }) => {
+    const volumes = localVolumes(Spec);
+    if (volumes.length === 0 || !Spec?.Mode?.Replicated) return []; // a global service has one on each node
+    const latest = new Map<number, Task>();
+    for (const task of tasks) {
+      if (task.ServiceID !== ID || !task.NodeID || !task.Status?.ContainerStatus?.ContainerID) continue;
+      const before = latest.get(task.Slot ?? 0);
+      if (before === undefined || (before.CreatedAt ?? '') < (task.CreatedAt ?? '')) latest.set(task.Slot ?? 0, task);
+    }
+    // Scaling down leaves gaps among Docker's slots. Here they count from 1, unless volumes are named by them.
+    const keepsSlots = volumes.some((name) => name.includes('.Task.Slot'));
+    const isWanted = (task: Task) => Number(task.DesiredState === 'running');
+    const ordered = [...latest].sort(([a, one], [b, other]) => isWanted(other) - isWanted(one) || a - b);
+    return ordered.flatMap(([slot, { NodeID = '' }], at) => {
+      const Slot = keepsSlots ? slot : at + 1;
+      const Hostname = names.node(NodeID);
+      if (Hostname === undefined || names.isAmbiguous(Hostname)) return [];
+      return volumes.map((Volume) => ({ Volume, ServiceName: Spec.Name ?? '', Slot, Hostname }));
+    });
+  });
+}
+
+export const localVolumes = (spec: ServiceSpec | undefined) =>
+  localVolumesOf((spec?.TaskTemplate ?? null) as TaskSpec | null);
+
+function remarksOnVolumes(services: readonly Service[], located: readonly LocatedVolume[]): Map<string, string> {
+  const remarks = new Map<string, string>();
+  for (const { Spec } of services) {
+    const local = new Set(localVolumes(Spec));
+    for (const { Type, Source = '', VolumeOptions } of Spec?.TaskTemplate?.ContainerSpec?.Mounts ?? ([] as Mount[])) {
+      if (Type !== 'volume' || Source === '') continue;
+      const driver = VolumeOptions?.DriverConfig?.Name || 'local';
+      const hosts = [
+        ...new Set(located.filter(({ Volume }) => Volume === Source).map(({ Hostname }) => Hostname)),
+      ].sort(compareNames);
+      if (!local.has(Source)) {
+        remarks.set(
+          Source,
+          driver === 'local' ? 'its options come along' : `needs the volume driver ${driver} on the nodes`,
+        );
+      } else if (hosts.length > 0) {
+        remarks.set(
+          Source,
+          `its data stays on ${hosts.join(', ')}; the tasks that use it start there, once the machine has joined this cluster`,
+        );
+      } else remarks.set(Source, 'its data stays on the nodes that have it. Let them join this cluster');
+    }
+  }
+  return remarks;
+}

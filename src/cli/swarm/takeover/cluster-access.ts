@@ -1,0 +1,54 @@
+import type { Node, Service, Task } from '../../base/client/api-types.js';
+import type { Client } from '../../base/client/client.js';
+import type { CommandContext } from '../../base/context.js';
+import { CliError } from '../../base/errors.js';
+import { loadHelperImage } from '../import/helper-image.js';
+import { addRegistryAuth } from '../import/import.js';
+import { readSwarm } from '../import/read-swarm.js';
+import { placeholderImage } from './placeholders.js';
+import type { ClusterAccess } from './run-steps.js';
+
+const timeout_ms = 60_000;
+
+/** This cluster and the Docker Swarm, through their APIs. */
+export function accessClusters(context: CommandContext, engine: Client, sendsRegistryAuth: boolean): ClusterAccess {
+  const { client } = context;
+  return {
+    async read() {
+      const docker = await readSwarm(engine);
+      const nodes = await client.get<Node[]>('/nodes', { timeout_ms });
+      if (nodes.some(({ ID }) => ID === docker.nodeID))
+        throw new CliError(
+          `${client.host} is the Docker Swarm itself: unset DOCKER_HOST, or name a manager of Shoal with -H`,
+        );
+      const services = await client.get<Service[]>('/services', { timeout_ms });
+      const tasks = await client.get<Task[]>('/tasks', { timeout_ms });
+      return { docker, shoal: { nodes, services, tasks }, now: context.clock.now() };
+    },
+
+    async apply(step, { docker }) {
+      if (step.kind === 'wait') return;
+      if (step.kind === 'import') {
+        if (sendsRegistryAuth) await addRegistryAuth(context, step.request);
+        return client.post('/shoal/import', { body: step.request, timeout_ms });
+      }
+      const { side } = step.kind === 'create' ? step : step.deployment;
+      const api = side === 'docker' ? engine : client;
+      const call = { timeout_ms, ...(side === 'docker' && { version: docker.apiVersion }) };
+      if (step.kind === 'create') {
+        if (side === 'shoal' && step.spec.TaskTemplate?.ContainerSpec?.Image === placeholderImage)
+          await loadHelperImage(engine, docker.apiVersion, docker.architecture, placeholderImage);
+        return api.post('/services/create', { ...call, body: step.spec });
+      }
+      if (step.kind === 'stop-task') {
+        const { Stopped } = await api.post<{ Stopped: boolean }>(`/shoal/tasks/${step.taskID}/stop`, call);
+        if (Stopped) return;
+        throw new CliError(`waiting for a successor of task ${step.taskID}`);
+      }
+      const { service } = step.deployment;
+      if (step.kind === 'remove') return api.delete(`/services/${service.ID}`, call);
+      const query = { version: service.Version?.Index };
+      return api.post(`/services/${service.ID}/update`, { ...call, query, body: step.spec });
+    },
+  };
+}

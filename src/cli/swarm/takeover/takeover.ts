@@ -1,0 +1,197 @@
+import { importHoldConstraint } from '../../../model/service/import-hold.js';
+import type { CommandSpec } from '../../base/command-line/command.js';
+import { booleanFlag, type FlagValues, listFlag, textFlag, valueFlag } from '../../base/command-line/flag.js';
+import { type CommandContext, defaultHost } from '../../base/context.js';
+import { CliError } from '../../base/errors.js';
+import { parseDuration } from '../../base/output/units.js';
+import type { DockerHost } from '../import/docker-host.js';
+import {
+  addSecretValues,
+  compareImport,
+  helperImageFlag,
+  onDifferenceOf,
+  openSource,
+  registryAuthFlag,
+  sourceFlags,
+} from '../import/import.js';
+import { readSwarm } from '../import/read-swarm.js';
+import { confirmationProblems, rollbackProblems, takeoverProblems } from './checks.js';
+import { accessClusters } from './cluster-access.js';
+import { type Clusters, groupServices, hasBegun, hasMoved } from './groups.js';
+import { startPlaceholders } from './placeholders.js';
+import {
+  planConfirmation,
+  planImportOf,
+  planTakeover,
+  planTakeoverRollback,
+  selectGroups,
+  type TakeoverOptions,
+} from './plan.js';
+import { formatGroups } from './report.js';
+import { runSteps } from './run-steps.js';
+import type { TakeoverStep } from './step.js';
+
+function parseWait_ms(text: string): number {
+  const wait_ms = parseDuration(text) / 1e6;
+  if (wait_ms < 0) throw new Error('duration cannot be negative');
+  return wait_ms;
+}
+
+const defaults = { delay: '5s', timeout: '5m', socketMount: defaultHost.replace('unix://', '') };
+const dryRunFlag = booleanFlag('dry-run', 'Only show where services are and how they move, and change nothing');
+const rollbackFlag = booleanFlag('rollback', 'Move the services back to the Docker Swarm');
+const confirmFlag = booleanFlag('confirm', 'Remove the services from the Docker Swarm, which ends the way back');
+const stopFirstFlag = listFlag('stop-first', 'A service that must never run in both clusters at once', (name) => name);
+const delayFlag = valueFlag(
+  'delay',
+  'duration',
+  'How long new tasks must run before further old ones stop',
+  parseWait_ms,
+  { defaultText: defaults.delay },
+);
+const timeoutFlag = valueFlag(
+  'timeout',
+  'duration',
+  'Stop after so long without progress; 0 waits forever',
+  parseWait_ms,
+  { defaultText: defaults.timeout },
+);
+const socketMountFlag = textFlag('socket-mount', "What services that mount Docker's socket get in its place", {
+  defaultText: JSON.stringify(defaults.socketMount),
+});
+
+export const swarmTakeover: CommandSpec = {
+  usage: '[OPTIONS] [NAME...]',
+  operands: { min: 0, max: Number.POSITIVE_INFINITY },
+  flags: [
+    ...sourceFlags,
+    dryRunFlag,
+    rollbackFlag,
+    confirmFlag,
+    stopFirstFlag,
+    delayFlag,
+    timeoutFlag,
+    socketMountFlag,
+  ],
+  async run(context, values, names) {
+    if (values.get(confirmFlag) && (values.get(rollbackFlag) || names.length > 0))
+      throw new CliError('--confirm ends the whole takeover: use it without --rollback and without names', {
+        exitCode: 125,
+      });
+    const options = {
+      names,
+      stopFirst: values.get(stopFirstFlag) ?? [],
+      socketMount: values.get(socketMountFlag) ?? defaults.socketMount,
+    };
+    const source = await openSource(context, values);
+    const access = accessClusters(context, source.client, values.get(registryAuthFlag) ?? false);
+    const interruption = new AbortController();
+    const { signal } = interruption;
+    const release = context.onInterrupt(() => {
+      interruption.abort();
+      release(); // a second Ctrl-C ends the process
+    });
+    const pace = {
+      delay_ms: values.get(delayFlag) ?? parseWait_ms(defaults.delay),
+      timeout_ms: values.get(timeoutFlag) ?? parseWait_ms(defaults.timeout),
+      signal,
+    };
+    const action = values.get(confirmFlag) ? confirm : values.get(rollbackFlag) ? rollBack : takeOver;
+    const advice = `Run the same command to continue${action === takeOver ? ', or go back with: shoal swarm takeover --rollback' : '.'}`;
+    const began = context.clock.monotonic();
+    const follow: Takeover['follow'] = (plan) =>
+      runSteps(context, access, plan, { ...pace, began }).catch((cause) => {
+        throw cause instanceof CliError ? new CliError(`${cause.message}\n${advice}`, { cause }) : cause;
+      });
+    try {
+      await action({ context, values, options, source, signal, follow, clusters: await access.read() });
+    } catch (thrown) {
+      throw signal.aborted ? new CliError(`interrupted. ${advice}`, { exitCode: 130 }) : thrown;
+    } finally {
+      release();
+      await source.close();
+    }
+  },
+};
+
+interface Takeover {
+  context: CommandContext;
+  values: FlagValues;
+  options: TakeoverOptions;
+  source: DockerHost;
+  signal: AbortSignal;
+  /** As they were when the command began. */
+  clusters: Clusters;
+  follow(plan: (clusters: Clusters) => TakeoverStep[]): Promise<void>;
+}
+
+function refuseFor(problems: readonly string[]): void {
+  if (problems.length > 0) throw new CliError(`nothing was changed, because of\n  ${problems.join('\n  ')}`);
+}
+
+async function takeOver({ context, values, options, source, signal, clusters, follow }: Takeover): Promise<void> {
+  const { out, client } = context;
+  const groups = selectGroups(clusters, options);
+  const pairs = groups.flat();
+  const all = groupServices(clusters).flat();
+  out.write(`${formatGroups(clusters, groups, options)}\n`);
+
+  const plan = planImportOf(clusters.docker, all);
+  const { request } = plan;
+  const isResumed = all.some(hasBegun);
+  // Differences were settled at the beginning; later ones are the owner's changes here.
+  request.Existing = onDifferenceOf(values) || (isResumed ? 'skip' : '');
+  request.Services = request.Services.filter(({ Spec }) =>
+    pairs.some(({ name, shoal }) => name === Spec?.Name && !shoal),
+  );
+  const { Objects = [] } = await compareImport(context, plan);
+  const refusals = Objects.filter(({ Action }) => Action === 'refuse').map(
+    ({ Kind, Name, Reason }) =>
+      `${Kind} ${Name}: ${Reason}${Kind === 'service' ? '' : ' (see --overwrite and --skip-existing)'}`,
+  );
+  refuseFor([...takeoverProblems(clusters, pairs), ...refusals]);
+  if (values.get(dryRunFlag)) return void out.write('Nothing stands in the way.\n');
+
+  out.write('Importing networks, secrets, configs and node labels\n');
+  if (request.Existing === 'skip') {
+    const created = Objects.filter(({ Kind, Action }) => Kind === 'secret' && Action === 'create');
+    request.Secrets = request.Secrets.filter(({ Name }) => created.some((one) => one.Name === Name));
+  }
+  await addSecretValues(context, values, { source, swarm: clusters.docker, plan, signal });
+  await follow((current) => startPlaceholders(current, selectGroups(current, options), values.get(helperImageFlag)));
+  const { Networks } = planImportOf(await readSwarm(source.client), all).request; // with the addresses of the placeholders
+  await client.post('/shoal/import', { body: { ...request, Networks, Services: [], Volumes: [] } });
+  await follow((current) => planTakeover(current, options));
+
+  const left = all.filter((pair) => !hasMoved(pair) && !pairs.some(({ name }) => name === pair.name)).length;
+  out.write(`\n${all.length - left} of ${all.length} services have moved to Shoal.\n`);
+  if (pairs.some(({ method }) => method === 'job'))
+    out.write(`To run a job again:   shoal service update --constraint-rm ${importHoldConstraint} JOB\n`);
+  out.write('To go back:           shoal swarm takeover --rollback\n');
+  out.write(
+    left > 0
+      ? 'To move the others:   shoal swarm takeover\n'
+      : 'To end the way back:  shoal swarm takeover --confirm\n',
+  );
+}
+
+async function rollBack({ context: { out }, values, options, clusters, follow }: Takeover): Promise<void> {
+  refuseFor(rollbackProblems(clusters));
+  const plan = (current: Clusters) => planTakeoverRollback(current, options);
+  if (plan(clusters).length === 0) return void out.write('No takeover is under way: there is nothing to move back.\n');
+  const groups = selectGroups(clusters, options).filter((group) => group.some(hasBegun));
+  out.write(`${formatGroups(clusters, groups.reverse(), options)}\n`);
+  if (values.get(dryRunFlag)) return;
+  await follow(plan);
+  out.write('\nThe services are back in the Docker Swarm. Shoal keeps its copies of networks, secrets and configs.\n');
+}
+
+async function confirm({ context: { out }, values, clusters, follow }: Takeover): Promise<void> {
+  refuseFor(confirmationProblems(clusters));
+  if (values.get(dryRunFlag)) return void out.write('All services have moved: the takeover can be confirmed.\n');
+  await follow(planConfirmation);
+  out.write(
+    '\nThe Docker Swarm has no services left. Leave it on each machine, workers first:\n' +
+      '    docker -H unix:///var/run/docker.sock swarm leave --force\n',
+  );
+}

@@ -1,0 +1,53 @@
+import { accessRoles } from '../../model/access/roles.js';
+import { timestamp } from '../../model/async/clock.js';
+import type { CommandSpec } from '../base/command-line/command.js';
+import { textFlag, valueFlag } from '../base/command-line/flag.js';
+import { CliError } from '../base/errors.js';
+import { parseDuration } from '../base/output/units.js';
+
+const roleFlag = textFlag(
+  'role',
+  'What its holder may do: "view" reads, "operate" also changes services, secrets, configs and networks, "admin" does everything',
+  { values: accessRoles },
+);
+const stackFlag = textFlag('stack', 'Limit it to the stacks with this name; * and ? stand for others', {
+  values: 'stack',
+});
+const day_ms = 24 * 3_600_000;
+const expiresFlag = valueFlag(
+  'expires',
+  'duration',
+  'Time until it expires, such as 30d or 12h (default never)',
+  (word) => {
+    const [, count, unit] = /^(\d{1,5})([dw])$/.exec(word) ?? [];
+    const lifetime_ms = unit ? Number(count) * day_ms * (unit === 'w' ? 7 : 1) : parseDuration(word) / 1e6;
+    if (lifetime_ms <= 0) throw new Error('must be above 0');
+    return lifetime_ms;
+  },
+);
+const descriptionFlag = textFlag('description', 'Who uses it, and what for');
+
+export const tokenCreate: CommandSpec = {
+  usage: '[OPTIONS] TOKEN',
+  operands: { min: 1, max: 1 },
+  flags: [descriptionFlag, expiresFlag, roleFlag, stackFlag],
+  async run(context, values, [name]) {
+    const role = values.get(roleFlag);
+    if (role === undefined) throw new CliError(`--role is needed: ${accessRoles.join(', ')}`);
+    const lifetime_ms = values.get(expiresFlag);
+    const { clock } = context;
+    const { Token } = await context.client.post<{ Token: string }>('/shoal/tokens/create', {
+      body: {
+        Name: name,
+        Role: role,
+        Stack: values.get(stackFlag) ?? '',
+        Description: values.get(descriptionFlag) ?? '',
+        ...(lifetime_ms !== undefined && {
+          ExpiresAt: timestamp({ ...clock, now: () => clock.now() + lifetime_ms }),
+        }),
+      },
+    });
+    context.err.write('The access token, which is shown only now:\n');
+    context.out.write(`${Token}\n`);
+  },
+};

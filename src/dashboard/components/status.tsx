@@ -1,0 +1,88 @@
+import type { JSX } from 'preact';
+import type { ServiceRow } from '../../api/dashboard/live-data.js';
+
+/** What a state means for somebody who looks for problems. Each has a shape of its own, for those who do not tell colours apart. */
+export type Tone = 'good' | 'busy' | 'warning' | 'bad' | 'idle';
+
+const shapes: Readonly<Record<Tone, JSX.Element>> = {
+  good: <circle cx="6" cy="6" r="4.500" />,
+  busy: (
+    <>
+      <circle cx="6" cy="6" r="4" fill="none" stroke="currentColor" stroke-width="1.500" />
+      <path d="M6 2a4 4 0 0 1 0 8z" />
+    </>
+  ),
+  warning: <path d="M6 1l5.200 9.500H.800z" />,
+  bad: <path d="M6 .500L11.500 6 6 11.500.500 6z" />,
+  idle: <circle cx="6" cy="6" r="4" fill="none" stroke="currentColor" stroke-width="1.500" />,
+};
+
+/** A state as a word with its shape and colour. */
+export function Status({ tone, children, title }: { tone: Tone; children: preact.ComponentChildren; title?: string }) {
+  return (
+    <span class={`status ${tone}`} title={title}>
+      <svg viewBox="0 0 12 12" width="10" height="10" aria-hidden="true">
+        {shapes[tone]}
+      </svg>
+      <span>{children}</span>
+    </span>
+  );
+}
+
+const taskTones: Readonly<Record<string, Tone>> = {
+  running: 'good',
+  complete: 'good',
+  failed: 'bad',
+  rejected: 'bad',
+  orphaned: 'bad',
+  shutdown: 'idle',
+  remove: 'idle',
+  pending: 'warning',
+};
+
+export function taskTone(state: string): Tone {
+  return taskTones[state] ?? 'busy';
+}
+
+export function TaskStatus({ state, title }: { state: string; title?: string }) {
+  return (
+    <Status tone={taskTone(state)} {...(title && { title })}>
+      {state}
+    </Status>
+  );
+}
+
+export function NodeStatus({ state, availability }: { state: string; availability: string }) {
+  if (state !== 'ready') return <Status tone="bad">{state}</Status>;
+  if (availability === 'active') return <Status tone="good">ready</Status>;
+  return <Status tone="idle">{availability === 'drain' ? 'drained' : 'paused'}</Status>;
+}
+
+const updateWords: Readonly<Record<string, readonly [Tone, string]>> = {
+  updating: ['busy', 'updating'],
+  paused: ['bad', 'update paused'],
+  rollback_started: ['warning', 'rolling back'],
+  rollback_paused: ['bad', 'rollback paused'],
+  rollback_completed: ['warning', 'rolled back'],
+};
+/** How long a finished rollback is still shown. */
+const rolledBack_ms = 60 * 60 * 1000;
+
+/** What a service's update does, or why the service does not run what it was last told to; nothing after a good one. */
+export function UpdateStatus({ update }: Pick<ServiceRow, 'update'>) {
+  const [tone, words] = updateWords[update?.state ?? ''] ?? [];
+  if (update === undefined || tone === undefined) return null;
+  const isOver = update.state === 'rollback_completed';
+  if (isOver && Date.now() - Date.parse(update.startedAt ?? '') > rolledBack_ms) return null;
+  return <Status tone={tone}>{words}</Status>;
+}
+
+/** `2 of 3` */
+export function Replicas({ running, desired }: { running: number; desired: number }) {
+  const tone = running >= desired ? (desired === 0 ? 'idle' : 'good') : running === 0 ? 'bad' : 'warning';
+  return (
+    <Status tone={tone}>
+      {running} of {desired}
+    </Status>
+  );
+}

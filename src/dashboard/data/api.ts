@@ -1,0 +1,46 @@
+import { stringifyJSON } from '../../model/encoding/exact-json.js';
+
+/** What the daemon answered a request that failed, in its words. */
+export class ApiError extends Error {
+  constructor(
+    /** HTTP status; 0 if there was no answer. */
+    readonly status: number,
+    message: string,
+  ) {
+    super(message);
+  }
+}
+
+/** Sends a request to the daemon that serves this page. Throws ApiError. */
+export async function request(
+  method: string,
+  path: string,
+  options: { body?: unknown; signal?: AbortSignal; headers?: Record<string, string> } = {},
+): Promise<Response> {
+  const { body, signal = null, headers = {} } = options;
+  let response: Response;
+  try {
+    response = await fetch(path, {
+      method,
+      signal,
+      headers: { ...headers, ...(body !== undefined && { 'Content-Type': 'application/json' }) },
+      body: body === undefined ? null : stringifyJSON(body),
+    });
+  } catch (error) {
+    if (signal?.aborted) throw error;
+    throw new ApiError(0, 'The manager does not respond.');
+  }
+  if (response.ok) return response;
+  const text = await response.text().catch(() => '');
+  let message = text.trim();
+  try {
+    message = String((JSON.parse(text) as { message?: unknown }).message ?? message);
+  } catch {
+    // a proxy in between answers in its own format
+  }
+  throw new ApiError(response.status, message || `The manager answered ${response.status}.`);
+}
+
+export async function requestJSON<T>(...args: Parameters<typeof request>): Promise<T> {
+  return (await request(...args)).json() as Promise<T>;
+}

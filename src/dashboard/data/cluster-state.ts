@@ -1,0 +1,197 @@
+import type {
+  ClusterStatus,
+  LiveRows,
+  LiveTable,
+  LiveUpdate,
+  NodeRow,
+  ServiceRow,
+  TaskRow,
+} from '../../api/dashboard/live-data.js';
+import type { ClusterEvent } from '../../manager/event-store/cluster-events.js';
+import { monitor_ms_default } from '../../model/service/policy-defaults.js';
+
+const tables: readonly LiveTable[] = ['nodes', 'services', 'tasks', 'networks', 'secrets', 'configs'];
+const events_max = 2_000;
+/** Older failures say nothing about how a service runs now. */
+export const recentFailure_ms = 15 * 60_000;
+
+interface Content {
+  tables: { [table in LiveTable]: Map<string, LiveRows[table]> };
+  events: readonly ClusterEvent[];
+}
+
+function emptyContent(): Content {
+  return {
+    tables: Object.fromEntries(tables.map((table) => [table, new Map()])) as unknown as Content['tables'],
+    events: [],
+  };
+}
+
+/** The cluster as this page knows it. Rows are never written to: a changed one takes the place of the old one. */
+export class ClusterState {
+  /** Grows with every change. */
+  revision = 0;
+  /** Whether everything has arrived once. */
+  isLoaded = false;
+  status: ClusterStatus | undefined;
+  /** Whether a task may soon count as a replica, although no row changes. */
+  isSettling = false;
+  private shown = emptyContent();
+  /** Filled while the page shows the old state: after a lost connection everything is sent anew. */
+  private next: Content | undefined;
+  private readonly derived = new Map<string, unknown>();
+
+  apply(update: LiveUpdate): void {
+    if (update.isStart) this.next = emptyContent();
+    const target = this.next ?? this.shown;
+    for (const table of tables) {
+      const rows = target.tables[table] as Map<string, unknown>;
+      for (const [id, row] of Object.entries(update[table] ?? {})) {
+        if (row === null) rows.delete(id);
+        else rows.set(id, row);
+      }
+    }
+    if (update.cluster) this.status = update.cluster;
+    if (update.events) target.events = [...target.events, ...update.events].slice(-events_max);
+    if (update.isComplete && this.next) {
+      this.shown = this.next;
+      this.next = undefined;
+      this.isLoaded = true;
+    }
+    this.expire();
+  }
+
+  /** Makes everything be computed anew that depends on the time. */
+  expire(): void {
+    this.derived.clear();
+    this.isSettling = false;
+    this.revision++;
+  }
+
+  /** Oldest first. */
+  get events(): readonly ClusterEvent[] {
+    return this.shown.events;
+  }
+
+  get<T extends LiveTable>(table: T, id: string | undefined): LiveRows[T] | undefined {
+    return id === undefined ? undefined : this.shown.tables[table].get(id);
+  }
+
+  /** All rows, by name; tasks in no particular order. */
+  list<T extends LiveTable>(table: T): readonly LiveRows[T][] {
+    return this.derive(`list ${table}`, () => {
+      const rows = [...this.shown.tables[table].values()];
+      if (table === 'tasks') return rows;
+      return (rows as { name: string }[]).sort((a, b) => compareTexts(a.name, b.name)) as LiveRows[T][];
+    });
+  }
+
+  /** A value that is computed once for each state of the cluster. */
+  derive<T>(key: string, compute: () => T): T {
+    if (!this.derived.has(key)) this.derived.set(key, compute());
+    return this.derived.get(key) as T;
+  }
+
+  /** By slot, the newest of each first. */
+  tasksOfService(id: string): readonly TaskRow[] {
+    const groups = this.derive('tasks by service', () =>
+      groupTasks(this.list('tasks'), ({ service }) => service, bySlot),
+    );
+    return groups.get(id) ?? [];
+  }
+
+  /** The newest first. */
+  tasksOfNode(id: string): readonly TaskRow[] {
+    const groups = this.derive('tasks by node', () => groupTasks(this.list('tasks'), ({ node }) => node, newestFirst));
+    return groups.get(id) ?? [];
+  }
+
+  /** As the command line names it: `web.2`, or `web.node-1` of a service with one task on each node. */
+  taskName(task: TaskRow): string {
+    const service = this.get('services', task.service)?.name;
+    if (service === undefined) return task.service === '' ? 'docker run' : task.id.slice(0, 12);
+    return `${service}.${task.slot ?? this.get('nodes', task.node)?.name ?? task.id.slice(0, 12)}`;
+  }
+
+  /** Whether it does its work: the state of a task on a lost node is unknown. */
+  isRunning(task: TaskRow): boolean {
+    return task.state === 'running' && this.get('nodes', task.node)?.state !== 'down';
+  }
+
+  /**
+   * Whether the task counts as one of the replicas that run. Where others before it failed again and again, it does once it has run for as long as
+   * updates watch new tasks: otherwise a service that cannot run looks complete for a moment after each start.
+   */
+  isReplica(service: ServiceRow, task: TaskRow): boolean {
+    if (!this.isRunning(task) || task.desired !== 'running') return false;
+    const now_ms = Date.now();
+    // Clocks differ: where this browser's is far behind, the task must not be missing for as long.
+    if (Math.abs(now_ms - Date.parse(task.since)) >= (service.monitor_ms ?? monitor_ms_default)) return true;
+    const failures = this.tasksInPlaceOf(task).filter(
+      ({ state, specVersion, since }) =>
+        state === 'failed' && specVersion === task.specVersion && now_ms - Date.parse(since) < recentFailure_ms,
+    );
+    if (failures.length < 2) return true;
+    this.isSettling = true;
+    return false;
+  }
+
+  /** Whether tasks before these may have been there that the cluster no longer remembers. */
+  isHistoryFull(task: TaskRow): boolean {
+    const limit = this.status?.taskHistory ?? -1;
+    return limit >= 0 && this.tasksInPlaceOf(task).length >= limit;
+  }
+
+  /** The task, and those before it in its slot; of a service with one task on each node, on its node. */
+  private tasksInPlaceOf({ service, slot, node }: TaskRow): readonly TaskRow[] {
+    return this.tasksOfService(service).filter(
+      (task) => task.slot === slot && (slot !== undefined || task.node === node),
+    );
+  }
+
+  replicas(service: ServiceRow): { running: number; desired: number } {
+    const tasks = this.tasksOfService(service.id).filter(({ iteration }) => iteration === service.iteration);
+    const running = tasks.filter((task) => this.isReplica(service, task)).length;
+    const completed = tasks.filter(({ state }) => state === 'complete').length;
+    const isJob = service.iteration !== undefined;
+    const wanted = tasks.filter(({ desired, state }) => isWanted(desired) && state !== 'complete').length;
+    return {
+      running: isJob ? completed : running,
+      desired: service.replicas ?? (isJob ? wanted + completed : wanted),
+    };
+  }
+}
+
+/** Names with numbers in the order that people expect: node-2 before node-10. */
+const collator = new Intl.Collator('en', { numeric: true });
+export const compareTexts = (a: string, b: string): number => collator.compare(a, b);
+
+/** Whether the task is to run, or to be prepared. */
+export function isWanted(desired: string): boolean {
+  return desired === 'running' || desired === 'ready' || desired === 'complete';
+}
+
+export function nodeIsUsable(node: NodeRow): boolean {
+  return node.state === 'ready' && node.availability === 'active';
+}
+
+function groupTasks(
+  tasks: readonly TaskRow[],
+  keyOf: (task: TaskRow) => string | undefined,
+  compare: (a: TaskRow, b: TaskRow) => number,
+): Map<string, TaskRow[]> {
+  const groups = new Map<string, TaskRow[]>();
+  for (const task of tasks) {
+    const key = keyOf(task);
+    if (key === undefined) continue;
+    const group = groups.get(key);
+    if (group) group.push(task);
+    else groups.set(key, [task]);
+  }
+  for (const group of groups.values()) group.sort(compare);
+  return groups;
+}
+
+const newestFirst = (a: TaskRow, b: TaskRow) => (a.since < b.since ? 1 : a.since > b.since ? -1 : 0);
+const bySlot = (a: TaskRow, b: TaskRow) =>
+  (a.slot ?? 0) - (b.slot ?? 0) || Number(isWanted(b.desired)) - Number(isWanted(a.desired)) || newestFirst(a, b);

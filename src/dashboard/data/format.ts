@@ -1,0 +1,32 @@
+const units = ['B', 'KiB', 'MiB', 'GiB', 'TiB'];
+
+/** `1.5 GiB` */
+export function bytesText(bytes: number): string {
+  let [value, unit] = [bytes, 0];
+  while (value >= 1024 && unit < units.length - 1) [value, unit] = [value / 1024, unit + 1];
+  return `${value < 10 && unit > 0 ? value.toFixed(1).replace('.0', '') : Math.round(value)} ${units[unit]}`;
+}
+
+/** Up to two digits: `0.25`, `4` */
+export function numberText(value: number): string {
+  return String(Math.round(value * 100) / 100);
+}
+
+/** `1 task`, `2 tasks` */
+export function countOf(count: number, noun: string, plural = `${noun}s`): string {
+  return `${count.toLocaleString('en')} ${count === 1 ? noun : plural}`;
+}
+
+const steps: readonly (readonly [string, number])[] = [
+  ['d', 86_400],
+  ['h', 3_600],
+  ['min', 60],
+  ['s', 1],
+];
+
+/** The largest unit only: `5 min` */
+export function agoText(duration_ms: number): string {
+  const seconds = Math.max(0, Math.round(duration_ms / 1000));
+  const [unit, size] = steps.find(([, least]) => seconds >= least) ?? ['s', 1];
+  return `${Math.floor(seconds / size)} ${unit}`;
+}

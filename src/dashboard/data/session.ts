@@ -1,0 +1,46 @@
+import { ApiError, request, requestJSON } from './api.js';
+import { Observable } from './observable.js';
+
+export interface UserSession {
+  role: 'view' | 'operate' | 'admin';
+  /** The stack that it is limited to; '' for the whole cluster. */
+  stack: string;
+  name: string;
+  /** RFC 3339; '' if it does not end by itself. */
+  expires: string;
+}
+
+/** Undefined until the manager has answered; null: the user must sign in. */
+export const session = new Observable<UserSession | null | undefined>(undefined);
+
+/** Why the user must sign in, in the words of who serves the page. */
+export const signInReason = new Observable('');
+
+const path = '/shoal/session';
+
+export async function loadSession(): Promise<void> {
+  try {
+    session.set(await requestJSON<UserSession>('GET', path));
+  } catch (error) {
+    if (!(error instanceof ApiError) || error.status !== 401) throw error;
+    signInReason.set(error.message);
+    session.set(null);
+  }
+}
+
+/** Throws ApiError when the token is not valid. */
+export async function signIn(token: string): Promise<void> {
+  await request('POST', path, { body: { token } });
+  await loadSession();
+}
+
+export async function signOut(): Promise<void> {
+  await request('DELETE', path);
+  await loadSession();
+}
+
+/** Whether the user may use what needs this role. */
+export function mayAct(role: UserSession['role']): boolean {
+  const roles = ['view', 'operate', 'admin'];
+  return roles.indexOf(session.value?.role ?? 'view') >= roles.indexOf(role);
+}

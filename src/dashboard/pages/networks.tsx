@@ -1,0 +1,154 @@
+import type { NetworkRow, ServiceRow } from '../../api/dashboard/live-data.js';
+import { Empty, Facts, Page, Section } from '../components/page.js';
+import { SearchBox, useSearch } from '../components/search-box.js';
+import { ServiceLinks } from '../components/service-links.js';
+import { Replicas } from '../components/status.js';
+import { Table } from '../components/table.js';
+import type { ClusterState } from '../data/cluster-state.js';
+import { useCluster } from '../data/live-connection.js';
+import { pageAddress } from '../data/route.js';
+
+export function NetworksPage({ path: [id] }: { path: readonly string[] }) {
+  return id === undefined ? <NetworkList /> : <NetworkDetails id={id} />;
+}
+
+const servicesOn = (cluster: ClusterState, network: string) =>
+  cluster.list('services').filter(({ networks }) => networks?.includes(network));
+
+const featuresOf = ({ isEncrypted, isInternal, isAttachable }: NetworkRow) =>
+  [isEncrypted && 'encrypted', isInternal && 'internal', isAttachable && 'attachable'].filter(Boolean).join(', ');
+
+function NetworkList() {
+  const cluster = useCluster();
+  const matches = useSearch();
+  const published = cluster
+    .list('services')
+    .flatMap((service) => (service.ports ?? []).map((port) => ({ ...port, service })));
+  return (
+    <Page title="Networks" aside={<SearchBox label="Search networks" />}>
+      <Section title="Who reaches whom" note="Services on the same network reach each other by name.">
+        <Table<NetworkRow>
+          label="Networks"
+          rows={cluster.list('networks').filter(({ name, subnets }) => matches(name, ...subnets))}
+          keyOf={({ id }) => id}
+          empty="No overlay networks."
+          columns={[
+            {
+              title: 'Network',
+              sortBy: ({ name }) => name,
+              render: ({ id, name }) => <a href={pageAddress('networks', id)}>{name}</a>,
+            },
+            {
+              title: 'Services',
+              isWide: true,
+              render: ({ id }) => <ServiceLinks services={servicesOn(cluster, id)} none="no service" />,
+            },
+            { title: 'Subnet', isSecondary: true, render: ({ subnets }) => subnets.join(', ') },
+            { title: 'Features', isSecondary: true, render: featuresOf },
+          ]}
+        />
+      </Section>
+      <Section title="Open to the outside" note="Each node forwards these ports to the service's tasks.">
+        <Table
+          label="Published ports"
+          rows={published.filter(({ service, published }) => matches(service.name, String(published)))}
+          keyOf={({ service, published, protocol }) => `${service.id}/${published}/${protocol}`}
+          empty="No service publishes a port."
+          columns={[
+            {
+              title: 'Port',
+              sortBy: ({ published }) => published,
+              render: ({ published, protocol }) => (protocol === 'tcp' ? published : `${published}/${protocol}`),
+            },
+            {
+              title: 'Service',
+              sortBy: ({ service }) => service.name,
+              render: ({ service }) => <a href={pageAddress('services', service.id)}>{service.name}</a>,
+            },
+            { title: 'In the container', isSecondary: true, render: ({ target }) => target },
+            {
+              title: 'Answered by',
+              isWide: true,
+              render: ({ service, isHostMode }) => <Endpoints service={service} isHostMode={isHostMode} />,
+            },
+          ]}
+        />
+      </Section>
+    </Page>
+  );
+}
+
+/** The nodes whose tasks get the requests. */
+function Endpoints({ service, isHostMode }: { service: ServiceRow; isHostMode: boolean }) {
+  const cluster = useCluster();
+  const running = cluster
+    .tasksOfService(service.id)
+    .filter((task) => cluster.isRunning(task) && task.desired === 'running');
+  const nodes = [...new Set(running.map(({ node }) => cluster.get('nodes', node)?.name ?? ''))].sort();
+  if (nodes.length === 0) return <span class="muted">no task runs: requests are refused</span>;
+  return (
+    <>
+      {running.length === 1 ? '1 task' : `${running.length} tasks`} on {nodes.join(', ')}
+      {isHostMode && <span class="muted"> (each on its own node only)</span>}
+    </>
+  );
+}
+
+function NetworkDetails({ id }: { id: string }) {
+  const cluster = useCluster();
+  const network = cluster.get('networks', id);
+  const parents = [{ title: 'Networks', address: pageAddress('networks') }];
+  if (network === undefined) {
+    return (
+      <Page title="Network" parents={parents}>
+        <Empty>This network does not exist any more.</Empty>
+      </Page>
+    );
+  }
+  return (
+    <Page title={network.name} parents={parents}>
+      <Facts
+        facts={[
+          ['Subnet', network.subnets.join(', ')],
+          ['Stack', network.stack && <a href={pageAddress('stacks', network.stack)}>{network.stack}</a>],
+          ['Features', featuresOf(network)],
+        ]}
+      />
+      <Section title="Services" note="They reach each other by name, on every port.">
+        <Table<ServiceRow>
+          label="Services"
+          rows={servicesOn(cluster, id)}
+          keyOf={(service) => service.id}
+          empty="No service uses this network."
+          columns={[
+            {
+              title: 'Service',
+              sortBy: ({ name }) => name,
+              render: (service) => <a href={pageAddress('services', service.id)}>{service.name}</a>,
+            },
+            { title: 'Replicas', render: (service) => <Replicas {...cluster.replicas(service)} /> },
+            {
+              title: 'Also reaches',
+              isWide: true,
+              render: (service) => <OtherNetworks service={service} except={id} />,
+            },
+          ]}
+        />
+      </Section>
+    </Page>
+  );
+}
+
+function OtherNetworks({ service, except }: { service: ServiceRow; except: string }) {
+  const cluster = useCluster();
+  const others = (service.networks ?? []).filter((id) => id !== except);
+  return (
+    <span class="links">
+      {others.map((id) => (
+        <a key={id} href={pageAddress('networks', id)}>
+          {cluster.get('networks', id)?.name ?? id}
+        </a>
+      ))}
+    </span>
+  );
+}

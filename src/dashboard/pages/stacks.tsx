@@ -1,0 +1,136 @@
+import type { ServiceRow } from '../../api/dashboard/live-data.js';
+import { ComposeFile } from '../components/compose-file.js';
+import { Empty, Facts, Page, Section } from '../components/page.js';
+import { SearchBox, useSearch } from '../components/search-box.js';
+import { Replicas, UpdateStatus } from '../components/status.js';
+import { Table } from '../components/table.js';
+import { compareTexts } from '../data/cluster-state.js';
+import { useCluster } from '../data/live-connection.js';
+import { pageAddress } from '../data/route.js';
+
+export function StacksPage({ path: [stack] }: { path: readonly string[] }) {
+  return stack === undefined ? <StackList /> : <StackDetails name={stack} />;
+}
+
+function StackList() {
+  const cluster = useCluster();
+  const matches = useSearch();
+  const services = cluster.list('services').filter(({ name, image, stack }) => matches(name, image, stack));
+  const names = [...new Set(services.map(({ stack }) => stack ?? ''))].sort(
+    (a, b) => Number(a === '') - Number(b === '') || compareTexts(a, b),
+  );
+  return (
+    <Page title="Services" aside={<SearchBox label="Search services" />}>
+      {names.length === 0 && (
+        <Empty>{cluster.list('services').length === 0 ? <FirstService /> : 'No service matches.'}</Empty>
+      )}
+      {names.map((name) => (
+        <Section
+          key={name}
+          title={name || 'Without a stack'}
+          {...(name !== '' && { address: pageAddress('stacks', name) })}
+        >
+          <ServiceTable services={services.filter(({ stack }) => (stack ?? '') === name)} />
+        </Section>
+      ))}
+    </Page>
+  );
+}
+
+function FirstService() {
+  return (
+    <>
+      No services yet. Deploy a compose file with <code>shoal stack deploy -c compose.yml NAME</code>
+    </>
+  );
+}
+
+function StackDetails({ name }: { name: string }) {
+  const cluster = useCluster();
+  const ofStack = (row: { stack?: string }) => row.stack === name;
+  const services = cluster.list('services').filter(ofStack);
+  const networks = cluster.list('networks').filter(ofStack);
+  const files = [...cluster.list('secrets'), ...cluster.list('configs')].filter(ofStack);
+  return (
+    <Page title={name} parents={[{ title: 'Services', address: pageAddress('stacks') }]}>
+      <Facts
+        facts={[
+          [
+            'Networks',
+            networks.length > 0 && (
+              <span class="links">
+                {networks.map((network) => (
+                  <a key={network.id} href={pageAddress('networks', network.id)}>
+                    {network.name}
+                  </a>
+                ))}
+              </span>
+            ),
+          ],
+          ['Secrets and configs', files.map((file) => file.name).join(', ')],
+        ]}
+      />
+      <Section title="Services">
+        <ServiceTable services={services} />
+      </Section>
+      <ComposeFile stack={name} />
+    </Page>
+  );
+}
+
+function ServiceTable({ services }: { services: readonly ServiceRow[] }) {
+  const cluster = useCluster();
+  return (
+    <Table<ServiceRow>
+      label="Services"
+      rows={services}
+      keyOf={({ id }) => id}
+      empty="No services."
+      columns={[
+        {
+          title: 'Service',
+          sortBy: ({ name }) => name,
+          render: ({ id, name, update }) => (
+            <span class="name-and-state">
+              <a href={pageAddress('services', id)}>{name}</a>
+              <UpdateStatus update={update} />
+            </span>
+          ),
+        },
+        {
+          title: 'Replicas',
+          width: 110,
+          sortBy: (service) => missingShare(cluster.replicas(service)),
+          render: (service) => <Replicas {...cluster.replicas(service)} />,
+        },
+        { title: 'Image', isSecondary: true, sortBy: ({ image }) => image, render: ({ image }) => image },
+        {
+          title: 'Ports',
+          width: 130,
+          isSecondary: true,
+          render: ({ ports = [] }) => ports.map(({ published }) => published).join(', '),
+        },
+        {
+          title: 'Runs',
+          width: 150,
+          isSecondary: true,
+          sortBy: ({ mode }) => mode,
+          render: ({ mode, nextRun }) => (nextRun ? <NextRun time={nextRun} /> : mode),
+        },
+      ]}
+    />
+  );
+}
+
+function NextRun({ time }: { time: string }) {
+  const date = new Date(time);
+  const text = date.toLocaleString('en-GB', { day: 'numeric', month: 'short', hour: '2-digit', minute: '2-digit' });
+  return (
+    <time dateTime={time} title={`Runs next at ${date.toLocaleString()}`}>
+      at {text}
+    </time>
+  );
+}
+
+const missingShare = ({ running, desired }: { running: number; desired: number }) =>
+  desired === 0 ? 1 : running / desired;

@@ -1,0 +1,96 @@
+import { concealPair } from '../../../model/access/secret-text.js';
+import type { PreviewObject } from '../api-objects.js';
+import { describePreview, hasInterruption } from './preview-words.js';
+
+const tasksShown_max = 200;
+
+/** What a dry run has found: the changed fields, what happens in words, and each task on demand. `service`: the changed one, by name. */
+export function PreviewDetails({ preview, service = '' }: { preview: PreviewObject; service?: string | undefined }) {
+  const { Changes: changes = [], Tasks: tasks = [], Warnings: warnings = [] } = preview;
+  const affected = tasks.filter(({ Action }) => Action !== 'keep');
+  return (
+    <div class="preview">
+      {changes.length > 0 && (
+        <table aria-label="Changed fields" class="diff">
+          <tbody>
+            {changes.map(({ Field: field = '', Before: before = '', After: after = '' }) => (
+              <tr key={`${field} ${before} ${after}`}>
+                <th scope="row">{fieldName(field)}</th>
+                <td>
+                  {before !== '' && <del>{shownValue(field, before)}</del>}
+                  {after !== '' && <ins>{shownValue(field, after)}</ins>}
+                </td>
+              </tr>
+            ))}
+          </tbody>
+        </table>
+      )}
+      <ul class="consequences">
+        {describePreview(preview, service).map((sentence) => (
+          <li key={sentence}>{sentence}</li>
+        ))}
+        {hasInterruption(preview, service) && (
+          <li class="warning">It has one task only, so it does not answer while that is replaced.</li>
+        )}
+        {warnings.map((warning) => (
+          <li key={warning} class="warning">
+            {warning}
+          </li>
+        ))}
+      </ul>
+      {affected.length > 0 && (
+        <details>
+          <summary>Task by task</summary>
+          <table aria-label="Tasks">
+            <thead>
+              <tr>
+                <th scope="col">Task</th>
+                <th scope="col">What happens</th>
+                <th scope="col">Node</th>
+                <th scope="col" class="numeric">
+                  Step
+                </th>
+              </tr>
+            </thead>
+            <tbody>
+              {affected.slice(0, tasksShown_max).map((task) => (
+                <tr key={`${task.Name} ${task.Action}`} title={task.Reason}>
+                  <td>{task.Name}</td>
+                  <td>{actionWords[task.Action ?? ''] ?? task.Action}</td>
+                  <td>{[...new Set([task.FromNode, task.ToNode])].filter(Boolean).join(' → ')}</td>
+                  <td class="numeric">{task.Step || ''}</td>
+                </tr>
+              ))}
+            </tbody>
+          </table>
+          {affected.length > tasksShown_max && <p class="muted">… and {affected.length - tasksShown_max} more.</p>}
+        </details>
+      )}
+    </div>
+  );
+}
+
+/** Most changes are to a few well-known fields, whose place in the specification says nothing. */
+function fieldName(field: string): string {
+  const name = field.replace(/^(TaskTemplate\.(ContainerSpec\.)?|Mode\.\w+\.)/, '');
+  return name === 'ForceUpdate' ? 'Number of restarts' : name;
+}
+
+const actionWords: Readonly<Record<string, string>> = {
+  replace: 'is replaced',
+  start: 'starts',
+  stop: 'stops',
+  wait: 'waits',
+};
+
+/** Values are JSON; of texts the quotes say nothing. What looks like a secret is covered. */
+function shownValue(field: string, json: string): string {
+  let text = json;
+  try {
+    const value: unknown = JSON.parse(json);
+    if (typeof value === 'string') text = value;
+  } catch {
+    // a long integer that was shortened stays as it is
+  }
+  return field.endsWith('.Env') ? concealPair(text) : text;
+}

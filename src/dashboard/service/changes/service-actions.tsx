@@ -1,0 +1,134 @@
+import type { ServiceRow } from '../../../api/dashboard/live-data.js';
+import { isAutoscaled } from '../../../model/service/scaling/scale-labels.js';
+import { useCluster } from '../../data/live-connection.js';
+import { setQuery, useRoute } from '../../data/route.js';
+import { mayAct } from '../../data/session.js';
+import { loadService, type ServiceObject } from '../api-objects.js';
+import { ChangeDialog, type ObjectChange } from './change-dialog.js';
+import { rollbackLabel, rollbackWarning } from './rollback.js';
+import {
+  hasSameSpec,
+  pauseUpdate,
+  promoteCanaries,
+  removeService,
+  restartTasks,
+  resumeUpdate,
+  rollBack,
+} from './service-changes.js';
+import { ImageDialog, ScaleDialog } from './service-forms.js';
+
+/** The parameter of the address that opens a dialog, so that it can be linked. */
+const parameter = 'change';
+
+interface Action {
+  name: string;
+  label: string;
+  isOffered?: (service: ServiceRow, details: ServiceObject | undefined) => boolean;
+  isDangerous?: boolean;
+}
+
+const stateOf = ({ update }: ServiceRow) => update?.state ?? '';
+
+const actions: readonly Action[] = [
+  {
+    name: 'promote',
+    label: 'Promote canaries',
+    isOffered: ({ canaries }) => ['observing', 'passed'].includes(canaries?.state ?? ''),
+  },
+  {
+    name: 'pause',
+    label: 'Pause update',
+    isOffered: (service) => ['updating', 'rollback_started'].includes(stateOf(service)),
+  },
+  {
+    name: 'resume',
+    label: 'Continue update',
+    isOffered: (service) => ['paused', 'rollback_paused'].includes(stateOf(service)),
+  },
+  {
+    name: 'scale',
+    label: 'Scale',
+    isOffered: ({ mode }, details) => mode.startsWith('replicated') && !isAutoscaled(details?.Spec?.Labels ?? {}),
+  },
+  { name: 'image', label: 'Change image' },
+  { name: 'restart', label: 'Restart' },
+  { name: 'rollback', label: 'Roll back', isOffered: (_, details) => rollbackLabel(details) !== '' },
+  { name: 'remove', label: 'Remove', isDangerous: true },
+];
+
+/** The buttons that change a service, for users who may. */
+export function ServiceActions({ service, details }: { service: ServiceRow; details: ServiceObject | undefined }) {
+  const open = useRoute().query.get(parameter) ?? '';
+  const offered = mayAct('operate') ? actions.filter(({ isOffered }) => isOffered?.(service, details) ?? true) : [];
+  // What most want after a bad update comes first.
+  const mainAction = isStoppedByFailures(service) ? 'rollback' : undefined;
+  offered.sort((a, b) => Number(b.name === mainAction) - Number(a.name === mainAction));
+  return (
+    <>
+      {offered.length > 0 && (
+        <div class="actions" role="toolbar" aria-label="Change this service">
+          {offered.map(({ name, label, isDangerous }) => (
+            <button
+              key={name}
+              type="button"
+              class={isDangerous ? 'danger' : name === mainAction ? 'primary' : ''}
+              onClick={() => setQuery(parameter, name)}
+            >
+              {name === 'rollback' ? rollbackLabel(details) : label}
+            </button>
+          ))}
+        </div>
+      )}
+      {actions.some(({ name }) => name === open) && <ServiceDialog key={open} service={service} name={open} />}
+    </>
+  );
+}
+
+function isStoppedByFailures({ update }: ServiceRow): boolean {
+  return update?.state === 'paused' && !/by a user$/.test(update.message ?? '');
+}
+
+/** Changes that need no more than the user's consent. `title` is followed by the service's name. */
+const simpleChanges = {
+  promote: { title: 'Promote the canaries of', request: promoteCanaries, action: 'Promote', done: 'Canaries promoted' },
+  pause: { title: 'Pause the update of', request: pauseUpdate, action: 'Pause', done: 'Update paused' },
+  resume: { title: 'Continue the update of', request: resumeUpdate, action: 'Continue', done: 'Update continued' },
+  restart: { title: 'Restart', request: restartTasks, action: 'Restart', done: 'Restart begun' },
+  remove: { title: 'Remove', request: removeService, action: 'Remove', done: 'Service removed' },
+};
+
+function ServiceDialog({ service, name }: { service: ServiceRow; name: string }) {
+  const cluster = useCluster();
+  const onClose = () => setQuery(parameter, '');
+  const change: Omit<ObjectChange<ServiceObject>, 'title'> = {
+    service: service.name,
+    role: 'operate',
+    load: () => loadService(service.id),
+    isSame: hasSameSpec,
+  };
+  if (name === 'scale') return <ScaleDialog service={service} change={change} onClose={onClose} />;
+  if (name === 'image') return <ImageDialog service={service} change={change} onClose={onClose} />;
+  if (name === 'rollback') {
+    return (
+      <ChangeDialog
+        change={{ ...change, title: `Roll back ${service.name}` }}
+        request={rollBack}
+        requestKey={name}
+        action={(object) => rollbackLabel(object) || 'Roll back'}
+        warning={(object) => rollbackWarning(cluster, service, object)}
+        done="Rollback begun"
+        onClose={onClose}
+      />
+    );
+  }
+  const { title, ...simple } = simpleChanges[name as keyof typeof simpleChanges];
+  return (
+    <ChangeDialog
+      {...simple}
+      change={{ ...change, title: `${title} ${service.name}` }}
+      requestKey={name}
+      isDangerous={name === 'remove'}
+      onClose={onClose}
+    />
+  );
+}

@@ -1,0 +1,25 @@
+import type { Random } from '../../model/random.js';
+import type { View } from '../../store/view.js';
+import type { ReconcileContext } from './context.js';
+import { PublishedPorts } from './networking/endpoint.js';
+import { IPAllocator } from './networking/ip-allocator.js';
+import { ClusterNodes } from './placement/cluster-nodes.js';
+import { PlanBuilder } from './plan/plan-builder.js';
+
+/** `nodesWithinCapacity`: nodes that have not changed since a plan found room for all their tasks; they are not checked again. */
+export function createReconcileContext(
+  view: View,
+  now: number,
+  random: Random,
+  nodesWithinCapacity?: ReadonlySet<string>,
+): ReconcileContext {
+  return {
+    view,
+    now,
+    random,
+    nodes: new ClusterNodes(view, nodesWithinCapacity),
+    ports: new PublishedPorts(view),
+    addresses: new IPAllocator(view, now),
+    plan: new PlanBuilder(),
+  };
+}

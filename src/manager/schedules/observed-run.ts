@@ -1,0 +1,30 @@
+import { stateOrder } from '../../model/task/task-states.js';
+import type { ScheduledRun, Service, Task } from '../../model/types.js';
+
+/** The run with what its tasks tell of it now. */
+export function observedRun(service: Service, run: ScheduledRun, tasksOfService: Iterable<Task>): ScheduledRun {
+  if (run.State !== 'running') return run;
+  const isReplicatedJob = Boolean(service.Spec?.Mode?.ReplicatedJob);
+  if (isReplicatedJob && run.Completions === 0) return { ...run, State: 'complete', EndedAt: run.StartedAt };
+  const startedAt = Date.parse(run.StartedAt);
+  const tasks = [...tasksOfService].filter(({ JobIteration, CreatedAt }) =>
+    run.Iteration === 0 ? Date.parse(CreatedAt) >= startedAt : JobIteration?.Index === run.Iteration,
+  );
+  if (tasks.length === 0 || tasks.some(isInProgress)) return run;
+  const completed = tasks.filter(({ Status }) => Status?.State === 'complete');
+  const slots = new Set(tasks.map(({ Slot, NodeID }) => Slot || NodeID));
+  const needed = isReplicatedJob ? run.Completions : slots.size;
+  const EndedAt = tasks
+    .map(({ Status }) => Status?.AppliedAt || Status?.Timestamp || '')
+    .sort()
+    .at(-1)!;
+  if (completed.length >= needed) return { ...run, State: 'complete', EndedAt };
+  const failed = tasks.filter((task) => !completed.includes(task)).at(-1);
+  if (failed === undefined) return run; // the others of its tasks are still to come
+  return { ...run, State: 'failed', EndedAt, Message: failed.Status?.Err || failed.Status?.Message || '' };
+}
+
+/** Also a task that failed, until it is decided whether another one follows it. */
+function isInProgress({ DesiredState, Status }: Task): boolean {
+  return stateOrder(DesiredState) <= stateOrder('complete') && Status?.State !== 'complete';
+}

@@ -1,0 +1,150 @@
+import { messageOf } from '../../model/errors.js';
+import type { Runtime } from '../../model/runtime.js';
+import type { LoadReport, LoadRequest, Node, Task } from '../../model/types.js';
+import type { View } from '../../store/view.js';
+import type { NodeLoadSource } from './node-usage-client.js';
+import type { LoadExtra, LoadSource, ServiceLoad } from './service-load.js';
+import { ServiceMeasurement } from './service-measurement.js';
+
+export interface LoadMonitorOptions extends Runtime {
+  view: View;
+  connect: (node: Node) => NodeLoadSource;
+}
+
+const interval_ms = { usual: 2_000, waiting: 1_000 };
+/** In a large cluster the interval grows: 200 calls a second at most. */
+const intervalPerNode_ms = 5;
+/** A node may be late by this much, as by one call that timed out, before its figures are not used. */
+const late_ms_max = 6_000;
+/** For how long a request for a service counts, and one for an extra. */
+const interest_ms = { service: 30_000, extra: 5_000 };
+
+interface MeasuredService {
+  measurement: ServiceMeasurement;
+  askedAt_ms: number;
+  /** When each was last asked for. */
+  extras: Map<LoadExtra, number>;
+}
+
+interface PolledNode {
+  source?: NodeLoadSource | undefined;
+  isBusy: boolean;
+}
+
+/** Asks all nodes for the load of the services that controllers ask for. While they ask for none, it has no timer and no connection. */
+export class LoadMonitor implements LoadSource {
+  private readonly services = new Map<string, MeasuredService>();
+  private readonly nodes = new Map<string, PolledNode>();
+  private cancelNext: (() => void) | undefined;
+
+  constructor(private readonly options: LoadMonitorOptions) {}
+
+  of(serviceID: string, extras: readonly LoadExtra[] = []): ServiceLoad {
+    const now_ms = this.options.clock.monotonic();
+    const service = this.services.get(serviceID) ?? {
+      measurement: new ServiceMeasurement(),
+      askedAt_ms: 0,
+      extras: new Map(),
+    };
+    this.services.set(serviceID, service);
+    service.askedAt_ms = now_ms;
+    for (const extra of extras) service.extras.set(extra, now_ms);
+    if (this.cancelNext === undefined) this.poll();
+    return service.measurement.load(this.nodes.keys(), now_ms - this.intervalOf('usual') - late_ms_max);
+  }
+
+  stop(): void {
+    this.cancelNext?.();
+    this.cancelNext = undefined;
+    this.services.clear();
+    this.disconnectAllBut(new Set());
+  }
+
+  private intervalOf(kind: keyof typeof interval_ms): number {
+    return Math.max(interval_ms[kind], this.nodes.size * intervalPerNode_ms);
+  }
+
+  private poll(): void {
+    const { view, clock } = this.options;
+    this.forgetUnwanted(clock.monotonic());
+    if (this.services.size === 0) {
+      this.stop();
+      return;
+    }
+    const ServiceIDs = [...this.services.keys()];
+    const wanting = (extra: LoadExtra) => ServiceIDs.filter((id) => this.services.get(id)!.extras.has(extra));
+    const request = { ServiceIDs, OpenConnectionsOf: wanting('connections') };
+    const tasks = wanting('usage')
+      .flatMap((id) => [...view.tasksOfService(id)])
+      .filter(({ Status }) => Status?.State === 'running');
+    const nodes = [...view.list('Node')].filter(({ Status }) => Status?.State !== 'down');
+    this.disconnectAllBut(new Set(nodes.map(({ ID }) => ID)));
+    const tasksByNode = new Map(nodes.map(({ ID }): [string, Task[]] => [ID, []]));
+    for (const task of tasks) tasksByNode.get(task.NodeID)?.push(task);
+    for (const node of nodes) void this.read(node, request, tasksByNode.get(node.ID)!);
+    this.cancelNext = clock.after(this.intervalOf(wanting('waiting').length > 0 ? 'waiting' : 'usual'), () =>
+      this.poll(),
+    );
+  }
+
+  private forgetUnwanted(now_ms: number): void {
+    for (const [serviceID, { measurement, askedAt_ms, extras }] of this.services) {
+      if (now_ms - askedAt_ms > interest_ms.service) this.services.delete(serviceID);
+      for (const [extra, at_ms] of extras) if (now_ms - at_ms > interest_ms.extra) extras.delete(extra);
+      measurement.prune((kind, id) => this.options.view.get(kind, id) !== undefined);
+    }
+  }
+
+  private disconnectAllBut(nodeIDs: ReadonlySet<string>): void {
+    for (const [id, { source }] of this.nodes) {
+      if (nodeIDs.has(id)) continue;
+      source?.close();
+      this.nodes.delete(id);
+    }
+  }
+
+  /** Never rejects. A node that is slow delays no other. */
+  private async read(node: Node, request: Omit<LoadRequest, 'Containers'>, tasks: readonly Task[]): Promise<void> {
+    const polled = this.nodes.get(node.ID) ?? { isBusy: false };
+    this.nodes.set(node.ID, polled);
+    if (polled.isBusy) return;
+    polled.isBusy = true;
+    try {
+      polled.source ??= this.options.connect(node);
+      const Containers = tasks.map((task) => ({ ID: containerOf(task), PID: task.Status?.ContainerStatus?.PID ?? 0 }));
+      this.record(node.ID, request, tasks, await polled.source.readLoad({ ...request, Containers }));
+    } catch (error) {
+      this.options.log.debug('a node did not report its load', { nodeID: node.ID, reason: messageOf(error) });
+      // Its address or our certificate may have changed.
+      polled.source?.close();
+      polled.source = undefined;
+    } finally {
+      polled.isBusy = false;
+    }
+  }
+
+  private record(
+    nodeID: string,
+    request: Omit<LoadRequest, 'Containers'>,
+    tasks: readonly Task[],
+    report: LoadReport,
+  ): void {
+    if (!Number.isFinite(report.Time)) return;
+    const containers = new Map(
+      report.Containers.filter(({ CPUSeconds }) => Number.isFinite(CPUSeconds)).map((usage) => [usage.ID, usage]),
+    );
+    for (const id of request.ServiceIDs) {
+      const measured = tasks.filter((task) => task.ServiceID === id && containers.has(containerOf(task)));
+      this.services.get(id)?.measurement.add(nodeID, {
+        time_s: report.Time,
+        receivedAt_ms: this.options.clock.monotonic(),
+        traffic: new Map(report.Tasks.filter(({ ServiceID }) => ServiceID === id).map((one) => [one.TaskID, one])),
+        usage: new Map(measured.map((task) => [task.ID, containers.get(containerOf(task))!])),
+        hasOpenConnections: request.OpenConnectionsOf.includes(id),
+        isAwaited: report.AwaitedServiceIDs.includes(id),
+      });
+    }
+  }
+}
+
+const containerOf = ({ Status }: Task) => Status?.ContainerStatus?.ContainerID ?? '';

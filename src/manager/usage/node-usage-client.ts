@@ -1,0 +1,37 @@
+import type { CallOptions, requestCallback } from '@grpc/grpc-js';
+import { serviceClient } from '../../model/encoding/rpc.js';
+import type { LoadReport, LoadRequest, NodeUsageReport, NodeUsageRequestInit } from '../../model/types.js';
+import { errorFromGRPC } from '../../security/grpc-calls.js';
+import type { Dialer } from '../../security/identity.js';
+
+/** Reads again and again how busy a node is, over one connection. */
+export interface NodeUsageSource {
+  /** Throws `unavailable` when the node cannot be reached, `not-a-manager` when its version does not report usage. */
+  read(request: NodeUsageRequestInit): Promise<NodeUsageReport>;
+  close(): void;
+}
+
+/** The same for the load of services. */
+export interface NodeLoadSource {
+  readLoad(request: LoadRequest): Promise<LoadReport>;
+  close(): void;
+}
+
+const timeout_ms = 4_000;
+
+/** `address`: host:port of the node's cluster port. */
+export function openNodeUsage(dialer: Dialer, nodeID: string, address: string): NodeUsageSource & NodeLoadSource {
+  const client = serviceClient('NodeUsage', address, dialer.credentials({ nodeID }));
+  const call = <Report>(start: (options: CallOptions, done: requestCallback<Report>) => void) =>
+    new Promise<Report>((resolve, reject) => {
+      start({ deadline: Date.now() + timeout_ms }, (failure, report) => {
+        if (failure || report === undefined) reject(errorFromGRPC(failure ?? {}, address));
+        else resolve(report);
+      });
+    });
+  return {
+    read: (request) => call((options, done) => client.Read(request, options, done)),
+    readLoad: (request) => call((options, done) => client.ReadLoad(request, options, done)),
+    close: () => client.close(),
+  };
+}

@@ -1,0 +1,27 @@
+import { accessRoles } from '../access/roles.js';
+import type { AccessTokenSpec } from '../types.js';
+import { checkNoControlCharacters, checkOneOf, fail, quotedValue } from './check.js';
+import { checkObjectName } from './names.js';
+
+const descriptionLength_max = 500;
+
+/** Throws `invalid-argument`. `now_ms`: milliseconds since 1970. */
+export function validateAccessTokenSpec(spec: AccessTokenSpec, now_ms: number, where = 'Spec'): void {
+  checkObjectName(`${where}.Name`, spec.Name);
+  checkOneOf(`${where}.Role`, spec.Role, accessRoles);
+  if (spec.Stack !== '' && !/^[\w.*?-]{1,128}$/.test(spec.Stack)) {
+    fail(`${where}.Stack`, `${quotedValue(spec.Stack)} is no name of a stack, in which * and ? may stand for others`);
+  }
+  if (spec.Stack !== '' && spec.Role === 'admin') {
+    fail(`${where}.Stack`, 'an admin administers the whole cluster; use the role operate or view');
+  }
+  if (spec.ExpiresAt !== '') {
+    const expires_ms = /^\d{4}-\d\d-\d\dT/.test(spec.ExpiresAt) ? Date.parse(spec.ExpiresAt) : Number.NaN;
+    if (Number.isNaN(expires_ms)) fail(`${where}.ExpiresAt`, `${quotedValue(spec.ExpiresAt)} is no RFC 3339 time`);
+    if (expires_ms <= now_ms) fail(`${where}.ExpiresAt`, `${quotedValue(spec.ExpiresAt)} is in the past`);
+  }
+  checkNoControlCharacters(`${where}.Description`, spec.Description);
+  if (spec.Description.length > descriptionLength_max) {
+    fail(`${where}.Description`, `at most ${descriptionLength_max} characters`);
+  }
+}

@@ -1,0 +1,41 @@
+import type { Logger } from 'winston';
+import type { Metrics } from '../../model/metrics/metrics.js';
+import type { Route } from '../../model/types.js';
+import type { KernelTools } from '../tools/kernel-tools.js';
+import { NftCounters } from '../tools/nft-counters.js';
+import { KernelRequests } from './kernel-requests.js';
+
+/** The counter of connections to a published port, one packet each: the others pass no rule of it. */
+export const connectionCounter = ({ Protocol, PublishedPort }: Pick<Route, 'Protocol' | 'PublishedPort'>) =>
+  `pub_${Protocol}_${PublishedPort}`;
+/** The counter of connections to a published port that tasks have refused. */
+export const refusalCounter = (port: number) => `refused_tcp_${port}`;
+
+const metricNames = { pub: 'connections_total', refused: 'errors_total' } as const;
+
+/** Adds to the metrics of published ports what the kernel has counted. All ports are read at once, when metrics are. */
+export class PortCounters {
+  private readonly counters: NftCounters;
+  private readonly requests: KernelRequests;
+
+  constructor(
+    tools: KernelTools,
+    private readonly metrics: Metrics,
+    log: Logger,
+  ) {
+    this.requests = new KernelRequests({ tools, metrics, log });
+    this.counters = new NftCounters(tools, 'ip');
+  }
+
+  /** Never rejects: without the table the kernel forwards nothing. */
+  async collect(): Promise<void> {
+    let hasTcpPorts = false;
+    for (const [name, more] of await this.counters.increases().catch(() => [])) {
+      const [, kind, protocol = '', port = ''] = /^(pub|refused)_([a-z]+)_(\d+)$/.exec(name) ?? [];
+      if (kind === undefined) continue;
+      this.metrics.child('port').count(metricNames[kind as keyof typeof metricNames], { protocol, port }, more);
+      hasTcpPorts ||= protocol === 'tcp';
+    }
+    if (hasTcpPorts) await this.requests.collect();
+  }
+}

@@ -1,0 +1,295 @@
+import { nodeDisplayName } from '../model/node/node-names.js';
+import { type Demand, demandOf } from './demand.js';
+import { explainForNode, explainUnplaced } from './explain.js';
+import { capacityFilters, eligibilityFilters, type PlacementFilter, placementFilters } from './filters.js';
+import { type NodeClass, staticRequirementsKey } from './node-class.js';
+import type { Candidate, NodePool } from './nodes.js';
+import {
+  BinpackPicker,
+  type GroupState,
+  HeapPicker,
+  type NodePicker,
+  preferIfAsGood,
+  SharedHeapPicker,
+  scoreOf,
+} from './pickers.js';
+import {
+  failuresUntilAvoided,
+  type PlacedTask,
+  type Placement,
+  type PlacementGroup,
+  type PlacementRequest,
+} from './placement.js';
+import { type Occupants, Preemption } from './preemption.js';
+import { spreadOf } from './spread.js';
+import { SpreadPicker } from './spread-picker.js';
+import { explainRestriction, type VolumeLocations, type VolumeRestriction } from './volume-locations.js';
+
+/** A group this many times smaller than its class picks from the class's shared heap instead of building its own. */
+const smallGroup = 4;
+
+/** What the groups of a batch share, besides the nodes. */
+interface BatchState {
+  volumes: VolumeLocations;
+  occupants: Occupants | undefined;
+}
+
+/** Places the tasks of one group, and explains those that get no node. */
+export class GroupPlacement implements GroupState {
+  readonly #nodePool: NodePool;
+  readonly #nodeClass: NodeClass;
+  readonly #group: PlacementGroup;
+  readonly #volumes: VolumeLocations;
+  /** By task id: what its volumes allow. */
+  readonly #restrictions = new Map<string, VolumeRestriction>();
+  readonly #demand: Demand;
+  readonly #capacityFilters: readonly PlacementFilter[];
+  readonly #running = new Map<Candidate, number>();
+  readonly #leaving = new Map<Candidate, number>();
+  readonly #failures = new Map<Candidate, number>();
+  readonly #unplaced: PlacementRequest[] = [];
+  /** Whether a node will have room, by `awaitsDownNodes`. */
+  readonly #expectsRoom = new Map<boolean, boolean>();
+  #stopFirstReason: string | undefined;
+  readonly #occupants: Occupants | undefined;
+  #preemption: Preemption | undefined;
+  /** No node of the class has tasks left to displace. */
+  #isPreemptionExhausted = false;
+
+  constructor(nodePool: NodePool, nodeClass: NodeClass, group: PlacementGroup, { volumes, occupants }: BatchState) {
+    this.#occupants = occupants;
+    this.#volumes = volumes;
+    this.#nodePool = nodePool;
+    this.#nodeClass = nodeClass;
+    this.#group = group;
+    this.#demand = demandOf(group.spec);
+    this.#capacityFilters = capacityFilters(group.spec);
+    for (const [nodeID, count] of group.running) this.#countOnNode(this.#running, nodeID, count);
+    for (const [nodeID, count] of group.leaving) this.#countOnNode(this.#leaving, nodeID, count);
+    for (const [nodeID, count] of group.failures) {
+      if (count >= failuresUntilAvoided) this.#countOnNode(this.#failures, nodeID, count);
+    }
+  }
+
+  get hasUnplaced(): boolean {
+    return this.#unplaced.length > 0;
+  }
+
+  run(placement: Placement): void {
+    const free: PlacementRequest[] = [];
+    for (const request of this.#group.requests) {
+      const only = this.#onlyNodes(request);
+      if (only !== undefined) this.#placeTask(request, this.#bestOf(only, request), placement);
+      else if (!this.#staysOnFullNode(request, placement)) free.push(request);
+    }
+    if (free.length === 0) return;
+    const picker = this.#picker(free.length);
+    for (const request of free) {
+      // Replicas that share their volumes follow the first one.
+      const only = this.#group.volumes?.sharesVolumes ? this.#onlyNodes(request) : undefined;
+      const chosen = only === undefined ? picker.next(this.#preferredNode(request)) : this.#bestOf(only, request);
+      this.#placeTask(request, chosen, placement);
+    }
+    picker.done();
+  }
+
+  /** Explains what is unplaced as of the end of the batch; tasks with the same requirements share one explanation. */
+  explainUnplaced(placement: Placement, explained: Map<string, string>): void {
+    const alone = this.#running.size + this.#leaving.size > 0 ? this.#group.serviceID : '';
+    const limit = this.#group.spec.Placement?.MaxReplicas ?? 0;
+    const key = JSON.stringify([staticRequirementsKey(this.#group.spec, this.#nodePool), this.#demand, limit, alone]);
+    let reason = explained.get(key);
+    if (reason === undefined) {
+      reason = this.#explain(undefined);
+      explained.set(key, reason);
+    }
+    for (const request of this.#unplaced) {
+      const isFree = this.#onlyNodes(request) === undefined;
+      placement.unplaced.set(request.id, isFree ? reason : this.#explainRequest(request));
+    }
+  }
+
+  #explainRequest({ id, targetNodeID }: PlacementRequest): string {
+    const restriction = this.#restrictions.get(id);
+    const target = this.#nodePool.get(targetNodeID ?? '');
+    if (restriction === undefined) return this.#explain(target);
+    return explainRestriction(restriction, (candidate) =>
+      target === undefined || target === candidate
+        ? this.#explain(candidate)
+        : `but the service whose namespaces it shares is on ${nodeDisplayName(target.node)}`,
+    );
+  }
+
+  #explain(only: Candidate | undefined): string {
+    const filters = placementFilters(this.#group.spec, this.#nodePool);
+    if (only !== undefined) return explainForNode(only, filters, this.#presentOn(only));
+    return explainUnplaced(this.#nodePool.candidates, filters, (candidate) => this.#presentOn(candidate));
+  }
+
+  fits(candidate: Candidate): boolean {
+    const present = this.#presentOn(candidate);
+    return this.#capacityFilters.every((filter) => filter.passes(candidate, present));
+  }
+
+  runningOn(candidate: Candidate): number {
+    return this.#running.get(candidate) ?? 0;
+  }
+
+  failuresOn(candidate: Candidate): number {
+    return this.#failures.get(candidate) ?? 0;
+  }
+
+  occupiedNodes(): Iterable<Candidate> {
+    return this.#running.keys();
+  }
+
+  #picker(tasks: number): NodePicker {
+    const spread = spreadOf(this.#group.spec);
+    const { isBinpacked } = this.#group;
+    if (spread !== undefined) return new SpreadPicker(this.#nodeClass.spreadOver(spread), this, isBinpacked);
+    if (isBinpacked) return new BinpackPicker(this.#nodeClass.candidates, this);
+    const touched = tasks + this.#running.size + this.#failures.size;
+    if (touched * smallGroup < this.#nodeClass.candidates.length) return new SharedHeapPicker(this.#nodeClass, this);
+    return new HeapPicker(this.#nodeClass.candidates, this);
+  }
+
+  /** The nodes that the task may go to because of its volumes, or of what it belongs to; undefined: any. */
+  #onlyNodes(request: PlacementRequest): readonly Candidate[] | undefined {
+    const withData = this.#restrictionOf(request)?.candidates;
+    if (request.targetNodeID === undefined) return withData;
+    const target = this.#nodePool.get(request.targetNodeID);
+    return target === undefined || withData?.includes(target) === false ? [] : [target];
+  }
+
+  #restrictionOf({ id, slot = 0 }: PlacementRequest): VolumeRestriction | undefined {
+    const { volumes } = this.#group;
+    if (volumes === undefined) return undefined;
+    const known = this.#restrictions.get(id) ?? this.#volumes.restrictionOf(volumes, slot, this.#nodePool);
+    if (known !== undefined) this.#restrictions.set(id, known);
+    return known;
+  }
+
+  #bestOf(nodes: readonly Candidate[], request: PlacementRequest): Candidate | undefined {
+    let best: Candidate | undefined;
+    for (const candidate of nodes) {
+      if (!this.#nodeClass.has(candidate) || !this.fits(candidate)) continue;
+      if (best === undefined || scoreOf(this, candidate) < scoreOf(this, best)) best = candidate;
+    }
+    const preferred = this.#preferredNode(request);
+    const isAllowed = preferred !== undefined && nodes.includes(preferred);
+    return best && preferIfAsGood(this, best, isAllowed ? preferred : undefined);
+  }
+
+  #preferredNode({ preferredNodeID = '' }: PlacementRequest): Candidate | undefined {
+    const preferred = this.#nodePool.get(preferredNodeID);
+    return preferred !== undefined && this.#nodeClass.has(preferred) ? preferred : undefined;
+  }
+
+  #placeTask(request: PlacementRequest, chosen: Candidate | undefined, placement: Placement): void {
+    if (chosen !== undefined) {
+      const generic = chosen.allocate(this.#demand);
+      this.#recordPlaced(request, { chosen, generic, stopFirstReason: '' }, placement);
+      return;
+    }
+    const awaits = this.#expectsRoomFor(request);
+    if (awaits) placement.awaitingRoom.add(request.id);
+    if (awaits || !(this.#placeAfterPredecessor(request, placement) || this.#preempt(request, placement)))
+      this.#unplaced.push(request);
+  }
+
+  /** With binpack a successor takes over the room of its predecessor, so that an update does not put another node to use. */
+  #staysOnFullNode(request: PlacementRequest, placement: Placement): boolean {
+    if (!this.#group.isBinpacked || request.startFirst !== undefined) return false;
+    const home = this.#nodePool.get(request.replaces?.NodeID ?? '');
+    if (home === undefined || this.fits(home) || this.failuresOn(home) > 0) return false;
+    return this.#placeAfterPredecessor(request, placement);
+  }
+
+  /** Places the task in the room of tasks with a lower priority. */
+  #preempt(request: PlacementRequest, placement: Placement): boolean {
+    const { priority = 0 } = this.#group;
+    if (this.#occupants === undefined || priority <= this.#occupants.lowestPriority()) return false;
+    if (this.#isPreemptionExhausted) return false;
+    this.#preemption ??= new Preemption(this.#occupants, this, priority);
+    const only = this.#onlyNodes(request)?.filter((candidate) => this.#nodeClass.has(candidate));
+    const room = this.#preemption.takeRoom(only ?? this.#nodeClass.candidates, this.#demand);
+    if (room !== undefined) this.#recordPlaced(request, { ...room, stopFirstReason: '' }, placement);
+    else if (only === undefined) this.#isPreemptionExhausted = true;
+    return room !== undefined;
+  }
+
+  /** Whether a start-first task will fit beside its predecessor once some task has ended or some node is up again. */
+  #expectsRoomFor(request: PlacementRequest): boolean {
+    if (request.startFirst === undefined) return false;
+    const { awaitsDownNodes } = request.startFirst;
+    const only = this.#onlyNodes(request);
+    if (only !== undefined) return this.#willFitOnSome(only, awaitsDownNodes);
+    let expected = this.#expectsRoom.get(awaitsDownNodes);
+    if (expected === undefined) {
+      expected = this.#willFitOnSome(this.#nodePool.candidates, awaitsDownNodes);
+      this.#expectsRoom.set(awaitsDownNodes, expected); // nodes only fill up during a batch
+    }
+    return expected;
+  }
+
+  #willFitOnSome(candidates: readonly Candidate[], awaitsDownNodes: boolean): boolean {
+    const filters = eligibilityFilters(this.#group.spec, this.#nodePool);
+    return candidates.some((candidate) => {
+      const { endingTasks, isSchedulable, isUnreachable } = candidate;
+      if (isSchedulable ? endingTasks.length === 0 : !(awaitsDownNodes && isUnreachable)) return false;
+      if (!filters.every((filter) => filter.passes(candidate, 0))) return false;
+      const own = endingTasks.filter(({ ServiceID }) => ServiceID === this.#group.serviceID).length;
+      for (const task of endingTasks) candidate.unreserve(task);
+      const fits = this.#capacityFilters.every((filter) => filter.passes(candidate, this.#presentOn(candidate) - own));
+      for (const task of endingTasks) candidate.reserve(task);
+      return fits;
+    });
+  }
+
+  /** Places the task on its predecessor's node, with that one's resources; it starts once the predecessor has stopped. */
+  #placeAfterPredecessor(request: PlacementRequest, placement: Placement): boolean {
+    const predecessor = request.replaces;
+    const candidate = predecessor === undefined ? undefined : this.#nodePool.get(predecessor.NodeID);
+    if (predecessor === undefined || candidate === undefined || !this.#nodeClass.has(candidate)) return false;
+    if (!(this.#onlyNodes(request)?.includes(candidate) ?? true)) return false;
+    const stopFirstReason = this.#reasonToStopFirst(request);
+    const leaving = this.#leaving.get(candidate) ?? 0;
+    candidate.unreserve(predecessor);
+    this.#leaving.set(candidate, leaving - 1);
+    const fits = this.fits(candidate);
+    const generic = fits ? candidate.allocate(this.#demand) : [];
+    this.#leaving.set(candidate, leaving);
+    candidate.reserve(predecessor);
+    if (fits) this.#recordPlaced(request, { chosen: candidate, generic, stopFirstReason }, placement);
+    return fits;
+  }
+
+  #reasonToStopFirst(request: PlacementRequest): string {
+    const [only] = this.#onlyNodes(request) ?? [];
+    if (only !== undefined) return this.#explain(only);
+    this.#stopFirstReason ??= this.#explain(undefined);
+    return this.#stopFirstReason;
+  }
+
+  #recordPlaced(
+    request: PlacementRequest,
+    { chosen, ...assignment }: { chosen: Candidate } & Omit<PlacedTask, 'nodeID'>,
+    placement: Placement,
+  ): void {
+    this.#preemption?.placedOn(chosen);
+    this.#running.set(chosen, this.runningOn(chosen) + 1);
+    placement.placed.set(request.id, { nodeID: chosen.node.ID, ...assignment });
+    if (this.#group.volumes === undefined) return;
+    const { serviceName, volumes } = this.#group.volumes;
+    this.#volumes.recordPlaced({ serviceName, slot: request.slot ?? 0 }, volumes, chosen.node.ID);
+  }
+
+  #presentOn(candidate: Candidate): number {
+    return this.runningOn(candidate) + (this.#leaving.get(candidate) ?? 0);
+  }
+
+  #countOnNode(counts: Map<Candidate, number>, nodeID: string, count: number): void {
+    const candidate = this.#nodePool.get(nodeID);
+    if (candidate !== undefined && count > 0) counts.set(candidate, count);
+  }
+}

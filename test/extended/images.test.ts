@@ -1,0 +1,122 @@
+import assert from 'node:assert/strict';
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import type { Host } from '../../src/lab/hosts/host.js';
+import { buildImageArchive, importImage } from '../../src/lab/image.js';
+import type { Lab } from '../../src/lab/lab.js';
+import { packageRoot } from '../../src/model/package-root.js';
+import { docker, dockerOutput, eventually, formCluster, shoal, useTestLab } from '../helpers/lab.js';
+import { converged, nodesReady, runningOf, tasksOf } from '../helpers/service.js';
+import { releases, useRelease } from '../helpers/upgrades/releases.js';
+
+const atEngine = async (host: Host, ...args: string[]): Promise<string> => {
+  const { code, stdout, stderr } = await docker(host, 'engine', ...args);
+  assert.equal(code, 0, stderr);
+  return stdout.trim();
+};
+
+describe('images that the cluster brought', function () {
+  this.timeout(170_000);
+  const lab = useTestLab(2, { daemonFlags: ['--image-retention=2s'] });
+  const hosts = () => lab().hosts as [Host, Host];
+  const folder = mkdtempSync(join(tmpdir(), 'shoal-images-'));
+  after(() => rmSync(folder, { recursive: true, force: true }));
+
+  /** Deploys a build that differs from the others. */
+  const deploy = async (version: string) => {
+    mkdirSync(join(folder, 'web'), { recursive: true });
+    writeFileSync(join(folder, 'web', 'Dockerfile'), `FROM shoal/web:1\nENV VERSION=${version}\n`);
+    const file = join(folder, 'compose.yml');
+    const updates =
+      'update_config: {parallelism: 2, monitor: 100ms}, rollback_config: {parallelism: 2, monitor: 100ms}';
+    writeFileSync(file, `services: {web: {build: ./web, deploy: {replicas: 2, ${updates}}}}`);
+    const { code, stderr } = await shoal(hosts()[0], 'stack', 'deploy', '-c', file, 'shop');
+    assert.equal(code, 0, stderr);
+  };
+  /** The versions of the service that a node has, by the names that the cluster gives. */
+  const versionsOn = async (host: Host) => {
+    const names = (await atEngine(host, 'image', 'ls', '--format', '{{.Repository}}:{{.Tag}}', 'shop-web')).split('\n');
+    const versions = names
+      .filter((name) => name.includes(':shoal-'))
+      .map(async (name) => {
+        const variables = await atEngine(host, 'image', 'inspect', '-f', '{{join .Config.Env " "}}', name);
+        return /VERSION=(\w+)/.exec(variables)?.[1] ?? '';
+      });
+    return (await Promise.all(versions)).sort();
+  };
+  const haveVersions = (expected: string[]) =>
+    eventually(async () => {
+      const found = await Promise.all(hosts().map(versionsOn));
+      return found.every((versions) => versions.join() === expected.join()) ? undefined : JSON.stringify(found);
+    });
+
+  before(async () => {
+    await formCluster(lab(), 1);
+    await nodesReady(hosts()[0], 2);
+    // Engines keep an image as long as an ended container has it.
+    await dockerOutput(hosts()[0], 'swarm', 'update', '--task-history-limit', '0');
+  });
+
+  it('are on a node before the task that they replace is stopped', async () => {
+    const [, other] = hosts();
+    await deploy('one');
+    const old = await atEngine(
+      other,
+      'ps',
+      '-q',
+      '--no-trunc',
+      '--filter',
+      'label=com.docker.swarm.service.name=shop_web',
+    );
+    await deploy('two');
+    const format = '{{.TimeNano}} {{.Type}} {{.Action}} {{.Actor.ID}}';
+    const until = (await atEngine(other, 'info', '-f', '{{.SystemTime}}')).trim();
+    const events = (await atEngine(other, 'events', '--since', '10m', '--until', until, '--format', format)).split(
+      '\n',
+    );
+    const [loaded] = events.filter((line) => / image (load|tag) /.test(line)).slice(-1);
+    const stopped = events.find((line) => line.includes(` container kill ${old}`));
+    assert.ok(loaded !== undefined && stopped !== undefined, events.join('\n'));
+    assert.ok(BigInt(loaded.split(' ')[0]!) < BigInt(stopped.split(' ')[0]!), events.join('\n'));
+  });
+
+  it('are removed once neither the service nor its rollback needs them', async () => {
+    await haveVersions(['one', 'two']);
+    await deploy('three');
+    await haveVersions(['three', 'two']);
+    const rolledBack = await shoal(hosts()[0], 'service', 'rollback', 'shop_web');
+    assert.equal(rolledBack.code, 0, rolledBack.stderr);
+    await haveVersions(['three', 'two']);
+    assert.equal((await shoal(hosts()[0], 'stack', 'rm', 'shop')).code, 0);
+    await haveVersions([]);
+  });
+});
+
+const [release] = releases;
+
+describe(`images of one node, in a cluster with a node of ${release.version}`, function () {
+  this.timeout(170_000);
+  const older = useRelease(release);
+  const lab: () => Lab = useTestLab(3, { installations: { '3': older } });
+  const hosts = () => lab().hosts as [Host, Host, Host];
+
+  it('reach the newer nodes, and the older one after its upgrade', async () => {
+    const [first, , last] = hosts();
+    await formCluster(lab(), 1);
+    await nodesReady(first, 3);
+    await importImage(await buildImageArchive(lab().layout.directory), first.engineSocket, new Map([['app', 'own']]));
+    const create = ['service', 'create', '-d', '--name', 'app', '--mode', 'global', '--restart-delay', '1s', 'app'];
+    await dockerOutput(first, ...create);
+    await eventually(async () => {
+      const running = await runningOf(first, 'app');
+      const failed = (await tasksOf(first, 'app')).find(({ Status }) => Status.Err?.includes('No such image'));
+      return running.length === 2 && failed !== undefined ? undefined : JSON.stringify([running.length, failed]);
+    });
+    await last.install(packageRoot());
+    await last.signalDaemon('SIGKILL');
+    await last.startDaemon();
+    await nodesReady(first, 3);
+    await converged(first, 'app', 3);
+  });
+});

@@ -1,0 +1,53 @@
+import { statusOfNewJob, withNextIteration } from '../../../src/api/services/scheduled-jobs.js';
+import { scheduledRunsController } from '../../../src/manager/controllers/scheduled-runs.js';
+import { observedRun } from '../../../src/manager/schedules/observed-run.js';
+import { complete } from '../../../src/model/encoding/codec.js';
+import { newID } from '../../../src/model/ids.js';
+import { withStoredDefaults } from '../../../src/model/service/spec-defaults.js';
+import type { ScheduledRun, ServiceSpecInit, Task } from '../../../src/model/types.js';
+import { ReconcileHarness } from './reconcile-harness.js';
+
+/** With the controller that starts runs, and services as the API stores them. */
+export class ScheduledHarness extends ReconcileHarness {
+  declare(name: string, labels: Record<string, string>, spec: ServiceSpecInit = {}): void {
+    const given = { TaskTemplate: { ContainerSpec: { Image: 'job:1' } }, ...spec, Name: name, Labels: labels };
+    const Spec = withStoredDefaults(complete('ServiceSpec', given));
+    this.commit([{ Action: 'create', Service: { ID: newID(this.random), Spec, ...statusOfNewJob(Spec, this.now) } }]);
+  }
+
+  change(name: string, change: (spec: ServiceSpecInit) => void): void {
+    const before = this.service(name);
+    const given = complete('ServiceSpec', before.Spec!);
+    change(given);
+    const after = { ...before, Spec: withStoredDefaults(complete('ServiceSpec', given)), PreviousSpec: before.Spec };
+    this.commit([{ Action: 'update', Service: withNextIteration(this.store, after, before, this.now, false) }]);
+  }
+
+  /** Time passes, and what is due happens. */
+  pass(milliseconds: number): void {
+    const until = this.now + milliseconds;
+    for (;;) {
+      this.settleNow();
+      const { transactions, wakeAt } = scheduledRunsController.plan(this.store, this.now, this.random);
+      for (const transaction of transactions) this.apply(transaction);
+      if (transactions.length > 0) continue;
+      const next = Math.min(until, ...[wakeAt, this.reconcile().wakeAt].flatMap((time) => time ?? []));
+      if (this.now >= until) return;
+      this.now = Math.max(next, this.now + 1);
+    }
+  }
+
+  runs(name: string): ScheduledRun[] {
+    const service = this.service(name);
+    return (service.ScheduleStatus?.Runs ?? []).map((run) => observedRun(service, run, this.tasks(name)));
+  }
+
+  /** Time of day and state of each run. */
+  history(name: string): string[] {
+    return this.runs(name).map(({ PlannedAt, State }) => `${PlannedAt.slice(11, 16) || 'by hand'} ${State}`);
+  }
+
+  finish(task: Task, state = 'complete'): void {
+    this.report(task, state);
+  }
+}

@@ -1,0 +1,98 @@
+import assert from 'node:assert/strict';
+import { systemClock } from '../../../src/model/async/clock.js';
+import type { Route } from '../../../src/model/types.js';
+import type { DataPlane } from '../../../src/network/data-plane.js';
+import { NodeTraffic, type TrafficSource } from '../../../src/network/traffic/node-traffic.js';
+import { freePort, TestClient, TestServer, until } from '../net.js';
+import { route } from './data-plane-contract.js';
+
+/** How every data plane counts traffic, and holds the clients of a service that starts on demand. */
+export function trafficContract(
+  make: () => Promise<{ plane: DataPlane; sources: TrafficSource[] }>,
+  { asked, servers } = { asked: '127.0.0.1', servers: '127.0.0.1' },
+): void {
+  let plane: DataPlane;
+  let traffic: NodeTraffic;
+  let published: number;
+  let echo: TestServer;
+  const clients: TestClient[] = [];
+  beforeEach(async () => {
+    const made = await make();
+    plane = made.plane;
+    traffic = new NodeTraffic(made.sources, systemClock);
+    published = await freePort();
+    echo = await TestServer.start((socket) => socket.pipe(socket), servers);
+  });
+  afterEach(async () => {
+    for (const { socket } of clients.splice(0)) socket.destroy();
+    await plane.close();
+    echo.end();
+  });
+
+  const publish = (ports: number[], init: Partial<Route> = {}) =>
+    plane.apply([
+      route(
+        published,
+        ports.map((port) => ({ task: `t${port}`, port })),
+        { CountsTraffic: true, ...init },
+        servers,
+      ),
+    ]);
+  const connect = () => clients[clients.push(new TestClient(published, asked)) - 1]!;
+  const read = () => traffic.read({ ServiceIDs: ['service'], OpenConnectionsOf: ['service'] });
+  const counts = async () =>
+    (await read()).Tasks.map(({ Requests, Failed, OpenConnections }) => [Requests, Failed, OpenConnections]);
+
+  it('counts each final HTTP answer on a kept connection, and those with 5xx as failed', async () => {
+    await publish([echo.port]);
+    await connect().echo(...[200, 100, 404, 503, 500].map((status) => `HTTP/1.1 ${status} X\r\n\r\n`), 'a body');
+    assert.deepEqual(await counts(), [[4, 2, 1]]);
+  });
+
+  it('counts the connections of other protocols, and goes on when endpoints change', async () => {
+    await publish([echo.port]);
+    for (const client of [connect(), connect()]) await client.echo('one message', 'and another');
+    assert.deepEqual(await counts(), [[2, 0, 2]]);
+    await publish([echo.port, await freePort()]);
+    clients[0]!.socket.end();
+    await until(async () => (await counts())[0]?.[2] === 1);
+    assert.deepEqual(await counts(), [
+      [2, 0, 1],
+      [0, 0, 0],
+    ]);
+  });
+
+  it('counts a refused connection as failed', async () => {
+    await publish([await freePort()]);
+    const client = connect();
+    await until(() => client.socket.destroyed);
+    assert.deepEqual(await counts(), [[1, 1, 0]]);
+  });
+
+  it('counts nothing for a route that does not ask for it', async () => {
+    await publish([echo.port], { CountsTraffic: false });
+    await connect().echo('hello');
+    assert.deepEqual(await read(), { Tasks: [], AwaitedServiceIDs: [] });
+  });
+
+  it('reports a client that finds no task, and holds it until one listens', async () => {
+    await publish([], { StartsOnDemand: true });
+    assert.deepEqual((await read()).AwaitedServiceIDs, []);
+    const client = connect();
+    client.socket.write('first');
+    await until(async () => (await read()).AwaitedServiceIDs.includes('service'));
+    await publish([await freePort()], { StartsOnDemand: true });
+    await publish([echo.port], { StartsOnDemand: true });
+    await until(() => client.text === 'first');
+    assert.deepEqual(await counts(), [[1, 0, 1]]);
+  });
+
+  it('resets a waiting client when its port is no longer published', async () => {
+    await publish([], { StartsOnDemand: true });
+    const client = connect();
+    await until(async () => (await read()).AwaitedServiceIDs.length === 1);
+    await plane.apply([]);
+    await until(() => client.socket.destroyed);
+    assert.equal(client.error, 'ECONNRESET');
+  });
+}

@@ -1,0 +1,47 @@
+import assert from 'node:assert/strict';
+import { isLaterState } from '../../../../src/model/task/task-states.js';
+import type { Task } from '../../../../src/model/types.js';
+import type { Commit, View } from '../../../../src/store/view.js';
+import { reservedBy, yieldsTo } from './placement.js';
+
+const isWanted = ({ DesiredState }: Task) => !isLaterState(DesiredState, 'complete');
+
+/** Which healthy tasks the cluster may take off their nodes: for a higher priority, and to even out nodes. */
+export class DisplacementInvariants {
+  private seen = 0;
+  readonly counts = { preemptions: 0, moves: 0 };
+
+  check(view: View, { index, changes, origin }: Commit): void {
+    if (index <= this.seen) return;
+    this.seen = index;
+    if (origin === 'snapshot') return;
+    for (const { kind, before, after } of changes) {
+      if (kind !== 'Task' || before === undefined || after === undefined) continue;
+      const [was, is] = [before as Task, after as Task];
+      const what = `entry ${index}: ${is.Name}`;
+      if (was.PreemptedBy !== is.PreemptedBy) this.checkPreempted(view, is, `${what} makes room for ${is.PreemptedBy}`);
+      if (was.Rebalancing !== 'moving' && is.Rebalancing === 'moving') this.checkMoved(view, is, `${what} moves`);
+    }
+  }
+
+  private checkPreempted(view: View, task: Task, what: string): void {
+    this.counts.preemptions++;
+    assert.ok(yieldsTo(view, task, view.byName('Service', task.PreemptedBy)), `${what}, which has no right to it`);
+    const here = [...view.tasksOfNode(task.NodeID)];
+    const heir = here.find(({ AwaitedTaskIDs }) => AwaitedTaskIDs.includes(task.ID));
+    assert.ok(heir !== undefined, `${what}, which does not come`);
+    const others = here.filter((other) => isWanted(other) && !heir.AwaitedTaskIDs.includes(other.ID));
+    const there = view.get('Node', task.NodeID)?.Description?.Resources?.NanoCPUs ?? 0;
+    assert.ok(reservedBy([...others, task]) > there, `${what}, which has room beside it`);
+  }
+
+  private checkMoved(view: View, task: Task, what: string): void {
+    this.counts.moves++;
+    assert.equal(task.Spec?.ContainerSpec?.Mounts.length, 0, `${what} away from its data`);
+    const moving = [...view.list('Task')].filter((other) => other.Rebalancing === 'moving' && isWanted(other));
+    assert.ok(moving.length <= 5, `${what} as one of ${moving.length}`);
+    const ofService = moving.filter(({ ServiceID }) => ServiceID === task.ServiceID).length;
+    const allowed = view.get('Service', task.ServiceID)?.Spec?.UpdateConfig?.Parallelism || 5;
+    assert.ok(ofService <= allowed, `${what} as one of ${ofService}, where updates replace ${allowed}`);
+  }
+}

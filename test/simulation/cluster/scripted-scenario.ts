@@ -1,0 +1,57 @@
+import { retryOnConflict } from '../../../src/manager/replicated-store/optimistic-updates.js';
+import type { OperationInit } from '../../../src/model/types.js';
+import type { View } from '../../../src/store/view.js';
+import { processClock, type World } from '../world.js';
+import { Cluster } from './cluster.js';
+
+/** A scenario that takes one step after the other on three managers and a worker. */
+export abstract class ScriptedScenario {
+  protected readonly cluster: Cluster;
+  protected readonly now: () => number;
+  private checkedIndex = 0;
+
+  constructor(protected readonly world: World) {
+    this.cluster = new Cluster(world, 1);
+    this.now = processClock(world, 1, () => true).now;
+  }
+
+  protected abstract check(view: View): void;
+
+  protected async restartLeader(): Promise<void> {
+    const leader = this.cluster.leader!;
+    leader.kill();
+    this.world.after(this.world.between(1, 500), () => leader.start());
+    await this.pass(10_000);
+  }
+
+  /** Lets time pass, and checks each new state of the leader. */
+  protected async pass(time_ms: number, isDone = () => false): Promise<void> {
+    await this.world.run(this.world.now_ms + time_ms, () => {
+      const view = this.cluster.leader?.view;
+      if (view !== undefined && view.index > this.checkedIndex) {
+        this.checkedIndex = view.index;
+        this.check(view);
+      }
+      return isDone();
+    });
+  }
+
+  protected async propose(operations: () => OperationInit[]): Promise<void> {
+    let isApplied = false;
+    const attempt = () =>
+      this.cluster.leader!.propose({ Time: new Date(this.now()).toISOString(), Operations: operations() });
+    retryOnConflict(attempt).then(
+      () => (isApplied = true),
+      (error) => this.cluster.failed(error),
+    );
+    await this.pass(10_000, () => isApplied);
+  }
+
+  protected stored(name: string) {
+    return this.cluster.leader!.view!.byName('Service', name)!;
+  }
+
+  protected oneOf<T>(choices: readonly T[]): T {
+    return this.world.pick(choices)!;
+  }
+}

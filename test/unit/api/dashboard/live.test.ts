@@ -1,0 +1,134 @@
+import assert from 'node:assert/strict';
+import type { LiveUpdate, LoadUpdate } from '../../../../src/api/dashboard/live-data.js';
+import { ApiFixture } from '../../../helpers/api-fixture.js';
+import { waitUntil } from '../../../helpers/daemons.js';
+import { addSampleCluster, sampleUsage } from '../../../helpers/dashboard/sample-cluster.js';
+import { localNodeID } from '../../../helpers/memory-backend.js';
+
+/** A page that is open until `close`. */
+class OpenPage<T> {
+  readonly updates: T[] = [];
+  isOver = false;
+  private readonly closed = new AbortController();
+
+  constructor(fixture: ApiFixture, path: string, token = '') {
+    void this.read(fixture, path, token === '' ? {} : { Authorization: `Bearer ${token}` });
+  }
+
+  private async read(fixture: ApiFixture, path: string, headers: Record<string, string>): Promise<void> {
+    let rest = '';
+    try {
+      for await (const text of fixture.stream(path, this.closed.signal, headers)) {
+        const lines = (rest + text).split('\n');
+        rest = lines.pop()!;
+        for (const line of lines) if (line !== '') this.updates.push(JSON.parse(line));
+      }
+    } catch (error) {
+      if (!this.closed.signal.aborted) throw error;
+    } finally {
+      this.isOver = true;
+    }
+  }
+
+  close(): void {
+    this.closed.abort();
+  }
+}
+
+describe('the live stream of the dashboard', () => {
+  let fixture: ApiFixture;
+
+  beforeEach(async () => {
+    fixture = new ApiFixture();
+    await fixture.addEngine();
+    fixture.backend.initCluster();
+    addSampleCluster(fixture.backend);
+    await fixture.start();
+  });
+  afterEach(() => fixture.stop());
+
+  const isComplete = ({ updates }: OpenPage<LiveUpdate>) => updates.some((update) => update.isComplete);
+
+  it('sends everything first, and never the value of a secret', async () => {
+    const page = new OpenPage<LiveUpdate>(fixture, '/shoal/live');
+    await waitUntil(() => isComplete(page), 'the page has everything');
+    page.close();
+    const count = (table: 'nodes' | 'services' | 'tasks' | 'secrets') =>
+      page.updates.reduce((sum, update) => sum + Object.keys(update[table] ?? {}).length, 0);
+    const { view } = fixture.backend;
+    assert.deepEqual(
+      [count('nodes'), count('services'), count('tasks'), count('secrets')],
+      [view.count('Node'), view.count('Service'), view.count('Task'), view.count('Secret')],
+    );
+    assert.equal(page.updates[0]?.isStart, true);
+    const text = JSON.stringify(page.updates);
+    for (const value of ['hidden', Buffer.from('hidden').toString('base64')]) assert.ok(!text.includes(value));
+  });
+
+  it('sends only what changes to all open pages', async () => {
+    const pages = [1, 2].map(() => new OpenPage<LiveUpdate>(fixture, '/shoal/live'));
+    await waitUntil(() => pages.every(isComplete), 'both pages have everything');
+    const before = pages.map(({ updates }) => updates.length);
+    const service = fixture.backend.view.byName('Service', 'whoami')!;
+    fixture.backend.commit({ Operations: [{ Action: 'remove', Kind: 'Service', ID: service.ID }] });
+    await waitUntil(
+      () => pages.every(({ updates }, at) => updates.length > before[at]!),
+      'both pages know that the service was removed',
+    );
+    for (const [at, page] of pages.entries()) {
+      const { events = [], ...rows } = page.updates[before[at]!]!;
+      assert.deepEqual(rows, { services: { [service.ID]: null } });
+      assert.deepEqual(
+        events.map(({ Action }) => Action),
+        ['remove'],
+      );
+      page.close();
+    }
+  });
+
+  it('sends who is limited to a stack nothing of the others', async () => {
+    const created = await fixture.call('POST', '/shoal/tokens/create', {
+      Name: 'monitoring',
+      Role: 'view',
+      Stack: 'monitoring',
+    });
+    assert.equal(created.status, 201, created.text);
+    const all = new OpenPage<LiveUpdate>(fixture, '/shoal/live');
+    const page = new OpenPage<LiveUpdate>(fixture, '/shoal/live', created.body.Token);
+    await waitUntil(() => [all, page].every(isComplete), 'both pages have everything');
+    const { ID } = fixture.backend.view.byName('Service', 'shop_web')!;
+    const remove = (id: string) =>
+      fixture.backend.commit({ Operations: [{ Action: 'remove', Kind: 'Service', ID: id }] });
+    remove(ID);
+    remove(fixture.backend.view.byName('Service', 'monitoring_agent')!.ID);
+    await waitUntil(() => JSON.stringify(page.updates).includes('"remove"'), 'the page knows of the removal');
+    for (const one of [all, page]) one.close();
+    const names = page.updates
+      .flatMap(({ services = {} }) => Object.values(services))
+      .flatMap((row) => row?.name ?? []);
+    assert.deepEqual(names.sort(), ['monitoring_agent', 'monitoring_prometheus']);
+    assert.ok(JSON.stringify(all.updates).includes('shop_'));
+    assert.ok(!JSON.stringify(page.updates).includes('shop_'));
+  });
+
+  it('ends when the node is no manager any more', async () => {
+    const page = new OpenPage<LiveUpdate>(fixture, '/shoal/live');
+    await waitUntil(() => isComplete(page), 'the page has everything');
+    fixture.backend.isManager = false;
+    await waitUntil(() => page.isOver, 'the stream ends');
+    assert.equal((await fixture.call('GET', '/shoal/live')).status, 503);
+  });
+
+  it('tells how busy nodes are, and the tasks of the one that is shown', async () => {
+    fixture.backend.usage = sampleUsage(fixture.backend);
+    const page = new OpenPage<LoadUpdate>(fixture, `/shoal/live/load?node=${localNodeID}`);
+    await waitUntil(() => page.updates.length > 0, 'a load arrives');
+    page.close();
+    const { nodes, tasks } = page.updates[0]!;
+    const ready = [...fixture.backend.view.list('Node')].filter(({ Status }) => Status?.State === 'ready');
+    assert.deepEqual(Object.keys(nodes).sort(), ready.map(({ ID }) => ID).sort());
+    assert.equal(nodes[localNodeID]?.cpus, 1.4);
+    const running = [...fixture.backend.view.tasksOfNode(localNodeID)].map(({ ID }) => ID);
+    assert.deepEqual(Object.keys(tasks).sort(), running.sort());
+  });
+});

@@ -1,0 +1,54 @@
+import assert from 'node:assert/strict';
+import { ApiFixture, smallSpec } from '../../../helpers/api-fixture.js';
+import { ManualClock } from '../../../helpers/manual-clock.js';
+
+describe('a service with a schedule, through the API', () => {
+  const clock = new ManualClock();
+  let api: ApiFixture;
+  beforeEach(async () => {
+    api = await new ApiFixture({}, clock).start();
+    api.backend.initCluster();
+  });
+  afterEach(() => api.stop());
+  const shown = async () => (await api.call('GET', '/services/backup')).body;
+  const update = async (change: (spec: ReturnType<typeof smallSpec>) => void) => {
+    const { Spec, Version } = await shown();
+    change(Spec);
+    return api.call('POST', `/services/backup/update?version=${Version.Index}`, Spec);
+  };
+
+  it('is a job that awaits its first run, whatever mode the client asked for', async () => {
+    const UpdateConfig = { Parallelism: 2 };
+    const spec = { ...smallSpec('backup'), Labels: { 'shoal.schedule': '0 3 * * *' }, UpdateConfig };
+    assert.equal((await api.call('POST', '/services/create', spec)).status, 201);
+    const { Spec, ScheduleStatus } = await shown();
+    assert.deepEqual(Spec.Mode, { ReplicatedJob: { MaxConcurrent: 1, TotalCompletions: 1 } });
+    assert.equal(Spec.UpdateConfig, undefined);
+    assert.match(ScheduleStatus.NextRun, /T03:00:00\.000Z$/);
+    assert.equal(ScheduleStatus.DecidedUntil, undefined);
+    const again = { ...spec, TaskTemplate: { ContainerSpec: { Image: 'new' } } }; // the same file, deployed again
+    const { Version } = await shown();
+    assert.equal((await api.call('POST', `/services/backup/update?version=${Version.Index}`, again)).status, 200);
+    assert.equal((await shown()).ScheduleStatus.Runs, undefined);
+  });
+
+  it('runs at once when it is forced', async () => {
+    await api.call('POST', '/services/create', { ...smallSpec('backup'), Labels: { 'shoal.schedule': '@daily' } });
+    await update((spec) => {
+      (spec.TaskTemplate as { ForceUpdate?: number }).ForceUpdate = 1;
+    });
+    const { ScheduleStatus, JobStatus } = await shown();
+    assert.deepEqual(
+      ScheduleStatus.Runs.map(({ State, PlannedAt }: Record<string, string>) => [State, PlannedAt]),
+      [['running', undefined]],
+    );
+    assert.equal(JobStatus.JobIteration.Index, 2);
+  });
+
+  it('refuses a wrong schedule, and names the label', async () => {
+    const Labels = { 'shoal.schedule': 'at night' };
+    const { status, body } = await api.call('POST', '/services/create', { ...smallSpec('backup'), Labels });
+    assert.equal(status, 400);
+    assert.match(body.message, /^Spec\.Labels\["shoal\.schedule"\]: "at night" is no schedule: /);
+  });
+});

@@ -1,0 +1,151 @@
+import assert from 'node:assert/strict';
+import type { Page } from 'playwright-core';
+import { TestBrowser } from '../../helpers/dashboard/browser.js';
+import { SampleDashboard } from '../../helpers/dashboard/sample-dashboard.js';
+
+describe('the dashboard in a browser', () => {
+  const dashboard = new SampleDashboard();
+  const { proxy } = dashboard;
+  const fixture = dashboard.api;
+  let browser: TestBrowser;
+  let url: string;
+  let page: Page;
+
+  before(async () => {
+    ({ url } = await dashboard.start());
+    browser = await TestBrowser.start();
+    page = await browser.open(url);
+  });
+  after(async () => {
+    await browser?.close();
+    await dashboard.stop();
+  });
+
+  it('shows a change without being asked again', async () => {
+    await page.goto(`${url}#/nodes`);
+    const row = page.getByRole('row', { name: /node-2/ });
+    await row.getByText('ready').waitFor();
+    const node = fixture.backend.view.get('Node', 'node200000000000000000000')!;
+    fixture.backend.commit({
+      Operations: [{ Action: 'observe', Node: { ID: node.ID, Status: { ...node.Status, State: 'down' } } }],
+    });
+    await row.getByText('down').waitFor();
+  });
+
+  it('says what is wrong, what the failed task wrote, and what to do', async () => {
+    await page.goto(`${url}#/overview`);
+    const failing = page.getByRole('listitem').filter({ hasText: 'shop_mail.1 failed 3 times, last with exit code 1' });
+    await failing.getByText('535 authentication failed: password expired').waitFor();
+    const waiting = page.getByRole('listitem').filter({ hasText: '2 tasks of shop_api cannot get a node' });
+    await waiting.getByText(/Reserve less, remove other tasks, or add a node/).waitFor();
+  });
+
+  it('shows a stack as a compose file', async () => {
+    await page.goto(`${url}#/stacks/shop`);
+    await page.getByText('The stack as it is now').click();
+    await page.getByText(/^services:\n {2}api:\n {4}image: /).waitFor();
+  });
+
+  it('shows text from users as text', async () => {
+    const { ID } = fixture.backend.view.byName('Service', 'whoami')!;
+    const Err = '<img src="x" onerror="alert(1)">';
+    const Status = { State: 'failed', Timestamp: new Date().toISOString(), Err };
+    const task = { ID: 'task0000000000000000000000', ServiceID: ID, Slot: 1, DesiredState: 'shutdown', Status };
+    fixture.backend.addTask(task);
+    await page.goto(`${url}#/events`);
+    await page
+      .getByRole('row', { name: /whoami\.1/ })
+      .getByText(Err)
+      .waitFor();
+  });
+
+  it('can be used by keyboard, and keeps the focus while rows change', async () => {
+    await page.goto(`${url}#/nodes`);
+    await page.getByRole('heading', { name: 'Nodes' }).waitFor();
+    await page.keyboard.press('/');
+    await page.keyboard.type('node-3');
+    await page.getByRole('row', { name: /node-1/ }).waitFor({ state: 'detached' });
+    const focused = page.locator(':focus');
+    while ((await focused.textContent()) !== 'node-3') await page.keyboard.press('Tab');
+    const node = [...fixture.backend.view.list('Node')].find(({ Description }) => Description?.Hostname === 'node-3')!;
+    const Status = { ...node.Status, State: 'down' };
+    fixture.backend.commit({ Operations: [{ Action: 'observe', Node: { ID: node.ID, Status } }] });
+    await page.getByRole('row', { name: /node-3 down/ }).waitFor();
+    await page.keyboard.press('Enter');
+    await page.getByRole('heading', { name: 'node-3' }).waitFor();
+    await page.goBack();
+    await page.getByRole('heading', { name: 'Nodes' }).waitFor();
+  });
+
+  it('draws only what is visible of a long table', async () => {
+    const { ID: ServiceID } = fixture.backend.view.byName('Service', 'whoami')!;
+    const NodeID = 'node200000000000000000000';
+    const Status = { State: 'running', Timestamp: new Date().toISOString() };
+    const tasks = Array.from({ length: 3_000 }, (_, at) => ({
+      Action: 'create',
+      Task: {
+        ID: `many${String(at).padStart(21, '0')}`,
+        ServiceID,
+        Slot: 1_000 + at,
+        NodeID,
+        DesiredState: 'running',
+        Status,
+      },
+    }));
+    fixture.backend.commit({ Operations: tasks });
+    await page.goto(`${url}#/nodes/${NodeID}`);
+    const table = page.getByRole('table', { name: 'Tasks', exact: true });
+    await page.getByRole('button', { name: 'Task', exact: true }).first().click();
+    await table.getByRole('row').nth(25).waitFor();
+    assert.ok((await table.getByRole('row').count()) < 200);
+    await page.getByRole('heading', { name: 'Ended' }).scrollIntoViewIfNeeded();
+    await table.getByRole('row', { name: /whoami\.3999/ }).waitFor();
+    assert.ok((await table.getByRole('row').count()) < 200);
+  });
+
+  it('goes on with what the manager has when the connection was lost', async () => {
+    await page.goto(`${url}#/stacks`);
+    await page.getByRole('link', { name: 'whoami' }).waitFor();
+    proxy.disconnect();
+    const { ID } = fixture.backend.view.byName('Service', 'whoami')!;
+    fixture.backend.commit({ Operations: [{ Action: 'remove', Kind: 'Service', ID }] });
+    await page.getByRole('link', { name: 'whoami' }).waitFor({ state: 'detached' });
+  });
+
+  it('needs no connection while its tab is hidden, however many tabs there are', async () => {
+    // Without a window the browser takes each tab for a visible one.
+    const setHidden = (tab: Page, isHidden: boolean) =>
+      tab.evaluate(`Object.defineProperty(document, 'hidden', { value: ${isHidden}, configurable: true });
+        document.dispatchEvent(new Event('visibilitychange'));`);
+    const tabs = [page];
+    for (let at = 0; at < 7; at++) {
+      await setHidden(tabs.at(-1)!, true);
+      const tab = await page.context().newPage();
+      tabs.push(tab);
+      await tab.goto(`${url}#/nodes`);
+      await tab.getByRole('row', { name: /node-2/ }).waitFor();
+    }
+    const first = tabs[1]!;
+    const node = fixture.backend.view.get('Node', 'node200000000000000000000')!;
+    const Status = { ...node.Status, State: 'disconnected' };
+    fixture.backend.commit({ Operations: [{ Action: 'observe', Node: { ID: node.ID, Status } }] });
+    await tabs
+      .at(-1)!
+      .getByRole('row', { name: /node-2 disconnected/ })
+      .waitFor();
+    assert.equal(await first.getByRole('row', { name: /node-2 disconnected/ }).count(), 0);
+    assert.equal(await first.locator('.connection').textContent(), '');
+    await setHidden(first, false);
+    await first.getByRole('row', { name: /node-2 disconnected/ }).waitFor();
+    for (const tab of tabs.slice(1)) await tab.close();
+    await setHidden(page, false);
+  });
+
+  it('keeps to its content policy', () => {
+    const expected = /Failed to load resource/; // of the connection that was lost, and the session that the API has none of
+    assert.deepEqual(
+      browser.errors.filter((text) => !expected.test(text)),
+      [],
+    );
+  });
+});

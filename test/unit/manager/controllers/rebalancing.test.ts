@@ -1,0 +1,224 @@
+import assert from 'node:assert/strict';
+import { RebalancingController } from '../../../../src/manager/controllers/rebalancing.js';
+import type { ServiceSpecInit, Task } from '../../../../src/model/types.js';
+import { ReconcileHarness } from '../../../helpers/manager/reconcile-harness.js';
+
+const web: ServiceSpecInit = { UpdateConfig: { Parallelism: 2, Order: 'stop-first' } };
+
+describe('rebalancing', () => {
+  let cluster: ReconcileHarness;
+  let controller: RebalancingController;
+  /** The most tasks of a service that ran at once, and the fewest. */
+  let ran: { min: number; max: number };
+  beforeEach(() => {
+    cluster = new ReconcileHarness(1, { Labels: { 'shoal.rebalance': 'on' } });
+    controller = new RebalancingController(true);
+    cluster.store.watch(({ changes }) => {
+      for (const change of changes) controller.concerns(change);
+    });
+    ran = { min: Number.POSITIVE_INFINITY, max: 0 };
+  });
+
+  /** Plans and works until nothing moves any more. */
+  const settle = (name = 'web'): void => {
+    for (let round = 0; round < 200; round++) {
+      cluster.settleNow();
+      const running = cluster.tasks(name).filter(({ Status }) => Status?.State === 'running').length;
+      ran = { min: Math.min(ran.min, running), max: Math.max(ran.max, running) };
+      const { transactions, wakeAt } = controller.plan(cluster.store, cluster.now, cluster.random);
+      for (const transaction of transactions) cluster.apply(transaction);
+      if (transactions.length > 0) continue;
+      if (wakeAt === undefined) return;
+      cluster.now = wakeAt;
+    }
+    throw new Error('it does not come to an end');
+  };
+  const spread = (name?: string) => [...cluster.countByNode(cluster.running(name)).values()].sort((a, b) => a - b);
+  const start = (name: string, replicas: number, spec: ServiceSpecInit = web) => {
+    cluster.create(name, replicas, spec);
+    cluster.settleNow();
+    cluster.advanceClock(60_000);
+  };
+  const startedTasks = () => cluster.tasks().length;
+
+  it('gives a node that joined its share, and starts each task before it stops the former one', () => {
+    cluster.addNodes(9);
+    start('web', 91);
+    cluster.addNode('node10');
+    settle();
+    assert.deepEqual(spread(), [...Array(9).fill(9), 10]);
+    assert.equal(startedTasks(), 91 + 9, 'no task moved twice');
+    assert.equal(ran.min, 91);
+  });
+
+  it('gives a node its tasks back when it returns', () => {
+    cluster.addNodes(3);
+    start('web', 6);
+    const undisturbed = cluster.running().filter(({ NodeID }) => NodeID !== 'node1');
+    cluster.setNodeState('node1', 'down');
+    settle();
+    assert.deepEqual(spread(), [3, 3]);
+    cluster.advanceClock(60_000);
+    cluster.setNodeState('node1', 'ready');
+    settle();
+    assert.deepEqual(spread(), [2, 2, 2]);
+    assert.deepEqual(
+      cluster.running().filter(({ NodeID }) => NodeID !== 'node1'),
+      undisturbed,
+    );
+  });
+
+  it('moves no further task of a service while its successors are slow to start', () => {
+    cluster.addNodes(1);
+    start('web', 10);
+    cluster.addNode('node2');
+    cluster.unresponsiveNodes.add('node2');
+    assert.throws(settle, /does not come to an end/);
+    assert.equal(startedTasks(), 10 + 2);
+  });
+
+  it('spreads many small services over a new node as well', () => {
+    cluster.addNodes(2);
+    const startFirst = { UpdateConfig: { Parallelism: 1, Order: 'start-first' } };
+    for (let at = 0; at < 9; at++) start(`s${at}`, 1, startFirst);
+    cluster.addNode('node3');
+    settle('s0');
+    assert.deepEqual(spread(), [3, 3, 3]);
+  });
+
+  it('keeps to placement preferences, constraints and reservations', () => {
+    for (const [id, zone] of Object.entries({ a1: 'a', a2: 'a', b1: 'b' })) {
+      cluster.addNode(id, { Spec: { Role: 'worker', Availability: 'active', Labels: { zone } } });
+    }
+    const Preferences = [{ Spread: { SpreadDescriptor: 'node.labels.zone' } }];
+    start('web', 8, {
+      ...web,
+      TaskTemplate: { Placement: { Preferences }, Resources: { Reservations: { NanoCPUs: 1e8 } } },
+    });
+    assert.deepEqual(spread(), [2, 2, 4]);
+    cluster.addNode('c1', { Spec: { Role: 'worker', Availability: 'active', Labels: { zone: 'c' } } });
+    cluster.addNode('small', {
+      Spec: { Role: 'worker', Availability: 'active', Labels: { zone: 'd' } },
+      Description: { Resources: { NanoCPUs: 0 } },
+    });
+    settle();
+    const byZone = cluster.countByNode(cluster.running('web'));
+    assert.equal(byZone.get('c1'), 2);
+    assert.equal((byZone.get('a1') ?? 0) + (byZone.get('a2') ?? 0), 3);
+    assert.equal(byZone.get('small'), undefined);
+  });
+
+  for (const [what, spec] of Object.entries<ServiceSpecInit>({
+    'local volumes': {
+      TaskTemplate: { ContainerSpec: { Image: 'db', Mounts: [{ Type: 'volume', Source: 'data', Target: '/data' }] } },
+    },
+    'a volume that is a folder of its node': {
+      TaskTemplate: {
+        ContainerSpec: {
+          Image: 'db',
+          Mounts: [
+            {
+              Type: 'volume',
+              Source: 'data',
+              Target: '/data',
+              VolumeOptions: { DriverConfig: { Options: { type: 'none', o: 'bind', device: '/srv' } } },
+            },
+          ],
+        },
+      },
+    },
+    'a folder of its node': {
+      TaskTemplate: { ContainerSpec: { Image: 'db', Mounts: [{ Type: 'bind', Source: '/srv', Target: '/data' }] } },
+    },
+    'ports of its node': { EndpointSpec: { Ports: [{ TargetPort: 80, PublishMode: 'host' }] } },
+    'the label shoal.rebalance=off': { Labels: { 'shoal.rebalance': 'off' } },
+    'the network of its node': { TaskTemplate: { Networks: [{ Target: 'host' }] } },
+    'the preference binpack': { Labels: { 'shoal.placement': 'binpack' } },
+    'an update that was paused': {},
+  })) {
+    it(`leaves a service alone that has ${what}`, () => {
+      cluster.addNodes(1);
+      start('web', 2, { ...web, ...spec });
+      if (what.includes('paused')) {
+        const service = cluster.service('web');
+        cluster.commit([{ Action: 'update', Service: { ...service, UpdateStatus: { State: 'paused' } } }]);
+      }
+      cluster.addNode('node2');
+      settle();
+      assert.deepEqual(spread(), [2]);
+    });
+  }
+
+  it('leaves the only replica alone where updates stop it first', () => {
+    cluster.addNodes(1);
+    start('a', 1);
+    start('b', 1);
+    start('c', 1);
+    cluster.addNode('node2');
+    settle('a');
+    assert.deepEqual(spread(), [3]);
+  });
+
+  it('keeps the tasks that fail on the new node where they are, and does not try again', () => {
+    cluster.addNodes(2);
+    start('web', 6);
+    const fails = (task: Task) => (task.NodeID === 'node3' ? 'failed' : 'running');
+    cluster.taskOutcome = fails;
+    cluster.addNode('node3');
+    settle();
+    assert.deepEqual(spread(), [3, 3]);
+    assert.ok(startedTasks() <= 6 + 4, `${startedTasks()} tasks`);
+    assert.equal(ran.min, 6);
+  });
+
+  it('tries again once the nodes have changed and time has passed', () => {
+    cluster.addNodes(1);
+    start('web', 4);
+    cluster.taskOutcome = (task) => (task.NodeID === 'node2' ? 'failed' : 'running');
+    cluster.addNode('node2');
+    settle();
+    assert.deepEqual(spread(), [4]);
+    cluster.taskOutcome = () => 'running';
+    cluster.advanceClock(3_600_000);
+    cluster.setNodeState('node2', 'down');
+    cluster.setNodeState('node2', 'ready');
+    settle();
+    assert.deepEqual(spread(), [2, 2]);
+  });
+
+  it('comes to rest beside a task that ended and is not restarted', () => {
+    cluster.addNodes(1);
+    start('once', 2, { ...web, TaskTemplate: { RestartPolicy: { Condition: 'on-failure' } } });
+    cluster.report(cluster.running('once')[0]!, 'complete');
+    cluster.addNode('node2');
+    settle('once');
+    assert.equal(cluster.running('once').length, 1);
+  });
+
+  it('is on in a new cluster until it is switched off', () => {
+    const setLabels = (Labels: Record<string, string>) => {
+      const current = cluster.store.cluster()!;
+      cluster.commit([
+        { Action: 'update', Cluster: { ...current, RebalancesByDefault: true, Spec: { ...current.Spec, Labels } } },
+      ]);
+      settle();
+    };
+    cluster.addNodes(1);
+    start('web', 4);
+    cluster.addNode('node2');
+    setLabels({ 'shoal.rebalance': 'off' });
+    assert.deepEqual(spread(), [4]);
+    setLabels({});
+    assert.deepEqual(spread(), [2, 2]);
+  });
+
+  it('does nothing in a cluster of an earlier version that does not ask for it', () => {
+    const labels = { ...cluster.store.cluster()!, Spec: { ...cluster.store.cluster()!.Spec!, Labels: {} } };
+    cluster.commit([{ Action: 'update', Cluster: labels }]);
+    cluster.addNodes(1);
+    start('web', 4);
+    cluster.addNode('node2');
+    settle();
+    assert.deepEqual(spread(), [4]);
+  });
+});

@@ -1,0 +1,248 @@
+import assert from 'node:assert/strict';
+import { ScheduledHarness } from '../../../helpers/manager/scheduled-harness.js';
+
+const minute = 60_000;
+const hour = 60 * minute;
+const hourly = { 'shoal.schedule': '@hourly' };
+
+describe('a service with a schedule', () => {
+  let cluster: ScheduledHarness;
+  beforeEach(() => {
+    cluster = new ScheduledHarness();
+    cluster.addNodes(3);
+  });
+
+  it('runs when it is due, and only then', () => {
+    cluster.taskOutcome = () => 'complete';
+    cluster.declare('backup', hourly);
+    cluster.pass(59 * minute);
+    assert.deepEqual(cluster.tasks('backup'), []);
+    cluster.pass(3 * hour);
+    assert.deepEqual(cluster.history('backup'), ['01:00 complete', '02:00 complete', '03:00 complete']);
+    assert.equal(cluster.tasks('backup').length, 3, 'the logs of earlier runs stay');
+  });
+
+  it('has as many tasks as replicas, and is restarted only when it fails', () => {
+    const RestartPolicy = { Condition: 'any', Delay: 0, MaxAttempts: 2 };
+    let outcome: 'failed' | 'complete' = 'failed';
+    cluster.taskOutcome = () => outcome;
+    const TaskTemplate = { ContainerSpec: { Image: 'job:1' }, RestartPolicy };
+    cluster.declare('report', hourly, { TaskTemplate, Mode: { Replicated: { Replicas: 2 } }, UpdateConfig: {} });
+    cluster.pass(hour + minute);
+    assert.deepEqual(cluster.history('report'), ['01:00 failed']);
+    assert.equal(cluster.tasks('report').length, 6);
+    outcome = 'complete';
+    cluster.pass(hour);
+    assert.deepEqual(cluster.history('report'), ['01:00 failed', '02:00 complete']);
+  });
+
+  it('keeps the tasks of as many runs as the history has', () => {
+    cluster.taskOutcome = () => 'complete';
+    cluster.declare('backup', hourly);
+    cluster.pass(12 * hour);
+    assert.equal(cluster.tasks('backup').length, 5);
+    assert.equal(cluster.runs('backup').length, 10);
+  });
+
+  it('leaves a run out while another is in progress, and says so', () => {
+    cluster.declare('slow', hourly);
+    cluster.pass(2 * hour);
+    assert.deepEqual(cluster.history('slow'), ['01:00 running', '02:00 skipped']);
+    assert.match(cluster.runs('slow')[1]!.Message, /^the run of 2030-01-01T01:00:00\.000Z was still in progress$/);
+    cluster.pass(20 * hour);
+    assert.equal(cluster.history('slow')[0], '01:00 running', 'a run in progress is never forgotten');
+    cluster.finish(cluster.running('slow')[0]!);
+    cluster.pass(hour);
+    assert.equal(cluster.history('slow').at(-1), '23:00 running');
+  });
+
+  it('replaces a run with overlap=replace', () => {
+    cluster.declare('sync', { ...hourly, 'shoal.schedule.overlap': 'replace' });
+    cluster.pass(2 * hour);
+    assert.deepEqual(cluster.history('sync'), ['01:00 replaced', '02:00 running']);
+    assert.equal(cluster.running('sync').length, 1);
+  });
+
+  it('lets runs go on side by side with overlap=allow, also when their nodes fail', () => {
+    cluster.declare('crawl', { ...hourly, 'shoal.schedule.overlap': 'allow' });
+    cluster.pass(3 * hour);
+    assert.deepEqual(cluster.history('crawl'), ['01:00 running', '02:00 running', '03:00 running']);
+    const [first] = cluster.running('crawl');
+    cluster.setNodeState(first!.NodeID, 'down');
+    cluster.pass(minute);
+    assert.equal(cluster.running('crawl').filter(({ NodeID }) => NodeID !== first!.NodeID).length, 3);
+    for (const task of cluster.running('crawl')) cluster.finish(task);
+    cluster.pass(minute);
+    assert.deepEqual(cluster.history('crawl'), ['01:00 complete', '02:00 complete', '03:00 complete']);
+  });
+
+  it('never has more than ten runs at once', () => {
+    cluster.declare('crawl', { ...hourly, 'shoal.schedule.overlap': 'allow' });
+    cluster.pass(12 * hour);
+    assert.equal(cluster.running('crawl').length, 10);
+    assert.match(cluster.runs('crawl').at(-1)!.Message, /^10 runs, since .*, were still in progress$/);
+  });
+
+  it('makes up for missed runs once, within the deadline', () => {
+    cluster.taskOutcome = () => 'complete';
+    cluster.declare('patient', hourly);
+    cluster.declare('strict', { ...hourly, 'shoal.schedule.deadline': '10m' });
+    cluster.advanceClock(5 * hour + 20 * minute); // without a leader
+    cluster.pass(minute);
+    assert.deepEqual(cluster.history('patient'), ['05:00 complete']);
+    assert.deepEqual(cluster.history('strict'), ['05:00 missed']);
+    cluster.pass(hour);
+    assert.deepEqual(cluster.history('strict'), ['05:00 missed', '06:00 complete']);
+  });
+
+  it('does not run while it is suspended, nor for what was due meanwhile', () => {
+    cluster.taskOutcome = () => 'complete';
+    cluster.declare('backup', { ...hourly, 'shoal.schedule.suspend': 'true' });
+    cluster.pass(2 * hour + minute);
+    assert.deepEqual(cluster.history('backup'), []);
+    cluster.change('backup', (spec) => {
+      spec.Labels = hourly;
+    });
+    cluster.pass(30 * minute);
+    assert.deepEqual(cluster.history('backup'), []);
+    cluster.pass(30 * minute);
+    assert.deepEqual(cluster.history('backup'), ['03:00 complete']);
+  });
+
+  it('runs by hand when it is forced, and not because of other updates', () => {
+    cluster.taskOutcome = () => 'complete';
+    cluster.declare('backup', hourly);
+    cluster.change('backup', (spec) => {
+      spec.TaskTemplate!.ContainerSpec!.Image = 'job:2';
+    });
+    cluster.pass(minute);
+    assert.deepEqual(cluster.history('backup'), []);
+    cluster.change('backup', (spec) => {
+      spec.TaskTemplate!.ForceUpdate = 1;
+    });
+    cluster.pass(minute);
+    assert.deepEqual(cluster.history('backup'), ['by hand complete']);
+    assert.deepEqual(cluster.images(cluster.tasks('backup')), ['job:2']);
+  });
+
+  it('becomes a service again without its schedule, and a job with one', () => {
+    const { 'shoal.schedule': _, ...none } = hourly;
+    cluster.declare('web', none, { Mode: { Replicated: { Replicas: 2 } } });
+    cluster.pass(minute);
+    assert.equal(cluster.running('web').length, 2);
+    cluster.change('web', (spec) => {
+      spec.Labels = hourly;
+    });
+    cluster.pass(minute);
+    assert.deepEqual(cluster.running('web'), []);
+    cluster.pass(hour);
+    assert.equal(cluster.running('web').length, 2);
+    cluster.change('web', (spec) => {
+      spec.Labels = {};
+      spec.Mode = { Replicated: { Replicas: 2 } };
+    });
+    cluster.pass(minute);
+    assert.deepEqual(
+      cluster.running('web').map(({ Slot, JobIteration }) => [Slot, JobIteration]),
+      [
+        [1, null],
+        [2, null],
+      ],
+    );
+    assert.equal(cluster.tasks('web').length, 2);
+  });
+
+  it('has one task on each node as a global service', () => {
+    cluster.taskOutcome = () => 'complete';
+    cluster.declare('prune', hourly, { Mode: { Global: {} } });
+    cluster.pass(2 * hour);
+    assert.deepEqual(cluster.history('prune'), ['01:00 complete', '02:00 complete']);
+    assert.equal(cluster.tasks('prune').length, 6);
+  });
+
+  it('starts nothing beside its runs: when it is scaled, when a node joins, when its schedule is removed', () => {
+    cluster.taskOutcome = () => 'complete';
+    cluster.declare('backup', hourly);
+    cluster.declare('prune', hourly, { Mode: { Global: {} } });
+    cluster.pass(hour);
+    const count = () => [cluster.tasks('backup').length, cluster.tasks('prune').length];
+    assert.deepEqual(count(), [1, 3]);
+    const scale = (TotalCompletions: number) =>
+      cluster.change('backup', (spec) => {
+        spec.Mode = { ReplicatedJob: { MaxConcurrent: TotalCompletions, TotalCompletions } };
+      });
+    scale(3);
+    cluster.addNode('node4');
+    cluster.pass(minute);
+    assert.deepEqual(count(), [1, 3]);
+    cluster.pass(hour);
+    assert.deepEqual(count(), [1 + 3, 3 + 4]);
+    scale(0);
+    cluster.pass(hour);
+    assert.deepEqual(cluster.history('backup'), ['01:00 complete', '02:00 complete', '03:00 complete']);
+    scale(1);
+    cluster.pass(hour);
+    assert.equal(cluster.history('backup').at(-1), '04:00 complete');
+    const before = count();
+    cluster.change('backup', (spec) => {
+      spec.Labels = {};
+    });
+    cluster.pass(minute);
+    assert.ok(count()[0]! <= before[0]!, 'it ran again');
+  });
+
+  it('never repeats a long run that ends after many later ones began', () => {
+    let isFirst = true;
+    cluster.taskOutcome = () => (isFirst ? 'running' : 'complete');
+    cluster.declare('crawl', { ...hourly, 'shoal.schedule.overlap': 'allow' });
+    cluster.pass(hour);
+    const [long] = cluster.running('crawl');
+    isFirst = false;
+    cluster.pass(7 * hour);
+    cluster.finish(long!);
+    cluster.pass(hour + minute);
+    assert.deepEqual(new Set(cluster.history('crawl').map((run) => run.split(' ')[1])), new Set(['complete']));
+    assert.deepEqual(cluster.running('crawl'), []);
+  });
+
+  describe('of the tool swarm-cronjob', () => {
+    const labels = { 'swarm.cronjob.enable': 'true', 'swarm.cronjob.schedule': '@hourly' };
+    const spec = {
+      Mode: { Replicated: { Replicas: 0 } },
+      TaskTemplate: { ContainerSpec: { Image: 'job:1' }, RestartPolicy: { Condition: 'none' } },
+    };
+
+    it('gets its replicas when it is due', () => {
+      cluster.taskOutcome = () => 'complete';
+      cluster.declare('old', { ...labels, 'swarm.cronjob.replicas': '2' }, spec);
+      cluster.pass(minute);
+      assert.deepEqual(cluster.tasks('old'), []);
+      cluster.pass(2 * hour);
+      assert.deepEqual(cluster.history('old'), ['01:00 complete', '02:00 complete']);
+      assert.equal(cluster.tasks('old').length, 2);
+      assert.deepEqual(cluster.service('old').Spec?.Mode?.Replicated, { Replicas: 2 });
+    });
+
+    it('is not due for times before its labels changed', () => {
+      cluster.taskOutcome = () => 'complete';
+      cluster.declare('old', { ...labels, 'swarm.cronjob.schedule': '0 3 * * *' }, spec);
+      cluster.pass(15 * hour);
+      cluster.change('old', (changed) => {
+        changed.Labels = { ...labels, 'swarm.cronjob.schedule': '0 12 * * *' };
+      });
+      cluster.pass(hour);
+      assert.equal(cluster.runs('old').filter(({ PlannedAt }) => PlannedAt.includes('T12:00')).length, 0);
+    });
+
+    it('is left to the tool where that runs', () => {
+      cluster.declare(
+        'cron',
+        {},
+        { TaskTemplate: { ContainerSpec: { Image: 'crazymax/swarm-cronjob:1.14@sha256:00' } } },
+      );
+      cluster.declare('old', labels, spec);
+      cluster.pass(2 * hour);
+      assert.deepEqual(cluster.tasks('old'), []);
+    });
+  });
+});
