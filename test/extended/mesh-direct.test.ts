@@ -12,6 +12,7 @@ import {
   useTestLab,
 } from '../helpers/lab.js';
 import { converged, nodesReady } from '../helpers/service.js';
+import { nodeProgram } from '../helpers/task-shell.js';
 
 /** Says who asked, from which port, and who answers; and much more, in packets as large as they may be, as the question is. */
 const server = `const more = ' '.repeat(100000);
@@ -87,9 +88,7 @@ describe('published ports between nodes on one link', function () {
     return (stdout + stderr).trim();
   };
   const create = (name: string, ...args: string[]) => {
-    const program = ['chroot', '/host', process.execPath, '-e', server];
-    const mount = ['--mount', 'type=bind,source=/,target=/host,readonly', 'shoal/web:1'];
-    return must('service', 'create', '-d', '--name', name, ...args, ...mount, ...program);
+    return must('service', 'create', '-d', '--name', name, ...args, ...nodeProgram(server));
   };
   const outside = (...command: string[]) => {
     const [program = '', ...prefix] = lab().clientPrefix();

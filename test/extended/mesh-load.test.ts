@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import type { Host } from '../../src/lab/hosts/host.js';
 import { docker, dockerOutput, eventually, formCluster, shoal, startClient, useTestLab } from '../helpers/lab.js';
 import { converged, nodesOf, nodesReady, runningOf } from '../helpers/service.js';
+import { nodeProgram } from '../helpers/task-shell.js';
 
 /**
  * Keeps connections, takes its time to listen and to answer, and dies at once when it is told to stop: whatever is under way then is lost.
@@ -31,10 +32,8 @@ describe('the kernel under the steady load of wrk', function () {
     await must('network', 'create', '-d', 'overlay', 'blue');
     const place = ['--network', 'blue', '--constraint', 'node.hostname==node1'];
     await must('service', 'create', '-d', '--name', 'client', ...place, 'shoal/web:1');
-    const program = ['chroot', '/host', process.execPath, '-e', server];
-    const mount = ['--mount', 'type=bind,source=/,target=/host,readonly', 'shoal/web:1'];
     const ways = ['--network', 'blue', '-p', '8080:80', '--update-delay', '0s', '--restart-delay', '100ms'];
-    await must('service', 'create', '-d', '--name', 'web', '--replicas', '4', ...ways, ...mount, ...program);
+    await must('service', 'create', '-d', '--name', 'web', '--replicas', '4', ...ways, ...nodeProgram(server));
     await converged(host(0), 'web', 4);
     const format = '{{(index .Endpoint.VirtualIPs 0).Addr}}';
     virtualIP = (await must('service', 'inspect', '-f', format, 'web')).replace(/\/.*/, '');

@@ -36,3 +36,9 @@ export async function runInTask(lab: Lab, task: ListedTask, command: string): Pr
   const { host } = await locateTask(lab, task);
   return runInContainer(host, task.Status.ContainerStatus!.ContainerID, command);
 }
+
+/** The end of a `service create` whose tasks run this JavaScript, with the Node.js of the machine. */
+export const nodeProgram = (source: string) => [
+  ...['--mount', 'type=bind,source=/,target=/host,readonly', 'shoal/web:1'],
+  ...['chroot', '/host', process.execPath, '-e', source],
+];

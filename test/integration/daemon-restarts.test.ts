@@ -5,6 +5,7 @@ import { tryRun } from '../../src/lab/run.js';
 import { docker, dockerOutput, eventually, formCluster, startClient } from '../helpers/lab.js';
 import { converged, type ListedTask, nodesOf, nodesReady, runningOf } from '../helpers/service.js';
 import { useSharedLab } from '../helpers/shared-lab.js';
+import { nodeProgram } from '../helpers/task-shell.js';
 
 /** Keeps connections for as long as clients do. */
 const server = `require('http').createServer({ keepAliveTimeout: 600000 }, (_, answer) => answer.end('answer')).listen(80);
@@ -60,11 +61,6 @@ const udpClient = `const socket = require('dgram').createSocket('udp4');
 socket.on('message', (answer) => { console.log(String(answer)); process.exit(); });
 socket.bind(40053, () => socket.send('?', 8053, process.argv[1]));
 setTimeout(() => process.exit(), 1000);`;
-
-const nodeProgram = (source: string) => [
-  ...['--mount', 'type=bind,source=/,target=/host,readonly', 'shoal/web:1'],
-  ...['chroot', '/host', process.execPath, '-e', source],
-];
 
 /** Of this host: it has processes of its own. */
 const endClients =

@@ -7,7 +7,7 @@ import { packageRoot } from '../../src/model/package-root.js';
 import { dockerOutput, eventually, formCluster, networkDifferences, shoal, startClient } from '../helpers/lab.js';
 import { converged, type ListedTask, nodesReady, runningOf } from '../helpers/service.js';
 import { useSharedLab } from '../helpers/shared-lab.js';
-import { runInTask } from '../helpers/task-shell.js';
+import { nodeProgram, runInTask } from '../helpers/task-shell.js';
 
 const loadProgram = join(packageRoot(), 'dist', 'src', 'lab', 'load-generator.js');
 
@@ -109,21 +109,8 @@ describe('the routing mesh in the kernel on three real engines', function () {
   });
 
   it('carries UDP, with the client’s address, and takes clients along when their task is replaced', async () => {
-    const program = ['chroot', '/host', process.execPath, '-e', datagramServer];
-    const mount = ['--mount', 'type=bind,source=/,target=/host,readonly', '-p', '5353:53/udp', '--stop-signal', 'KILL'];
-    await dockerOutput(
-      host(0),
-      'service',
-      'create',
-      '-d',
-      '--name',
-      'names',
-      '--replicas',
-      '3',
-      ...mount,
-      'shoal/web:1',
-      ...program,
-    );
+    const options = ['--name', 'names', '--replicas', '3', '-p', '5353:53/udp', '--stop-signal', 'KILL'];
+    await dockerOutput(host(0), 'service', 'create', '-d', ...options, ...nodeProgram(datagramServer));
     await converged(host(0), 'names', 3);
     const ask = (...args: string[]) => outside(process.execPath, '-e', datagramClient, ...args);
     for (const on of lab().hosts) {

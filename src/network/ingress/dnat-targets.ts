@@ -1,5 +1,5 @@
 import { parseIPv4 } from '../../model/network/ip.js';
-import type { Network, NetworkPeer, Route, RouteEndpoint } from '../../model/types.js';
+import type { Network, NetworkPeer, Route, RouteEndpoint, TaskAddress } from '../../model/types.js';
 import { peerPairAddresses, tunnelAddresses } from '../kernel/identifiers.js';
 import { withShare } from '../routes/canary-share.js';
 import type { NetworkTopology } from '../routes/network-table.js';
@@ -29,7 +29,7 @@ export interface PeerView {
  * that node's own address. Invalid endpoints are left out.
  */
 export function dnatTargets(route: Route, { nodeID, peers, direct }: PeerView): DnatTarget[] {
-  if (!canBalance(route)) return [];
+  if (!isBalanced(route) || !isPort(route.PublishedPort)) return [];
   const self = peers.get(nodeID);
   return withShare(route.Endpoints, route.Canaries, ({ TaskID }) => TaskID).flatMap((endpoint): DnatTarget[] => {
     const { TaskID: taskID, NodeID, Host, Port, ContainerAddress, LocalOnly } = endpoint;
@@ -49,21 +49,9 @@ export function dnatTargets(route: Route, { nodeID, peers, direct }: PeerView): 
   });
 }
 
-/**
- * Maps `<protocol> . <port>`, to which other nodes send through the tunnel, to `<address> . <port>` of the task here. `isLocalOnly` selects the
- * tasks whose ports are bound at the node's loopback; otherwise the map has all others.
- */
-export function localDnatEntries(routes: readonly Route[], nodeID: string, isLocalOnly = false): Map<string, string> {
-  const inside = new Map<string, string>();
-  for (const route of routes) {
-    if (!canBalance(route)) continue;
-    for (const endpoint of route.Endpoints) {
-      if (endpoint.NodeID !== nodeID || endpoint.LocalOnly !== isLocalOnly) continue;
-      if (endpoint.ContainerAddress === '' || !isReachable(endpoint)) continue;
-      inside.set(`${route.Protocol} . ${endpoint.Port}`, `${endpoint.ContainerAddress} . ${route.TargetPort}`);
-    }
-  }
-  return inside;
+/** Whether the kernel of a task's node can forward to it what other nodes send to this port. */
+export function canForwardTo(address: TaskAddress): boolean {
+  return isBalanced(address) && address.ContainerAddress !== '' && isReachable(address);
 }
 
 /** Tasks by DNAT destination: `<protocol> <address> <port>`, or `<address>` alone for every port of it. */
@@ -124,11 +112,11 @@ export function dnatDestinations(
 
 const isPort = (port: unknown) => Number.isInteger(port) && (port as number) > 0 && (port as number) < 65_536;
 
-function canBalance({ Protocol, PublishedPort, TargetPort }: Route): boolean {
-  return (Protocol === 'tcp' || Protocol === 'udp') && isPort(PublishedPort) && isPort(TargetPort);
+function isBalanced({ Protocol, TargetPort }: Route | TaskAddress): boolean {
+  return (Protocol === 'tcp' || Protocol === 'udp') && isPort(TargetPort);
 }
 
-function isReachable({ Host, Port, ContainerAddress }: RouteEndpoint): boolean {
+function isReachable({ Host, Port, ContainerAddress }: RouteEndpoint | TaskAddress): boolean {
   return (
     parseIPv4(Host) !== undefined &&
     isPort(Port) &&

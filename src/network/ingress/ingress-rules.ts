@@ -55,7 +55,7 @@ export interface IngressConfig {
   routes: readonly Route[];
   /** The node's address at which ports are published; '' for all of them. */
   publishAddress: string;
-  /** Map `inside`, as from `localDnatEntries`. Includes tasks that recently left rotation, to which other nodes may still send. */
+  /** Map `inside`, from `LocalDnat`. Includes tasks that are about to come into rotation or recently left it. */
   localDnat: ReadonlyMap<string, string>;
   /** Map `inside_tunnel`: the same for ports published at certain addresses, which peers may reach only through the tunnel. */
   tunnelOnlyDnat?: ReadonlyMap<string, string>;

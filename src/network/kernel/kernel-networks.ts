@@ -3,7 +3,7 @@ import type { Clock } from '../../model/async/clock.js';
 import { messageOf, ShoalError } from '../../model/errors.js';
 import { hasIPv6 } from '../../model/network/subnets.js';
 import { restartWindow_ms } from '../../model/node/restart-window.js';
-import type { DataPathKey, Network, Route } from '../../model/types.js';
+import type { DataPathKey, Network, Route, TaskAddress } from '../../model/types.js';
 import { EncryptedOverlay, type OverlayInputs } from '../encryption/encrypted-overlay.js';
 import type { Encryption } from '../encryption/encryption.js';
 import { HostIPv6 } from '../host/host-ipv6.js';
@@ -70,15 +70,13 @@ export class KernelNetworks {
   private readonly hostIPv6: HostIPv6;
   private readonly encrypted: EncryptedOverlay;
   private readonly localDnat: LocalDnat;
-  private readonly tunnelOnlyDnat: LocalDnat;
   /** Reports to the managers in which tunnel subnets the kernel has addresses. */
   readonly tunnel: TunnelSubnetReport;
   readonly traffic: KernelTraffic;
   private readonly transitions: EndpointTransitions;
   private readonly syncLoop: SyncLoop;
   /** As of the last synchronisation. */
-  private localDnatEntries: ReadonlyMap<string, string> = new Map();
-  private tunnelOnlyDnatEntries: ReadonlyMap<string, string> = new Map();
+  private localDnatMaps: LocalDnat['current'] = { localDnat: new Map() };
   /** The kernel's state, unless another program changed it since; undefined when unknown. */
   private lastState: ObservedState | undefined;
   /** There may be state to remove. */
@@ -100,7 +98,6 @@ export class KernelNetworks {
     this.encrypted = new EncryptedOverlay(options);
     this.tunnel = new TunnelSubnetReport(options.nodeID, options.tools);
     this.localDnat = new LocalDnat(options.nodeID, options.clock);
-    this.tunnelOnlyDnat = new LocalDnat(options.nodeID, options.clock, 'local-only');
     this.transitions = new EndpointTransitions({
       ...options,
       closesKeepAlive: options.ingress?.closesKeepAlive ?? false,
@@ -195,6 +192,15 @@ export class KernelNetworks {
     this.remoteRoutes = others;
     this.hasRoutes = true;
     return this.syncLoop.request(isFirst ? 'all' : 'changes');
+  }
+
+  /**
+   * Forwards these ports of a task here, before any route has it. Other nodes may learn of the task sooner than this one, and connection tracking
+   * keeps a client where its first packet went: to no container, or to a dead one whose port a restarted engine has given out again. Resolves as
+   * `apply` does.
+   */
+  async forwardTo(addresses: readonly TaskAddress[]): Promise<void> {
+    if (this.localDnat.add(addresses)) await this.syncLoop.request('changes');
   }
 
   /**
@@ -304,9 +310,9 @@ export class KernelNetworks {
 
   /** Whether nothing is left to do until something changes, and this process learns of every change. */
   private get isSettled(): boolean {
-    const { transitions, localDnat, tunnelOnlyDnat, tunnel, encrypted } = this;
+    const { transitions, localDnat, tunnel, encrypted } = this;
     const hasFailed = this.failure !== '' || encrypted.hasFailed;
-    const isTemporary = transitions.isActive || localDnat.isLingering || tunnelOnlyDnat.isLingering;
+    const isTemporary = transitions.isActive || localDnat.isLingering;
     // A former subnet is given up once no connection uses it.
     const isPolled = tunnel.current.Subnets.length > 1 || this.changes === undefined;
     return this.isNeeded && !hasFailed && !isTemporary && !isPolled;
@@ -339,9 +345,8 @@ export class KernelNetworks {
   private async applyState(topology: NetworkTopology, observed: ObservedState, isResync: boolean): Promise<void> {
     const { nodeID, tools, directRouting } = this.options;
     this.lastState = observed;
-    const served = [...this.routes, ...this.remoteRoutes];
-    this.localDnatEntries = this.localDnat.update(served);
-    this.tunnelOnlyDnatEntries = this.tunnelOnlyDnat.update(served);
+    this.localDnat.update([...this.routes, ...this.remoteRoutes]);
+    this.localDnatMaps = this.localDnat.current;
     directRouting?.plan(findSharedLink(topology, nodeID, observed), this.routes, observed.directRoutes);
     const localNetworks = findLocalNetworks(topology, observed.bridges);
     const { networks, services } = topology;
@@ -371,12 +376,11 @@ export class KernelNetworks {
 
   private desiredState(topology: NetworkTopology, observed: ObservedState) {
     const { nodeID, ingress, directRouting } = this.options;
-    const { routes, localDnatEntries, tunnelOnlyDnatEntries, hasPublishedPorts } = this;
+    const { routes, hasPublishedPorts } = this;
     const { publishAddress = '' } = ingress ?? {};
     const config = ingress && {
       publishAddress,
-      localDnat: localDnatEntries,
-      tunnelOnlyDnat: tunnelOnlyDnatEntries,
+      ...this.localDnatMaps,
       direct: directRouting?.current,
       ...this.transitions.current,
     };

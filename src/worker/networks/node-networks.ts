@@ -7,7 +7,7 @@ import { isEncrypted } from '../../model/network/encrypted-networks.js';
 import { addressPart, contains, formatIP, looksLikeIPv6, parseIP } from '../../model/network/ip.js';
 import { segmentsOf } from '../../model/network/subnets.js';
 import type { Runtime } from '../../model/runtime.js';
-import type { Network, Task } from '../../model/types.js';
+import type { Network, Task, TaskAddress } from '../../model/types.js';
 import { DnsServer } from '../../network/dns/dns-server.js';
 import { Forwarder } from '../../network/dns/forwarder.js';
 import { endInterimServer, startInterimServer } from '../../network/dns/interim-server.js';
@@ -166,6 +166,11 @@ export class NodeNetworks {
   /** Updates the kernel after a container on an overlay network was started. */
   async onContainerStarted(): Promise<void> {
     await this.kernel?.refresh();
+  }
+
+  /** Lets other nodes reach a task's ports. Call before they can learn of it. */
+  async forwardTo(addresses: readonly TaskAddress[]): Promise<void> {
+    await this.kernel?.forwardTo(addresses);
   }
 
   releaseTask(taskID: string): void {

@@ -192,7 +192,7 @@ export class TaskController {
       case 'report-starting':
         return this.reportState('starting');
       case 'report-running':
-        return this.reportState('running');
+        return this.reportRunning();
       case 'report-shutdown':
         return this.reportState('shutdown');
       case 'report-failed':
@@ -274,6 +274,12 @@ export class TaskController {
     if (this.status.Addresses.length === 0) return;
     this.status = { ...this.status, Addresses: [], Timestamp: timestamp(this.context.clock) };
     this.context.reportStatus(this.task.ID, this.status);
+  }
+
+  /** From this report on, other nodes send clients to the task. */
+  private async reportRunning(): Promise<void> {
+    await this.context.networks.forwardTo(this.statusAt('running', '').Addresses);
+    if (!this.ended && this.chooseStep() === 'report-running') this.reportState('running');
   }
 
   private reportState(state: string, error = ''): void {

@@ -45,6 +45,7 @@ export class WorkerNode {
   /** All reported states by task. */
   readonly history = new Map<string, string[]>();
   agent: Agent | undefined;
+  networks: NodeNetworks | undefined;
 
   constructor(
     private readonly engine: Engine,
@@ -55,6 +56,14 @@ export class WorkerNode {
   ) {}
 
   start(): Agent {
+    this.networks = new NodeNetworks({
+      nodeID: this.id,
+      engine: this.engine,
+      kernel: undefined,
+      clock: this.clock,
+      random: seededRandom(1),
+      log: silentLog,
+    });
     this.agent = startAgent({
       engine: this.engine,
       node: { id: this.id, hostname: 'host', address: this.address, acceptsTunnelTraffic: false },
@@ -62,14 +71,7 @@ export class WorkerNode {
       random: seededRandom(1),
       log: silentLog,
       tmpfsDirectory: this.memoryDirectory,
-      networks: new NodeNetworks({
-        nodeID: this.id,
-        engine: this.engine,
-        kernel: undefined,
-        clock: this.clock,
-        random: seededRandom(1),
-        log: silentLog,
-      }),
+      networks: this.networks,
       attachNetwork: () => Promise.reject(new ShoalError('unavailable', 'there are no managers')),
       report: (reports) => {
         for (const { taskID, status } of reports) this.recordStatus(taskID, status);

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { parseBlocks } from '../../../../src/model/network/ip.js';
 import type { NetworkPeer, Route } from '../../../../src/model/types.js';
 import type { DirectPeers } from '../../../../src/network/ingress/direct-routing/layer2-peers.js';
-import { dnatTargets, localDnatEntries } from '../../../../src/network/ingress/dnat-targets.js';
+import { dnatTargets } from '../../../../src/network/ingress/dnat-targets.js';
 import type { IngressConfig } from '../../../../src/network/ingress/ingress-rules.js';
 import { LocalDnat } from '../../../../src/network/ingress/local-dnat.js';
 import { computeDesiredState } from '../../../../src/network/kernel/desired-state.js';
@@ -50,10 +50,14 @@ const route = (Endpoints: Route['Endpoints'], init: Partial<Route> = {}): Route 
   TakesBusyPort: false,
   ...init,
 });
+function localMaps(routes: Route[], dnat = new LocalDnat('node1', new ManualClock())) {
+  dnat.update(routes);
+  return dnat.current;
+}
 const ingress = (routes: Route[], init: Partial<IngressConfig> = {}): IngressConfig => ({
   routes,
   publishAddress: '',
-  localDnat: localDnatEntries(routes, 'node1'),
+  ...localMaps(routes),
   starting: new Set(),
   ending: new Set(),
   engineBridges: [],
@@ -121,8 +125,7 @@ describe('published ports in the kernel', () => {
         ],
       );
     }
-    const insideTunnel = localDnatEntries([db], 'node1', true);
-    const { sets } = ipv4Ruleset(items, 'node1', [], ingress([db], { tunnelOnlyDnat: insideTunnel }));
+    const { sets } = ipv4Ruleset(items, 'node1', [], ingress([db]));
     const keys = (name: string) => [...sets.get(name)!.elements.keys()];
     assert.deepEqual(keys('ports'), []);
     assert.deepEqual(keys('ports_at'), ['192.168.1.5 . tcp . 8080']);
@@ -165,7 +168,7 @@ describe('published ports in the kernel', () => {
     const wrong = [0, 70_000, 1.5, -1].map((Port) => endpoint(1, Port));
     assert.deepEqual(dnatTargets(route([...strange, ...wrong]), { nodeID: 'node1', peers }), []);
     assert.deepEqual(dnatTargets({ ...web, Protocol: 'sctp' }, { nodeID: 'node1', peers }), []);
-    assert.equal(localDnatEntries([route([...strange, ...wrong])], 'node1').size, 0);
+    assert.equal(localMaps([route([...strange, ...wrong])]).localDnat.size, 0);
   });
 
   it('are updated by as much as has changed', () => {
@@ -183,14 +186,34 @@ describe('published ports in the kernel', () => {
 
   it('let other nodes reach a task for a while after it left rotation here, unless another task has its port by then', async () => {
     const clock = new ManualClock();
-    const doors = new LocalDnat('node1', clock);
-    assert.deepEqual([...doors.update([web])], [['tcp . 32768', '172.17.0.2 . 80']]);
-    assert.deepEqual([...doors.update([route([])])], [['tcp . 32768', '172.17.0.2 . 80']]);
-    const next = route([endpoint(1, 32_768, '172.17.0.9')]);
-    assert.deepEqual([...doors.update([next])], [['tcp . 32768', '172.17.0.9 . 80']]);
-    doors.update([]);
+    const dnat = new LocalDnat('node1', clock);
+    const entries = (...routes: Route[]) => [...localMaps(routes, dnat).localDnat];
+    assert.deepEqual(entries(web), [['tcp . 32768', '172.17.0.2 . 80']]);
+    assert.deepEqual(entries(route([])), [['tcp . 32768', '172.17.0.2 . 80']]);
+    assert.deepEqual(entries(route([endpoint(1, 32_768, '172.17.0.9')])), [['tcp . 32768', '172.17.0.9 . 80']]);
+    entries();
     await clock.advance(61_000);
-    assert.equal(doors.update([]).size, 0);
+    assert.deepEqual(entries(), []);
+  });
+
+  it('let other nodes reach a task before it is in rotation here, in place of a former one at its port', async () => {
+    const clock = new ManualClock();
+    const dnat = new LocalDnat('node1', clock);
+    const entries = (...routes: Route[]) => [...localMaps(routes, dnat).localDnat];
+    entries(web);
+    entries(route([]));
+    const started = { ...endpoint(1, 32_768, '172.17.0.9'), Protocol: 'tcp', TargetPort: 80 };
+    assert.deepEqual([dnat.add([started]), dnat.add([started])], [true, false]);
+    assert.deepEqual(entries(route([])), [['tcp . 32768', '172.17.0.9 . 80']]);
+    await clock.advance(61_000);
+    assert.deepEqual(entries(route([])), [], 'it never came into rotation');
+    assert.equal(
+      dnat.add([
+        { ...started, Protocol: 'ip' },
+        { ...started, ContainerAddress: '' },
+      ]),
+      false,
+    );
   });
 });
 

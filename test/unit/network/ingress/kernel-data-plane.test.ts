@@ -49,6 +49,7 @@ describe('the kernel data plane', () => {
   let machine: Machine;
   let base: Listeners;
   let clock: ManualClock;
+  let kernel: KernelNetworks;
   let plane: KernelDataPlane;
   const web = (port: number) => route(port, [{ task: 'a', port: 9 }]);
   beforeEach(async () => {
@@ -56,7 +57,7 @@ describe('the kernel data plane', () => {
     base = new Listeners();
     clock = new ManualClock();
     const log = createLogger({ silent: true });
-    const kernel = new KernelNetworks({
+    kernel = new KernelNetworks({
       nodeID: 'node',
       tools: machine,
       ingress: { publishAddress: '', closesKeepAlive: true },
@@ -113,6 +114,13 @@ describe('the kernel data plane', () => {
     ]);
     assert.match(machine.told.at(-1)!, /map inside \{[^}]*tcp \. 9 : 172\.17\.0\.2 \. 80/);
     assert.doesNotMatch(machine.told.at(-1)!, /pub_tcp_81/);
+  });
+
+  it('forwards to a task that has started, before any route has it', async () => {
+    await plane.apply([route(80, [])]);
+    const address = { Protocol: 'udp', TargetPort: 53, Host: '127.0.0.1', Port: 32_768, LocalOnly: false };
+    await kernel.forwardTo([{ ...address, ContainerAddress: '172.17.0.2' }]);
+    assert.match(machine.told.at(-1)!, /add element ip shoal inside \{ udp \. 32768 : 172\.17\.0\.2 \. 53/);
   });
 
   it('keeps the rules of a former daemon until it has routes', async () => {

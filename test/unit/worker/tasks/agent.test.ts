@@ -135,6 +135,27 @@ describe('agent', () => {
       assert.deepEqual([node.status(id).Addresses, node.status(id).PortStatus], [[], null]);
     });
 
+    for (const [what, isStopped, reports] of [
+      ['is reported as running only when its node forwards its ports', false, ['running']],
+      ['is never reported as running if it is stopped before its node forwards its ports', true, ['shutdown']],
+    ] as const) {
+      it(what, async () => {
+        const forwarded: number[] = [];
+        node.networks!.forwardTo = (addresses) => {
+          forwarded.push(...addresses.map(({ TargetPort }) => TargetPort));
+          return new Promise((resolve) => clock.after(5_000, resolve));
+        };
+        const EndpointPorts = [{ Protocol: 'tcp', TargetPort: 80, PublishedPort: 8080, PublishMode: 'ingress' }];
+        const id = assign(1, {}, { Spec: { EndpointPorts } });
+        await clock.advance(4_000);
+        assert.deepEqual([forwarded, node.state(id)], [[80], 'starting']);
+        node.history.clear();
+        if (isStopped) node.setDesiredState(id, 'shutdown');
+        await clock.advance(20_000);
+        assert.deepEqual(node.history.get(id), reports);
+      });
+    }
+
     it('reports which ports only its own node can reach, and the addresses of host-mode ports', async () => {
       const local = { Protocol: 'tcp', HostIPs: ['127.0.0.1'] };
       const EndpointPorts = [
