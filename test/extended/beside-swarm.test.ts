@@ -58,7 +58,7 @@ describe('beside Docker’s own Swarm mode', function () {
             };
           };
           const ours: Side = { client, directory, A: place(0, 'cluster'), B: place(1, 'cluster') };
-          const swarm: Side = { client, directory, A: place(2, 'engine'), B: place(3, 'engine') };
+          const swarm: Side = { client, directory, A: place(2, 'engine'), B: place(3, 'engine'), isReference: true };
           const wrong: string[] = [];
           for (const line of scenario.lines) {
             const [theirs, our] = await Promise.all([runLine(swarm, line), runLine(ours, line)]);

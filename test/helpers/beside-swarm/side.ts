@@ -17,6 +17,8 @@ export interface Side {
   B: Place;
   /** Where the scenario's files are. */
   directory: string;
+  /** Docker's own Swarm mode. */
+  isReference?: true;
 }
 
 export interface Outcome {
@@ -38,13 +40,20 @@ export async function runLine(side: Side, text: string): Promise<Outcome> {
   for (;;) {
     const began = performance.now();
     const outcome = await run(side, line);
-    if (line.until === undefined || holds(line.until, outcome)) return outcome;
+    if (!isInterrupted(side, outcome) && (line.until === undefined || holds(line.until, outcome))) return outcome;
     if (performance.now() > end) {
       throw new Error(`${side.A.name}: ${text}: still ${outcome.code} ${outcome.stdout}${outcome.stderr}`);
     }
     await pauseAfter(began, 200);
   }
 }
+
+/**
+ * Docker's Swarm goes on writing a node or a service after a change of it, and nothing shows when it is done. A command that meets such a write
+ * between its read and its update changes nothing, and does not tell how Docker answers it. From Shoal the same answer is a difference.
+ */
+const isInterrupted = ({ isReference }: Side, { stderr }: Outcome) =>
+  isReference === true && stderr.includes('update out of sequence');
 
 /** A number stands for so many lines, nothing for success. */
 function holds(until: string, { code, stdout, stderr }: Outcome): boolean {
