@@ -24,23 +24,15 @@ describe(`a cluster of ${release.version} on four versions of Docker Engine`, fu
   const managers = () => lab().hosts.slice(0, 3) as [Host, Host, Host];
   const load = () => ({ lab: lab(), managers, members: lab().hosts, port });
 
-  /** Replaces the tasks of the requested service one by one, again and again, with Docker's client, while `change` is made. */
-  const whileUpdating = async (change: () => Promise<void>) => {
+  /** Replaces the tasks of a service one by one, again and again, with Docker's client, while `change` is made. */
+  const whileUpdating = async (service: string, change: () => Promise<void>) => {
     let isDone = false;
     let updates = 0;
     const updating = (async () => {
       while (!isDone) {
         const via = managers()[updates % 3]!;
-        const { code, stderr } = await docker(
-          via,
-          'cluster',
-          'service',
-          'update',
-          '-d',
-          '--env-add',
-          `N=${updates}`,
-          'web',
-        );
+        const update = ['service', 'update', '-d', '--env-add', `N=${updates}`, service];
+        const { code, stderr } = await docker(via, 'cluster', ...update);
         // A daemon that restarts, an election as the older build answers it, and an update by another client are for the client to repeat.
         if (code === 0) updates += 1;
         else assert.match(stderr, /Cannot connect|out of sequence|EOF|connection reset|does not have a leader/i);
@@ -53,7 +45,7 @@ describe(`a cluster of ${release.version} on four versions of Docker Engine`, fu
       isDone = true;
       await updating;
     }
-    console.log(`      ${updates} updates of the requested service`);
+    console.log(`      ${updates} updates of ${service}`);
   };
 
   const isWhole = async () => {
@@ -95,21 +87,23 @@ describe(`a cluster of ${release.version} on four versions of Docker Engine`, fu
     await isWhole();
   });
 
-  it('is upgraded node by node, the leader last, while it is used', async () => {
+  it('is upgraded node by node, the managers first and of them the leader last, while it is used', async () => {
     const leader = await leaderOf(managers(), managers()[0]);
-    const order = [...lab().hosts.filter((host) => host !== leader), leader];
-    await underLoad(load(), () =>
-      whileUpdating(async () => {
-        for (const host of order) {
-          const began = performance.now();
-          await host.install(packageRoot());
-          const { code, stderr } = await host.exec(['shoal', 'upgrade', '--quiet']);
-          assert.equal(code, 0, `${host.name}: ${stderr}`);
-          assert.equal(await daemonVersion(host.apiSocket), shoalVersion());
-          console.log(`      ${host.name}: ${Math.round(performance.now() - began)} ms`);
-        }
-      }),
-    );
+    const upgrade = async (...hosts: Host[]) => {
+      for (const host of hosts) {
+        const began = performance.now();
+        await host.install(packageRoot());
+        const { code, stderr } = await host.exec(['shoal', 'upgrade', '--quiet']);
+        assert.equal(code, 0, `${host.name}: ${stderr}`);
+        assert.equal(await daemonVersion(host.apiSocket), shoalVersion());
+        console.log(`      ${host.name}: ${Math.round(performance.now() - began)} ms`);
+      }
+    };
+    await underLoad(load(), async () => {
+      // Managers of 0.1.0 stop tasks without waiting for a restarting node, so the requested service is updated once they are gone.
+      await whileUpdating('shop_web', () => upgrade(...managers().filter((host) => host !== leader), leader));
+      await whileUpdating('web', () => upgrade(...lab().hosts.slice(3)));
+    });
     await isWhole();
   });
 
