@@ -1,5 +1,7 @@
 /** Node's internal TCP handle, on which lib/net.js is built: the part that LibuvStream uses. */
 export interface TcpHandle {
+  /** Negative without a descriptor. */
+  readonly fd: number;
   onread: (this: TcpHandle) => Uint8Array | undefined;
   onconnection: (status: number, handle: TcpHandle | undefined) => void;
   readStart(): number;

@@ -101,6 +101,7 @@ class LibuvStream implements TcpStream {
   closed = false;
   private buffer: Uint8Array | undefined;
   private ending = false;
+  private isFinPending = false;
 
   constructor(
     private readonly transport: LibuvTransport,
@@ -150,11 +151,13 @@ class LibuvStream implements TcpStream {
     this.ending = true;
     const request = this.transport.node.newShutdown();
     request.oncomplete = (status) => {
+      this.isFinPending = false;
       if (this.closed) return;
       if (status !== 0) this.events.failed(getSystemErrorName(status));
       else this.events.finished();
     };
     const status = this.handle.shutdown(request);
+    this.isFinPending = status === 0;
     if (status !== 0) this.failLater(status);
   }
 
@@ -165,8 +168,9 @@ class LibuvStream implements TcpStream {
 
   reset(): void {
     if (!this.release()) return;
-    // libuv refuses this while a FIN is being sent; then the connection is closed without RST
-    if (this.handle.reset(() => {}) !== 0) this.handle.close();
+    // libuv refuses to reset these, and Node never closes a handle after that.
+    if (this.isFinPending || this.handle.fd < 0) this.handle.close();
+    else this.handle.reset(() => {});
   }
 
   remoteAddress(): string {

@@ -93,7 +93,10 @@ class SocketStream implements TcpStream {
   }
 
   reset(): void {
-    if (this.release()) this.socket.resetAndDestroy();
+    if (!this.release()) return;
+    // See LibuvStream.reset. A socket that is connecting would be reset only once it has connected.
+    if (this.socket.connecting || (this.ending && !this.socket.writableFinished)) this.socket.destroy();
+    else this.socket.resetAndDestroy();
   }
 
   /** The socket caches the address: after this call, a reset that arrives together with data looks like an end (see above). */

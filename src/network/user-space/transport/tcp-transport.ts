@@ -24,7 +24,10 @@ export interface TcpStream {
   end(): void;
   /** Closes the descriptor; the kernel still sends what was written, then FIN. May be called twice. */
   close(): void;
-  /** Closes the descriptor and resets the connection (RST), so that the other end does not mistake the stream for complete. */
+  /**
+   * Closes the descriptor and resets the connection (RST), so that the other end does not mistake the stream for complete. Between `end` and
+   * `finished` it can only close.
+   */
   reset(): void;
   /** The other end's address; '' if the connection has ended. */
   remoteAddress(): string;
