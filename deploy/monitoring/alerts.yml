@@ -49,6 +49,11 @@ groups:
         expr: max by (service, state) (shoal_service_update_state{state=~"paused|rollback_paused"}) > 0
         labels: {severity: warning}
         annotations: {summary: "The update of service {{ $labels.service }} has stopped after failures"}
+      - alert: ShoalServerErrors
+        expr: sum by (port) (rate(shoal_port_responses_total{code="5xx"}[5m])) / sum by (port) (rate(shoal_port_responses_total[5m])) > 0.05
+        for: 10m
+        labels: {severity: warning}
+        annotations: {summary: "{{ $value | humanizePercentage }} of the responses at port {{ $labels.port }} are server errors"}
       - alert: ShoalAddressesLow
         expr: min by (network) (shoal_network_free_addresses) < 20
         for: 10m

@@ -156,6 +156,25 @@ describe('a Prometheus beside the cluster, with the files in deploy/', function 
           ? undefined
           : 'connections or refusals are not counted',
       );
+      // The second node's clients all go through its kernel, and from there to a task on either node.
+      const ofSecond = async (metric: string, labels = '') => {
+        const selector = `{port="8080",instance="${host(1).name}"${labels}}`;
+        return Number((await query(`sum(shoal_port_${metric}${selector})`))[0]?.value[1] ?? 0);
+      };
+      await onClient([
+        'curl',
+        '--silent',
+        ...['/', '/', '/missing'].map((path) => `http://${host(1).address}:8080${path}`),
+      ]);
+      await eventually(async () => {
+        const counts = [
+          await ofSecond('requests_total'),
+          await ofSecond('responses_total', ',code="2xx"'),
+          await ofSecond('responses_total', ',code="4xx"'),
+          await ofSecond('response_seconds_count'),
+        ];
+        return counts.join() === '3,2,1,3' ? undefined : `requests, 2xx, 4xx and times of the second node: ${counts}`;
+      });
     } finally {
       rmSync(load);
       await Promise.all(clients);

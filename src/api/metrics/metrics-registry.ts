@@ -5,6 +5,7 @@ import { SeriesLimit } from './series-limit.js';
 
 /** Everything that this process has counted since its start (event-metrics.ts), for Prometheus. */
 export class MetricsRegistry implements Metrics {
+  isWatched = false;
   private readonly registry = new Registry();
   private readonly parts = new Map<string, PartMetrics>();
   private readonly collectors = new Map<MetricPart, () => Promise<void>>();
@@ -25,6 +26,7 @@ export class MetricsRegistry implements Metrics {
 
   /** In Prometheus' text format. */
   async text(): Promise<string> {
+    this.isWatched = true;
     await Promise.all([...this.collectors.values()].map((collect) => collect()));
     return this.registry.metrics();
   }

@@ -104,7 +104,8 @@ export function startLocalWorker(
       log: networksLog,
     });
   if (kernel !== undefined && parts.metrics !== undefined) {
-    const counters = new PortCounters(tools!, parts.metrics, networksLog);
+    const readsPayload = kernelPlane?.closesKeepAlive === true;
+    const counters = new PortCounters(tools!, parts.metrics, networksLog, { readsPayload });
     parts.metrics.onRead('port', () => counters.collect());
   }
   const ownRoutes = () => {

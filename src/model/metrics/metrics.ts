@@ -8,6 +8,8 @@ export type MetricLabels = Readonly<Record<string, string>>;
  */
 export interface Metrics {
   child<P extends MetricPart>(part: P): PartMetrics<MetricName<P>>;
+  /** Whether the metrics were ever read. Until then, what would cost time for each request is not counted. */
+  readonly isWatched: boolean;
   /** Has `collect` called, and awaited, each time before the metrics are read. It replaces the former one of this part. Must not reject. */
   onRead(part: MetricPart, collect: () => Promise<void>): void;
 }

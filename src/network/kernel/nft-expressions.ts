@@ -17,6 +17,10 @@ export const anyTunnel = `{ ${tunnelNames.join(', ')} }`;
 export const ourConnections = (flags: number, mask: number) =>
   `ct mark & ${formatMark(markMask + mask)} == ${formatMark(acceptMark + flags)}`;
 
+/** Statements that change one flag of a connection's mark. */
+export const setFlag = (flag: number) => `ct mark set ct mark | ${formatMark(flag)}`;
+export const clearFlag = (flag: number) => `ct mark set ct mark & ${formatMark(~flag >>> 0)}`;
+
 /** nft's names for a family. */
 export const nftFamily = {
   4: { ip: 'ip', address: 'ipv4_addr' },

@@ -16,14 +16,16 @@ const metricNames = { pub: 'connections_total', refused: 'errors_total' } as con
 /** Adds to the metrics of published ports what the kernel has counted. All ports are read at once, when metrics are. */
 export class PortCounters {
   private readonly counters: NftCounters;
-  private readonly requests: KernelRequests;
+  private readonly requests: KernelRequests | undefined;
 
+  /** `readsPayload`: whether rules can match the payload of packets, as those for requests do. */
   constructor(
     tools: KernelTools,
     private readonly metrics: Metrics,
     log: Logger,
+    { readsPayload } = { readsPayload: true },
   ) {
-    this.requests = new KernelRequests({ tools, metrics, log });
+    this.requests = readsPayload ? new KernelRequests({ tools, metrics, log }) : undefined;
     this.counters = new NftCounters(tools, 'ip');
   }
 
@@ -36,6 +38,6 @@ export class PortCounters {
       this.metrics.child('port').count(metricNames[kind as keyof typeof metricNames], { protocol, port }, more);
       hasTcpPorts ||= protocol === 'tcp';
     }
-    if (hasTcpPorts) await this.requests.collect();
+    if (hasTcpPorts) await this.requests?.collect();
   }
 }

@@ -9,6 +9,11 @@ export class PortMetrics {
     private readonly metrics: Metrics | undefined,
   ) {}
 
+  /** See Metrics. */
+  get isWatched(): boolean {
+    return this.metrics?.isWatched === true;
+  }
+
   setPort(port: number): void {
     this.labels = { protocol: this.protocol, port: String(port) };
   }

@@ -5,13 +5,14 @@ import type { PortMetrics } from './port-metrics.js';
  * a connection of any other protocol, TLS included, is one request. Its time ends with the task's next data.
  */
 export class RequestMeter {
-  private isRequested = false;
+  /** Whether a request has had no final response yet. */
+  isRequested = false;
   private began_ms: number | undefined;
 
   constructor(private readonly metrics: PortMetrics) {}
 
   fromClient(now_ms: number): void {
-    if (this.isRequested) return;
+    if (this.isRequested || !this.metrics.isWatched) return;
     this.isRequested = true;
     this.began_ms = now_ms;
     this.metrics.requested();

@@ -1,7 +1,7 @@
 import { responseBuckets_s } from '../../model/metrics/event-metrics.js';
 import { nodeNumberMask, requestedFlag, timedFlag, virtualIPFlag } from '../kernel/identifiers.js';
-import { hasStatusClass, isHttpResponse, ourConnections } from '../kernel/nft-expressions.js';
-import { formatMark, type RuleSet, type Ruleset } from '../tools/nft-ruleset.js';
+import { clearFlag, hasStatusClass, isHttpResponse, ourConnections, setFlag } from '../kernel/nft-expressions.js';
+import type { RuleSet, Ruleset } from '../tools/nft-ruleset.js';
 
 // The table `ip shoal_requests` counts and times the requests to published TCP ports, as request-meter.ts does in user space. Its rules are the same for
 // any number of ports: the kernel adds each port to a set, with a counter.
@@ -24,8 +24,6 @@ export const requestCounters = {
 const pending = (bucket: number) => `pending_${bucket}`;
 const port = 'ct original proto-dst';
 const count = (set: string) => `meta l4proto tcp add @${set} { ${port} counter }`;
-const setFlag = (flag: number) => `ct mark set ct mark | ${formatMark(flag)}`;
-const clearFlag = (flag: number) => `ct mark set ct mark & ${formatMark(~flag >>> 0)}`;
 /** Two bytes, since some systems send one as a keep-alive probe. */
 const hasPayload = '@ih,0,16 <= 0xffff';
 

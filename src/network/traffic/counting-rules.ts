@@ -2,8 +2,8 @@ import { type AddressFamily, looksLikeIPv6 } from '../../model/network/ip.js';
 import type { NetworkService } from '../../model/types.js';
 import type { Destinations } from '../ingress/dnat-targets.js';
 import { answeredFlag, nodeNumberMask, virtualIPFlag } from '../kernel/identifiers.js';
-import { hasStatusClass, isHttpResponse, nftFamily, ourConnections } from '../kernel/nft-expressions.js';
-import { formatMark, type RuleChain, type Ruleset } from '../tools/nft-ruleset.js';
+import { hasStatusClass, isHttpResponse, nftFamily, ourConnections, setFlag } from '../kernel/nft-expressions.js';
+import type { RuleChain, Ruleset } from '../tools/nft-ruleset.js';
 
 /** What a node's kernel counts. */
 export interface CountedTraffic {
@@ -94,7 +94,7 @@ function taskRules(taskID: string, readsPayload: boolean): string[] {
     `${hasStatusClass('1')} accept`,
     `${hasStatusClass('5')} ${failure}`,
     `${ourConnections(answeredFlag, answeredFlag)} ${request} accept`,
-    `ct mark set ct mark | ${formatMark(answeredFlag)}`,
+    setFlag(answeredFlag),
   ];
   return [`${firstPacket} ${request} accept`, `${refusal} ${failure} accept`, ...(readsPayload ? ofAnswers : [])];
 }

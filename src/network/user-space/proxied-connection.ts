@@ -206,6 +206,7 @@ export class ProxiedConnection implements EndpointSession {
   /** The connection itself was counted for its first request. */
   private countAnswer(bytes: Uint8Array): void {
     const counts = this.host.selector.traffic.of(this.endpoint!.address.taskID);
+    if (counts === undefined && !this.requests.isRequested) return;
     const statusClass = statusClassOf(bytes);
     this.requests.fromTask(statusClass, this.lastActivity_ms);
     if (counts === undefined || statusClass === undefined) return;

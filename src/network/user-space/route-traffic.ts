@@ -55,7 +55,10 @@ export class RouteTraffic {
   }
 }
 
+const firstByteOfAnswer = 'H'.charCodeAt(0);
+
 /** The first digit of the status, if these bytes begin a final HTTP/1 answer. */
 export function statusClassOf(bytes: Uint8Array): string | undefined {
-  return /^HTTP\/1\.\d ([2-9])/.exec(String.fromCharCode(...bytes.subarray(0, 'HTTP/1.1 2'.length)))?.[1];
+  if (bytes[0] !== firstByteOfAnswer) return undefined;
+  return /^HTTP\/1\.\d ([2-5])/.exec(String.fromCharCode(...bytes.subarray(0, 'HTTP/1.1 2'.length)))?.[1];
 }

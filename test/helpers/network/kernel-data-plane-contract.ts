@@ -15,6 +15,8 @@ const log = createLogger({ silent: true });
 const [asked, servers] = ['10.77.0.1', '10.77.0.2'];
 
 async function create() {
+  // Without rules this namespace tracks nothing, so connections of former tests stay listed as open; a new server may get the port of one of them.
+  await systemTools.run('conntrack', ['-D', '--reply-src', servers]).catch(() => {}); // none is an error
   const kernel = await singleNodeKernel('node', asked, log);
   const userSpace = new UserSpaceDataPlane({ log, clock: systemClock });
   return {
@@ -41,16 +43,17 @@ describe('metrics of requests in the kernel', () => {
 
   for (const action of ['delete', 'flush']) {
     it(`go on after "nft ${action} table"`, async () => {
-      await connect().echo(httpResponse(200), httpResponse(200));
+      await (await connect()).echo(httpResponse(200), httpResponse(200));
       assert.equal(await value('requests_total'), 2);
       await systemTools.run('nft', [action, 'table', 'ip', 'shoal_requests']);
       assert.equal(await value('requests_total'), 2);
-      await connect().echo(httpResponse(200), httpResponse(200), httpResponse(200));
+      await (await connect()).echo(httpResponse(200), httpResponse(200), httpResponse(200));
       assert.equal(await value('requests_total'), 5);
     });
   }
 
   it('leave no table behind, also when they are read afterwards', async () => {
+    await value('requests_total');
     assert.match(await systemTools.run('nft', ['list', 'tables']), /shoal_requests/);
     await close();
     await value('requests_total');

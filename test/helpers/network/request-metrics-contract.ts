@@ -28,7 +28,6 @@ export function requestMetricsContract(
       servers,
     );
     await plane.apply([route(published, [{ task: 'echo', port: echo.port }], {}, servers)]);
-    await metrics.text();
   });
   afterEach(async () => {
     for (const { socket } of clients.splice(0)) socket.destroy();
@@ -36,7 +35,11 @@ export function requestMetricsContract(
     echo.end();
   });
 
-  const connect = () => clients[clients.push(new TestClient(published, asked)) - 1]!;
+  const connectUnwatched = () => clients[clients.push(new TestClient(published, asked)) - 1]!;
+  const connect = async () => {
+    await metrics.text();
+    return connectUnwatched();
+  };
   /** The value of the port's series that has this label. */
   const value = async (name: string, label = '') => {
     const isWanted = (line: string) =>
@@ -49,26 +52,34 @@ export function requestMetricsContract(
     return counts;
   };
 
+  it('counts requests from the first reading on, also on connections that are open by then', async () => {
+    const client = connectUnwatched();
+    await client.echo(httpResponse(200));
+    assert.deepEqual([await value('connections_total'), await value('requests_total')], [1, 0]);
+    await client.echo(httpResponse(200));
+    assert.deepEqual([await value('requests_total'), await responses()], [1, [1, 0, 0, 0]]);
+  });
+
   it('counts the HTTP requests of a kept connection, and their responses by status', async () => {
-    await connect().echo(...[200, 204, 301, 404, 500, 502, 503].map(httpResponse));
+    await (await connect()).echo(...[200, 204, 301, 404, 500, 502, 503].map(httpResponse));
     assert.deepEqual([await value('connections_total'), await value('requests_total')], [1, 7]);
     assert.deepEqual(await responses(), [2, 1, 1, 3]);
     assert.equal(await value('response_seconds_count'), 7);
   });
 
   it('takes a body after an interim response, and the messages of a WebSocket, for part of their request', async () => {
-    await connect().echo(httpResponse(100), httpResponse(201), httpResponse(101), 'a frame', 'another');
+    await (await connect()).echo(httpResponse(100), httpResponse(201), httpResponse(101), 'a frame', 'another');
     assert.deepEqual([await value('requests_total'), await responses()], [2, [1, 0, 0, 0]]);
   });
 
   it('counts and times a connection of another protocol once', async () => {
-    for (const client of [connect(), connect()]) await client.echo('one message', 'and another');
+    for (const client of [await connect(), await connect()]) await client.echo('one message', 'and another');
     assert.deepEqual([await value('requests_total'), await value('response_seconds_count')], [2, 2]);
     assert.deepEqual(await responses(), [0, 0, 0, 0]);
   });
 
   it('measures a time between what the server took and what the client saw, without the pause before', async () => {
-    const client = connect();
+    const client = await connect();
     await client.echo(httpResponse(200));
     await sleep(600);
     const within = (bound: number | string) => value('response_seconds_bucket', `le="${bound}"`);
@@ -89,7 +100,7 @@ export function requestMetricsContract(
     const silent = await TestServer.start((socket) => socket.resume(), servers);
     try {
       await plane.apply([route(published, [{ task: 'silent', port: silent.port }], {}, servers)]);
-      connect().socket.write('GET / HTTP/1.1\r\n\r\n');
+      (await connect()).socket.write('GET / HTTP/1.1\r\n\r\n');
       await until(async () => (await value('requests_total')) === 1);
       assert.equal(await value('response_seconds_count'), 0);
     } finally {

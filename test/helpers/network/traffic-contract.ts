@@ -5,6 +5,7 @@ import type { DataPlane } from '../../../src/network/data-plane.js';
 import { NodeTraffic, type TrafficSource } from '../../../src/network/traffic/node-traffic.js';
 import { freePort, TestClient, TestServer, until } from '../net.js';
 import { route } from './data-plane-contract.js';
+import { httpResponse } from './request-metrics-contract.js';
 
 /** How every data plane counts traffic, and holds the clients of a service that starts on demand. */
 export function trafficContract(
@@ -45,7 +46,7 @@ export function trafficContract(
 
   it('counts each final HTTP answer on a kept connection, and those with 5xx as failed', async () => {
     await publish([echo.port]);
-    await connect().echo(...[200, 100, 404, 503, 500].map((status) => `HTTP/1.1 ${status} X\r\n\r\n`), 'a body');
+    await connect().echo(...[200, 100, 404, 503, 500].map(httpResponse), 'a body');
     assert.deepEqual(await counts(), [[4, 2, 1]]);
   });
 

@@ -1,7 +1,7 @@
 import type { NetworkPeer } from '../../../model/types.js';
 import { peerPairSubnets, probeFlag, probePort, snatFlag, tunnelAddress } from '../../kernel/identifiers.js';
-import { oneOrSet, ourConnections, quoted } from '../../kernel/nft-expressions.js';
-import { formatMark, type RuleChain } from '../../tools/nft-ruleset.js';
+import { oneOrSet, ourConnections, quoted, setFlag } from '../../kernel/nft-expressions.js';
+import type { RuleChain } from '../../tools/nft-ruleset.js';
 import type { DirectPeers } from './layer2-peers.js';
 
 /** Rules for packets outside the tunnel, by the chain of ingress-rules.ts that they belong to, and chains of their own. */
@@ -70,7 +70,7 @@ export function directRoutingRules(self: NetworkPeer, { link }: DirectPeers): Di
       /** A probe is answered only after all firewall rules of this node have accepted it, as they must accept clients' connections. */
       questions: {
         hook: 'type filter hook forward priority 100; policy accept',
-        rules: [`ip daddr @asked ct mark set ct mark | ${formatMark(probeFlag)} goto closed`],
+        rules: [`ip daddr @asked ${setFlag(probeFlag)} goto closed`],
       },
       /** `masquerade` would bind a connection to its device: the kernel cuts it when it goes on through the tunnel. */
       hiding: {
