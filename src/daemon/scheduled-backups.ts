@@ -1,3 +1,4 @@
+import { isUtf8 } from 'node:buffer';
 import { execFile } from 'node:child_process';
 import { createReadStream, createWriteStream } from 'node:fs';
 import { mkdir, readdir, readFile, rename, rm } from 'node:fs/promises';
@@ -9,6 +10,7 @@ import type { ManagerBackend } from '../api/backend.js';
 import { createBackup } from '../manager/backup/create-backup.js';
 import { openBackup } from '../manager/backup/open-backup.js';
 import type { Clock } from '../model/async/clock.js';
+import { notTextMessage, weakLineMessage } from '../model/backup-passphrase.js';
 import { messageOf, ShoalError } from '../model/errors.js';
 
 export interface BackupSettings {
@@ -44,7 +46,7 @@ function timeOf(name: string): number {
 export class ScheduledBackups {
   readonly #options: ScheduledBackupsOptions;
   #cancel = () => {};
-  #retryAt_ms = 0;
+  #retryAt_ms = Number.NEGATIVE_INFINITY; // by the monotonic clock: the other may be set back by months
   #running: Promise<void> = Promise.resolve();
   #isStopped = false;
   /** Time of the last good one, in milliseconds since 1970; undefined: none yet. */
@@ -76,7 +78,7 @@ export class ScheduledBackups {
     const { settings, manager, clock, log } = this.#options;
     const now_ms = clock.now();
     const current = manager();
-    if (current === undefined || now_ms < this.#retryAt_ms) return;
+    if (current === undefined || clock.monotonic() < this.#retryAt_ms) return;
     try {
       const view = await current.read();
       const clusterID = view.cluster()?.ID;
@@ -96,7 +98,7 @@ export class ScheduledBackups {
       await this.#runCommand();
     } catch (error) {
       this.failure = messageOf(error);
-      this.#retryAt_ms = now_ms + Math.min(retry_ms, settings.interval_ms);
+      this.#retryAt_ms = clock.monotonic() + Math.min(retry_ms, settings.interval_ms);
       log.error('the swarm could not be backed up', { reason: this.failure });
     }
   }
@@ -121,7 +123,16 @@ export class ScheduledBackups {
 
   async #passphrase(): Promise<string> {
     const { passphraseFile } = this.#options.settings;
-    const [passphrase = ''] = (await readFile(passphraseFile, 'utf8')).replace(/^\ufeff/, '').split(/\r?\n/);
+    const content = await readFile(passphraseFile);
+    // Otherwise `swarm restore` would refuse the same file, or read another passphrase from it (UTF-16).
+    if (!isUtf8(content) || content.includes(0))
+      throw new ShoalError('invalid-argument', notTextMessage(passphraseFile));
+    const [passphrase = ''] = content
+      .toString('utf8')
+      .replace(/^\ufeff/, '')
+      .split(/\r?\n/);
+    const weakness = weakLineMessage(passphrase, passphraseFile);
+    if (weakness !== undefined) throw new ShoalError('invalid-argument', weakness);
     if (passphrase === '') throw new ShoalError('invalid-argument', `${passphraseFile}: its first line is empty`);
     return passphrase;
   }

@@ -3,6 +3,7 @@ import { createReadStream, createWriteStream } from 'node:fs';
 import { open, realpath, rename, rm, stat } from 'node:fs/promises';
 import type { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
+import { notTextMessage, weakLineMessage } from '../../model/backup-passphrase.js';
 import type { CommandSpec } from '../base/command-line/command.js';
 import { type FlagValues, textFlag } from '../base/command-line/flag.js';
 import type { CommandContext } from '../base/context.js';
@@ -140,7 +141,10 @@ export async function readPassphrase(
     const content = await context.readFile(file).catch((thrown: unknown) => {
       throw new CliError(fileErrorMessage(file, thrown), { cause: thrown });
     });
-    return checked(decodeText(content, file).split(/\r?\n/)[0] ?? '', file);
+    const line = firstLineOf(content, file);
+    const weakness = isNew ? weakLineMessage(line, file) : undefined; // a backup that has it must still open
+    if (weakness !== undefined) throw new CliError(weakness);
+    return checked(line, file);
   }
   const fromEnvironment = context.env.SHOAL_BACKUP_PASSPHRASE;
   if (fromEnvironment) return fromEnvironment;
@@ -149,6 +153,14 @@ export async function readPassphrase(
   const [passphrase = '', again = passphrase] = await readSecrets(context.input, context.err, questions);
   if (again !== passphrase) throw new CliError('the passphrases differ');
   return checked(passphrase, 'the passphrase');
+}
+
+function firstLineOf(content: Uint8Array, file: string): string {
+  try {
+    return decodeText(content, file).split(/\r?\n/)[0] ?? '';
+  } catch {
+    throw new CliError(notTextMessage(file)); // the error of `decodeText` quotes the line
+  }
 }
 
 function checked(passphrase: string, where: string): string {

@@ -5,6 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { PassThrough } from 'node:stream';
 import { readSecrets } from '../../../src/cli/base/prompt.js';
+import { describeSwarm } from '../../../src/cli/system/swarm-info.js';
 import { cli } from '../../helpers/cli.js';
 import { type FakeDaemon, startFakeDaemon } from '../../helpers/fake-daemon.js';
 
@@ -35,6 +36,24 @@ describe('shoal swarm backup', () => {
     assert.deepEqual(daemon.sent('POST /shoal/backup'), { Passphrase: 'phrase' });
     assert.equal((await backUp(file, 'phrase')).code, 0);
     assert.deepEqual(await readdir(folder), ['b']);
+  });
+
+  it('refuses a key of raw bytes without showing it, and one whose first line is no secret', async () => {
+    const key = join(folder, 'key');
+    const backUpWith = async (content: string | Buffer) => {
+      await writeFile(key, content);
+      const { code, err } = await cli(daemon, ['swarm', 'backup', '--passphrase-file', key, join(folder, 'b')], {
+        folder,
+      });
+      assert.equal(code, 1);
+      return err;
+    };
+    const raw = await backUpWith(Buffer.from('hunter2\xff', 'latin1'));
+    assert.match(raw, /key is not text in UTF-8: .*openssl rand/);
+    assert.doesNotMatch(raw, /hunter2/);
+    for (const heading of ['-----BEGIN PRIVATE KEY-----', '# created: 2030-01-01T00:00:00Z'])
+      assert.match(await backUpWith(`${heading}\nAAAA\n`), /the heading of a key and no secret/);
+    assert.equal(daemon.requests.length, 0);
   });
 
   it('fails without a passphrase', async () => {
@@ -90,6 +109,15 @@ describe('shoal swarm backup', () => {
     assert.match((await backUp(pipe, 'phrase')).err, /pipe is not a regular file/);
     assert.match((await backUp(folder, 'phrase')).err, /is a directory/);
     assert.equal(daemon.requests.length, 0);
+  });
+});
+
+describe('the section Swarm of shoal info', () => {
+  it('shows the time of the last good backup, and why the last attempt failed', () => {
+    const lineOf = (LastBackup: { Time: string; Error: string }) =>
+      describeSwarm({ LocalNodeState: 'active', ControlAvailable: true, Cluster: {}, LastBackup }).at(-2);
+    assert.equal(lineOf({ Time: '2030-01-01T00:00:00.000Z', Error: '' }), ' Last Backup: 2030-01-01T00:00:00.000Z');
+    assert.equal(lineOf({ Time: '', Error: 'no room' }), ' Last Backup: none yet; the last attempt failed: no room');
   });
 });
 

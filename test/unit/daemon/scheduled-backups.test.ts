@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import type { ManagerBackend } from '../../../src/api/backend.js';
 import { ScheduledBackups } from '../../../src/daemon/scheduled-backups.js';
 import { openBackup } from '../../../src/manager/backup/open-backup.js';
+import type { Clock } from '../../../src/model/async/clock.js';
 import { waitUntil } from '../../helpers/daemons.js';
 import { LocalProposer } from '../../helpers/local-proposer.js';
 import { logLines } from '../../helpers/log-lines.js';
@@ -22,7 +23,7 @@ describe('backups on a schedule', () => {
     await rm(folder, { recursive: true, force: true });
   });
 
-  const start = async (passphrase: string) => {
+  const start = async (passphrase: string | Buffer, itsClock: Clock = clock) => {
     const local = new LocalProposer();
     local.commit({ Operations: [{ Action: 'create', Cluster: { ID: 'c1' } }] });
     const passphraseFile = join(folder, 'passphrase');
@@ -35,7 +36,7 @@ describe('backups on a schedule', () => {
     await chmod(command, 0o700);
     const settings = { directory: join(folder, 'b'), interval_ms: 3_600_000, keep: 2, passphraseFile, command };
     const manager = { read: async () => local.store } as unknown as ManagerBackend;
-    backups = new ScheduledBackups({ settings, manager: () => manager, clock, log: logLines().log });
+    backups = new ScheduledBackups({ settings, manager: () => manager, clock: itsClock, log: logLines().log });
   };
   const files = () => readdir(join(folder, 'b')).catch((): string[] => []);
 
@@ -80,12 +81,45 @@ describe('backups on a schedule', () => {
     assert.ok(names.includes(ahead[1]!) && !names.includes(ahead[0]!), names.join());
   });
 
-  it('say why they fail, and leave nothing half-written', async () => {
-    await start('\n');
-    await waitUntil(async () => {
+  const hasFailed = () =>
+    waitUntil(async () => {
       await clock.advance(60_000);
       return backups.failure !== '';
     }, 'it has failed');
+
+  it('go on after one has failed while the clock was ahead', async () => {
+    let ahead_ms = 400 * 24 * 3_600_000;
+    await start('\n', {
+      now: () => clock.now() + ahead_ms,
+      monotonic: () => clock.monotonic(),
+      after: (delay_ms, call) => clock.after(delay_ms, call),
+    });
+    await hasFailed();
+    ahead_ms = 0;
+    await writeFile(join(folder, 'passphrase'), 'phrase');
+    for (let minute = 0; minute < 12; minute++) {
+      await clock.advance(60_000);
+      await waitUntil(() => clock.waiting > 0, 'the check has ended');
+    }
+    assert.equal((await files()).length, 1);
+  });
+
+  for (const [what, content, message] of [
+    ['random bytes', Buffer.from([0x41, 0xc6, 0xff, 0x80]), /passphrase is not text in UTF-8/],
+    ['UTF-16', Buffer.from('phrase', 'utf16le'), /passphrase is not text in UTF-8/],
+    ['a key in PEM', '-----BEGIN PRIVATE KEY-----\nAAAA\n', /the heading of a key and no secret/],
+  ] as const) {
+    it(`are not made with a passphrase file of ${what}`, async () => {
+      await start(content);
+      await hasFailed();
+      assert.match(backups.failure, message);
+      assert.deepEqual(await files(), []);
+    });
+  }
+
+  it('say why they fail, and leave nothing half-written', async () => {
+    await start('\n');
+    await hasFailed();
     assert.match(backups.failure, /passphrase: its first line is empty/);
     assert.deepEqual(await files(), []);
     assert.equal(backups.last_ms, undefined);
