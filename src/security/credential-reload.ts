@@ -1,4 +1,4 @@
-import type { PeerCertificate, SecureContext } from 'node:tls';
+import type { PeerCertificate, SecureContext, TLSSocket } from 'node:tls';
 import * as grpc from '@grpc/grpc-js';
 
 type Connector = ReturnType<grpc.ChannelCredentials['_createSecureConnector']>;
@@ -7,10 +7,13 @@ type ConnectorArguments = Parameters<grpc.ChannelCredentials['_createSecureConne
 export interface PeerVerification {
   /** Returns the TLS context for a new connection. */
   context: () => SecureContext;
-  /** Why the peer must be rejected; undefined if it is accepted. */
+  /** Why the peer must be rejected; undefined if it is accepted. Asked only about a certificate whose chain was verified. */
   rejectionReason: (certificate: PeerCertificate) => Error | undefined;
-  /** Whether the peer's certificate must be signed by the context's roots. */
-  requiresTrustedChain: boolean;
+  /**
+   * Replaces OpenSSL's verdict, which is that the chain must be valid now and end at the context's roots. Called after the handshake and before
+   * anything is sent; throws if the peer must be rejected.
+   */
+  verifyChain?: (socket: TLSSocket) => void;
 }
 
 /**
@@ -34,17 +37,30 @@ export class ReloadingCredentials extends grpc.ChannelCredentials {
   }
 
   override _createSecureConnector(...[target, options, callCredentials]: ConnectorArguments): Connector {
-    const { context, rejectionReason, requiresTrustedChain } = this.#verification;
+    const { context, rejectionReason, verifyChain } = this.#verification;
     // Peers are identified by their certificate instead of their address, but TLS requires a name.
     const named = { ...options, 'grpc.ssl_target_name_override': 'swarm-node' };
     return {
-      connect: (socket) =>
-        grpc.ChannelCredentials.createFromSecureContext(context(), {
-          checkServerIdentity: (_host, certificate) => rejectionReason(certificate),
-          rejectUnauthorized: requiresTrustedChain,
+      connect: async (socket) => {
+        const connected = await grpc.ChannelCredentials.createFromSecureContext(context(), {
+          // Node does not call this after an error in the chain, and ignores its result without `rejectUnauthorized`.
+          checkServerIdentity: (_host, certificate) => (verifyChain ? undefined : rejectionReason(certificate)),
+          rejectUnauthorized: verifyChain === undefined,
         })
           ._createSecureConnector(target, named, callCredentials)
-          .connect(socket),
+          .connect(socket);
+        if (verifyChain === undefined) return connected;
+        const secured = connected.socket as TLSSocket;
+        try {
+          verifyChain(secured);
+          const rejection = rejectionReason(secured.getPeerCertificate());
+          if (rejection !== undefined) throw rejection;
+        } catch (error) {
+          secured.destroy();
+          throw error;
+        }
+        return connected;
+      },
       waitForReady: () => Promise.resolve(),
       getCallCredentials: () => callCredentials ?? grpc.CallCredentials.createEmpty(),
       destroy: () => {},

@@ -9,15 +9,17 @@
 import { createPrivateKey, type X509Certificate } from 'node:crypto';
 import { createSecureContext, type PeerCertificate, type SecureContext } from 'node:tls';
 import type * as grpc from '@grpc/grpc-js';
+import type { Clock } from '../model/async/clock.js';
 import { messageOf, ShoalError } from '../model/errors.js';
 import type { TLSInfo } from '../model/types.js';
 import { findIssuer, joinPEM, parseCertificates, publicKeyOf } from './certificates/chain.js';
+import { verifyPeerChain } from './certificates/peer-chain.js';
 import { tlsInfoOf } from './certificates/tls-info.js';
 import { type ValidityPeriod, validityOf } from './certificates/validity.js';
 import { ReloadingCredentials } from './credential-reload.js';
 import {
+  type AnnouncingDialer,
   allowAllPeers,
-  type Dialer,
   type ExpectedPeer,
   type Identity,
   identityFrom,
@@ -69,7 +71,7 @@ export function verifyKeyPair(keyPair: NodeKeyPair): {
  * A node's TLS credentials, replaceable at runtime: open connections stay, new ones use the new certificate. Trusts only the cluster's
  * root, and uses TLS 1.3 only.
  */
-export class Credentials implements Dialer {
+export class Credentials implements AnnouncingDialer {
   #keyPair!: NodeKeyPair;
   #certificate!: X509Certificate;
   #issuer!: X509Certificate;
@@ -158,7 +160,14 @@ export class Credentials implements Dialer {
     return new ReloadingCredentials({
       context: () => this.#context,
       rejectionReason: (certificate) => this.#rejectionReason(expected, certificate),
-      requiresTrustedChain: true,
+    });
+  }
+
+  announcementCredentials(nodeID: string, clock: Clock): grpc.ChannelCredentials {
+    return new ReloadingCredentials({
+      context: () => this.#context,
+      rejectionReason: (certificate) => this.#rejectionReason({ nodeID }, certificate),
+      verifyChain: (socket) => verifyPeerChain(socket, this.#keyPair.rootPEM, clock.now()),
     });
   }
 

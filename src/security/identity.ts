@@ -1,4 +1,5 @@
 import type * as grpc from '@grpc/grpc-js';
+import type { Clock } from '../model/async/clock.js';
 import { ShoalError } from '../model/errors.js';
 import { isID } from '../model/ids.js';
 import type { ValidityPeriod } from './certificates/validity.js';
@@ -69,6 +70,15 @@ export interface ExpectedPeer {
 export interface Dialer {
   /** Returns credentials for one client: its connections are not shared with others. */
   credentials(expected?: ExpectedPeer): grpc.ChannelCredentials;
+}
+
+/** A manager's dialer, which can also reach nodes that have yet to renew their certificates. */
+export interface AnnouncingDialer extends Dialer {
+  /**
+   * As `credentials({ nodeID })`, but the node's certificate may be outside its validity period. Its key may be on a disk that was thrown away long
+   * ago: send nothing secret with these, and believe nothing in the response.
+   */
+  announcementCredentials(nodeID: string, clock: Clock): grpc.ChannelCredentials;
 }
 
 /** Docker's names of the roles in certificates. */

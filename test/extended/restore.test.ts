@@ -9,8 +9,10 @@ import { api, dockerOutput, eventually, getFromClient, useTestLab } from '../hel
 
 describe('a swarm whose only manager is destroyed', function () {
   this.timeout(180_000);
-  const lab = useTestLab(3);
+  const lab = useTestLab(3, { clock: '+0d' });
   let folder: string;
+  /** The worker's containers at the time of the backup. */
+  let backedUp: string[];
   before(async () => {
     folder = await mkdtemp(join(tmpdir(), 'shoal-backup-'));
   });
@@ -23,6 +25,14 @@ describe('a swarm whose only manager is destroyed', function () {
   const containersOf = async (on: Host) => {
     const { stdout } = await on.exec(['docker', '-H', `unix://${on.engineSocket}`, 'ps', '-q', '--no-trunc']);
     return stdout.trim().split('\n').sort();
+  };
+  const assertAdopted = async (worker: Host) => {
+    const running = await containersOf(worker);
+    assert.deepEqual(
+      backedUp.filter((id) => !running.includes(id)),
+      [],
+      'they were adopted',
+    );
   };
 
   it('is restored on another machine: the worker comes back with its containers, and everything runs again', async () => {
@@ -46,8 +56,8 @@ describe('a swarm whose only manager is destroyed', function () {
     const [file, passphrase] = [join(folder, 'swarm.backup'), join(folder, 'passphrase')];
     await writeFile(passphrase, 'correct horse\n');
     assert.match(await shoal(lost, 'swarm', 'backup', '--passphrase-file', passphrase, file), /1 services/);
-    const before = await containersOf(worker);
-    assert.equal(before.length, 2);
+    backedUp = await containersOf(worker);
+    assert.equal(backedUp.length, 2);
     await lost.crash();
 
     await shoal(heir, 'swarm', 'restore', '--passphrase-file', passphrase, file);
@@ -60,15 +70,27 @@ describe('a swarm whose only manager is destroyed', function () {
       const { body } = await api<{ ServiceStatus: { RunningTasks: number } }[]>(heir, 'GET', '/services?status=true');
       return body[0]?.ServiceStatus.RunningTasks === 4 ? undefined : JSON.stringify(body[0]?.ServiceStatus);
     });
-    const after = await containersOf(worker);
-    assert.deepEqual(
-      before.filter((id) => !after.includes(id)),
-      [],
-      'they were adopted',
-    );
+    await assertAdopted(worker);
     await eventually(async () => {
       const answers = await Promise.all([worker, heir].map(({ address }) => getFromClient(lab(), address, 8080)));
       return answers.every((answer) => answer?.includes('v1')) ? undefined : JSON.stringify(answers);
     });
+  });
+
+  it("is restored at yet another address after the worker's certificate has expired: it comes back by itself", async () => {
+    const [worker, heir] = [host(1), host(2)];
+    const errorOf = async (on: Host) => (await api<{ Swarm: { Error: string } }>(on, 'GET', '/info')).body.Swarm.Error;
+    await shoal(heir, 'swarm', 'leave', '--force');
+    for (const each of [heir, worker]) each.setClock('+400d');
+    await eventually(async () => (/expired at/.test(await errorOf(worker)) ? undefined : 'it has not expired yet'));
+
+    const [file, passphrase] = [join(folder, 'swarm.backup'), join(folder, 'passphrase')];
+    await shoal(heir, 'swarm', 'restore', '--listen-addr', '0.0.0.0:2378', '--passphrase-file', passphrase, file);
+    await eventually(async () => {
+      const { body } = await api<{ Swarm: { RemoteManagers: { Addr: string }[] } }>(worker, 'GET', '/info');
+      const known = body.Swarm.RemoteManagers.map(({ Addr }) => Addr).join();
+      return known === `${heir.address}:2378` ? (await errorOf(worker)) || undefined : known;
+    });
+    await assertAdopted(worker);
   });
 });

@@ -103,6 +103,11 @@ export class ClusterMember {
       clock,
       log: this.#log,
     });
+    credentials.onSwap(() => {
+      // That manager refused the session for the former certificate, so all lost ones would be tried before it.
+      const { announced } = this.#managers;
+      if (announced !== undefined) this.#worker?.managerAnnounced(announced.nodeID, announced.address);
+    });
   }
 
   /** Resumes the membership stored in the state directory. Throws when it cannot: keys are `locked`, the port is taken, a file is damaged. */
@@ -132,7 +137,7 @@ export class ClusterMember {
     );
     this.#listener.addService(serviceDefinition('ManagerDiscovery'), {
       Announce: unaryHandler<ManagerPeer, AnnounceResponseInit>(async ({ Addr }, call) => {
-        this.#worker?.managerAnnounced(identityOf(call).nodeID, Addr);
+        this.#managerAnnounced(identityOf(call).nodeID, Addr);
         return {};
       }),
     });
@@ -156,6 +161,14 @@ export class ClusterMember {
     if (this.manager !== undefined) await this.#recovery.recover(); // first: without a valid certificate, managers refuse the session
     if (!options.isFirst) this.startWorker();
     this.#roleController.trigger();
+  }
+
+  /** The cluster port has checked the caller: its certificate is a manager's of this cluster, and valid now. */
+  #managerAnnounced(nodeID: string, address: string): void {
+    if (this.hasSession) return;
+    this.#managers.announced = { nodeID, address };
+    this.#worker?.managerAnnounced(nodeID, address);
+    if (!this.#certificate.isValid) this.#roleController.trigger(); // it can be renewed there
   }
 
   /** The node's current address; the former one while no other is found. */
@@ -200,6 +213,7 @@ export class ClusterMember {
   }
   /** Forgets where the managers were: they are at these addresses now. */
   async managersMoved(addresses: readonly string[]): Promise<void> {
+    this.#managers.announced = undefined;
     await this.#stateFile.update({ managers: addresses.map((Addr) => ({ NodeID: '', Addr })) });
     this.#worker?.managersMoved(addresses);
     this.#roleController.trigger(); // an expired certificate can be renewed there
@@ -246,6 +260,7 @@ export class ClusterMember {
           if (this.#certificate.setDesiredTrust({ rootsPEM, issuerKey, validAtIndex })) this.#roleController.trigger();
         },
         onManagers: (managers, trusted) => {
+          this.#managers.announced = undefined;
           void this.#stateFile.saveManagers(managers, trusted);
           if (this.manager === undefined) this.#listener.closeUnauthorized();
           if (this.#managers.haveFormerAddress(true)) this.#roleController.trigger();

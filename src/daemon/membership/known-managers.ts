@@ -14,16 +14,20 @@ const isRefusal = (error: unknown) =>
 
 /** The managers that a node can call: the members of the Raft group while it is one of them, else those that were last reported to it. */
 export class KnownManagers {
+  /** The manager that last called this node while it had no session, until the managers are reported again. */
+  announced: { nodeID: string; address: string } | undefined;
+
   constructor(
     private readonly state: () => Pick<NodeState, 'nodeID' | 'advertiseAddress' | 'managers'>,
     /** Undefined while this node is no manager. */
     private readonly raftStatus: () => Pick<RaftStatus, 'role' | 'leader' | 'members'> | undefined,
   ) {}
 
-  /** Addresses of every manager but this node. */
+  /** Addresses of every manager but this node. One that announced itself comes first: the others may be gone for good. */
   otherAddresses(): string[] {
     const { nodeID, advertiseAddress } = this.state();
-    const known = [...(this.raftStatus()?.members ?? []), ...this.reported()];
+    const announced = this.announced === undefined ? [] : [this.announced];
+    const known = [...announced, ...(this.raftStatus()?.members ?? []), ...this.reported()];
     const others = new Set(known.filter((one) => one.nodeID !== nodeID).map(({ address }) => address));
     others.delete(advertiseAddress);
     return [...others];
@@ -55,13 +59,17 @@ export class KnownManagers {
   /** Returns the first response of any manager. Throws the last error, but a refusal rather than a missing response. */
   async callAny<T>(call: (address: string) => Promise<T>): Promise<T> {
     let failure: unknown = new ShoalError('unavailable', 'no manager is known');
-    for (const address of this.addressesToCall()) {
+    const tried = new Set<string>();
+    for (;;) {
+      // Chosen anew each time: a lost manager takes seconds to fail, and another may announce itself meanwhile.
+      const address = this.addressesToCall().find((one) => !tried.has(one));
+      if (address === undefined) throw failure;
+      tried.add(address);
       try {
         return await call(address);
       } catch (error) {
         if (!isRefusal(failure)) failure = error;
       }
     }
-    throw failure;
   }
 }

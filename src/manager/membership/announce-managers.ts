@@ -19,7 +19,7 @@ const calls_max = 48;
 
 /**
  * The leader calls nodes that have no session with any manager: after a restore, and when all managers have new addresses, nodes look for them where they
- * were.
+ * were. That includes nodes whose certificates have expired, which need a manager to renew them.
  */
 export class ManagerAnnouncer {
   readonly #options: ManagerAnnouncerOptions;

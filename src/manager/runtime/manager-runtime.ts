@@ -6,7 +6,7 @@ import type { Actor, IssuedCertificate, ManagerPeersClient, Node, TransactionIni
 import type { RaftNode, StateMachine } from '../../raft/node.js';
 import type { ClientIdentity } from '../../security/certificates/external-ca.js';
 import { callOnce } from '../../security/grpc-calls.js';
-import type { Dialer, PeerAuthorizer, ServiceHost } from '../../security/identity.js';
+import type { AnnouncingDialer, PeerAuthorizer, ServiceHost } from '../../security/identity.js';
 import { Store } from '../../store/store.js';
 import type { Change, Commit, View } from '../../store/view.js';
 import { issueOwnCertificate } from '../ca/own-certificate.js';
@@ -57,7 +57,7 @@ export interface ManagerOptions extends Runtime {
   openRaft: (stateMachine: LeveledStateMachine) => Promise<OpenedRaft>;
   /** The managers' services are mounted on it. */
   listener: ClusterPort;
-  dialer: Dialer;
+  dialer: AnnouncingDialer;
   /** What this manager authenticates with at an external CA. */
   clientCertificate: () => ClientIdentity;
   connectPeer: (manager: ManagerAddress) => ManagerPeersClient;
@@ -197,7 +197,7 @@ export class ManagerRuntime {
       store: this.#store,
       raftStatus: () => raft.status(),
       announce: async (node, manager) => {
-        const credentials = dialer.credentials({ nodeID: node.nodeID });
+        const credentials = dialer.announcementCredentials(node.nodeID, this.#options.clock);
         const peer = { NodeID: manager.nodeID, Addr: manager.address, Preferred: false };
         await callOnce('ManagerDiscovery', 'Announce', node.address, peer, {
           credentials,

@@ -1,14 +1,10 @@
-import { X509Certificate } from 'node:crypto';
-import type { DetailedPeerCertificate, TLSSocket } from 'node:tls';
+import type { TLSSocket } from 'node:tls';
 import type { Clock } from '../../model/async/clock.js';
 import { ShoalError } from '../../model/errors.js';
-import { findIssuer, parseCertificates } from '../certificates/chain.js';
-import { clockBehindMessage, isWithin, rootExpiredMessage, validityOf } from '../certificates/validity.js';
+import { verifyPeerChain } from '../certificates/peer-chain.js';
 import type { Credentials } from '../credentials.js';
 import { type Identity, identityFrom, type Subject } from '../identity.js';
 import type { RateLimitedLog } from './rate-limited-log.js';
-
-const chainLength_max = 3; // a node's certificate, an intermediate and the root
 
 /** A connection after its TLS handshake. */
 export interface PeerConnection {
@@ -42,23 +38,6 @@ export function connectionKey(addresses: SocketAddresses): string {
   return `${addresses.localAddress} ${addresses.localPort} ${addresses.remoteAddress} ${addresses.remotePort}`;
 }
 
-/** OpenSSL's codes for certificates outside their validity period. */
-const validityErrorCodes: ReadonlySet<unknown> = new Set(['CERT_HAS_EXPIRED', 'CERT_NOT_YET_VALID']);
-
-const untrustedCertificate = (reason: unknown) =>
-  new ShoalError('unauthorized', `its certificate was not issued by this cluster: ${reason}`);
-
-/** The peer's certificate chain, its own certificate first. */
-function chainOf(certificate: DetailedPeerCertificate): X509Certificate[] {
-  const chain: X509Certificate[] = [];
-  let next: DetailedPeerCertificate | undefined = certificate;
-  while (next?.raw !== undefined && chain.length < chainLength_max) {
-    chain.push(new X509Certificate(next.raw));
-    next = next.issuerCertificate === next ? undefined : next.issuerCertificate; // a root is its own issuer
-  }
-  return chain;
-}
-
 /** Identifies the peers of the cluster port's connections, and closes connections that are no longer authorized. */
 export class PeerConnections {
   readonly #options: PeerConnectionsOptions;
@@ -84,25 +63,21 @@ export class PeerConnections {
 
   #identify(socket: TLSSocket): PeerConnection {
     if (socket.alpnProtocol !== 'h2') throw new ShoalError('unauthorized', 'it does not speak HTTP/2');
-    const certificate = socket.getPeerCertificate(true);
+    const certificate = socket.getPeerCertificate();
     if (certificate?.raw === undefined) {
       this.#checkCapacity();
       return { socket, isShortLived: true, expires_ms: Number.POSITIVE_INFINITY, managerCalls: new Set() };
     }
-    const chain = chainOf(certificate);
-    const validity = validityOf(chain[0]!);
-    const verificationError: unknown = socket.authorizationError; // an OpenSSL code, contrary to its type
-    const isOutside = !isWithin(validity, this.#options.clock.now()) || validityErrorCodes.has(verificationError);
-    if (isOutside) this.#checkChain(chain);
-    else if (!socket.authorized) throw untrustedCertificate(verificationError);
+    const { credentials, clock } = this.#options;
+    const { validity, isOutside } = verifyPeerChain(socket, credentials.keyPair.rootPEM, clock.now());
     const identity: Identity = {
       ...identityFrom(certificate.subject as Subject, certificate.subjectaltname),
       ...(isOutside && { outsideValidity: validity }),
     };
-    if (identity.clusterID !== this.#options.credentials.identity.clusterID) {
+    if (identity.clusterID !== credentials.identity.clusterID) {
       throw new ShoalError('unauthorized', 'its certificate belongs to another cluster');
     }
-    const isBrief = isOutside || this.#options.credentials.authorizer.removalReason(identity) !== undefined;
+    const isBrief = isOutside || credentials.authorizer.removalReason(identity) !== undefined;
     if (isBrief) this.#checkCapacity();
     if (
       identity.role === 'worker' &&
@@ -114,22 +89,6 @@ export class PeerConnections {
       );
     }
     return { socket, identity, isShortLived: isBrief, expires_ms: validity.to_ms, managerCalls: new Set() };
-  }
-
-  /**
-   * Verifies a certificate outside its validity period: throws `unauthorized` unless it is a node's and signed by the cluster's root.
-   * OpenSSL reports only its last error, and checks the validity period last, so the signature may be invalid as well.
-   */
-  #checkChain(chain: readonly X509Certificate[]): void {
-    const [leaf] = chain;
-    const roots = parseCertificates(this.#options.credentials.keyPair.rootPEM);
-    const issuer = findIssuer(chain, roots);
-    if (leaf === undefined || leaf.ca || issuer === undefined)
-      throw untrustedCertificate('it is not signed by its root');
-    const now_ms = this.#options.clock.now();
-    const { from_ms, to_ms } = validityOf(issuer);
-    if (now_ms < from_ms) throw new ShoalError('unavailable', clockBehindMessage(now_ms, from_ms));
-    if (now_ms >= to_ms) throw new ShoalError('unauthorized', rootExpiredMessage(to_ms));
   }
 
   #checkCapacity(): void {

@@ -15,7 +15,7 @@ async function fetchRoot(address: string): Promise<string> {
   const credentials = new ReloadingCredentials({
     context: () => context,
     rejectionReason: () => undefined,
-    requiresTrustedChain: false,
+    verifyChain: () => {},
   });
   const answer = await callOnce('CertificateAuthority', 'GetRoot', address, {}, { credentials, timeout_ms });
   return answer.RootCertificatePEM;
@@ -58,7 +58,6 @@ export async function joinCluster(
   const credentials = new ReloadingCredentials({
     context: () => context,
     rejectionReason: verifyManager,
-    requiresTrustedChain: true,
   });
   const request = { Token: token, SigningRequestPEM: requestPEM, Availability: availability };
   const issued = await callOnce('CertificateAuthority', 'Join', address, request, { credentials, timeout_ms });

@@ -161,7 +161,7 @@ export class Host {
         return { node, close: () => node.stop(), supportsLevel: (level) => ground.supportsLevel(level) };
       },
       listener: port,
-      dialer: { credentials: unreachable },
+      dialer: { credentials: unreachable, announcementCredentials: unreachable },
       connectPeer: ({ address }) => ground.rpc.client('ManagerPeers', caller, address),
       connectLoad: ({ ID }) => ground.traffic.connect(ID, () => this.view),
       connectEngine: async () => unreachable(),

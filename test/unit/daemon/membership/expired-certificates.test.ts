@@ -6,12 +6,13 @@ import { buffer } from 'node:stream/consumers';
 import type { Daemon } from '../../../../src/daemon/daemon.js';
 import type { DaemonOptions } from '../../../../src/daemon/options.js';
 import { NodeKeyStore } from '../../../../src/daemon/state/node-key-store.js';
+import { StateDirectory } from '../../../../src/daemon/state/state-directory.js';
 import { createBackup } from '../../../../src/manager/backup/create-backup.js';
 import { systemClock, timestamp } from '../../../../src/model/async/clock.js';
 import { complete } from '../../../../src/model/encoding/codec.js';
 import type { Node } from '../../../../src/model/types.js';
 import { Credentials } from '../../../../src/security/credentials.js';
-import { Daemons, initRequest, joinRequest, waitUntil } from '../../../helpers/daemons.js';
+import { Daemons, freePort, initRequest, joinRequest, waitUntil } from '../../../helpers/daemons.js';
 import { expiredValidity, replaceCertificate } from '../../../helpers/security/certificates.js';
 
 const day_ms = 24 * 3600 * 1000;
@@ -60,22 +61,63 @@ describe('a cluster that was off until its certificates had expired', function (
   const expiryOnDisk = async ({ stateDirectory }: DaemonOptions) =>
     new Credentials((await NodeKeyStore.open(join(stateDirectory, 'certificates'))).material).validity.to_ms;
 
-  it('is restored on another machine from a backup of that time, which its worker is told to join', async () => {
+  /** Stops a manager and its worker with expired certificates. `restore` brings the cluster up at another address. */
+  const loseManager = async () => {
     const founder = await daemons.start(await daemons.options());
     await founder.init(initRequest());
-    const all = [founder, await admit(founder, 'worker')];
-    const { view } = founder.manager()!;
-    const [, options] = await stopWith(all);
-    const backup = Readable.from([await buffer(createBackup(view, 'phrase', systemClock))]);
-    const worker = await daemons.start(options!);
-    const heir = await daemons.start(await daemons.options());
-    const { listenAddress } = daemons.optionsOf(heir);
-    await heir.restore({ listenAddress, advertiseAddress: '', dataPathAddress: '', passphrase: 'phrase', backup });
+    const worker = await admit(founder, 'worker');
     const { nodeID } = worker.local();
-    await worker.join(joinRequest(view.cluster()!.JoinTokens!.Worker, listenAddress));
+    const { view } = founder.manager()!;
+    const [manager, options] = (await stopWith([founder, worker])) as [DaemonOptions, DaemonOptions];
+    const restore = async () => {
+      const backup = Readable.from([await buffer(createBackup(view, 'phrase', systemClock))]);
+      const heir = await daemons.start(await daemons.options());
+      const { listenAddress } = daemons.optionsOf(heir);
+      await heir.restore({ listenAddress, advertiseAddress: '', dataPathAddress: '', passphrase: 'phrase', backup });
+      return heir;
+    };
+    return { manager, options, nodeID, token: view.cluster()!.JoinTokens!.Worker, restore };
+  };
+  /** Gives a stopped node the state that it has once it has found its new address. */
+  const move = async (options: DaemonOptions): Promise<DaemonOptions> => {
+    const address = `127.0.0.1:${await freePort()}`;
+    const directory = new StateDirectory(options.stateDirectory);
+    await directory.save({ ...(await directory.load())!, listenAddress: address, advertiseAddress: address });
+    return { ...options, listenAddress: address };
+  };
+
+  it('is restored at another address from a backup of that time, and its worker comes back by itself', async () => {
+    const { options, nodeID, restore } = await loseManager();
+    const worker = await daemons.start(options);
+    await restore();
     await waitUntil(() => isActive(worker), 'the worker is back');
     assert.equal(worker.local().nodeID, nodeID);
-    assert.ok((await expiryOnDisk(options!)) > Date.now());
+    assert.ok((await expiryOnDisk(options)) > Date.now());
+  });
+
+  it('is forced to go on at another address, and its worker comes back by itself', async () => {
+    const { manager, options } = await loseManager();
+    const worker = await daemons.start(options);
+    const forced = await daemons.start(await move(manager));
+    await forced.init(initRequest({ forceNewCluster: true }));
+    await waitUntil(() => isActive(worker), 'the worker is back');
+  });
+
+  it('is restored at another address, which a worker that has moved too is told to join', async () => {
+    const { options, nodeID, token, restore } = await loseManager();
+    const worker = await daemons.start(await move(options));
+    await worker.join(joinRequest(token, daemons.optionsOf(await restore()).listenAddress));
+    await waitUntil(() => isActive(worker), 'the worker is back');
+    assert.equal(worker.local().nodeID, nodeID);
+  });
+
+  it('is restored at another address, and takes no older copy of a disk that answers its call', async () => {
+    const { options, nodeID, restore } = await loseManager();
+    const heir = await restore();
+    await update(heir, nodeID, () => ({ CertificateExpiry: new Date(Date.now() - day_ms).toISOString() }));
+    const copy = await daemons.start(options);
+    await waitUntil(() => /not the latest one issued to this node/.test(copy.local().error), 'it is refused');
+    assert.ok((await expiryOnDisk(options)) < Date.now());
   });
 
   it('forms again by itself, whichever node starts first', async () => {
