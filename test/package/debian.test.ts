@@ -74,6 +74,24 @@ describe('the Debian package on a machine with systemd', function () {
     await serves();
   });
 
+  it('starts the daemon after the engine, and confined', async () => {
+    const property = async (name: string) =>
+      (await machine.run('systemctl', 'show', '--value', '-p', name, 'shoal')).trim();
+    assert.ok((await property('After')).split(' ').includes('docker.service'));
+    const pid = await property('MainPID');
+    const status = await machine.run('cat', `/proc/${pid}/status`);
+    assert.match(status, /^NoNewPrivs:\s+1$/m);
+    assert.match(status, /^Seccomp:\s+2$/m);
+    const capabilities = BigInt(`0x${/^CapBnd:\s+(\w+)$/m.exec(status)![1]}`);
+    const [netAdmin, sysModule, sysPtrace, sysAdmin] = [12n, 16n, 19n, 21n];
+    assert.deepEqual(
+      [netAdmin, sysModule, sysPtrace, sysAdmin].map((bit) => (capabilities >> bit) & 1n),
+      [1n, 0n, 0n, 0n],
+    );
+    const { stderr } = await machine.tryRun('nsenter', '-t', pid, '-m', 'touch', '/etc/written-by-shoal');
+    assert.match(stderr, /Read-only file system/);
+  });
+
   it('serves again after a restart of the machine', async () => {
     await machine.restart();
     assert.equal(await state('shoal'), 'active');
