@@ -2,8 +2,10 @@ import type { RestoreRequest } from '../../api/backend.js';
 import { openBackup, replaceManagers } from '../../manager/backup/open-backup.js';
 import { issueCertificate, nodeCertificateLifetime_ms } from '../../manager/ca/signer.js';
 import { initialisedCluster, trustOf } from '../../manager/ca/trust.js';
+import { ShoalError } from '../../model/errors.js';
 import { featureLevelOf } from '../../model/feature-level.js';
 import { newID } from '../../model/ids.js';
+import { isDiskFull } from '../../raft/log/write-ahead-log.js';
 import { createSigningRequest } from '../../security/certificates/authority.js';
 import { checkPortFree } from '../addresses/probe.js';
 import type { DaemonDependencies } from '../dependencies.js';
@@ -65,6 +67,8 @@ export async function restoreCluster(
   } catch (error) {
     await member?.stop({ handOver: false });
     await directory.clear().catch(() => {});
-    throw error;
+    if (!isDiskFull(error)) throw error;
+    const message = `${directory.raft}: no space left on device; nothing was restored`;
+    throw new ShoalError('unavailable', message, { cause: error });
   }
 }
