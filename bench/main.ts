@@ -9,6 +9,7 @@ const benches: Record<string, () => Promise<{ run(args: string[]): Promise<void>
   images: () => import('./images.js'),
   lb: () => import('./load-balancing/run.js'),
   'lb-loopback': () => import('./load-balancing/loopback.js'),
+  'lb-metrics': () => import('./load-balancing/request-metrics.js'),
   'lb-update': () => import('./load-balancing/endpoint-changes.js'),
   place: () => import('./placement.js'),
   rebalance: () => import('./rebalance.js'),
