@@ -1,4 +1,3 @@
-import { preemptorOf } from '../../manager/reconcile/placement/priorities.js';
 import { isBeingMoved } from '../../manager/reconcile/placement/rebalancing.js';
 import { isJob } from '../../model/service/service-mode.js';
 import { stateOrder } from '../../model/task/task-states.js';
@@ -40,7 +39,7 @@ export function placementStatusOf(view: View, service: Service): PlacementStatus
   const [Moving, Preempted]: [string[], string[]] = [[], []];
   for (const task of view.tasksOfService(service.ID)) {
     if (isBeingMoved(task) && isRunning(view, task)) Moving.push(task.Name);
-    if (task.NodeID === '' && preemptorOf(view, task)) Preempted.push(task.Name);
+    if (task.NodeID === '' && task.PredecessorPreemptedBy !== '') Preempted.push(task.Name);
   }
   return Moving.length + Preempted.length === 0 ? null : { Moving, Preempted };
 }

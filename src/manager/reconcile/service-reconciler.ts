@@ -190,6 +190,7 @@ export class ServiceReconciler {
       NamespaceContainer: '',
       Rebalancing: '',
       PreemptedBy: '',
+      PredecessorPreemptedBy: '',
       AwaitedTaskIDs: [],
     };
     slot.live.push(task);

@@ -18,7 +18,7 @@ import { isTaskEnded } from '../slots/task-state.js';
 import { parseTime } from '../time.js';
 import { canariesAwaitedBy } from '../updates/canary-slots.js';
 import { awaitedDependency } from './dependencies.js';
-import { displaceTasks, occupantsOf, withPreemptor } from './priorities.js';
+import { displaceTasks, occupantsOf, preemptorOf, withPreemptor } from './priorities.js';
 import { recentFailures } from './recent-failures.js';
 import { namespaceTask } from './shared-namespaces.js';
 import { volumeLocationsOf, volumeRequirementsOf, volumesOfCompanions } from './volumes.js';
@@ -233,13 +233,15 @@ function leavePending(
   context.plan.unplaced.add(reconciler.service.ID);
   const canStopFirst = isEnabled('stop-first-fallback', context.view.cluster());
   const status = pendingStatus(context, reason);
+  const PredecessorPreemptedBy = preemptorOf(context.view, task);
   if (isNew) {
-    task.Status = status;
+    Object.assign(task, { Status: status, PredecessorPreemptedBy });
     if (runningTask !== undefined) task.DesiredState = 'ready';
     if (stopsFirst && canStopFirst) task.StopFirstReason = reason;
     return;
   }
   if (task.Status?.Err !== reason) context.plan.setStatus(task, status);
+  if (task.PredecessorPreemptedBy !== PredecessorPreemptedBy) context.plan.changeTask(task, { PredecessorPreemptedBy });
   if (stopsFirst && canStopFirst && task.StopFirstReason === '')
     context.plan.changeTask(task, { StopFirstReason: reason });
 }

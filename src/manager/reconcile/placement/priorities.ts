@@ -77,9 +77,9 @@ export function awaitsDisplacedTasks(reconciler: ServiceReconciler, { AwaitedTas
   return left.length > 0;
 }
 
-/** The service that a pending task's predecessor made room for. Once a short task history has lost that one, the task's own reason still has it. */
-export function preemptorOf(view: View, { ReplacesTaskID, Status }: Task): string | undefined {
-  return view.get('Task', ReplacesTaskID)?.PreemptedBy || /; made room for (\S+),/.exec(Status?.Err ?? '')?.[1];
+/** The service that a pending task's predecessor made room for; '' if none. */
+export function preemptorOf(view: View, { ReplacesTaskID, PredecessorPreemptedBy }: Task): string {
+  return PredecessorPreemptedBy || (view.get('Task', ReplacesTaskID)?.PreemptedBy ?? '');
 }
 
 /** Why a task is pending, with the service that its predecessor made room for. */

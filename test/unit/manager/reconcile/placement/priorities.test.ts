@@ -50,7 +50,13 @@ describe('priorities of services', () => {
     start('db', 1, 1, 1);
     assert.deepEqual(preempted(), []);
     assert.deepEqual(placementStatusOf(cluster.store, batch)?.Preempted, ['batch.1']);
-    assert.match(cluster.desiredUp('batch')[0]!.Status!.Err, /made room for db/);
+    const reason = () => cluster.desiredUp('batch')[0]!.Status!.Err;
+    const first = reason();
+    assert.match(first, /made room for db/);
+    cluster.setNodeState('node1', 'down');
+    cluster.settleNow();
+    assert.notEqual(reason(), first);
+    assert.match(reason(), /made room for db/);
   });
 
   it('decide who gets free room, so that nothing has to stop', () => {
