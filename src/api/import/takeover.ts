@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { updateIfUnchanged } from '../../manager/replicated-store/optimistic-updates.js';
 import { ShoalError } from '../../model/errors.js';
-import { takeoverLabel } from '../../model/service/import-hold.js';
+import { hasTakeoverLimit, takeoverLabel } from '../../model/service/import-hold.js';
 import { isFinal } from '../../model/task/task-states.js';
 import type { ServiceSpec } from '../../model/types.js';
 import { type Api, type RequestContext, requireManager } from '../http/request-context.js';
@@ -13,7 +13,7 @@ import { resolveReference } from '../objects/resolve-reference.js';
 
 /** Throws `failed-precondition` on an update, such as that of `stack deploy`, after which both clusters could run a service on the same volume. */
 export function keepTakeoverLimit(before: ServiceSpec, after: ServiceSpec): void {
-  if (!before.Labels[takeoverLabel]?.includes('"hosts":') || after.Labels[takeoverLabel] !== undefined) return;
+  if (!hasTakeoverLimit(before.Labels) || after.Labels[takeoverLabel] !== undefined) return;
   if (isDeepStrictEqual(before.TaskTemplate?.Placement?.Constraints, after.TaskTemplate?.Placement?.Constraints))
     return;
   throw new ShoalError(

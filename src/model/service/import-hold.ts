@@ -6,3 +6,12 @@ export const importHoldConstraint = 'node.labels.takeover==done';
 
 /** What a takeover remembers of a service, as JSON. With `hosts`, its constraints keep it off the nodes where the other cluster may run it. */
 export const takeoverLabel = 'shoal.takeover';
+
+/** Whether a takeover limits the hosts of the service with these labels. A label that is not as a takeover writes it limits nothing. */
+export function hasTakeoverLimit(labels: Readonly<Record<string, string>>): boolean {
+  try {
+    return Array.isArray(JSON.parse(labels[takeoverLabel] ?? '{}')?.hosts);
+  } catch {
+    return false;
+  }
+}

@@ -30,6 +30,18 @@ describe('a service in the middle of a takeover', () => {
     });
   }
 
+  for (const [label, isLimited] of [
+    ['{ "layout" : [], "hosts" : ["a"] }', true],
+    ['{"layout":[],"saved":{"hosts":[]}}', false],
+    ['{"hosts":', false],
+    ['null', false],
+  ] as const) {
+    it(`is ${isLimited ? '' : 'not '}held by the label ${label}`, async () => {
+      assert.equal((await update({ Labels: { 'shoal.takeover': label }, TaskTemplate })).status, 200);
+      assert.equal((await update()).status !== 200, isLimited);
+    });
+  }
+
   it('has a task stopped only once that has a successor', async () => {
     const create = (Task: object) =>
       api.backend.commit({ Operations: [{ Action: 'create', Task: { ServiceID, Slot: 1, ...Task } }] });
