@@ -1,14 +1,11 @@
 import { isDeepStrictEqual } from 'node:util';
-import { addressesOf } from '../../manager/reconcile/networking/ip-allocator.js';
 import { toJSON } from '../../model/encoding/message-json.js';
 import { ShoalError } from '../../model/errors.js';
 import { newID } from '../../model/ids.js';
-import { contains, parseCIDR } from '../../model/network/ip.js';
-import { subnetsOf } from '../../model/network/subnets.js';
 import { comparableTaskSpec } from '../../model/service/comparable-spec.js';
 import { importHoldConstraint } from '../../model/service/import-hold.js';
 import { withEffectiveDefaults, withStoredDefaults } from '../../model/service/spec-defaults.js';
-import type { ImportedService, Network, ServiceSpec } from '../../model/types.js';
+import type { ImportedService, ServiceSpec } from '../../model/types.js';
 import type { View } from '../../store/view.js';
 import type { Api } from '../http/request-context.js';
 import { applyNetworkOptions } from '../services/network-options.js';
@@ -17,12 +14,14 @@ import { updatedService, validateSpecAndTemplates } from '../services/services.j
 import { resolveSpecReferences } from '../services/spec-references.js';
 import { withStackDefaults } from '../services/stack-defaults.js';
 import { created, kept, type StagedCluster } from './staged-cluster.js';
+import type { UsedAddresses } from './used-addresses.js';
 
 export function importService(
   api: Api,
   staged: StagedCluster,
   { Spec, VirtualIPs, Ports, RegistryAuth }: ImportedService,
   mustHold: boolean,
+  used: UsedAddresses,
 ): void {
   const { store } = staged;
   staged.stage('service', Spec?.Name ?? '', () => {
@@ -50,7 +49,7 @@ export function importService(
     }
     const addresses = VirtualIPs.flatMap(({ NetworkID: name, Addr }) => {
       const network = store.byName('Network', name);
-      return network === undefined || !isFreeAddress(store, network, Addr) ? [] : [{ NetworkID: network.ID, Addr }];
+      return network === undefined || !used.isFree(network, Addr) ? [] : [{ NetworkID: network.ID, Addr }];
     });
     const service = {
       ID,
@@ -60,21 +59,9 @@ export function importService(
       RegistryAuth,
     };
     staged.apply([{ Action: 'create', ID, Service: service }, ...checks]);
+    used.add(addresses);
     return created;
   });
-}
-
-/** Whether the address is one of the network's that no gateway, service or task has. */
-function isFreeAddress(view: View, network: Network, cidr: string): boolean {
-  const address = parseCIDR(cidr)?.address;
-  if (address === undefined) return false;
-  const virtual = [...view.list('Service')].flatMap(({ Endpoint }) => Endpoint?.VirtualIPs ?? []);
-  const attached = [...view.list('Task')].flatMap((task) => [...addressesOf(task)]);
-  return (
-    subnetsOf(network).some(({ block, gateway }) => contains(block, address) && gateway !== address) &&
-    !virtual.some(({ NetworkID, Addr }) => NetworkID === network.ID && parseCIDR(Addr)?.address === address) &&
-    !attached.some((one) => one.networkID === network.ID && one.address === address)
-  );
 }
 
 /** With the ids that secrets and configs of these names have here. */

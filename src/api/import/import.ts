@@ -19,6 +19,7 @@ import { importNetwork } from './import-networks.js';
 import { importNodeLabels, importVolumes } from './import-nodes.js';
 import { importService } from './import-services.js';
 import { type OnDifference, StagedCluster } from './staged-cluster.js';
+import { UsedAddresses } from './used-addresses.js';
 
 export const importRoutes: readonly Route[] = [
   { method: 'POST', pattern: '/shoal/import', handle: importSwarm, supportsDryRun: true }, // not in Docker's API
@@ -78,7 +79,8 @@ function stageImport(
   for (const network of request.Networks) importNetwork(api, staged, network);
   for (const spec of request.Secrets) importFile(api, staged, 'Secret', spec, hasSecretValues);
   for (const spec of request.Configs) importFile(api, staged, 'Config', spec);
-  for (const service of request.Services) importService(api, staged, service, request.Hold);
+  const used = new UsedAddresses(staged.store);
+  for (const service of request.Services) importService(api, staged, service, request.Hold, used);
   for (const node of request.Nodes) importNodeLabels(staged, node);
   importVolumes(staged, request.Volumes);
   return staged;

@@ -97,6 +97,16 @@ describe('POST /shoal/import', () => {
     assert.deepEqual(service('late').Endpoint?.VirtualIPs, []);
   });
 
+  it('gives up a virtual IP that a task has', async () => {
+    const request = importRequest();
+    await post({ ...request, Services: [] });
+    const web = request.Services.find(({ Spec }) => Spec?.Name === 'shop_web')!;
+    const NetworksAttachments = [{ Network: { ID: network('back').ID }, Addresses: [web.VirtualIPs![0]!.Addr!] }];
+    api.backend.commit({ Operations: [{ Action: 'create', Task: { ID: 'attached', NetworksAttachments } }] });
+    await post({ Services: [web] });
+    assert.deepEqual(service('shop_web').Endpoint?.VirtualIPs, []);
+  });
+
   it('holds services back until their owner starts them, whatever is imported later', async () => {
     const constraints = (name: string) => service(name).Spec!.TaskTemplate!.Placement!.Constraints;
     await post(importRequest());
