@@ -70,6 +70,23 @@ export async function readSwarm(client: Client): Promise<DockerSwarm> {
   return { ...member, nodes, networks, secrets, configs, services, tasks };
 }
 
+/**
+ * For those who wait for tasks and nodes: reads the rest again only once a service has changed. Until then, the networks, secrets and configs that
+ * services use can neither be removed nor get another content.
+ */
+export async function refreshSwarm(client: Client, known: DockerSwarm): Promise<DockerSwarm> {
+  const list = async <T>(path: string) => (await getFrom<T[] | null>(client, path, known.apiVersion)) ?? [];
+  if (versionsOf(await list<Service>('/services')) !== versionsOf(known.services)) return readSwarm(client);
+  return { ...known, nodes: await list<Node>('/nodes'), tasks: await list<Task>('/tasks') };
+}
+
+function versionsOf(services: readonly Service[]): string {
+  return services
+    .map(({ ID, Version }) => `${ID}@${Version?.Index}`)
+    .sort()
+    .join();
+}
+
 /** Asks an engine for its part in a Swarm. Throws `CliError` if it has none, or is no manager where it must be. */
 export async function readSwarmMember(client: Client, { mustManage }: { mustManage: boolean }): Promise<SwarmMember> {
   const apiVersion = await negotiateVersion(client);

@@ -4,7 +4,7 @@ import type { CommandContext } from '../../base/context.js';
 import { CliError } from '../../base/errors.js';
 import { loadHelperImage } from '../import/helper-image.js';
 import { addRegistryAuth } from '../import/import.js';
-import { readSwarm } from '../import/read-swarm.js';
+import { type DockerSwarm, readSwarm, refreshSwarm } from '../import/read-swarm.js';
 import { placeholderImage } from './placeholders.js';
 import type { ClusterAccess } from './run-steps.js';
 
@@ -13,9 +13,13 @@ const timeout_ms = 60_000;
 /** This cluster and the Docker Swarm, through their APIs. */
 export function accessClusters(context: CommandContext, engine: Client, sendsRegistryAuth: boolean): ClusterAccess {
   const { client } = context;
+  let known: DockerSwarm | undefined;
   return {
     async read() {
-      const docker = await readSwarm(engine);
+      const last = known;
+      known = undefined; // after a failure, only a whole reading tells that the engine is locked or no manager any more
+      const docker = await (last === undefined ? readSwarm(engine) : refreshSwarm(engine, last));
+      known = docker;
       const nodes = await client.get<Node[]>('/nodes', { timeout_ms });
       if (nodes.some(({ ID }) => ID === docker.nodeID))
         throw new CliError(

@@ -1,6 +1,9 @@
 import assert from 'node:assert/strict';
 import { PassThrough } from 'node:stream';
+import { createClient } from '../../../../src/cli/base/client/client.js';
+import type { CommandContext } from '../../../../src/cli/base/context.js';
 import { CliError, DaemonError } from '../../../../src/cli/base/errors.js';
+import { accessClusters } from '../../../../src/cli/swarm/takeover/cluster-access.js';
 import { planTakeover } from '../../../../src/cli/swarm/takeover/plan.js';
 import { type ClusterAccess, runSteps } from '../../../../src/cli/swarm/takeover/run-steps.js';
 import { systemClock } from '../../../../src/model/async/clock.js';
@@ -55,6 +58,39 @@ describe('shoal swarm takeover', () => {
       assert.match(err, expected);
     });
   }
+});
+
+describe('a takeover that waits', () => {
+  it('reads only services, nodes and tasks of the Docker Swarm, until a service changes or a reading fails', async () => {
+    const daemon = await startFakeDaemon({ 'GET /nodes': [], 'GET /services': [], 'GET /tasks': [] });
+    const engine = await startFakeDaemon(recordedSwarm());
+    const [client, source] = [createClient(daemon.host), createClient(engine.host)];
+    const access = accessClusters({ client, clock: systemClock } as CommandContext, source, false);
+    const read = async () => {
+      const { docker } = await access.read();
+      return { docker, paths: engine.requests.splice(0).map(({ path }) => path) };
+    };
+    try {
+      const first = await read();
+      engine.routes['GET /tasks'] = [];
+      assert.deepEqual(await read(), {
+        docker: { ...first.docker, tasks: [] },
+        paths: ['/services', '/nodes', '/tasks'],
+      });
+
+      const [changed, ...others] = first.docker.services;
+      engine.routes['GET /services'] = [{ ...changed, Version: { Index: changed!.Version!.Index! + 1 } }, ...others];
+      assert.deepEqual((await read()).paths, ['/services', ...first.paths]);
+
+      engine.routes['GET /services'] = new ErrorResponse(503, 'Swarm is encrypted');
+      engine.routes['GET /info'] = { Swarm: { LocalNodeState: 'locked' } };
+      await assert.rejects(read(), /Swarm is encrypted/);
+      await assert.rejects(read(), /is locked; unlock it first/);
+    } finally {
+      for (const one of [client, source]) one.close();
+      await Promise.all([daemon.close(), engine.close()]);
+    }
+  });
 });
 
 describe('the steps of a takeover', () => {
