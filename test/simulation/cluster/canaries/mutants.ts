@@ -67,7 +67,6 @@ export const canaryMutants: readonly Mutant[] = [
     file: 'manager/canaries/observation.js',
     find: 'isOver && isMeasured',
     replace: 'isOver',
-    unitTest: 'manager/controllers/canaries.test.js',
   },
   {
     name: 'a promotion that does not wait for the user',

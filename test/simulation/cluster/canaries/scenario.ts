@@ -118,11 +118,13 @@ class CanaryScenario extends ScriptedScenario {
     }
   }
 
-  /** Requests fail all the same. */
+  /** Requests fail all the same. The silence begins early in the observation, so not even a good version has proved itself. */
   private async silenceNodes(): Promise<void> {
     const { traffic, hosts } = this.cluster;
     for (const { nodeID } of hosts) traffic.silent.add(nodeID);
     await this.pass(2 * duration_ms);
+    const { State, Message } = this.stored('web').CanaryStatus ?? {};
+    assert.ok(State !== 'passed' && State !== 'promoted', `${this.latest} is ${State} without reports (${Message})`);
     traffic.silent.clear();
   }
 
