@@ -16,3 +16,13 @@ export function Ago({ time }: { time: string }) {
     </time>
   );
 }
+
+/** Such as `2 Jan, 03:00`, in the reader's time zone. `time`: RFC 3339. */
+export function DayAndTime({ time }: { time: string }) {
+  const date = new Date(time);
+  return (
+    <time dateTime={time} title={date.toLocaleString()}>
+      {date.toLocaleString('en-GB', { day: 'numeric', month: 'short', hour: '2-digit', minute: '2-digit' })}
+    </time>
+  );
+}

@@ -4,6 +4,7 @@ import { Empty, Facts, Page, Section } from '../components/page.js';
 import { SearchBox, useSearch } from '../components/search-box.js';
 import { Replicas, UpdateStatus } from '../components/status.js';
 import { Table } from '../components/table.js';
+import { DayAndTime } from '../components/time.js';
 import { compareTexts } from '../data/cluster-state.js';
 import { useCluster } from '../data/live-connection.js';
 import { pageAddress } from '../data/route.js';
@@ -123,12 +124,10 @@ function ServiceTable({ services }: { services: readonly ServiceRow[] }) {
 }
 
 function NextRun({ time }: { time: string }) {
-  const date = new Date(time);
-  const text = date.toLocaleString('en-GB', { day: 'numeric', month: 'short', hour: '2-digit', minute: '2-digit' });
   return (
-    <time dateTime={time} title={`Runs next at ${date.toLocaleString()}`}>
-      at {text}
-    </time>
+    <>
+      at <DayAndTime time={time} />
+    </>
   );
 }
 

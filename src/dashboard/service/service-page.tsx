@@ -10,6 +10,7 @@ import { ServiceActions } from './changes/service-actions.js';
 import { LogPage } from './logs/log-page.js';
 import { Configuration } from './overview/configuration.js';
 import { ReplicaChart } from './overview/replica-chart.js';
+import { Schedule } from './overview/schedule.js';
 import { shortImage } from './overview/short-image.js';
 import { Shortages } from './overview/shortages.js';
 import { Slots } from './overview/slots.js';
@@ -95,6 +96,7 @@ function Overview({ service, details }: { service: ServiceRow; details: ServiceO
         ]}
       />
       <Autoscaling details={details} />
+      {details?.ScheduleStatus && <Schedule service={service} details={details} />}
       <ReplicaChart service={service} />
       <Slots service={service} />
     </>

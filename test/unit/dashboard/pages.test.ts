@@ -46,6 +46,24 @@ describe('the dashboard in a browser', () => {
     await page.getByText(/^services:\n {2}api:\n {4}image: /).waitFor();
   });
 
+  it('shows the schedule of a service, and how each run went as soon as it has ended', async () => {
+    const service = fixture.backend.view.byName('Service', 'shop_report')!;
+    const [earlier, later] = ['2026-01-01T03:00:00.000Z', '2026-01-02T03:00:00.000Z'];
+    const Runs = [
+      { PlannedAt: earlier, State: 'missed', Message: 'the cluster could not start it' },
+      { PlannedAt: later, StartedAt: later, State: 'running', Iteration: 1, Completions: 1 },
+    ];
+    const ScheduleStatus = { ...service.ScheduleStatus, Iteration: 1, Runs };
+    fixture.backend.commit({ Operations: [{ Action: 'update', Service: { ...service, ScheduleStatus } }] });
+    await page.goto(`${url}#/services/shop_report`);
+    const schedule = page.getByRole('region', { name: /^(Schedule|Runs)$/ });
+    for (const text of ['0 3 * * *', 'Next run', 'could not start it', 'running'])
+      await schedule.getByText(text).waitFor();
+    const run = { ID: 'run', ServiceID: service.ID, Slot: 1, JobIteration: { Index: 1 }, DesiredState: 'complete' };
+    fixture.backend.addTask({ ...run, Status: { State: 'complete', Timestamp: later } });
+    await schedule.getByText('complete').waitFor();
+  });
+
   it('shows text from users as text', async () => {
     const { ID } = fixture.backend.view.byName('Service', 'whoami')!;
     const Err = '<img src="x" onerror="alert(1)">';
@@ -57,6 +75,25 @@ describe('the dashboard in a browser', () => {
       .getByRole('row', { name: /whoami\.1/ })
       .getByText(Err)
       .waitFor();
+  });
+
+  it('fits the width of a phone', async () => {
+    const before = page.viewportSize()!;
+    await page.setViewportSize({ width: 390, height: 800 });
+    for (const [path, text] of Object.entries({
+      overview: '535 authentication failed',
+      stacks: 'monitoring_prometheus',
+      nodes: 'node-4',
+      networks: 'monitoring_default',
+      files: 'shop_payment_key',
+      events: 'What happened',
+      'services/shop_api': 'shop_api.4',
+    })) {
+      await page.goto(`${url}#/${path}`);
+      await page.getByText(text).first().waitFor();
+      assert.equal(await page.evaluate('document.documentElement.scrollWidth'), 390, path);
+    }
+    await page.setViewportSize(before);
   });
 
   it('can be used by keyboard, and keeps the focus while rows change', async () => {
