@@ -27,7 +27,7 @@ const hunts = {
   placement: { mutants: placementMutants, source: 'src', seeds: 100, scenario: 'placement' },
   canaries: { mutants: canaryMutants, source: 'src', seeds: 40, scenario: 'canaries' },
   upgrades: { mutants: upgradesMutants, source: 'src', seeds: 60, scenario: 'upgrades' },
-  rebalancing: { mutants: rebalancingMutants, source: 'src', seeds: 60, scenario: 'rebalancing' },
+  rebalancing: { mutants: rebalancingMutants, source: 'src', seeds: 20, scenario: 'moves' },
   schedules: { mutants: schedulesMutants, source: 'src', seeds: 5, scenario: 'schedules' },
 };
 

@@ -241,8 +241,6 @@ export const upgradesMutants: readonly Mutant[] = [
   },
 ];
 
-const scheduledRuns = 'manager/schedules/scheduled-runs.test.js';
-
 // `npm run simulate:mutants -- schedules`: of what starts services at their planned times.
 export const schedulesMutants: readonly Mutant[] = [
   {
@@ -256,7 +254,6 @@ export const schedulesMutants: readonly Mutant[] = [
     file: 'manager/controllers/scheduled-runs.js',
     find: 'schedule.isSuspended',
     replace: 'false',
-    unitTest: scheduledRuns,
   },
   {
     name: 'planned times that pass while nobody leads',
@@ -269,49 +266,42 @@ export const schedulesMutants: readonly Mutant[] = [
     file: 'manager/schedules/runs.js',
     find: 'DecidedUntil: rfc3339(now)',
     replace: 'DecidedUntil: rfc3339(now - 86_400_000)',
-    unitTest: scheduledRuns,
   },
   {
     name: 'a job that runs before it is due',
     file: 'manager/reconcile/slots/scheduled-runs.js',
     find: '(ScheduleStatus?.Iteration ?? 0)',
     replace: '(JobStatus?.JobIteration?.Index ?? 0)',
-    unitTest: scheduledRuns,
   },
   {
     name: 'runs that start beside one in progress',
     file: 'manager/controllers/scheduled-runs.js',
     find: "schedule.overlap === 'skip' ? 1 : runs_max",
     replace: 'runs_max',
-    unitTest: scheduledRuns,
   },
   {
     name: 'a deadline without effect',
     file: 'manager/controllers/scheduled-runs.js',
     find: 'now - plannedAt > schedule.deadline_ms',
     replace: 'false',
-    unitTest: scheduledRuns,
   },
   {
     name: 'a run in progress that is forgotten',
     file: 'manager/schedules/runs.js',
     find: "State !== 'running')",
     replace: 'State)',
-    unitTest: scheduledRuns,
   },
   {
     name: 'an earlier run that nobody looks after',
     file: 'manager/reconcile/reconcile.js',
     find: 'of overlappingRuns(view, service)',
     replace: 'of []',
-    unitTest: scheduledRuns,
   },
   {
     name: 'every run made twice beside the tool that starts them',
     file: 'manager/controllers/scheduled-runs.js',
     find: 'if (isToolRunning)',
     replace: 'if (false)',
-    unitTest: scheduledRuns,
   },
 ];
 
@@ -330,28 +320,24 @@ export const rebalancingMutants: readonly Mutant[] = [
     file: 'manager/reconcile/placement/choose-moves.js',
     find: 'live.length > 1',
     replace: 'false',
-    unitTest: rebalancing,
   },
   {
     name: 'a service that moves in the middle of an update',
     file: 'manager/reconcile/placement/choose-moves.js',
     find: "'updating', 'paused', 'rollback_started', 'rollback_paused'",
     replace: '',
-    unitTest: rebalancing,
   },
   {
     name: 'the only replica that runs twice',
     file: 'manager/reconcile/placement/choose-moves.js',
     find: 'replicas === 1 &&',
     replace: 'false &&',
-    unitTest: rebalancing,
   },
   {
     name: 'a host port that changes its node',
     file: 'manager/reconcile/placement/choose-moves.js',
     find: "PublishMode === 'host'",
     replace: 'false',
-    unitTest: rebalancing,
   },
   {
     name: 'a local volume that stays behind',
@@ -364,28 +350,24 @@ export const rebalancingMutants: readonly Mutant[] = [
     file: 'manager/reconcile/placement/choose-moves.js',
     find: 'target.tasks - 1 < home.tasks',
     replace: 'true',
-    unitTest: rebalancing,
   },
   {
     name: 'a task that stops before its successor on the new node runs',
     file: 'manager/reconcile/service-reconciler.js',
     find: 'return this.updatePolicy.startFirst ||',
     replace: 'return this.updatePolicy.startFirst || false &&',
-    unitTest: rebalancing,
   },
   {
     name: 'data that stays behind',
     file: 'manager/reconcile/placement/choose-moves.js',
     find: 'return !ReadOnly;',
     replace: 'return false;',
-    unitTest: rebalancing,
   },
   {
     name: 'a task that fails on the new node again and again',
     file: 'manager/reconcile/restarts/replace-tasks.js',
     find: 'if (hasFailed ||',
     replace: 'if (',
-    unitTest: rebalancing,
   },
   {
     name: 'a node that stays empty because the service has preferences',

@@ -5,6 +5,7 @@ import { seededRandom } from '../../../src/model/random.js';
 import { withStoredDefaults } from '../../../src/model/service/spec-defaults.js';
 import { World } from '../world.js';
 import { Cluster } from './cluster.js';
+import { ScheduleRules } from './schedule-rules.js';
 import { runSeed, type Turns } from './turns.js';
 
 /** What the clocks of the simulation say at its start (`processClock`). */
@@ -13,7 +14,7 @@ const period_ms = 10_000;
 /** An election, and a job of a tenth of a second. */
 const late_ms_max = 6_000;
 
-/** A service is due every ten seconds, and whoever leads is killed each time: there is one run for each planned time. */
+/** A service is due every ten seconds, and whoever leads is killed each time: there is one run for each planned time. Others show the `ScheduleRules`. */
 async function run(seed: number, dueTimes: number, turns: Turns) {
   const world = new World(seededRandom(seed), () => turns.settled());
   const cluster = new Cluster(world, 1);
@@ -27,14 +28,17 @@ async function run(seed: number, dueTimes: number, turns: Turns) {
     }),
   );
   const Service = { ID: 'tick'.padEnd(25, '0'), Spec, ...statusOfNewJob(Spec, now()) };
+  const rules = new ScheduleRules(now());
+  const Operations = [{ Action: 'create', Service }, ...rules.operations()];
   let created = false;
-  cluster.leader?.propose({ Time: new Date(now()).toISOString(), Operations: [{ Action: 'create', Service }] }).then(
+  cluster.leader?.propose({ Time: new Date(now()).toISOString(), Operations }).then(
     () => (created = true),
     (error) => cluster.failed(error),
   );
   await world.run(world.now_ms + 1_000, () => created);
   const seen = new Map<string, number>();
   const first = Math.floor(now() / period_ms) * period_ms;
+  const failsAt = first + world.between(2, 10) * period_ms;
   for (let due = first + period_ms; due <= first + dueTimes * period_ms; due += period_ms) {
     await world.run(due - epoch_ms + world.between(-200, 200));
     const { leader } = cluster;
@@ -50,6 +54,8 @@ async function run(seed: number, dueTimes: number, turns: Turns) {
       seen.set(PlannedAt, Iteration);
     }
     assert.ok(seen.has(new Date(due).toISOString()), `no run for ${new Date(due).toISOString()}`);
+    rules.check(cluster.leader!.view!, now());
+    if (due === failsAt) rules.failEarlierRun(cluster);
   }
   assert.equal(seen.size, dueTimes);
   assert.equal(new Set(seen.values()).size, dueTimes, 'two planned times share a run');

@@ -1,4 +1,5 @@
 import { retryOnConflict } from '../../../src/manager/replicated-store/optimistic-updates.js';
+import { newestLevel } from '../../../src/model/feature-level.js';
 import type { OperationInit } from '../../../src/model/types.js';
 import type { View } from '../../../src/store/view.js';
 import { processClock, type World } from '../world.js';
@@ -10,8 +11,11 @@ export abstract class ScriptedScenario {
   protected readonly now: () => number;
   private checkedIndex = 0;
 
-  constructor(protected readonly world: World) {
-    this.cluster = new Cluster(world, 1);
+  constructor(
+    protected readonly world: World,
+    { rebalances = false } = {},
+  ) {
+    this.cluster = new Cluster(world, 1, newestLevel, rebalances);
     this.now = processClock(world, 1, () => true).now;
   }
 

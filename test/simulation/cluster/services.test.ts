@@ -36,6 +36,11 @@ describe('a cluster with jobs, constraints, reservations, rollbacks and failing 
     assert.ok((sums.get('moves') ?? 0) > 0);
   });
 
+  it('evens out nodes, moves no task twice, and none that has to stay', async () => {
+    const sums = await simulateSeeds('moves', 1, 4);
+    for (const what of ['moves', 'failures']) assert.ok((sums.get(what) ?? 0) > 0, `there were no ${what}`);
+  });
+
   it('lets good versions past their canaries, and no bad one', async () => {
     const sums = await simulateSeeds('canaries', 1, Number(process.env.CANARIES_SEEDS ?? 8));
     for (const what of ['promotions', 'refusals']) assert.ok((sums.get(what) ?? 0) > 0, `there were no ${what}`);

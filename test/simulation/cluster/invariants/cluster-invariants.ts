@@ -81,7 +81,8 @@ export class ClusterInvariants {
       for (const container of host.engine.running()) {
         const other = view.get('Task', taskOf(container));
         if (other === undefined || other.ID === taskID || other.DesiredState === 'remove') continue;
-        if (other.ServiceID === task.ServiceID && slotOf(other) === slotOf(task)) beside.push(container.name);
+        const sharesSlot = other.ServiceID === task.ServiceID && slotOf(other) === slotOf(task);
+        if (sharesSlot && !isMeantToOverlap(task, other)) beside.push(container.name);
       }
     }
     const most = this.rollouts.mostBeside(task);
@@ -173,6 +174,13 @@ export class ClusterInvariants {
       }
     }
   }
+}
+
+/** A task that moves starts first whatever the order of updates, and a schedule may let runs go on side by side. */
+function isMeantToOverlap(task: Task, earlier: Task): boolean {
+  if (earlier.Rebalancing === 'moving') return task.ReplacesTaskID === earlier.ID;
+  const isOtherRun = task.JobIteration?.Index !== earlier.JobIteration?.Index;
+  return isOtherRun && task.ServiceLabels['shoal.schedule.overlap'] === 'allow';
 }
 
 /** What a host's engine is called where trouble is remembered. */
