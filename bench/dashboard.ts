@@ -9,7 +9,8 @@ import { median, printTable } from './figures.js';
 
 const [nodes, services, tasks] = [50, 100, 5_000];
 const rounds = 5;
-const watched_s = 20;
+/** One period has one reading of the nodes' load. */
+const [periods, watched_s] = [9, 5];
 const changesPerSecond = 10;
 
 const idOf = (kind: string, at: number) => `${kind}${String(at).padStart(25 - kind.length, '0')}`;
@@ -21,14 +22,15 @@ export async function run(): Promise<void> {
   backend.commit({ Operations: largeCluster() });
   const browser = await TestBrowser.start();
   try {
-    const without = await processorShare(backend);
     const opening: number[] = [];
     for (let round = 0; round < rounds; round++) opening.push(await openingTime_ms(browser, dashboard.url));
     const page = await browser.open(`${dashboard.url}#/nodes`);
     await page.locator('.meter').first().waitFor();
     const changing: number[] = [];
     for (let round = 0; round < rounds; round++) changing.push(await changeTime_ms(backend, page, round));
-    const withPage = await processorShare(backend);
+    const withPage = await usualShare(backend, 0);
+    await page.context().close();
+    const without = await usualShare(backend, periods);
     const times = (values: number[]) => `${median(values).toFixed(0)} ms (at most ${Math.max(...values).toFixed(0)})`;
     printTable(
       [`${nodes} nodes, ${tasks} tasks`, ''],
@@ -104,14 +106,20 @@ function shownAt_ms(page: Page, selector: string, text: RegExp): Promise<number>
   })`);
 }
 
-/** In percent of one processor, while tasks change. */
-async function processorShare(backend: MemoryBackend): Promise<number> {
-  await sleep(3_000); // for the garbage of what came before
+/** The median of several periods: single ones differ by more than the page costs. */
+async function usualShare(backend: MemoryBackend, firstRound: number): Promise<number> {
+  const shares: number[] = [];
+  for (let at = 0; at < periods; at++) shares.push(await processorShare(backend, firstRound + at));
+  return median(shares);
+}
+
+/** In percent of one processor, while tasks change: in each round other ones. */
+async function processorShare(backend: MemoryBackend, round: number): Promise<number> {
+  const first = round * watched_s * changesPerSecond;
   const [began, before] = [performance.now(), process.cpuUsage()];
   for (let at = 0; at < watched_s * changesPerSecond; at++) {
-    const task = backend.view.get('Task', idOf('task', at))!;
-    const DesiredState = task.DesiredState === 'running' ? 'shutdown' : 'remove';
-    backend.commit({ Operations: [{ Action: 'update', Task: { ...task, DesiredState } }] });
+    const task = backend.view.get('Task', idOf('task', first + at))!;
+    backend.commit({ Operations: [{ Action: 'update', Task: { ...task, DesiredState: 'shutdown' } }] });
     await sleep(1_000 / changesPerSecond);
   }
   const { user, system } = process.cpuUsage(before);
