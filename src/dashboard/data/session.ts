@@ -16,14 +16,18 @@ export const session = new Observable<UserSession | null | undefined>(undefined)
 /** Why the user must sign in, in the words of who serves the page. */
 export const signInReason = new Observable('');
 
+/** Whether the user was signed in until now, and has not signed out. */
+export const wasSessionLost = new Observable(false);
+
 const path = '/shoal/session';
 
-export async function loadSession(): Promise<void> {
+export async function loadSession({ isSigningOut = false } = {}): Promise<void> {
   try {
     session.set(await requestJSON<UserSession>('GET', path));
   } catch (error) {
     if (!(error instanceof ApiError) || error.status !== 401) throw error;
     signInReason.set(error.message);
+    if (session.value) wasSessionLost.set(!isSigningOut);
     session.set(null);
   }
 }
@@ -36,7 +40,7 @@ export async function signIn(token: string): Promise<void> {
 
 export async function signOut(): Promise<void> {
   await request('DELETE', path);
-  await loadSession();
+  await loadSession({ isSigningOut: true });
 }
 
 /** Whether the user may use what needs this role. */

@@ -1,20 +1,21 @@
 import { useState } from 'preact/hooks';
 import { useObservable } from '../data/observable.js';
-import { signIn, signInReason } from '../data/session.js';
+import { signIn, signInReason, wasSessionLost } from '../data/session.js';
 
 export function SignIn() {
   const reason = useObservable(signInReason);
   return (
     <main class="sign-in">
       <h1>Shoal</h1>
-      <p>{reason}</p>
       {/* Managers send the cookie of a session over TLS only. */}
-      {location.protocol === 'https:' && <TokenForm />}
+      {location.protocol === 'https:' ? <TokenForm /> : <p>{reason}</p>}
     </main>
   );
 }
 
+/** In words of its own: those of the manager are for scripts, and the same whether or not there was a session. */
 function TokenForm() {
+  const wasLost = useObservable(wasSessionLost);
   const [token, setToken] = useState('');
   const [problem, setProblem] = useState('');
   const submit = async (event: Event) => {
@@ -28,6 +29,10 @@ function TokenForm() {
   };
   return (
     <form onSubmit={submit}>
+      {wasLost && <p>Your session has ended: it was 12 hours old, or its access token has expired or was removed.</p>}
+      <p class="muted">
+        An admin makes a token with <code>shoal token create</code>.
+      </p>
       <label>
         Access token
         <input
