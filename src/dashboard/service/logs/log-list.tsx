@@ -1,3 +1,4 @@
+import type { ComponentChildren } from 'preact';
 import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { useCluster } from '../../data/live-connection.js';
 import type { ShownLine } from './log-decoder.js';
@@ -21,7 +22,7 @@ export function LogList(props: {
   onScrollBack: () => void;
   selected: ShownLine | undefined;
   onSelect: (line: ShownLine) => void;
-  empty: string;
+  empty: ComponentChildren;
 }) {
   const { lines, isFollowing, selected, onSelect } = props;
   const cluster = useCluster();

@@ -42,6 +42,20 @@ export function LogPage({ service }: { service: ServiceRow }) {
   const shown = filter.apply(source);
   const isFiltered = shown !== source;
   const pause = () => setPaused((current) => current ?? lines.slice());
+  const readOlder = hasOlder && !isLoading && (
+    <button
+      type="button"
+      class="link"
+      onClick={() => {
+        setPaused(undefined);
+        setTail('all');
+      }}
+    >
+      {isFiltered ? 'Search older lines, too' : 'Read older lines'}
+    </button>
+  );
+  const hasNoMatch = isFiltered && shown.length === 0;
+  const noMatch = readOlder ? <>None of the latest lines matches. {readOlder}</> : 'No line matches.';
   return (
     <section aria-label="Logs" class="logs">
       <div class="log-tools">
@@ -81,18 +95,7 @@ export function LogPage({ service }: { service: ServiceRow }) {
           ? `${shown.length.toLocaleString('en')} of ${countOf(source.length, 'line')}`
           : countOf(source.length, 'line')}
         {isLoading && ', reading …'}
-        {hasOlder && !isLoading && (
-          <button
-            type="button"
-            class="link"
-            onClick={() => {
-              setPaused(undefined);
-              setTail('all');
-            }}
-          >
-            {isFiltered ? 'Search older lines, too' : 'Read older lines'}
-          </button>
-        )}
+        {!hasNoMatch && readOlder}
       </p>
       <LogList
         lines={shown}
@@ -103,7 +106,7 @@ export function LogPage({ service }: { service: ServiceRow }) {
         onScrollBack={pause}
         selected={selected}
         onSelect={setSelected}
-        empty={isLoading ? '' : isFiltered ? 'No line matches.' : 'The tasks of this service have written nothing yet.'}
+        empty={isLoading ? '' : isFiltered ? noMatch : 'The tasks of this service have written nothing yet.'}
       />
       {selected && <LogLineDetails line={selected} onClose={() => setSelected(undefined)} />}
     </section>

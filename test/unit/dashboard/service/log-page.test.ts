@@ -5,7 +5,7 @@ import { TestBrowser } from '../../../helpers/dashboard/browser.js';
 import { SampleDashboard } from '../../../helpers/dashboard/sample-dashboard.js';
 
 /** Of each of the two tasks: fewer than the page reads at first. */
-const lines_count = 600;
+let lines_count = 600;
 
 describe('the logs of a service in the dashboard', () => {
   const dashboard = new SampleDashboard();
@@ -16,9 +16,10 @@ describe('the logs of a service in the dashboard', () => {
     await dashboard.start();
     const start_ms = Date.now() - 3_600_000;
     for (const { ID } of api.backend.view.list('Node')) {
-      (await api.addEngine(ID)).handle = (_request, response) => {
+      (await api.addEngine(ID)).handle = (request, response) => {
+        const tail = Number(/[?&]tail=(\d+)/.exec(request.url ?? '')?.[1] ?? lines_count);
         response.writeHead(200, { 'Content-Type': 'application/vnd.docker.multiplexed-stream' });
-        for (let at = 0; at < lines_count; at++) {
+        for (let at = Math.max(0, lines_count - tail); at < lines_count; at++) {
           const time = new Date(start_ms + at * 1000).toISOString().replace('Z', '000000Z');
           const text = at === 200 ? 'GET /cart 500' : `GET /items/500${at} 200`;
           response.write(encodeLogFrame(stdoutStream, Buffer.from(`${time}  ${text}\n`)));
@@ -64,5 +65,15 @@ describe('the logs of a service in the dashboard', () => {
     await page.getByRole('button', { name: 'OK' }).click();
     await page.getByText('has left the task history').waitFor({ state: 'detached' });
     assert.deepEqual(browser.errors, []);
+  });
+
+  it('say that only the latest lines were searched, in place of the result', async () => {
+    lines_count = 1_300;
+    await page.reload();
+    await search().fill('/cart');
+    const list = page.getByLabel('Log lines');
+    await list.getByText('None of the latest lines matches').waitFor();
+    await list.getByRole('button', { name: 'Search older lines' }).click();
+    await list.getByText('GET /cart 500').first().waitFor();
   });
 });
