@@ -4,11 +4,13 @@ import { countOf } from '../../data/format.js';
 import type { ServiceObject } from '../api-objects.js';
 import { shortImage } from '../overview/short-image.js';
 
-/** What going back to the previous specification means: `Return to shop/web:2`; '' if there is none. */
+/** What going back to the previous specification means: `Roll back to shop/web:2`; '' if there is none. */
 export function rollbackLabel(details: ServiceObject | undefined): string {
   if (!details?.PreviousSpec) return '';
   const [current, previous] = [imageOf(details.Spec), imageOf(details.PreviousSpec)];
-  return previous === '' || previous === current ? 'Undo the last change' : `Return to ${previous}`;
+  if (previous === '' || previous === current) return 'Undo the last change';
+  // After a rollback, the previous specification is the newer one.
+  return `${details.UpdateStatus?.State?.startsWith('rollback') ? 'Return' : 'Roll back'} to ${previous}`;
 }
 
 /** Why the previous specification may be the bad one; '' if nothing speaks against it. */

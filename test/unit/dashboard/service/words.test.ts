@@ -128,7 +128,8 @@ describe('the page of a service says in words', () => {
   it('what a rollback returns to, and that it was bad', () => {
     const spec = (Image: string) => ({ TaskTemplate: { ContainerSpec: { Image } } });
     const details = { Spec: spec('web:1'), PreviousSpec: spec(`web:2@sha256:${'a'.repeat(64)}`) };
-    assert.equal(rollbackLabel(details), 'Return to web:2');
+    assert.equal(rollbackLabel(details), 'Roll back to web:2');
+    assert.equal(rollbackLabel({ ...details, UpdateStatus: { State: 'rollback_completed' } }), 'Return to web:2');
     assert.equal(rollbackLabel({ ...details, PreviousSpec: spec('web:1') }), 'Undo the last change');
     assert.equal(rollbackLabel({ Spec: spec('web:1') }), '');
     const service = { ...web, image: 'web:1' };
