@@ -55,6 +55,8 @@ function eventEntry(cluster: ClusterState, event: ClusterEvent): TimelineEntry {
   const changes = Object.entries(changeWords).flatMap(([name, word]) => {
     const next = Attributes[`${name}.new`];
     if (next === undefined) return [];
+    // Each change of a service clears the state of the update before it.
+    if (name === 'updatestate' && next === '') return [];
     if (name === 'updatestate' && updateWords[next]) return [{ next, text: updateWords[next] }];
     const previous = Attributes[`${name}.old`] ?? '';
     return [{ next, text: previous === '' ? `${word} ${shown(next)}` : `${word} ${shown(previous)} → ${shown(next)}` }];
@@ -64,7 +66,8 @@ function eventEntry(cluster: ClusterState, event: ClusterEvent): TimelineEntry {
     key: `${event.timeNano}/${event.Type}/${ID}/${event.Action}`,
     time_ms: event.timeNano / 1e6,
     kind: event.Type,
-    name: Attributes.name || ID,
+    // A node tells its name only after it has joined.
+    name: Attributes.name || (event.Type === 'node' && cluster.get('nodes', ID)?.name) || ID,
     text: changes.length > 0 ? changes.map(({ text }) => text).join(', ') : (actionWords[event.Action] ?? event.Action),
     isProblem: changes.some(({ next }) => badStates.has(next)),
     ...(address && { address }),

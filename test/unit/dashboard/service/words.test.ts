@@ -170,7 +170,7 @@ describe('the page of a service says in words', () => {
     });
     cluster.apply({
       events: [
-        event(1, { 'image.old': 'web:1', 'image.new': 'web:2' }),
+        event(1, { 'image.old': 'web:1', 'image.new': 'web:2', 'updatestate.old': 'completed', 'updatestate.new': '' }),
         event(2, { 'updatestate.new': 'updating' }),
         event(3, { 'updatestate.old': 'updating', 'updatestate.new': 'rollback_started' }),
       ],
@@ -181,6 +181,16 @@ describe('the page of a service says in words', () => {
       ['update started', false],
       ['image web:1 → web:2', false],
     ]);
+  });
+
+  it('which node has joined, though it had no name yet', () => {
+    const cluster = clusterOf(web, []);
+    const Actor = { ID: 'id', Attributes: { name: '' } };
+    cluster.apply({
+      nodes: { id: { ...node('new'), id: 'id' } },
+      events: [{ Type: 'node', Action: 'create', Actor, scope: 'swarm', time: 0, timeNano: 1 }],
+    });
+    assert.equal(timelineOf(cluster)[0]?.name, 'new');
   });
 
   it('what a change would do', () => {
