@@ -30,3 +30,8 @@ export function agoText(duration_ms: number): string {
   const [unit, size] = steps.find(([, least]) => seconds >= least) ?? ['s', 1];
   return `${Math.floor(seconds / size)} ${unit}`;
 }
+
+/** The words of a command as one would type them in a shell, so that it shows where each one ends. */
+export function commandLine(words: readonly string[] | undefined): string | undefined {
+  return words?.map((word) => (/^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`)).join(' ');
+}

@@ -13,9 +13,12 @@ export function PreviewDetails({ preview, service = '' }: { preview: PreviewObje
       {changes.length > 0 && (
         <table aria-label="Changed fields" class="diff">
           <tbody>
-            {changes.map(({ Field: field = '', Before: before = '', After: after = '' }) => (
-              <tr key={`${field} ${before} ${after}`}>
-                <th scope="row">{fieldName(field)}</th>
+            {changes.map(({ Field: field = '', Before: before = '', After: after = '' }, at) => (
+              <tr key={`${at} ${field}`}>
+                <th scope="row">
+                  {/* Each element of a list is a change of its own. */}
+                  <span class={changes[at - 1]?.Field === field ? 'visually-hidden' : ''}>{fieldName(field)}</span>
+                </th>
                 <td>
                   {before !== '' && <del>{shownValue(field, before)}</del>}
                   {after !== '' && <ins>{shownValue(field, after)}</ins>}

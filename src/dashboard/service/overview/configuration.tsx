@@ -3,7 +3,7 @@ import { useState } from 'preact/hooks';
 import type { ServiceRow } from '../../../api/dashboard/live-data.js';
 import { concealValue } from '../../../model/access/secret-text.js';
 import { Facts, Section } from '../../components/page.js';
-import { bytesText, countOf, numberText } from '../../data/format.js';
+import { bytesText, commandLine, countOf, numberText } from '../../data/format.js';
 import { useCluster } from '../../data/live-connection.js';
 import { pageAddress } from '../../data/route.js';
 import type { ServiceObject, SpecObject } from '../api-objects.js';
@@ -26,8 +26,8 @@ export function Configuration({ service, details }: { service: ServiceRow; detai
         <Facts
           facts={[
             ['Image', <code key="image">{container.Image}</code>],
-            ['Entrypoint', container.Command?.join(' ')],
-            ['Arguments', container.Args?.join(' ')],
+            ['Entrypoint', commandLine(container.Command)],
+            ['Arguments', commandLine(container.Args)],
             ['User', container.User],
             ['Working directory', container.Dir],
             ['Health check', container.Healthcheck?.Test?.slice(1).join(' ')],

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import type { LiveUpdate, NodeRow, ServiceRow, TaskRow } from '../../../../src/api/dashboard/live-data.js';
 import { ClusterState } from '../../../../src/dashboard/data/cluster-state.js';
+import { commandLine } from '../../../../src/dashboard/data/format.js';
 import { timelineOf } from '../../../../src/dashboard/data/timeline.js';
 import { describePreview, hasInterruption } from '../../../../src/dashboard/service/changes/preview-words.js';
 import { rollbackLabel, rollbackWarning } from '../../../../src/dashboard/service/changes/rollback.js';
@@ -123,6 +124,10 @@ describe('the page of a service says in words', () => {
     assert.match(describeMessage(message, false), /^A new task failed or ended early, .*history\.$/);
     assert.equal(describeMessage(`${message}; start-first is not possible`, true), 'Start-first is not possible.');
     assert.equal(describeMessage('update paused by a user', false), 'Update paused by a user.');
+  });
+
+  it('where each argument of a command ends', () => {
+    assert.equal(commandLine(['sh', '-c', 'exit 3', '', "it's"]), `sh -c 'exit 3' '' 'it'\\''s'`);
   });
 
   it('what a rollback returns to, and that it was bad', () => {
