@@ -34,7 +34,7 @@ function SignedIn() {
       <button type="button" class="skip" onClick={() => document.getElementById('content')?.focus()}>
         Skip to the content
       </button>
-      <Navigation current={page.name} />
+      <Navigation current={page.parent ?? page.name} />
       <main id="content" tabIndex={-1}>
         <ConnectionProblem />
         <Loaded>
@@ -79,7 +79,7 @@ function ConnectionProblem() {
   const { isLoaded } = useCluster();
   return (
     <div role="status" class="connection">
-      {problem !== '' && isLoaded && <p>{problem} What you see may be outdated; trying again …</p>}
+      {problem !== '' && isLoaded && <p>{problem.replace(/\.?$/, '.')} What you see may be outdated; trying again …</p>}
     </div>
   );
 }

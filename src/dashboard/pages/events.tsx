@@ -21,7 +21,11 @@ export function EventsPage() {
           {
             title: 'Name',
             sortBy: ({ name }) => name,
-            render: ({ name, address }) => (address ? <a href={address}>{name}</a> : name),
+            render: ({ name, address }) => (
+              <span class="event-name" title={name}>
+                {address ? <a href={address}>{name}</a> : name}
+              </span>
+            ),
           },
           {
             title: 'What happened',

@@ -15,6 +15,8 @@ interface PageEntry {
   name: string;
   /** In the navigation; '' if it is reached from other pages only. */
   title: string;
+  /** The page that the navigation marks instead, if this one is not in it. */
+  parent?: string;
   Component: PageComponent;
   /** A number beside the title. */
   Count?: ComponentType;
@@ -28,5 +30,5 @@ export const pages: readonly PageEntry[] = [
   { name: 'networks', title: 'Networks', Component: NetworksPage },
   { name: 'files', title: 'Secrets', Component: StoredFilesPage },
   { name: 'events', title: 'Events', Component: EventsPage },
-  { name: 'services', title: '', Component: ServicePage },
+  { name: 'services', title: '', parent: 'stacks', Component: ServicePage },
 ];

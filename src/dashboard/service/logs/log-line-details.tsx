@@ -17,7 +17,8 @@ export function LogLineDetails({ line, onClose }: { line: ShownLine; onClose: ()
     <aside class="log-details" aria-label="The chosen line">
       <header>
         <span>
-          {line.time !== '' && new Date(line.time).toLocaleString()}
+          {line.time !== '' &&
+            new Date(line.time).toLocaleString('en-GB', { dateStyle: 'medium', timeStyle: 'medium' })}
           {task && ` · ${cluster.taskName(task)}`}
           {node && (
             <>

@@ -33,11 +33,13 @@ export function UpdateProgress({ service, change }: { service: ServiceRow; chang
     <section aria-label="Update" class={`update ${tone}`}>
       <p>
         <Status tone={tone}>{title}</Status>
-        {!isOver && ` ${done} of ${total} tasks`}
+        {!isOver && ` · ${done} of ${total} tasks done`}
         {update.startedAt && (
           <span class="muted">
             {' '}
-            began <Ago time={update.startedAt} /> ago
+            <span class="update-start">
+              · began <Ago time={update.startedAt} /> ago
+            </span>
           </span>
         )}
       </p>
