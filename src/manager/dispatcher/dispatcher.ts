@@ -88,7 +88,7 @@ export class Dispatcher {
       onLost: (node) => this.statusReports.markNodeDown(node),
       onSweep: (lost_ms) => {
         this.drains.peers.expire(lost_ms);
-        this.scheduleFlush(false); // and the stop grace of a waiting task may be over
+        if (!this.drains.isResting) this.scheduleFlush(false); // and the stop grace of a waiting task may be over
       },
     });
     this.networkAttachments = new NetworkAttachments({ ...options, checkServing: () => this.checkServing() });
@@ -251,6 +251,8 @@ export class Dispatcher {
 
   private handleNodeChange(id: string, before: Node | undefined, after: Node | undefined): void {
     if (after?.Spec?.Role !== before?.Spec?.Role) this.trust.publishManagers();
+    const isSilent = (node: Node | undefined) => node?.Status != null && isMarkedSilent(node.Status);
+    if (isSilent(after) && !isSilent(before)) this.drains.peers.suspect(id);
     const session = this.nodeSessions.get(id)?.session;
     if (session === undefined) return;
     if (after === undefined) {

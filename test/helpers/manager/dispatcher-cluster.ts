@@ -8,8 +8,11 @@ import { seededRandom } from '../../../src/model/random.js';
 import type {
   Assignments,
   DispatcherClient,
+  DrainState,
+  DrainStateInit,
   FromNodeInit,
   HelloInit,
+  ManagerPeersClient,
   OperationInit,
   Routes,
   ToNode,
@@ -44,6 +47,10 @@ export class TestManager {
   hasLeader = true;
   leads = false;
   readonly silence_ms = new Map<string, number>();
+  /** Its drain reports, one for each manager that it was sent to. */
+  readonly reports: DrainStateInit[] = [];
+  /** What arrives of a report; undefined: nothing. */
+  deliverReport: (report: DrainStateInit) => DrainStateInit | undefined = (report) => report;
 
   constructor(
     private readonly cluster: TestCluster,
@@ -83,8 +90,7 @@ export class TestManager {
         clusterID: 'cluster',
         validAtIndex: 0,
       }),
-      connectPeer: ({ address }) =>
-        serviceClient('ManagerPeers', address, grpc.credentials.createInsecure(), asNode(nodeID)),
+      connectPeer: ({ address }) => this.connectPeer(address),
       clock: cluster.attended,
       onTime: () => {},
       random: seededRandom(1),
@@ -93,6 +99,22 @@ export class TestManager {
     const { Dispatcher: sessions, ManagerPeers: peers } = this.dispatcher.handlers();
     this.server.addService(serviceDefinition('Dispatcher'), sessions);
     this.server.addService(serviceDefinition('ManagerPeers'), peers);
+  }
+
+  private connectPeer(address: string): ManagerPeersClient {
+    const client = serviceClient('ManagerPeers', address, grpc.credentials.createInsecure(), asNode(this.nodeID));
+    const open = client.Drained.bind(client) as () => grpc.ClientDuplexStream<DrainStateInit, DrainState>;
+    client.Drained = (() => {
+      const stream = open();
+      const write = stream.write.bind(stream);
+      stream.write = ((report: DrainStateInit) => {
+        this.reports.push(report);
+        const delivered = this.deliverReport(report);
+        return delivered === undefined || write(delivered);
+      }) as typeof stream.write;
+      return stream;
+    }) as typeof client.Drained;
+    return client;
   }
 
   setLeader(hasLeader: boolean): void {

@@ -1,6 +1,7 @@
 import type { ManagerAddress } from '../publishing/managers.js';
 import type { Session } from '../sessions/session.js';
 import { DrainGate, type DrainProgress } from './drain-gate.js';
+import { Idleness } from './idleness.js';
 import { ManagerPeers, type ManagerPeersOptions } from './manager-peers.js';
 
 export interface DrainCoordinatorOptions extends Omit<ManagerPeersOptions, 'onProgress' | 'onLost'> {
@@ -12,15 +13,21 @@ export interface DrainCoordinatorOptions extends Omit<ManagerPeersOptions, 'onPr
 }
 
 const reportsBeforeLost = 3.5; // with every second sweep of the FailureDetector
+/** Idle managers report only because their clocks drift from the leader's. */
+const idleInterval_ms = 60_000;
 
 /** Tracks how far the nodes of all managers have applied the routes, and which tasks have to wait for that before they stop. */
 export class DrainCoordinator {
   readonly gate: DrainGate;
   readonly peers: ManagerPeers;
   private published_ms = Number.NEGATIVE_INFINITY;
+  private readonly idleness: Idleness;
+  /** The index of the store at the last `publishProgress`. */
+  private index = 0;
 
   constructor(private readonly options: DrainCoordinatorOptions) {
     this.gate = new DrainGate(options.lost_ms);
+    this.idleness = new Idleness(options.clock);
     this.peers = new ManagerPeers({
       ...options,
       onProgress: (nodeID, progress) => {
@@ -31,8 +38,16 @@ export class DrainCoordinator {
     });
   }
 
+  /** Whether time alone gives `publishProgress` nothing to do at the moment. */
+  get isResting(): boolean {
+    const isDue = this.options.clock.monotonic() - this.published_ms >= idleInterval_ms;
+    return !isDue && this.peers.areAllIdle && !this.gate.hasWaitingTasks && this.idleness.check();
+  }
+
+  /** To be called after every change of leader or membership. */
   setManagers(managers: readonly ManagerAddress[]): void {
     const { self, clock } = this.options;
+    this.idleness.recordActivity();
     const nodeIDs = managers.map((one) => one.nodeID);
     this.gate.setManagers([self, ...nodeIDs], clock.monotonic()); // sessions of this manager count even if it is not a member yet
     this.peers.setManagers(managers);
@@ -40,15 +55,20 @@ export class DrainCoordinator {
 
   /**
    * The sessions of this manager or the store have made progress. If a task may wait for it (`taskMayWait`), the other managers are told at
-   * once; otherwise only often enough that silence means a failure. Most entries stop no task, and each message costs every manager.
+   * once; otherwise only often enough that silence means a failure, and hardly at all while all managers are idle. Most entries stop no task, and
+   * each message costs every manager.
    */
   publishProgress(sessions: Iterable<Session>, index: number, taskMayWait: boolean): void {
     const { clock, lost_ms, onProgress } = this.options;
     const progress = this.recordOwnProgress(sessions, index);
     const now_ms = clock.monotonic();
-    if (taskMayWait || now_ms - this.published_ms >= lost_ms() / reportsBeforeLost) {
+    if (taskMayWait || index !== this.index || this.gate.hasWaitingTasks) this.idleness.recordActivity();
+    this.index = index;
+    const isIdle = this.idleness.check();
+    const interval_ms = this.peers.areAllIdle ? idleInterval_ms : lost_ms() / reportsBeforeLost;
+    if (taskMayWait || isIdle !== this.peers.isIdle || now_ms - this.published_ms >= interval_ms) {
       this.published_ms = now_ms;
-      this.peers.broadcast(progress);
+      this.peers.broadcast(progress, isIdle);
     }
     onProgress();
   }

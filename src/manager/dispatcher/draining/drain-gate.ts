@@ -59,6 +59,10 @@ export class DrainGate {
     return [...this.waiting.keys()];
   }
 
+  get hasWaitingTasks(): boolean {
+    return this.waiting.size > 0;
+  }
+
   isWaiting(taskID: string): boolean {
     return this.waiting.has(taskID);
   }

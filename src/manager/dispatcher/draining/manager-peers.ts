@@ -26,12 +26,24 @@ export interface ManagerPeersOptions extends Runtime {
 
 type FromPeer = grpc.ServerDuplexStream<DrainState, DrainStateInit>;
 
-/** Exchanges the progress of draining with every other manager. Nothing of it is stored; only the newest report counts. */
+interface IncomingStream {
+  call: FromPeer;
+  /** When its last report came, and whether the manager was idle then. */
+  at_ms: number;
+  isIdle: boolean;
+}
+
+/**
+ * Exchanges the progress of draining with every other manager. Nothing of it is stored; only the newest report counts. Silence means a failure,
+ * except between two managers that have both said that they are idle. Those of release 0.1.0 never say so.
+ */
 export class ManagerPeers {
   private readonly outgoing = new Map<string, PeerStream>();
   /** The newest stream of each manager. */
-  private readonly incoming = new Map<string, { call: FromPeer; at_ms: number }>();
+  private readonly incoming = new Map<string, IncomingStream>();
   private latest: DrainStateInit | undefined;
+  /** Since when the others are told that this manager is not idle; infinite while it is. */
+  private awake_ms = Number.NEGATIVE_INFINITY;
 
   constructor(private readonly options: ManagerPeersOptions) {}
 
@@ -48,22 +60,42 @@ export class ManagerPeers {
     }
   }
 
-  /** Must be called at every change of progress, and often enough in between that silence means a failure. */
-  broadcast({ revision, tasksWithConnections: busy }: DrainProgress): void {
+  /** Whether this manager's last report said that it is idle. */
+  get isIdle(): boolean {
+    return this.awake_ms === Number.POSITIVE_INFINITY;
+  }
+
+  /** Whether the last reports of all managers said so, this one's too. */
+  get areAllIdle(): boolean {
+    for (const nodeID of this.outgoing.keys()) if (!this.incoming.get(nodeID)?.isIdle) return false;
+    return this.isIdle;
+  }
+
+  /** Must be called at every change of progress or `isIdle` and, unless `areAllIdle`, often enough in between that silence means a failure. */
+  broadcast({ revision, tasksWithConnections: busy }: DrainProgress, isIdle = false): void {
     const { clock, leads } = this.options;
-    this.latest = { Revision: revision, ConnectedTaskIDs: [...busy], Time: leads() ? timestamp(clock) : '' };
+    if (isIdle !== this.isIdle) this.awake_ms = isIdle ? Number.POSITIVE_INFINITY : clock.monotonic();
+    const Time = leads() ? timestamp(clock) : '';
+    this.latest = { Revision: revision, ConnectedTaskIDs: [...busy], Time, Idle: isIdle };
     for (const peer of this.outgoing.values()) peer.send(this.latest);
+  }
+
+  /** The manager's node has missed its heartbeats. So its silence counts although it was idle, unless it reports before the next `expire`. */
+  suspect(nodeID: string): void {
+    const stream = this.incoming.get(nodeID);
+    if (stream !== undefined) stream.isIdle = false;
   }
 
   /** Disconnects managers without a message for `lost_ms`. If the path was cut, TCP might not try this manager's own stream again for minutes. */
   expire(lost_ms: number): void {
     const before = this.options.clock.monotonic() - lost_ms;
-    for (const [nodeID, { call, at_ms }] of this.incoming) {
-      if (at_ms > before) continue;
+    for (const [nodeID, { call, at_ms, isIdle }] of this.incoming) {
+      const silentSince_ms = isIdle ? Math.max(at_ms, this.awake_ms) : at_ms;
+      if (silentSince_ms > before) continue;
       this.incoming.delete(nodeID);
       call.end();
       this.outgoing.get(nodeID)?.reopen();
-      this.options.onLost(nodeID, at_ms);
+      this.options.onLost(nodeID, silentSince_ms);
     }
   }
 
@@ -82,12 +114,13 @@ export class ManagerPeers {
     const { clock, identityOf, onProgress, onTime, onLost } = this.options;
     const { nodeID } = identityOf(call);
     this.incoming.get(nodeID)?.call.end();
-    const mine = { call, at_ms: clock.monotonic() };
+    const mine = { call, at_ms: clock.monotonic(), isIdle: false };
     this.incoming.set(nodeID, mine);
     call.sendMetadata(new grpc.Metadata()); // tells the other manager that it is connected
-    call.on('data', ({ Revision, ConnectedTaskIDs, Time }: DrainState) => {
+    call.on('data', ({ Revision, ConnectedTaskIDs, Time, Idle }: DrainState) => {
       if (this.incoming.get(nodeID) !== mine) return;
       mine.at_ms = clock.monotonic();
+      mine.isIdle = Idle;
       const time_ms = Date.parse(Time);
       if (!Number.isNaN(time_ms)) onTime(time_ms);
       onProgress(nodeID, { revision: Revision, tasksWithConnections: new Set(ConnectedTaskIDs) });
