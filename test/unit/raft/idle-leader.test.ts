@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import type { Message } from '../../../src/raft/core/types.js';
 import { RaftCoreGroup } from '../../helpers/raft/core-harness.js';
 
 describe('an idle leader', () => {
@@ -14,5 +15,60 @@ describe('an idle leader', () => {
       }
       assert.deepEqual(group.leaders, [1]);
     }
+  });
+
+  /** Its next tick but four is the one that checks the quorum. `exchanged`: the messages from and to member 2. */
+  function idleGroup() {
+    const group = new RaftCoreGroup([1, 2, 3], { heartbeatTicks: 2, idleHeartbeatTicks: 5 }).elect(1).tick(55);
+    const exchanged: string[] = [];
+    const network = { isLost: (_message: Message) => false };
+    group.passes = (message) => {
+      if (message.from === 2 || message.to === 2) exchanged.push(message.type);
+      return !network.isLost(message);
+    };
+    return { group, exchanged, network };
+  }
+
+  it('asks for one answer in an election timeout, and keeps its followers from elections without one in between', () => {
+    const { group, exchanged } = idleGroup();
+    const { term } = group.at(1).core;
+    group.tick(10);
+    assert.deepEqual(exchanged, ['heartbeat', 'heartbeat-response', 'commit']);
+    group.tick(200);
+    assert.deepEqual([group.leaders, group.at(1).core.term, exchanged.length], [[1], term, 63]);
+  });
+
+  it('asks again before it checks the quorum if the answers were lost', () => {
+    const { group, exchanged, network } = idleGroup();
+    network.isLost = ({ type }) => type === 'heartbeat-response';
+    group.tick(5);
+    network.isLost = () => false;
+    group.tick(5);
+    assert.deepEqual(exchanged, ['heartbeat', 'heartbeat-response', 'heartbeat', 'heartbeat-response']);
+    assert.deepEqual(group.tick(20).leaders, [1]);
+  });
+
+  it('asks a member that lacks entries with every heartbeat', () => {
+    const { group, exchanged, network } = idleGroup();
+    network.isLost = ({ type, to }) => type === 'append' && to === 2;
+    group.at(1).propose('missed');
+    group.tick(50);
+    exchanged.length = 0;
+    group.tick(10);
+    assert.equal(exchanged.filter((type) => type === 'heartbeat').length, 2);
+  });
+
+  it('has a read confirmed by members that have answered already', () => {
+    const { group } = idleGroup();
+    const { core } = group.tick(5).at(1);
+    core.read(7);
+    group.settle();
+    assert.deepEqual(core.takeReadStates(), [{ request: 7, index: core.committed }]);
+  });
+
+  it('steps down within two election timeouts without a majority', () => {
+    const { group } = idleGroup();
+    group.tick(5).isolate(1);
+    assert.deepEqual(group.tick(20, [1]).leaders, []);
   });
 });

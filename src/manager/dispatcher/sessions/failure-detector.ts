@@ -30,6 +30,8 @@ export interface FailureDetectorOptions {
 }
 
 const missedHeartbeats_max = 3;
+/** An idle follower answers its leader once a second, however short the heartbeat period of sessions is. */
+const managerSilence_ms_min = 2_000;
 
 /** Ends sessions without heartbeats, and finds nodes that have to be marked down. */
 export class FailureDetector {
@@ -106,7 +108,7 @@ export class FailureDetector {
     options.onSweep(this.lost_ms);
     if (!hasLeader) return;
     const members = new Set(managers.map((one) => one.nodeID));
-    const isManagerSilent = (id: string) => (silence_ms.get(id) ?? 0) >= this.lost_ms;
+    const isManagerSilent = (id: string) => (silence_ms.get(id) ?? 0) >= Math.max(this.lost_ms, managerSilence_ms_min);
     const lost = this.sessionExpiry.sweep(options.store, {
       now_ms,
       lost_ms: this.lost_ms,

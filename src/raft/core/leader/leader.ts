@@ -65,7 +65,7 @@ export class LeaderState {
     if (this.reads.startRound()) this.heartbeatDue = true;
     if (this.heartbeatDue) {
       this.heartbeatDue = false;
-      this.replication.sendHeartbeats(this.reads.lastSequence);
+      this.replication.sendHeartbeats(this.reads.lastSequence, this.isIdle);
     }
     this.replication.sendAppends();
   }
@@ -90,10 +90,14 @@ export class LeaderState {
     return false;
   }
 
+  private get isIdle(): boolean {
+    return this.quietTicks >= timeoutsUntilIdle * this.context.options.electionTicks;
+  }
+
   /** In ticks. */
   private get heartbeatInterval(): number {
-    const { electionTicks, heartbeatTicks, idleHeartbeatTicks } = this.context.options;
-    return this.quietTicks < timeoutsUntilIdle * electionTicks ? heartbeatTicks : idleHeartbeatTicks;
+    const { heartbeatTicks, idleHeartbeatTicks } = this.context.options;
+    return this.isIdle ? idleHeartbeatTicks : heartbeatTicks;
   }
 
   /** See RaftCore. */

@@ -108,13 +108,23 @@ export class Replication {
     this.snapshotRequests.push(id);
   }
 
-  sendHeartbeats(readSequence: number): void {
+  /** `isIdle`: a member whose answer would say nothing new gets a `commit`, which keeps it from an election as well and is not answered. */
+  sendHeartbeats(readSequence: number, isIdle: boolean): void {
     const { committed } = this.context.log;
     this.tracker.forEach((progress, id) => {
-      if (id === this.context.id) progress.readSequence = readSequence;
       // Beyond its match the member's log may differ from ours, so it must not commit there.
-      else this.context.send({ type: 'heartbeat', to: id, commit: Math.min(progress.match, committed), readSequence });
+      const commit = Math.min(progress.match, committed);
+      if (id === this.context.id) progress.readSequence = readSequence;
+      else if (isIdle && this.hasAnswered(progress, readSequence))
+        this.context.send({ type: 'commit', to: id, commit });
+      else this.context.send({ type: 'heartbeat', to: id, commit, readSequence });
     });
+  }
+
+  /** Whether the member counts for the next check of the quorum already, and has confirmed all entries and reads. */
+  private hasAnswered(progress: Progress, readSequence: number): boolean {
+    const hasAllEntries = progress.state === 'replicate' && progress.match === this.context.log.lastIndex;
+    return progress.recentlyActive && hasAllEntries && progress.readSequence >= readSequence;
   }
 
   appendResponse(message: MessageOf<'append-response'>): void {

@@ -502,6 +502,16 @@ describe('sessions of nodes with managers', () => {
     assert.equal(nodeStatus(moved)?.State, 'ready');
   });
 
+  it('of an idle manager are not taken for lost between its answers to the leader, however short the heartbeat period is', async () => {
+    const Dispatcher = { HeartbeatPeriod: 300e6 };
+    await cluster.commit([{ Action: 'update', Cluster: { ID: 'cluster', Spec: { Name: 'default', Dispatcher } } }]);
+    const node = await cluster.connected(two);
+    const proposals = one.member.proposals;
+    one.silence_ms.set(two.nodeID, 1_000);
+    await cluster.pass(3_000);
+    assert.deepEqual([nodeStatus(node)?.State, one.member.proposals], ['ready', proposals]);
+  });
+
   it('survive stalls of either process', async () => {
     const node = await cluster.connected(one);
     await cluster.pass(1_000);
