@@ -17,6 +17,8 @@ export interface EngineMonitorOptions extends Runtime {
   engine: Engine;
   /** Only containers with these labels are monitored. */
   labels: Readonly<Record<string, string>>;
+  /** Another monitor pings this engine. When that finds it hanging, it resets the engine, which ends this one's stream too. */
+  isPingedElsewhere?: boolean;
   onInfo(info: EngineInfo): void;
   onEvent(event: ContainerEvent): void;
   /** All containers, after each (re)connect and periodically. */
@@ -104,15 +106,16 @@ export class EngineMonitor {
         endStreamWait = resolve;
         work.then(resolve, reject);
       });
+    const { isPingedElsewhere = false } = this.options;
     let failures = 0;
     let listed_ms = this.options.clock.monotonic();
     while (reason === undefined) {
-      await orStreamEnd(this.pause(pingInterval_ms));
+      await orStreamEnd(this.pause(isPingedElsewhere ? listInterval_ms : pingInterval_ms));
       if (reason !== undefined || this.stopped) break;
       try {
         await orStreamEnd(this.options.engine.ping());
         failures = 0;
-        if (this.options.clock.monotonic() - listed_ms < listInterval_ms) continue;
+        if (!isPingedElsewhere && this.options.clock.monotonic() - listed_ms < listInterval_ms) continue;
         const containers = await this.options.engine.list(this.options.labels);
         listed_ms = this.options.clock.monotonic();
         if (reason === undefined && !this.stopped) this.options.onContainers(containers);

@@ -128,6 +128,7 @@ export class AttachedContainers {
     this.monitor = new EngineMonitor({
       engine,
       labels: {},
+      isPingedElsewhere: true, // by the Agent
       clock,
       random,
       log,

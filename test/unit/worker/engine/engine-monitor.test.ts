@@ -39,6 +39,35 @@ describe('the engine monitor', () => {
     await watch.stop();
   });
 
+  it('leaves the pings to another one, and learns from it that the engine hangs', async () => {
+    const clock = new ManualClock();
+    const engine = new SimulatedEngine(clock);
+    const nothing = () => {};
+    let lists = 0;
+    const options = {
+      engine,
+      labels: {},
+      clock,
+      random: seededRandom(1),
+      log: { info: nothing, warn: nothing } as unknown as winston.Logger,
+      onInfo: nothing,
+      onEvent: nothing,
+      onContainers: nothing,
+      onDown: nothing,
+      onError: nothing,
+    };
+    const second = new EngineMonitor({ ...options, isPingedElsewhere: true, onContainers: () => lists++ });
+    await clock.advance(61_000);
+    assert.deepEqual([engine.counts.get('ping'), lists], [3, 3], 'at the start, and with each list');
+
+    const first = new EngineMonitor(options);
+    await first.firstAttempt;
+    engine.ping = () => Promise.reject(new Error('no answer'));
+    await clock.advance(6_000);
+    assert.deepEqual([first.error, second.error], ['no answer', 'no answer']);
+    await Promise.all([first.stop(), second.stop()]);
+  });
+
   it('does not accumulate handlers with each ping while the event stream lasts', async () => {
     const clock = new ManualClock();
     const engine = new SimulatedEngine(clock);
