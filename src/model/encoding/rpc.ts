@@ -136,6 +136,7 @@ export function serviceClient<N extends ServiceName>(
   return new Constructor(address, credentials, {
     ...noProxy,
     ...limits,
+    'grpc.enable_channelz': 0, // statistics of every message, which nothing reads
     ...options,
   }) as unknown as RPCServices[N]['client'];
 }

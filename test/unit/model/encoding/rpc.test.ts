@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
-import { encodeOnce, serviceDefinition } from '../../../../src/model/encoding/rpc.js';
+import * as grpc from '@grpc/grpc-js';
+import { encodeOnce, serviceClient, serviceDefinition } from '../../../../src/model/encoding/rpc.js';
 import type { ToNode } from '../../../../src/model/types.js';
 
 describe('a message of an RPC service', () => {
@@ -19,5 +20,17 @@ describe('a message of an RPC service', () => {
     const before = serialize(message);
     message.Routes.Revision = 8;
     assert.notDeepEqual(serialize(message), before);
+  });
+});
+
+describe('a client of a service', () => {
+  it('keeps no statistics of its messages', async () => {
+    const client = serviceClient('Dispatcher', '127.0.0.1:1', grpc.credentials.createInsecure()); // connects only with a call
+    const request = { channel_id: String(client.getChannel().getChannelzRef().id) };
+    const code = await new Promise((resolve) => {
+      grpc.getChannelzHandlers().GetChannel({ request } as never, (error) => resolve(error?.code));
+    });
+    client.close();
+    assert.equal(code, grpc.status.NOT_FOUND);
   });
 });
