@@ -1,4 +1,5 @@
 import { readdirSync, readFileSync } from 'node:fs';
+import { loadavg } from 'node:os';
 import { parseArgs } from 'node:util';
 import type { Host } from '../src/lab/hosts/host.js';
 import { Lab } from '../src/lab/lab.js';
@@ -57,14 +58,17 @@ export async function run(args: string[]): Promise<void> {
     const processes = (await Promise.all(sides.map(findProcesses))).flat();
     await pause(Number(values.settle));
     const rounds: ProcessLoad[][] = [];
+    const loads: string[] = [];
     for (let round = 0; round < Number(values.rounds); round++) {
       rounds.push(await measure(processes, Number(values.seconds)));
+      loads.push(loadavg()[0]!.toFixed(1));
     }
     const rows = processes.map(({ name }, at) => {
       const of = (field: keyof ProcessLoad) => median(rounds.map((round) => round[at]![field]));
       return [name, `${of('percent').toFixed(2)} %`, of('wakeUps').toFixed(1), `${of('megabytes').toFixed(0)} MB`];
     });
     printTable(['', 'of a core', 'wake-ups a second', 'memory'], rows);
+    console.log(`load of the machine after each round: ${loads.join(', ')}`);
   } finally {
     for (const { lab } of sides) await lab.down();
   }
