@@ -144,7 +144,7 @@ function checkMember(host: string, { Swarm = {} }: Info, mustManage: boolean): v
 function explainError(host: string, thrown: unknown): unknown {
   if (thrown instanceof DaemonError) {
     const hint = /does not have a leader/.test(thrown.message)
-      ? '\nWithout most of its managers nothing can be read. Start them, or run on this one: docker swarm init --force-new-cluster'
+      ? '\nWithout most of its managers nothing can be read. Start them, and unlock them if they use autolock. Only if they are lost, run on this one: docker swarm init --force-new-cluster'
       : '';
     return new CliError(
       `the Docker Engine at ${host} answered: ${thrown.message.replace(/^Error response from daemon: /, '')}${hint}`,

@@ -1,7 +1,7 @@
 import type { Node, Service, Task } from '../../base/client/api-types.js';
 import type { Client } from '../../base/client/client.js';
 import type { CommandContext } from '../../base/context.js';
-import { CliError } from '../../base/errors.js';
+import { CliError, DaemonError } from '../../base/errors.js';
 import { loadHelperImage } from '../import/helper-image.js';
 import { addRegistryAuth } from '../import/import.js';
 import { type DockerSwarm, readSwarm, refreshSwarm } from '../import/read-swarm.js';
@@ -13,6 +13,13 @@ const timeout_ms = 60_000;
 /** This cluster and the Docker Swarm, through their APIs. */
 export function accessClusters(context: CommandContext, engine: Client, sendsRegistryAuth: boolean): ClusterAccess {
   const { client } = context;
+  // Shoal words its errors as Docker does, so the operator could repair the wrong cluster.
+  const list = <T>(path: string) =>
+    client.get<T[]>(path, { timeout_ms }).catch((thrown) => {
+      if (!(thrown instanceof DaemonError)) throw thrown;
+      const message = thrown.message.replace(/^Error response from daemon: /, '');
+      throw new DaemonError(thrown.status, message, `Shoal at ${client.host} answered: ${message}`);
+    });
   let known: DockerSwarm | undefined;
   return {
     async read() {
@@ -20,13 +27,13 @@ export function accessClusters(context: CommandContext, engine: Client, sendsReg
       known = undefined; // after a failure, only a whole reading tells that the engine is locked or no manager any more
       const docker = await (last === undefined ? readSwarm(engine) : refreshSwarm(engine, last));
       known = docker;
-      const nodes = await client.get<Node[]>('/nodes', { timeout_ms });
+      const nodes = await list<Node>('/nodes');
       if (nodes.some(({ ID }) => ID === docker.nodeID))
         throw new CliError(
           `${client.host} is the Docker Swarm itself: unset DOCKER_HOST, or name a manager of Shoal with -H`,
         );
-      const services = await client.get<Service[]>('/services', { timeout_ms });
-      const tasks = await client.get<Task[]>('/tasks', { timeout_ms });
+      const services = await list<Service>('/services');
+      const tasks = await list<Task>('/tasks');
       return { docker, shoal: { nodes, services, tasks }, now: context.clock.now() };
     },
 

@@ -37,9 +37,16 @@ describe('shoal swarm takeover', () => {
     ['a locked Swarm', /is locked; unlock it first/, [], { 'GET /info': { Swarm: { LocalNodeState: 'locked' } } }],
     [
       'a Swarm without quorum',
-      /--force-new-cluster/,
+      /unlock them .* Only if they are lost, .*--force-new-cluster/,
       [],
       { 'GET /services': new ErrorResponse(503, 'The swarm does not have a leader.') },
+    ],
+    [
+      'a cluster of Shoal without quorum, and says which of the two it is',
+      /^Shoal at \S+ answered: The swarm does not have a leader/,
+      [],
+      {},
+      { 'GET /nodes': new ErrorResponse(503, 'The swarm does not have a leader.') },
     ],
     [
       'a secret that differs here',
