@@ -5,12 +5,13 @@ import {
   groupServices,
   hasBegun,
   hasMoved,
+  isExclusive,
   type MoveGroup,
   namesDataBySlot,
   type ServicePair,
 } from './groups.js';
 import { planImportOf } from './plan.js';
-import { takeoverRecordOf } from './record.js';
+import { sideNames, takeoverRecordOf } from './record.js';
 import { expectedTasks } from './service-move.js';
 
 // What must be put right before a command changes anything: a sentence for each problem, with what to do.
@@ -66,6 +67,22 @@ function nodeProblems({ docker, shoal }: Clusters, pairs: MoveGroup): string[] {
     return [];
   });
   return [...new Set(problems)];
+}
+
+/** Nodes that are down and have data of these services. A takeover begins without them, but cannot end. */
+export function awaitedNodes(clusters: Clusters, pairs: MoveGroup): string[] {
+  return pairs
+    .filter((pair) => isExclusive(pair) && !hasMoved(pair))
+    .flatMap(({ name, docker }) => {
+      const active = docker.activeTasks(clusters.now).map((task) => docker.hostOf(task));
+      return [...new Set([...(docker.record?.layout ?? []), ...active])].flatMap((host) => {
+        const side = (['docker', 'shoal'] as const).find((one) => {
+          const node = nodeOfHost(clusters[one], host);
+          return node !== undefined && !isNodeReady(node);
+        });
+        return side === undefined ? [] : `node ${host}: it is down in ${sideNames[side]} and has the data of ${name}`;
+      });
+    });
 }
 
 /** The label with which imported services are started by hand would start the jobs too. */

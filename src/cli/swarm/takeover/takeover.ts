@@ -15,7 +15,7 @@ import {
   sourceFlags,
 } from '../import/import.js';
 import { readSwarm } from '../import/read-swarm.js';
-import { confirmationProblems, rollbackProblems, takeoverProblems } from './checks.js';
+import { awaitedNodes, confirmationProblems, rollbackProblems, takeoverProblems } from './checks.js';
 import { accessClusters } from './cluster-access.js';
 import { type Clusters, groupServices, hasBegun, hasMoved } from './groups.js';
 import { startPlaceholders } from './placeholders.js';
@@ -150,7 +150,10 @@ async function takeOver({ context, values, options, source, signal, clusters, fo
       `${Kind} ${Name}: ${Reason}${Kind === 'service' ? '' : ' (see --overwrite and --skip-existing)'}`,
   );
   refuseFor([...takeoverProblems(clusters, pairs), ...refusals]);
-  if (values.get(dryRunFlag)) return void out.write('Nothing stands in the way.\n');
+  const awaited = awaitedNodes(clusters, pairs);
+  if (awaited.length > 0) out.write(`The takeover cannot end without\n  ${awaited.join('\n  ')}\n`);
+  else if (values.get(dryRunFlag)) out.write('Nothing stands in the way.\n');
+  if (values.get(dryRunFlag)) return;
 
   out.write('Importing networks, secrets, configs and node labels\n');
   if (request.Existing === 'skip') {

@@ -1,6 +1,11 @@
 import assert from 'node:assert/strict';
 import type { ServiceSpec } from '../../../../src/cli/base/client/api-types.js';
-import { confirmationProblems, rollbackProblems, takeoverProblems } from '../../../../src/cli/swarm/takeover/checks.js';
+import {
+  awaitedNodes,
+  confirmationProblems,
+  rollbackProblems,
+  takeoverProblems,
+} from '../../../../src/cli/swarm/takeover/checks.js';
 import { type Clusters, groupServices } from '../../../../src/cli/swarm/takeover/groups.js';
 import { startPlaceholders } from '../../../../src/cli/swarm/takeover/placeholders.js';
 import {
@@ -166,6 +171,20 @@ describe('the plan of a takeover', function () {
     world.setState('a', 'ready');
     finish(world, forward);
     assert.equal(world.shoal.serving('db')[0]?.NodeID, 'a');
+  });
+
+  it('names a dead node with data beforehand, until the service has moved', () => {
+    const world = new SimulatedTakeover([api, db]);
+    const awaited = () => awaitedNodes(world.read(), groupServices(world.read()).flat());
+    const host = world.docker.serving('db')[0]!.NodeID!;
+    assert.deepEqual(awaited(), []);
+    while (world.docker.serving('db').length > 0) world.run(forward, 1);
+    world.setState(host, 'down');
+    assert.deepEqual(awaited(), [`node ${host}: it is down in Docker Swarm and has the data of db`]);
+    world.setState(host, 'ready');
+    finish(world, forward);
+    world.setState(host, 'down');
+    assert.deepEqual(awaited(), []);
   });
 
   it('makes the late request of a killed command fail once it has turned back', () => {
