@@ -113,6 +113,16 @@ export const swarmImport: CommandSpec = {
 export const compareImport = ({ client }: CommandContext, { request }: ImportPlan): Promise<ImportResult> =>
   client.post<ImportResult>('/shoal/import', { query: { dryRun: true }, body: request });
 
+const differenceAdvice =
+  'Objects that differ here can be changed with --overwrite, or left alone with --skip-existing.';
+
+/** Throws `CliError` for what a comparison cannot find: it goes without the values of secrets. */
+export const applyImport = ({ client }: CommandContext, body: Partial<ImportRequest>): Promise<ImportResult> =>
+  client.post<ImportResult>('/shoal/import', { body }).catch((cause) => {
+    if (!(cause instanceof DaemonError && cause.message.includes('its content differs'))) throw cause;
+    throw new CliError(`${cause.message}\n${differenceAdvice}`, { cause });
+  });
+
 /** Undefined where there is no cluster yet: whoever only considers a move has none. */
 async function compareIfPossible(context: CommandContext, plan: ImportPlan): Promise<ImportResult | undefined> {
   try {
@@ -144,10 +154,7 @@ async function importPlan(
   const refused = Objects.filter(({ Action }) => Action === 'refuse');
   if (refused.length > 0) {
     const lines = refused.map(({ Kind, Name, Reason }) => `  ${Kind} ${Name}: ${Reason}`);
-    throw new CliError(
-      `nothing was imported, because of\n${lines.join('\n')}\n` +
-        'Objects that differ here can be changed with --overwrite, or left alone with --skip-existing.',
-    );
+    throw new CliError(`nothing was imported, because of\n${lines.join('\n')}\n${differenceAdvice}`);
   }
   const output = values.get(outputFlag);
   const passphrase = output === undefined ? '' : await readPassphrase(context, values, { isNew: true });
@@ -164,7 +171,7 @@ async function importPlan(
     );
     return;
   }
-  printReport(context, report, await context.client.post<ImportResult>('/shoal/import', { body: request }), {
+  printReport(context, report, await applyImport(context, request), {
     format,
     isDone: true,
   });

@@ -28,10 +28,12 @@ export function printReport(
   const rows = report.map((object): Row => {
     const answer = answers.get(`${object.Kind} ${object.Name}`);
     if (answer === undefined) return object;
+    const isUnread = !isDone && object.Kind === 'secret' && answer.Action === 'keep';
+    const reason = isUnread ? 'its value is not compared in a dry run' : answer.Reason;
     return {
       ...object,
       ...(answer.Action && { Action: answer.Action }),
-      Remarks: [...object.Remarks, ...(answer.Reason ? [answer.Reason] : [])],
+      Remarks: [...object.Remarks, ...(reason ? [reason] : [])],
     };
   });
   if (format === 'json') {

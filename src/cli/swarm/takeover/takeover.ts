@@ -7,6 +7,7 @@ import { parseDuration } from '../../base/output/units.js';
 import type { DockerHost } from '../import/docker-host.js';
 import {
   addSecretValues,
+  applyImport,
   compareImport,
   helperImageFlag,
   onDifferenceOf,
@@ -130,7 +131,7 @@ function refuseFor(problems: readonly string[]): void {
 }
 
 async function takeOver({ context, values, options, source, signal, clusters, follow }: Takeover): Promise<void> {
-  const { out, client } = context;
+  const { out } = context;
   const groups = selectGroups(clusters, options);
   const pairs = groups.flat();
   const all = groupServices(clusters).flat();
@@ -161,9 +162,11 @@ async function takeOver({ context, values, options, source, signal, clusters, fo
     request.Secrets = request.Secrets.filter(({ Name }) => created.some((one) => one.Name === Name));
   }
   await addSecretValues(context, values, { source, swarm: clusters.docker, plan, signal });
+  // A value that differs here shows only now, and must not leave placeholders behind.
+  if (request.Secrets.length > 0) await applyImport(context, { Secrets: request.Secrets, Existing: request.Existing });
   await follow((current) => startPlaceholders(current, selectGroups(current, options), values.get(helperImageFlag)));
   const { Networks } = planImportOf(await readSwarm(source.client), all).request; // with the addresses of the placeholders
-  await client.post('/shoal/import', { body: { ...request, Networks, Services: [], Volumes: [] } });
+  await applyImport(context, { ...request, Networks, Secrets: [], Services: [], Volumes: [] });
   await follow((current) => planTakeover(current, options));
 
   const left = all.filter((pair) => !hasMoved(pair) && !pairs.some(({ name }) => name === pair.name)).length;

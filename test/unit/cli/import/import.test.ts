@@ -1,4 +1,7 @@
 import assert from 'node:assert/strict';
+import { createClient } from '../../../../src/cli/base/client/client.js';
+import type { CommandContext } from '../../../../src/cli/base/context.js';
+import { applyImport } from '../../../../src/cli/swarm/import/import.js';
 import { cli } from '../../../helpers/cli.js';
 import { recordedSwarm } from '../../../helpers/docker-swarm.js';
 import { ErrorResponse, type FakeDaemon, startFakeDaemon } from '../../../helpers/fake-daemon.js';
@@ -85,6 +88,21 @@ describe('shoal swarm import', () => {
     assert.deepEqual(
       daemon.requests.map(({ query }) => query),
       [{ dryRun: '1' }],
+    );
+  });
+
+  it('does not claim that a secret has the same value here', async () => {
+    const { Name } = recordedSwarm()['GET /secrets'][0].Spec;
+    daemon.routes['POST /shoal/import'] = { Objects: [{ Kind: 'secret', Name, Action: 'keep' }] };
+    assert.match((await run('--dry-run')).out, /^secret .* same .*its value is not compared in a dry run$/m);
+  });
+
+  it('says what to do about a secret whose value differs here', async () => {
+    daemon.routes['POST /shoal/import'] = new ErrorResponse(409, 'secret key: its content differs');
+    const client = createClient(daemon.host);
+    await assert.rejects(
+      applyImport({ client } as CommandContext, {}).finally(() => client.close()),
+      /secret key: its content differs\n.*--overwrite/,
     );
   });
 
