@@ -232,9 +232,11 @@ function awaitLostTasks(pair: ServicePair, source: Deployment, now: number): Nex
   return lost !== undefined && isExclusive(pair) ? awaitHost(source, source.hostOf(lost)) : undefined;
 }
 
-function awaitHost({ name, side, clusterName }: Deployment, host: string): TakeoverStep {
+function awaitHost({ name, side, cluster, clusterName }: Deployment, host: string): TakeoverStep {
+  // Neither cluster removes a manager, not even with --force.
+  const demote = nodeOfHost(cluster, host)?.Spec?.Role === 'manager' ? `${side} node demote ${host} && ` : '';
   return waitStep(
     name,
-    `waiting for ${host}, which is down in ${clusterName} and has its data. If the machine is lost: ${side} node rm --force ${host}`,
+    `waiting for ${host}, which is down in ${clusterName} and has its data. If the machine is lost: ${demote}${side} node rm --force ${host}`,
   );
 }

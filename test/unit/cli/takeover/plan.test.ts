@@ -173,6 +173,14 @@ describe('the plan of a takeover', function () {
     assert.equal(world.shoal.serving('db')[0]?.NodeID, 'a');
   });
 
+  it('says that a lost manager must be demoted before it is removed', () => {
+    const world = new SimulatedTakeover([db]);
+    while (world.docker.serving('db').length > 0) world.run(forward, 1);
+    world.setState('a', 'down');
+    world.docker.nodes[0]!.Spec!.Role = 'manager';
+    assert.match(texts(world.run(forward)), /is lost: docker node demote a && docker node rm --force a$/);
+  });
+
   it('names a dead node with data beforehand, until the service has moved', () => {
     const world = new SimulatedTakeover([api, db]);
     const awaited = () => awaitedNodes(world.read(), groupServices(world.read()).flat());
