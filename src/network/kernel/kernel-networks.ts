@@ -85,6 +85,8 @@ export class KernelNetworks {
   private failure = '';
   /** Consecutive ones. */
   private failures = 0;
+  /** Whether the last synchronisation left the rules up to date, or none: then no connection goes to a removed endpoint. */
+  isCurrent = false;
   /** Called after every resync with the networks whose bridges are on this node, which therefore has their gateways' addresses. */
   onLocalNetworks: (networks: readonly Network[]) => Promise<void> = async () => {};
 
@@ -138,11 +140,6 @@ export class KernelNetworks {
     return this.syncLoop.request('changes');
   }
 
-  /** Whether the rules are up to date, or there are none: then no connection goes to a removed endpoint. */
-  get isCurrent(): boolean {
-    return this.firewall.isCurrent;
-  }
-
   /** Another node's address in the tunnel; undefined for an unknown node. */
   tunnelAddressOf(nodeID: string): string | undefined {
     const peer = this.topology?.peers.get(nodeID);
@@ -175,7 +172,7 @@ export class KernelNetworks {
   /** Resolves once the topology is applied, or has failed: then it is tried again, and `error` says why. */
   apply(topology: NetworkTopology): Promise<void> {
     const { topology: before } = this;
-    if (before !== undefined && isSameTopology(before, topology)) return this.syncLoop.whenIdle();
+    if (before !== undefined && isSameTopology(before, topology)) return this.syncLoop.whenDone();
     this.topology = topology;
     // Tasks change often: such changes are applied without reading the whole state of the kernel.
     const isOfTasks = before?.peers === topology.peers && before.networks === topology.networks;
@@ -284,6 +281,7 @@ export class KernelNetworks {
     } catch (error) {
       await this.handleFailure(messageOf(error));
     }
+    this.isCurrent = this.firewall.isCurrent;
   }
 
   private async handleFailure(reason: string): Promise<void> {

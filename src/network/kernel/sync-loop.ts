@@ -21,10 +21,21 @@ const settledInterval_ms = 60_000;
 /** Changes mostly come several at a time. */
 const gather_ms = 1_000;
 
+/** The requests that one synchronisation covers. */
+class Round {
+  scope: SyncScope = 'changes';
+  end = () => {};
+  readonly ended = new Promise<void>((resolve) => {
+    this.end = resolve;
+  });
+}
+
 /** Runs one synchronisation at a time, which covers all requests that came meanwhile, and a full one after changes and periodically. */
 export class SyncLoop {
   private running: Promise<void> | undefined;
-  private pendingScope: SyncScope | undefined;
+  /** The round that has not begun yet. */
+  private pending: Round | undefined;
+  private latest: Round | undefined;
   private readonly queue = new SerialQueue();
   private isClosed = false;
   private cancelResync = () => {};
@@ -37,11 +48,13 @@ export class SyncLoop {
     this.readAt_ms = options.clock.monotonic();
   }
 
-  /** Resolves once all requests are done. */
+  /** Resolves at the end of the first synchronisation that begins after it: later requests may keep the loop busy for long. */
   request(work: SyncScope): Promise<void> {
-    if (this.pendingScope !== 'all') this.pendingScope = work;
+    this.pending ??= new Round();
+    this.latest = this.pending;
+    if (work === 'all') this.pending.scope = work;
     this.running ??= this.runExclusively(() => this.run());
-    return this.running;
+    return this.latest.ended;
   }
 
   /** The kernel's state has changed, possibly by another program: it is read again soon. */
@@ -51,9 +64,9 @@ export class SyncLoop {
     if (this.running === undefined) this.scheduleResync();
   }
 
-  /** Resolves once the running synchronisation, if any, is done. */
-  async whenIdle(): Promise<void> {
-    await this.running;
+  /** Resolves once the requests made so far are done. */
+  async whenDone(): Promise<void> {
+    await this.latest?.ended;
   }
 
   /** One at a time: a half-applied change must not be taken for the kernel's state. */
@@ -69,16 +82,19 @@ export class SyncLoop {
   }
 
   private async run(): Promise<void> {
-    while (this.pendingScope !== undefined && !this.isClosed) {
+    while (this.pending !== undefined && !this.isClosed) {
+      const round = this.pending;
+      this.pending = undefined;
       // Without this, changes that follow each other closely would put off the next full synchronisation for ever.
-      const scope = this.resyncDelay_ms <= 0 ? 'all' : this.pendingScope;
-      this.pendingScope = undefined;
+      const scope = this.resyncDelay_ms <= 0 ? 'all' : round.scope;
       this.cancelResync();
       const now_ms = this.options.clock.monotonic();
       if (scope === 'all') this.readAt_ms = now_ms;
       this.changedAt_ms = scope === 'all' ? undefined : (this.changedAt_ms ?? now_ms);
       await this.options.sync(scope);
+      round.end();
     }
+    this.pending?.end(); // closed
     // At once: a request from now on needs another run.
     this.running = undefined;
     this.scheduleResync();

@@ -26,6 +26,19 @@ describe('synchronisation of the kernel', () => {
     assert.deepEqual(done, ['changes', 'all']);
   });
 
+  it('answers a request after its own synchronisation, however many follow', async () => {
+    const { clock, passes } = world(() => new Promise((resolve) => clock.after(300, resolve)));
+    const waits_ms: number[] = [];
+    for (let count = 0; count < 20; count++) {
+      const began_ms = clock.monotonic();
+      void passes.request('changes').then(() => waits_ms.push(clock.monotonic() - began_ms));
+      await clock.advance(250);
+    }
+    await clock.advance(600);
+    assert.equal(waits_ms.length, 20);
+    assert.ok(Math.min(...waits_ms) >= 300 && Math.max(...waits_ms) <= 600, String(waits_ms));
+  });
+
   it('misses no request that comes as a run ends', async () => {
     for (let turns = 0; turns < 12; turns++) {
       const { done, passes } = world(async () => {
