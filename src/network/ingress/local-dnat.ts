@@ -13,6 +13,8 @@ interface Entry {
   isLocalOnly: boolean;
   /** Infinity while the task is in rotation. */
   until_ms: number;
+  /** The worker has told of the task, and no route has yet: routes may still have a dead task at its port. */
+  isAheadOfRoutes: boolean;
 }
 
 /** The ports at which other nodes reach this node's tasks, with the container that each leads to. */
@@ -41,7 +43,12 @@ export class LocalDnat {
   /** Adds the ports of a task that is about to come into rotation. Returns whether that changes the maps. */
   add(addresses: readonly TaskAddress[]): boolean {
     const until_ms = this.clock.monotonic() + linger_ms;
-    return addresses.map((address) => this.set(address, until_ms)).includes(true);
+    let isChanged = false;
+    for (const address of addresses.filter(canForwardTo)) {
+      isChanged ||= !this.has(address);
+      this.set(address, { until_ms, isAheadOfRoutes: true });
+    }
+    return isChanged;
   }
 
   /** Takes the entries for these routes, and keeps those of other tasks until they expire. */
@@ -53,17 +60,24 @@ export class LocalDnat {
     }
     for (const { Protocol, TargetPort, Endpoints } of routes) {
       for (const endpoint of Endpoints) {
-        if (endpoint.NodeID === this.nodeID) this.set({ ...endpoint, Protocol, TargetPort }, Number.POSITIVE_INFINITY);
+        if (endpoint.NodeID !== this.nodeID) continue;
+        const address = { ...endpoint, Protocol, TargetPort };
+        const isOutdated = this.entries.get(portOf(address))?.isAheadOfRoutes === true && !this.has(address);
+        if (canForwardTo(address) && !isOutdated)
+          this.set(address, { until_ms: Number.POSITIVE_INFINITY, isAheadOfRoutes: false });
       }
     }
   }
 
-  private set(address: TaskAddress, until_ms: number): boolean {
-    if (!canForwardTo(address)) return false;
-    const port = `${address.Protocol} . ${address.Port}`;
-    const target = `${address.ContainerAddress} . ${address.TargetPort}`;
-    const isChanged = this.entries.get(port)?.target !== target;
-    this.entries.set(port, { target, isLocalOnly: address.LocalOnly, until_ms });
-    return isChanged;
+  private has(address: TaskAddress): boolean {
+    const entry = this.entries.get(portOf(address));
+    return entry?.target === targetOf(address) && entry.isLocalOnly === address.LocalOnly;
+  }
+
+  private set(address: TaskAddress, state: Pick<Entry, 'until_ms' | 'isAheadOfRoutes'>): void {
+    this.entries.set(portOf(address), { target: targetOf(address), isLocalOnly: address.LocalOnly, ...state });
   }
 }
+
+const portOf = ({ Protocol, Port }: TaskAddress) => `${Protocol} . ${Port}`;
+const targetOf = ({ ContainerAddress, TargetPort }: TaskAddress) => `${ContainerAddress} . ${TargetPort}`;

@@ -204,7 +204,9 @@ describe('published ports in the kernel', () => {
     entries(route([]));
     const started = { ...endpoint(1, 32_768, '172.17.0.9'), Protocol: 'tcp', TargetPort: 80 };
     assert.deepEqual([dnat.add([started]), dnat.add([started])], [true, false]);
+    assert.deepEqual(entries(web), [['tcp . 32768', '172.17.0.9 . 80']], 'the route is outdated');
     assert.deepEqual(entries(route([])), [['tcp . 32768', '172.17.0.9 . 80']]);
+    assert.deepEqual([dnat.add([{ ...started, LocalOnly: true }]), dnat.add([started])], [true, true]);
     await clock.advance(61_000);
     assert.deepEqual(entries(route([])), [], 'it never came into rotation');
     assert.equal(
