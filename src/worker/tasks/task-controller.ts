@@ -37,7 +37,7 @@ export class TaskController {
   private hasRunHooks = false;
   private isLooping = false;
   private loop: Promise<void> = Promise.resolve();
-  /** Checks for events that arrived since the last inspect began. If one fails, the inspected state is older than the event. */
+  /** Checks for events that arrived since the last inspect, or the wait before `running`, began. If one fails, the inspected state is older than the event. */
   private eventsDuringInspect: ((found: Container | undefined) => boolean)[] = [];
   private cancelRetry: (() => void) | undefined;
   private readonly startAborted = new AbortController();
@@ -278,8 +278,12 @@ export class TaskController {
 
   /** From this report on, other nodes send clients to the task. */
   private async reportRunning(): Promise<void> {
+    this.eventsDuringInspect = [];
     await this.context.networks.forwardTo(this.statusAt('running', '').Addresses);
-    if (!this.ended && this.chooseStep() === 'report-running') this.reportState('running');
+    const { known } = this;
+    // The engine may have restarted meanwhile, and lost the container without an event.
+    if (known !== 'unknown' && !this.eventsDuringInspect.every((agree) => agree(known))) this.known = 'unknown';
+    if (!this.ended && !this.paused && this.chooseStep() === 'report-running') this.reportState('running');
   }
 
   private reportState(state: string, error = ''): void {

@@ -135,26 +135,46 @@ describe('agent', () => {
       assert.deepEqual([node.status(id).Addresses, node.status(id).PortStatus], [[], null]);
     });
 
-    for (const [what, isStopped, reports] of [
-      ['is reported as running only when its node forwards its ports', false, ['running']],
-      ['is never reported as running if it is stopped before its node forwards its ports', true, ['shutdown']],
-    ] as const) {
-      it(what, async () => {
+    describe('whose ports its node is slow to forward', () => {
+      let id: string;
+      beforeEach(async () => {
         const forwarded: number[] = [];
         node.networks!.forwardTo = (addresses) => {
           forwarded.push(...addresses.map(({ TargetPort }) => TargetPort));
-          return new Promise((resolve) => clock.after(5_000, resolve));
+          return new Promise((resolve) => clock.after(10_000, resolve));
         };
         const EndpointPorts = [{ Protocol: 'tcp', TargetPort: 80, PublishedPort: 8080, PublishMode: 'ingress' }];
-        const id = assign(1, {}, { Spec: { EndpointPorts } });
-        await clock.advance(4_000);
+        id = assign(1, {}, { Spec: { EndpointPorts } });
+        await clock.advance(1_000);
         assert.deepEqual([forwarded, node.state(id)], [[80], 'starting']);
         node.history.clear();
-        if (isStopped) node.setDesiredState(id, 'shutdown');
-        await clock.advance(20_000);
-        assert.deepEqual(node.history.get(id), reports);
       });
-    }
+      const laterReports = async () => {
+        await clock.advance(20_000);
+        return node.history.get(id);
+      };
+
+      it('is reported as running once they are forwarded', async () => {
+        assert.deepEqual(await laterReports(), ['running']);
+      });
+
+      it('is never reported as running if it is stopped meanwhile', async () => {
+        node.setDesiredState(id, 'shutdown');
+        assert.deepEqual(await laterReports(), ['shutdown']);
+      });
+
+      for (const [when, away_ms] of [
+        ['before', 100],
+        ['after', 10_000],
+      ] as const) {
+        it(`is never reported as running if it dies with an engine that is back ${when} they are forwarded`, async () => {
+          engine.crash('killed');
+          await clock.advance(away_ms);
+          engine.restart();
+          assert.deepEqual(await laterReports(), ['failed']);
+        });
+      }
+    });
 
     it('reports which ports only its own node can reach, and the addresses of host-mode ports', async () => {
       const local = { Protocol: 'tcp', HostIPs: ['127.0.0.1'] };
