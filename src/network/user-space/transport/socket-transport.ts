@@ -95,7 +95,8 @@ class SocketStream implements TcpStream {
   reset(): void {
     if (!this.release()) return;
     // See LibuvStream.reset. A socket that is connecting would be reset only once it has connected.
-    if (this.socket.connecting || (this.ending && !this.socket.writableFinished)) this.socket.destroy();
+    const isFinPending = this.ending && this.socket.writableLength === 0 && !this.socket.writableFinished;
+    if (this.socket.connecting || isFinPending) this.socket.destroy();
     else this.socket.resetAndDestroy();
   }
 
