@@ -78,10 +78,10 @@ export class ConnectionDraining {
   }
 
   /**
-   * Call instead of the first `destinationsChanged`. The rules of a former daemon may have sent clients to tasks that are gone by now, and the kernel
-   * keeps a client's destination for as long as it goes on sending.
+   * Call when the first rules are applied. The rules of a former daemon may have sent clients to tasks that are gone by now, and the kernel
+   * keeps a client's destination for as long as it goes on sending. Resolves with false if the connections could not be listed.
    */
-  async adoptConnections(current: Destinations): Promise<void> {
+  async adoptConnections(current: Destinations): Promise<boolean> {
     const { tools, log } = this.options;
     const former = new Map<string, Destination>();
     try {
@@ -89,13 +89,18 @@ export class ConnectionDraining {
         tools,
         [...current.keys()].some(looksLikeIPv6),
       )) {
-        if (!current.has(address))
-          former.set(`${protocol} ${address} ${port}`, { taskID: unknownTask, keepsHttpUntouched: true });
+        const destination = `${protocol} ${address} ${port}`;
+        const isKnown = [destination, address].some((one) => current.has(one) || this.destinations.has(one));
+        if (!isKnown) former.set(destination, { taskID: unknownTask, keepsHttpUntouched: true });
       }
     } catch (error) {
-      log.warn('could not list the connections that the former daemon has left', { reason: messageOf(error) });
+      const reason = messageOf(error);
+      if (!this.isFailing) log.warn('could not list the connections that the former daemon has left', { reason });
+      this.isFailing = true;
+      return false;
     }
     await this.destinationsChanged(former, current);
+    return true;
   }
 
   drainingTasks(): readonly string[] {

@@ -21,7 +21,7 @@ export interface EndpointTransitionsOptions {
  */
 export class EndpointTransitions {
   private destinations: Destinations = new Map();
-  private hasApplied = false;
+  private hasAdopted = false;
   private readonly draining: ConnectionDraining;
   private readonly lately: { came: StartupGrace; left: KeepAliveClose };
   /** The result of the last `plan`. */
@@ -71,9 +71,8 @@ export class EndpointTransitions {
   async applied(destinations: Destinations): Promise<void> {
     const before = this.destinations;
     this.destinations = destinations;
-    if (this.hasApplied) return this.draining.destinationsChanged(before, destinations);
-    this.hasApplied = true;
-    await this.draining.adoptConnections(destinations);
+    await this.draining.destinationsChanged(before, destinations);
+    this.hasAdopted ||= await this.draining.adoptConnections(destinations);
   }
 
   /** Call once the rules are removed. */

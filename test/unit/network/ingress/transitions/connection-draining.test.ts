@@ -82,6 +82,15 @@ describe('connections to tasks that left rotation', () => {
     for (let passed = 0; passed < ms; passed += 100) await clock.advance(100);
   };
 
+  it('of a former daemon are redirected if they are unanswered and their task is gone, once they can be listed', async () => {
+    lines = [new Line(1, '172.17.0.2', 'SYN_SENT'), new Line(2, '172.17.0.2'), new Line(3, '172.17.0.3', 'SYN_SENT')];
+    isMissing = true;
+    assert.equal(await retiring.adoptConnections(onlyB), false);
+    isMissing = false;
+    assert.equal(await retiring.adoptConnections(onlyB), true);
+    assert.deepEqual([lines.map(({ from }) => from), retiring.drainingTasks()], [[2, 3], []]);
+  });
+
   it('are told from the many that are over or lead elsewhere line by line, before anything is made of them', async () => {
     const over = ['TIME_WAIT', 'LAST_ACK', 'CLOSE'].map((state, at) => new Line(at, '172.17.0.2', state));
     lines = [...over, new Line(7, '172.17.0.2'), new Line(8, '172.17.0.3'), new Line(9, '172.17.0.2', '', 'udp')];
