@@ -4,14 +4,17 @@ import { messageOf, ShoalError } from '../../model/errors.js';
 import { type HostPort, joinHostPort, splitHostPort, unmappedIPv4 } from './node-addresses.js';
 
 const connectTimeout_ms = 5_000;
+const portInUseAdvice =
+  "Another program has that port, such as Docker's own Swarm mode: choose another with --listen-addr";
 
 /** Throws `invalid-argument` if this machine cannot listen on the address. Call it before anything irreversible. */
 export function checkPortFree({ host, port }: HostPort): Promise<void> {
   return new Promise((resolve, reject) => {
     const server = createServer();
-    server.once('error', (error) => {
-      const where = joinHostPort({ host, port });
-      reject(new ShoalError('invalid-argument', `cannot listen on ${where}: ${messageOf(error)}`, { cause: error }));
+    server.once('error', (error: NodeJS.ErrnoException) => {
+      const advice = error.code === 'EADDRINUSE' ? `. ${portInUseAdvice}` : '';
+      const message = `cannot listen on ${joinHostPort({ host, port })}: ${messageOf(error)}${advice}`;
+      reject(new ShoalError('invalid-argument', message, { cause: error }));
     });
     server.listen({ host, port, exclusive: true }, () => server.close(() => resolve()));
   });

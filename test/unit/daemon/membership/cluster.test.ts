@@ -393,7 +393,10 @@ for (const agreement of ['Raft', 'agreement without Raft'] as const) {
       const { addresses } = await cluster(1, 0);
       const options = { ...(await daemons.options()), listenAddress: addresses[0]! };
       const daemon = await daemons.start(options);
-      await assert.rejects(daemon.init(initRequest()), { code: 'invalid-argument', message: /cannot listen on/ });
+      await assert.rejects(daemon.init(initRequest()), {
+        code: 'invalid-argument',
+        message: /cannot listen on .*choose another with --listen-addr/,
+      });
       assert.equal(daemon.local().state, 'inactive');
       await assert.rejects(stat(join(options.stateDirectory, 'node.json')));
     });
