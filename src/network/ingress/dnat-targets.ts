@@ -29,7 +29,7 @@ export interface PeerView {
  * that node's own address. Invalid endpoints are left out.
  */
 export function dnatTargets(route: Route, { nodeID, peers, direct }: PeerView): DnatTarget[] {
-  if (!isBalanced(route) || !isPort(route.PublishedPort)) return [];
+  if (!canBalance(route)) return [];
   const self = peers.get(nodeID);
   return withShare(route.Endpoints, route.Canaries, ({ TaskID }) => TaskID).flatMap((endpoint): DnatTarget[] => {
     const { TaskID: taskID, NodeID, Host, Port, ContainerAddress, LocalOnly } = endpoint;
@@ -51,7 +51,7 @@ export function dnatTargets(route: Route, { nodeID, peers, direct }: PeerView): 
 
 /** Whether the kernel of a task's node can forward to it what other nodes send to this port. */
 export function canForwardTo(address: TaskAddress): boolean {
-  return isBalanced(address) && address.ContainerAddress !== '' && isReachable(address);
+  return hasValidTarget(address) && address.ContainerAddress !== '' && isReachable(address);
 }
 
 /** Tasks by DNAT destination: `<protocol> <address> <port>`, or `<address>` alone for every port of it. */
@@ -112,7 +112,12 @@ export function dnatDestinations(
 
 const isPort = (port: unknown) => Number.isInteger(port) && (port as number) > 0 && (port as number) < 65_536;
 
-function isBalanced({ Protocol, TargetPort }: Route | TaskAddress): boolean {
+/** Whether the kernel can balance the route's port. */
+export function canBalance(route: Route): boolean {
+  return hasValidTarget(route) && isPort(route.PublishedPort);
+}
+
+function hasValidTarget({ Protocol, TargetPort }: Route | TaskAddress): boolean {
   return (Protocol === 'tcp' || Protocol === 'udp') && isPort(TargetPort);
 }
 

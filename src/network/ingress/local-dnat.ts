@@ -1,6 +1,6 @@
 import type { Clock } from '../../model/async/clock.js';
 import type { Route, TaskAddress } from '../../model/types.js';
-import { canForwardTo } from './dnat-targets.js';
+import { canBalance, canForwardTo } from './dnat-targets.js';
 import type { IngressConfig } from './ingress-rules.js';
 
 /** Other nodes may send to a task for a moment before this one knows that it is in rotation, and after it knows that it has left. */
@@ -58,7 +58,7 @@ export class LocalDnat {
       if (entry.until_ms === Number.POSITIVE_INFINITY) entry.until_ms = now + linger_ms;
       else if (entry.until_ms <= now) this.entries.delete(port);
     }
-    for (const { Protocol, TargetPort, Endpoints } of routes) {
+    for (const { Protocol, TargetPort, Endpoints } of routes.filter(canBalance)) {
       for (const endpoint of Endpoints) {
         if (endpoint.NodeID !== this.nodeID) continue;
         const address = { ...endpoint, Protocol, TargetPort };
