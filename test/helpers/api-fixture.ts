@@ -97,6 +97,15 @@ export class ApiFixture {
     return engine;
   }
 
+  /** An engine that lists no networks, and finds nothing else. */
+  async addEmptyEngine(): Promise<void> {
+    (await this.addEngine()).handle = (request, response) => {
+      const isList = /\/networks(?:\?|$)/.test(request.url ?? '');
+      response.writeHead(isList ? 200 : 404, { 'Content-Type': 'application/json' });
+      response.end(isList ? '[]' : '{"message":"nothing here"}');
+    };
+  }
+
   async stop(): Promise<void> {
     await this.server.close();
     for (const engine of this.engines) await engine.stop();

@@ -27,6 +27,11 @@ export class DaemonError extends CliError {
     this.name = 'DaemonError';
     this.status = status;
   }
+
+  /** The text without the words that name "the daemon", for messages that say which one it was. */
+  get answer(): string {
+    return this.message.replace(/^Error response from daemon: /, '');
+  }
 }
 
 /** The daemon is not running or refuses access. */

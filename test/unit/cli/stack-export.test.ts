@@ -52,12 +52,7 @@ describe('a stack as a compose file', () => {
   beforeEach(async () => {
     api = await new ApiFixture().start();
     api.backend.initCluster();
-    const engine = await api.addEngine();
-    engine.handle = (request, response) => {
-      const isList = /\/networks(?:\?|$)/.test(request.url ?? '');
-      response.writeHead(isList ? 200 : 404, { 'Content-Type': 'application/json' });
-      response.end(isList ? '[]' : '{"message":"nothing here"}');
-    };
+    await api.addEmptyEngine();
   });
   afterEach(() => api.stop());
   const run = (args: string[], text: string) => {

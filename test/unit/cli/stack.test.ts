@@ -17,12 +17,7 @@ describe('a stack', () => {
   beforeEach(async () => {
     api = await new ApiFixture().start();
     api.backend.initCluster();
-    const engine = await api.addEngine();
-    engine.handle = (request, response) => {
-      const isList = request.url?.includes('/networks?') || request.url?.endsWith('/networks');
-      response.writeHead(isList ? 200 : 404, { 'Content-Type': 'application/json' });
-      response.end(isList ? '[]' : '{"message":"nothing here"}');
-    };
+    await api.addEmptyEngine();
   });
   afterEach(() => api.stop());
 

@@ -146,10 +146,7 @@ function explainError(host: string, thrown: unknown): unknown {
     const hint = /does not have a leader/.test(thrown.message)
       ? '\nWithout most of its managers nothing can be read. Start them, and unlock them if they use autolock. Only if they are lost, run on this one: docker swarm init --force-new-cluster'
       : '';
-    return new CliError(
-      `the Docker Engine at ${host} answered: ${thrown.message.replace(/^Error response from daemon: /, '')}${hint}`,
-      { cause: thrown },
-    );
+    return new CliError(`the Docker Engine at ${host} answered: ${thrown.answer}${hint}`, { cause: thrown });
   }
   const { cause } = thrown as { cause?: NodeJS.ErrnoException };
   if (cause?.code === 'EACCES' || cause?.code === 'EPERM') {

@@ -17,8 +17,7 @@ export function accessClusters(context: CommandContext, engine: Client, sendsReg
   const list = <T>(path: string) =>
     client.get<T[]>(path, { timeout_ms }).catch((thrown) => {
       if (!(thrown instanceof DaemonError)) throw thrown;
-      const message = thrown.message.replace(/^Error response from daemon: /, '');
-      throw new DaemonError(thrown.status, message, `Shoal at ${client.host} answered: ${message}`);
+      throw new DaemonError(thrown.status, thrown.answer, `Shoal at ${client.host} answered: ${thrown.answer}`);
     });
   let known: DockerSwarm | undefined;
   return {
