@@ -5,6 +5,7 @@ import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'nod
 import { basename, join, resolve } from 'node:path';
 import { build, transform } from 'esbuild';
 import { buildDashboard } from './dashboard.js';
+import { withoutUnusedModules } from './unused-modules.js';
 
 process.chdir(join(import.meta.dirname, '..'));
 const folder = 'dist/bundle';
@@ -27,9 +28,10 @@ const { metafile, outputFiles } = await build({
   write: false,
   logLevel: 'warning',
   define: { __dirname: 'import.meta.dirname' },
-  // dockerode's client for ssh:// engines, which the daemon never has: a unix socket is all that --engine-socket takes.
-  alias: { ssh2: './scripts/no-ssh.cjs' },
+  // Without winston's messages about itself, and their colours.
+  alias: { '@dabh/diagnostics': '@dabh/diagnostics/node/production.js' },
   plugins: [
+    withoutUnusedModules,
     {
       name: 'lazy child_process',
       setup({ onResolve }) {

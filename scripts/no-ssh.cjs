@@ -1,1 +1,0 @@
-// In the bundle instead of the package ssh2 (scripts/bundle.js).
