@@ -1,6 +1,6 @@
 import { spawn } from 'node:child_process';
 import { openSync, readFileSync, statSync } from 'node:fs';
-import { shoalCommand } from '../../lab/hosts/daemon-command.js';
+import { daemonEnvironment, shoalCommand } from '../../lab/hosts/daemon-command.js';
 import { identifyProcess, isProcessAlive, type ProcessIdentity, signalProcess } from '../../lab/processes.js';
 import { run, tryRun, waitFor } from '../../lab/run.js';
 import { messageOf } from '../../model/errors.js';
@@ -74,7 +74,7 @@ function prepareStart({ pid, args, workingDirectory }: DaemonProcess): () => Pro
   return () => {
     const child = spawn(program, words, {
       cwd: workingDirectory,
-      env,
+      env: { ...daemonEnvironment(), ...env },
       detached: true,
       stdio: ['ignore', ...outputs],
       ...(uid !== process.geteuid?.() && { uid, gid }),

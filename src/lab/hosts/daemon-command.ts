@@ -20,6 +20,13 @@ export function nodeFlags(folder = packageRoot()): string[] {
   );
 }
 
+/** The environment variables that `bin/shoal` gives a daemon, unless they are set. */
+export function daemonEnvironment(folder = packageRoot()): Record<string, string> {
+  const launcher = readFileSync(join(folder, 'bin', 'shoal'), 'utf8');
+  const defaults = launcher.matchAll(/\bexport (\w+)="\$\{\1:-(\w+)\}"/g);
+  return Object.fromEntries([...defaults].map(([, name, value]) => [name, value]));
+}
+
 export interface HostDaemonOptions {
   /** Another installation than this one: its folder, and the path where the host has it. */
   installation?: { folder: string; path: string } | undefined;
@@ -35,7 +42,8 @@ export interface HostDaemonOptions {
 /** The command line of a host's daemon. */
 export function daemonCommand(options: HostDaemonOptions, extraFlags: readonly string[]): string[] {
   const { folder, path } = options.installation ?? { folder: packageRoot(), path: packageRoot() };
-  return installedCommand(folder, path, [
+  const variables = Object.entries(daemonEnvironment(folder)).map(([name, value]) => `${name}=${value}`);
+  const command = installedCommand(folder, path, [
     'daemon',
     '--state-dir',
     options.stateDirectory,
@@ -49,4 +57,5 @@ export function daemonCommand(options: HostDaemonOptions, extraFlags: readonly s
     ...(options.sharesNetwork && options.address !== undefined ? ['--publish-addr', options.address] : []),
     ...extraFlags,
   ]);
+  return ['env', ...variables, ...command];
 }

@@ -3,7 +3,7 @@ import { spawnSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
-import { nodeFlags, shoalCommand } from '../../../src/lab/hosts/daemon-command.js';
+import { daemonEnvironment, nodeFlags, shoalCommand } from '../../../src/lab/hosts/daemon-command.js';
 import { packageRoot } from '../../../src/model/package-root.js';
 
 const launchers = {
@@ -42,6 +42,25 @@ describe('bin/shoal', () => {
     } finally {
       rmSync(root, { recursive: true });
     }
+  });
+
+  it('gives a daemon one arena of malloc unless the user chose a number, also in packages and through the lab', () => {
+    const folder = mkdtempSync(join(tmpdir(), 'shoal-launchers-'));
+    writeFileSync(join(folder, 'node'), '#!/bin/sh\necho "$MALLOC_ARENA_MAX"\n', { mode: 0o755 });
+    const arenas = (command: string, env = {}) =>
+      spawnSync(join(packageRoot(), 'bin', 'shoal'), [command], { env: { PATH: folder, ...env }, encoding: 'utf8' })
+        .stdout;
+    try {
+      assert.deepEqual(
+        [arenas('daemon'), arenas('daemon', { MALLOC_ARENA_MAX: '4' }), arenas('info')],
+        ['1\n', '4\n', '\n'],
+      );
+    } finally {
+      rmSync(folder, { recursive: true });
+    }
+    const setting = (text: string) => /^.*MALLOC_ARENA_MAX.*$/m.exec(text)?.[0];
+    assert.equal(setting(launchers.package), setting(launchers.checkout));
+    assert.deepEqual(daemonEnvironment(), { MALLOC_ARENA_MAX: '1' });
   });
 
   it('lets the daemon answer the same commands in packages', () => {
