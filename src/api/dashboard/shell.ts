@@ -1,5 +1,5 @@
 import type { IncomingMessage } from 'node:http';
-import { type RawData, type WebSocket, WebSocketServer } from 'ws';
+import type { RawData, WebSocket } from 'ws';
 import { messageOf, ShoalError } from '../../model/errors.js';
 import { newID } from '../../model/ids.js';
 import type { Task } from '../../model/types.js';
@@ -9,6 +9,7 @@ import { type Api, type RequestContext, requireManager } from '../http/request-c
 import type { Route } from '../http/router.js';
 import { resolveReference } from '../objects/resolve-reference.js';
 import { ExecSession, type TerminalSize } from './exec-session.js';
+import loadWS from './load-ws.cjs';
 
 // A shell in a task's container, for browsers, which cannot leave HTTP as `docker exec` does. Binary messages are what the terminal reads and
 // writes. Text messages are JSON: `{"columns":80,"rows":24}` from the client; `{"exitCode":0}` or `{"error":"…"}` to it, as the last one.
@@ -25,8 +26,6 @@ const backlogMax_bytes = 1024 * 1024;
 const inputMax_bytes = 1024 * 1024;
 const sizeMax = 1_000;
 
-const webSockets = new WebSocketServer({ noServer: true, maxPayload: inputMax_bytes, perMessageDeflate: false });
-
 async function openShell(api: Api, context: RequestContext): Promise<void> {
   const { request, response, upgrade } = context;
   if (upgrade === undefined || request.headers.upgrade?.toLowerCase() !== 'websocket') {
@@ -37,6 +36,8 @@ async function openShell(api: Api, context: RequestContext): Promise<void> {
   const command = context.query.getAll('command');
   const manager = requireManager(api);
   const task = resolveReference(await manager.read(), 'Task', context.params.id!);
+  const { WebSocketServer } = loadWS();
+  const webSockets = new WebSocketServer({ noServer: true, maxPayload: inputMax_bytes, perMessageDeflate: false });
   response.detachSocket(request.socket);
   webSockets.handleUpgrade(request, upgrade.socket, upgrade.head, (page) => {
     const by = describeCaller(context.caller);

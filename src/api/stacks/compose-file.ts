@@ -1,4 +1,3 @@
-import { stringify } from 'yaml';
 import { isAutoscaled } from '../../model/service/scaling/scale-labels.js';
 import { imageLabel, stackLabel } from '../../model/service/stack-label.js';
 import type {
@@ -13,6 +12,7 @@ import type {
   UpdateConfig,
 } from '../../model/types.js';
 import type { View } from '../../store/view.js';
+import loadYAML from './load-yaml.cjs';
 
 // What a stack consists of now, as a compose file that deploys the same again. Options that compose files have keys for but services do not are in the
 // labels that stand for them, and work as such.
@@ -46,6 +46,7 @@ export function composeFileOf(view: View, stack: string): string | undefined {
     ...Object.fromEntries(Object.entries(sections).map(([name, objects]) => [name, Object.fromEntries(objects)])),
   };
   // Quoted as YAML 1.1 needs it: some tools read "on" as true and "1:30" as a number.
+  const { stringify } = loadYAML();
   return stringify(escapeVariables(withoutEmpty(file)), { version: '1.1', lineWidth: 0, aliasDuplicateObjects: false });
 }
 
