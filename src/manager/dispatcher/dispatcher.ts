@@ -260,8 +260,8 @@ export class Dispatcher {
       return;
     }
     const epoch = after.Status?.SessionEpoch ?? 0;
-    if (epoch > session.epoch)
-      this.endSession(session); // the node has opened another session, with this or another manager
+    // With this or another manager. The reason tells a node that is moving that the answer to its registration is on the way.
+    if (epoch > session.epoch) this.endSession(session, supersededSession(id));
     else if (epoch === session.epoch && after.Status && isMarkedSilent(after.Status)) {
       this.endSession(session, new ShoalError('unavailable', `node ${id} was marked down; re-registering`));
     } else if (after.Spec?.Role !== before?.Spec?.Role) {

@@ -576,6 +576,20 @@ describe('sessions of nodes with managers', () => {
     );
   });
 
+  it('move to the preferred manager without a gap if the former one learns of it first', async () => {
+    const node = await cluster.addNode(cluster.idPreferring(two));
+    two.member.hold();
+    node.start([one]);
+    await cluster.until(() => nodeStatus(node)?.SessionManager === two.nodeID);
+    await cluster.pass(500); // the end of the former session arrives
+    two.member.release();
+    await cluster.until(() => node.manager === two.nodeID);
+    assert.deepEqual(
+      node.states.map(({ manager }) => manager),
+      [one.nodeID, two.nodeID],
+    );
+  });
+
   it('send a node its desired role', async () => {
     const node = await cluster.connected(one);
     const known = one.store.get('Node', node.id)!;
