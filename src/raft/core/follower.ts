@@ -61,7 +61,9 @@ export function receiveCommit(state: CoreState, message: MessageOf<'commit' | 'h
 
 export function receiveHeartbeat(state: CoreState, message: MessageOf<'heartbeat'>): void {
   receiveCommit(state, message);
-  const answer = { type: 'heartbeat-response', to: message.from, readSequence: message.readSequence } as const;
+  const { from: to, readSequence, idle } = message;
+  state.isLeaderIdle = idle === true;
+  const answer = { type: 'heartbeat-response', to, readSequence, ...(idle && { idle }) } as const;
   // A slow disk must not look like a lost member, so the answer waits only until the term is on disk.
   if (state.durableTerm === state.term) state.send(answer);
   else state.sendAfterSync(answer);

@@ -44,7 +44,10 @@ export class CoreState implements Context {
   /** The answers so far, exactly while `role` is candidate or pre-candidate. */
   votes: Map<number, boolean> | undefined;
   electionElapsed = 0;
-  electionTimeout = 0;
+  /** Whether the leader's last heartbeat said that the next may come late. */
+  isLeaderIdle = false;
+  /** The random part of the election timeout, below `electionTicks`. */
+  private drawnTicks = 0;
 
   readonly log: RaftLog;
   readonly configurations = new Configurations();
@@ -115,8 +118,17 @@ export class CoreState implements Context {
   }
 
   private drawTimeout(): void {
-    const { electionTicks, random } = this.options;
-    this.electionTimeout = electionTicks + random.below(electionTicks);
+    this.drawnTicks = this.options.random.below(this.options.electionTicks);
+  }
+
+  /** The shortest election timeout. */
+  private get leaseTicks(): number {
+    return Math.ceil(this.options.electionTicks * (this.isLeaderIdle ? 1.5 : 1));
+  }
+
+  /** Below twice `electionTicks`: under an idle leader, in the upper half of that range. */
+  get electionTimeout(): number {
+    return this.leaseTicks + (this.isLeaderIdle ? Math.floor(this.drawnTicks / 2) : this.drawnTicks);
   }
 
   private enter(role: Role, leader: number): void {
@@ -125,6 +137,7 @@ export class CoreState implements Context {
     this.leaderState = undefined;
     this.votes = undefined;
     this.electionElapsed = 0;
+    this.isLeaderIdle = false;
     this.drawTimeout();
   }
 
@@ -159,7 +172,7 @@ export class CoreState implements Context {
 
   /** Whether a leader was active so recently that no election is needed (dissertation 4.2.3). */
   get hasLease(): boolean {
-    return this.leader !== 0 && this.electionElapsed < this.options.electionTicks;
+    return this.leader !== 0 && this.electionElapsed < this.leaseTicks;
   }
 
   /**

@@ -71,10 +71,11 @@ export type Message = Envelope &
         readonly hintIndex: number;
         readonly hintTerm: number;
       }
-    | { readonly type: 'heartbeat'; readonly commit: number; readonly readSequence: number }
+    /** `idle`: the next one may take a whole election timeout, if the answer has it too. Members of 0.1.0 do not know it. */
+    | { readonly type: 'heartbeat'; readonly commit: number; readonly readSequence: number; readonly idle?: true }
     /** Tells the commit index, limited to entries that the member has; needs no answer. */
     | { readonly type: 'commit'; readonly commit: number }
-    | { readonly type: 'heartbeat-response'; readonly readSequence: number }
+    | { readonly type: 'heartbeat-response'; readonly readSequence: number; readonly idle?: true }
     | { readonly type: 'timeout-now' }
     /** Counts only while its term is the leader's. Every sequence below `lowest` is settled. */
     | {

@@ -53,13 +53,16 @@ function writeMessage(writer: ByteWriter, message: Message): void {
       writer.uint(6, message.index).bool(8, message.reject).uint(9, message.hintIndex).uint(10, message.hintTerm);
       break;
     case 'heartbeat':
-      writer.uint(7, message.commit).uint(13, message.readSequence);
+      writer
+        .uint(7, message.commit)
+        .uint(13, message.readSequence)
+        .bool(19, message.idle === true);
       break;
     case 'commit':
       writer.uint(7, message.commit);
       break;
     case 'heartbeat-response':
-      writer.uint(13, message.readSequence);
+      writer.uint(13, message.readSequence).bool(19, message.idle === true);
       break;
     case 'timeout-now':
       break;
@@ -104,6 +107,7 @@ interface Fields {
   total: number;
   data: Uint8Array;
   reason: string;
+  idle: boolean;
 }
 
 function readFields(reader: ByteReader, maxEntries: number): Fields {
@@ -126,6 +130,7 @@ function readFields(reader: ByteReader, maxEntries: number): Fields {
     total: 0,
     data: nothing,
     reason: '',
+    idle: false,
   };
   for (let field = reader.field(); field !== 0; field = reader.field()) {
     if (field === 1) fields.type = reader.uint();
@@ -146,6 +151,7 @@ function readFields(reader: ByteReader, maxEntries: number): Fields {
     else if (field === 16) fields.total = reader.uint();
     else if (field === 17) fields.data = reader.bytes();
     else if (field === 18) fields.reason = reader.string();
+    else if (field === 19) fields.idle = reader.bool();
     else reader.skip();
   }
   return fields;
@@ -165,7 +171,7 @@ function checkEntries(fields: Fields): void {
 }
 
 function toMessage(fields: Fields): Message | undefined {
-  const { to, from, term, index, logTerm, session, sequence, data, reject } = fields;
+  const { to, from, term, index, logTerm, session, sequence, data, reject, idle } = fields;
   const type = types[fields.type - 1];
   if (to === 0 || from === 0) throw new WireError('a message without sender or receiver');
   if (Math.max(term, logTerm, index, fields.commit) > maxCount) throw new WireError('a term or index above the limit');
@@ -194,11 +200,11 @@ function toMessage(fields: Fields): Message | undefined {
     case 'append-response':
       return { type, to, from, term, index, reject, hintIndex: fields.hintIndex, hintTerm: fields.hintTerm };
     case 'heartbeat':
-      return { type, to, from, term, commit: fields.commit, readSequence: sequence };
+      return { type, to, from, term, commit: fields.commit, readSequence: sequence, ...(idle && { idle }) };
     case 'commit':
       return { type, to, from, term, commit: fields.commit };
     case 'heartbeat-response':
-      return { type, to, from, term, readSequence: sequence };
+      return { type, to, from, term, readSequence: sequence, ...(idle && { idle }) };
     case 'timeout-now':
       return { type, to, from, term };
     case 'propose':

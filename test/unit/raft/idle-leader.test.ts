@@ -29,13 +29,42 @@ describe('an idle leader', () => {
     return { group, exchanged, network };
   }
 
-  it('asks for one answer in an election timeout, and keeps its followers from elections without one in between', () => {
+  it('sends one heartbeat in an election timeout, and its followers wait for it', () => {
     const { group, exchanged } = idleGroup();
     const { term } = group.at(1).core;
     group.tick(10);
-    assert.deepEqual(exchanged, ['heartbeat', 'heartbeat-response', 'commit']);
+    assert.deepEqual(exchanged, ['heartbeat', 'heartbeat-response']);
     group.tick(200);
-    assert.deepEqual([group.leaders, group.at(1).core.term, exchanged.length], [[1], term, 63]);
+    assert.deepEqual([group.leaders, group.at(1).core.term, exchanged.length], [[1], term, 42]);
+  });
+
+  it('keeps a follower of 0.1.0 from elections with a message in between', () => {
+    const { group, exchanged, network } = idleGroup();
+    network.isLost = (message) => {
+      if (message.to === 2) delete (message as { idle?: true }).idle;
+      return false;
+    };
+    group.tick(200);
+    assert.deepEqual(exchanged, Array(20).fill(['heartbeat', 'heartbeat-response', 'commit']).flat());
+  });
+
+  it('is missed after one and a half election timeouts at the earliest, and before two', () => {
+    const { group, exchanged } = idleGroup();
+    group.tick(5);
+    exchanged.length = 0;
+    assert.deepEqual([group.tick(14, [2, 3]).at(2).core.leader, exchanged], [1, []]);
+    group.isolate(1);
+    group.tick(5, [2, 3]);
+    assert.ok([2, 3].every((id) => group.at(id).core.leader !== 1));
+  });
+
+  it('is missed as early as a busy one once it has something to do', () => {
+    const { group } = idleGroup();
+    const { core } = group.tick(5).at(2);
+    const idleTicks = core.ticksUntilDue;
+    group.at(1).propose('work');
+    group.tick(2);
+    assert.ok(idleTicks >= 15 && core.ticksUntilDue < idleTicks, `${idleTicks}, then ${core.ticksUntilDue}`);
   });
 
   it('asks again before it checks the quorum if the answers were lost', () => {

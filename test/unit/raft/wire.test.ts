@@ -50,6 +50,8 @@ const message: fc.Arbitrary<Message> = fc.oneof(
   record('append-response', { index: number, reject: fc.boolean(), hintIndex: number, hintTerm: number }),
   record('heartbeat', { commit: number, readSequence: number }),
   record('heartbeat-response', { readSequence: number }),
+  record('heartbeat', { commit: number, readSequence: number, idle: fc.constant(true) }),
+  record('heartbeat-response', { readSequence: number, idle: fc.constant(true) }),
   record('commit', { commit: number }),
   record('timeout-now', {}),
   record('propose', { session: number, sequence: number, lowest: number, data }),

@@ -20,6 +20,8 @@ export class Progress {
   sentCommit = 0;
   /** The last heartbeat's read sequence that it answered (see read-index.ts). */
   readSequence = 0;
+  /** Its last answer to a heartbeat said that it needs only one in an election timeout. */
+  knowsIdleness = false;
   readonly inflight: Inflight;
 
   constructor(next: number, maxInflightMessages: number, maxInflightBytes: number) {

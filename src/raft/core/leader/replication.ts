@@ -108,16 +108,20 @@ export class Replication {
     this.snapshotRequests.push(id);
   }
 
-  /** `isIdle`: a member whose answer would say nothing new gets a `commit`, which keeps it from an election as well and is not answered. */
+  /**
+   * `isIdle`: a member whose answer would say nothing new gets none. One that would not wait for the next gets a `commit`, which keeps it from an
+   * election as well and is not answered.
+   */
   sendHeartbeats(readSequence: number, isIdle: boolean): void {
     const { committed } = this.context.log;
     this.tracker.forEach((progress, id) => {
       // Beyond its match the member's log may differ from ours, so it must not commit there.
       const commit = Math.min(progress.match, committed);
       if (id === this.context.id) progress.readSequence = readSequence;
-      else if (isIdle && this.hasAnswered(progress, readSequence))
-        this.context.send({ type: 'commit', to: id, commit });
-      else this.context.send({ type: 'heartbeat', to: id, commit, readSequence });
+      else if (!isIdle) this.context.send({ type: 'heartbeat', to: id, commit, readSequence });
+      else if (!this.hasAnswered(progress, readSequence))
+        this.context.send({ type: 'heartbeat', to: id, commit, readSequence, idle: true });
+      else if (!progress.knowsIdleness) this.context.send({ type: 'commit', to: id, commit });
     });
   }
 
@@ -158,6 +162,7 @@ export class Replication {
     if (progress === undefined) return;
     progress.recentlyActive = true;
     progress.probeSent = false;
+    progress.knowsIdleness = message.idle === true;
     progress.readSequence = Math.max(progress.readSequence, message.readSequence);
     if (progress.state === 'replicate' && progress.inflight.full) progress.inflight.freeFirst();
     // Earlier appends may have been lost: even an empty one shows what the member lacks.
