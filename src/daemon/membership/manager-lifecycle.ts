@@ -35,7 +35,7 @@ export interface ManagerStartOptions {
 
 // Streams between managers are one-way. Without pings, one over a path that drops packets only in this direction would stay open until TCP gives up,
 // minutes after the path works again, and until then drains would not wait for that manager's nodes.
-const peerStreamOptions = { 'grpc.keepalive_time_ms': 10_000, 'grpc.keepalive_timeout_ms': 5_000 };
+const peerStreamOptions = { 'grpc.keepalive_time_ms': 20_000, 'grpc.keepalive_timeout_ms': 5_000 };
 
 /** Starts and stops this node's manager, and records why it cannot run. */
 export class ManagerLifecycle {

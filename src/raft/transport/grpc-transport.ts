@@ -29,7 +29,7 @@ const unansweredTimeout_ms = 5_000;
 
 // Pings find the connections that nothing is sent on. Each costs both sides a wake-up.
 const channelDefaults: grpc.ChannelOptions = {
-  'grpc.keepalive_time_ms': 10_000,
+  'grpc.keepalive_time_ms': 30_000,
   'grpc.keepalive_timeout_ms': 5_000,
   'grpc.keepalive_permit_without_calls': 1,
   'grpc.initial_reconnect_backoff_ms': 100,

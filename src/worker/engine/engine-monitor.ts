@@ -4,9 +4,9 @@ import type { Runtime } from '../../model/runtime.js';
 import type { ContainerEvent, ContainerSummary } from './container.js';
 import type { Engine, EngineInfo, EventStream } from './engine.js';
 
-// A dead engine ends the event stream at once; pings detect a hanging one. Given their timeouts that takes some 13 s, longer than a busy
-// engine needs to answer.
-const pingInterval_ms = 3_000;
+// A dead engine ends the event stream at once; pings detect a hanging one. Given their timeouts that takes 13 s from the first
+// without an answer, longer than a busy engine needs.
+const pingInterval_ms = { usual: 6_000, afterFailure: 3_000 };
 const pingFailures_max = 2;
 // Engines drop events for a listener that is slow for 100 ms. One list per node makes up for that.
 const listInterval_ms = 30_000;
@@ -19,6 +19,8 @@ export interface EngineMonitorOptions extends Runtime {
   labels: Readonly<Record<string, string>>;
   /** Another monitor pings this engine. When that finds it hanging, it resets the engine, which ends this one's stream too. */
   isPingedElsewhere?: boolean;
+  /** Whether the owner needs a list although no event has come since the last one; by default it does. Events are dropped only behind others. */
+  needsList?(): boolean;
   onInfo(info: EngineInfo): void;
   onEvent(event: ContainerEvent): void;
   /** All containers, after each (re)connect and periodically. */
@@ -37,6 +39,7 @@ export class EngineMonitor {
   private resolveFirstAttempt: () => void = () => {};
   private stopped = false;
   private stream: EventStream | undefined;
+  private hadEventSinceList = false;
   private cancelWait: () => void = () => {};
   private readonly running: Promise<void>;
   private readonly backoff: Backoff;
@@ -85,7 +88,10 @@ export class EngineMonitor {
     const { engine, labels } = this.options;
     await engine.ping();
     this.options.onInfo(await engine.info());
-    const stream = await engine.events(labels, this.options.onEvent);
+    const stream = await engine.events(labels, (event) => {
+      this.hadEventSinceList = true;
+      this.options.onEvent(event);
+    });
     this.stream = stream;
     if (this.stopped) stream.close();
     this.options.onContainers(await engine.list(labels));
@@ -106,16 +112,21 @@ export class EngineMonitor {
         endStreamWait = resolve;
         work.then(resolve, reject);
       });
-    const { isPingedElsewhere = false } = this.options;
+    const { isPingedElsewhere = false, needsList = () => true } = this.options;
     let failures = 0;
     let listed_ms = this.options.clock.monotonic();
     while (reason === undefined) {
-      await orStreamEnd(this.pause(isPingedElsewhere ? listInterval_ms : pingInterval_ms));
+      const pause_ms = failures > 0 ? pingInterval_ms.afterFailure : pingInterval_ms.usual;
+      await orStreamEnd(this.pause(isPingedElsewhere ? listInterval_ms : pause_ms));
       if (reason !== undefined || this.stopped) break;
+      const isTime = isPingedElsewhere || this.options.clock.monotonic() - listed_ms >= listInterval_ms;
+      const isListDue = isTime && (this.hadEventSinceList || failures > 0 || needsList());
+      if (isPingedElsewhere && !isListDue) continue;
       try {
         await orStreamEnd(this.options.engine.ping());
         failures = 0;
-        if (!isPingedElsewhere && this.options.clock.monotonic() - listed_ms < listInterval_ms) continue;
+        if (!isListDue) continue;
+        this.hadEventSinceList = false;
         const containers = await this.options.engine.list(this.options.labels);
         listed_ms = this.options.clock.monotonic();
         if (reason === undefined && !this.stopped) this.options.onContainers(containers);

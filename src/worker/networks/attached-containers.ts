@@ -129,6 +129,7 @@ export class AttachedContainers {
       engine,
       labels: {},
       isPingedElsewhere: true, // by the Agent
+      needsList: () => this.containers?.size !== 0 || this.tasks.size > 0, // the stream has no events of networks
       clock,
       random,
       log,

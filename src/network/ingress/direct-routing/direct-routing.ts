@@ -15,6 +15,8 @@ const probeInterval_ms = 5_000;
 const probeInterval_ms_max = 60_000;
 /** Minimum time between two probes from this node, on average, however many peers there are. */
 const spacing_ms = 50;
+/** Probes that are due within this time go out together, so that they wake the process once. */
+const batch_ms = 1_000;
 
 interface ProbedPeer {
   peer: NetworkPeer;
@@ -89,7 +91,7 @@ export class DirectRouting {
   }
 
   private async probe(id: string, probed: ProbedPeer): Promise<void> {
-    const { probePath, random, log } = this.options;
+    const { probePath, clock, log } = this.options;
     const { self } = this.planned!.link;
     const { Address: address } = probed.peer;
     const isOpen = await probePath(tunnelAddress(self), peerPairAddress(self, probed.peer, 'probe'));
@@ -97,7 +99,7 @@ export class DirectRouting {
     probed.failures = isOpen ? 0 : probed.failures + 1;
     const again = exponentialDelay(probed.failures, probeInterval_ms, probeInterval_ms_max);
     const pause_ms = Math.max(again, this.probed.size * spacing_ms);
-    this.scheduleProbe(pause_ms + random.below(pause_ms / 5), id, probed);
+    this.scheduleProbe(pause_ms - (clock.monotonic() % batch_ms), id, probed);
     if (isOpen === probed.isReachable) return;
     probed.isReachable = isOpen;
     log.info(`published ports: direct routing to node ${isOpen ? 'enabled' : 'disabled'}`, { node: id, address });

@@ -5,6 +5,23 @@ import { EngineMonitor } from '../../../../src/worker/engine/engine-monitor.js';
 import { ManualClock } from '../../../helpers/manual-clock.js';
 import { SimulatedEngine } from '../../../helpers/worker/simulated-engine.js';
 
+const nothing = () => {};
+
+function optionsFor(engine: SimulatedEngine, clock: ManualClock, say: unknown = nothing) {
+  return {
+    engine,
+    labels: {},
+    clock,
+    random: seededRandom(1),
+    log: { info: say, warn: say } as winston.Logger,
+    onInfo: nothing,
+    onEvent: nothing,
+    onContainers: nothing,
+    onDown: nothing,
+    onError: nothing,
+  };
+}
+
 describe('the engine monitor', () => {
   it('logs once when the engine becomes unavailable and once when it is back', async () => {
     const clock = new ManualClock();
@@ -12,19 +29,7 @@ describe('the engine monitor', () => {
     engine.crash();
     const said: string[] = [];
     const say = (message: string, { error }: { error?: string } = {}) => said.push(`${message}: ${error ?? ''}`);
-    const nothing = () => {};
-    const watch = new EngineMonitor({
-      engine,
-      labels: {},
-      clock,
-      random: seededRandom(1),
-      log: { info: say, warn: say } as unknown as winston.Logger,
-      onInfo: nothing,
-      onEvent: nothing,
-      onContainers: nothing,
-      onDown: nothing,
-      onError: nothing,
-    });
+    const watch = new EngineMonitor(optionsFor(engine, clock, say));
     await watch.firstAttempt;
     await clock.advance(60_000);
     engine.restart();
@@ -42,20 +47,8 @@ describe('the engine monitor', () => {
   it('leaves the pings to another one, and learns from it that the engine hangs', async () => {
     const clock = new ManualClock();
     const engine = new SimulatedEngine(clock);
-    const nothing = () => {};
     let lists = 0;
-    const options = {
-      engine,
-      labels: {},
-      clock,
-      random: seededRandom(1),
-      log: { info: nothing, warn: nothing } as unknown as winston.Logger,
-      onInfo: nothing,
-      onEvent: nothing,
-      onContainers: nothing,
-      onDown: nothing,
-      onError: nothing,
-    };
+    const options = optionsFor(engine, clock);
     const second = new EngineMonitor({ ...options, isPingedElsewhere: true, onContainers: () => lists++ });
     await clock.advance(61_000);
     assert.deepEqual([engine.counts.get('ping'), lists], [3, 3], 'at the start, and with each list');
@@ -63,9 +56,38 @@ describe('the engine monitor', () => {
     const first = new EngineMonitor(options);
     await first.firstAttempt;
     engine.ping = () => Promise.reject(new Error('no answer'));
-    await clock.advance(6_000);
+    await clock.advance(9_000);
     assert.deepEqual([first.error, second.error], ['no answer', 'no answer']);
     await Promise.all([first.stop(), second.stop()]);
+  });
+
+  it('lists only after an event if its owner has nothing to watch', async () => {
+    const clock = new ManualClock();
+    const engine = new SimulatedEngine(clock);
+    const { events } = engine;
+    let emit = () => {};
+    engine.events = (labels, call) => {
+      emit = () => call({ id: 'new', kind: 'start', labels: {} } as never);
+      return events.call(engine, labels, call);
+    };
+    let isWatching = false;
+    const monitor = new EngineMonitor({
+      ...optionsFor(engine, clock),
+      isPingedElsewhere: true,
+      needsList: () => isWatching,
+    });
+    const listsWithin = async (time_ms: number) => {
+      engine.counts.clear();
+      await clock.advance(time_ms);
+      return engine.counts.get('list') ?? 0;
+    };
+    await monitor.firstAttempt;
+    assert.equal(await listsWithin(301_000), 0);
+    emit();
+    assert.equal(await listsWithin(300_000), 1);
+    isWatching = true;
+    assert.equal(await listsWithin(300_000), 10);
+    await monitor.stop();
   });
 
   it('does not accumulate handlers with each ping while the event stream lasts', async () => {
@@ -91,19 +113,7 @@ describe('the engine monitor', () => {
       pings += 1;
       return ping.apply(engine);
     };
-    const nothing = () => {};
-    const watch = new EngineMonitor({
-      engine,
-      labels: {},
-      clock,
-      random: seededRandom(1),
-      log: { info: nothing, warn: nothing } as unknown as winston.Logger,
-      onInfo: nothing,
-      onEvent: nothing,
-      onContainers: nothing,
-      onDown: nothing,
-      onError: nothing,
-    });
+    const watch = new EngineMonitor(optionsFor(engine, clock));
     await watch.firstAttempt;
     await clock.advance(60_000);
     assert.ok(pings > 10, `${pings} pings`);

@@ -299,6 +299,19 @@ describe('direct routing', () => {
     assert.deepEqual([...ways.current!.reachable], []);
   });
 
+  it('are asked together, so that an idle node wakes once for all', async () => {
+    const { clock, asked, plan } = world();
+    plan(link, routeTo(2, 3));
+    await clock.advance(1_000);
+    const counts = new Set<number>();
+    for (let step = 0; step < 2_000; step++) {
+      asked.length = 0;
+      await clock.advance(10);
+      counts.add(asked.length);
+    }
+    assert.deepEqual([...counts], [0, 2]);
+  });
+
   it('cost no more than twenty questions a second, however many nodes there are', async () => {
     const { clock, asked, plan } = world();
     const many = Array.from({ length: 1_000 }, (_, at) => at + 2);
