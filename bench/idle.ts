@@ -7,7 +7,7 @@ import { ask, formCluster, nodes, type Side, serviceSpec, waitUntilRunning } fro
 import { type ProcessTreeUse, processTreeUse } from './cpu-time.js';
 import { median, printTable } from './figures.js';
 
-const hosts = 4; // three managers and a worker
+const managers = 3;
 const replicas = 4;
 
 interface MeasuredSide extends Side {
@@ -30,7 +30,7 @@ interface ProcessLoad {
 }
 
 /**
- * What daemons take while nothing happens: processor time and memory of each with its child processes. Three managers and a worker, with one service
+ * What daemons take while nothing happens: processor time and memory of each with its child processes. Three managers and a worker or more, with one service
  * that publishes a port on an overlay network and one without either; beside them the same for Docker's Swarm mode, and for another build of Shoal.
  * All run at the same time, so that other work on the machine affects them alike.
  */
@@ -41,16 +41,18 @@ export async function run(args: string[]): Promise<void> {
       seconds: { type: 'string', default: '60' },
       rounds: { type: 'string', default: '3' },
       settle: { type: 'string', default: '60' },
+      workers: { type: 'string', default: '1' },
       before: { type: 'string' },
       'no-swarm': { type: 'boolean', default: false },
       'no-services': { type: 'boolean', default: false },
     },
   });
+  const hosts = managers + Number(values.workers);
   const sides: MeasuredSide[] = [];
   try {
-    if (!values['no-swarm']) sides.push(await startSwarm());
-    if (values.before !== undefined) sides.push(await startShoal('bbefore', 'Shoal before', values.before));
-    sides.push(await startShoal('bshoal', 'Shoal'));
+    if (!values['no-swarm']) sides.push(await startSwarm(hosts));
+    if (values.before !== undefined) sides.push(await startShoal(hosts, 'bbefore', 'Shoal before', values.before));
+    sides.push(await startShoal(hosts, 'bshoal', 'Shoal'));
     for (const side of sides) {
       await formCluster(side);
       if (!values['no-services']) await startServices(side);
@@ -74,7 +76,7 @@ export async function run(args: string[]): Promise<void> {
   }
 }
 
-async function startSwarm(): Promise<MeasuredSide> {
+async function startSwarm(hosts: number): Promise<MeasuredSide> {
   const lab = await Lab.up({
     name: 'bswarm',
     hosts,
@@ -90,7 +92,7 @@ async function startSwarm(): Promise<MeasuredSide> {
   };
 }
 
-async function startShoal(name: string, title: string, installation?: string): Promise<MeasuredSide> {
+async function startShoal(hosts: number, name: string, title: string, installation?: string): Promise<MeasuredSide> {
   const options = installation === undefined ? {} : { installation };
   const lab = await Lab.up({ name, hosts, sharedEngine: undefined, engineFlags: [], daemonFlags: [], ...options });
   return {
