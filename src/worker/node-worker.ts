@@ -33,7 +33,7 @@ import type { NodeImages } from './images/node-images.js';
 import type { HostNetwork } from './networks/host-network.js';
 import { NodeNetworks } from './networks/node-networks.js';
 import type { UnmanagedContainers } from './networks/unmanaged-containers.js';
-import { ManagerSession } from './session/session.js';
+import { ManagerSession, type SessionOptions } from './session/session.js';
 import { type Agent, startAgent } from './tasks/agent.js';
 
 /** What managers tell the node about itself and the cluster. */
@@ -50,7 +50,7 @@ export interface WorkerEvents {
   onRejected: (reason: string) => void;
 }
 
-export interface NodeWorkerOptions extends Runtime {
+export interface NodeWorkerOptions extends Runtime, Pick<SessionOptions, 'raftSilence_ms'> {
   /**
    * `address`: where other nodes reach its tasks. `clusterAddress`: host:port of its cluster port. `dataPathAddress`: '' means `address`.
    */
@@ -142,6 +142,7 @@ export class NodeWorker {
       managers: options.managers.map(({ NodeID, Addr }) => ({ nodeID: NodeID, address: Addr })),
       connect: options.connect,
       hello: () => this.#hello(),
+      raftSilence_ms: options.raftSilence_ms,
       handlers: {
         onAssignments: (assignments) => this.#assign(assignments),
         onRoutes: (routes) => this.#dataPlaneSync.receive(routes),

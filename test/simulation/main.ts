@@ -1,6 +1,7 @@
 import { parseArgs } from 'node:util';
 import { simulateAutoscaling } from './cluster/autoscaling/scenario.js';
 import { simulateCanaries } from './cluster/canaries/scenario.js';
+import { simulateIdle } from './cluster/idle.js';
 import { simulateMoves } from './cluster/moves.js';
 import { simulate as simulateCluster } from './cluster/scenario.js';
 import { simulateSchedules } from './cluster/schedules.js';
@@ -20,6 +21,7 @@ const scenarios = {
   upgrades: (seed: number) => simulateCluster(seed, 'upgrades'),
   rebalancing: (seed: number) => simulateCluster(seed, 'rebalancing'),
   moves: simulateMoves,
+  idle: simulateIdle,
   schedules: (seed: number) => simulateSchedules(seed),
 };
 const usage = `usage: npm run simulate -- [${Object.keys(scenarios).join('|')}] [--seeds N] [--seed FIRST] [--until-failure], N and FIRST integers`;

@@ -4,7 +4,13 @@ import { join } from 'node:path';
 import { packageRoot } from '../../src/model/package-root.js';
 import { autoscalingMutants } from './cluster/autoscaling/mutants.js';
 import { canaryMutants } from './cluster/canaries/mutants.js';
-import { rebalancingMutants, schedulesMutants, servicesMutants, upgradesMutants } from './cluster/mutants.js';
+import {
+  idleMutants,
+  rebalancingMutants,
+  schedulesMutants,
+  servicesMutants,
+  upgradesMutants,
+} from './cluster/mutants.js';
 import { placementMutants } from './cluster/placement-mutants.js';
 import { raftMutants } from './raft/mutants.js';
 
@@ -28,6 +34,7 @@ const hunts = {
   canaries: { mutants: canaryMutants, source: 'src', seeds: 40, scenario: 'canaries' },
   upgrades: { mutants: upgradesMutants, source: 'src', seeds: 60, scenario: 'upgrades' },
   rebalancing: { mutants: rebalancingMutants, source: 'src', seeds: 20, scenario: 'moves' },
+  idle: { mutants: idleMutants, source: 'src', seeds: 30, scenario: 'idle' },
   schedules: { mutants: schedulesMutants, source: 'src', seeds: 5, scenario: 'schedules' },
 };
 

@@ -251,6 +251,7 @@ export class ClusterMember {
       credentials: this.#certificate.credentials,
       clusterPort: this.#listener,
       callManager: (call) => this.#managers.callAny(call),
+      raftSilence_ms: (managerID) => this.manager?.raftSilence_ms(managerID),
       events: {
         onRole: (role) => {
           this.#desiredRole = role;

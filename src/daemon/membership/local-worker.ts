@@ -21,7 +21,7 @@ import type { Engine } from '../../worker/engine/engine.js';
 import { NodeImages, type NodeImagesOptions } from '../../worker/images/node-images.js';
 import { HostNetwork, hostAddresses, hostNameservers } from '../../worker/networks/host-network.js';
 import { cleanUpEngine } from '../../worker/node-cleanup.js';
-import { NodeWorker, type WorkerEvents } from '../../worker/node-worker.js';
+import { NodeWorker, type NodeWorkerOptions, type WorkerEvents } from '../../worker/node-worker.js';
 import { type NodeUsageOptions, nodeUsageHandlers } from '../../worker/usage/node-usage.js';
 import { splitHostPort } from '../addresses/node-addresses.js';
 import type { EncryptionSupport } from '../host/kernel-features.js';
@@ -44,7 +44,7 @@ export type LocalWorker = Pick<
   | 'stop'
 >;
 
-export interface WorkerMembership {
+export interface WorkerMembership extends Pick<NodeWorkerOptions, 'raftSilence_ms'> {
   state: NodeState;
   credentials: Credentials;
   events: WorkerEvents;
@@ -74,7 +74,7 @@ export interface WorkerDependencies extends Runtime, Pick<NodeUsageOptions, 'usa
 
 /** Starts the worker's side of a node on this machine: over mutual TLS, with published ports in the kernel or in user space. */
 export function startLocalWorker(
-  { state, credentials, events, clusterPort, callManager }: WorkerMembership,
+  { state, credentials, events, clusterPort, callManager, raftSilence_ms }: WorkerMembership,
   parts: WorkerDependencies,
 ): LocalWorker {
   const { engine, hostname, labels, genericResources, publishAddress, clock, random, log } = parts;
@@ -162,6 +162,7 @@ export function startLocalWorker(
     genericResources,
     managers: state.managers,
     connect: (manager) => serviceClient('Dispatcher', manager, credentials.credentials({ role: 'manager' })),
+    raftSilence_ms,
     engine,
     images,
     dataPlane: isInKernel ? new KernelDataPlane({ userSpace, kernel, ownRoutes }) : userSpace,

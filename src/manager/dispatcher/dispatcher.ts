@@ -1,6 +1,7 @@
 import { startDeadline } from '../../model/async/stall-tolerant-clock.js';
 import { encodeOnce } from '../../model/encoding/rpc.js';
 import { ShoalError } from '../../model/errors.js';
+import { heartbeat_ms_default } from '../../model/node/heartbeats.js';
 import type { Cluster, DispatcherHandlers, FromNode, ManagerPeersHandlers, Node, Task } from '../../model/types.js';
 import { grpcStatusOf, unaryHandler } from '../../security/grpc-calls.js';
 import type { Commit } from '../../store/view.js';
@@ -17,10 +18,11 @@ import { TrustPublisher } from './publishing/trust-publisher.js';
 import { isMarkedSilent } from './reports/node-state.js';
 import { StatusReports } from './reports/status-reports.js';
 import { FailureDetector } from './sessions/failure-detector.js';
+import { HeartbeatRequests } from './sessions/heartbeat-requests.js';
+import { RaftLiveness } from './sessions/raft-liveness.js';
 import type { Session } from './sessions/session.js';
 import { SessionRegistration } from './sessions/session-registration.js';
 
-const heartbeat_ms_default = 1_000;
 /**
  * How long sessions continue without a leader. An election takes less (a manager notices the loss of its leader after 1 to 2 s, and one
  * round of votes may be split), and its nodes need not look for another manager. It must stay well below the time after which the leader
@@ -48,6 +50,8 @@ export class Dispatcher {
   private readonly absentNodes: AbsentNodes;
   private readonly drains: DrainCoordinator;
   private readonly failureDetector: FailureDetector;
+  private readonly heartbeats: HeartbeatRequests;
+  readonly raftLiveness: RaftLiveness;
   private readonly statusReports: StatusReports;
   private readonly assignments: AssignmentPublisher;
   private readonly routes: RoutePublisher;
@@ -74,10 +78,19 @@ export class Dispatcher {
       ...options,
       absentNodes: () => this.absentNodes.progress(),
       connect: options.connectPeer,
-      leads: () => options.leadership().leads,
+      silenceAsLeader_ms: () => {
+        const { leads, silence_ms } = options.leadership();
+        return leads ? silence_ms : undefined;
+      },
+      onLeaderReport: (silence_ms, isIdle) => this.raftLiveness.recordReport(silence_ms, isIdle),
       lost_ms: () => this.failureDetector.lost_ms,
-      onProgress: () => this.assignments.publishDrained(),
+      onProgress: () => {
+        this.heartbeats.resume();
+        this.assignments.publishDrained();
+      },
     });
+    this.raftLiveness = new RaftLiveness(options.clock, () => this.canRelyOnRaft);
+    this.heartbeats = new HeartbeatRequests({ clock: options.clock, heartbeat_ms, sessions: () => this.sessions() });
     this.assignments = new AssignmentPublisher(store, this.nodeSessions, this.drains.gate);
     this.failureDetector = new FailureDetector({
       ...options,
@@ -86,6 +99,8 @@ export class Dispatcher {
       sessionOf: (nodeID) => this.nodeSessions.get(nodeID)?.session,
       onSilent: (session) => this.endSession(session, new ShoalError('unavailable', 'no heartbeat')),
       onLost: (node) => this.statusReports.markNodeDown(node),
+      areAllIdle: () => this.drains.areAllIdle,
+      onManagerLate: () => this.drains.wake(),
       onSweep: (lost_ms) => {
         this.drains.peers.expire(lost_ms);
         if (!this.drains.isResting) this.scheduleFlush(false); // and the stop grace of a waiting task may be over
@@ -95,6 +110,7 @@ export class Dispatcher {
     this.registration = new SessionRegistration({
       ...options,
       heartbeat_ms,
+      raftSilence_ms: (nodeID) => this.raftLiveness.silence_ms(nodeID),
       checkServing: () => this.checkServing(),
       onOpen: (session) => this.openSession(session),
       onMessage: (session, message) => this.handleMessage(session, message),
@@ -133,6 +149,7 @@ export class Dispatcher {
     }
     this.drains.setManagers(managers);
     this.trust.publishManagers();
+    this.scheduleFlush(false);
   }
 
   /** No leader was elected in time. Other managers may have one. */
@@ -152,6 +169,7 @@ export class Dispatcher {
     this.notifications.stop();
     this.unwatch();
     this.failureDetector.stop();
+    this.heartbeats.stop();
     this.endAllSessions(new ShoalError('unavailable', 'this manager is stopping'));
     this.statusReports.stop();
     this.drains.peers.close();
@@ -160,6 +178,12 @@ export class Dispatcher {
   private get heartbeat_ms(): number {
     const period = this.options.store.cluster()?.Spec?.Dispatcher?.HeartbeatPeriod ?? 0;
     return period > 0 ? period / 1e6 : heartbeat_ms_default;
+  }
+
+  /** Whether a manager that is lost would be noticed in time without the heartbeats of its node. Idle followers answer the leader once a second. */
+  private get canRelyOnRaft(): boolean {
+    const hasLeader = this.hadLeader && this.cancelLeaderlessEnd === undefined && !this.stopped;
+    return hasLeader && this.heartbeat_ms >= heartbeat_ms_default && this.drains.areAllIdle;
   }
 
   private checkServing(): void {
@@ -222,7 +246,7 @@ export class Dispatcher {
   private handleMessage(session: Session, { Heartbeat, TaskReports, RoutesApplied, NodeReport }: FromNode): void {
     if (this.nodeSessions.get(session.nodeID)?.session !== session) return; // a message of a session that has ended
     session.recordActivity();
-    if (Heartbeat) session.acknowledge(this.heartbeat_ms);
+    if (Heartbeat && !Heartbeat.Requested) session.acknowledge(this.heartbeat_ms);
     if (TaskReports) for (const report of TaskReports.Reports) this.statusReports.addTaskReport(session.nodeID, report);
     if (RoutesApplied) {
       const known = RoutesApplied.ConnectedTaskIDs.filter((id) => this.options.store.get('Task', id) !== undefined);

@@ -102,6 +102,7 @@ export class ManagerRuntime {
   /** Whether managers may be added to the Raft group, and removed. */
   #canChangeMembers: boolean;
   #cancelRecheck = () => {};
+  #dispatcher: Dispatcher | undefined;
   readonly #cleanups: (() => void | Promise<void>)[] = [];
 
   private constructor(options: ManagerOptions, store: Store, { node, close, supportsLevel }: OpenedRaft) {
@@ -163,6 +164,7 @@ export class ManagerRuntime {
       onTime: (time_ms) => clusterClock.synchronise(time_ms),
       ...runtimeOf(clusterRuntime, 'dispatcher'),
     });
+    this.#dispatcher = dispatcher;
     const { Dispatcher: sessions, ManagerPeers: peers } = dispatcher.handlers();
     this.#serve('Dispatcher', sessions);
     this.#serve('ManagerPeers', peers);
@@ -232,6 +234,11 @@ export class ManagerRuntime {
     const definition = serviceDefinition(name);
     listener.addService(definition, handlers);
     this.#cleanups.push(() => listener.removeService(definition));
+  }
+
+  /** For the session of this manager's own node: see RaftLiveness. */
+  raftSilence_ms(managerID: string): number | undefined {
+    return this.#dispatcher?.raftLiveness.silence_ms(managerID);
   }
 
   /** Transfers leadership if this manager leads; it continues to serve. Best effort. */

@@ -1,6 +1,7 @@
 import type * as grpc from '@grpc/grpc-js';
 import type { Clock } from '../../model/async/clock.js';
 import { messageOf, ShoalError } from '../../model/errors.js';
+import { missedHeartbeats_max } from '../../model/node/heartbeats.js';
 import type {
   AttachNetworkRequestInit,
   AttachNetworkResponse,
@@ -12,8 +13,9 @@ import type {
   Welcome,
 } from '../../model/types.js';
 import { errorFromGRPC } from '../../security/grpc-calls.js';
+import { Heartbeats, type HeartbeatsOptions } from './heartbeats.js';
 
-export interface ConnectionAttemptOptions {
+export interface ConnectionAttemptOptions extends Pick<HeartbeatsOptions, 'raftSilence_ms'> {
   address: string;
   connect(address: string): DispatcherClient;
   hello(): Promise<HelloInit>;
@@ -27,10 +29,8 @@ export interface ConnectionAttemptOptions {
   onEnd(reason: ShoalError): void;
 }
 
-const missedHeartbeats_max = 3;
 /** A registration takes one Raft commit. If it takes longer, another manager is tried. */
 export const registrationTimeout_ms = 5_000;
-const heartbeat_ms_default = 1_000;
 const attachTimeout_ms = 20_000; // as Docker
 const closeTimeout_ms = 1_000; // lets the manager read what was already sent
 
@@ -38,18 +38,20 @@ const closeTimeout_ms = 1_000; // lets the manager read what was already sent
 export class ConnectionAttempt {
   private readonly client: DispatcherClient;
   private readonly stream: grpc.ClientDuplexStream<FromNodeInit, ToNode>;
-  private cancelHeartbeat = () => {};
+  private readonly heartbeats: Heartbeats;
   private cancelTimeout = () => {};
   private hasResponded = false;
-  private heartbeat_ms = heartbeat_ms_default;
   private isRegistered = false;
   private isClosed = false;
-  private lastReceived_ms: number;
   /** A report that came before the registration, when Hello may have been sent already. */
   private pendingReport: NodeReportInit | undefined;
 
   constructor(private readonly options: ConnectionAttemptOptions) {
-    this.lastReceived_ms = options.clock.monotonic();
+    this.heartbeats = new Heartbeats({
+      ...options,
+      send: (message) => this.send(message),
+      onPeriod: () => this.checkTimeout(),
+    });
     this.client = options.connect(options.address);
     this.stream = this.client.Session();
     this.stream.on('metadata', () => this.onResponse());
@@ -58,11 +60,10 @@ export class ConnectionAttempt {
     this.stream.on('end', () => this.end(unavailable('the manager ended the session')));
     options.hello().then(
       (Hello) => {
-        if (!this.isClosed) this.stream.write({ Hello });
+        if (!this.isClosed) this.stream.write({ Hello: { ...Hello, AnswersRequests: true } });
       },
       (error) => this.end(unavailable(messageOf(error))),
     );
-    this.scheduleHeartbeat();
     this.checkTimeout();
   }
 
@@ -72,7 +73,9 @@ export class ConnectionAttempt {
 
   /** Messages before the registration are dropped: their content is sent again after the first assignments. */
   send(message: FromNodeInit): void {
-    if (this.isRegistered && !this.isClosed) this.stream.write(message);
+    if (!this.isRegistered || this.isClosed) return;
+    this.stream.write(message);
+    this.heartbeats.recordSent();
   }
 
   /** Throws `unavailable` without an open session, or if the manager does not respond. */
@@ -98,7 +101,7 @@ export class ConnectionAttempt {
   close(): void {
     if (this.isClosed) return;
     this.isClosed = true;
-    this.cancelHeartbeat();
+    this.heartbeats.stop();
     this.cancelTimeout();
     this.stream.end();
     let cancel = () => {};
@@ -124,47 +127,32 @@ export class ConnectionAttempt {
   private onResponse(): void {
     if (this.hasResponded || this.isClosed) return;
     this.hasResponded = true;
-    this.lastReceived_ms = this.options.clock.monotonic();
+    this.heartbeats.recordReceived();
     this.checkTimeout();
   }
 
   private onMessage(message: ToNode): void {
     if (this.isClosed) return;
-    this.lastReceived_ms = this.options.clock.monotonic();
+    this.heartbeats.recordReceived(message);
     if (message.Welcome) this.onWelcome(message.Welcome);
-    const period = message.HeartbeatAck?.HeartbeatPeriod ?? 0;
-    if (period > 0) this.setHeartbeatPeriod(period / 1e6);
     if (this.isRegistered && !this.isClosed) this.options.onMessage(message);
   }
 
   private onWelcome(welcome: Welcome): void {
     this.isRegistered = true;
-    if (welcome.HeartbeatPeriod > 0) this.setHeartbeatPeriod(welcome.HeartbeatPeriod / 1e6);
     this.checkTimeout();
     this.options.onWelcome(welcome);
     if (this.pendingReport !== undefined) this.send({ NodeReport: this.pendingReport });
     this.pendingReport = undefined;
   }
 
-  private setHeartbeatPeriod(heartbeat_ms: number): void {
-    if (heartbeat_ms === this.heartbeat_ms) return;
-    this.heartbeat_ms = heartbeat_ms;
-    this.cancelHeartbeat();
-    this.scheduleHeartbeat();
-    this.checkTimeout();
-  }
-
-  private scheduleHeartbeat(): void {
-    this.cancelHeartbeat = this.options.clock.after(this.heartbeat_ms, () => {
-      this.send({ Heartbeat: {} });
-      this.scheduleHeartbeat();
-    });
-  }
-
   /** How long the manager may be silent in the current state, and the error if it is silent for longer. */
   private get silenceLimit(): { silent_ms_max: number; reason: string } {
     if (this.isRegistered)
-      return { silent_ms_max: missedHeartbeats_max * this.heartbeat_ms, reason: 'no heartbeat from the manager' };
+      return {
+        silent_ms_max: missedHeartbeats_max * this.heartbeats.period_ms,
+        reason: 'no heartbeat from the manager',
+      };
     if (this.hasResponded)
       return { silent_ms_max: registrationTimeout_ms, reason: 'the manager did not answer the registration' };
     return { silent_ms_max: this.options.responseTimeout_ms, reason: 'the manager does not respond' };
@@ -174,9 +162,11 @@ export class ConnectionAttempt {
   private checkTimeout(): void {
     this.cancelTimeout();
     const { silent_ms_max, reason } = this.silenceLimit;
-    const silent_ms = this.options.clock.monotonic() - this.lastReceived_ms;
-    if (silent_ms >= silent_ms_max) this.end(unavailable(reason));
-    else this.cancelTimeout = this.options.clock.after(silent_ms_max - silent_ms, () => this.checkTimeout());
+    const left_ms = silent_ms_max - this.heartbeats.silent_ms;
+    if (left_ms <= 0) this.end(unavailable(reason));
+    // The check in the next period comes in time otherwise, and a timer of its own would wake an idle process.
+    else if (left_ms < 1.5 * this.heartbeats.period_ms)
+      this.cancelTimeout = this.options.clock.after(left_ms, () => this.checkTimeout());
   }
 }
 

@@ -1,5 +1,5 @@
 // The session with a manager. In: status reports and descriptions of the node. Out: assignments, routes, the node's role, trusted roots.
-// manager-selector.ts chooses the manager, connection-attempt.ts is one gRPC stream to it.
+// manager-selector.ts chooses the manager, connection-attempt.ts is one gRPC stream to it, heartbeats.ts keeps that alive.
 
 import { Backoff } from '../../model/async/backoff.js';
 import { ShoalError } from '../../model/errors.js';
@@ -49,6 +49,8 @@ export interface SessionOptions extends Runtime {
   connect(address: string): DispatcherClient;
   /** Describes the node; called for each new session. */
   hello(): Promise<HelloInit>;
+  /** While this node is a manager: what Raft says of another one, see RaftLiveness. */
+  raftSilence_ms?: ((managerID: string) => number | undefined) | undefined;
   handlers: SessionHandlers;
 }
 
@@ -194,15 +196,16 @@ export class ManagerSession {
   }
 
   private open(
-    { address }: ManagerCandidate,
+    { nodeID, address }: ManagerCandidate,
     events: { onWelcome(): void; onEnd(reason: ShoalError): void },
   ): ConnectionAttempt {
-    const { connect, hello, clock } = this.options;
+    const { connect, hello, clock, raftSilence_ms } = this.options;
     return new ConnectionAttempt({
       address,
       connect,
       hello,
       clock,
+      raftSilence_ms: () => raftSilence_ms?.(nodeID),
       responseTimeout_ms: this.responseTimeout.delay_ms,
       ...events,
       onMessage: (message) => this.onMessage(message),

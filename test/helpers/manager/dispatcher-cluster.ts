@@ -1,6 +1,7 @@
 import * as grpc from '@grpc/grpc-js';
 import { Dispatcher } from '../../../src/manager/dispatcher/dispatcher.js';
 import { type ManagerAddress, managersFor } from '../../../src/manager/dispatcher/publishing/managers.js';
+import type { SessionCall } from '../../../src/manager/dispatcher/sessions/session.js';
 import { StallTolerantClock } from '../../../src/model/async/stall-tolerant-clock.js';
 import { serviceClient, serviceDefinition } from '../../../src/model/encoding/rpc.js';
 import { newestLevel } from '../../../src/model/feature-level.js';
@@ -10,12 +11,14 @@ import type {
   DispatcherClient,
   DrainState,
   DrainStateInit,
+  FromNode,
   FromNodeInit,
   HelloInit,
   ManagerPeersClient,
   OperationInit,
   Routes,
   ToNode,
+  ToNodeInit,
 } from '../../../src/model/types.js';
 import { DesiredRoutes } from '../../../src/network/routes/desired-routes.js';
 import { ManagerSession, type SessionState } from '../../../src/worker/session/session.js';
@@ -51,6 +54,8 @@ export class TestManager {
   readonly reports: DrainStateInit[] = [];
   /** What arrives of a report; undefined: nothing. */
   deliverReport: (report: DrainStateInit) => DrainStateInit | undefined = (report) => report;
+  /** The sessions in which it waits for a heartbeat that it has asked for. */
+  readonly asking = new Set<SessionCall>();
 
   constructor(
     private readonly cluster: TestCluster,
@@ -97,8 +102,22 @@ export class TestManager {
       log: silentLog,
     });
     const { Dispatcher: sessions, ManagerPeers: peers } = this.dispatcher.handlers();
-    this.server.addService(serviceDefinition('Dispatcher'), sessions);
+    const Session = (call: SessionCall) => sessions.Session(this.watchRequests(call));
+    this.server.addService(serviceDefinition('Dispatcher'), { ...sessions, Session });
     this.server.addService(serviceDefinition('ManagerPeers'), peers);
+  }
+
+  private watchRequests(call: SessionCall): SessionCall {
+    const nodeID = String(call.metadata.get(nodeIDKey)[0]);
+    const write = call.write.bind(call);
+    call.write = ((message: ToNodeInit) => {
+      const isMute = this.cluster.nodes.some((node) => node.id === nodeID && node.isMute);
+      if (message.HeartbeatRequest && !isMute) this.asking.add(call);
+      return write(message);
+    }) as typeof call.write;
+    call.on('data', ({ Heartbeat }: FromNode) => Heartbeat?.Requested && this.asking.delete(call));
+    for (const event of ['end', 'error', 'close']) call.on(event, () => this.asking.delete(call));
+    return call;
   }
 
   private connectPeer(address: string): ManagerPeersClient {
@@ -142,8 +161,13 @@ export class TestNode {
   acknowledges = true;
   engineError = '';
   log = silentLog;
+  /** Heartbeats that no manager had asked for, and the answers to them. */
   beatsSent = 0;
   beatsAnswered = 0;
+  /** Heartbeats that a manager had asked for. */
+  beatsRequested = 0;
+  /** As one of 0.1.0, it does not say that it answers requests for a heartbeat. */
+  isOld = false;
   session!: ManagerSession;
 
   constructor(
@@ -163,6 +187,8 @@ export class TestNode {
         DataPathAddr: '10.9.0.1',
         EngineError: this.engineError,
       }),
+      raftSilence_ms: (managerID) =>
+        this.cluster.managers.find(({ nodeID }) => nodeID === this.id)?.dispatcher.raftLiveness.silence_ms(managerID),
       handlers: {
         onAssignments: (assignments) => this.assignments.push(assignments),
         onRoutes: (routes) => {
@@ -219,7 +245,9 @@ export class TestNode {
       const write = stream.write.bind(stream);
       stream.write = ((message: FromNodeInit) => {
         if (this.isMute) return true;
-        if (message.Heartbeat) this.beatsSent += 1;
+        if (message.Hello && this.isOld) return write({ Hello: { ...message.Hello, AnswersRequests: false } });
+        if (message.Heartbeat?.Requested) this.beatsRequested += 1;
+        else if (message.Heartbeat) this.beatsSent += 1;
         return write(message);
       }) as typeof stream.write;
       const on = stream.on.bind(stream);
@@ -311,6 +339,7 @@ export class TestCluster {
     for (let left_ms = by_ms; left_ms > 0; left_ms -= 100) {
       await this.clock.advance(Math.min(100, left_ms));
       await until(() => this.nodes.every((node) => node.isMute || node.beatsAnswered >= node.beatsSent));
+      await until(() => this.managers.every(({ asking }) => asking.size === 0));
     }
   }
 

@@ -21,6 +21,11 @@ describe('a cluster with crashes, partitions and failing engines', function () {
 
   it('keeps them with seeds that once failed', () => simulateEach('cluster', notable));
 
+  it('notices a lost node within three heartbeats after it was idle, and takes no other for lost', async () => {
+    const sums = await simulateSeeds('idle', 1, Number(process.env.IDLE_SEEDS ?? 10));
+    for (const what of ['losses', 'restarts', 'cuts']) assert.ok((sums.get(what) ?? 0) > 0, `there were no ${what}`);
+  });
+
   it('repeats a run exactly from the same seed', async () => {
     assert.deepEqual(await simulate(3), await simulate(3));
   });

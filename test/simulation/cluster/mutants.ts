@@ -377,3 +377,51 @@ export const rebalancingMutants: readonly Mutant[] = [
     unitTest: rebalancing,
   },
 ];
+
+// `npm run simulate:mutants -- idle`: of what lets the nodes of idle managers do without heartbeats.
+export const idleMutants: readonly Mutant[] = [
+  {
+    name: 'a leader that stays idle while a manager is late',
+    file: 'manager/dispatcher/sessions/failure-detector.js',
+    find: 'options.onManagerLate();',
+    replace: ';',
+  },
+  {
+    name: 'silence that counts only from the end of idleness',
+    file: 'manager/dispatcher/sessions/raft-liveness.js',
+    find: '(silence_ms[nodeID] ?? 0)',
+    replace: '0',
+  },
+  {
+    name: 'a new leader that reports the silence of the former one late',
+    file: 'manager/dispatcher/dispatcher.js',
+    find: 'this.trust.publishManagers();\n        this.scheduleFlush(false);',
+    replace: 'this.trust.publishManagers();',
+  },
+  {
+    name: 'paused heartbeats that are asked for only with the next round',
+    file: 'manager/dispatcher/dispatcher.js',
+    find: 'this.heartbeats.resume();',
+    replace: '',
+    unitTest: 'manager/dispatcher/sessions/heartbeats.test.js',
+  },
+  {
+    name: 'a node that trusts Raft although its heartbeats get no answer',
+    file: 'worker/session/heartbeats.js',
+    find: 'this.unanswered_ms ?? now_ms',
+    replace: 'now_ms',
+  },
+  {
+    name: 'a node that trusts Raft before its session is open',
+    file: 'worker/session/heartbeats.js',
+    find: 'this.wasEverAsked ?',
+    replace: 'true ?',
+    unitTest: 'manager/dispatcher/sessions/heartbeats.test.js',
+  },
+  {
+    name: 'heartbeats that never pause',
+    file: 'manager/dispatcher/sessions/heartbeat-requests.js',
+    find: 'if (session.isPaused)',
+    replace: 'if (false)',
+  },
+];

@@ -41,13 +41,24 @@ export class DrainCoordinator {
   /** Whether time alone gives `publishProgress` nothing to do at the moment. */
   get isResting(): boolean {
     const isDue = this.options.clock.monotonic() - this.published_ms >= idleInterval_ms;
-    return !isDue && this.peers.areAllIdle && !this.gate.hasWaitingTasks && this.idleness.check();
+    return !isDue && this.areAllIdle;
+  }
+
+  /** Whether all managers have said that they are idle, and this one still is. */
+  get areAllIdle(): boolean {
+    return this.peers.areAllIdle && !this.gate.hasWaitingTasks && this.idleness.check();
+  }
+
+  /** Ends this manager's idleness. The others learn of it with the next `publishProgress`. */
+  wake(): void {
+    this.idleness.recordActivity();
   }
 
   /** To be called after every change of leader or membership. */
   setManagers(managers: readonly ManagerAddress[]): void {
     const { self, clock } = this.options;
-    this.idleness.recordActivity();
+    this.wake();
+    this.published_ms = Number.NEGATIVE_INFINITY; // a new leader has to say for how long the former one has been silent
     const nodeIDs = managers.map((one) => one.nodeID);
     this.gate.setManagers([self, ...nodeIDs], clock.monotonic()); // sessions of this manager count even if it is not a member yet
     this.peers.setManagers(managers);

@@ -9,6 +9,7 @@ import { ConflatingStream } from './conflating-stream.js';
 import type { DrainProgress } from './drain-gate.js';
 
 const reconnect_ms = { least: 100, most: 2_000 };
+const uint32_max = 2 ** 32 - 1;
 
 export interface ManagerPeersOptions extends Runtime {
   self: string;
@@ -16,8 +17,10 @@ export interface ManagerPeersOptions extends Runtime {
   identityOf: IdentityOf;
   /** A manager has reported the progress of its sessions. */
   onProgress(nodeID: string, progress: DrainProgress): void;
-  /** Whether this manager leads. */
-  leads(): boolean;
+  /** While this manager leads: milliseconds since the last Raft message of each other one, by node id. */
+  silenceAsLeader_ms(): ReadonlyMap<string, number> | undefined;
+  /** The leader, which may be this manager, has reported that for all managers. */
+  onLeaderReport(silence_ms: Readonly<Record<string, number>>, isIdle: boolean): void;
   /** Called with the leader's time, in milliseconds since 1970. */
   onTime(time_ms: number): void;
   /** The connection to that manager is lost since `since_ms` (monotonic time). */
@@ -41,6 +44,7 @@ export class ManagerPeers {
   private readonly outgoing = new Map<string, PeerStream>();
   /** The newest stream of each manager. */
   private readonly incoming = new Map<string, IncomingStream>();
+  /** The last report, for new streams. Without the leader's times, which would be outdated. */
   private latest: DrainStateInit | undefined;
   /** Since when the others are told that this manager is not idle; infinite while it is. */
   private awake_ms = Number.NEGATIVE_INFINITY;
@@ -73,11 +77,18 @@ export class ManagerPeers {
 
   /** Must be called at every change of progress or `isIdle` and, unless `areAllIdle`, often enough in between that silence means a failure. */
   broadcast({ revision, tasksWithConnections: busy }: DrainProgress, isIdle = false): void {
-    const { clock, leads } = this.options;
+    const { self, clock, silenceAsLeader_ms, onLeaderReport } = this.options;
     if (isIdle !== this.isIdle) this.awake_ms = isIdle ? Number.POSITIVE_INFINITY : clock.monotonic();
-    const Time = leads() ? timestamp(clock) : '';
-    this.latest = { Revision: revision, ConnectedTaskIDs: [...busy], Time, Idle: isIdle };
-    for (const peer of this.outgoing.values()) peer.send(this.latest);
+    this.latest = { Revision: revision, ConnectedTaskIDs: [...busy], Idle: isIdle };
+    let report = this.latest;
+    const silence_ms = silenceAsLeader_ms();
+    if (silence_ms !== undefined) {
+      const Silence = { [self]: 0 };
+      for (const [nodeID, time_ms] of silence_ms) Silence[nodeID] = Math.min(Math.round(time_ms), uint32_max);
+      report = { ...report, Time: timestamp(clock), Silence };
+      onLeaderReport(Silence, isIdle);
+    }
+    for (const peer of this.outgoing.values()) peer.send(report);
   }
 
   /** The manager's node has missed its heartbeats. So its silence counts although it was idle, unless it reports before the next `expire`. */
@@ -111,18 +122,21 @@ export class ManagerPeers {
   }
 
   private accept(call: FromPeer): void {
-    const { clock, identityOf, onProgress, onTime, onLost } = this.options;
+    const { clock, identityOf, onProgress, onTime, onLeaderReport, onLost } = this.options;
     const { nodeID } = identityOf(call);
     this.incoming.get(nodeID)?.call.end();
     const mine = { call, at_ms: clock.monotonic(), isIdle: false };
     this.incoming.set(nodeID, mine);
     call.sendMetadata(new grpc.Metadata()); // tells the other manager that it is connected
-    call.on('data', ({ Revision, ConnectedTaskIDs, Time, Idle }: DrainState) => {
+    call.on('data', ({ Revision, ConnectedTaskIDs, Time, Idle, Silence }: DrainState) => {
       if (this.incoming.get(nodeID) !== mine) return;
       mine.at_ms = clock.monotonic();
       mine.isIdle = Idle;
       const time_ms = Date.parse(Time);
-      if (!Number.isNaN(time_ms)) onTime(time_ms);
+      if (!Number.isNaN(time_ms)) {
+        onTime(time_ms);
+        onLeaderReport(Silence, Idle);
+      }
       onProgress(nodeID, { revision: Revision, tasksWithConnections: new Set(ConnectedTaskIDs) });
     });
     const over = () => {
@@ -198,7 +212,7 @@ class PeerStream {
     });
     stream.on('error', (error: Error) => over(error.message));
     const latest = this.latest();
-    if (latest !== undefined) this.send({ ...latest, Time: '' }); // its time is outdated
+    if (latest !== undefined) this.send(latest);
   }
 
   private retry(wasOpen: boolean): void {

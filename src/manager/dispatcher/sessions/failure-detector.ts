@@ -1,5 +1,6 @@
 import type { Logger } from 'winston';
 import type { Clock } from '../../../model/async/clock.js';
+import { heartbeat_ms_default, missedHeartbeats_max } from '../../../model/node/heartbeats.js';
 import { restartWindow_ms } from '../../../model/node/restart-window.js';
 import { isLaterState } from '../../../model/task/task-states.js';
 import type { Node } from '../../../model/types.js';
@@ -9,8 +10,8 @@ import type { Leadership } from '../publishing/managers.js';
 import type { Session } from './session.js';
 import { SessionExpiry } from './session-expiry.js';
 
-/** Sweeps in a heartbeat period: most while something may expire soon. With the default period the fewest come with the ticks of the StallTolerantClock. */
-const sweepsPerHeartbeat = { most: 5, least: 2 };
+/** Sweeps in a heartbeat period: most while something may expire soon, and one or two while all managers are idle. With the default period the usual ones come with the ticks of the StallTolerantClock. */
+const sweepsPerHeartbeat = { most: 5, usual: 2 };
 
 export interface FailureDetectorOptions {
   self: string;
@@ -25,13 +26,18 @@ export interface FailureDetectorOptions {
   onSilent(session: Session): void;
   /** A node has to be marked down. Called again until it is. */
   onLost(node: Node): void;
-  /** Called a few times in each heartbeat period. `lost_ms`: the time without a message after which a node or manager counts as lost. */
+  /** Whether all managers are idle, so that nobody waits for `onSweep`. */
+  areAllIdle(): boolean;
+  /** On the leader: a manager's answer is late. Called again until it has come. */
+  onManagerLate(): void;
+  /** Called at least once in each heartbeat period. `lost_ms`: the time without a message after which a node or manager counts as lost. */
   onSweep(lost_ms: number): void;
 }
 
-const missedHeartbeats_max = 3;
 /** An idle follower answers its leader once a second, however short the heartbeat period of sessions is. */
 const managerSilence_ms_min = 2_000;
+/** In heartbeat periods. Leaves a manager that only the leader cannot hear almost half of its time to send a heartbeat. */
+const managerLateAfter = 1.6;
 
 /** Ends sessions without heartbeats, and finds nodes that have to be marked down. */
 export class FailureDetector {
@@ -76,25 +82,37 @@ export class FailureDetector {
   }
 
   private scheduleSweep(last: Leadership): void {
-    const heartbeat_ms = this.options.heartbeat_ms();
-    const [least_ms, most_ms] = [heartbeat_ms / sweepsPerHeartbeat.most, heartbeat_ms / sweepsPerHeartbeat.least];
-    const delay_ms = this.sessionExpiry.isWaiting ? least_ms : this.lost_ms - this.longestSilence_ms(last);
-    this.cancel = this.options.clock.after(Math.min(most_ms, Math.max(least_ms, delay_ms)), () => {
+    this.cancel = this.options.clock.after(this.sweepDelay_ms(last), () => {
       const leadership = this.options.leadership();
       this.sweep(leadership);
       this.scheduleSweep(leadership);
     });
   }
 
-  /** Of the nodes with a session, and the other managers. */
-  private longestSilence_ms(leadership: Leadership): number {
+  private sweepDelay_ms(leadership: Leadership): number {
+    const heartbeat_ms = this.options.heartbeat_ms();
+    const [least_ms, usual_ms] = [heartbeat_ms / sweepsPerHeartbeat.most, heartbeat_ms / sweepsPerHeartbeat.usual];
+    if (this.sessionExpiry.isWaiting) return least_ms;
+    const managerSilence_ms = longestManagerSilence_ms(leadership);
+    const untilLost_ms = this.lost_ms - Math.max(managerSilence_ms, this.longestSessionSilence_ms());
+    if (!this.options.areAllIdle()) return Math.min(usual_ms, Math.max(least_ms, untilLost_ms));
+    // In whole steps: a delay that follows the managers' answers would never meet the clock's ticks.
+    const untilDue_ms = Math.min(untilLost_ms, this.managerLate_ms - managerSilence_ms);
+    return [heartbeat_ms, usual_ms].find((step_ms) => step_ms <= untilDue_ms) ?? least_ms;
+  }
+
+  private get managerLate_ms(): number {
+    return managerLateAfter * Math.max(this.options.heartbeat_ms(), heartbeat_ms_default);
+  }
+
+  private longestSessionSilence_ms(): number {
     let longest_ms = 0;
     for (const { silent_ms } of this.options.sessions()) longest_ms = Math.max(longest_ms, silent_ms);
-    for (const silent_ms of leadership.silence_ms.values()) longest_ms = Math.max(longest_ms, silent_ms);
     return longest_ms;
   }
 
-  private sweep({ hasLeader, leads, managers, silence_ms }: Leadership): void {
+  private sweep(leadership: Leadership): void {
+    const { hasLeader, leads, managers, silence_ms } = leadership;
     const { options } = this;
     const now_ms = options.clock.monotonic();
     for (const session of [...options.sessions()]) {
@@ -105,6 +123,7 @@ export class FailureDetector {
       });
       options.onSilent(session);
     }
+    if (longestManagerSilence_ms(leadership) >= this.managerLate_ms) options.onManagerLate();
     options.onSweep(this.lost_ms);
     if (!hasLeader) return;
     const members = new Set(managers.map((one) => one.nodeID));
@@ -121,4 +140,8 @@ export class FailureDetector {
     });
     for (const node of lost) options.onLost(node);
   }
+}
+
+function longestManagerSilence_ms({ silence_ms }: Leadership): number {
+  return Math.max(0, ...silence_ms.values());
 }

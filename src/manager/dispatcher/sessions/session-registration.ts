@@ -24,6 +24,8 @@ export interface SessionRegistrationOptions {
   /** Throws when this manager accepts no sessions now. */
   checkServing(): void;
   heartbeat_ms(): number;
+  /** See RaftLiveness. */
+  raftSilence_ms(nodeID: string): number | undefined;
   /** Throws when the session is not accepted. */
   onOpen(session: Session): void;
   onMessage(session: Session, message: FromNode): void;
@@ -85,7 +87,7 @@ export class SessionRegistration {
 
   /** Commits the registration. It replaces any older session of the node, on every manager. */
   private async register(nodeID: string, received: Hello, call: SessionCall): Promise<Session> {
-    const { store, proposer, clock, self, checkServing, heartbeat_ms } = this.options;
+    const { store, proposer, clock, self, checkServing, heartbeat_ms, raftSilence_ms } = this.options;
     checkServing();
     const hello = validateHello(received, store.get('Node', self)?.ManagerStatus?.Addr ?? '');
     if (this.registering.has(nodeID)) {
@@ -121,6 +123,12 @@ export class SessionRegistration {
     if ((node.Status?.SessionEpoch ?? 0) > index) {
       throw new ShoalError('out-of-sequence', `node ${nodeID} has opened another session`);
     }
-    return new Session(nodeID, index, call, clock, heartbeat_ms());
+    return new Session(nodeID, index, {
+      call,
+      clock,
+      heartbeat_ms: heartbeat_ms(),
+      answersRequests: hello.AnswersRequests,
+      raftSilence_ms: () => raftSilence_ms(nodeID),
+    });
   }
 }

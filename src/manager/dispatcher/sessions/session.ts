@@ -1,16 +1,30 @@
 import type * as grpc from '@grpc/grpc-js';
 import type { Clock } from '../../../model/async/clock.js';
+import { missedHeartbeats_max, periodsPerIdleHeartbeat } from '../../../model/node/heartbeats.js';
 import type { FromNode, ToNodeInit } from '../../../model/types.js';
 
 export type SessionCall = grpc.ServerDuplexStream<FromNode, ToNodeInit>;
 
 const unreadMessages_max = 2_000; // messages; a node that stops reading is disconnected before it uses up the manager's memory
-const missedHeartbeats_max = 3;
+
+export interface SessionOptions {
+  call: SessionCall;
+  clock: Clock;
+  heartbeat_ms: number;
+  /** Whether the node knows requests for a heartbeat; those of 0.1.0 do not. */
+  answersRequests: boolean;
+  /** Of the node: see RaftLiveness. */
+  raftSilence_ms(): number | undefined;
+}
 
 /** One node's session: its stream, its last sign of life, and the routes that it has applied. */
 export class Session {
   /** Tasks that get no new connections, but to which the node still has open ones. */
   tasksWithConnections: ReadonlySet<string> = new Set();
+  readonly answersRequests: boolean;
+  private readonly call: SessionCall;
+  private readonly clock: Clock;
+  private readonly raftSilence_ms: () => number | undefined;
   private lastActivity_ms: number;
   /** The heartbeat period that the node was last sent. */
   private announcedHeartbeat_ms: number;
@@ -22,10 +36,12 @@ export class Session {
     readonly nodeID: string,
     /** Raft index of the registration. Messages under an older epoch are ignored. */
     readonly epoch: number,
-    private readonly call: SessionCall,
-    private readonly clock: Clock,
-    heartbeat_ms: number,
+    { call, clock, heartbeat_ms, answersRequests, raftSilence_ms }: SessionOptions,
   ) {
+    this.call = call;
+    this.clock = clock;
+    this.answersRequests = answersRequests;
+    this.raftSilence_ms = raftSilence_ms;
     this.lastActivity_ms = clock.monotonic();
     this.announcedHeartbeat_ms = heartbeat_ms;
   }
@@ -43,12 +59,29 @@ export class Session {
 
   /** Answers a heartbeat, with the period that the node must keep from now on. */
   acknowledge(heartbeat_ms: number): void {
-    this.announcedHeartbeat_ms = heartbeat_ms;
-    this.send({ HeartbeatAck: { HeartbeatPeriod: Math.round(heartbeat_ms * 1e6) } });
+    this.send({ HeartbeatAck: this.announce(heartbeat_ms) });
   }
 
+  requestHeartbeat(heartbeat_ms: number): void {
+    this.send({ HeartbeatRequest: this.announce(heartbeat_ms) });
+  }
+
+  private announce(heartbeat_ms: number): { HeartbeatPeriod: number } {
+    this.announcedHeartbeat_ms = heartbeat_ms;
+    return { HeartbeatPeriod: Math.round(heartbeat_ms * 1e6) };
+  }
+
+  /** Whether Raft stands in for the node's heartbeats now. */
+  get isPaused(): boolean {
+    return this.raftSilence_ms() === 0;
+  }
+
+  /** For how long there has been no sign that the node lives. Raft's count only as long as the node's rare heartbeats show that the session works. */
   get silent_ms(): number {
-    return this.clock.monotonic() - this.lastActivity_ms;
+    const sinceMessage_ms = this.clock.monotonic() - this.lastActivity_ms;
+    const pause_ms_max = missedHeartbeats_max * periodsPerIdleHeartbeat * this.announcedHeartbeat_ms;
+    const sinceRaft_ms = Math.max(this.raftSilence_ms() ?? sinceMessage_ms, sinceMessage_ms - pause_ms_max);
+    return Math.min(sinceMessage_ms, sinceRaft_ms);
   }
 
   /** Whether the node has missed too many heartbeats. A shorter period counts only once the node knows it. */

@@ -208,6 +208,7 @@ export class Host {
       genericResources: [],
       managers: this.known,
       connect: (address) => ground.rpc.client('Dispatcher', { host: name, nodeID, alive }, address),
+      raftSilence_ms: (managerID) => own.manager?.raftSilence_ms(managerID),
       engine,
       dataPlane: own.plane,
       kernel: undefined,

@@ -21,6 +21,7 @@ export interface Wiring {
   world: World;
   links: Links;
   trace: Trace;
+  sessionMessages: Map<string, number>;
   /** The process that listens on the host, if one does. */
   portOf(
     host: string,
@@ -200,6 +201,8 @@ export class Call {
   private atServer(items: Item[]): void {
     const { network, method, to } = this;
     network.trace.add(`${this.from.host}>${to} ${method.path} ${items.map(describe).join()}`);
+    if (method.path.endsWith('/Session'))
+      network.sessionMessages.set(this.from.host, (network.sessionMessages.get(this.from.host) ?? 0) + items.length);
     for (const item of items) {
       if (item.kind === 'open') this.accept();
       else if (this.serverAlive()) this.server?.receive(item);

@@ -43,6 +43,8 @@ export class Port implements ServiceHost {
 export class Rpc implements Wiring {
   private readonly ports = new Map<string, Port>();
   private calls: Call[] = [];
+  /** How many messages have arrived from each host in its sessions. */
+  readonly sessionMessages = new Map<string, number>();
 
   constructor(
     readonly world: World,

@@ -30,7 +30,8 @@ describe('drain reports between managers', () => {
       random: seededRandom(1),
       log: silentLog,
       onProgress: () => {},
-      leads: () => false,
+      silenceAsLeader_ms: () => undefined,
+      onLeaderReport: () => {},
       onTime: () => {},
       onLost: () => {},
       ...more,
@@ -102,7 +103,7 @@ describe('drain reports between managers', () => {
     };
     const { teller } = await pair(
       { onProgress, onTime: (time_ms) => time.synchronise(time_ms) },
-      { leads: () => leads },
+      { silenceAsLeader_ms: () => (leads ? new Map() : undefined) },
     );
     const tell = async () => {
       teller.broadcast({ revision: ++said, tasksWithConnections: new Set() });

@@ -550,13 +550,14 @@ describe('sessions of nodes with managers', () => {
       ]);
     await setPeriod(5);
     await cluster.pass(20_000);
-    const beats = node.beatsSent;
+    const beats = () => node.beatsSent + node.beatsRequested;
+    const before = beats();
     await cluster.pass(20_000);
-    assert.ok(node.beatsSent - beats <= 5, `${node.beatsSent - beats} beats in 20 s`);
+    assert.ok(beats() - before <= 5, `${beats() - before} beats in 20 s`);
     await setPeriod(0.5);
     await cluster.pass(20_000);
     assert.equal(nodeStatus(node)?.SessionEpoch, epoch, 'it is still the same session');
-    assert.ok(node.beatsSent - beats > 20);
+    assert.ok(beats() - before > 20);
   });
 
   it('move back to the preferred manager when it is available again', async () => {

@@ -1,0 +1,40 @@
+import type { Clock } from '../../../model/async/clock.js';
+
+/**
+ * What Raft says about which managers live, as a substitute for the heartbeats of their nodes. The leader hears from every manager, and stops being idle
+ * when one is late. So while all managers are idle, all of them live.
+ */
+export class RaftLiveness {
+  /** The managers in the leader's last report. None if it is of a release that does not watch them. */
+  private watched: ReadonlySet<string> = new Set();
+  /** Until when each manager is known to have lived. */
+  private readonly alive_ms = new Map<string, number>();
+
+  constructor(
+    private readonly clock: Clock,
+    private readonly areAllIdle: () => boolean,
+  ) {}
+
+  /** A report of the leader. One that ends the idleness corrects what was assumed while a manager was silent, but not yet late. */
+  recordReport(silence_ms: Readonly<Record<string, number>>, isIdle: boolean): void {
+    this.watched = new Set(Object.keys(silence_ms));
+    if (isIdle) return;
+    const now_ms = this.clock.monotonic();
+    for (const [nodeID, alive_ms] of this.alive_ms)
+      this.alive_ms.set(nodeID, Math.min(alive_ms, now_ms - (silence_ms[nodeID] ?? 0)));
+  }
+
+  /**
+   * For how long Raft has not stood in for the heartbeats of the node: 0 only while it does, undefined if it never did. To be asked in every heartbeat period,
+   * since the time counts from the last answer 0.
+   */
+  silence_ms(nodeID: string): number | undefined {
+    const now_ms = this.clock.monotonic();
+    if (this.watched.has(nodeID) && this.areAllIdle()) {
+      this.alive_ms.set(nodeID, now_ms);
+      return 0;
+    }
+    const alive_ms = this.alive_ms.get(nodeID);
+    return alive_ms === undefined ? undefined : Math.max(1, now_ms - alive_ms);
+  }
+}

@@ -1,0 +1,7 @@
+// What both ends of a node's session agree on.
+
+export const heartbeat_ms_default = 1_000;
+/** After this many periods of silence either end gives up on the other. */
+export const missedHeartbeats_max = 3;
+/** While Raft shows that both ends live, the node sends one heartbeat in this many periods. It tests the path between them. */
+export const periodsPerIdleHeartbeat = 10;
