@@ -114,6 +114,11 @@ export class RaftCore {
     }
   }
 
+  /** More time has passed than the next ticks count. */
+  stalled(): void {
+    this.state.leaderState?.stalled();
+  }
+
   /** The number of ticks until one may have an effect; at least 1. */
   get ticksUntilDue(): number {
     const { leaderState, electionTimeout, electionElapsed } = this.state;

@@ -81,6 +81,7 @@ export class Loop {
       tick_ms: timing.tick_ms,
       ticksUntilDue: () => this.ticksUntilDue,
       onTicks: (count) => this.tick(count),
+      onLate: () => core.stalled(),
     });
   }
 

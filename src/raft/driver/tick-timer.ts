@@ -9,6 +9,8 @@ export interface TickTimerOptions {
   /** The number of ticks until one may have an effect; at least 1. */
   ticksUntilDue(): number;
   onTicks(count: number): void;
+  /** Called before ticks that come more than one tick late: more time has passed than they count. */
+  onLate?(): void;
 }
 
 /** Counts the ticks of a member. It sleeps over those without an effect, since an idle process costs what wakes it. */
@@ -56,11 +58,12 @@ export class TickTimer {
   }
 
   private wait(ticks: number): void {
-    const { clock, tick_ms, onTicks } = this.options;
+    const { clock, tick_ms, onTicks, onLate } = this.options;
     this.awaited = ticks;
     const passed_ms = Math.min(tick_ms, Math.round(clock.monotonic() - this.counted_ms));
     this.cancel = clock.after(ticks * tick_ms - passed_ms, () => {
       const { awaited } = this;
+      if (clock.monotonic() - this.counted_ms > (awaited + 1) * tick_ms) onLate?.();
       this.counted_ms = clock.monotonic();
       this.awaited = 0;
       onTicks(awaited);

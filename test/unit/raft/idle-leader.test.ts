@@ -38,6 +38,13 @@ describe('an idle leader', () => {
     assert.deepEqual([group.leaders, group.at(1).core.term, exchanged.length], [[1], term, 42]);
   });
 
+  it('does not leave its followers waiting after a stall', () => {
+    const { group, exchanged } = idleGroup();
+    group.tick(5).at(1).core.stalled();
+    group.tick(15);
+    assert.deepEqual(exchanged, ['heartbeat', 'heartbeat-response', 'commit', 'heartbeat', 'heartbeat-response']);
+  });
+
   it('keeps a follower of 0.1.0 from elections with a message in between', () => {
     const { group, exchanged, network } = idleGroup();
     network.isLost = (message) => {

@@ -90,6 +90,13 @@ export class LeaderState {
     return false;
   }
 
+  /** See RaftCore. Followers may have waited too long to be left out of the next round of heartbeats. */
+  stalled(): void {
+    this.replication.tracker.forEach((progress) => {
+      progress.knowsIdleness = false;
+    });
+  }
+
   private get isIdle(): boolean {
     return this.quietTicks >= timeoutsUntilIdle * this.context.options.electionTicks;
   }

@@ -5,12 +5,13 @@ import { ManualClock } from '../../../helpers/manual-clock.js';
 describe('the ticks of a member', () => {
   const setUp = (due: number) => {
     const clock = new ManualClock();
-    const world = { clock, due, counts: [] as number[], timer: undefined as unknown as TickTimer };
+    const world = { clock, due, counts: [] as number[], late: 0, timer: undefined as unknown as TickTimer };
     world.timer = new TickTimer({
       clock,
       tick_ms: 100,
       ticksUntilDue: () => world.due,
       onTicks: (count) => world.counts.push(count),
+      onLate: () => world.late++,
     });
     world.timer.start();
     return world;
@@ -23,6 +24,15 @@ describe('the ticks of a member', () => {
     const idle = setUp(3);
     await idle.clock.advance(600);
     assert.deepEqual(idle.counts, [3, 3]);
+  });
+
+  it('are announced as late after a stall, and only then', async () => {
+    const world = setUp(5);
+    await world.clock.advance(2_000);
+    assert.equal(world.late, 0);
+    world.clock.skip(700);
+    await world.clock.advance(0);
+    assert.deepEqual([world.late, world.counts.at(-1)], [1, 5]);
   });
 
   it('are counted before a message that depends on them, and none twice', async () => {
