@@ -47,6 +47,8 @@ export class AttachedContainers {
   private monitor: EngineMonitor | undefined;
   private readonly cancels = new Map<string, () => void>();
   private isStopped = false;
+  /** Whether the last list could not be handled. */
+  private hasFailed = false;
 
   constructor(private readonly options: AttachedContainersOptions) {
     options.networks.onBridges = () => this.startMonitor();
@@ -129,7 +131,8 @@ export class AttachedContainers {
       engine,
       labels: {},
       isPingedElsewhere: true, // by the Agent
-      needsList: () => this.containers?.size !== 0 || this.tasks.size > 0, // the stream has no events of networks
+      // The stream has no events of networks.
+      needsList: () => this.containers?.size !== 0 || this.tasks.size > 0 || this.hasFailed,
       clock,
       random,
       log,
@@ -160,6 +163,7 @@ export class AttachedContainers {
 
   private async handleContainers(listed: readonly ContainerSummary[]): Promise<void> {
     const { engine, networks } = this.options;
+    this.hasFailed = false;
     try {
       const containers = (await networks.replaceIsolated()) ? await engine.list({}) : listed;
       await this.findBridges();
@@ -167,6 +171,7 @@ export class AttachedContainers {
       for (const task of this.tasks.values()) this.updateStatus(task);
       for (const container of this.containers.values()) await this.adopt(container);
     } catch (error) {
+      this.hasFailed = true;
       this.options.log.debug('could not inspect the containers on overlay networks', { reason: messageOf(error) });
     }
   }
