@@ -72,6 +72,8 @@ export interface RaftStatus {
   members: readonly (Member & { learner: boolean })[];
   /** On a leader: milliseconds since the last message of each other member. */
   silence_ms: ReadonlyMap<number, number>;
+  /** On a member that followed a leader and has none now: milliseconds since that one's last message. */
+  lostLeaderSilence_ms?: number;
 }
 
 /** What the log is applied to. Entries are applied one at a time, in order of index, each exactly once after a restore. */

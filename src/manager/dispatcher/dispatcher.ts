@@ -136,14 +136,15 @@ export class Dispatcher {
   /** Must be called after every change of leader or membership. */
   leadershipChanged(): void {
     if (this.stopped) return;
-    const { hasLeader, managers } = this.options.leadership();
+    const { hasLeader, managers, lostLeaderSilence_ms = 0 } = this.options.leadership();
     if (hasLeader) {
       this.cancelLeaderlessEnd?.();
       this.cancelLeaderlessEnd = undefined;
       if (!this.hadLeader) this.failureDetector.reset();
       this.hadLeader = true;
-    } else if (this.hadLeader) {
-      this.cancelLeaderlessEnd ??= startDeadline(this.options.clock, leaderlessGrace_ms, () =>
+    } else if (this.hadLeader && this.cancelLeaderlessEnd === undefined) {
+      this.raftLiveness.recordLeaderLost(lostLeaderSilence_ms);
+      this.cancelLeaderlessEnd = startDeadline(this.options.clock, leaderlessGrace_ms, () =>
         this.endLeaderlessSessions(),
       );
     }

@@ -37,5 +37,6 @@ export function dispatcherLeadership(status: RaftStatus): Leadership {
     leads: status.role === 'leader',
     managers: status.members.map(({ nodeID, address }) => ({ nodeID, address })),
     silence_ms: new Map([...status.silence_ms].map(([id, silence_ms]) => [nodeIDs.get(id) ?? '', silence_ms])),
+    lostLeaderSilence_ms: status.lostLeaderSilence_ms,
   };
 }

@@ -11,6 +11,8 @@ export class StatusPublisher {
   private leadingSince_ms = 0;
   /** The last leader other than this member. A follower gets messages from its leader all the time. */
   private lastLeader = 0;
+  /** Whether that was the last leader of all. */
+  private hasFollowed = false;
   private published: PublishedStatus;
 
   constructor(
@@ -42,7 +44,9 @@ export class StatusPublisher {
       }
     }
     const { id, term, role, leader, committed } = core;
-    return { id, term, role, leader, commitIndex: committed, appliedIndex, members, silence_ms };
+    const status = { id, term, role, leader, commitIndex: committed, appliedIndex, members, silence_ms };
+    const heard_ms = leader === 0 && this.hasFollowed ? this.lastHeard_ms.get(this.lastLeader) : undefined;
+    return heard_ms === undefined ? status : { ...status, lostLeaderSilence_ms: this.clock.monotonic() - heard_ms };
   }
 
   private snapshot(): PublishedStatus {
@@ -56,6 +60,7 @@ export class StatusPublisher {
     const same = published.role === core.role && published.leader === core.leader && published.term === core.term;
     if (same && published.membership === core.membership) return;
     this.published = this.snapshot();
+    if (core.leader !== 0) this.hasFollowed = core.leader !== core.id;
     if (core.leader !== 0 && core.leader !== core.id) this.lastLeader = core.leader;
     if (published.role !== 'leader' && core.role === 'leader') this.leadingSince_ms = this.clock.monotonic();
     for (const call of [...this.listeners]) call();

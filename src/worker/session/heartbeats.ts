@@ -78,7 +78,8 @@ export class Heartbeats {
     if (silence_ms === undefined) return false;
     const now_ms = this.options.clock.monotonic();
     this.aliveInRaft_ms = now_ms - silence_ms;
-    const isDue = now_ms - this.received_ms >= periodsPerIdleHeartbeat * this.period_ms;
+    // Rounded: the last answer came a little after the start of its period.
+    const isDue = Math.round((now_ms - this.received_ms) / this.period_ms) >= periodsPerIdleHeartbeat;
     return silence_ms === 0 && this.unanswered_ms === undefined && !isDue;
   }
 }

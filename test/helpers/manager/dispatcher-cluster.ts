@@ -49,6 +49,7 @@ export class TestManager {
   address = '';
   hasLeader = true;
   leads = false;
+  lostLeaderSilence_ms: number | undefined;
   readonly silence_ms = new Map<string, number>();
   /** Its drain reports, one for each manager that it was sent to. */
   readonly reports: DrainStateInit[] = [];
@@ -88,6 +89,7 @@ export class TestManager {
         leads: this.leads,
         managers: cluster.managerAddresses(),
         silence_ms: this.silence_ms,
+        lostLeaderSilence_ms: this.lostLeaderSilence_ms,
       }),
       identityOf: (call) => ({
         nodeID: String(call.metadata.get(nodeIDKey)[0]),

@@ -24,6 +24,10 @@ describe('a cluster with crashes, partitions and failing engines', function () {
   it('notices a lost node within three heartbeats after it was idle, and takes no other for lost', async () => {
     const sums = await simulateSeeds('idle', 1, Number(process.env.IDLE_SEEDS ?? 10));
     for (const what of ['losses', 'restarts', 'cuts']) assert.ok((sums.get(what) ?? 0) > 0, `there were no ${what}`);
+    assert.ok(
+      sums.get('late')! <= 1 + sums.get('losses')! / 20,
+      'too many losses were noticed late, after split votes',
+    );
   });
 
   it('repeats a run exactly from the same seed', async () => {

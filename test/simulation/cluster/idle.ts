@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { updateIfUnchanged } from '../../../src/manager/replicated-store/optimistic-updates.js';
 import { complete } from '../../../src/model/encoding/codec.js';
 import { seededRandom } from '../../../src/model/random.js';
 import { withStoredDefaults } from '../../../src/model/service/spec-defaults.js';
@@ -15,7 +16,7 @@ const detection_ms_max = 3_350;
 class IdleScenario extends ScriptedScenario {
   /** The nodes that the present fault may bring down. */
   private mayBeDown: readonly Host[] = [];
-  private readonly sums = { losses: 0, detection_ms: 0, elections: 0, election_ms: 0, restarts: 0, cuts: 0 };
+  private readonly sums = { losses: 0, detection_ms: 0, elections: 0, election_ms: 0, late: 0, restarts: 0, cuts: 0 };
 
   async run() {
     const { cluster, world } = this;
@@ -29,6 +30,7 @@ class IdleScenario extends ScriptedScenario {
       () => this.restartDaemon(this.oneOf(cluster.hosts)),
       () => this.cutOffLeader(),
       () => this.cutSession(),
+      () => this.changePeriod(),
     ];
     for (const fault of faults) {
       await this.fallIdle();
@@ -91,6 +93,7 @@ class IdleScenario extends ScriptedScenario {
     const took_ms = world.now_ms - lost_ms;
     assert.ok(isNoticed() && (took_ms <= detection_ms_max || !isTimely), `the loss of ${host.name} took ${took_ms} ms`);
     this.sums.losses++;
+    if (took_ms > detection_ms_max) this.sums.late++;
     this.sums.detection_ms += took_ms;
     await this.pass(world.between(0, 10_000));
     host.powerOn();
@@ -126,9 +129,20 @@ class IdleScenario extends ScriptedScenario {
     this.mayBeDown = this.managerOf(manager) === host ? [host, manager] : []; // the first to move wakes the managers
     cluster.links.cut(host.name, manager.name);
     cluster.links.cut(manager.name, host.name);
-    await this.pass(15_000, () => this.managerOf(host) !== manager);
+    await this.pass(13_500, () => this.managerOf(host) !== manager);
     assert.notEqual(this.managerOf(host), manager, `${host.name} stays with a manager that it does not reach`);
     await this.heal();
+  }
+
+  private async changePeriod(): Promise<void> {
+    for (const seconds of [this.oneOf([2, 5, 10]), this.oneOf([0.5, 1]), 1]) {
+      await this.propose(() => {
+        const stored = this.cluster.leader!.view!.cluster()!;
+        const Spec = { ...stored.Spec!, Dispatcher: { HeartbeatPeriod: seconds * 1e9 } };
+        return [updateIfUnchanged('Cluster', { ...stored, Spec })];
+      });
+      await this.pass(this.world.between(1_000, 40_000));
+    }
   }
 
   private async heal(): Promise<void> {

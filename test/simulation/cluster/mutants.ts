@@ -389,14 +389,22 @@ export const idleMutants: readonly Mutant[] = [
   {
     name: 'silence that counts only from the end of idleness',
     file: 'manager/dispatcher/sessions/raft-liveness.js',
-    find: '(silence_ms[nodeID] ?? 0)',
+    find: 'silence_ms[nodeID] ?? 0',
     replace: '0',
   },
   {
-    name: 'a new leader that reports the silence of the former one late',
+    name: 'silence that counts only from the loss of the leader',
     file: 'manager/dispatcher/dispatcher.js',
-    find: 'this.trust.publishManagers();\n        this.scheduleFlush(false);',
-    replace: 'this.trust.publishManagers();',
+    find: 'recordLeaderLost(lostLeaderSilence_ms)',
+    replace: 'recordLeaderLost(0)',
+    unitTest: 'manager/dispatcher/sessions/heartbeats.test.js',
+  },
+  {
+    name: 'a shorter period that counts before the node has answered',
+    file: 'manager/dispatcher/sessions/session.js',
+    find: 'Math.max(heartbeat_ms, this.followedHeartbeat_ms)',
+    replace: 'Math.max(heartbeat_ms, this.announcedHeartbeat_ms)',
+    unitTest: 'manager/dispatcher/sessions/heartbeats.test.js',
   },
   {
     name: 'paused heartbeats that are asked for only with the next round',

@@ -14,6 +14,8 @@ export interface Leadership {
   managers: readonly ManagerAddress[];
   /** On the leader: milliseconds since the last message of each other manager, by node id. */
   silence_ms: ReadonlyMap<string, number>;
+  /** See RaftStatus. */
+  lostLeaderSilence_ms?: number | undefined;
 }
 
 /**

@@ -18,10 +18,18 @@ export class RaftLiveness {
   /** A report of the leader. One that ends the idleness corrects what was assumed while a manager was silent, but not yet late. */
   recordReport(silence_ms: Readonly<Record<string, number>>, isIdle: boolean): void {
     this.watched = new Set(Object.keys(silence_ms));
-    if (isIdle) return;
+    if (!isIdle) this.correct((nodeID) => silence_ms[nodeID] ?? 0);
+  }
+
+  /** This manager has lost its leader, whose last message came `silence_ms` ago. Since then it would not have learnt of any loss. */
+  recordLeaderLost(silence_ms: number): void {
+    this.correct(() => silence_ms);
+  }
+
+  private correct(silenceOf_ms: (nodeID: string) => number): void {
     const now_ms = this.clock.monotonic();
     for (const [nodeID, alive_ms] of this.alive_ms)
-      this.alive_ms.set(nodeID, Math.min(alive_ms, now_ms - (silence_ms[nodeID] ?? 0)));
+      this.alive_ms.set(nodeID, Math.min(alive_ms, now_ms - silenceOf_ms(nodeID)));
   }
 
   /**

@@ -28,6 +28,8 @@ export class Session {
   private lastActivity_ms: number;
   /** The heartbeat period that the node was last sent. */
   private announcedHeartbeat_ms: number;
+  /** The same at its last message: it may have been silent for that long when a shorter one is sent. */
+  private followedHeartbeat_ms: number;
   private sentRevision = 0;
   private ackedRevision = 0;
   private ended = false;
@@ -43,7 +45,7 @@ export class Session {
     this.answersRequests = answersRequests;
     this.raftSilence_ms = raftSilence_ms;
     this.lastActivity_ms = clock.monotonic();
-    this.announcedHeartbeat_ms = heartbeat_ms;
+    this.announcedHeartbeat_ms = this.followedHeartbeat_ms = heartbeat_ms;
   }
 
   send(message: ToNodeInit): void {
@@ -54,11 +56,13 @@ export class Session {
   }
 
   recordActivity(): void {
+    this.followedHeartbeat_ms = this.announcedHeartbeat_ms;
     this.lastActivity_ms = this.clock.monotonic();
   }
 
   /** Answers a heartbeat, with the period that the node must keep from now on. */
   acknowledge(heartbeat_ms: number): void {
+    this.followedHeartbeat_ms = heartbeat_ms;
     this.send({ HeartbeatAck: this.announce(heartbeat_ms) });
   }
 
@@ -79,14 +83,14 @@ export class Session {
   /** For how long there has been no sign that the node lives. Raft's count only as long as the node's rare heartbeats show that the session works. */
   get silent_ms(): number {
     const sinceMessage_ms = this.clock.monotonic() - this.lastActivity_ms;
-    const pause_ms_max = missedHeartbeats_max * periodsPerIdleHeartbeat * this.announcedHeartbeat_ms;
+    const pause_ms_max = missedHeartbeats_max * periodsPerIdleHeartbeat * this.followedHeartbeat_ms;
     const sinceRaft_ms = Math.max(this.raftSilence_ms() ?? sinceMessage_ms, sinceMessage_ms - pause_ms_max);
     return Math.min(sinceMessage_ms, sinceRaft_ms);
   }
 
   /** Whether the node has missed too many heartbeats. A shorter period counts only once the node knows it. */
   hasExpired(heartbeat_ms: number): boolean {
-    return this.silent_ms >= missedHeartbeats_max * Math.max(heartbeat_ms, this.announcedHeartbeat_ms);
+    return this.silent_ms >= missedHeartbeats_max * Math.max(heartbeat_ms, this.followedHeartbeat_ms);
   }
 
   recordSentRoutes(revision: number): void {

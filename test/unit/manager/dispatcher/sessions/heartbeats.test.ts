@@ -105,6 +105,32 @@ describe('heartbeats', () => {
     assert.equal(node.states[0]?.connected, false);
   });
 
+  it('count by a shorter period only once the node has answered it', () => {
+    const { clock } = cluster;
+    const call = { write: () => true } as never;
+    const options = { call, clock, heartbeat_ms: 5_000, answersRequests: true };
+    const session = new Session('node', 1, { ...options, raftSilence_ms: () => undefined });
+    clock.skip(5_000);
+    session.requestHeartbeat(1_000);
+    assert.equal(session.hasExpired(1_000), false);
+    session.recordActivity();
+    clock.skip(3_000);
+    assert.equal(session.hasExpired(1_000), true);
+  });
+
+  it('count from the last message of a lost leader on a node that hears nothing more', async () => {
+    const node = await followersNode();
+    await fallIdle();
+    const { beatsSent } = node;
+    while (node.beatsSent === beatsSent) await cluster.pass(100);
+    await cluster.pass(5_000);
+    node.isMute = true;
+    follower.lostLeaderSilence_ms = 1_900;
+    follower.setLeader(false);
+    await cluster.pass(1_200);
+    assert.equal(node.states[1]?.reason, 'no heartbeat from the manager');
+  });
+
   it('pause no longer on a node whose report gets no answer', async () => {
     const node = await leadersNode();
     await fallIdle();
