@@ -77,7 +77,8 @@ export class Heartbeats {
     const silence_ms = this.wasEverAsked ? this.options.raftSilence_ms() : undefined;
     if (silence_ms === undefined) return false;
     const now_ms = this.options.clock.monotonic();
-    this.aliveInRaft_ms = now_ms - silence_ms;
+    // A manager that lives counts the same silence. The node gives up half a period sooner, so that it has moved before it is marked down.
+    this.aliveInRaft_ms = now_ms - (silence_ms === 0 ? 0 : silence_ms + this.period_ms / 2);
     // Rounded: the last answer came a little after the start of its period.
     const isDue = Math.round((now_ms - this.received_ms) / this.period_ms) >= periodsPerIdleHeartbeat;
     return silence_ms === 0 && this.unanswered_ms === undefined && !isDue;
