@@ -82,6 +82,11 @@ export class ManagerSelector {
     return this.managers.every((one) => this.failedSince.has(one.address));
   }
 
+  /** Whether a manager has responded to its last attempt, or was never tried. */
+  isAnyResponsive(): boolean {
+    return this.managers.some((one) => !this.unresponsive.has(one.address));
+  }
+
   /** The preferred manager, unless it is the one at `address`. */
   preferredOver(address: string): (ManagerCandidate & { failed: boolean }) | undefined {
     const preferred = this.managers.find((one) => one.preferred);

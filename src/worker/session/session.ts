@@ -59,9 +59,10 @@ const reportsPerMessage_max = 200;
 const backoffRange_ms = { least: 50, most: 1_000 };
 /**
  * Connecting takes a few round trips and two signatures. On overloaded machines the minimum is too short: it doubles after each round in
- * which all managers failed.
+ * which all managers failed. While some respond, and only refuse during a long election, a dead one must not hold the node up until the new leader
+ * takes it for lost.
  */
-const responseTimeoutRange_ms = { least: 1_000, most: registrationTimeout_ms };
+const responseTimeoutRange_ms = { least: 1_000, most: registrationTimeout_ms, mostWhileSomeRespond: 2_000 };
 /**
  * Sessions that end sooner count as failed: two daemons with the same identity (a cloned machine) terminate each other's sessions. Longer
  * than any backoff, so that waiting does not count as being connected.
@@ -200,13 +201,15 @@ export class ManagerSession {
     events: { onWelcome(): void; onEnd(reason: ShoalError): void },
   ): ConnectionAttempt {
     const { connect, hello, clock, raftSilence_ms } = this.options;
+    const { most, mostWhileSomeRespond } = responseTimeoutRange_ms;
+    const timeout_ms_max = this.selector.isAnyResponsive() ? mostWhileSomeRespond : most;
     return new ConnectionAttempt({
       address,
       connect,
       hello,
       clock,
       raftSilence_ms: () => raftSilence_ms?.(nodeID),
-      responseTimeout_ms: this.responseTimeout.delay_ms,
+      responseTimeout_ms: Math.min(this.responseTimeout.delay_ms, timeout_ms_max),
       ...events,
       onMessage: (message) => this.onMessage(message),
     });

@@ -30,6 +30,8 @@ describe('a cluster with crashes, partitions and failing engines', function () {
     );
   });
 
+  it('takes no node for lost that waits for a dead manager during a long election', () => simulateEach('idle', [86]));
+
   it('repeats a run exactly from the same seed', async () => {
     assert.deepEqual(await simulate(3), await simulate(3));
   });
