@@ -7,7 +7,7 @@ export type SessionCall = grpc.ServerDuplexStream<FromNode, ToNodeInit>;
 
 const unreadMessages_max = 2_000; // messages; a node that stops reading is disconnected before it uses up the manager's memory
 
-export interface SessionOptions {
+export interface NodeSessionOptions {
   call: SessionCall;
   clock: Clock;
   heartbeat_ms: number;
@@ -38,7 +38,7 @@ export class Session {
     readonly nodeID: string,
     /** Raft index of the registration. Messages under an older epoch are ignored. */
     readonly epoch: number,
-    { call, clock, heartbeat_ms, answersRequests, raftSilence_ms }: SessionOptions,
+    { call, clock, heartbeat_ms, answersRequests, raftSilence_ms }: NodeSessionOptions,
   ) {
     this.call = call;
     this.clock = clock;
