@@ -274,7 +274,11 @@ export class Host {
     const { process } = this;
     if (process === undefined) return;
     const end = new Promise<void>((resolve) => {
-      process.onEnd = resolve;
+      const { onEnd: ofEarlierStop } = process;
+      process.onEnd = () => {
+        ofEarlierStop?.();
+        resolve();
+      };
     });
     await Promise.race([end, this.stopInOrder(process)]);
   }
