@@ -26,6 +26,8 @@ describe('a cluster with jobs, constraints, reservations, rollbacks and failing 
     });
   }
 
+  it('does so with a seed that once failed', () => simulateEach('services', [287]));
+
   it('converges while its daemons are upgraded one by one, and has the newest feature level then', async () => {
     const sums = await simulateSeeds('upgrades', 1, upgradesSeeds);
     assert.ok((sums.get('acknowledged') ?? 0) > 0);

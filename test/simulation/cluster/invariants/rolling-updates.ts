@@ -51,7 +51,7 @@ export class RollingUpdateInvariants {
     }
     for (const [id, was] of before) {
       const task = view.get('Task', id);
-      if (was !== undefined && task !== undefined) this.checkRelief(view, index, was, task);
+      if (was !== undefined && task !== undefined) this.checkRelief(view, index, was, task, before);
       if (task !== undefined && shallRun(task) && !(was !== undefined && shallRun(was))) {
         this.checkTurn(view, index, task, Date.parse(time));
       }
@@ -108,7 +108,13 @@ export class RollingUpdateInvariants {
   }
 
   /** What serves is told to stop for its successor: not before that has its image, which may take long. */
-  private checkRelief(view: View, index: number, was: Task, { DesiredState }: Task): void {
+  private checkRelief(
+    view: View,
+    index: number,
+    was: Task,
+    { DesiredState }: Task,
+    before: ReadonlyMap<string, Task | undefined>,
+  ): void {
     const served = was.DesiredState === 'running' && was.Status?.State === 'running' && DesiredState === 'shutdown';
     if (!served || was.PreemptedBy !== '' || this.wasJustDown(index, was.NodeID) || this.runsOnlyJust(index, was))
       return;
@@ -119,7 +125,10 @@ export class RollingUpdateInvariants {
       (other) => other.ID !== was.ID && slotOf(other) === slotOf(was) && !isLaterState(other.DesiredState, 'running'),
     );
     // One that has no node cannot have the image, and one that failed to get it is not waited for where the node is to be left.
-    const awaited = successors.filter(({ NodeID, StartAfter }) => NodeID !== '' && StartAfter === '');
+    // A plan stops tasks before it places any, so one that waited for a node until this entry counts as having none.
+    const awaited = successors.filter(
+      ({ ID, NodeID, StartAfter }) => NodeID !== '' && before.get(ID)?.NodeID !== '' && StartAfter === '',
+    );
     this.counts.reliefs += Number(awaited.length > 0);
     assert.ok(
       awaited.length === 0 || awaited.some(({ Status }) => !isLaterState('ready', Status?.State ?? '')),
