@@ -3,11 +3,10 @@ import { loadavg } from 'node:os';
 import { parseArgs } from 'node:util';
 import type { Host } from '../src/lab/hosts/host.js';
 import { Lab } from '../src/lab/lab.js';
-import { ask, formCluster, nodes, type Side, serviceSpec, waitUntilRunning } from './converge/swarm.js';
+import { ask, formCluster, managers, nodes, type Side, serviceSpec, waitUntilRunning } from './converge/swarm.js';
 import { type ProcessTreeUse, processTreeUse } from './cpu-time.js';
 import { median, printTable } from './figures.js';
 
-const managers = 3;
 const replicas = 4;
 
 interface MeasuredSide extends Side {

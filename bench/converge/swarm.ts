@@ -16,7 +16,7 @@ import {
   waitUntilSettled,
 } from './workload.js';
 
-const managers = 3;
+export const managers = 3;
 // Docker's agents ask the image's registry before each task, on every node: this one refuses at once, where Docker Hub, which no host of the
 // lab reaches, would cost each batch ten seconds.
 const registry = '127.0.0.1:1';

@@ -312,8 +312,10 @@ export class TestCluster {
   }
 
   /** A node that prefers the manager and has its session with it. */
-  async connected(manager: TestManager): Promise<TestNode> {
-    const node = (await this.addNode(this.idPreferring(manager))).start([manager]);
+  async connected(manager: TestManager, { id = this.idPreferring(manager), isOld = false } = {}): Promise<TestNode> {
+    const node = await this.addNode(id);
+    node.isOld = isOld;
+    node.start([manager]);
     await this.until(() => node.routes.length > 0 && node.manager === manager.nodeID);
     return node;
   }

@@ -86,6 +86,17 @@ export class Cluster {
     this.failure ??= error;
   }
 
+  /** Nothing gets from one host to the other any more, Raft's messages included. The other direction stays. */
+  cut(from: Host, to: Host): void {
+    this.links.cut(from.name, to.name);
+    if (from.raftID > 0 && to.raftID > 0) this.raft.cut(from.raftID, to.raftID);
+  }
+
+  heal(): void {
+    this.links.heal();
+    this.raft.heal();
+  }
+
   private guarded(check: () => void): void {
     try {
       check();

@@ -79,8 +79,7 @@ export class Faults {
     const { cluster } = this;
     this.isOver = true;
     this.note('the faults are over');
-    cluster.links.heal();
-    cluster.raft.heal();
+    cluster.heal();
     cluster.links.slow.clear();
     Object.assign(cluster.raft, { dropRate: 0, duplicateRate: 0, stragglerRate: 0, maxDelay_ms: 5 });
     for (const host of cluster.hosts) {
@@ -178,16 +177,10 @@ export class Faults {
 
   // ------------------------------------------------------------ network
 
-  private cut(left: Host, right: Host): void {
-    this.cluster.links.cut(left.name, right.name);
-    if (left.raftID > 0 && right.raftID > 0) this.cluster.raft.cut(left.raftID, right.raftID);
-  }
-
   private healLater(): void {
     this.later(200, 12_000, () => {
       this.note('the network heals');
-      this.cluster.links.heal();
-      this.cluster.raft.heal();
+      this.cluster.heal();
     });
   }
 
@@ -198,7 +191,7 @@ export class Faults {
     this.note(`${oneWay ? 'half ' : ''}partition: ${[...side].map(({ name }) => name)}`);
     for (const left of hosts) {
       for (const right of hosts) {
-        if (side.has(left) !== side.has(right) && (!oneWay || side.has(left))) this.cut(left, right);
+        if (side.has(left) !== side.has(right) && (!oneWay || side.has(left))) this.cluster.cut(left, right);
       }
     }
     this.healLater();
@@ -211,8 +204,8 @@ export class Faults {
     const isAlone = world.oneIn(2);
     this.note(isAlone ? `${host.name} is cut off` : `${host.name} and ${other.name} do not reach each other`);
     for (const one of isAlone ? hosts.filter((peer) => peer !== host) : [other]) {
-      this.cut(host, one);
-      if (!world.oneIn(4)) this.cut(one, host);
+      this.cluster.cut(host, one);
+      if (!world.oneIn(4)) this.cluster.cut(one, host);
     }
     this.healLater();
   }

@@ -113,10 +113,8 @@ class IdleScenario extends ScriptedScenario {
     if (host === undefined) return;
     // Both ends of a session on that path give up at the same time, and the manager may be first.
     this.mayBeDown = this.managerOf(leader) === host ? [leader] : [];
-    for (const [from, to] of [[host, leader] as const, [leader, host] as const]) {
-      cluster.links.cut(from.name, to.name);
-      cluster.raft.cut(from.raftID, to.raftID);
-    }
+    cluster.cut(host, leader);
+    cluster.cut(leader, host);
     await this.heal();
   }
 
@@ -147,8 +145,7 @@ class IdleScenario extends ScriptedScenario {
 
   private async heal(): Promise<void> {
     await this.pass(10_000);
-    this.cluster.links.heal();
-    this.cluster.raft.heal();
+    this.cluster.heal();
     this.sums.cuts++;
   }
 }

@@ -24,15 +24,9 @@ describe('heartbeats', () => {
     return { own: node.beatsSent - beatsSent, requested: node.beatsRequested - beatsRequested };
   }
 
-  async function start(node: TestNode, manager: TestManager): Promise<TestNode> {
-    node.start([manager]);
-    await cluster.until(() => node.routes.length > 0 && node.manager === manager.nodeID);
-    return node;
-  }
-
   /** The leader's own node, which has its session with the follower. */
-  const leadersNode = async () => start(await cluster.addNode(leader.nodeID), follower);
-  const followersNode = async () => start(await cluster.addNode(follower.nodeID), leader);
+  const leadersNode = () => cluster.connected(follower, { id: leader.nodeID });
+  const followersNode = () => cluster.connected(leader, { id: follower.nodeID });
 
   it('of a worker come when its manager asks, once a second, idle or not', async () => {
     const worker = await cluster.connected(leader);
@@ -41,9 +35,7 @@ describe('heartbeats', () => {
   });
 
   it('of a worker of 0.1.0 come by themselves', async () => {
-    const worker = await cluster.addNode(cluster.idPreferring(leader));
-    worker.isOld = true;
-    await start(worker, leader);
+    const worker = await cluster.connected(leader, { isOld: true });
     assert.deepEqual(await beatsWithin(30_000, worker), { own: 30, requested: 0 });
     assert.equal(worker.states.length, 1);
   });
