@@ -2,6 +2,7 @@ import { Agent } from 'node:http';
 import { inspect } from 'node:util';
 import Docker from 'dockerode';
 import type { Clock } from '../../model/async/clock.js';
+import { normalizeRegistryHeader } from '../../model/encoding/registry-header.js';
 import { messageOf, ShoalError } from '../../model/errors.js';
 import type { Metrics } from '../../model/metrics/metrics.js';
 import type { ContainerHook } from '../../model/service/container-options/hooks.js';
@@ -80,7 +81,7 @@ export class DockerEngine implements Engine {
   async pull(image: string, options: { auth?: string; signal: AbortSignal }): Promise<void> {
     const done = this.metrics?.child('engine').startTimer('image_actions_seconds', { action: 'pull' });
     await this.requests.runWithProgress('a pull', pullSilenceTimeout_ms, options.signal, async (abortSignal, alive) => {
-      const auth = options.auth === undefined ? {} : { authconfig: { key: options.auth } };
+      const auth = options.auth === undefined ? {} : { authconfig: { key: normalizeRegistryHeader(options.auth) } };
       const stream = await this.docker.createImage({ ...auth, ...pullReference(image), abortSignal });
       for await (const line of jsonLines(stream)) {
         alive();

@@ -1,6 +1,7 @@
 import { spawn } from 'node:child_process';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
+import { encodeRegistryHeader } from '../../../model/encoding/registry-header.js';
 import type { CommandContext } from '../context.js';
 
 interface ClientConfig {
@@ -14,7 +15,7 @@ const dockerHubKey = 'https://index.docker.io/v1/';
 /** The X-Registry-Auth header with the credentials that `docker login` stored. Undefined when not logged in. */
 export async function storedRegistryAuth(context: CommandContext, registry: string): Promise<string | undefined> {
   const login = await storedLogin(context, registry);
-  return login && Buffer.from(JSON.stringify(login)).toString('base64url');
+  return login && encodeRegistryHeader(JSON.stringify(login));
 }
 
 /** What `docker login` stored for a registry; undefined when not logged in. */
@@ -34,7 +35,7 @@ export async function allRegistryLogins(context: CommandContext): Promise<string
   const { auths = {}, credHelpers = {} } = await readClientConfig(context);
   const registries = new Set([...Object.keys(auths), ...Object.keys(credHelpers)]);
   const logins = await Promise.all([...registries].map(async (key) => [key, await storedLogin(context, key)]));
-  return Buffer.from(JSON.stringify(Object.fromEntries(logins.filter(([, login]) => login)))).toString('base64url');
+  return encodeRegistryHeader(JSON.stringify(Object.fromEntries(logins.filter(([, login]) => login))));
 }
 
 /** Empty when there is none, so that there are no logins. */

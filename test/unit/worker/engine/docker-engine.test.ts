@@ -141,7 +141,7 @@ describe('DockerEngine with unreliable engines', () => {
 
   it('sends registry credentials with pulls only', async () => {
     json(200, '{"status":"Pulling"}\n{"status":"Done"}\n');
-    await engine.pull('registry:5000/web', { auth: 'eyJhIjoxfQ==', signal: none });
+    await engine.pull('registry:5000/web', { auth: 'eyJhIjoxfQ', signal: none }); // as 0.2.0 stored logins
     assert.equal(asked[0]?.headers['x-registry-auth'], 'eyJhIjoxfQ==');
     assert.equal(asked[0]?.url, '/images/create?fromImage=registry%3A5000%2Fweb&tag=latest');
   });
