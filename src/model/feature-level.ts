@@ -11,6 +11,7 @@ import { shoalVersion } from './version.js';
 const versions: ReadonlyMap<number, string> = new Map([
   [2, '0.1.0'],
   [3, '0.2.0'],
+  [4, '0.3.0'],
 ]);
 export const oldestLevel = Math.min(...versions.keys());
 export const newestLevel = Math.max(...versions.keys());

@@ -10,10 +10,9 @@ import { api, docker, dockerOutput, eventually, useTestLab } from '../helpers/la
 import { converged, leaderOf, nodesOf, nodesReady } from '../helpers/service.js';
 import { useInFull } from '../helpers/upgrades/cluster-in-use.js';
 import { managersAgree } from '../helpers/upgrades/managers-agree.js';
-import { releases, useRelease } from '../helpers/upgrades/releases.js';
+import { type Release, releases, useRelease } from '../helpers/upgrades/releases.js';
 import { underLoad as changeUnderLoad } from '../helpers/upgrades/under-load.js';
 
-const [release] = releases;
 const port = 8080;
 
 interface SwarmInfo {
@@ -24,7 +23,13 @@ interface SwarmInfo {
   FeatureLevel?: { Level: number; HeldBackBy: string[] };
 }
 
-describe(`an upgrade from ${release.version}`, function () {
+for (const release of releases) {
+  describe(`an upgrade from ${release.version}`, function () {
+    upgradeFrom.call(this, release);
+  });
+}
+
+function upgradeFrom(this: Mocha.Suite, release: Release): void {
   this.timeout(300_000);
   const older = useRelease(release);
   const newer = packageRoot();
@@ -72,11 +77,10 @@ describe(`an upgrade from ${release.version}`, function () {
     assert.equal(code, 0, `${target.name}: ${stderr}`);
     assert.equal(await daemonVersion(target.apiSocket), shoalVersion());
   };
-  /** Restarts the daemon without `shoal upgrade`, which released versions do not have. */
+  /** Restarts the daemon without `shoal upgrade`, which 0.1.0 does not have. */
   const restart = async (target: Host) => {
-    // Those remove published ports when they are told to stop.
-    const isOlder = (await daemonVersion(target.apiSocket)) === release.version;
-    await target.signalDaemon(isOlder ? 'SIGKILL' : 'SIGTERM');
+    const removesPortsWhenStopped = (await daemonVersion(target.apiSocket)) === '0.1.0';
+    await target.signalDaemon(removesPortsWhenStopped ? 'SIGKILL' : 'SIGTERM');
     await target.startDaemon();
     await eventually(async () => {
       const { LocalNodeState: state, Error: reason } = await swarmOf(target);
@@ -219,4 +223,4 @@ describe(`an upgrade from ${release.version}`, function () {
     const files = readdirSync(folder, { recursive: true, withFileTypes: true }).filter((entry) => entry.isFile());
     return new Map(files.map(({ parentPath, name }) => [name, readFileSync(join(parentPath, name), 'hex')]));
   };
-});
+}

@@ -14,6 +14,7 @@ export interface Release {
 /** Every release that a cluster can be upgraded from, the oldest first. A new one is added when it is out. */
 export const releases: readonly [Release, ...Release[]] = [
   { version: '0.1.0', commit: '05822bd98f6ff51202a0dc4a1ffb48a7bd733ff5', featureLevel: 2 },
+  { version: '0.2.0', commit: '50c4fc6545df8167a14508685cb9b4c54a89e4b2', featureLevel: 3 },
 ];
 
 /** Releases are built once for all tests of the machine. */

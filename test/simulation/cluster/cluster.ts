@@ -38,7 +38,8 @@ export class Cluster {
     readonly world: World,
     readonly workers: number,
     /** Of the builds that the cluster begins with. */
-    private readonly level = newestLevel,
+    /** That of the builds which found the cluster. */
+    readonly level = newestLevel,
     private readonly rebalances = false,
   ) {
     this.trace = new Trace(() => world.now_ms);

@@ -66,7 +66,7 @@ class Scenario {
     this.asksForAll = kind !== 'cluster';
     this.setsClocks = kind === 'clocks';
     this.upgrades = kind === 'upgrades';
-    const level = this.upgrades ? oldestLevel : newestLevel;
+    const level = this.upgrades ? oldestLevel + (seed % (newestLevel - oldestLevel)) : newestLevel; // each earlier level in turn
     this.cluster = new Cluster(this.world, this.world.between(1, 4), level, kind === 'rebalancing');
     const { trace, managers } = this.cluster;
     const wishes = this.asksForAll ? new ServiceFeatures(this.world, seed % 2 === 0, kind === 'placement') : undefined;

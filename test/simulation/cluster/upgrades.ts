@@ -1,4 +1,4 @@
-import { newestLevel, oldestLevel } from '../../../src/model/feature-level.js';
+import { newestLevel } from '../../../src/model/feature-level.js';
 import type { Cluster } from './cluster.js';
 import type { Host } from './hosts/host.js';
 
@@ -16,7 +16,7 @@ export class Upgrades {
       await world.sleep(world.between(10, pause_ms));
       await this.install(world.pick(left) as Host, newestLevel);
       const back = world.pick(hosts.filter(({ installed }) => installed === newestLevel)) as Host;
-      if (world.oneIn(4) && this.canGoBack(back)) await this.install(back, oldestLevel);
+      if (world.oneIn(4) && this.canGoBack(back)) await this.install(back, this.cluster.level);
     }
   }
 
