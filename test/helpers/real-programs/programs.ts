@@ -1,0 +1,47 @@
+import { existsSync, mkdirSync } from 'node:fs';
+import { join } from 'node:path';
+import { run, tryRun } from '../../../src/lab/run.js';
+
+/** Packages of conda-forge, for programs that Debian 12 lacks or has too old. */
+const packages = {
+  traefik: 'traefik=3',
+  nginx: 'nginx=1',
+  postgresql: 'postgresql=18',
+  etcd: 'etcd=3',
+  'docker-compose': 'docker-compose=5',
+  'docker-buildx': 'docker-buildx',
+  openssh: 'openssh',
+} as const;
+
+export type Program = keyof typeof packages;
+
+/** Programs are installed once for all tests of the machine. */
+export const cacheDirectory = '/var/cache/shoal/programs';
+
+/** Installs the program before the tests of a `describe`. Returns its folder, which has `bin/`. */
+export function useProgram(program: Program): string {
+  before(async function () {
+    this.timeout(900_000); // only the first time
+    await installProgram(program);
+  });
+  return folderOf(program);
+}
+
+const folderOf = (program: Program) => join(cacheDirectory, packages[program].replace('=', '-'));
+
+/** Installs the program unless it is in the cache, and returns its folder. Throws with what is missing. */
+export async function installProgram(program: Program): Promise<string> {
+  const folder = folderOf(program);
+  if (existsSync(`${folder}.installed`)) return folder;
+  if ((await tryRun('sh', ['-c', 'command -v micromamba'])).code !== 0) {
+    throw new Error(
+      `${program} comes from conda-forge, which needs micromamba on the path: https://mamba.readthedocs.io`,
+    );
+  }
+  mkdirSync(cacheDirectory, { recursive: true });
+  // The packages contain their folder's path, so they cannot be moved into place: a lock keeps other processes out.
+  const install = `[ -e "$1.installed" ] || { rm -rf "$1" &&
+    micromamba create --yes --quiet --prefix "$1" --override-channels --channel conda-forge "$2" && touch "$1.installed"; }`;
+  await run('flock', [join(cacheDirectory, 'lock'), 'sh', '-c', install, 'sh', folder, packages[program]]);
+  return folder;
+}
