@@ -29,6 +29,7 @@ import { isMachineStopping } from './process/machine-shutdown.js';
 import { raisePriority } from './process/priority.js';
 import { notifyReady } from './process/service-manager.js';
 import { handleUncaughtErrors } from './process/uncaught-errors.js';
+import { engineSocketPath } from './sockets/engine-path.js';
 import { makeDirectory } from './state/make-directory.js';
 import { lockStateDirectory } from './state/state-lock.js';
 import { validateDaemonOptions } from './validate-options.js';
@@ -123,12 +124,14 @@ export async function runDaemon(
   const kernelTools = 'missing' in kernel ? undefined : kernel;
   const kernelPlane = await selectKernelPlane(options, kernel, log);
   const encryption = await detectEncryptionSupport(kernel, systemRandom, log);
-  const engine = new DockerEngine(options.engineSocket, clock, metrics);
-  const engineSocket = options.engineSocket.replace(/^unix:\/\//, '');
+  const apiSockets = hosts.flatMap((host) => ('path' in host ? host.path : []));
+  const [socket] = apiSockets;
+  const engineSocket = () => engineSocketPath(options.engineSocket.replace(/^unix:\/\//, ''), apiSockets);
+  const engine = new DockerEngine(engineSocket, clock, metrics);
   const parts: DaemonDependencies = {
     ...runtime,
-    connectEngine: () => connectEngineSocket(engineSocket),
-    connectEngineBuffered: () => connectBufferedEngineSocket(engineSocket, clock),
+    connectEngine: () => connectEngineSocket(engineSocket()),
+    connectEngineBuffered: () => connectBufferedEngineSocket(engineSocket(), clock),
     prepareRaft,
     openRaft: (place) => openRaft(place, runtimeOf(runtime, 'raft')),
     startWorker: (place) =>
@@ -145,6 +148,7 @@ export async function runDaemon(
         genericResources: options.genericResources,
         publishAddress: options.publishAddress,
         apiPorts: [...hosts, monitoringAddress, dashboard].flatMap((one) => (one && 'port' in one ? one.port : [])),
+        sockets: { api: socket, engine: engineSocket },
         kernelTools,
         kernelPlane,
         encryption,
@@ -155,12 +159,11 @@ export async function runDaemon(
   const build = installedBuild();
   const daemon = new Daemon(parts, { ...options, stateDirectory: resolve(options.stateDirectory) }, build);
   const newHistory = await eventStoreFactory(options.eventStoreURL, () => daemon.clusterID, log);
-  const socket = hosts.find((host) => 'path' in host);
   const api = createApiServer(daemon, {
     ...runtimeOf(runtime, 'api'),
     metrics,
     newHistory,
-    ...(socket && { answerCommand: (args) => answerCommand(args, `unix://${socket.path}`) }),
+    ...(socket && { answerCommand: (args) => answerCommand(args, `unix://${socket}`) }),
   });
   try {
     // The API starts before the node has rejoined its cluster, so that it can report why that takes long.
@@ -183,7 +186,7 @@ export async function runDaemon(
       state: options.stateDirectory,
     });
     notifyReady(log);
-    void logEngineVersion(engine, options.engineSocket, log);
+    void logEngineVersion(engine, engineSocket(), log);
     await started;
     const signal = await stopping;
     log.info('stopping', { signal });

@@ -40,6 +40,8 @@ const features = {
   rebalancing: 3,
   /** The number of replicas follows the load. */
   autoscaling: 3,
+  /** Nodes know the label that chooses what Docker's socket leads to. */
+  'docker-socket': 4,
 } as const;
 
 /** The level of the cluster's state. A new cluster starts with the newest one. */

@@ -1,8 +1,9 @@
 import { requiredLevelOfSpec } from '../model/encoding/field-levels.js';
-import { oldestLevel, supportedLevelOf, versionOfLevel } from '../model/feature-level.js';
+import { levelOf, oldestLevel, supportedLevelOf, versionOfLevel } from '../model/feature-level.js';
 import { canEncrypt } from '../model/network/encrypted-networks.js';
 import { parseConstraints, satisfies } from '../model/node/constraints.js';
 import { isPlatform } from '../model/node/platforms.js';
+import { dockerSocketLabel } from '../model/service/container-options/docker-socket.js';
 import {
   allowPrivilegedLabel,
   allowsPrivileged,
@@ -87,7 +88,8 @@ function resources(spec: TaskSpec): PlacementFilter | undefined {
 
 /** An older build would ignore the fields that it does not know. */
 function featureLevel(spec: TaskSpec): PlacementFilter | undefined {
-  const level = requiredLevelOfSpec(spec);
+  const choosesSocket = spec.ContainerSpec?.OptionLabels[dockerSocketLabel] !== undefined;
+  const level = Math.max(requiredLevelOfSpec(spec), choosesSocket ? levelOf('docker-socket') : 0);
   if (level <= oldestLevel) return undefined;
   return {
     isStatic: true,

@@ -28,6 +28,7 @@ import { DataPlaneSync } from '../network/data-plane-sync.js';
 import type { Encryption } from '../network/encryption/encryption.js';
 import type { KernelNetworks } from '../network/kernel/kernel-networks.js';
 import type { NodeRole } from '../security/identity.js';
+import type { NodeSockets } from './container/docker-socket.js';
 import type { Engine } from './engine/engine.js';
 import type { NodeImages } from './images/node-images.js';
 import type { HostNetwork } from './networks/host-network.js';
@@ -78,6 +79,8 @@ export interface NodeWorkerOptions extends Runtime, Pick<SessionOptions, 'raftSi
   /** See NodeReachability. */
   publishAddress?: string;
   publicPorts?: string;
+  /** What containers get that mount Docker's socket. Undefined: what they name. */
+  sockets?: NodeSockets | undefined;
   /** See AgentOptions. */
   tmpfsDirectory: string | undefined;
   /** TLS info of the node's current certificate and roots. */
@@ -119,6 +122,7 @@ export class NodeWorker {
       engine: options.engine,
       node: {
         ...node,
+        sockets: options.sockets,
         acceptsTunnelTraffic: options.acceptsTunnelTraffic,
         publishAddress: options.publishAddress ?? '',
         publicPorts: options.publicPorts ?? '',

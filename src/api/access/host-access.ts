@@ -1,6 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { comparableTaskSpec } from '../../model/service/comparable-spec.js';
 import { containerOptionOf } from '../../model/service/container-options/container-options.js';
+import { dockerSocketLabel } from '../../model/service/container-options/docker-socket.js';
 import { parseSecurityOptions } from '../../model/service/container-options/security-options.js';
 import { busyPortLabel, takesBusyPorts } from '../../model/service/shoal-labels.js';
 import type { Mount, ServiceSpec } from '../../model/types.js';
@@ -52,7 +53,8 @@ function mountsOf(spec: ServiceSpec): HostAccess[] {
     if (!mountsHost(mount)) return [];
     // A template can make a path of the service's labels.
     const labels = /\{\{.*Labels/s.test(JSON.stringify(mount)) ? spec.Labels : undefined;
-    return [{ name: `the ${mount.Type} mount of ${mount.Source}`, extent: { mount: Mounts[at], labels } }];
+    const extent = { mount: Mounts[at], labels, dockerSocket: spec.Labels[dockerSocketLabel] ?? 'cluster' };
+    return [{ name: `the ${mount.Type} mount of ${mount.Source}`, extent }];
   });
 }
 

@@ -53,7 +53,10 @@ export interface WorkerMembership extends Pick<NodeWorkerOptions, 'raftSilence_m
   callManager: CallManager;
 }
 
-export interface WorkerDependencies extends Runtime, Pick<NodeUsageOptions, 'usageFromEngine'> {
+export interface WorkerDependencies
+  extends Runtime,
+    Pick<NodeUsageOptions, 'usageFromEngine'>,
+    Pick<NodeWorkerOptions, 'sockets'> {
   engine: Engine;
   /** The engine's images, and a directory for those on their way. Undefined: images come from registries only. */
   images?: Pick<NodeImagesOptions, 'store' | 'directory' | 'retention_ms'> | undefined;
@@ -180,6 +183,7 @@ export function startLocalWorker(
     acceptsTunnelTraffic: isInKernel,
     publishAddress,
     publicPorts: publicPortRange(systemTools.sysctl('net/ipv4/ip_local_port_range')),
+    sockets: parts.sockets,
     tmpfsDirectory: createTmpfsDirectory(state.nodeID, tmpfsLocations(process.env), log),
     tlsInfo: () => credentials.tlsInfo,
     onTLSChange: (call) => credentials.onSwap(call),

@@ -12,6 +12,7 @@ import { expandContainer, type TemplateNode } from '../../template/index.js';
 import { type ContainerConfig, type EndpointConfig, endpointConfig, type HostConfig } from '../engine/container.js';
 import type { AttachedNetwork } from '../networks/node-networks.js';
 import type { FileMounts } from '../secrets/task-files.js';
+import { type NodeSockets, redirectDockerSocket } from './docker-socket.js';
 import { endpointOptions, engineOptions } from './engine-options.js';
 import { containerLabels } from './labels.js';
 import { bindString, mountConfig } from './mounts.js';
@@ -32,7 +33,7 @@ type DescribedNode = (NonNullable<TemplateNode> & Partial<Pick<NodeDescription, 
  */
 export function containerConfig(
   task: Task,
-  node: NodeReachability & { description: DescribedNode },
+  node: NodeReachability & { description: DescribedNode; sockets?: NodeSockets | undefined },
   files: FileMounts,
   attached: readonly AttachedNetwork[],
 ): ContainerConfig {
@@ -47,6 +48,7 @@ export function containerConfig(
   const major = engineMajor({ Description: node.description });
   const { network, endpoint } = firstNetwork(task, primaryNetwork, options, major);
   const relabelled = relabelledMounts(spec.ContainerSpec.OptionLabels);
+  const mounts = redirectDockerSocket(task, container.Mounts, node.sockets);
   const bindOf = (mount: Mount) => bindString(mount, major, relabelled.get(mount.Target));
   const config: ContainerConfig = {
     Image: container.Image,
@@ -64,8 +66,8 @@ export function containerConfig(
     Healthcheck: container.Healthcheck ? healthcheck(container.Healthcheck) : undefined,
     ExposedPorts: Object.fromEntries(Object.keys(bindings).map((port) => [port, {}])),
     HostConfig: {
-      Mounts: [...container.Mounts.filter((mount) => !bindOf(mount)).map(mountConfig), ...files.Mounts],
-      Binds: nonEmpty([...container.Mounts.flatMap((mount) => bindOf(mount) ?? []), ...files.Binds]),
+      Mounts: [...mounts.filter((mount) => !bindOf(mount)).map(mountConfig), ...files.Mounts],
+      Binds: nonEmpty([...mounts.flatMap((mount) => bindOf(mount) ?? []), ...files.Binds]),
       PortBindings: bindings,
       NetworkMode: network,
       ...resourceLimits(spec),

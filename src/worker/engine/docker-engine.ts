@@ -1,4 +1,5 @@
 import { Agent } from 'node:http';
+import { connect, type Socket } from 'node:net';
 import { inspect } from 'node:util';
 import Docker from 'dockerode';
 import type { Clock } from '../../model/async/clock.js';
@@ -47,18 +48,20 @@ interface UntypedImage {
 export class DockerEngine implements Engine {
   private readonly docker: Omit<Docker, keyof UntypedCalls> & UntypedCalls;
   private readonly requests: EngineRequests;
-  private readonly httpAgent = new EngineHTTPAgent();
+  private readonly httpAgent: EngineHTTPAgent;
   /** The images of this engine. */
   readonly images: ImageStore;
 
-  /** `host`: `unix:///var/run/docker.sock` or a plain path. */
+  /** `host`: `unix:///var/run/docker.sock` or a plain path, or a function that returns the path for each new connection. */
   constructor(
-    host: string,
+    host: string | (() => string),
     clock: Clock,
     private readonly metrics?: Metrics,
   ) {
     this.requests = new EngineRequests(clock);
-    const docker = new Docker(connectionOptions(host, this.httpAgent));
+    const currentPath = typeof host === 'string' ? () => socketPathOf(host) : host;
+    this.httpAgent = new EngineHTTPAgent(currentPath);
+    const docker = new Docker(connectionOptions(currentPath(), this.httpAgent));
     this.docker = docker;
     this.images = new DockerImages(docker, this.requests);
   }
@@ -258,10 +261,14 @@ export class DockerEngine implements Engine {
   }
 }
 
-function connectionOptions(host: string, agent: Agent): Docker.DockerOptions {
+function connectionOptions(socketPath: string, agent: Agent): Docker.DockerOptions {
   // dockerode reads the DOCKER_* variables unless options are set explicitly, if only to undefined.
   const nothing = { host: undefined, port: undefined, protocol: 'http' as const, timeout: undefined };
-  const clear = { ...nothing, agent, ca: undefined, cert: undefined, key: undefined, socketPath: undefined };
+  const clear = { ...nothing, agent, ca: undefined, cert: undefined, key: undefined };
+  return { ...clear, socketPath };
+}
+
+function socketPathOf(host: string): string {
   const path = host.replace(/^unix:\/\//, '');
   if (!path.startsWith('/')) {
     throw new ShoalError(
@@ -269,7 +276,7 @@ function connectionOptions(host: string, agent: Agent): Docker.DockerOptions {
       `engine address ${JSON.stringify(host)}: allowed are /path/to/socket and unix:///path/to/socket`,
     );
   }
-  return { ...clear, socketPath: path };
+  return path;
 }
 
 const labelFilter = (labels: Readonly<Record<string, string>>) =>
@@ -280,8 +287,12 @@ const labelFilter = (labels: Readonly<Record<string, string>>) =>
  * request for a debug line, and rendering an agent with its sockets and parsers cost twenty times the call itself.
  */
 class EngineHTTPAgent extends Agent {
-  constructor() {
+  constructor(private readonly currentPath: () => string) {
     super({ keepAlive: true });
+  }
+
+  override createConnection(): Socket {
+    return connect(this.currentPath());
   }
 
   [inspect.custom](): string {

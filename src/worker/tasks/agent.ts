@@ -9,7 +9,6 @@ import type { Runtime } from '../../model/runtime.js';
 import { isNetworkAttachment } from '../../model/task/network-attachment.js';
 import type { Assignments, AttachNetworkRequestInit, NodeDescription, Task, TaskStatus } from '../../model/types.js';
 import { labelNames } from '../container/labels.js';
-import type { NodeReachability } from '../container/ports.js';
 import { closeableEngine } from '../engine/closeable-engine.js';
 import type { ContainerEvent, ContainerSummary } from '../engine/container.js';
 import type { Engine, EngineInfo } from '../engine/engine.js';
@@ -52,7 +51,7 @@ export interface Agent {
 export interface AgentOptions extends Runtime {
   engine: Engine;
   /** `address`: where other nodes reach this one. Ingress ports of tasks are bound to it. */
-  node: { id: string; hostname: string } & NodeReachability;
+  node: { hostname: string } & TaskContext['node'];
   /**
    * Receives status changes in batches (status-report-batcher.ts), and statuses that a full set of assignments shows to be missing at the
    * managers.

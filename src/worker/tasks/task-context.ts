@@ -1,6 +1,7 @@
 import type { Limiter } from '../../model/async/limiter.js';
 import type { Runtime } from '../../model/runtime.js';
 import type { NodeDescription, TaskStatus } from '../../model/types.js';
+import type { NodeSockets } from '../container/docker-socket.js';
 import type { NodeReachability } from '../container/ports.js';
 import type { Engine } from '../engine/engine.js';
 import type { NodeNetworks } from '../networks/node-networks.js';
@@ -10,7 +11,7 @@ import type { ImagePulls } from './image-pulls.js';
 /** What all task controllers of a node share. */
 export interface TaskContext extends Runtime {
   engine: Engine;
-  node: { id: string } & NodeReachability;
+  node: { id: string; sockets?: NodeSockets | undefined } & NodeReachability;
   /** The node as its engine describes it. */
   description(): NodeDescription;
   /** How containers may access files of the node. */

@@ -12,7 +12,7 @@ export const ignoredKeys: Readonly<Record<string, string>> = {
 export const serviceReplacements: Readonly<Record<string, string>> = {
   models: 'run the model as a service, and pass its address in environment',
   provider: 'run what it provides as a service, or outside of the cluster',
-  use_api_socket: 'mount /var/run/shoal.sock, and run the service on managers (deploy.placement.constraints)',
+  use_api_socket: 'mount /var/run/docker.sock, and run the service on managers (deploy.placement.constraints)',
 };
 
 /** Alternatives for top-level sections. */

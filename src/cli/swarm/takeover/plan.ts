@@ -1,3 +1,4 @@
+import { isDockerSocketPath } from '../../../model/service/container-options/docker-socket.js';
 import { stackLabel } from '../../../model/service/stack-label.js';
 import type { ImportRequest, Mount, ServiceSpec } from '../../base/client/api-types.js';
 import { CliError } from '../../base/errors.js';
@@ -195,11 +196,11 @@ function importSteps({ docker }: Clusters, pairs: MoveGroup, { socketMount }: Ta
   return [{ kind: 'import', subject: pairs.map(({ name }) => name).join(', '), text, request: body }];
 }
 
-export const isDockerSocket = ({ Source = '' }: Mount): boolean => /^(\/var)?\/run\/docker\.sock$/.test(Source);
+export const isDockerSocket = ({ Source = '' }: Mount): boolean => isDockerSocketPath(Source);
 
-/** A proxy that asks Docker's socket for tasks would find those of the Docker Swarm. */
+/** With `Source` '' the specification stays as it is: nodes lead Docker's socket to the cluster. */
 function withSocketMount(spec: ServiceSpec, Source: string): ServiceSpec {
-  if (!mountsIn(spec).some(isDockerSocket)) return spec;
+  if (Source === '' || !mountsIn(spec).some(isDockerSocket)) return spec;
   const Mounts = mountsIn(spec).map((mount) => (isDockerSocket(mount) ? { ...mount, Source } : mount));
   return {
     ...spec,

@@ -45,7 +45,8 @@ function remarksOn(clusters: Clusters, { method, docker }: ServicePair, { socket
     remarks.push('on the way back, Docker may start its slots on other nodes than those with their data');
   if (docker.unfinishedUpdate === 'running')
     remarks.push(isNodeByNode ? 'its update must end first' : 'being updated: starts with its latest specification');
-  if (mountsIn(docker.spec).some(isDockerSocket)) remarks.push(`mounts ${socketMount} as Docker's socket`);
+  if (mountsIn(docker.spec).some(isDockerSocket))
+    remarks.push(socketMount === '' ? "reaches Shoal at Docker's socket" : `mounts ${socketMount} as Docker's socket`);
   for (const { Id, Name, Attachable } of clusters.docker.networks) {
     if (Attachable && attachmentsOf(docker.spec).some(({ Target }) => Target === Id))
       remarks.push(`containers started by hand on ${Name} stay behind`);

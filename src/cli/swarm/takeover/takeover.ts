@@ -1,7 +1,7 @@
 import { importHoldConstraint } from '../../../model/service/import-hold.js';
 import type { CommandSpec } from '../../base/command-line/command.js';
 import { booleanFlag, type FlagValues, listFlag, textFlag, valueFlag } from '../../base/command-line/flag.js';
-import { type CommandContext, defaultHost } from '../../base/context.js';
+import type { CommandContext } from '../../base/context.js';
 import { CliError } from '../../base/errors.js';
 import { parseDuration } from '../../base/output/units.js';
 import type { DockerHost } from '../import/docker-host.js';
@@ -38,7 +38,7 @@ function parseWait_ms(text: string): number {
   return wait_ms;
 }
 
-const defaults = { delay: '5s', timeout: '5m', socketMount: defaultHost.replace('unix://', '') };
+const defaults = { delay: '5s', timeout: '5m' };
 const dryRunFlag = booleanFlag('dry-run', 'Only show where services are and how they move, and change nothing');
 const rollbackFlag = booleanFlag('rollback', 'Move the services back to the Docker Swarm');
 const confirmFlag = booleanFlag('confirm', 'Remove the services from the Docker Swarm, which ends the way back');
@@ -57,9 +57,10 @@ const timeoutFlag = valueFlag(
   parseWait_ms,
   { defaultText: defaults.timeout },
 );
-const socketMountFlag = textFlag('socket-mount', "What services that mount Docker's socket get in its place", {
-  defaultText: JSON.stringify(defaults.socketMount),
-});
+const socketMountFlag = textFlag(
+  'socket-mount',
+  "What services that mount Docker's socket get in its place (default the socket of their node's daemon)",
+);
 
 export const swarmTakeover: CommandSpec = {
   usage: '[OPTIONS] [NAME...]',
@@ -82,7 +83,7 @@ export const swarmTakeover: CommandSpec = {
     const options = {
       names,
       stopFirst: values.get(stopFirstFlag) ?? [],
-      socketMount: values.get(socketMountFlag) ?? defaults.socketMount,
+      socketMount: values.get(socketMountFlag) ?? '',
     };
     const source = await openSource(context, values);
     const access = accessClusters(context, source.client, values.get(registryAuthFlag) ?? false);

@@ -276,6 +276,10 @@ export const containerOptions: readonly ContainerOption[] = [
     usage: 'Label the folder of a bind mount for SELinux: shared (/data:z) or private (/data:Z)',
     isList: true,
   }),
+  agentOption('docker_socket', oneOf('cluster', 'engine'), {
+    flag: 'docker-socket',
+    usage: `What a mount of Docker's socket leads to ("cluster", the default, or the node's bare "engine")`,
+  }),
   agentOption('pull_policy', parsePullPolicy, {
     flag: 'pull',
     usage: 'When nodes pull the image ("always", "missing", "never", "daily", "weekly", "every_12h")',

@@ -209,6 +209,16 @@ describe('the role operate', () => {
     TaskTemplate: { ContainerSpec: { Image, Mounts: [{ Type: 'bind', Source, Target: '/host' }] } },
   });
 
+  it("neither mounts Docker's socket nor changes what it leads to", async () => {
+    const spec = withMount('lab/bb', '/var/run/docker.sock');
+    assert.equal((await call('POST', '/services/create', spec)).status, 403);
+    const ofEngine = { ...spec, Labels: { 'shoal.docker-socket': 'engine' } };
+    assert.equal((await api.call('POST', '/services/create', ofEngine)).status, 201);
+    const { Version } = (await call('GET', '/services/web')).body;
+    assert.equal((await call('POST', `/services/web/update?version=${Version.Index}`, spec)).status, 403);
+    assert.equal((await call('POST', `/services/web/update?version=${Version.Index}`, ofEngine)).status, 200);
+  });
+
   it('adds nothing to a service that could take over a node, and keeps what an admin has added', async () => {
     const refused = await call('POST', '/services/create', withMount('lab/bb', '/'));
     assert.equal(refused.status, 403);
