@@ -17,7 +17,7 @@ export class SilentMachine implements KernelTools {
       if (this.table === '') throw new ShoalError('unavailable', 'No such file or directory');
       return this.table;
     }
-    if (command === 'nft')
+    if (command === 'nft' && !input.includes('ct timeout'))
       this.table = input.startsWith('table ip shoal\ndelete table ip shoal\n') && !input.includes('{') ? '' : input;
     if (input.includes('link add shv0')) this.hasTunnel = true;
     if (input.includes('link del shv0')) this.hasTunnel = false;

@@ -32,7 +32,9 @@ export const tableName = 'shoal';
 export const comparisonTableName = 'shoal_compared';
 /** The table that counts requests for metrics (port-metrics/request-rules.ts). */
 export const requestTableName = 'shoal_requests';
-export const ownTableNames = [tableName, comparisonTableName, requestTableName];
+/** The table with timeouts of connection tracking (half-closed-connections.ts). */
+export const timeoutTableName = 'shoal_timeouts';
+export const ownTableNames = [tableName, comparisonTableName, requestTableName, timeoutTableName];
 /**
  * Mark of packets that our rules accept, and of connections that they redirect. If the client connected to another node, the lower 16 bits are
  * the number of that node, through which replies must go back.

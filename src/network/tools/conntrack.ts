@@ -8,6 +8,8 @@ export interface TrackedConnection {
   protocol: 'tcp' | 'udp';
   /** The kernel's name of the TCP state: SYN_SENT, ESTABLISHED, TIME_WAIT …; '' for UDP. */
   state: string;
+  /** Until the kernel forgets it, unless another packet comes. */
+  expiresIn_s: number;
   /** Identifies the connection: addresses and ports as the client sees them, and the node that it came through. */
   key: string;
   /** The address that replies: the task. */
@@ -118,6 +120,7 @@ function parseConnection(line: string): TrackedConnection | undefined {
   return {
     protocol,
     state: /^tcp +\d+ \d+ ([A-Z_0-9]+) /.exec(line)?.[1] ?? '',
+    expiresIn_s: Number(/^\w+ +\d+ (\d+) /.exec(line)?.[1] ?? 0),
     key: [protocol, ...original, zone ?? ''].join(' '),
     address: sources[1]!,
     port: Number(from[1]),

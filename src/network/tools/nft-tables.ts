@@ -1,5 +1,7 @@
 import type { Logger } from 'winston';
 import type { Clock } from '../../model/async/clock.js';
+import { messageOf } from '../../model/errors.js';
+import { renderHalfClosedTimeout } from '../kernel/half-closed-connections.js';
 import { ownTableNames, tableName } from '../kernel/identifiers.js';
 import { type KernelTools, unlessMissing } from './kernel-tools.js';
 import { findDifference, parseNftListing } from './nft-listing.js';
@@ -73,6 +75,7 @@ class NftTable {
   private reportedAt_ms = Number.NEGATIVE_INFINITY;
   /** Not reported yet. */
   private restorations = 0;
+  private lacksTimeouts = false;
 
   constructor(
     private readonly family: Ruleset['family'],
@@ -99,7 +102,7 @@ class NftTable {
     const difference = known === undefined ? '' : isResync ? await this.difference(known) : undefined;
     if (known === undefined || difference !== undefined) {
       if (difference) this.reportRestored(difference);
-      await this.send(renderRuleset(wanted), wanted);
+      await this.replace(wanted);
       return;
     }
     const change = renderChange(known, wanted);
@@ -107,7 +110,7 @@ class NftTable {
     try {
       await this.send(change, wanted);
     } catch {
-      await this.send(renderRuleset(wanted), wanted); // another program has changed the table since the last resync
+      await this.replace(wanted); // another program has changed the table since the last resync
     }
   }
 
@@ -117,7 +120,7 @@ class NftTable {
     const tables = await this.tools.run('nft', ['list', 'tables', family]);
     if (tables.split('\n').includes(`table ${family} ${tableName}`)) return;
     this.reportRestored('the table is missing');
-    await this.send(renderRuleset(applied), applied);
+    await this.replace(applied);
   }
 
   async remove(): Promise<void> {
@@ -161,6 +164,18 @@ class NftTable {
   private async difference(known: Ruleset): Promise<string | undefined> {
     const listing = await this.tools.run('nft', ['list', 'table', this.family, tableName]).catch(() => undefined);
     return listing === undefined ? 'the table is missing' : findDifference(parseNftListing(listing), known);
+  }
+
+  /** Whatever has deleted the table has probably deleted that of the timeouts too. */
+  private async replace(rules: Ruleset): Promise<void> {
+    await this.send(renderRuleset(rules), rules);
+    try {
+      await this.tools.run('nft', ['-f', '-'], renderHalfClosedTimeout(this.family));
+    } catch (error) {
+      if (!this.lacksTimeouts)
+        this.log.warn("half-closed connections have the kernel's short timeouts", { reason: messageOf(error) });
+      this.lacksTimeouts = true;
+    }
   }
 
   private async send(text: string, holds: Ruleset): Promise<void> {

@@ -7,6 +7,7 @@ import { PortCounters } from '../../../src/network/port-metrics/port-counters.js
 import { systemTools } from '../../../src/network/tools/kernel-tools.js';
 import { UserSpaceDataPlane } from '../../../src/network/user-space/user-space-data-plane.js';
 import { dataPlaneContract } from './data-plane-contract.js';
+import { halfClosedContract } from './half-closed-contract.js';
 import { httpResponse, requestMetricsContract } from './request-metrics-contract.js';
 import { singleNodeKernel } from './single-node-kernel.js';
 import { trafficContract } from './traffic-contract.js';
@@ -28,6 +29,9 @@ async function create() {
 describe('the kernel data plane', () => {
   dataPlaneContract(async () => (await create()).plane, { asked, servers, carriesBytes: false });
 });
+
+describe('half-closed connections in the kernel', () =>
+  halfClosedContract(async () => (await create()).plane, { asked, servers }));
 
 describe('traffic in the kernel', () => trafficContract(create, { asked, servers }));
 

@@ -2,6 +2,7 @@ import type { Logger } from 'winston';
 import type { Clock } from '../../../model/async/clock.js';
 import { messageOf } from '../../../model/errors.js';
 import { looksLikeIPv6 } from '../../../model/network/ip.js';
+import { halfClosedTimeout_s } from '../../kernel/half-closed-connections.js';
 import {
   deleteConnection,
   deleteConnections,
@@ -33,6 +34,8 @@ const unobserved_ms_max = 60_000;
 const singles_max = 8;
 /** Calls of `conntrack -D` in a scan: changes of routes wait for them. */
 const calls_max = 32;
+/** The kernel's default timeout of half-closed connections, the longer of two. Silent ones are waited for this long. */
+const kernelHalfClosed_s = 120;
 /** Stands for the tasks that only a former daemon knew. */
 const unknownTask = '';
 
@@ -206,7 +209,7 @@ export class ConnectionDraining {
     // Not answered yet: the client's next SYN goes to another task.
     if (flow.protocol === 'udp') return this.mayRedirect(flow, now, since_ms) ? 'moves' : 'busy';
     if (flow.state === 'SYN_SENT') return 'moves';
-    if (!openStates.has(flow.state)) return 'idle';
+    if (!openStates.has(flow.state) || isLongHalfClosed(flow)) return 'idle';
     const { last, since_ms: quietSince_ms, exchanges } = this.trackActivity(flow, now);
     if (exchanges >= exchanges_max) return 'idle';
     if (flow.state !== 'ESTABLISHED' || last === 'client') return 'busy';
@@ -265,6 +268,12 @@ interface Redirects {
   flows: TrackedConnection[];
   /** Whether one call may delete all: no UDP flow waits for a response. TCP connections are told apart by their state. */
   isAll: boolean;
+}
+
+/** Mostly a kept connection that the server has closed, and whose client has not noticed. One with the kernel's own timeout ends by itself. */
+function isLongHalfClosed({ state, expiresIn_s }: TrackedConnection): boolean {
+  const hasOurTimeout = state !== 'ESTABLISHED' && expiresIn_s > kernelHalfClosed_s;
+  return hasOurTimeout && halfClosedTimeout_s - expiresIn_s > kernelHalfClosed_s;
 }
 
 /** TCP states in which at least one side may still send. */

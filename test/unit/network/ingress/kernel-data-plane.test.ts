@@ -12,10 +12,15 @@ import { route } from '../../../helpers/network/data-plane-contract.js';
 class Machine implements KernelTools {
   readonly told: string[] = [];
   refuses = false;
+  hasTimeouts = true;
   /** As conntrack lists them. */
   connections = '';
   async run(command: string, args: readonly string[], input = ''): Promise<string> {
     if (command === 'nft' && this.refuses) throw new ShoalError('unavailable', 'nft: no');
+    if (input.includes('ct timeout')) {
+      if (this.hasTimeouts) return '';
+      throw new ShoalError('unavailable', 'nft: No such file or directory');
+    }
     if (command === 'nft' && args[0] === '-f') this.told.push(input);
     if (command === 'conntrack') return this.connections;
     if (command !== 'ip' || !args.includes('addr')) return '';
@@ -97,6 +102,12 @@ describe('the kernel data plane', () => {
     assert.match(machine.told.at(-1)!, /tcp \. 81 : goto pub_tcp_81/);
     await plane.apply([{ ...web(81), TakesBusyPort: true, Endpoints: [] }]);
     assert.match(machine.told.at(-1)!, /delete element ip shoal ports \{ tcp \. 81/);
+  });
+
+  it('publishes on a kernel without timeouts for single connections', async () => {
+    machine.hasTimeouts = false;
+    await plane.apply([web(80)]);
+    assert.deepEqual([kernel.error, machine.told.length], ['', 1]);
   });
 
   it('never takes a port that the node itself needs', async () => {

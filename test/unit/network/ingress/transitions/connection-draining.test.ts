@@ -11,6 +11,7 @@ class Line {
   asked = 100;
   answered = 0;
   packets = 5;
+  expiresIn_s = 431_999;
   constructor(
     readonly from: number,
     readonly address: string,
@@ -23,7 +24,7 @@ class Line {
     const header = protocol === 'tcp' ? 52 : 28;
     const words = (bytes: number, count: number) => `packets=${count} bytes=${count * header + bytes}`;
     const answers = this.answered > 0 || protocol === 'tcp' ? packets : 0;
-    const start = protocol === 'tcp' ? `tcp      6 431999 ${state}` : 'udp      17 29';
+    const start = protocol === 'tcp' ? `tcp      6 ${this.expiresIn_s} ${state}` : 'udp      17 29';
     const unreplied = state === 'SYN_SENT' || answers === 0 ? '[UNREPLIED] ' : '';
     return `${start} src=10.0.0.9 dst=10.0.0.1 sport=${from} dport=8080 ${zone === '' ? '' : `zone-orig=${zone} `}${words(this.asked, packets)} ${unreplied}src=${address} dst=10.0.0.9 sport=80 dport=${from} ${words(this.answered, answers)} mark=1392508928 use=1`;
   }
@@ -120,6 +121,14 @@ describe('connections to tasks that left rotation', () => {
     assert.deepEqual(retiring.drainingTasks(), ['a']);
     await pass(1_000);
     assert.deepEqual(retiring.drainingTasks(), []);
+  });
+
+  it('count no longer once they have been half-closed and silent for two minutes', async () => {
+    const [recent, forgotten] = [new Line(1, '172.17.0.2', 'CLOSE_WAIT'), new Line(2, '172.17.0.3', 'CLOSE_WAIT')];
+    [recent.expiresIn_s, forgotten.expiresIn_s] = [3_600 - 119, 3_600 - 121];
+    lines = [recent, forgotten];
+    await retiring.destinationsChanged(both, new Map());
+    assert.deepEqual(retiring.drainingTasks(), ['a']);
   });
 
   it('count while the task goes on to answer, or one side has ended', async () => {
