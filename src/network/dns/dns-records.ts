@@ -1,8 +1,9 @@
 import { contains, parseIP } from '../../model/network/ip.js';
 import { subnetsOf } from '../../model/network/subnets.js';
 import type { NetworkService } from '../../model/types.js';
-import type { NetworkTopology } from '../routes/network-table.js';
-import { type DnsAddresses, NetworkNames } from './network-names.js';
+import { containerKey, type NetworkTopology } from '../routes/network-table.js';
+import { type AddressOwner, NetworkNames } from './network-names.js';
+import type { DnsAddresses } from './service-names.js';
 
 /** The client of a query: its address, and the network it is on. */
 export interface DnsClient {
@@ -37,24 +38,33 @@ export class DnsRecords {
   resolve(asker: DnsClient, name: string): DnsAddresses | undefined {
     const lower = name.toLowerCase();
     const desired = lower.endsWith('.') ? lower.slice(0, -1) : lower;
-    const client = this.containerOf(asker);
-    for (const networkID of this.networksOf(asker)) {
-      const names = this.namesByNetwork.get(networkID);
-      if (names === undefined) continue;
-      const found = names.find(desired, client) ?? this.resolveWithoutSuffix(networkID, names, desired, client);
-      if (found !== undefined) return found;
+    const client = this.ownerOf(asker);
+    const networkIDs = this.networksOf(asker);
+    const found = this.find(desired, client, networkIDs);
+    if (found !== undefined) return found;
+    for (const id of networkIDs) {
+      const suffix = `.${this.topology.networks.get(id)?.Spec?.Name.toLowerCase()}`;
+      const onNetwork = desired.endsWith(suffix)
+        ? this.find(desired.slice(0, -suffix.length), client, [id])
+        : undefined;
+      if (onNetwork !== undefined) return onNetwork;
     }
     return undefined;
   }
 
-  private resolveWithoutSuffix(
-    networkID: string,
-    names: NetworkNames,
-    desired: string,
-    client: string,
+  /** The client's own stack wins, on whichever network; else the first network that has the name. */
+  private find(
+    name: string,
+    client: AddressOwner | undefined,
+    networkIDs: readonly string[],
   ): DnsAddresses | undefined {
-    const suffix = `.${this.topology.networks.get(networkID)?.Spec?.Name.toLowerCase()}`;
-    return desired.endsWith(suffix) ? names.find(desired.slice(0, -suffix.length), client) : undefined;
+    for (const stack of new Set([client?.service.Stack, undefined])) {
+      for (const id of networkIDs) {
+        const found = this.namesByNetwork.get(id)?.find(name, client, stack);
+        if (found !== undefined) return found;
+      }
+    }
+    return undefined;
   }
 
   /** The name of an address; '' if it has none but is in one of the client's networks, undefined if it is in none of them. */
@@ -63,29 +73,35 @@ export class DnsRecords {
     for (const networkID of this.networksOf(asker)) {
       const network = this.topology.networks.get(networkID);
       if (!network || !subnetsOf(network).some(({ block: subnet }) => contains(subnet, number))) continue;
-      const name = this.namesByNetwork.get(networkID)?.ownerOf(address)?.name;
-      return name === undefined ? '' : `${name}.${network.Spec?.Name}`;
+      const owner = this.ownerOf({ networkID, address });
+      return owner === undefined ? '' : `${owner.endpoint?.Name ?? owner.service.ServiceName}.${network.Spec?.Name}`;
     }
     return undefined;
   }
 
   /** The name servers that the client's task specifies. */
-  nameserversOf({ networkID, address }: DnsClient): readonly string[] {
-    return this.namesByNetwork.get(networkID)?.ownerOf(address)?.nameservers ?? [];
+  nameserversOf(asker: DnsClient): readonly string[] {
+    return this.ownerOf(asker)?.endpoint?.Nameservers ?? [];
   }
 
   /** Whether any of the client's networks has external access. */
   hasExternalAccess(asker: DnsClient): boolean {
-    return [...this.networksOf(asker)].some((id) => this.topology.networks.get(id)?.Spec?.Internal !== true);
+    return this.networksOf(asker).some((id) => this.topology.networks.get(id)?.Spec?.Internal !== true);
   }
 
-  private networksOf(asker: DnsClient): Iterable<string> {
-    return this.networksOfContainer.get(this.containerOf(asker)) ?? [asker.networkID];
+  /** In Docker's order: those with external access first, then by name (libnetwork, `Endpoint.Less`). */
+  private networksOf(asker: DnsClient): string[] {
+    const endpoint = this.ownerOf(asker)?.endpoint;
+    const ids = (endpoint && this.networksOfContainer.get(containerKey(endpoint))) ?? [asker.networkID];
+    const rankOf = (id: string) => {
+      const spec = this.topology.networks.get(id)?.Spec;
+      return `${spec?.Internal ? 1 : 0}${spec?.Name}`;
+    };
+    return [...ids].sort((a, b) => (rankOf(a) < rankOf(b) ? -1 : 1));
   }
 
-  /** Its `containerKey`; '' if it is unknown. */
-  private containerOf({ networkID, address }: DnsClient): string {
-    return this.namesByNetwork.get(networkID)?.ownerOf(address)?.containerKey ?? '';
+  private ownerOf({ networkID, address }: DnsClient): AddressOwner | undefined {
+    return this.namesByNetwork.get(networkID)?.ownerOf(address);
   }
 
   private add(service: NetworkService): void {

@@ -1,7 +1,7 @@
 import { isEncrypted } from '../../model/network/encrypted-networks.js';
 import { type AddressFamily, formatBlock } from '../../model/network/ip.js';
 import { segmentsOf } from '../../model/network/subnets.js';
-import type { Network, NetworkService } from '../../model/types.js';
+import type { Network } from '../../model/types.js';
 import {
   acceptMark,
   bridgeName,
@@ -13,17 +13,15 @@ import {
 import {
   acceptPacket,
   anyTunnel,
-  clientHash,
   nftFamily,
   oneOrSet,
   ourConnections,
   quoted,
-  shareMatch,
   tunnelNames,
 } from '../kernel/nft-expressions.js';
-import { groupByShare } from '../routes/canary-share.js';
 import { containerKey, type NetworkTopology } from '../routes/network-table.js';
 import { formatMark, type RuleChain } from '../tools/nft-ruleset.js';
+import { addressOf, balancingRules, detourRules } from './balancing-rules.js';
 import { allowedEgress, type ContainerAddress } from './egress.js';
 
 // Rules of overlay networks and virtual IPs, the same in the tables of both address families.
@@ -51,6 +49,8 @@ export function overlayElements(
     /** Which bridges and virtual IPs lead to which service. */
     virtual: { kind: 'map', type: `type ifname . ${address} : verdict`, elements: new Map<string, string>() },
     virtual_ips: { kind: 'set', type: `type ${address}`, elements: new Map<string, string>() },
+    /** This node's tasks that have not passed their health check yet. */
+    awaiting_health: { kind: 'set', type: `type ${address}`, elements: new Map<string, string>() },
     /** Within a network: from one of its bridges or the tunnel to another of them. */
     within: { kind: 'map', type: 'type ifname . ifname : verdict', elements: new Map<string, string>() },
     /** Packets that leave the subnets of a network through a virtual or published address. */
@@ -92,18 +92,26 @@ export function overlayElements(
     if (network === undefined || places.length === 0) continue;
     const bridges = places.map(({ device }) => device);
     const isInternal = network.Spec?.Internal === true;
-    for (const endpoint of service.Endpoints) {
-      const own = family === 4 ? endpoint.Address : endpoint.Address6;
-      if (endpoint.NodeID !== nodeID || own === '') continue;
+    const local = service.Endpoints.filter((one) => one.NodeID === nodeID && addressOf(one, family) !== '');
+    for (const endpoint of local) {
+      const own = addressOf(endpoint, family);
       sets.itself.elements.set(`${own} . ${own}`, '');
+      if (endpoint.AwaitsHealth) sets.awaiting_health.elements.set(own, '');
       here.push({ holder: containerKey(endpoint), address: own, bridges, isInternal });
     }
+    const leadTo = (prefix: string, addresses: readonly string[], rules: readonly string[]) => {
+      const chain = `${prefix}_${network.Number}_${service.ServiceID}`;
+      for (const bridge of bridges) {
+        for (const one of addresses) sets.virtual.elements.set(`${bridge} . ${one}`, `goto ${chain}`);
+      }
+      chains.set(chain, { hook: '', rules });
+    };
+    const detour = detourRules(service, local, family);
+    if (detour !== undefined) leadTo('detour', detour.addresses, detour.rules);
     const virtual = family === 4 ? service.VirtualIP : service.VirtualIP6;
     if (virtual === '') continue;
-    const chain = `vip_${network.Number}_${service.ServiceID}`;
-    for (const bridge of bridges) sets.virtual.elements.set(`${bridge} . ${virtual}`, `goto ${chain}`);
+    leadTo('vip', [virtual], balancingRules(service, family));
     sets.virtual_ips.elements.set(virtual, '');
-    chains.set(chain, { hook: '', rules: balance(service, family) });
   }
   for (const pair of allowedEgress(here)) sets.ways_out.elements.set(pair, '');
   return { sets, chains };
@@ -111,31 +119,6 @@ export function overlayElements(
 
 /** Neighbour discovery within a bridge; its IPv4 counterpart, ARP, passes no rules. Hosts ignore it from elsewhere (RFC 4861, 7.1). */
 const neighbours = `icmpv6 type { nd-neighbor-solicit, nd-neighbor-advert } ${acceptPacket}`;
-
-/** Rules by service. Cached by object identity: services are immutable. */
-const balancing = { 4: new WeakMap<NetworkService, string[]>(), 6: new WeakMap<NetworkService, string[]>() };
-
-function balance(service: NetworkService, family: AddressFamily): string[] {
-  let rules = balancing[family].get(service);
-  if (rules === undefined) {
-    rules = balancingRules(service, family);
-    balancing[family].set(service, rules);
-  }
-  return rules;
-}
-
-/** Balances over the serving tasks. Without any, the packet continues to `forward`, which rejects it. */
-function balancingRules({ Endpoints, Canaries, Sticky }: NetworkService, family: AddressFamily): string[] {
-  const serving = Endpoints.filter(({ Serving, Address6 }) => Serving && (family === 4 || Address6 !== ''));
-  if (serving.length === 0) return [];
-  return groupByShare(serving, Canaries, ({ TaskID }) => TaskID).map(({ endpoints, percent }) => {
-    const places = endpoints
-      .map(({ Address, Address6 }, at) => `${at} : ${family === 4 ? Address : Address6}`)
-      .join(', ');
-    const pick = Sticky ? clientHash(endpoints.length, family) : `numgen inc mod ${endpoints.length}`;
-    return `${shareMatch(percent, Sticky, family)}ct mark set ${formatMark(acceptMark + virtualIPFlag)} dnat to ${pick} map { ${places} }`;
-  });
-}
 
 /**
  * `forward` decides about all packets from or to overlay networks. Docker's own chains come later, and accept packets with our mark by one rule in

@@ -4,6 +4,7 @@ import { knownTunnelSubnets, legacyTunnelSubnet } from '../../model/network/tunn
 import { trafficOptions } from '../../model/service/scaling/scale-labels.js';
 import { networkAttachmentsOf } from '../../model/service/service-networks.js';
 import { isSticky, keepsHttpUntouched } from '../../model/service/shoal-labels.js';
+import { stackLabel } from '../../model/service/stack-label.js';
 import { isFinal } from '../../model/task/task-states.js';
 import type {
   Cluster,
@@ -78,10 +79,13 @@ export class NetworkTable implements NetworkTopology {
   /** Applies a commit; call it for each exactly once, in order. Fetch service changes with `takeServiceChanges`. */
   applyCommit(commit: Commit): NetworkChanges {
     const changes: NetworkChanges = { peers: new Map(), networks: new Map() };
+    // Networks first: services of the same commit may be on them.
+    for (const { kind, id, after } of commit.changes) {
+      if (kind === 'Network') this.setNetwork(id, after as Network | undefined, changes);
+    }
     for (const { kind, id, before, after } of commit.changes) {
       if (kind === 'Cluster') this.clusterChanged(before as Cluster | undefined, after as Cluster | undefined, changes);
       else if (kind === 'Node') this.setPeer(id, after as Node | undefined, changes);
-      else if (kind === 'Network') this.setNetwork(id, after as Network | undefined, changes);
       else if (kind === 'Service') this.serviceChanged(id, after as Service | undefined);
       else if (kind === 'Task') this.taskChanged(before as Task | undefined, after as Task | undefined);
     }
@@ -112,6 +116,7 @@ export class NetworkTable implements NetworkTopology {
     const owner = this.ownerOf(id, service?.Spec?.Name ?? '');
     owner.service = service;
     for (const { NetworkID } of service?.Endpoint?.VirtualIPs ?? []) owner.networkIDs.add(NetworkID);
+    for (const networkID of this.networksOf(service)) owner.networkIDs.add(networkID);
     for (const networkID of owner.networkIDs) this.updateService(id, owner, networkID);
     this.deleteOwnerIfUnused(id, owner);
   }
@@ -146,10 +151,17 @@ export class NetworkTable implements NetworkTopology {
     return owner;
   }
 
-  /** A service is on a network while it has a virtual IP or a task there. */
+  /** The overlay networks that a service's specification names. */
+  private networksOf(service: Service | undefined): string[] {
+    const targets = networkAttachmentsOf(service?.Spec ?? null).map(({ Target }) => Target);
+    return targets.filter((id) => this.networks.has(id));
+  }
+
+  /** A service is on a network while its specification says so, or it has a virtual IP or a task there. */
   private updateService(id: string, owner: Owner, networkID: string): void {
     const head = serviceWithoutEndpoints(networkID, id, owner);
-    if (head.VirtualIP !== '' || head.VirtualIP6 !== '' || this.serviceTable.hasEndpoints(head.ID)) {
+    const hasVirtualIP = head.VirtualIP !== '' || head.VirtualIP6 !== '';
+    if (hasVirtualIP || this.networksOf(owner.service).includes(networkID) || this.serviceTable.hasEndpoints(head.ID)) {
       this.serviceTable.setService(head);
       return;
     }
@@ -198,6 +210,7 @@ function serviceWithoutEndpoints(NetworkID: string, ServiceID: string, { service
   const virtual = (service?.Endpoint?.VirtualIPs ?? []).filter((one) => one.NetworkID === NetworkID);
   const traffic = trafficOptions(service?.Spec?.Labels ?? {});
   const attachment = networkAttachmentsOf(service?.Spec ?? null).find(({ Target }) => Target === NetworkID);
+  const Stack = service?.Spec?.Labels[stackLabel];
   return {
     ID: `${NetworkID}/${ServiceID}`,
     NetworkID,
@@ -210,7 +223,8 @@ function serviceWithoutEndpoints(NetworkID: string, ServiceID: string, { service
     Sticky: isSticky(service?.Spec?.Labels ?? {}),
     KeepsHttpUntouched: keepsHttpUntouched(service?.Spec?.Labels ?? {}),
     ...traffic,
-    ...(traffic.StartsOnDemand && { Aliases: { Names: attachment?.Aliases ?? [] } }),
+    ...(attachment !== undefined && attachment.Aliases.length > 0 && { Aliases: { Names: attachment.Aliases } }),
+    ...(Stack && { Stack }),
   };
 }
 
@@ -228,12 +242,16 @@ function endpointOf(task: Task, networkID: string, cidrs: readonly string[], vie
   const attached = Spec?.NetworkAttachmentSpec;
   const reaches =
     Status?.Addresses.some((one) => one.Protocol === directAddressProtocol && one.Host === Address) ?? false;
+  // A task with a process is still starting only while its health check has not passed.
+  const awaitsHealth =
+    DesiredState === 'running' && Status?.State === 'starting' && (Status.ContainerStatus?.PID ?? 0) > 0;
   return {
     TaskID: task.ID,
     NodeID: task.NodeID,
     Address,
     Address6: addressPart(cidrs.find(looksLikeIPv6) ?? ''),
     Serving: reaches && DesiredState === 'running' && Status?.State === 'running',
+    ...(awaitsHealth && { AwaitsHealth: true }),
     Hostname: attached?.Hostname ?? hostnameOf(task, view),
     Aliases: Spec?.Networks.find(({ Target }) => Target === networkID)?.Aliases ?? [],
     Nameservers: attached?.Nameservers ?? Spec?.ContainerSpec?.DNSConfig?.Nameservers ?? [],

@@ -7,7 +7,7 @@ import winston from 'winston';
 import { systemClock } from '../../../../src/model/async/clock.js';
 import { complete } from '../../../../src/model/encoding/codec.js';
 import { systemRandom } from '../../../../src/model/random.js';
-import type { NetworkEndpoint, NetworkService } from '../../../../src/model/types.js';
+import type { NetworkService } from '../../../../src/model/types.js';
 import { DnsRecords } from '../../../../src/network/dns/dns-records.js';
 import { DnsServer } from '../../../../src/network/dns/dns-server.js';
 import { Forwarder } from '../../../../src/network/dns/forwarder.js';
@@ -16,47 +16,8 @@ import { nameserversIn } from '../../../../src/network/dns/resolv-conf.js';
 import { encodeTcpMessage, TcpMessageReader } from '../../../../src/network/dns/tcp-messages.js';
 import type { NetworkTopology } from '../../../../src/network/routes/network-table.js';
 import { freePort } from '../../../helpers/daemons.js';
+import { items, service, task } from '../../../helpers/network/name-records.js';
 
-const network = (id: string, subnet: string, Internal = false) =>
-  complete('Network', {
-    ID: id,
-    Number: 1,
-    Spec: { Name: `${id}-net`, Internal },
-    IPAMOptions: { Configs: [{ Subnet: `${subnet}.0/8`, Gateway: `${subnet}.1` }] },
-  });
-const task = (TaskID: string, Address: string, more: Partial<NetworkEndpoint> = {}): NetworkEndpoint => ({
-  TaskID,
-  NodeID: 'n',
-  Address,
-  Address6: '',
-  Serving: true,
-  Hostname: '',
-  Aliases: [],
-  Nameservers: [],
-  Name: `web.1.${TaskID}`,
-  ContainerID: `${TaskID}00000000000000000000`,
-  ...more,
-});
-const service = (on: string, name: string, VirtualIP: string, ...Endpoints: NetworkEndpoint[]): NetworkService => ({
-  ID: `${on}/${name}`,
-  NetworkID: on,
-  ServiceID: name,
-  ServiceName: name,
-  VirtualIP,
-  VirtualIP6: '',
-  Sticky: false,
-  KeepsHttpUntouched: false,
-  Endpoints,
-});
-const items = (...services: NetworkService[]): NetworkTopology => ({
-  peers: new Map(),
-  networks: new Map([
-    ['a', network('a', '10.0.0')],
-    ['b', network('b', '11.0.0')],
-    ['c', network('c', '12.0.0', true)],
-  ]),
-  services: new Map(services.map((one) => [one.ID, one])),
-});
 const world = items(
   service(
     'a',

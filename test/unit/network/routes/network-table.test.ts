@@ -116,6 +116,46 @@ describe('DNS names', () => {
     assert.deepEqual(news.services, new NetworkTable(world.store).services);
   });
 
+  it('include every name of a service for as long as it exists, with its stack', () => {
+    const world = new ReconcileHarness();
+    world.addNodes(1);
+    world.commit([{ Action: 'create', Network: network }]);
+    const table = new NetworkTable(world.store);
+    world.store.watch((commit) => table.applyCommit(commit));
+    const Labels = { 'com.docker.stack.namespace': 'shop' };
+    const TaskTemplate = (alias: string) => ({ Networks: [{ Target: 'net', Aliases: [alias] }] });
+    world.create('shop_web', 0, { Labels, TaskTemplate: TaskTemplate('web') });
+    world.create('shop_db', 0, { Labels, TaskTemplate: TaskTemplate('db'), EndpointSpec: { Mode: 'dnsrr' } });
+    world.planAll();
+    const counts = (...names: string[]) =>
+      names.map((name) => new DnsRecords(table).resolve({ networkID: 'net', address: '' }, name)?.addresses.length);
+    assert.deepEqual(counts('shop_web', 'web', 'tasks.shop_web', 'tasks.web'), [1, 1, 0, 0]);
+    assert.deepEqual(counts('shop_db', 'db', 'tasks.shop_db', 'tasks.db'), [0, 0, 0, 0]);
+    assert.deepEqual(
+      [...table.services.values()].map(({ Stack }) => Stack),
+      ['shop', 'shop'],
+    );
+    world.removeService('shop_db');
+    world.planAll();
+    assert.deepEqual(counts('shop_db', 'db', 'web'), [undefined, undefined, 1]);
+  });
+
+  it('say that a task waits for its health check once its container runs', () => {
+    const world = new ReconcileHarness();
+    world.addNodes(1);
+    world.unresponsiveNodes.add('node1');
+    world.commit([{ Action: 'create', Network: network }]);
+    world.create('web', 1, onNetwork);
+    world.planAll();
+    const awaitsHealth = () => [...new NetworkTable(world.store).services.values()][0]?.Endpoints[0]?.AwaitsHealth;
+    world.report(world.tasks()[0]!, 'starting');
+    assert.equal(awaitsHealth(), undefined);
+    world.report(world.tasks()[0]!, 'starting', { ContainerStatus: { ContainerID: 'c', PID: 7 } });
+    assert.equal(awaitsHealth(), true);
+    run(world, world.tasks()[0]!);
+    assert.equal(awaitsHealth(), undefined);
+  });
+
   it('lead after every log entry to the tasks that run and are to keep running, and to no others', () => {
     const kind = fc.constantFrom('scale', 'image', 'fail', 'run', 'drain', 'plan', 'remove');
     const told = fc.array(fc.boolean(), { minLength: 1 });

@@ -1,0 +1,85 @@
+// Rules that choose the task for a connection to a service's name.
+
+import type { AddressFamily } from '../../model/network/ip.js';
+import type { NetworkEndpoint, NetworkService } from '../../model/types.js';
+import { aliasesOf } from '../dns/service-names.js';
+import { acceptMark, virtualIPFlag } from '../kernel/identifiers.js';
+import { clientHash, nftFamily, oneOrSet, shareMatch } from '../kernel/nft-expressions.js';
+import { groupByShare } from '../routes/canary-share.js';
+import { formatMark } from '../tools/nft-ruleset.js';
+
+const redirect = `ct mark set ${formatMark(acceptMark + virtualIPFlag)} dnat to`;
+
+/** '' if it has none of the family. */
+export const addressOf = ({ Address, Address6 }: NetworkEndpoint, family: AddressFamily) =>
+  family === 4 ? Address : Address6;
+
+const addressesOf = (endpoints: readonly NetworkEndpoint[], family: AddressFamily) =>
+  endpoints.map((endpoint) => addressOf(endpoint, family)).filter((address) => address !== '');
+
+const numbered = (addresses: readonly string[]) => addresses.map((address, at) => `${at} : ${address}`).join(', ');
+
+/** Rules by service. Cached by object identity: services are immutable. */
+const balancing = { 4: new WeakMap<NetworkService, string[]>(), 6: new WeakMap<NetworkService, string[]>() };
+
+/** Balances over the serving tasks. A packet to a virtual IP that no rule takes continues to `forward`, which rejects it. */
+export function balancingRules(service: NetworkService, family: AddressFamily): string[] {
+  let rules = balancing[family].get(service);
+  if (rules === undefined) {
+    const serving = service.Endpoints.filter((one) => one.Serving && addressOf(one, family) !== '');
+    rules = serving.length > 0 ? toServing(service, serving, family) : toStarting(service, family);
+    balancing[family].set(service, rules);
+  }
+  return rules;
+}
+
+function toServing(
+  { Canaries, Sticky }: NetworkService,
+  serving: readonly NetworkEndpoint[],
+  family: AddressFamily,
+): string[] {
+  return groupByShare(serving, Canaries, ({ TaskID }) => TaskID).map(({ endpoints, percent }) => {
+    const pick = Sticky ? clientHash(endpoints.length, family) : `numgen inc mod ${endpoints.length}`;
+    const places = numbered(addressesOf(endpoints, family));
+    return `${shareMatch(percent, Sticky, family)}${redirect} ${pick} map { ${places} }`;
+  });
+}
+
+/**
+ * Before any task is healthy, tasks that wait for their own health check reach those that do too: they may need each other. A task of the service itself
+ * looks for the others, so it gets the next one.
+ */
+function toStarting({ Endpoints }: NetworkService, family: AddressFamily): string[] {
+  const starting = addressesOf(
+    Endpoints.filter(({ AwaitsHealth }) => AwaitsHealth),
+    family,
+  );
+  if (starting.length === 0) return [];
+  const source = `${nftFamily[family].ip} saddr`;
+  const next = starting.map((address, at) => `${address} : ${starting[(at + 1) % starting.length]}`);
+  return [
+    `${source} ${oneOrSet(starting)} ${redirect} ${source} map { ${next.join(', ')} }`,
+    `${source} @awaiting_health ${redirect} numgen inc mod ${starting.length} map { ${numbered(starting)} }`,
+  ];
+}
+
+/**
+ * An engine itself answers the host names of its containers, healthy or not. Where that is also a name of the service, clients on the task's node get the
+ * task's address. Returns such addresses of `local` tasks that do not serve, and rules that send their clients to the service instead.
+ */
+export function detourRules(
+  service: NetworkService,
+  local: readonly NetworkEndpoint[],
+  family: AddressFamily,
+): { addresses: string[]; rules: string[] } | undefined {
+  const named = local.filter(({ Serving, Hostname }) => !Serving && Hostname !== '');
+  if (named.length === 0 || !service.Endpoints.some(({ Serving }) => Serving)) return undefined;
+  const names = aliasesOf(service).add(service.ServiceName.toLowerCase());
+  const addresses = addressesOf(
+    named.filter(({ Hostname }) => names.has(Hostname.toLowerCase())),
+    family,
+  );
+  if (addresses.length === 0) return undefined;
+  const members = `${nftFamily[family].ip} saddr ${oneOrSet(addressesOf(local, family))} accept`;
+  return { addresses, rules: [members, ...balancingRules(service, family)] };
+}
