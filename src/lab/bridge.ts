@@ -124,6 +124,13 @@ export async function createHostNetwork(host: HostLayout, conditions: HostCondit
   if (namespaceExists(host.namespace)) return;
   await ip('netns', 'add', host.namespace);
   await ip('-n', host.namespace, 'link', 'set', 'lo', 'up');
+  if (conditions.nat === undefined) await connectToBridge(host, conditions);
+  else await connectThroughNat(host, conditions);
+  for (const device of extraDevices(conditions)) await connectExtraDevice(host.lab, host.namespace, device, host.index);
+  await inNamespace(host.namespace, 'sysctl', '-qw', 'net.ipv4.ip_forward=1');
+}
+
+async function connectToBridge(host: HostLayout, conditions: HostConditions): Promise<void> {
   await connect(host.lab, host.namespace, { port: host.bridgePort, mac: host.mac });
   await setMTUs(host, conditions);
   const { uplink = 'eth0' } = conditions;
@@ -134,13 +141,36 @@ export async function createHostNetwork(host: HostLayout, conditions: HostCondit
   }
   await ip('-n', host.namespace, 'addr', 'add', `${host.address}/24`, 'dev', uplink);
   await clampSegmentSize(host, uplink, conditions);
-  for (const device of extraDevices(conditions)) await connectExtraDevice(host.lab, host.namespace, device, host.index);
   await ip('-n', host.namespace, 'route', 'add', 'default', 'via', host.lab.gatewayAddress);
-  await inNamespace(host.namespace, 'sysctl', '-qw', 'net.ipv4.ip_forward=1');
+}
+
+/** A router takes the host's place on the bridge, and its address. */
+async function connectThroughNat(host: HostLayout, conditions: HostConditions): Promise<void> {
+  const { namespace, routerNamespace: router, address, privateAddress, routerAddress } = host;
+  const { mtu = 1500 } = conditions;
+  await ip('netns', 'add', router);
+  await connect(host.lab, router, { port: host.bridgePort, mac: host.mac });
+  await ip('-n', router, 'link', 'add', 'lan', 'up', 'type', 'veth', 'peer', 'name', 'eth0', 'netns', namespace);
+  for (const device of ['eth0', 'lan']) await ip('-n', router, 'link', 'set', device, 'mtu', String(mtu));
+  await ip('-n', router, 'addr', 'add', `${address}/24`, 'dev', 'eth0');
+  await ip('-n', router, 'addr', 'add', `${routerAddress}/24`, 'dev', 'lan');
+  await ip('-n', router, 'route', 'add', 'default', 'via', host.lab.gatewayAddress);
+  await inNamespace(router, 'sysctl', '-qw', 'net.ipv4.ip_forward=1');
+  const backInside = conditions.nat === 'hairpin' ? '' : `iifname lan ip daddr ${address} drop;`;
+  const rules = `table ip nat {
+    chain arriving { type nat hook prerouting priority -100; ${backInside} ip daddr ${address} dnat to ${privateAddress}; }
+    chain leaving { type nat hook postrouting priority 100; ip saddr ${privateAddress} snat to ${address}; }
+  }`;
+  await inNamespace(router, 'nft', rules);
+  await ip('-n', namespace, 'link', 'set', 'eth0', 'up');
+  await setMTUs(host, conditions);
+  await ip('-n', namespace, 'addr', 'add', `${privateAddress}/24`, 'dev', 'eth0');
+  await ip('-n', namespace, 'route', 'add', 'default', 'via', routerAddress);
 }
 
 export async function removeHostNetwork(host: HostLayout, conditions: HostConditions = {}): Promise<void> {
   await tryRun('ip', ['netns', 'del', host.namespace]);
+  if (conditions.nat !== undefined) await tryRun('ip', ['netns', 'del', host.routerNamespace]);
   const ports = [host.bridgePort, ...extraDevices(conditions).map((device) => extraPort(device, host.index))];
   for (const port of ports) await tryRun('ip', ['-n', host.lab.bridgeNamespace, 'link', 'del', port]); // otherwise the names stay in use until the kernel has removed the namespace
 }

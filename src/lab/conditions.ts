@@ -20,7 +20,13 @@ export interface HostConditions {
   userNamespaces?: boolean;
   /** Clock offset of the daemon, such as `+400d`; changed by `shoal lab clock`. */
   clock?: string;
+  /** The host is behind a router with one-to-one NAT: its address in the lab is the router's, and its own device has a private one. */
+  nat?: NatMode;
 }
+
+/** Whether the router lets a host reach its own public address. */
+export const natModes = ['hairpin', 'no-hairpin'] as const;
+export type NatMode = (typeof natModes)[number];
 
 /** An additional device, whose separate network connects the hosts and the client. */
 export interface ExtraDevice {
@@ -47,7 +53,11 @@ export function checkConditions(conditions: HostConditions): void {
       throw invalid(option, mtu, `must be from ${mtu_min} to ${mtu_max}`);
     }
   }
-  const { uplink, clock } = conditions;
+  const { uplink, clock, nat, pathMTU } = conditions;
+  if (nat !== undefined && !natModes.includes(nat)) throw invalid('--nat', nat, `must be ${natModes.join(' or ')}`);
+  if (nat !== undefined && (uplink !== undefined || pathMTU !== undefined)) {
+    throw invalid('--nat', nat, 'cannot be combined with --uplink or --path-mtu');
+  }
   if (uplink !== undefined && (!deviceName.test(uplink) || uplink === 'eth0')) {
     throw invalid('--uplink', uplink, 'must be the name of a bridge, such as br-ex');
   }

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { messageOf, ShoalError } from '../model/errors.js';
 import { packageRoot } from '../model/package-root.js';
 import { createBridge, removeNetwork } from './bridge.js';
-import { checkConditions, type HostConditions } from './conditions.js';
+import { checkConditions, type NatMode } from './conditions.js';
 import { installEngine } from './engines/install.js';
 import { defaultEngine } from './engines/releases.js';
 import type { Host, HostOptions } from './hosts/host.js';
@@ -20,6 +20,8 @@ export interface LabOptions extends HostOptions {
   engines?: Readonly<Record<string, string>>;
   /** Installations of Shoal on single hosts, by name or number; the others have `installation`. */
   installations?: Readonly<Record<string, string>>;
+  /** Single hosts behind NAT, by name or number; the others have `nat`. */
+  nats?: Readonly<Record<string, NatMode>>;
   /** Socket of an engine that all hosts share; does not require root. */
   sharedEngine: string | undefined;
   directory?: string;
@@ -77,7 +79,7 @@ export class Lab {
     writeFileSync(layout.stateFile, JSON.stringify(saved));
     const lab = Lab.fromState(layout, saved);
     try {
-      for (const name of Object.keys({ ...options.engines, ...options.installations })) lab.host(name);
+      for (const name of Object.keys({ ...options.engines, ...options.installations, ...options.nats })) lab.host(name);
       if (lab.sharedEngine === undefined) {
         for (const engine of new Set(lab.hosts.map((host) => host.engine))) await installEngine(engine);
         await createBridge(layout, options);
@@ -109,11 +111,15 @@ export class Lab {
   private static fromState(layout: LabLayout, saved: SavedOptions): Lab {
     const hosts = Array.from({ length: saved.hosts }, (_, at) => {
       const hostLayout = layout.host(at + 1);
-      const ofHost = (values: Readonly<Record<string, string>> = {}) =>
+      const ofHost = <T>(values: Readonly<Record<string, T>> = {}) =>
         values[hostLayout.name] ?? values[hostLayout.index];
+      const nat = ofHost(saved.nats) ?? saved.nat;
+      // The daemon cannot listen on the address that it advertises.
+      const natFlags = nat === undefined ? [] : ['--listen-addr', '0.0.0.0:2377'];
       const options: HostOptions = {
         ...saved,
-        daemonFlags: saved.daemonFlags ?? undefined,
+        nat,
+        daemonFlags: saved.daemonFlags === null ? undefined : [...natFlags, ...saved.daemonFlags],
         engine: ofHost(saved.engines) ?? saved.engine,
         installation: ofHost(saved.installations) ?? saved.installation,
       };
@@ -163,7 +169,9 @@ export class Lab {
   }
 }
 
-const conditionNames: readonly (keyof HostConditions)[] = [
+const conditionNames: readonly (keyof LabOptions)[] = [
+  'nat',
+  'nats',
   'addresses',
   'mtu',
   'pathMTU',
@@ -175,10 +183,11 @@ const conditionNames: readonly (keyof HostConditions)[] = [
 
 function checkOptions(options: LabOptions): void {
   checkConditions(options);
+  for (const nat of Object.values(options.nats ?? {})) checkConditions({ ...options, nat });
   if (options.sharedEngine !== undefined && conditionNames.some((name) => options[name] !== undefined)) {
     throw new ShoalError(
       'invalid-argument',
-      '--shared-engine cannot be combined with options for addresses, MTU, firewall, user namespaces or clock',
+      '--shared-engine cannot be combined with options for addresses, NAT, MTU, firewall, user namespaces or clock',
     );
   }
   if (options.sharedEngine !== undefined && (options.engine !== undefined || options.engines !== undefined)) {

@@ -66,6 +66,16 @@ export class HostLayout {
   get address() {
     return `10.99.0.${10 + this.index}`;
   }
+  /** Behind NAT: the host's own address, and that of its router, in a /24. */
+  get privateAddress() {
+    return `10.98.${this.index}.2`;
+  }
+  get routerAddress() {
+    return `10.98.${this.index}.1`;
+  }
+  get routerNamespace() {
+    return `${this.lab.name}-nat${this.index}`;
+  }
   /** Fixed, so that ARP entries of other hosts stay valid after a restart. */
   get mac() {
     return `02:99:00:00:00:${this.index.toString(16).padStart(2, '0')}`;

@@ -1,5 +1,6 @@
 import { existsSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
+import { type NatMode, natModes } from '../../lab/conditions.js';
 import { engineVersions, parseEngine } from '../../lab/engines/releases.js';
 import { shoalCommand } from '../../lab/hosts/daemon-command.js';
 import type { Host } from '../../lab/hosts/host.js';
@@ -52,6 +53,12 @@ const addressFlag = listFlag(
   'Additional device on every host, with the address of the first host (e.g. "tailscale0=100.101.0.1/10")',
   (word) => word,
 );
+const natFlag = listFlag(
+  'nat',
+  `Put all hosts, or one, behind one-to-one NAT that lets it reach its own public address, or not: ${natModes.join(', ')}`,
+  (word) => parsePerHost(word, (mode) => mode),
+  { kind: '[HOST=]MODE' },
+);
 const bytes = (name: string, usage: string) => valueFlag(name, 'int', usage, (word) => parseInteger(word, 1));
 const mtuFlag = bytes('mtu', "MTU of the hosts' devices");
 const pathFlag = bytes('path-mtu', 'Largest packet that passes between hosts; larger ones are dropped');
@@ -73,6 +80,7 @@ export const labUp: CommandSpec = {
     engineFlag,
     daemonFlag,
     addressFlag,
+    natFlag,
     mtuFlag,
     pathFlag,
     uplinkFlag,
@@ -92,6 +100,7 @@ export const labUp: CommandSpec = {
     if (isInit && isEngineOnly) throw new CliError('--init needs daemons: it cannot be used with --no-daemon');
     const engines = perHostOptions(values.get(versionFlag));
     const installations = perHostOptions(values.get(installationFlag));
+    const nats = perHostOptions(values.get(natFlag));
     const lab = await Lab.up({
       name,
       hosts: hosts === undefined ? hosts_default : parseHostCount(hosts),
@@ -103,6 +112,8 @@ export const labUp: CommandSpec = {
       engineFlags: values.get(engineFlag) ?? [],
       daemonFlags: isEngineOnly ? undefined : (values.get(daemonFlag) ?? []),
       addresses: values.get(addressFlag),
+      nat: nats.all as NatMode | undefined, // the lab checks them
+      nats: nats.single as Record<string, NatMode> | undefined,
       mtu: values.get(mtuFlag),
       pathMTU: values.get(pathFlag),
       uplink: values.get(uplinkFlag),
