@@ -16,6 +16,7 @@ import { messageOf, ShoalError } from '../model/errors.js';
 import type { NetworkCheckResult } from '../model/network/network-check.js';
 import { parseUnlockKey } from '../security/storage/unlock-key.js';
 import type { UnmanagedContainers } from '../worker/networks/unmanaged-containers.js';
+import { checkRequestedAddress } from './addresses/check-addresses.js';
 import { joinHostPort, parseRemoteAddresses, splitHostPort } from './addresses/node-addresses.js';
 import type { DaemonDependencies } from './dependencies.js';
 import { ClusterMember } from './membership/cluster-member.js';
@@ -210,7 +211,7 @@ export class Daemon implements Backend {
       nodeAddress: splitHostPort(advertiseAddress, 0, '').host,
       error: member.rejection || member.certificateProblem || (member.hasJoined ? '' : member.roleProblem),
       remoteManagers: managers,
-      hasLostManagers: !member.hasSession,
+      hasLostManagers: member.hasLostManagers,
     };
   }
 
@@ -277,7 +278,7 @@ export class Daemon implements Backend {
   join(request: JoinRequest): Promise<void> {
     return this.#exclusively(async () => {
       const member = this.#member;
-      if (member !== undefined && !member.hasSession && member.isOfCluster(request.token)) {
+      if (member?.hasLostManagers && member.isOfCluster(request.token)) {
         await member.managersMoved(parseRemoteAddresses(request.remoteAddresses).map(joinHostPort));
         return waitUntilFound(member, this.#dependencies.clock);
       }
@@ -375,6 +376,7 @@ export class Daemon implements Backend {
     if (state === undefined || state.role !== 'manager' || state.raftID === 0) {
       throw new ShoalError('invalid-argument', '--force-new-cluster: this node has no manager state to recover from');
     }
+    if (requestedAddress !== '') await checkRequestedAddress(state, requestedAddress); // while the manager still runs
     try {
       const before = this.#member;
       await before?.stop({ handOver: false });

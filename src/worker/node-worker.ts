@@ -48,14 +48,25 @@ export interface WorkerEvents {
     trusted: { nodeIDs: string[]; validAtIndex: number },
   ) => void;
   onConnected: () => void;
+  /** A session has ended, or could not be opened. */
+  onDisconnected?: () => void;
   onRejected: (reason: string) => void;
 }
 
 export interface NodeWorkerOptions extends Runtime, Pick<SessionOptions, 'raftSilence_ms'> {
   /**
    * `address`: where other nodes reach its tasks. `clusterAddress`: host:port of its cluster port. `dataPathAddress`: '' means `address`.
+   * The local ones are the machine's own behind these, which differ behind NAT.
    */
-  node: { id: string; hostname: string; address: string; clusterAddress: string; dataPathAddress: string };
+  node: {
+    id: string;
+    hostname: string;
+    address: string;
+    clusterAddress: string;
+    dataPathAddress: string;
+    localAddress?: string;
+    localDataPathAddress?: string;
+  };
   /** Added to the engine's labels. */
   labels: Readonly<Record<string, string>>;
   /** Override the engine's resources of the same kind. */
@@ -112,6 +123,7 @@ export class NodeWorker {
     this.#managers = options.managers.map(({ Addr }) => Addr);
     this.#networks = new NodeNetworks({
       nodeID: node.id,
+      localAddress: node.localDataPathAddress,
       engine: options.engine,
       kernel: options.kernel,
       hostNetwork: options.hostNetwork,
@@ -165,7 +177,7 @@ export class NodeWorker {
           if (isRemoval) this.#stopAllTasks();
         },
         onState: ({ connected }) => {
-          if (!connected) return;
+          if (!connected) return events.onDisconnected?.();
           this.#hasConnected = true;
           events.onConnected();
         },

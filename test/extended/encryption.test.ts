@@ -5,10 +5,10 @@ import { inUserModeLinux } from '../helpers/user-mode-linux.js';
 
 const script = fileURLToPath(new URL('../helpers/network/encrypted-pair.js', import.meta.url));
 const crypto = ['drbg', 'hmac', 'sha512_generic', 'gcm', 'ctr', 'seqiv', 'ghash-generic'];
-const networking = ['esp4', 'xfrm_user', 'vxlan', 'veth', 'bridge', 'br_netfilter'];
+const networking = ['esp4', 'xfrm_user', 'vxlan', 'veth', 'bridge', 'br_netfilter', 'iptable_nat', 'xt_nat'];
 
 // The kernel of the machine that tests may have no ESP. This one is booted for it: 30 s of a processor, a minute on a busy machine.
-describe('an encrypted network between two nodes, on a kernel that can encrypt', function () {
+describe('an encrypted network between two nodes, one of them behind NAT, on a kernel that can encrypt', function () {
   this.timeout(330_000);
   let seen: Seen;
   before(async () => {

@@ -13,7 +13,7 @@ import { isLocalAddress, localAddressTowards } from './probe.js';
 export interface AddressWishes {
   /** An address or device that a command asks for: it counts at once. */
   requested?: string;
-  /** The daemon's --advertise-addr: it counts once the former address is gone. */
+  /** The daemon's --advertise-addr: it counts once the former address is gone, unless a command has overridden it. */
   configured?: string;
 }
 
@@ -28,7 +28,7 @@ export async function currentAdvertisedAddress(
   const { role, advertiseAddress: before, advertiseSource: source = '', managers } = state;
   const { host, port } = splitHostPort(before, 0, '');
   if (requested === '' && (await isLocalAddress(host))) return before;
-  const text = requested || configured;
+  const text = requested || (configured === state.overriddenAddress ? '' : configured);
   if (text !== '') return joinHostPort(resolve(text, port));
   if (source === '') return before;
   if (source !== managerConnection) return joinHostPort(resolve(source, port));
@@ -39,6 +39,18 @@ export async function currentAdvertisedAddress(
     if (role === 'worker') throw error; // a manager can go on without the others
   }
   return joinHostPort(resolve('', port));
+}
+
+/**
+ * What is kept of the daemon's --advertise-addr when a command advertises `address` (host:port) in its place. An address behind NAT is never the
+ * machine's, so that it cannot be seen to go: it stays until the daemon's setting changes.
+ */
+export async function overriddenAddress(
+  address: string,
+  { requested = '', configured = '' }: AddressWishes,
+): Promise<string | undefined> {
+  if (requested === '' || configured === '') return undefined;
+  return (await isLocalAddress(splitHostPort(address, 0, '').host)) ? undefined : configured;
 }
 
 /** In place of a device: the address by which a manager was reached. */

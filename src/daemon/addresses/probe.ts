@@ -1,7 +1,10 @@
-import { connect, createServer } from 'node:net';
-import type { Logger } from 'winston';
+import { createSocket } from 'node:dgram';
+import { connect, createServer, isIPv6 } from 'node:net';
+import { networkInterfaces } from 'node:os';
 import { messageOf, ShoalError } from '../../model/errors.js';
-import { type HostPort, joinHostPort, splitHostPort, unmappedIPv4 } from './node-addresses.js';
+import { parseIP } from '../../model/network/ip.js';
+import { defaultClusterPort } from '../../model/node/cluster-port.js';
+import { type HostPort, isUnspecified, joinHostPort, unmappedIPv4 } from './node-addresses.js';
 
 const connectTimeout_ms = 5_000;
 const portInUseAdvice =
@@ -39,21 +42,24 @@ export function localAddressTowards({ host, port }: HostPort): Promise<string> {
   });
 }
 
-/** Whether something on this machine can listen on the address. */
-export function isLocalAddress(host: string): Promise<boolean> {
+/** The address from which this machine would send to the IP address; undefined without a route. Sends nothing. */
+export function sourceAddressFor(host: string): Promise<string | undefined> {
   return new Promise((resolve) => {
-    const server = createServer();
-    server.once('error', (error: NodeJS.ErrnoException) => resolve(error.code !== 'EADDRNOTAVAIL'));
-    server.listen({ host, port: 0, exclusive: true }, () => server.close(() => resolve(true)));
+    const socket = createSocket(isIPv6(host) ? 'udp6' : 'udp4');
+    const end = (address?: string) => socket.close(() => resolve(address));
+    socket.once('error', () => end());
+    socket.once('connect', () => end(socket.address().address));
+    socket.connect(defaultClusterPort, host);
   });
 }
 
-/** Warns of an advertised address (host:port) that is not this machine's: that is found out by others only, and late. */
-export async function checkAdvertisedAddress(address: string, log: Logger): Promise<void> {
-  const { host } = splitHostPort(address, 0, '');
-  if (await isLocalAddress(host)) return;
-  log.warn(
-    'the advertised address does not belong to this machine: published ports cannot bind to it. Restart the daemon with another --advertise-addr',
-    { advertised: host },
-  );
+export const isLoopback = (host: string) => host.startsWith('127.') || host === '::1';
+
+/** Whether this machine has the address. */
+export async function isLocalAddress(host: string): Promise<boolean> {
+  const listed = Object.values(networkInterfaces()).flatMap((addresses = []) => addresses);
+  if (isUnspecified(host) || isLoopback(host) || listed.some(({ address }) => parseIP(address) === parseIP(host)))
+    return true;
+  // Devices without a carrier are not listed. Whether a program may bind to the address would not tell: `ip_nonlocal_bind` allows any.
+  return (await sourceAddressFor(host)) === host;
 }

@@ -13,9 +13,7 @@ import type { NodeRole } from '../../security/identity.js';
 import { requestRenewal } from '../../security/join/renewal.js';
 import { parseJoinToken, rootDigest } from '../../security/join/tokens.js';
 import type { UnmanagedContainers } from '../../worker/networks/unmanaged-containers.js';
-import { currentAdvertisedAddress } from '../addresses/advertised-address.js';
 import { splitHostPort } from '../addresses/node-addresses.js';
-import { checkAdvertisedAddress } from '../addresses/probe.js';
 import type { DaemonDependencies } from '../dependencies.js';
 import { NodeKeyStore } from '../state/node-key-store.js';
 import { NodeStateFile, workerPeerAuthorizer } from '../state/node-state-file.js';
@@ -25,6 +23,7 @@ import { KnownManagers } from './known-managers.js';
 import { drainNode, type LeaveContext, leaveRaft } from './leave-cluster.js';
 import type { LocalWorker } from './local-worker.js';
 import { ManagerLifecycle, type ManagerStartOptions } from './manager-lifecycle.js';
+import { MemberAddresses } from './member-addresses.js';
 import { NodeCertificate } from './node-certificate.js';
 import { RoleController } from './role-controller.js';
 
@@ -57,6 +56,7 @@ export class ClusterMember {
   readonly #certificate: NodeCertificate;
   readonly #listener: ClusterListener;
   readonly #stateFile: NodeStateFile;
+  readonly #addresses: MemberAddresses;
   readonly #roleController: RoleController;
   readonly #managerLifecycle: ManagerLifecycle;
   readonly #managers: KnownManagers;
@@ -64,7 +64,8 @@ export class ClusterMember {
   #worker: LocalWorker | undefined;
   #desiredRole: NodeRole | undefined;
   #rejection = '';
-  #addressProblem = '';
+  /** Whether a session has ended, or an attempt to open one has failed. */
+  #hasSessionFailed = false;
 
   private constructor(parts: DaemonDependencies, directory: StateDirectory, state: NodeState, vault: NodeKeyStore) {
     const { clock, log } = parts;
@@ -76,6 +77,7 @@ export class ClusterMember {
     this.#log = log.child({ part: 'member' });
     this.#certificate = certificate;
     this.#stateFile = new NodeStateFile(directory, state, this.#log);
+    this.#addresses = new MemberAddresses(this.#stateFile, parts.configuredAddress ?? '', this.#log);
     this.#roleController = new RoleController(clock, this.#log, () => this.#reconcile());
     this.#listener = new ClusterListener({ credentials, clock, log: log.child({ part: 'listener' }) });
     this.#listener.setAuthorizer(workerPeerAuthorizer(this.#stateFile));
@@ -83,6 +85,7 @@ export class ClusterMember {
       parts,
       state: () => this.state,
       raftDirectory: directory.raft,
+      dialAddress: this.#addresses.dialAddress,
       vault,
       credentials,
       listener: this.#listener,
@@ -94,6 +97,7 @@ export class ClusterMember {
     this.#managers = new KnownManagers(
       () => this.state,
       () => this.manager?.raft.status(),
+      this.#addresses.dialAddress,
     );
     this.#recovery = new CertificateRecovery({
       certificate,
@@ -147,15 +151,7 @@ export class ClusterMember {
       address: this.state.listenAddress,
       advertised: this.state.advertiseAddress,
     });
-    const address = await this.#findAddress(options.requestedAddress);
-    if (address !== this.state.advertiseAddress) {
-      this.#log.info('the address of this node has changed', { before: this.state.advertiseAddress, address });
-      const managers = this.state.managers.map((one) =>
-        one.NodeID === this.state.nodeID ? { ...one, Addr: address } : one,
-      );
-      await this.#stateFile.update({ advertiseAddress: address, managers });
-    }
-    await checkAdvertisedAddress(this.state.advertiseAddress, this.#log);
+    await this.#addresses.adopt(options.requestedAddress);
     if (this.state.role === 'manager' && (this.state.raftID > 0 || options.isFirst))
       await this.#managerLifecycle.start(options);
     if (this.manager !== undefined) await this.#recovery.recover(); // first: without a valid certificate, managers refuse the session
@@ -169,23 +165,6 @@ export class ClusterMember {
     this.#managers.announced = { nodeID, address };
     this.#worker?.managerAnnounced(nodeID, address);
     if (!this.#certificate.isValid) this.#roleController.trigger(); // it can be renewed there
-  }
-
-  /** The node's current address; the former one while no other is found. */
-  async #findAddress(requested = ''): Promise<string> {
-    const { configuredAddress: configured = '' } = this.#dependencies;
-    try {
-      const address = await currentAdvertisedAddress(this.state, { requested, configured });
-      this.#addressProblem = '';
-      return address;
-    } catch (error) {
-      if (requested !== '') throw error;
-      const reason = messageOf(error);
-      if (reason !== this.#addressProblem)
-        this.#log.warn('the address of this node is gone, and no other could be found', { reason });
-      this.#addressProblem = reason;
-      return this.state.advertiseAddress;
-    }
   }
 
   get state(): NodeState {
@@ -206,6 +185,10 @@ export class ClusterMember {
   /** Whether a manager serves this node now. */
   get hasSession(): boolean {
     return this.#worker?.hasSession === true;
+  }
+  /** Whether the node has looked for its managers in vain. One that has just started has no session either. */
+  get hasLostManagers(): boolean {
+    return !this.hasSession && this.#hasSessionFailed && (this.manager?.raft.status().leader ?? 0) === 0;
   }
   /** Whether the token is of this node's own cluster. */
   isOfCluster(token: string): boolean {
@@ -248,6 +231,7 @@ export class ClusterMember {
   startWorker(): void {
     this.#worker ??= this.#dependencies.startWorker({
       state: this.state,
+      local: this.#addresses.local,
       credentials: this.#certificate.credentials,
       clusterPort: this.#listener,
       callManager: (call) => this.#managers.callAny(call),
@@ -269,6 +253,9 @@ export class ClusterMember {
         onConnected: () => {
           this.#rejection = '';
         },
+        onDisconnected: () => {
+          this.#hasSessionFailed = true;
+        },
         onRejected: (reason) => {
           if (this.#rejection !== reason) this.#log.error('rejected by the cluster', { reason });
           this.#rejection = reason;
@@ -281,7 +268,7 @@ export class ClusterMember {
   async #reconcile(): Promise<number> {
     const certificate = this.#certificate;
     const side = this.#managerLifecycle;
-    if ((await this.#findAddress()) !== this.state.advertiseAddress) this.#dependencies.onAddressChange?.();
+    if (await this.#addresses.haveChanged()) this.#dependencies.onAddressChange?.();
     if (!(await this.#recovery.recover())) return this.#recovery.retryIn_ms;
     const isOther = (this.#desiredRole ?? certificate.role) !== certificate.role;
     await certificate.adoptTrust();

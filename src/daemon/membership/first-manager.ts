@@ -1,16 +1,6 @@
-import { networkInterfaces } from 'node:os';
-import type { InitRequest } from '../../api/backend.js';
 import { type Clock, timestamp } from '../../model/async/clock.js';
 import { ShoalError } from '../../model/errors.js';
-import { addressSource } from '../addresses/advertised-address.js';
-import {
-  type HostPort,
-  joinHostPort,
-  resolveAdvertiseAddress,
-  resolveDataPathAddress,
-  resolveListenAddress,
-} from '../addresses/node-addresses.js';
-import type { DaemonOptions } from '../options.js';
+import type { NodeAddresses } from '../addresses/requested-addresses.js';
 import type { NodeState } from '../state/state-directory.js';
 
 const earliest_ms = Date.UTC(2025, 0); // no version of Shoal is older
@@ -24,27 +14,6 @@ export function checkClock(clock: Clock): void {
   );
 }
 
-export interface FirstManagerAddresses {
-  listen: HostPort;
-  /** host:port */
-  advertiseAddress: string;
-  /** See advertised-address.ts. */
-  advertiseSource: string;
-  dataPathAddress: string;
-}
-
-type RequestedAddresses = Pick<InitRequest, 'listenAddress' | 'advertiseAddress' | 'dataPathAddress'>;
-
-/** Throws `invalid-argument` on addresses that cannot be used. */
-export function firstManagerAddresses(request: RequestedAddresses, options: DaemonOptions): FirstManagerAddresses {
-  const interfaces = networkInterfaces();
-  const listen = resolveListenAddress(request.listenAddress, options.listenAddress, interfaces);
-  const advertised = resolveAdvertiseAddress(request.advertiseAddress, options.advertiseAddress, listen, interfaces);
-  const dataPathAddress = resolveDataPathAddress(request.dataPathAddress, interfaces);
-  const advertiseSource = addressSource(request.advertiseAddress || options.advertiseAddress, listen);
-  return { listen, advertiseAddress: joinHostPort(advertised), advertiseSource, dataPathAddress };
-}
-
 /** What a node keeps that is the only manager of its cluster. */
 export function firstManagerState(
   {
@@ -53,19 +22,16 @@ export function firstManagerState(
     raftID,
     featureLevel,
   }: { nodeID: string; clusterID: string; raftID: number; featureLevel: number },
-  { listen, advertiseAddress, advertiseSource, dataPathAddress }: FirstManagerAddresses,
+  addresses: NodeAddresses,
 ): NodeState {
   return {
     nodeID,
     clusterID,
     role: 'manager',
-    listenAddress: joinHostPort(listen),
-    advertiseAddress,
-    advertiseSource,
-    dataPathAddress,
+    ...addresses,
     raftID,
     previousRaftID: 0,
-    managers: [{ NodeID: nodeID, Addr: advertiseAddress }],
+    managers: [{ NodeID: nodeID, Addr: addresses.advertiseAddress }],
     trustedManagers: [],
     trustedAsOf: 0,
     featureLevel,

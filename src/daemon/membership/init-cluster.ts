@@ -7,13 +7,14 @@ import { newestLevel } from '../../model/feature-level.js';
 import { newID } from '../../model/ids.js';
 import { withSwarmDefaults } from '../../model/service/spec-defaults.js';
 import { createSigningRequest } from '../../security/certificates/authority.js';
-import { checkPortFree } from '../addresses/probe.js';
+import { checkAddresses } from '../addresses/check-addresses.js';
+import { requestedAddresses } from '../addresses/requested-addresses.js';
 import type { DaemonDependencies } from '../dependencies.js';
 import type { DaemonOptions } from '../options.js';
 import { NodeKeyStore } from '../state/node-key-store.js';
 import type { StateDirectory } from '../state/state-directory.js';
 import { ClusterMember } from './cluster-member.js';
-import { checkClock, firstManagerAddresses, firstManagerState } from './first-manager.js';
+import { checkClock, firstManagerState } from './first-manager.js';
 
 const leaderTimeout_ms = 20_000;
 
@@ -30,8 +31,8 @@ export async function initCluster(
 ): Promise<ClusterMember> {
   const { clock, random, log } = parts;
   checkClock(clock);
-  const addresses = firstManagerAddresses(request, options);
-  await checkPortFree(addresses.listen);
+  const addresses = await requestedAddresses(request, options);
+  await checkAddresses(addresses);
 
   const spec = withSwarmDefaults(request.spec);
   const identity = { nodeID: newID(random), role: 'manager' as const, clusterID: newID(random), validAtIndex: 0 };

@@ -1,19 +1,13 @@
-import { networkInterfaces } from 'node:os';
 import type { JoinRequest } from '../../api/backend.js';
 import type { Clock } from '../../model/async/clock.js';
 import { messageOf, ShoalError } from '../../model/errors.js';
+import { whileGreeting } from '../../security/join/address-check.js';
 import { joinCluster } from '../../security/join/join.js';
 import { parseJoinToken } from '../../security/join/tokens.js';
-import { addressSource } from '../addresses/advertised-address.js';
-import {
-  type HostPort,
-  joinHostPort,
-  parseRemoteAddresses,
-  resolveAdvertiseAddress,
-  resolveDataPathAddress,
-  resolveListenAddress,
-} from '../addresses/node-addresses.js';
-import { checkPortFree, localAddressTowards } from '../addresses/probe.js';
+import { checkAddresses, needsTranslation } from '../addresses/check-addresses.js';
+import { type HostPort, joinHostPort, parseRemoteAddresses, splitHostPort } from '../addresses/node-addresses.js';
+import { localAddressTowards } from '../addresses/probe.js';
+import { type NodeAddresses, requestedAddresses } from '../addresses/requested-addresses.js';
 import type { DaemonDependencies } from '../dependencies.js';
 import type { DaemonOptions } from '../options.js';
 import { NodeKeyStore } from '../state/node-key-store.js';
@@ -21,14 +15,24 @@ import type { NodeState, StateDirectory } from '../state/state-directory.js';
 import { ClusterMember } from './cluster-member.js';
 import { isTemporary } from './known-managers.js';
 
-/** Joins through the first manager that accepts the node. A refused token is final: the other managers are not tried. */
-async function joinThroughAnyManager(remotes: readonly HostPort[], { token, availability }: JoinRequest) {
+/** Where the node's address must be translated, only another machine can tell whether that works: the manager tries before it registers the node. */
+async function joinThrough(manager: string, addresses: NodeAddresses, { token, availability }: JoinRequest) {
+  const listen = splitHostPort(addresses.listenAddress, 0, '');
+  const advertised = splitHostPort(addresses.advertiseAddress, 0, '');
+  if (!(await needsTranslation(listen, advertised))) return joinCluster(manager, token, availability);
+  return whileGreeting(listen, (Greeting) =>
+    joinCluster(manager, token, availability, { Address: { Host: advertised.host, Port: advertised.port, Greeting } }),
+  );
+}
+
+/** Joins through the first manager that accepts the node. A refused token or address is final: the other managers are not tried. */
+async function joinThroughAnyManager(remotes: readonly HostPort[], request: JoinRequest, options: DaemonOptions) {
   const failures: string[] = [];
   for (const remote of remotes) {
     const address = joinHostPort(remote);
     try {
-      const seen = await localAddressTowards(remote);
-      return { ...(await joinCluster(address, token, availability)), seen, address };
+      const addresses = await requestedAddresses(request, options, await localAddressTowards(remote));
+      return { ...(await joinThrough(address, addresses, request)), addresses, address };
     } catch (error) {
       if (!isTemporary(error)) throw error;
       failures.push(messageOf(error));
@@ -48,25 +52,17 @@ export async function joinAsMember(
   request: JoinRequest,
 ): Promise<ClusterMember> {
   parseJoinToken(request.token);
-  const interfaces = networkInterfaces();
   const remotes = parseRemoteAddresses(request.remoteAddresses);
-  const listen = resolveListenAddress(request.listenAddress, options.listenAddress, interfaces);
-  const dataPath = resolveDataPathAddress(request.dataPathAddress, interfaces);
-  const advertised = (seen: string) =>
-    resolveAdvertiseAddress(request.advertiseAddress, options.advertiseAddress, listen, interfaces, seen);
-  advertised('127.0.0.1'); // checks the requested addresses before a manager registers the node
-  await checkPortFree(listen);
+  // Before a manager registers the node. Loopback stands in for the address by which it will be reached.
+  await checkAddresses(await requestedAddresses(request, options, '127.0.0.1'));
 
   await directory.clear();
-  const { keyPair, identity, seen, address } = await joinThroughAnyManager(remotes, request);
+  const { keyPair, identity, addresses, address } = await joinThroughAnyManager(remotes, request, options);
   const state: NodeState = {
     nodeID: identity.nodeID,
     clusterID: identity.clusterID,
     role: identity.role,
-    listenAddress: joinHostPort(listen),
-    advertiseAddress: joinHostPort(advertised(seen)),
-    advertiseSource: addressSource(request.advertiseAddress || options.advertiseAddress, listen),
-    dataPathAddress: dataPath,
+    ...addresses,
     raftID: 0,
     previousRaftID: 0,
     managers: [{ NodeID: '', Addr: address }],

@@ -21,6 +21,8 @@ export class KnownManagers {
     private readonly state: () => Pick<NodeState, 'nodeID' | 'advertiseAddress' | 'managers'>,
     /** Undefined while this node is no manager. */
     private readonly raftStatus: () => Pick<RaftStatus, 'role' | 'leader' | 'members'> | undefined,
+    /** Where to connect for an advertised address. */
+    private readonly dialAddress = (address: string) => address,
   ) {}
 
   /** Addresses of every manager but this node. One that announced itself comes first: the others may be gone for good. */
@@ -66,7 +68,7 @@ export class KnownManagers {
       if (address === undefined) throw failure;
       tried.add(address);
       try {
-        return await call(address);
+        return await call(this.dialAddress(address));
       } catch (error) {
         if (!isRefusal(failure)) failure = error;
       }

@@ -23,6 +23,7 @@ import { HostNetwork, hostAddresses, hostNameservers } from '../../worker/networ
 import { cleanUpEngine } from '../../worker/node-cleanup.js';
 import { NodeWorker, type NodeWorkerOptions, type WorkerEvents } from '../../worker/node-worker.js';
 import { type NodeUsageOptions, nodeUsageHandlers } from '../../worker/usage/node-usage.js';
+import { dialAddress, type LocalAddresses } from '../addresses/local-addresses.js';
 import { splitHostPort } from '../addresses/node-addresses.js';
 import type { EncryptionSupport } from '../host/kernel-features.js';
 import { createTmpfsDirectory, removeTmpfsDirectories, tmpfsLocations } from '../host/tmpfs-directory.js';
@@ -46,6 +47,7 @@ export type LocalWorker = Pick<
 
 export interface WorkerMembership extends Pick<NodeWorkerOptions, 'raftSilence_ms'> {
   state: NodeState;
+  local: LocalAddresses;
   credentials: Credentials;
   events: WorkerEvents;
   /** The node's cluster port. */
@@ -77,14 +79,15 @@ export interface WorkerDependencies
 
 /** Starts the worker's side of a node on this machine: over mutual TLS, with published ports in the kernel or in user space. */
 export function startLocalWorker(
-  { state, credentials, events, clusterPort, callManager, raftSilence_ms }: WorkerMembership,
+  { state, local, credentials, events, clusterPort, callManager, raftSilence_ms }: WorkerMembership,
   parts: WorkerDependencies,
 ): LocalWorker {
   const { engine, hostname, labels, genericResources, publishAddress, clock, random, log } = parts;
   const { host, port } = splitHostPort(state.advertiseAddress, 0, '');
   const { kernelTools: tools, kernelPlane } = parts;
   const { nodeID } = state;
-  const ownPorts = [port, splitHostPort(state.listenAddress, port, '').port, ...parts.apiPorts];
+  const { port: listenPort } = splitHostPort(state.listenAddress, port, '');
+  const ownPorts = [port, listenPort, ...parts.apiPorts];
   const networksLog = log.child({ part: 'networks' });
   const encryption =
     'unsupportedReason' in parts.encryption
@@ -120,6 +123,7 @@ export function startLocalWorker(
     ...runtimeOf(parts, 'plane'),
     loopbackAccess: {
       nodeID,
+      ...(local.address !== host && { behindNat: { advertised: host, local: local.address } }),
       ...(isInKernel && { tunnelAddressOf: (other: string) => kernel.tunnelAddressOf(other) }),
     },
     ...(publishAddress === ''
@@ -134,8 +138,8 @@ export function startLocalWorker(
       bridge: () => kernel.bridge,
       clusterPorts: () => {
         const { peers, dataPathPort } = kernel.underlay;
-        const ports = [`${port}/tcp`, ...(dataPathPort === undefined ? [] : [`${dataPathPort}/udp`])];
-        return { address: host, peers, ports };
+        const ports = [`${listenPort}/tcp`, ...(dataPathPort === undefined ? [] : [`${dataPathPort}/udp`])];
+        return { address: local.address, peers, ports };
       },
       changes: () => kernel.changes,
       clock,
@@ -160,11 +164,14 @@ export function startLocalWorker(
       address: host,
       clusterAddress: state.advertiseAddress,
       dataPathAddress: state.dataPathAddress,
+      localAddress: local.address,
+      localDataPathAddress: local.dataPathAddress,
     },
     labels: { ...labels, ...buildLabels() },
     genericResources,
     managers: state.managers,
-    connect: (manager) => serviceClient('Dispatcher', manager, credentials.credentials({ role: 'manager' })),
+    connect: (manager) =>
+      serviceClient('Dispatcher', dialAddress(manager, state, local), credentials.credentials({ role: 'manager' })),
     raftSilence_ms,
     engine,
     images,

@@ -15,6 +15,8 @@ export interface ManagerLifecycleOptions {
   state: () => NodeState;
   /** Where the Raft log is. */
   raftDirectory: string;
+  /** See ManagerOptions. */
+  dialAddress: (address: string) => string;
   credentials: Credentials;
   vault: NodeKeyStore;
   listener: ClusterListener;
@@ -85,6 +87,7 @@ export class ManagerLifecycle {
         }),
       listener,
       dialer: credentials,
+      dialAddress: this.place.dialAddress,
       clientCertificate: () => credentials.keyPair,
       connectPeer: ({ nodeID: peer, address }) =>
         serviceClient(

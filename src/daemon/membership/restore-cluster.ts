@@ -7,13 +7,14 @@ import { featureLevelOf } from '../../model/feature-level.js';
 import { newID } from '../../model/ids.js';
 import { isDiskFull } from '../../raft/log/write-ahead-log.js';
 import { createSigningRequest } from '../../security/certificates/authority.js';
-import { checkPortFree } from '../addresses/probe.js';
+import { checkAddresses } from '../addresses/check-addresses.js';
+import { requestedAddresses } from '../addresses/requested-addresses.js';
 import type { DaemonDependencies } from '../dependencies.js';
 import type { DaemonOptions } from '../options.js';
 import { NodeKeyStore } from '../state/node-key-store.js';
 import type { StateDirectory } from '../state/state-directory.js';
 import { ClusterMember } from './cluster-member.js';
-import { checkClock, firstManagerAddresses, firstManagerState } from './first-manager.js';
+import { checkClock, firstManagerState } from './first-manager.js';
 import { prepareRestoredRaft } from './raft.js';
 
 const leaderTimeout_ms = 20_000;
@@ -30,9 +31,9 @@ export async function restoreCluster(
 ): Promise<ClusterMember> {
   const { clock, random, log } = parts;
   checkClock(clock);
-  const addresses = firstManagerAddresses(request, options);
+  const addresses = await requestedAddresses(request, options);
   const backup = await openBackup(request.backup, request.passphrase);
-  await checkPortFree(addresses.listen);
+  await checkAddresses(addresses);
 
   const cluster = initialisedCluster(backup.cluster);
   const address = addresses.advertiseAddress;

@@ -19,6 +19,8 @@ export interface NodeState {
   advertiseAddress: string;
   /** Where that was found, unless it was given as an address: see advertised-address.ts. */
   advertiseSource?: string;
+  /** The daemon's --advertise-addr when a command gave an address behind NAT in its place. */
+  overriddenAddress?: string | undefined;
   /** Address for the data plane between nodes; that of `resolveAdvertiseAddress` when ''. */
   dataPathAddress: string;
   /** As a member of the managers' Raft group; 0 when it is none (yet). */
@@ -138,6 +140,7 @@ function parse(text: string): NodeState {
     listenAddress: string('listenAddress'),
     advertiseAddress: string('advertiseAddress'),
     ...(fields.advertiseSource !== undefined && { advertiseSource: string('advertiseSource') }),
+    ...(fields.overriddenAddress !== undefined && { overriddenAddress: string('overriddenAddress') }),
     dataPathAddress: string('dataPathAddress'),
     raftID: Number(raftID),
     previousRaftID: Number(forgottenRaftID),

@@ -17,6 +17,7 @@ import { describePeriod, type ValidityPeriod } from '../../security/certificates
 import { unaryHandler } from '../../security/grpc-calls.js';
 import type { Identity, IdentityOf, NodeRole } from '../../security/identity.js';
 import { isSameToken } from '../../security/join/tokens.js';
+import { checkJoiningAddress } from '../membership/joining-address.js';
 import { retryOnConflict, updateIfUnchanged } from '../replicated-store/optimistic-updates.js';
 import type { ReplicatedStore } from '../replicated-store/replicated-store.js';
 import { issueCertificate, nodeCertificateLifetime_ms, type Validity } from './signer.js';
@@ -105,13 +106,16 @@ export function certificateAuthorityHandlers(options: CertificateAuthorityOption
   });
 
   /** Joins a node with a valid token: creates its object in the state and issues its certificate. */
-  async function join({ Token, SigningRequestPEM, Availability }: JoinRequest): Promise<IssuedCertificateInit> {
+  async function join(request: JoinRequest): Promise<IssuedCertificateInit> {
+    const { Token, SigningRequestPEM, Availability, Address } = request;
     if (Availability !== '' && !availabilities.includes(Availability)) {
       throw new ShoalError('invalid-argument', `Availability: "${Availability}" must be active, pause or drain`);
     }
-    const cluster = initialisedCluster((await store.read()).cluster());
+    const view = await store.read();
+    const cluster = initialisedCluster(view.cluster());
     const role = roleOfToken(Token, cluster);
     await requestedPublicKey(SigningRequestPEM); // rejects an invalid request before anything is written
+    if (Address) await checkJoiningAddress(Address, view);
     const nodeID = newID(random);
     const validity = validityIn(cluster);
     const node: NodeInit = {

@@ -28,6 +28,8 @@ export interface ImageDirectoryOptions {
   view: View;
   store: ReplicatedStore;
   dialer: Dialer;
+  /** See ManagerOptions. */
+  dialAddress: (address: string) => string;
   identityOf: IdentityOf;
   clock: Clock;
   log: Logger;
@@ -140,13 +142,13 @@ export class ImageDirectory {
 
   /** Undefined if the node cannot be reached, or runs an older build. */
   private async offer(node: Node, request: OfferImageRequestInit): Promise<OfferImageResponse | undefined> {
-    const { dialer, log } = this.options;
+    const { dialer, dialAddress, log } = this.options;
     const address = addressOf(node);
     if (address === '') return undefined;
     const credentials = dialer.credentials({ nodeID: node.ID });
     try {
       const options = { credentials, timeout_ms: offerTimeout_ms, connect_ms_max };
-      return await callOnce('ImageSource', 'Offer', address, request, options);
+      return await callOnce('ImageSource', 'Offer', dialAddress(address), request, options);
     } catch (error) {
       log.debug('a node does not offer images', { node: node.ID, reason: messageOf(error) });
       return undefined;

@@ -58,6 +58,8 @@ export interface ManagerOptions extends Runtime {
   /** The managers' services are mounted on it. */
   listener: ClusterPort;
   dialer: AnnouncingDialer;
+  /** Where to connect for a node's cluster port, if not at its advertised address: a manager behind NAT may not reach its own. */
+  dialAddress?: (address: string) => string;
   /** What this manager authenticates with at an external CA. */
   clientCertificate: () => ClientIdentity;
   connectPeer: (manager: ManagerAddress) => ManagerPeersClient;
@@ -147,6 +149,7 @@ export class ManagerRuntime {
       view: this.#store,
       store,
       dialer,
+      dialAddress: (address) => this.#dialAddress(address),
       identityOf,
       ...runtimeOf(this.#options, 'images'),
     });
@@ -299,7 +302,11 @@ export class ManagerRuntime {
   }
 
   openUsageOf(node: Node): NodeUsageSource & NodeLoadSource {
-    return openNodeUsage(this.#options.dialer, node.ID, clusterAddressOf(node));
+    return openNodeUsage(this.#options.dialer, node.ID, this.#dialAddress(clusterAddressOf(node)));
+  }
+
+  #dialAddress(address: string): string {
+    return this.#options.dialAddress?.(address) ?? address;
   }
 
   checkRoleChange(node: Node, role: string): void {

@@ -28,6 +28,8 @@ export class Encryption {
   private applied: XfrmConfig | undefined;
   /** States in use were removed since the epoch began: should this node need them again, they must have other keys. */
   private wasRemoved = false;
+  /** Whether the states that a former daemon left were looked at. */
+  private hasAdopted = false;
   /** The latest derived configuration, and its inputs. */
   private last: { about: string; keys: readonly DataPathKey[]; program: XfrmConfig } | undefined;
   /** Called when the kernel has lost its packet counters, so that peers must use other keys with this node. */
@@ -59,10 +61,14 @@ export class Encryption {
     if (this.isEnabled === undefined || isNothing) return;
     if (before !== undefined && !isResync) return this.reconcile(topology, before);
     const found = await observeXfrmConfig(tools);
+    const hasMoved =
+      hasChangedAddress(found, topology, nodeID) ||
+      (!this.hasAdopted && hasOtherKeys(found, this.desired(topology, found)));
+    this.hasAdopted = true;
     if (before !== undefined && isMissingStates(before, found)) {
       log.warn('IPsec state was removed externally; restored with new keys', { node: nodeID });
       this.startNewEpoch();
-    } else if (this.wasRemoved || hasChangedAddress(found, topology.peers.get(nodeID))) this.startNewEpoch();
+    } else if (this.wasRemoved || hasMoved) this.startNewEpoch();
     await this.reconcile(topology, found);
   }
 
@@ -93,7 +99,8 @@ export class Encryption {
     if (self === undefined || !this.isEnabled) return emptyXfrmConfig;
     const known = new Set(found.states.flatMap(({ from, to }) => [from, to]));
     const peers = encryptingPeers(topology, self.ID, known).map((peer) => ipsecEndpointOf(peer, peer.EncryptionEpoch));
-    return this.programOf(ipsecEndpointOf(self, this.current), peers, encryptedPort(self));
+    const own = { ...ipsecEndpointOf(self, this.current), localAddress: topology.localAddress };
+    return this.programOf(own, peers, encryptedPort(self));
   }
 
   /** Deriving takes some 50 µs a peer, and mostly nothing has changed. */
@@ -142,7 +149,13 @@ function isMissingStates(before: XfrmConfig, found: XfrmConfig): boolean {
 }
 
 /** Whether states are for a former address of this node. Should it return to that address, the counters would start from 0 again. */
-function hasChangedAddress({ states }: XfrmConfig, self: NetworkPeer | undefined): boolean {
-  if (self === undefined) return false;
-  return states.some(({ from, to }) => from !== self.Address && to !== self.Address);
+function hasChangedAddress({ states }: XfrmConfig, { peers, localAddress }: NetworkTopology, nodeID: string): boolean {
+  const own = localAddress ?? peers.get(nodeID)?.Address;
+  return own !== undefined && states.some(({ from, to }) => from !== own && to !== own);
+}
+
+/** Behind NAT, only the keys show that the address has changed: the former daemon left none that is still in use. */
+function hasOtherKeys(found: XfrmConfig, desired: XfrmConfig): boolean {
+  const keys = new Set(desired.states.map(({ key }) => key));
+  return found.states.length > 0 && keys.size > 0 && !found.states.some(({ key }) => keys.has(key));
 }

@@ -7,8 +7,14 @@ export interface IPsecEndpoint {
   Number: number;
   /** NodeEncryption.Epoch: a new one each time the kernel has lost its packet counters. */
   epoch: number;
+  /** As other nodes know it. */
   address: string;
+  /** As its own kernel does, where a NAT translates it. Keys do not depend on it. */
+  localAddress?: string | undefined;
 }
+
+/** The address in the packets that this node's kernel sees. */
+export const addressInKernel = ({ address, localAddress }: IPsecEndpoint) => localAddress ?? address;
 
 /** Encrypts packets from one node to another (RFC 4301, 4.1). */
 export interface SecurityAssociation {
@@ -37,8 +43,8 @@ export function deriveAssociation(
   const about = `shoal esp ${Generation} ${nameOf(from)} ${nameOf(to)}`;
   const derived = Buffer.from(hkdfSync('sha256', Key, '', about, key_bytes + 2));
   return {
-    from: from.address,
-    to: to.address,
+    from: addressInKernel(from),
+    to: addressInKernel(to),
     spi: spiOf(from.Number, Generation, derived.readUInt16BE(key_bytes)),
     key: derived.toString('hex', 0, key_bytes),
   };

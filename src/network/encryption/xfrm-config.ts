@@ -1,5 +1,10 @@
 import type { DataPathKey } from '../../model/types.js';
-import { deriveAssociation, type IPsecEndpoint, type SecurityAssociation } from './security-associations.js';
+import {
+  addressInKernel,
+  deriveAssociation,
+  type IPsecEndpoint,
+  type SecurityAssociation,
+} from './security-associations.js';
 
 // States and policies of the kernel's IPsec (xfrm). Shoal's have 0x53 as the first byte of `reqid` and priority; no others are touched.
 
@@ -49,12 +54,13 @@ export function desiredXfrmConfig(
   port: number,
 ): XfrmConfig {
   const reqid = ourIDs + self.epoch;
+  const own = addressInKernel(self);
   const states: XfrmState[] = [];
   const policies: XfrmPolicy[] = [
     { direction: 'in', from: anyAddress, to: anyAddress, port, priority: priority.others, association: undefined },
     {
       direction: 'out',
-      from: single(self.address),
+      from: single(own),
       to: anyAddress,
       port,
       priority: priority.others,
@@ -70,9 +76,9 @@ export function desiredXfrmConfig(
       if (key.Generation <= current.Generation) states.push({ ...deriveAssociation(key, self, peer), reqid });
     }
     const common = { port, priority: priority.peer };
-    const [here, there] = [single(self.address), single(peer.address)];
-    const inward = { from: peer.address, to: self.address, spi: 0, reqid };
-    const outward = { from: self.address, to: peer.address, spi: deriveAssociation(current, self, peer).spi, reqid };
+    const [here, there] = [single(own), single(peer.address)];
+    const inward = { from: peer.address, to: own, spi: 0, reqid };
+    const outward = { from: own, to: peer.address, spi: deriveAssociation(current, self, peer).spi, reqid };
     policies.push({ ...common, direction: 'in', from: there, to: here, association: inward });
     policies.push({ ...common, direction: 'out', from: here, to: there, association: outward });
   }

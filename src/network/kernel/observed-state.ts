@@ -18,7 +18,13 @@ interface Device {
   master?: string;
   linkinfo?: {
     info_kind?: string;
-    info_data?: { local?: string; port?: number; nf_call_iptables?: number; nf_call_ip6tables?: number };
+    info_data?: {
+      local?: string;
+      port?: number;
+      udp_csum?: boolean;
+      nf_call_iptables?: number;
+      nf_call_ip6tables?: number;
+    };
     info_slave_kind?: string;
     info_slave_data?: { hairpin?: boolean };
   };
@@ -35,7 +41,17 @@ interface ListedRoute {
 /** State of a tunnel device and of the bridges of overlay networks, as `ip -j` and `bridge -j` report it. */
 export interface ObservedTunnel {
   /** Undefined: there is no tunnel device. */
-  tunnel: { mac: string; local: string; port: number; mtu: number; isUp: boolean; addresses: string[] } | undefined;
+  tunnel:
+    | {
+        mac: string;
+        local: string;
+        port: number;
+        mtu: number;
+        omitsChecksum?: boolean;
+        isUp: boolean;
+        addresses: string[];
+      }
+    | undefined;
   /** Hardware address by address; entries that the kernel learned itself are left out. */
   neighbours: ReadonlyMap<string, string>;
   /** Underlay address by hardware address. */
@@ -239,6 +255,7 @@ function tunnelOf({ address, mtu, flags, linkinfo, addr_info }: Device): Observe
     local: linkinfo?.info_data?.local ?? '',
     port: linkinfo?.info_data?.port ?? 0,
     mtu,
+    ...(linkinfo?.info_data?.udp_csum === false && { omitsChecksum: true }),
     isUp: flags.includes('UP'),
     addresses: addr_info
       .filter((one) => one.family === 'inet' || isGlobalIPv6(one))

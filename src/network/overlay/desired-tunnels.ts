@@ -41,8 +41,13 @@ export interface TunnelAddresses {
 export interface DesiredTunnel {
   /** The tunnel device. */
   via: Tunnel;
-  /** `address6` is '' unless a network that uses the tunnel has IPv6. */
-  tunnel: (TunnelAddresses & { mac: string; local: string; port: number; mtu: number }) | undefined;
+  /**
+   * `address6` is '' unless a network that uses the tunnel has IPv6. `omitsChecksum`: of UDP, which covers the addresses of the nodes. A NAT cannot
+   * correct it inside ESP, which protects the packet anyway (RFC 3948, 3.1.2).
+   */
+  tunnel:
+    | (TunnelAddresses & { mac: string; local: string; port: number; mtu: number; omitsChecksum?: boolean })
+    | undefined;
   peers: (TunnelAddresses & { mac: string; underlay: string })[];
   /** Tunnel addresses of nodes that are in use on this machine for something else: they get no routes. */
   conflictingAddresses?: ReadonlySet<string>;
@@ -89,7 +94,7 @@ export function desiredTunnel(
   const bridges6 = supportsIPv6 ? bridgesOfIPv6(localNetworks) : [];
   return {
     via,
-    tunnel: isNeeded ? tunnelOf(self, via, self.DataPathPort, mtu, isDual) : undefined,
+    tunnel: isNeeded ? tunnelOf(topology, self, via, self.DataPathPort, mtu, isDual) : undefined,
     peers: isNeeded ? peers.map((peer) => neighbour(peer, via, isDual)) : [],
     ...(isNeeded ? overlayRoutes(via, topology, nodeID, localNetworks, isDual) : noOverlayRoutes),
     neighbourProxies: isNeeded ? neighbourProxiesOn(bridges6, topology, nodeID) : new Set(),
@@ -116,7 +121,7 @@ export function desiredEncryptedTunnel(
   const isDual = supportsIPv6 && usesIPv6(topology, via);
   return {
     via,
-    tunnel: isNeeded ? tunnelOf(self, via, port, mtu, isDual) : undefined,
+    tunnel: isNeeded ? tunnelOf(topology, self, via, port, mtu, isDual) : undefined,
     peers: isNeeded ? peers.map((peer) => neighbour(peer, via, isDual)) : [],
     ...(isNeeded ? overlayRoutes(via, topology, nodeID, localNetworks, isDual) : noOverlayRoutes),
     neighbourProxies: new Set(),
@@ -198,13 +203,20 @@ function neighbourProxiesOn(
 }
 
 function tunnelOf(
+  { localAddress }: NetworkTopology,
   peer: NetworkPeer,
   via: Tunnel,
   port: number,
   mtu: number,
   isDual: boolean,
 ): NonNullable<DesiredTunnel['tunnel']> {
-  return { ...addressesOf(peer, via, isDual), local: peer.Address, port, mtu };
+  return {
+    ...addressesOf(peer, via, isDual),
+    local: localAddress ?? peer.Address,
+    port,
+    mtu,
+    ...(via === encryptedTunnel && { omitsChecksum: true }),
+  };
 }
 
 function neighbour(peer: NetworkPeer, via: Tunnel, isDual: boolean): DesiredTunnel['peers'][number] {

@@ -24,12 +24,16 @@ export function diffCommands(desired: DesiredTunnel, actual: ObservedTunnel): IP
   let now = actual;
   const found = actual.tunnel;
   const isSame =
-    found !== undefined && found.mac === tunnel.mac && found.local === tunnel.local && found.port === tunnel.port;
+    found !== undefined &&
+    found.mac === tunnel.mac &&
+    found.local === tunnel.local &&
+    found.port === tunnel.port &&
+    (!tunnel.omitsChecksum || found.omitsChecksum === true);
   if (!isSame) {
-    // Its MAC and local address are fixed at creation. Deleting it also deletes its routes and entries.
+    // Its MAC, local address and use of checksums are fixed at creation. Deleting it also deletes its routes and entries.
     if (found !== undefined) ip.push(`link del ${device}`);
     ip.push(
-      `link add ${device} address ${tunnel.mac} mtu ${tunnel.mtu} type vxlan id ${vni} local ${tunnel.local} dstport ${tunnel.port} nolearning`,
+      `link add ${device} address ${tunnel.mac} mtu ${tunnel.mtu} type vxlan id ${vni} local ${tunnel.local} dstport ${tunnel.port} nolearning${tunnel.omitsChecksum ? ' noudpcsum' : ''}`,
     );
     const { portsWithoutHairpin, replyRules, neighbourProxies, directRoutes } = actual;
     now = {

@@ -46,5 +46,5 @@ export function underlayMTU(
   nodeID: string,
   observed: ObservedState,
 ): number | undefined {
-  return observed.mtuOf(topology?.peers.get(nodeID)?.Address ?? '');
+  return observed.mtuOf(topology?.localAddress ?? topology?.peers.get(nodeID)?.Address ?? '');
 }

@@ -27,6 +27,8 @@ export interface NetworkTopology {
   peers: ReadonlyMap<string, NetworkPeer>;
   networks: ReadonlyMap<string, Network>;
   services: ReadonlyMap<string, NetworkService>;
+  /** Added by each node: its machine's own address behind that of its peer, which differs behind NAT. */
+  localAddress?: string | undefined;
 }
 
 /** Nodes and networks that a commit changed, by id; undefined for removed ones. */

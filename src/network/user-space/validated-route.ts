@@ -14,6 +14,8 @@ export interface EndpointAddress {
 /** How to reach tasks that are bound to their node's loopback. */
 export interface LoopbackAccess {
   nodeID: string;
+  /** The node's advertised address, which it may not reach itself, and its own behind that. Left out without NAT. */
+  behindNat?: { advertised: string; local: string };
   /** Another node's tunnel address; undefined if it has none, or not yet. Left out if there is no tunnel. */
   tunnelAddressOf?: ((nodeID: string) => string | undefined) | undefined;
 }
@@ -83,9 +85,9 @@ function withoutEngineProxy(endpoint: RouteEndpoint, { TargetPort }: Route, { no
 /** The address to connect to; undefined for a task that only its own node can reach. */
 function hostOf(
   { NodeID, Host, ContainerAddress, LocalOnly }: RouteEndpoint,
-  { nodeID, tunnelAddressOf }: LoopbackAccess,
+  { nodeID, behindNat, tunnelAddressOf }: LoopbackAccess,
 ): EndpointAddress['host'] | undefined {
-  if (!LocalOnly) return () => Host;
+  if (!LocalOnly) return () => (NodeID === nodeID && Host === behindNat?.advertised ? behindNat.local : Host);
   if (NodeID === nodeID) return () => '127.0.0.1';
   return tunnelAddressOf === undefined || ContainerAddress === '' ? undefined : () => tunnelAddressOf(NodeID);
 }

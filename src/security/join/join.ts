@@ -1,5 +1,6 @@
 import { createSecureContext } from 'node:tls';
 import { ShoalError } from '../../model/errors.js';
+import type { JoinRequestInit } from '../../model/types.js';
 import { createSigningRequest } from '../certificates/authority.js';
 import { ReloadingCredentials } from '../credential-reload.js';
 import { Credentials, type NodeKeyPair } from '../credentials.js';
@@ -38,6 +39,7 @@ export async function joinCluster(
   address: string,
   token: string,
   availability: string,
+  more: Pick<JoinRequestInit, 'Address'> = {},
 ): Promise<{ keyPair: NodeKeyPair; identity: Identity }> {
   const expected = parseJoinToken(token).rootDigest;
   const rootPEM = await fetchRoot(address);
@@ -59,7 +61,7 @@ export async function joinCluster(
     context: () => context,
     rejectionReason: verifyManager,
   });
-  const request = { Token: token, SigningRequestPEM: requestPEM, Availability: availability };
+  const request = { Token: token, SigningRequestPEM: requestPEM, Availability: availability, ...more };
   const issued = await callOnce('CertificateAuthority', 'Join', address, request, { credentials, timeout_ms });
   const keyPair = {
     keyPEM,

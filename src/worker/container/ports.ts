@@ -36,9 +36,9 @@ export function publicPortRange(systemPorts: string | undefined): string {
 function isPublic(
   task: Task,
   target: string,
-  { address, acceptsTunnelTraffic, publishAddress = '' }: NodeReachability,
+  { address, localAddress = address, acceptsTunnelTraffic, publishAddress = '' }: NodeReachability,
 ): boolean {
-  const isPublishedElsewhere = acceptsTunnelTraffic && !['', '0.0.0.0', '::', address].includes(publishAddress);
+  const isPublishedElsewhere = acceptsTunnelTraffic && !['', '0.0.0.0', '::', localAddress].includes(publishAddress);
   const ports = (task.Spec?.EndpointPorts ?? []).filter((port) => isIngressPort(port) && targetOf(port) === target);
   return ports.some(({ HostIPs }) => (HostIPs.length === 0 ? !isPublishedElsewhere : HostIPs.some(isUnspecified)));
 }
@@ -68,7 +68,7 @@ export function portBindings(task: Task, node: NodeReachability): NonNullable<Ho
       const HostPort = port.PublishedPort === 0 ? '' : String(port.PublishedPort);
       bindings[target].push(...hostAddresses(port, node).map((HostIp) => ({ HostIp, HostPort })));
     } else if (isPublic(task, target, node))
-      bindings[target].push({ HostIp: node.address, HostPort: node.publicPorts ?? '' });
+      bindings[target].push({ HostIp: node.localAddress ?? node.address, HostPort: node.publicPorts ?? '' });
     else bindings[target].push({ HostIp: loopback, HostPort: rangeOf(loopbackPortRange) });
   }
   return bindings;
@@ -80,6 +80,8 @@ export function portBindings(task: Task, node: NodeReachability): NonNullable<Ho
  */
 export interface NodeReachability {
   address: string;
+  /** The machine's own address behind `address`, which differs behind NAT. */
+  localAddress?: string;
   acceptsTunnelTraffic?: boolean;
   /** Default address of published ports; '' is every address. */
   publishAddress?: string;
@@ -100,18 +102,18 @@ export function reportedPorts(
   container: Container,
   node: NodeReachability,
 ): { addresses: TaskAddress[]; published: PortConfig[] } {
-  const { address: nodeAddress, acceptsTunnelTraffic } = node;
+  const { address: nodeAddress, localAddress = nodeAddress, acceptsTunnelTraffic } = node;
   const addresses = new Map<string, TaskAddress>();
   const published: PortConfig[] = [];
   const onHostNetwork = usesHostNetwork(task);
   for (const address of networkAddresses(task)) addresses.set(address, directTaskAddress(address));
-  const containerAddress = onHostNetwork ? nodeAddress : (networkAddresses(task)[0] ?? container.address);
+  const containerAddress = onHostNetwork ? localAddress : (networkAddresses(task)[0] ?? container.address);
   for (const port of task.Spec?.EndpointPorts ?? []) {
     const protocol = protocolOf(port);
     const bound = container.bindings.filter(
       (binding) => binding.targetPort === port.TargetPort && binding.protocol === protocol,
     );
-    const publicBinding = bound.find((one) => one.hostAddress === nodeAddress && !isLoopbackBinding(one));
+    const publicBinding = bound.find((one) => one.hostAddress === localAddress && !isLoopbackBinding(one));
     const ingressBinding = isIngressTarget(task, targetOf(port))
       ? (publicBinding ?? bound.find(isLoopbackBinding))
       : undefined;
@@ -136,7 +138,8 @@ export function reportedPorts(
 }
 
 /** Whether load balancers cannot reach a port, because the engine bound it to an address that the node had before. */
-export function hasLostIngressAddress(task: Task, container: Container, { address }: NodeReachability): boolean {
+export function hasLostIngressAddress(task: Task, container: Container, node: NodeReachability): boolean {
+  const address = node.localAddress ?? node.address;
   return (task.Spec?.EndpointPorts ?? []).filter(isIngressPort).some((port) => {
     const bound = container.bindings.filter((one) => `${one.targetPort}/${one.protocol}` === targetOf(port));
     return bound.length > 0 && !bound.some((one) => one.hostAddress === address || isLoopbackBinding(one));

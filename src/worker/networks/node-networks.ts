@@ -43,6 +43,8 @@ export interface NetworkBridge {
 
 export interface NodeNetworksOptions extends Runtime {
   nodeID: string;
+  /** See NetworkTopology. */
+  localAddress?: string | undefined;
   engine: Engine;
   /** Undefined: this process may not configure the kernel's networking. */
   kernel: KernelNetworks | undefined;
@@ -125,7 +127,7 @@ export class NodeNetworks {
   async apply(items: NetworkTopology): Promise<void> {
     this.topology = items;
     this.updateNames(items);
-    await this.kernel?.apply(items);
+    await this.kernel?.apply({ ...items, localAddress: this.options.localAddress });
     this.removeUnusedLater();
   }
 

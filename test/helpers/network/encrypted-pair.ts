@@ -1,5 +1,5 @@
 // Two nodes with a container each on an encrypted network, as namespaces of a kernel that can encrypt: test/extended/encryption.test.ts
-// boots one for it. What is seen is written as JSON to the file that is named.
+// boots one for it. The second node is behind one-to-one NAT. What is seen is written as JSON to the file that is named.
 import { writeFileSync } from 'node:fs';
 import { setTimeout as wait } from 'node:timers/promises';
 import { createLogger } from 'winston';
@@ -54,16 +54,18 @@ class World {
   readonly stranger = new Namespace('stranger');
 
   static async make(): Promise<World> {
-    const all = ['wire', 'n1', 'n2', 'c1', 'c2', 'stranger'];
+    const all = ['wire', 'n1', 'n2', 'c1', 'c2', 'stranger', 'nat'];
     await systemTools.run('ip', ['-batch', '-'], all.map((name) => `netns add ${name}\n`).join(''));
     const world = new World();
     const { wire, nodes, stranger } = world;
+    const router = new Namespace('nat');
     await wire.ip('link add br0 type bridge', 'link set br0 up');
-    for (const [at, one] of [nodes[1], nodes[2], stranger].entries()) {
+    for (const [at, one] of [nodes[1], router, stranger].entries()) {
       const { name } = one;
       await wire.ip(`link add ${name} type veth peer name eth0 netns ${name}`, `link set ${name} master br0 up`);
       await one.ip(`addr add 192.168.9.${at + 1}/24 dev eth0`, 'link set eth0 up', 'link set lo up');
     }
+    await putBehindNat(nodes[2], router);
     await stranger.ip(`link set eth0 address ${strangerMAC}`);
     for (const at of numbers) {
       await nodes[at].ip(
@@ -79,6 +81,26 @@ class World {
     }
     return world;
   }
+}
+
+const privateAddress = '10.98.2.2';
+
+/** With iptables-legacy, since this kernel has no nftables of IPv4. */
+async function putBehindNat(node: Namespace, router: Namespace): Promise<void> {
+  await router.ip(`link add lan up type veth peer name eth0 netns ${node.name}`, 'addr add 10.98.2.1/24 dev lan');
+  await node.ip(
+    `addr add ${privateAddress}/24 dev eth0`,
+    'link set eth0 up',
+    'link set lo up',
+    'route add default via 10.98.2.1',
+  );
+  await router.run('sh', [
+    '-ec',
+    `echo 1 >/proc/sys/net/ipv4/ip_forward
+    iptables-legacy -t nat -A PREROUTING -i eth0 -d 192.168.9.2 -j DNAT --to-destination ${privateAddress}
+    iptables-legacy -t nat -A POSTROUTING -o eth0 -j SNAT --to-source 192.168.9.2`,
+  ]);
+  router.close();
 }
 
 const container = (at: Place) => `10.0.5.${at + 1}`;
@@ -164,7 +186,11 @@ async function look(): Promise<Seen> {
   let [one, two] = await Promise.all([Node.start(1, nodes[1]), Node.start(2, nodes[2])]);
   const tellAll = async () => {
     const items = itemsOf([one, two]);
-    await Promise.all([one, two].map(({ kernel }) => kernel.apply(items)));
+    await Promise.all(
+      [one, two].map(({ at, kernel }) =>
+        kernel.apply({ ...items, localAddress: at === 2 ? privateAddress : undefined }),
+      ),
+    );
   };
   await tellAll();
   await Promise.all([one, two].map(({ kernel }) => kernel.setKeys(keys(1, 2))));
@@ -213,10 +239,14 @@ async function look(): Promise<Seen> {
 
   // An agent that was killed: its successor takes over what is there.
   const { epoch } = one.encryption;
-  one = await Node.start(1, nodes[1]);
+  const { epoch: epochOfTwo } = two.encryption;
+  [one, two] = await Promise.all([Node.start(1, nodes[1]), Node.start(2, nodes[2])]);
   await tellAll();
-  await one.kernel.setKeys(keys(2, 3, 4));
-  const restarted = { epochIsSame: one.encryption.epoch === epoch, answers: await answers(100) };
+  await Promise.all([one, two].map(({ kernel }) => kernel.setKeys(keys(2, 3, 4))));
+  const restarted = {
+    epochIsSame: one.encryption.epoch === epoch && two.encryption.epoch === epochOfTwo,
+    answers: await answers(100),
+  };
 
   const packets = await capture.packets();
   const between = packets.filter(({ frame }) => frame.toString('hex', 6, 12) !== strangerMAC.replaceAll(':', ''));

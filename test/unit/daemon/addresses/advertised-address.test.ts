@@ -44,6 +44,12 @@ describe('the address of a node that was off', () => {
     assert.equal(await found({ advertiseAddress }, wishes), '127.0.0.9:3377');
   });
 
+  it('stays behind NAT, where a command has overridden the daemon’s setting, until that changes', async () => {
+    const state = { overriddenAddress: '127.0.0.8' };
+    assert.equal(await found(state, { configured: '127.0.0.8' }), '192.0.2.99:2377');
+    assert.equal(await found(state, { configured: '192.0.2.98' }), '192.0.2.98:2377');
+  });
+
   it('is refused when no other is found', async () => {
     await assert.rejects(found({ advertiseSource: 'gone0' }), /advertise address must be/);
     const managers = [{ NodeID: '', Addr: `127.0.0.1:${await freePort()}` }];

@@ -30,7 +30,8 @@ describe('managers that start at new addresses', function () {
       await daemon.join(joinRequest(JoinTokens![role], addressOf(first)));
       all.push(daemon);
     }
-    await waitUntil(() => all.every((daemon) => daemon.local().hasLostManagers === false), 'all have sessions');
+    const hasSession = (daemon: Daemon) => daemons.workerOf(daemons.directoryOf(daemon)).hasSession;
+    await waitUntil(() => all.every(hasSession), 'all have sessions');
     return all;
   }
 

@@ -21,7 +21,9 @@ import {
 } from '../../../../src/network/encryption/xfrm-config.js';
 import { encryptedTunnel, plainTunnel } from '../../../../src/network/kernel/identifiers.js';
 import { ipv4Ruleset, ipv6Ruleset } from '../../../../src/network/kernel/nft-rules.js';
+import { noTunnel } from '../../../../src/network/kernel/observed-state.js';
 import { desiredEncryptedTunnel, desiredTunnel } from '../../../../src/network/overlay/desired-tunnels.js';
+import { diffCommands, stateAfter } from '../../../../src/network/overlay/ip-commands.js';
 import { tunnelMTU } from '../../../../src/network/overlay/mtu.js';
 import type { NetworkTopology } from '../../../../src/network/routes/network-table.js';
 import type { KernelTools } from '../../../../src/network/tools/kernel-tools.js';
@@ -347,6 +349,15 @@ describe('encrypted networks in the kernel', () => {
     );
   });
 
+  it('send no UDP checksums, which a NAT could not correct, also where a former version made the tunnel', () => {
+    const how = { peers: [], port: 4790, supportsIPv6: false };
+    const desired = desiredEncryptedTunnel(items(), 'node1', localNetworks, 1416, how);
+    const applied = stateAfter(desired, noTunnel);
+    assert.deepEqual(diffCommands(desired, applied).ip, []);
+    const { ip } = diffCommands(desired, { ...applied, tunnel: { ...applied.tunnel!, omitsChecksum: false } });
+    assert.match(ip.join('\n'), /^link del shv1\nlink add shv1 .* noudpcsum\n/);
+  });
+
   it('have IPv6 over that tunnel alone', () => {
     const Configs = [...network(2, {}).IPAMOptions!.Configs, { Subnet: 'fd00:2::/64', Gateway: 'fd00:2::1' }];
     const secret = network(2, { encrypted: '' });
@@ -504,6 +515,26 @@ describe('encrypted networks in the kernel', () => {
       await at('192.168.0.11', '192.168.0.22');
       await at('192.168.0.1', '192.168.0.22');
       assert.deepEqual([told.length, used.size], [2, 12]);
+    });
+
+    it('have the private address behind NAT, and keys of the public one, which are new when that comes back', async () => {
+      let epoch = 7;
+      const random = seededRandom(5);
+      const startAt = async (Address: string) => {
+        const log = createLogger({ silent: true });
+        const next = new Encryption({ nodeID: 'node1', tools: machine, epoch, random, log });
+        const { peers, ...rest } = items();
+        next.setKeys(keys(1, 2));
+        const moved = new Map(peers).set('node1', { ...peers.get('node1')!, Address });
+        await next.apply({ ...rest, peers: moved, localAddress: '10.98.1.2' }, true);
+        epoch = next.epoch;
+        return machine.states.find(({ from }) => from === '10.98.1.2')!.key;
+      };
+      const first = await startAt('192.168.0.1');
+      assert.equal(first, deriveAssociation(key(1), end(1), end(2)).key);
+      assert.equal(await startAt('192.168.0.1'), first);
+      await startAt('192.168.0.11');
+      assert.notEqual(await startAt('192.168.0.1'), first);
     });
 
     it('are left as an agent before has made them, until the managers have said whether there are any', async () => {
