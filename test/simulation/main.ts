@@ -3,6 +3,7 @@ import { simulateAutoscaling } from './cluster/autoscaling/scenario.js';
 import { simulateCanaries } from './cluster/canaries/scenario.js';
 import { simulateIdle } from './cluster/idle.js';
 import { simulateMoves } from './cluster/moves.js';
+import { simulateProxies } from './cluster/proxies/scenario.js';
 import { simulate as simulateCluster } from './cluster/scenario.js';
 import { simulateSchedules } from './cluster/schedules.js';
 import { simulate as simulateRaft } from './raft/scenario.js';
@@ -22,6 +23,7 @@ const scenarios = {
   rebalancing: (seed: number) => simulateCluster(seed, 'rebalancing'),
   moves: simulateMoves,
   idle: simulateIdle,
+  proxies: simulateProxies,
   schedules: (seed: number) => simulateSchedules(seed),
 };
 const usage = `usage: npm run simulate -- [${Object.keys(scenarios).join('|')}] [--seeds N] [--seed FIRST] [--until-failure], N and FIRST integers`;

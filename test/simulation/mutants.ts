@@ -12,6 +12,7 @@ import {
   upgradesMutants,
 } from './cluster/mutants.js';
 import { placementMutants } from './cluster/placement-mutants.js';
+import { proxyMutants } from './cluster/proxies/mutants.js';
 import { raftMutants } from './raft/mutants.js';
 
 // npm run simulate:mutants -- [one of `hunts`] [--seeds N] [NAME…]: puts one deliberate bug after the other into a copy of the built
@@ -34,6 +35,7 @@ const hunts = {
   canaries: { mutants: canaryMutants, source: 'src', seeds: 40, scenario: 'canaries' },
   upgrades: { mutants: upgradesMutants, source: 'src', seeds: 60, scenario: 'upgrades' },
   rebalancing: { mutants: rebalancingMutants, source: 'src', seeds: 20, scenario: 'moves' },
+  proxies: { mutants: proxyMutants, source: 'src', seeds: 20, scenario: 'proxies' },
   idle: { mutants: idleMutants, source: 'src', seeds: 30, scenario: 'idle' },
   schedules: { mutants: schedulesMutants, source: 'src', seeds: 5, scenario: 'schedules' },
 };

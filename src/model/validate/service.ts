@@ -6,6 +6,7 @@ import { validateContainerOptions } from '../service/container-options/validate-
 import { validateDependsOn } from '../service/depends-on.js';
 import { validateVolumePlacement } from '../service/local-volumes.js';
 import { validatePlacementLabels } from '../service/placement-labels.js';
+import { validateDiscoveryLabel } from '../service/proxy-discovery.js';
 import { isIngressPort } from '../service/published-ports.js';
 import { validateScaling } from '../service/scaling/scale-policy.js';
 import { validateSchedule } from '../service/schedule/schedule.js';
@@ -34,6 +35,7 @@ export function validateServiceSpec(spec: ServiceSpec, where = 'Spec'): void {
   checkServiceName(`${where}.Name`, spec.Name);
   checkObjectLabels(where, spec.Labels);
   validateShoalLabels(`${where}.Labels`, spec.Labels);
+  validateDiscoveryLabel(`${where}.Labels`, spec.Labels);
   validateDependsOn(`${where}.Labels`, spec.Labels, spec.Name);
   validatePlacementLabels(`${where}.Labels`, spec.Labels);
   validateVolumePlacement(`${where}.Labels`, spec.Labels);

@@ -1,6 +1,7 @@
 import { Backoff } from '../../model/async/backoff.js';
 import { timestamp } from '../../model/async/clock.js';
 import { messageOf, ShoalError } from '../../model/errors.js';
+import { discoveryTimeByLabels_ms } from '../../model/service/proxy-discovery.js';
 import { stopGracePeriod_ms } from '../../model/task/stop-grace-period.js';
 import { isFinal, isLaterState, stateOrder } from '../../model/task/task-states.js';
 import type { Task, TaskStatus } from '../../model/types.js';
@@ -59,9 +60,10 @@ export class TaskController {
     this.startLoop();
   }
 
-  /** The stop grace period of the container; undefined once the task has ended. */
+  /** The stop grace period of the container, or the time for which proxies may keep it if that is longer; undefined once the task has ended. */
   get remainingStopGrace_ms(): number | undefined {
-    return isFinal(this.status.State) ? undefined : stopGracePeriod_ms(this.task.Spec);
+    if (isFinal(this.status.State)) return undefined;
+    return Math.max(stopGracePeriod_ms(this.task.Spec), discoveryTimeByLabels_ms(this.task.ServiceLabels));
   }
 
   // ---------------------------------------------------------------- inputs

@@ -38,7 +38,6 @@ export class Cluster {
     readonly world: World,
     readonly workers: number,
     /** Of the builds that the cluster begins with. */
-    /** That of the builds which found the cluster. */
     readonly level = newestLevel,
     private readonly rebalances = false,
   ) {

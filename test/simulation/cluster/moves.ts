@@ -53,7 +53,7 @@ class MovesScenario extends ScriptedScenario {
   async run() {
     const { cluster, world } = this;
     await cluster.found();
-    await this.setAvailability('pause');
+    await this.setAvailability(this.newHosts, 'pause');
     await this.propose(() =>
       this.specs.map((spec) => {
         const Spec = withStoredDefaults(complete('ServiceSpec', spec));
@@ -64,7 +64,7 @@ class MovesScenario extends ScriptedScenario {
     const UpdateStatus = { State: 'paused', StartedAt: '', CompletedAt: '', Message: '' };
     await this.propose(() => [updateIfUnchanged('Service', { ...this.stored('paused'), UpdateStatus })]);
     this.isMoving = true;
-    await this.setAvailability('active');
+    await this.setAvailability(this.newHosts, 'active');
     await this.pass(world.between(0, 15_000));
     await this.restartLeader();
     await this.pass(60_000);
@@ -97,15 +97,6 @@ class MovesScenario extends ScriptedScenario {
       }
     }
     assert.ok(this.failed.size <= 1, 'a service moves again after its task has failed on the new node');
-  }
-
-  private setAvailability(Availability: string): Promise<void> {
-    return this.propose(() =>
-      this.newHosts.map(({ nodeID }) => {
-        const node = this.cluster.leader!.view!.get('Node', nodeID)!;
-        return updateIfUnchanged('Node', { ...node, Spec: { ...node.Spec!, Availability } });
-      }),
-    );
   }
 }
 

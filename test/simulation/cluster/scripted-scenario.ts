@@ -1,9 +1,10 @@
-import { retryOnConflict } from '../../../src/manager/replicated-store/optimistic-updates.js';
+import { retryOnConflict, updateIfUnchanged } from '../../../src/manager/replicated-store/optimistic-updates.js';
 import { newestLevel } from '../../../src/model/feature-level.js';
 import type { OperationInit } from '../../../src/model/types.js';
 import type { View } from '../../../src/store/view.js';
 import { processClock, type World } from '../world.js';
 import { Cluster } from './cluster.js';
+import type { Host } from './hosts/host.js';
 
 /** A scenario that takes one step after the other on three managers and a worker. */
 export abstract class ScriptedScenario {
@@ -49,6 +50,15 @@ export abstract class ScriptedScenario {
       (error) => this.cluster.failed(error),
     );
     await this.pass(10_000, () => isApplied);
+  }
+
+  protected setAvailability(hosts: readonly Host[], Availability: string): Promise<void> {
+    return this.propose(() =>
+      hosts.map(({ nodeID }) => {
+        const node = this.cluster.leader!.view!.get('Node', nodeID)!;
+        return updateIfUnchanged('Node', { ...node, Spec: { ...node.Spec!, Availability } });
+      }),
+    );
   }
 
   protected stored(name: string) {

@@ -43,6 +43,11 @@ describe('a cluster with jobs, constraints, reservations, rollbacks and failing 
     for (const what of ['moves', 'failures']) assert.ok((sums.get(what) ?? 0) > 0, `there were no ${what}`);
   });
 
+  it('stops no task that a proxy which discovers tasks still sends to, and slows no other service down', async () => {
+    const sums = await simulateSeeds('proxies', 1, Number(process.env.PROXIES_SEEDS ?? 4));
+    for (const what of ['polls', 'stops']) assert.ok((sums.get(what) ?? 0) > 0, `there were no ${what}`);
+  });
+
   it('lets good versions past their canaries, and no bad one', async () => {
     const sums = await simulateSeeds('canaries', 1, Number(process.env.CANARIES_SEEDS ?? 8));
     for (const what of ['promotions', 'refusals']) assert.ok((sums.get(what) ?? 0) > 0, `there were no ${what}`);

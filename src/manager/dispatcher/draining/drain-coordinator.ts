@@ -1,3 +1,4 @@
+import type { View } from '../../../store/view.js';
 import type { ManagerAddress } from '../publishing/managers.js';
 import type { Session } from '../sessions/session.js';
 import { DrainGate, type DrainProgress } from './drain-gate.js';
@@ -5,6 +6,7 @@ import { Idleness } from './idleness.js';
 import { ManagerPeers, type ManagerPeersOptions } from './manager-peers.js';
 
 export interface DrainCoordinatorOptions extends Omit<ManagerPeersOptions, 'onProgress' | 'onLost'> {
+  store: View;
   lost_ms(): number;
   /** The progress of nodes without a session that may come back with the routes that they had. */
   absentNodes(): Iterable<DrainProgress>;
@@ -26,7 +28,7 @@ export class DrainCoordinator {
   private index = 0;
 
   constructor(private readonly options: DrainCoordinatorOptions) {
-    this.gate = new DrainGate(options.lost_ms);
+    this.gate = new DrainGate(options.store, options.lost_ms);
     this.idleness = new Idleness(options.clock);
     this.peers = new ManagerPeers({
       ...options,

@@ -1,6 +1,8 @@
 import { stopGracePeriod_ms } from '../../../model/task/stop-grace-period.js';
 import { isLaterState } from '../../../model/task/task-states.js';
 import type { Task } from '../../../model/types.js';
+import type { View } from '../../../store/view.js';
+import { discoveryTime_ms, hasTaskInRotation } from '../../reconcile/networking/discovering-proxies.js';
 import { isBeingMoved } from '../../reconcile/placement/rebalancing.js';
 
 /** How far the nodes of one manager have applied the routes. */
@@ -14,16 +16,21 @@ export interface DrainProgress {
 /**
  * Decides when a task may be told to stop: when no node sends it new connections and none has open ones, or when its stop grace period is
  * over (an hour for one that moved to another node). A manager without reports blocks this for `lost_ms`; then it no longer counts, since its nodes have lost their sessions by then.
+ *
+ * Proxies that discover tasks acknowledge nothing, so for them the task is kept until they have had time to ask again.
  */
 export class DrainGate {
   /** Invariant: every tracked manager is either in `progress` or in `silentSince`. */
   private readonly progress = new Map<string, DrainProgress>();
   /** Managers that have not reported their progress, and since when. */
   private readonly silentSince = new Map<string, number>();
-  /** Since when each task has been held back. */
-  private readonly waiting = new Map<string, number>();
+  /** Since when each task has been held back, and the `discoveryTime_ms` of its service then. */
+  private readonly waiting = new Map<string, { since: number; discovery_ms: number }>();
 
-  constructor(private readonly lost_ms: () => number) {}
+  constructor(
+    private readonly store: View,
+    private readonly lost_ms: () => number,
+  ) {}
 
   /** Sets the managers to track, by node id, including this one. */
   setManagers(nodeIDs: readonly string[], now_ms: number): void {
@@ -47,11 +54,17 @@ export class DrainGate {
 
   /** Whether a task that is to stop must still be sent to its node as running. Such tasks are remembered, see `waitingTasks`. */
   mustKeepRunning(task: Task, now_ms: number): boolean {
-    const since = this.waiting.get(task.ID) ?? now_ms;
-    const isFree = !mustDrain(task) || now_ms - since >= drainTime_ms(task) || this.isDrained(task, now_ms);
-    if (isFree) this.waiting.delete(task.ID);
-    else this.waiting.set(task.ID, since);
-    return !isFree;
+    const wait = mustDrain(task) ? (this.waiting.get(task.ID) ?? this.beginWait(task, now_ms)) : undefined;
+    if (wait !== undefined) {
+      const waited_ms = now_ms - wait.since;
+      const awaitsProxies = waited_ms < wait.discovery_ms && hasTaskInRotation(this.store, task);
+      if (awaitsProxies || (waited_ms < drainTime_ms(task) && !this.isDrained(task, now_ms))) {
+        this.waiting.set(task.ID, wait);
+        return true;
+      }
+    }
+    this.waiting.delete(task.ID);
+    return false;
   }
 
   /** Tasks that are held back. They have to be checked again after every progress. */
@@ -70,6 +83,10 @@ export class DrainGate {
   /** The task was removed, or its node has its session with another manager. */
   removeTask(taskID: string): void {
     this.waiting.delete(taskID);
+  }
+
+  private beginWait({ ServiceID }: Task, now_ms: number) {
+    return { since: now_ms, discovery_ms: discoveryTime_ms(this.store, this.store.get('Service', ServiceID)) };
   }
 
   private isTracked(nodeID: string): boolean {

@@ -1,12 +1,14 @@
 import { stopGracePeriod_ms } from '../../../model/task/stop-grace-period.js';
 import type { Task } from '../../../model/types.js';
 import { isDesiredUp } from '../../../scheduler/nodes.js';
+import { discoveryTime_ms } from '../networking/discovering-proxies.js';
 import { awaitsDisplacedTasks } from '../placement/priorities.js';
 import { isBeingMoved } from '../placement/rebalancing.js';
 import type { ServiceReconciler } from '../service-reconciler.js';
 import type { Slot } from '../slots/slot.js';
 import { isTaskEnded, isTaskPrepared, isTaskRunning } from '../slots/task-state.js';
 import { isInTheFuture, parseTime } from '../time.js';
+import { mustRelocate } from './replace-tasks.js';
 import { restartDelayedUntil } from './restart-delay.js';
 
 /**
@@ -20,7 +22,8 @@ const stopTimeout_ms = 60_000;
  *  - for the end of its restart delay (restart-delay.ts);
  *  - for the tasks of lower priority whose resources it takes over (placement/priorities.ts);
  *  - unless successors start first: until it is prepared and the task before it has stopped;
- *  - for every other task of the slot that is still stopping.
+ *  - for every other task of the slot that is still stopping;
+ *  - where the task before it must leave its node, and is the last one that a proxy would find: until another slot has one again.
  */
 export function releaseReadyTasks(reconciler: ServiceReconciler, slot: Slot): void {
   for (const task of [...slot.live]) {
@@ -38,6 +41,7 @@ export function releaseReadyTasks(reconciler: ServiceReconciler, slot: Slot): vo
     }
     if (!reconciler.startsFirst(slot.runningTask) || task.StopFirstReason !== '') {
       if (slot.runningTask !== undefined && !isReadyToTakeOver(task)) continue;
+      if (staysForProxies(reconciler, slot)) continue;
       // Tasks that this plan creates are not to be stopped by it.
       for (const other of slot.live.filter((one) => one !== task && !reconciler.isNew(one))) {
         reconciler.stopTask(slot, other);
@@ -46,7 +50,8 @@ export function releaseReadyTasks(reconciler: ServiceReconciler, slot: Slot): vo
     const stopping = slot.stopping.filter((one) => !isBeingMoved(one)); // those may keep their connections for an hour
     if (stopping.length > 0) {
       const stopBy = stopping.map((one) => stopRequestedAt(reconciler, one) + stopGracePeriod_ms(one.Spec));
-      const latest = Math.max(...stopBy) + stopTimeout_ms;
+      const latest =
+        Math.max(...stopBy) + discoveryTime_ms(reconciler.context.view, reconciler.service) + stopTimeout_ms;
       if (latest > reconciler.now) {
         reconciler.wakeAt(latest);
         continue;
@@ -59,6 +64,22 @@ export function releaseReadyTasks(reconciler: ServiceReconciler, slot: Slot): vo
 /** Its image and container exist, so the slot is without a running task only for as long as a container takes to start; or it gets a node only after the other has stopped. */
 function isReadyToTakeOver(task: Task): boolean {
   return isTaskPrepared(task) || (task.NodeID === '' && task.StopFirstReason !== '');
+}
+
+/**
+ * A drain replaces all tasks of a node at once. A proxy that asks while none of a service runs has nowhere to send to until it asks again. Successors
+ * that have failed before are not waited for: they may never run.
+ */
+function staysForProxies(reconciler: ServiceReconciler, slot: Slot): boolean {
+  if (slot.runningTask === undefined || !mustRelocate(reconciler, slot.runningTask)) return false;
+  let isOneComing = false;
+  for (const other of reconciler.slots.values()) {
+    if (other === slot) continue;
+    if (other.runningTask !== undefined) return false;
+    const canStart = (task: Task) => task.NodeID !== '' || other.stopping.length > 0;
+    isOneComing ||= other.live.some((task) => task.StartAfter === '' && !isTaskEnded(task) && canStart(task));
+  }
+  return isOneComing && discoveryTime_ms(reconciler.context.view, reconciler.service) > 0;
 }
 
 /**

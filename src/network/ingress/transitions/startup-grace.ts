@@ -33,6 +33,7 @@ export class StartupGrace {
 /**
  * A container whose server does not listen yet refuses connections (a reset with sequence number 0 answers a SYN, RFC 9293, 3.10.7.1). For tasks that
  * recently started the refusal is dropped: the client sends its SYN again after a second, and gets the next task, as it would at once in user space.
+ * On an overlay network that also holds for proxies that connect to the task's own address: they get the same task, once it listens.
  * These rules exist only while some task has recently started.
  */
 export function startupGraceElements(starting: ReadonlySet<string>, family: AddressFamily = 4) {
@@ -40,14 +41,14 @@ export function startupGraceElements(starting: ReadonlySet<string>, family: Addr
   const chains = new Map<string, RuleChain>();
   if (ports.size + addresses.size > 0) {
     const ours = `ct mark & ${formatMark(markMask)} == ${formatMark(acceptMark)}`;
-    const refused = `${ours} ct direction reply tcp flags & (rst | ack) == rst | ack tcp sequence 0`;
+    const refused = 'ct direction reply tcp flags & (rst | ack) == rst | ack tcp sequence 0';
     chains.set('starting', {
       hook: 'type filter hook prerouting priority -145; policy accept',
       rules:
         family === 6
           ? [`${refused} ct reply ip6 saddr @starting_addresses drop`]
           : [
-              `${refused} ct reply ip saddr . ct reply proto-src @starting_ports drop`,
+              `${ours} ${refused} ct reply ip saddr . ct reply proto-src @starting_ports drop`,
               `${refused} ct reply ip saddr @starting_addresses drop`,
             ],
     });

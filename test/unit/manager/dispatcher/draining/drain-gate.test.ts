@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { DrainGate } from '../../../../../src/manager/dispatcher/draining/drain-gate.js';
 import { complete } from '../../../../../src/model/encoding/codec.js';
 import type { TaskInit } from '../../../../../src/model/types.js';
+import { Store } from '../../../../../src/store/store.js';
 
 describe('the drain gate', () => {
   const task = (over: TaskInit = {}) =>
@@ -14,7 +15,7 @@ describe('the drain gate', () => {
     });
   const at = (revision: number, ...busy: string[]) => ({ revision, tasksWithConnections: new Set(busy) });
   const gateOf = (...managers: string[]) => {
-    const gate = new DrainGate(() => 3_000);
+    const gate = new DrainGate(new Store(), () => 3_000);
     gate.setManagers(managers, 0);
     return gate;
   };
