@@ -1,4 +1,5 @@
 import { Agent } from 'node:http';
+import { urlToHttpOptions } from 'node:url';
 import { parseArgs } from 'node:util';
 import { httpGet } from './http.js';
 
@@ -20,23 +21,24 @@ const clients = 4;
 const defaultPause_ms = 10; // moderate load: the CPUs are shared with the engines under test
 
 /**
- * The program: `node load-generator.js [--keep-alive] [--pause=MS] URL…` sends GET requests to the URLs in turn from four clients until SIGTERM.
+ * The program: `node load-generator.js [--keep-alive] [--pause=MS] [--host=NAME] URL…` sends GET requests to the URLs in turn from four clients until SIGTERM.
  * Failed requests are counted, not retried. `URL,URL` names alternatives for when a connection fails, as a load balancer has them.
  */
 async function main(args: string[]): Promise<void> {
-  const options = { 'keep-alive': { type: 'boolean' }, pause: { type: 'string' } } as const;
+  const options = { 'keep-alive': { type: 'boolean' }, pause: { type: 'string' }, host: { type: 'string' } } as const;
   const { values, positionals: urls } = parseArgs({ args, options, allowPositionals: true });
   const keepAlive = values['keep-alive'] ?? false;
   const pause_ms = Number(values.pause ?? defaultPause_ms);
   const report: LoadReport = { requests: 0, failed: 0, errors: {}, answers: {}, replicas: {} };
   const agent = new Agent({ keepAlive, maxSockets: clients });
+  const headers = values.host === undefined ? {} : { Host: values.host };
   let going = true;
   process.on('SIGTERM', () => {
     going = false;
   });
   process.stdout.write('ready\n');
   const get = ([url = '', ...alternatives]: string[]): Promise<string> =>
-    httpGet(url, agent).catch((error: Error) => {
+    httpGet({ ...urlToHttpOptions(new URL(url)), headers }, agent).catch((error: Error) => {
       if (alternatives.length === 0 || error.message.startsWith('status ')) throw error;
       report.failovers = (report.failovers ?? 0) + 1;
       return get(alternatives);
