@@ -26,6 +26,7 @@ import { readinessOf } from './membership/readiness.js';
 import { restoreCluster } from './membership/restore-cluster.js';
 import type { DaemonOptions } from './options.js';
 import { ScheduledBackups } from './scheduled-backups.js';
+import { saveFormerNode } from './state/former-node-file.js';
 import { type NodeState, StateDirectory } from './state/state-directory.js';
 
 // main.ts puts a process together: host/ is the machine's part, process/ the process's own, state/ the state directory. `Daemon` below takes the
@@ -312,6 +313,9 @@ export class Daemon implements Backend {
         this.#log.error('left the cluster, but shutdown was incomplete', { error });
       }
       if (nodeID !== undefined) await this.#dependencies.removeNodeResources(nodeID);
+      await saveFormerNode(this.#directory, member?.unlockKey).catch((error) =>
+        this.#log.warn('this machine will not get its labels back if it joins again', { reason: messageOf(error) }),
+      );
       await this.#directory.clear();
       this.#log.info('left the cluster', { node: nodeID });
     });

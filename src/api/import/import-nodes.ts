@@ -1,6 +1,7 @@
 import { volumeLocationID } from '../../manager/reconcile/placement/volumes.js';
 import { complete } from '../../model/encoding/codec.js';
 import { isEnabled } from '../../model/feature-level.js';
+import { withoutFormerEntries } from '../../model/node/node-names.js';
 import type { ImportedNode, ImportedVolume, Node } from '../../model/types.js';
 import { checkObjectLabels } from '../../model/validate/names.js';
 import { created, kept, type StagedCluster } from './staged-cluster.js';
@@ -9,7 +10,8 @@ const skip = (Reason: string) => ({ Action: 'skip', Reason });
 
 /** The node with this host name, or why there is none that can be meant. */
 function findNode(staged: StagedCluster, hostname: string): Node | string {
-  const found = [...staged.store.list('Node')].filter(({ Description }) => Description?.Hostname === hostname);
+  const nodes = [...staged.store.list('Node')];
+  const found = withoutFormerEntries(nodes.filter(({ Description }) => Description?.Hostname === hostname));
   if (found.length === 1) return found[0]!;
   return found.length === 0
     ? `${hostname} has not joined this cluster yet: import again when it has`

@@ -1,4 +1,5 @@
 import { ShoalError } from '../../model/errors.js';
+import { withoutFormerEntries } from '../../model/node/node-names.js';
 import type { ObjectTypes, View } from '../../store/view.js';
 
 type ReferencedKind = Exclude<keyof ObjectTypes, 'Cluster' | 'VolumeLocation'>;
@@ -27,7 +28,8 @@ function findByName<K extends ReferencedKind>(view: View, kind: K, name: string)
   if (kind === 'Task') return [];
   if (kind === 'Node') {
     const nodes = [...view.list('Node')];
-    return nodes.filter((node) => node.Description?.Hostname === name || node.Spec?.Name === name) as ObjectTypes[K][];
+    const named = nodes.filter((node) => node.Description?.Hostname === name || node.Spec?.Name === name);
+    return withoutFormerEntries(named) as ObjectTypes[K][];
   }
   const found = view.byName(kind as Exclude<ReferencedKind, 'Task'>, name);
   return found === undefined ? [] : [found as ObjectTypes[K]];

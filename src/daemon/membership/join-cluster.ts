@@ -1,6 +1,7 @@
 import type { JoinRequest } from '../../api/backend.js';
 import type { Clock } from '../../model/async/clock.js';
 import { messageOf, ShoalError } from '../../model/errors.js';
+import type { FormerNode } from '../../model/types.js';
 import { whileGreeting } from '../../security/join/address-check.js';
 import { joinCluster } from '../../security/join/join.js';
 import { parseJoinToken } from '../../security/join/tokens.js';
@@ -10,23 +11,33 @@ import { localAddressTowards } from '../addresses/probe.js';
 import { type NodeAddresses, requestedAddresses } from '../addresses/requested-addresses.js';
 import type { DaemonDependencies } from '../dependencies.js';
 import type { DaemonOptions } from '../options.js';
+import { loadFormerNode } from '../state/former-node-file.js';
 import { NodeKeyStore } from '../state/node-key-store.js';
 import type { NodeState, StateDirectory } from '../state/state-directory.js';
 import { ClusterMember } from './cluster-member.js';
 import { isTemporary } from './known-managers.js';
 
+type Application = JoinRequest & { FormerNode: FormerNode | null };
+
 /** Where the node's address must be translated, only another machine can tell whether that works: the manager tries before it registers the node. */
-async function joinThrough(manager: string, addresses: NodeAddresses, { token, availability }: JoinRequest) {
+async function joinThrough(
+  manager: string,
+  addresses: NodeAddresses,
+  { token, availability, FormerNode }: Application,
+) {
   const listen = splitHostPort(addresses.listenAddress, 0, '');
   const advertised = splitHostPort(addresses.advertiseAddress, 0, '');
-  if (!(await needsTranslation(listen, advertised))) return joinCluster(manager, token, availability);
+  if (!(await needsTranslation(listen, advertised))) return joinCluster(manager, token, availability, { FormerNode });
   return whileGreeting(listen, (Greeting) =>
-    joinCluster(manager, token, availability, { Address: { Host: advertised.host, Port: advertised.port, Greeting } }),
+    joinCluster(manager, token, availability, {
+      FormerNode,
+      Address: { Host: advertised.host, Port: advertised.port, Greeting },
+    }),
   );
 }
 
 /** Joins through the first manager that accepts the node. A refused token or address is final: the other managers are not tried. */
-async function joinThroughAnyManager(remotes: readonly HostPort[], request: JoinRequest, options: DaemonOptions) {
+async function joinThroughAnyManager(remotes: readonly HostPort[], request: Application, options: DaemonOptions) {
   const failures: string[] = [];
   for (const remote of remotes) {
     const address = joinHostPort(remote);
@@ -57,7 +68,8 @@ export async function joinAsMember(
   await checkAddresses(await requestedAddresses(request, options, '127.0.0.1'));
 
   await directory.clear();
-  const { keyPair, identity, addresses, address } = await joinThroughAnyManager(remotes, request, options);
+  const application = { ...request, FormerNode: await loadFormerNode(directory, request.token) };
+  const { keyPair, identity, addresses, address } = await joinThroughAnyManager(remotes, application, options);
   const state: NodeState = {
     nodeID: identity.nodeID,
     clusterID: identity.clusterID,

@@ -47,6 +47,10 @@ export class StateDirectory {
   get nodeFile() {
     return join(this.path, 'node.json');
   }
+  /** Stays when the node leaves its cluster. */
+  get formerNodeFile() {
+    return join(this.path, 'former-node.json');
+  }
   get certificates() {
     return join(this.path, 'certificates');
   }

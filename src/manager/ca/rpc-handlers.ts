@@ -5,6 +5,7 @@ import type { Runtime } from '../../model/runtime.js';
 import type {
   CertificateAuthorityHandlers,
   Cluster,
+  FormerNode,
   IssuedCertificateInit,
   JoinRequest,
   Node,
@@ -16,8 +17,10 @@ import type { ClientIdentity } from '../../security/certificates/external-ca.js'
 import { describePeriod, type ValidityPeriod } from '../../security/certificates/validity.js';
 import { unaryHandler } from '../../security/grpc-calls.js';
 import type { Identity, IdentityOf, NodeRole } from '../../security/identity.js';
+import { verifyDeparture } from '../../security/join/former-node.js';
 import { isSameToken } from '../../security/join/tokens.js';
 import { checkJoiningAddress } from '../membership/joining-address.js';
+import { succeedNode } from '../membership/rejoin.js';
 import { retryOnConflict, updateIfUnchanged } from '../replicated-store/optimistic-updates.js';
 import type { ReplicatedStore } from '../replicated-store/replicated-store.js';
 import { issueCertificate, nodeCertificateLifetime_ms, type Validity } from './signer.js';
@@ -53,6 +56,12 @@ function roleOfToken(token: string, cluster: Cluster): NodeRole {
  */
 const expiryTolerance_ms = 10 * 60_000;
 
+/** An earlier one is from a copy or a backup of the node's disk. */
+function isLatestCertificate(node: Node, presented: ValidityPeriod): boolean {
+  const isEarlier = presented.to_ms + expiryTolerance_ms < Date.parse(node.CertificateExpiry);
+  return !isEarlier;
+}
+
 /**
  * Checks whether a node may renew a certificate that is outside its validity period. It must be the last one that the node was given, so that copies
  * and backups of its disk are useless once the node has renewed. And no node becomes a manager in this way: managers with the root's key issue their
@@ -66,7 +75,7 @@ function checkLateRenewal(node: Node, presented: ValidityPeriod, now_ms: number)
       `${what}, and managers do not renew expired certificates of other managers: run "docker node demote ${node.ID}" on another manager to readmit it as a worker, then promote it`,
     );
   }
-  if (presented.to_ms + expiryTolerance_ms < Date.parse(node.CertificateExpiry)) {
+  if (!isLatestCertificate(node, presented)) {
     throw new ShoalError(
       'forbidden',
       `${what}, and is not the latest one issued to this node: it is from a copy or a backup. To use this machine, run "docker swarm leave" and join again`,
@@ -107,7 +116,7 @@ export function certificateAuthorityHandlers(options: CertificateAuthorityOption
 
   /** Joins a node with a valid token: creates its object in the state and issues its certificate. */
   async function join(request: JoinRequest): Promise<IssuedCertificateInit> {
-    const { Token, SigningRequestPEM, Availability, Address } = request;
+    const { Token, SigningRequestPEM, Availability, Address, FormerNode: former } = request;
     if (Availability !== '' && !availabilities.includes(Availability)) {
       throw new ShoalError('invalid-argument', `Availability: "${Availability}" must be active, pause or drain`);
     }
@@ -144,7 +153,22 @@ export function certificateAuthorityHandlers(options: CertificateAuthorityOption
     if (Date.parse(expiryOfCertificate(issued)) + expiryTolerance_ms < Date.parse(node.CertificateExpiry ?? '')) {
       await retryOnConflict(() => recordExpiry(nodeID, expiryOfCertificate(issued)));
     }
+    if (former) await inheritFrom(former, nodeID);
     return issued;
+  }
+
+  /** Gives a new node the labels that its machine had. Never rejects: without a valid proof it is a member all the same. */
+  async function inheritFrom(proof: FormerNode, nodeID: string): Promise<void> {
+    try {
+      const view = await store.read();
+      const signer = verifyDeparture(proof, trustOf(initialisedCluster(view.cluster()).RootCA).rootsPEM);
+      const former = signer && view.get('Node', signer.nodeID);
+      if (!former || !isLatestCertificate(former, signer.validity)) return;
+      if (await succeedNode(store, clock, former.ID, nodeID))
+        log.info('a machine has joined again, and has its labels back', { node: nodeID, before: former.ID });
+    } catch (error) {
+      log.warn('a machine has joined again without its labels', { node: nodeID, reason: messageOf(error) });
+    }
   }
 
   /** An external CA has signed for less time than the cluster's settings say: a late renewal goes by what is recorded. */

@@ -5,6 +5,15 @@ export function nodeDisplayName({ ID, Description }: Pick<Node, 'ID' | 'Descript
   return Description?.Hostname || ID;
 }
 
+/**
+ * Those of the nodes with one name that it means: not the entries that machines have left behind when they joined again. A node that is merely down
+ * keeps its name, since any machine may join under it.
+ */
+export function withoutFormerEntries(named: readonly Node[]): readonly Node[] {
+  const current = named.filter(({ SuccessorID }) => !SuccessorID);
+  return current.length > 0 ? current : named;
+}
+
 const shown_max = 3;
 
 /** The first few names, and how many more there are: `a, b, c and 2 more`. */

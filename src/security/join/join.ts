@@ -39,7 +39,7 @@ export async function joinCluster(
   address: string,
   token: string,
   availability: string,
-  more: Pick<JoinRequestInit, 'Address'> = {},
+  more: Pick<JoinRequestInit, 'Address' | 'FormerNode'> = {},
 ): Promise<{ keyPair: NodeKeyPair; identity: Identity }> {
   const expected = parseJoinToken(token).rootDigest;
   const rootPEM = await fetchRoot(address);
