@@ -40,8 +40,8 @@ class ProxiesScenario extends ScriptedScenario {
     await this.pass(15_000 + world.between(0, interval_ms));
     this.poll();
 
-    await this.setAvailability([others[0]!], 'active');
-    await this.step(() => this.setAvailability([first], 'drain'));
+    await this.setAvailability([first], 'drain'); // before there is a node to move to, or rebalancing would be first
+    await this.step(() => this.setAvailability([others[0]!], 'active'));
     await this.step(() => this.setAvailability(cluster.hosts, 'active'));
     await this.step(() =>
       this.change([...unhurried, ...prompt], (spec) => ({
@@ -99,7 +99,8 @@ class ProxiesScenario extends ScriptedScenario {
       if (!this.leftAt.has(task.ID) || this.isLeaderRestarting) this.leftAt.set(task.ID, now_ms);
     }
     for (const [id, left_ms] of this.leftAt) {
-      const { ServiceName = '', Status } = view.get('Task', id) ?? {};
+      const { ServiceName = '', Status, Rebalancing } = view.get('Task', id) ?? {};
+      if (Rebalancing === 'moving') continue; // it waits for its connections
       const isKept = Status?.State === 'running' && now_ms - left_ms > 10_000;
       assert.ok(!isKept || !prompt.includes(ServiceName), `a task of ${ServiceName} is kept, though that helps nobody`);
     }
