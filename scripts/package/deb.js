@@ -19,9 +19,11 @@ export function makeDeb(root, output, { architecture, compression, version, time
   compress(join(documentation, 'changelog'));
   addFile(join(source, 'shoal.default'), join(root, 'etc/default/shoal'));
 
-  const unit = join(root, 'usr/lib/systemd/system/shoal.service');
   // Another `shoal` in /usr/local/bin must not be started instead.
-  writeFileSync(unit, readFileSync(unit, 'utf8').replace(/^ExecStart=shoal /m, 'ExecStart=/usr/bin/shoal '));
+  for (const name of ['shoal.service', 'shoal.socket']) {
+    const unit = join(root, 'usr/lib/systemd/system', name);
+    writeFileSync(unit, readFileSync(unit, 'utf8').replace(/^(Exec\w+=-?)shoal /gm, '$1/usr/bin/shoal '));
+  }
   const completions = join(root, 'usr/share/zsh');
   if (existsSync(completions)) renameSync(join(completions, 'site-functions'), join(completions, 'vendor-completions'));
 

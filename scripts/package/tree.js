@@ -38,11 +38,12 @@ export function layOut(prefix, { architecture, runtime, version, time_s }) {
   const launcher = readFileSync('deploy/package/shoal', 'utf8')
     .replaceAll('@LOADER@', architecture.loader)
     .replaceAll('@ARCHITECTURE@', architecture.name);
-  addFile('bin/ask-daemon.pl', join(home, 'bin/ask-daemon.pl'));
+  for (const file of ['bin/ask-daemon.pl', 'bin/remount-socket.pl']) addFile(file, join(home, file));
   writeFileSync(join(home, 'bin/shoal'), launcher, { mode: 0o755 });
   mkdirSync(join(prefix, 'bin'));
   symlinkSync('../lib/shoal/bin/shoal', join(prefix, 'bin/shoal'));
-  addFile('deploy/shoal.service', join(prefix, 'lib/systemd/system/shoal.service'));
+  for (const unit of ['shoal.service', 'shoal.socket'])
+    addFile(join('deploy', unit), join(prefix, 'lib/systemd/system', unit));
   addFile('deploy/docker-socket.conf', join(home, 'deploy/docker-socket.conf'));
   addReference(prefix, time_s);
 }

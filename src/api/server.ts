@@ -19,6 +19,7 @@ import { proxyRequest } from './engine/proxy.js';
 import { proxyUpgrade } from './engine/upgrade.js';
 import { parseVersionPrefix } from './http/api-version.js';
 import { type ApiAddress, type ApiTLS, listenTCP, listenUnix } from './http/listen.js';
+import { OpenCalls } from './http/open-calls.js';
 import type { Api, RequestContext } from './http/request-context.js';
 import {
   type ApiLimits,
@@ -47,6 +48,8 @@ export interface ApiServerOptions {
   metrics?: MetricsRegistry;
   /** The output of a `shoal` command with these arguments; undefined if it has to run in a process of its own. */
   answerCommand?: Api['answerCommand'];
+  /** What a request for the path has to wait for before it is looked at. */
+  waitFor?: (path: string) => Promise<void> | undefined;
 }
 
 export interface ApiServer {
@@ -54,9 +57,13 @@ export interface ApiServer {
   listen(address: ApiAddress): Promise<ApiAddress>;
   /** Serves metrics and health alone, to everyone who reaches the address; resolves with what it became. */
   listenForMonitoring(address: { host: string; port: number }): Promise<ApiAddress>;
+  /** Stops listening for the API, and resolves once the requests under way are answered or `limit_ms` have passed. Streams go on. */
+  drain(limit_ms: number): Promise<void>;
   /** Stops listening, ends every open request and stream, and removes the unix sockets. */
   close(): Promise<void>;
 }
+
+type ServedApi = Api & { waitFor: ApiServerOptions['waitFor'] };
 
 /** The Docker Engine API of this node: the cluster's part is answered here, the rest by the node's own engine. */
 export function createApiServer(backend: Backend, options: ApiServerOptions): ApiServer {
@@ -65,7 +72,8 @@ export function createApiServer(backend: Backend, options: ApiServerOptions): Ap
   const metrics = options.metrics ?? new MetricsRegistry();
   const { log } = options;
   const random = options.random ?? systemRandom;
-  const api: Api = {
+  const api: ServedApi = {
+    waitFor: options.waitFor,
     backend,
     log,
     clock,
@@ -85,6 +93,7 @@ export function createApiServer(backend: Backend, options: ApiServerOptions): Ap
   });
   const router = new Router(routes);
   const servers: http.Server[] = [];
+  const calls: OpenCalls[] = [];
   const upgraded = new Set<Duplex>();
 
   return {
@@ -118,12 +127,16 @@ export function createApiServer(backend: Backend, options: ApiServerOptions): Ap
       });
       tls?.onRenewal?.((renewed) => (server as https.Server).setSecureContext({ ...renewed, minVersion }));
       servers.push(server);
+      calls.push(new OpenCalls(server));
       return 'path' in address ? listenUnix(server, address, options.log) : listenTCP(server, address);
     },
     async listenForMonitoring(address) {
       const server = createMonitoringServer(api);
       servers.push(server);
       return listenTCP(server, address);
+    },
+    async drain(limit_ms) {
+      await Promise.all(calls.splice(0).map((open) => open.drain(limit_ms)));
     },
     async close() {
       api.events.attachTo(undefined);
@@ -179,7 +192,7 @@ function tooManyRequests(): ShoalError {
  * the connection that it becomes.
  */
 async function admit(
-  api: Api,
+  api: ServedApi,
   context: RequestContext,
   route: RouteMatch | undefined,
   access: AddressAccess,
@@ -187,6 +200,8 @@ async function admit(
 ): Promise<Api> {
   const { request, response, path } = context;
   const { method = 'GET' } = request;
+  await api.waitFor?.(path);
+  if (request.socket.destroyed) throw new ShoalError('unavailable', 'the client has gone');
   try {
     context.caller = await api.access.identify(request, access).catch((error) => {
       if (isForEveryone(method, route?.pattern)) return context.caller; // such as a login when the last session has ended
@@ -204,7 +219,12 @@ async function admit(
   return { ...api, backend: restrictBackend(api.backend, context.caller, api.log) };
 }
 
-async function handleRequest(api: Api, router: Router, context: RequestContext, access: AddressAccess): Promise<void> {
+async function handleRequest(
+  api: ServedApi,
+  router: Router,
+  context: RequestContext,
+  access: AddressAccess,
+): Promise<void> {
   try {
     const match = resolveRoute(context, router);
     const admitted = await admit(api, context, match, access, context.response);
@@ -217,7 +237,7 @@ async function handleRequest(api: Api, router: Router, context: RequestContext, 
 
 /** Handles a request for a protocol upgrade. Only the engine's endpoints and shells of tasks support that. */
 async function handleUpgrade(
-  api: Api,
+  api: ServedApi,
   router: Router,
   request: http.IncomingMessage,
   socket: Duplex,

@@ -1,7 +1,7 @@
 import type { X509Certificate } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import type { Logger } from 'winston';
-import type { ApiAddress, ApiTLS } from '../api/http/listen.js';
+import { type ApiAddress, type ApiTLS, socketPath_bytes_max } from '../api/http/listen.js';
 import { systemClock } from '../model/async/clock.js';
 import { messageOf, ShoalError } from '../model/errors.js';
 import { parseUnsignedInteger } from '../model/unsigned-integer.js';
@@ -11,8 +11,6 @@ import { splitHostPort } from './addresses/node-addresses.js';
 import { type DaemonOptions, defaultGroup } from './options.js';
 
 const defaultApiPort = { plain: 2375, tls: 2376 }; // Docker's
-
-const socketPath_bytes_max = 107;
 
 export type ApiOptions = Pick<
   DaemonOptions,
@@ -132,7 +130,6 @@ export function apiAddresses(options: ApiOptions, log: Logger): ApiAddress[] {
     }
     if ((scheme !== 'unix' && scheme !== '') || !rest.startsWith('/'))
       throw new ShoalError('invalid-argument', complaint);
-    // Beyond that the kernel would take the first part of the path alone.
     if (Buffer.byteLength(rest) > socketPath_bytes_max) {
       throw new ShoalError(
         'invalid-argument',

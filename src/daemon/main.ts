@@ -1,9 +1,10 @@
 import { hostname } from 'node:os';
-import { dirname, join, resolve } from 'node:path';
+import { join, resolve } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import type { Logger } from 'winston';
 import type { ApiAddress } from '../api/http/listen.js';
 import { MetricsRegistry } from '../api/metrics/metrics-registry.js';
-import { type ApiServer, createApiServer } from '../api/server.js';
+import { createApiServer } from '../api/server.js';
 import { systemClock } from '../model/async/clock.js';
 import { StallTolerantClock } from '../model/async/stall-tolerant-clock.js';
 import { installedBuild } from '../model/build.js';
@@ -29,8 +30,11 @@ import { isMachineStopping } from './process/machine-shutdown.js';
 import { raisePriority } from './process/priority.js';
 import { notifyReady } from './process/service-manager.js';
 import { handleUncaughtErrors } from './process/uncaught-errors.js';
+import { serveApiSocket, withPassedSockets } from './sockets/api-socket.js';
 import { engineSocketPath } from './sockets/engine-path.js';
-import { makeDirectory } from './state/make-directory.js';
+import { LostSockets } from './sockets/lost-sockets.js';
+import { passedSockets } from './sockets/unix-listeners.js';
+import { StartupGate } from './startup-gate.js';
 import { lockStateDirectory } from './state/state-lock.js';
 import { validateDaemonOptions } from './validate-options.js';
 
@@ -38,6 +42,9 @@ export type { DaemonOptions };
 export { defaultDaemonOptions };
 
 const linger_ms_max = 500;
+const drain_ms_max = 5_000;
+/** A hanging engine must not keep a manager from the others. */
+const recovery_ms_max = 2_000;
 const stop_ms_max = 20_000; // systemd and Docker kill the process a little later
 
 /** Outside a cluster the daemon does not need an engine, so a missing one would be noticed only when the first tasks arrive. */
@@ -53,10 +60,9 @@ async function logEngineVersion(engine: DockerEngine, socket: string, log: Logge
 }
 
 /** Throws `failed-precondition`, which names the address and what to do, when the API cannot be served there. */
-async function serve(api: ApiServer, host: ApiAddress): Promise<void> {
+async function serve<T>(host: ApiAddress, listen: () => Promise<T>): Promise<T> {
   try {
-    if ('path' in host) makeDirectory(dirname(host.path));
-    await api.listen(host);
+    return await listen();
   } catch (error) {
     if (error instanceof ShoalError) throw error;
     const where = 'path' in host ? `unix://${host.path}` : `tcp://${host.host}:${host.port}`;
@@ -103,7 +109,8 @@ export async function runDaemon(
   const options: DaemonOptions = { ...defaultDaemonOptions, ...given };
   validateDaemonOptions(options);
   const log = createLog(options.logLevel);
-  const hosts = apiAddresses(options, log);
+  const passed = passedSockets();
+  const hosts = apiAddresses({ ...options, apiHosts: withPassedSockets(options.apiHosts, passed) }, log);
   const monitoringAddress = metricsAddress(options);
   const dashboard = dashboardAddress(options);
   const dashboardTLS = dashboard && tokenTLS(options, log);
@@ -128,9 +135,11 @@ export async function runDaemon(
   const [socket] = apiSockets;
   const engineSocket = () => engineSocketPath(options.engineSocket.replace(/^unix:\/\//, ''), apiSockets);
   const engine = new DockerEngine(engineSocket, clock, metrics);
+  const connectEngine = () => connectEngineSocket(engineSocket());
+  const lostSockets = new LostSockets(connectEngine, log);
   const parts: DaemonDependencies = {
     ...runtime,
-    connectEngine: () => connectEngineSocket(engineSocket()),
+    connectEngine,
     connectEngineBuffered: () => connectBufferedEngineSocket(engineSocket(), clock),
     prepareRaft,
     openRaft: (place) => openRaft(place, runtimeOf(runtime, 'raft')),
@@ -148,7 +157,7 @@ export async function runDaemon(
         genericResources: options.genericResources,
         publishAddress: options.publishAddress,
         apiPorts: [...hosts, monitoringAddress, dashboard].flatMap((one) => (one && 'port' in one ? one.port : [])),
-        sockets: { api: socket, engine: engineSocket },
+        sockets: { api: socket, engine: engineSocket, lostBy: lostSockets.tasks },
         kernelTools,
         kernelPlane,
         encryption,
@@ -159,17 +168,27 @@ export async function runDaemon(
   const build = installedBuild();
   const daemon = new Daemon(parts, { ...options, stateDirectory: resolve(options.stateDirectory) }, build);
   const newHistory = await eventStoreFactory(options.eventStoreURL, () => daemon.clusterID, log);
+  const gate = new StartupGate(daemon);
   const api = createApiServer(daemon, {
     ...runtimeOf(runtime, 'api'),
     metrics,
     newHistory,
+    waitFor: (path) => gate.waitFor(path),
     ...(socket && { answerCommand: (args) => answerCommand(args, `unix://${socket}`) }),
   });
+  const withdrawals: (() => Promise<void>)[] = [];
   try {
     // The API starts before the node has rejoined its cluster, so that it can report why that takes long.
+    for (const host of hosts) {
+      if ('path' in host) withdrawals.push(await serve(host, () => serveApiSocket(api, host, passed, log)));
+      else await serve(host, () => api.listen(host));
+    }
+    // Before the node adopts its tasks.
+    const recovered = Promise.all(apiSockets.map((path) => lostSockets.recover(path)));
+    await Promise.race([recovered, sleep(recovery_ms_max, undefined, { ref: false })]);
     const started = daemon.start();
+    void gate.openAfter(started);
     await daemon.stateRead;
-    for (const host of hosts) await serve(api, host);
     if (monitoringAddress !== undefined) {
       await serveAt(`--metrics-addr ${options.metricsAddress}`, () => api.listenForMonitoring(monitoringAddress));
     }
@@ -195,6 +214,9 @@ export async function runDaemon(
       log.error('shutdown timed out; exiting');
       process.exit(1);
     }, stop_ms_max);
+    gate.open();
+    await Promise.all(withdrawals.map((withdraw) => withdraw()));
+    await api.drain(drain_ms_max);
     await daemon
       .stop({ shutsDown: await isMachineStopping() })
       .catch((error) => log.error('shutdown failed', { reason: messageOf(error) }));

@@ -1,8 +1,10 @@
-import { chmodSync, chownSync, lstatSync, unlinkSync } from 'node:fs';
+import { chmodSync, chownSync, lstatSync, readdirSync, rmdirSync, unlinkSync } from 'node:fs';
 import type http from 'node:http';
 import net from 'node:net';
 import type { Logger } from 'winston';
 import { ShoalError } from '../../model/errors.js';
+
+export const socketPath_bytes_max = 107;
 
 /** PEM. With `ca` only clients are served that show a certificate from it, with `needsToken` those that have an access token. */
 export interface ApiTLS {
@@ -21,6 +23,8 @@ export interface UnixAddress {
   mode?: number;
   group?: number;
   mustHaveGroup?: boolean;
+  /** The socket at that path, if another process has made it and keeps it. */
+  descriptor?: number;
 }
 
 /** Where the API listens: a unix socket, or TCP (port 0: any free one). */
@@ -37,8 +41,22 @@ export async function listenTCP(server: http.Server, address: { host: string; po
  * A socket that nobody answers on any more is replaced. Throws `failed-precondition` when somebody does or something else has that
  * name, `forbidden` when it must have a group it may not be given.
  */
-export async function listenUnix(server: http.Server, address: UnixAddress, log: Logger): Promise<ApiAddress> {
-  const { path, mode = 0o660 } = address;
+export async function listenUnix(server: net.Server, address: UnixAddress, log: Logger): Promise<ApiAddress> {
+  const { path, descriptor } = address;
+  if (descriptor === undefined) await bind(server, path);
+  else await listening(server, () => server.listen({ fd: descriptor }));
+  setSocketAccess(address, log);
+  return address;
+}
+
+async function bind(server: net.Server, path: string): Promise<void> {
+  // Beyond that the kernel would take the first part of the path alone.
+  if (Buffer.byteLength(path) > socketPath_bytes_max) {
+    throw new ShoalError(
+      'invalid-argument',
+      `${path}: the path of a unix socket has at most ${socketPath_bytes_max} bytes`,
+    );
+  }
   await removeStaleSocket(path);
   const before = process.umask(0o177); // nobody else may connect between the bind and the chmod
   try {
@@ -48,12 +66,15 @@ export async function listenUnix(server: http.Server, address: UnixAddress, log:
   } finally {
     process.umask(before);
   }
-  setSocketGroup(address, log);
-  chmodSync(path, mode);
-  return address;
 }
 
-function setSocketGroup({ path, group, mustHaveGroup = false }: UnixAddress, log: Logger): void {
+/** Gives an existing socket the group and mode of the address. Throws as `listenUnix` does. */
+export function setSocketAccess(address: UnixAddress, log: Logger): void {
+  setSocketGroup(address, log);
+  chmodSync(address.path, address.mode ?? 0o660);
+}
+
+function setSocketGroup({ path, group = process.getegid?.(), mustHaveGroup = false }: UnixAddress, log: Logger): void {
   if (group === undefined) return;
   try {
     chownSync(path, process.geteuid?.() ?? 0, group);
@@ -68,7 +89,7 @@ function setSocketGroup({ path, group, mustHaveGroup = false }: UnixAddress, log
   }
 }
 
-function listening(server: http.Server, listen: () => void): Promise<void> {
+function listening(server: net.Server, listen: () => void): Promise<void> {
   return new Promise((resolve, reject) => {
     server.once('error', reject);
     server.once('listening', () => {
@@ -79,9 +100,12 @@ function listening(server: http.Server, listen: () => void): Promise<void> {
   });
 }
 
-async function removeStaleSocket(path: string): Promise<void> {
+/** Makes room for a socket. Throws as `listenUnix` does. */
+export async function removeStaleSocket(path: string): Promise<void> {
   const existing = lstatSync(path, { throwIfNoEntry: false });
   if (existing === undefined) return;
+  // The engine makes a folder of a path that a container mounts and that is missing.
+  if (existing.isDirectory() && readdirSync(path).length === 0) return rmdirSync(path);
   if (!existing.isSocket()) {
     throw new ShoalError('failed-precondition', `${path}: exists and is not a socket; choose another path`);
   }
@@ -100,6 +124,11 @@ async function removeStaleSocket(path: string): Promise<void> {
     );
   }
   unlinkSync(path);
+}
+
+/** Whether a process accepts connections at the path. */
+export async function isListenedOn(path: string): Promise<boolean> {
+  return lstatSync(path, { throwIfNoEntry: false }) !== undefined && (await connectionError(path)) === undefined;
 }
 
 /** Why no process accepts connections at a socket; undefined when one does. */

@@ -24,10 +24,10 @@ export async function writeStatus({ out }: CommandContext, lab: Lab): Promise<vo
   const word = (isUp: boolean) => (isUp ? 'up' : 'down');
   const versionOf = ({ engine }: Host) => (engine === undefined ? '' : ` (${basename(engine)})`);
   const row = async (host: Host) => {
-    const [engine, daemon, version] = await Promise.all([
+    const daemon = await host.isDaemonUp();
+    const [engine, version] = await Promise.all([
       answersPing(host.engineSocket),
-      host.isDaemonUp(),
-      host.installation === undefined ? undefined : daemonVersion(host.apiSocket),
+      host.installation === undefined || !daemon ? undefined : daemonVersion(host.apiSocket),
     ]);
     return [
       host.name,

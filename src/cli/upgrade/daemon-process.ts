@@ -1,13 +1,20 @@
 import { readdir, readFile, readlink, realpath } from 'node:fs/promises';
-import { basename, dirname, join, resolve } from 'node:path';
+import { basename, join, resolve } from 'node:path';
 import { defaultDaemonOptions } from '../../daemon/options.js';
+import { isSameFile } from '../../daemon/sockets/engine-path.js';
+import { relayedPath } from '../../daemon/sockets/socket-keeper.js';
+import { unixListeners } from '../../daemon/sockets/unix-listeners.js';
+import { parseHost } from '../base/client/client.js';
 import { parseArguments } from '../base/command-line/parser.js';
+import type { CommandContext } from '../base/context.js';
 import { CliError } from '../base/errors.js';
 import { daemonFlags, daemonStateDirFlag } from '../daemon.js';
 
 /** A running daemon of this machine. */
 export interface DaemonProcess {
   pid: number;
+  /** The socket that it was found by, with links resolved. */
+  apiSocket: string;
   /** Its command line after the program. */
   args: readonly string[];
   workingDirectory: string;
@@ -16,20 +23,28 @@ export interface DaemonProcess {
   unit: string | undefined;
 }
 
+/** The path of the unix socket that the command is for. Throws `CliError` if it is for another machine. */
+export function localSocket({ client }: CommandContext): string {
+  const host = parseHost(client.host);
+  if (!('socketPath' in host)) throw new CliError('run this command on the node itself, with -H unix://PATH');
+  return host.socketPath;
+}
+
 /** The process that serves the API at this unix socket. Throws `CliError`, which says what to do, if it cannot be restarted from here. */
 export async function findDaemon(socketPath: string): Promise<DaemonProcess> {
-  const pid = await listenerOf(socketPath);
-  if (pid === undefined) {
+  const apiSocket = await realpath(socketPath).catch(() => socketPath);
+  const listener = await listenerOf(apiSocket);
+  if (listener === undefined) {
     throw new CliError(
       `no process of this machine serves ${socketPath}: run this command on the node itself, as root, with the daemon's -H`,
     );
   }
+  const { pid, words } = listener;
   if ((await readlink(`/proc/${pid}/ns/pid`)) !== (await readlink('/proc/self/ns/pid'))) {
     throw new CliError(
       `the daemon (process ${pid}) runs in a container: replace the container with one of the new image`,
     );
   }
-  const words = (await readFile(`/proc/${pid}/cmdline`, 'utf8')).split('\0').slice(0, -1);
   const at = words.indexOf('daemon');
   if (at < 1) throw new CliError(`process ${pid} serves ${socketPath}, and is no Shoal daemon: ${words.join(' ')}`);
   const args = words.slice(at);
@@ -37,6 +52,7 @@ export async function findDaemon(socketPath: string): Promise<DaemonProcess> {
   const { values } = parseArguments(args.slice(1), daemonFlags, true);
   return {
     pid,
+    apiSocket,
     args,
     workingDirectory,
     stateDirectory: resolve(workingDirectory, values.get(daemonStateDirFlag) ?? defaultDaemonOptions.stateDirectory),
@@ -53,29 +69,23 @@ export function unitIn(cgroups: string): string | undefined {
     .find((name) => name.endsWith('.service') && !name.startsWith('user@'));
 }
 
-const isListening = 0x10000; // __SO_ACCEPTCON of linux/net.h
-
-async function listenerOf(socketPath: string): Promise<number | undefined> {
-  const wanted = await realLocation(socketPath);
-  const sockets = new Set<string>();
-  for (const line of (await readFile('/proc/net/unix', 'utf8')).split('\n').slice(1)) {
-    const [, , , flags = '', , , inode = '', ...path] = line.trim().split(/\s+/);
-    const isServer = (Number.parseInt(flags, 16) & isListening) !== 0;
-    if (isServer && path.length > 0 && (await realLocation(path.join(' '))) === wanted)
-      sockets.add(`socket:[${inode}]`);
-  }
-  if (sockets.size === 0) return undefined;
+/** The daemon that listens at the socket, or behind its keeper; systemd, which may have the same socket open, is none. */
+async function listenerOf(socketPath: string): Promise<{ pid: number; words: string[] } | undefined> {
+  const wanted = [socketPath, relayedPath(socketPath)];
+  const sockets = [...unixListeners()]
+    .filter(([, path]) => wanted.some((one) => isSameFile(one, path)))
+    .map(([name]) => name);
+  if (sockets.length === 0) return undefined;
+  let other: { pid: number; words: string[] } | undefined;
   for (const name of await readdir('/proc')) {
     if (!/^\d+$/.test(name)) continue;
     const folder = join('/proc', name, 'fd');
     for (const fd of await readdir(folder).catch((): string[] => [])) {
-      if (sockets.has(await readlink(join(folder, fd)).catch(() => ''))) return Number(name);
+      if (!sockets.includes(await readlink(join(folder, fd)).catch(() => ''))) continue;
+      const words = (await readFile(`/proc/${name}/cmdline`, 'utf8')).split('\0').slice(0, -1);
+      if (words.includes('daemon')) return { pid: Number(name), words };
+      other = { pid: Number(name), words };
     }
   }
-  return undefined;
-}
-
-/** /var/run is a link to /run. */
-async function realLocation(path: string): Promise<string> {
-  return join(await realpath(dirname(path)).catch(() => dirname(path)), basename(path));
+  return other;
 }

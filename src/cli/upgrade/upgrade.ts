@@ -1,5 +1,4 @@
 import { type Build, installedBuild } from '../../model/build.js';
-import { parseHost } from '../base/client/client.js';
 import type { CommandSpec } from '../base/command-line/command.js';
 import { booleanFlag, valueFlag } from '../base/command-line/flag.js';
 import type { CommandContext } from '../base/context.js';
@@ -11,7 +10,7 @@ import type { Info } from '../system/info.js';
 import type { ServerVersion } from '../system/version.js';
 import { awaitReady, daemonStatus } from './await-ready.js';
 import { examineNode, quorumProblem, stateProblem } from './checks.js';
-import { findDaemon } from './daemon-process.js';
+import { findDaemon, localSocket } from './daemon-process.js';
 import { restartDaemon } from './restart.js';
 
 const checkFlag = booleanFlag('check', 'Only show versions and problems, and change nothing');
@@ -55,8 +54,7 @@ export const upgrade: CommandSpec = {
     const print = (line: string) => isSilent || context.out.write(`${line}\n`);
     const render = format === '' || format === 'json' ? JSON.stringify : await parseTemplate(format);
 
-    const socket = parseHost(context.client.host);
-    if (!('socketPath' in socket)) throw new CliError('run this command on the node itself, with -H unix://PATH');
+    const socket = localSocket(context);
     const installed = installedBuild();
     const status = await daemonStatus(context);
     const running = status ?? { Version: await runningVersion(context), Build: '' };
@@ -65,7 +63,7 @@ export const upgrade: CommandSpec = {
       running.Version === installed.Version && running.Build === installed.Build && status !== undefined;
     print(`Running:    ${describe(running)}\nInstalled:  ${describe(installed)}`);
 
-    const daemon = await findDaemon(socket.socketPath);
+    const daemon = await findDaemon(socket);
     const before = await examineNode(context, Swarm);
     const problems = [
       before.problem ?? quorumProblem(before.managers, Swarm.NodeID ?? ''),

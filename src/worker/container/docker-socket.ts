@@ -7,6 +7,8 @@ export interface NodeSockets {
   api: string | undefined;
   /** Changes when Docker's socket is given to the daemon, or taken back. */
   engine(): string;
+  /** IDs of containers that have mounted a former socket of the daemon, at which nobody listens. */
+  lostBy?: ReadonlySet<string>;
 }
 
 /** The mounts of a task's container, in which Docker's socket leads to the cluster, or to the node's engine if the service asks for that. */

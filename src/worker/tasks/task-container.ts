@@ -46,6 +46,7 @@ export class TaskContainer {
   mismatch(container: Container): string {
     if (container.labels[labelNames.specHash] !== this.specHash)
       return 'task: its container was created from another spec';
+    if (this.context.node.sockets?.lostBy?.has(container.id)) return 'task: the API socket that it mounts was replaced';
     return hasLostIngressAddress(this.task, container, this.context.node)
       ? 'task: its ports are bound to an address that this node no longer has'
       : '';

@@ -1,0 +1,72 @@
+import { execFile } from 'node:child_process';
+import { readFileSync, realpathSync } from 'node:fs';
+import { readdir, readFile, readlink } from 'node:fs/promises';
+import { join, relative } from 'node:path';
+import { promisify } from 'node:util';
+import { messageOf } from '../../model/errors.js';
+import { packageRoot } from '../../model/package-root.js';
+
+// When a socket is made anew at its path, containers that mounted it keep the former inode, at which nobody listens. The kernel shows such a mount
+// with `//deleted` after its root.
+
+/** A line of /proc/PID/mountinfo. */
+interface MountEntry {
+  device: string;
+  /** What is mounted, as a path within its file system. */
+  root: string;
+  target: string;
+  isReadOnly: boolean;
+}
+
+function parseMounts(mountinfo: string): MountEntry[] {
+  const unescaped = (word: string) =>
+    word.replace(/\\([0-7]{3})/g, (_, octal: string) => String.fromCharCode(Number.parseInt(octal, 8)));
+  return mountinfo
+    .split('\n')
+    .filter(Boolean)
+    .map((line) => {
+      const [, , device = '', root = '', target = '', options = ''] = line.split(' ').map(unescaped);
+      return { device, root, target, isReadOnly: options.split(',').includes('ro') };
+    });
+}
+
+/** Returns a function that finds, in the mountinfo of a process, the mounts of sockets that were at this path before. Throws if there is none now. */
+export function staleMountFinder(socket: string): (mountinfo: string) => MountEntry[] {
+  const path = realpathSync(socket);
+  const own = parseMounts(readFileSync('/proc/self/mountinfo', 'utf8'))
+    .filter(({ target }) => !relative(target, path).startsWith('../'))
+    .reduce((deepest, entry) => (entry.target.length >= deepest.target.length ? entry : deepest));
+  const stale = `${join(own.root, relative(own.target, path))}//deleted`;
+  return (mountinfo) => parseMounts(mountinfo).filter(({ device, root }) => device === own.device && root === stale);
+}
+
+export interface Remount {
+  pid: number;
+  target: string;
+  /** Why the mount stays as it is; undefined if it was replaced. */
+  problem: string | undefined;
+}
+
+/** Mounts the socket in place of its predecessors, in all running containers that this process may look into. Needs root, Perl and Linux 5.2. */
+export async function remountSocket(socket: string): Promise<Remount[]> {
+  const findStale = staleMountFinder(socket);
+  const program = join(packageRoot(), 'bin', 'remount-socket.pl');
+  const namespaces = new Set<string>();
+  const remounts: Remount[] = [];
+  for (const pid of (await readdir('/proc')).filter((name) => /^\d+$/.test(name))) {
+    const namespace = await readlink(`/proc/${pid}/ns/mnt`).catch(() => undefined);
+    if (namespace === undefined || namespaces.has(namespace)) continue;
+    const mountinfo = await readFile(`/proc/${pid}/mountinfo`, 'utf8').catch(() => undefined);
+    if (mountinfo === undefined) continue; // it has ended
+    namespaces.add(namespace);
+    for (const { target, isReadOnly } of findStale(mountinfo)) {
+      const args = [program, process.arch, socket, pid, target, isReadOnly ? 'ro' : 'rw'];
+      const problem = await promisify(execFile)('perl', args, { env: { PATH: process.env.PATH } }).then(
+        () => undefined,
+        (error: { stderr?: string }) => error.stderr?.trim() || messageOf(error),
+      );
+      remounts.push({ pid: Number(pid), target, problem });
+    }
+  }
+  return remounts;
+}
