@@ -12,6 +12,7 @@ import { messageOf, ShoalError } from '../model/errors.js';
 import { systemRandom } from '../model/random.js';
 import { type Runtime, runtimeOf } from '../model/runtime.js';
 import { DockerEngine } from '../worker/engine/docker-engine.js';
+import { proxyWait_ms_max } from '../worker/tasks/proxied-tasks.js';
 import { apiAddresses, tokenTLS } from './api-addresses.js';
 import { Daemon } from './daemon.js';
 import { clusterCertificate } from './dashboard-certificate.js';
@@ -210,16 +211,18 @@ export async function runDaemon(
     const signal = await stopping;
     log.info('stopping', { signal });
   } finally {
-    const late = setTimeout(() => {
-      log.error('shutdown timed out; exiting');
-      process.exit(1);
-    }, stop_ms_max);
+    const shutsDown = await isMachineStopping();
+    const late = setTimeout(
+      () => {
+        log.error('shutdown timed out; exiting');
+        process.exit(1);
+      },
+      stop_ms_max + (shutsDown ? proxyWait_ms_max : 0),
+    );
     gate.open();
     await Promise.all(withdrawals.map((withdraw) => withdraw()));
     await api.drain(drain_ms_max);
-    await daemon
-      .stop({ shutsDown: await isMachineStopping() })
-      .catch((error) => log.error('shutdown failed', { reason: messageOf(error) }));
+    await daemon.stop({ shutsDown }).catch((error) => log.error('shutdown failed', { reason: messageOf(error) }));
     await api.close();
     await lock.release();
     clearTimeout(late);

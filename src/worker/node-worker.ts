@@ -1,3 +1,4 @@
+import { awaitProxiedTasks } from './tasks/proxied-tasks.js';
 // A node as a worker. In: assignments and routes from a manager. Out: containers on the local engine, load balancing of their ports, and status
 // reports to the manager.
 //
@@ -114,6 +115,7 @@ export class NodeWorker {
   #cancelEngineReport: () => void = () => {};
   readonly #stopWatching: () => void;
   #hasConnected = false;
+  #stopReason = '';
   #managers: readonly string[];
 
   /** Connects to the known managers and carries out what they assign. */
@@ -237,9 +239,14 @@ export class NodeWorker {
     else this.#cancelEngineReport = this.#options.clock.after(engineErrorDelay_ms, () => this.#reportNode());
   }
 
+  /** Why the node can run no tasks; '' if it can. */
+  get #unavailability(): string {
+    return this.#stopReason || this.#agent.engineError();
+  }
+
   #reportNode(): void {
     this.#describe().then(
-      (description) => this.#session.reportNode(description, this.#agent.engineError()),
+      (description) => this.#session.reportNode(description, this.#unavailability),
       (error) => this.#options.log.warn('could not report the description of the node', { reason: messageOf(error) }),
     );
   }
@@ -272,7 +279,7 @@ export class NodeWorker {
       Addr: address,
       ClusterAddr: clusterAddress,
       DataPathAddr: dataPathAddress,
-      EngineError: this.#agent.engineError(),
+      EngineError: this.#unavailability,
     };
   }
 
@@ -321,7 +328,11 @@ export class NodeWorker {
   /** Stops the worker. Containers keep running; published ports and networks do in a restart. `reason`: why the node's tasks must run elsewhere now. */
   async stop(how = { isRestart: false }, reason = ''): Promise<void> {
     this.#cancelEngineReport();
-    if (reason !== '') this.#session.reportNode(await this.#describe(), reason);
+    if (reason !== '') {
+      this.#stopReason = reason;
+      this.#session.reportNode(await this.#describe(), reason);
+      await awaitProxiedTasks(this.#agent, this.#options.clock);
+    }
     this.#stopWatching();
     this.#options.hostNetwork?.close();
     if (how.isRestart) await this.#session.leaveOwnManager();

@@ -39,6 +39,10 @@ export interface Agent {
   /** How many tasks are assigned, and of how many it is known whether and how their containers run; undefined before the first assignment. */
   readonly taskAdoption: { assigned: number; adopted: number } | undefined;
   /** Stop grace periods of the tasks that have not ended. */
+  get hasProxiedTasks(): boolean {
+    return [...this.controllers.values()].some(({ isProxied }) => isProxied);
+  }
+
   remainingStopGraces_ms(): number[];
   /** Sends queued status reports immediately. */
   flushReports(): void;

@@ -66,6 +66,11 @@ export class TaskController {
     return Math.max(stopGracePeriod_ms(this.task.Spec), discoveryTimeByLabels_ms(this.task.ServiceLabels));
   }
 
+  /** Whether the task runs, and proxies that discover tasks may send to it. */
+  get isProxied(): boolean {
+    return this.status.State === 'running' && discoveryTimeByLabels_ms(this.task.ServiceLabels) > 0;
+  }
+
   // ---------------------------------------------------------------- inputs
 
   update(task: Task): void {
