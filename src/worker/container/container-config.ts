@@ -23,7 +23,7 @@ import { securityOptions } from './security-options.js';
 const endpointMACMajor = 25;
 
 /** The node as its engine describes it; without a version, the newest engine is assumed. */
-type DescribedNode = (NonNullable<TemplateNode> & Partial<Pick<NodeDescription, 'Engine'>>) | undefined;
+type DescribedNode = (NonNullable<TemplateNode> & Partial<Pick<NodeDescription, 'Engine' | 'Resources'>>) | undefined;
 
 /**
  * The request that creates a task's container (POST /containers/create), with all templates expanded.
@@ -70,6 +70,7 @@ export function containerConfig(
       Binds: nonEmpty([...mounts.flatMap((mount) => bindOf(mount) ?? []), ...files.Binds]),
       PortBindings: bindings,
       NetworkMode: network,
+      ...cpuLimit(spec, node.description, options),
       ...resourceLimits(spec),
       Init: container.Init,
       ReadonlyRootfs: container.ReadOnly || undefined,
@@ -111,19 +112,29 @@ function healthcheck(config: HealthConfig): ContainerConfig['Healthcheck'] {
   };
 }
 
-const cpuPeriod_us = 100_000; // as Docker (daemon/cluster/executor/container/container.go cpuQuotaPeriod)
+const cpuPeriod_us = 100_000; // the kernel's default, which engines also use for `NanoCpus`
 
 /**
- * Limits only: reservations concern the scheduler. CPUs are sent as a quota, as Docker does: engines reject `NanoCpus` above their number
- * of CPUs, and a service may run on nodes of different sizes.
+ * `NanoCpus`, as Docker sends it and tools read it. Engines reject it above their number of CPUs, while a service may run on nodes of different
+ * sizes, and beside a period or quota of the service's labels: then the limit goes as a quota.
  */
-function resourceLimits(
+function cpuLimit(
   spec: TaskSpec,
-): Pick<HostConfig, 'CpuPeriod' | 'CpuQuota' | 'Memory' | 'MemorySwap' | 'MemorySwappiness' | 'PidsLimit'> {
+  node: DescribedNode,
+  { HostConfig: labelled }: EngineOptions,
+): Pick<HostConfig, 'NanoCpus' | 'CpuPeriod' | 'CpuQuota'> {
+  const limit = spec.Resources?.Limits?.NanoCPUs ?? 0;
+  if (limit <= 0) return {};
+  if (limit <= (node?.Resources?.NanoCPUs ?? 0) && !labelled?.CpuPeriod && !labelled?.CpuQuota)
+    return { NanoCpus: limit };
+  return { CpuPeriod: cpuPeriod_us, CpuQuota: Math.trunc((limit * cpuPeriod_us) / 1e9) };
+}
+
+/** Limits only: reservations concern the scheduler. */
+function resourceLimits(spec: TaskSpec): Pick<HostConfig, 'Memory' | 'MemorySwap' | 'MemorySwappiness' | 'PidsLimit'> {
   const { SwapBytes: swap, MemorySwappiness: swappiness } = spec.Resources ?? {};
-  const { NanoCPUs = 0, MemoryBytes = 0, Pids = 0 } = spec.Resources?.Limits ?? {};
+  const { MemoryBytes = 0, Pids = 0 } = spec.Resources?.Limits ?? {};
   return {
-    ...(NanoCPUs > 0 && { CpuPeriod: cpuPeriod_us, CpuQuota: Math.trunc((NanoCPUs * cpuPeriod_us) / 1e9) }),
     Memory: MemoryBytes || undefined,
     ...(swap !== undefined && { MemorySwap: swap < 0 ? -1 : MemoryBytes + swap }),
     ...(swappiness !== undefined && swappiness >= 0 && { MemorySwappiness: swappiness }),

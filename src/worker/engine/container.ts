@@ -75,6 +75,7 @@ export interface HostConfig extends EngineHostOptions {
   Binds?: string[];
   /** By `<port>/<protocol>`. With an empty HostPort the engine chooses a port. */
   PortBindings?: Record<string, { HostIp: string; HostPort: string }[]>;
+  NanoCpus?: number;
   Memory?: number;
   PidsLimit?: number;
   Init?: boolean;

@@ -231,6 +231,22 @@ describe('the container of a task', () => {
     assert.deepEqual(limited({}, { MemoryBytes: 5e6 }), {});
   });
 
+  it('has a limit of CPUs as Docker sends it, and as a quota where an engine would reject that', () => {
+    const cpusOf = (NanoCPUs: number, OptionLabels = {}) => {
+      const Spec = { Resources: { Limits: { NanoCPUs } }, ContainerSpec: { Image: 'web', OptionLabels } };
+      const Resources = { NanoCPUs: 2e9, MemoryBytes: 0, GenericResources: [] };
+      const twoCPUs = { address: '10.0.0.1', description: { ...description, Resources } };
+      const { HostConfig } = containerConfig(assignedTask(1, node, {}, { Spec }), twoCPUs, noFiles, []);
+      const { NanoCpus, CpuPeriod, CpuQuota } = HostConfig;
+      return [NanoCpus, CpuPeriod, CpuQuota];
+    };
+    assert.deepEqual(cpusOf(5e8), [5e8, undefined, undefined]);
+    assert.deepEqual(cpusOf(2e9), [2e9, undefined, undefined]);
+    assert.deepEqual(cpusOf(2.5e9), [undefined, 100_000, 250_000]);
+    assert.deepEqual(cpusOf(5e8, { 'shoal.cpu-period': '50000' }), [undefined, 50_000, 50_000]);
+    assert.deepEqual(cpusOf(5e8, { 'shoal.cpu-quota': '20000' }), [undefined, 100_000, 20_000]);
+  });
+
   it('has the requested swap in addition to its memory, and the swappiness', () => {
     const swapOf = (parts: object) => {
       const { MemorySwap, MemorySwappiness } = ofSpec({
