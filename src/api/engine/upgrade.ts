@@ -2,12 +2,12 @@ import type http from 'node:http';
 import type { IncomingMessage } from 'node:http';
 import type { Duplex } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
-import { ShoalError } from '../../model/errors.js';
 import type { RequestContext } from '../http/request-context.js';
 import { openRequest, waitForResponse } from './engine-request.js';
 import type { EngineConnections } from './engine-router.js';
 import { copyResponseHead, forwardedHeaders, printableText } from './forwarded-headers.js';
 import { engineRequestTarget } from './proxy.js';
+import { type BodyReader, bodyReaderOf } from './upgrade-body.js';
 
 /**
  * Forwards a request for a protocol upgrade (attach, exec, BuildKit's sessions). Once the engine has accepted it, bytes pass unchanged in both
@@ -20,12 +20,11 @@ export async function proxyUpgrade(
   head: Buffer,
 ): Promise<void> {
   const { request, closed: over } = context;
-  if (request.headers['transfer-encoding'] !== undefined) {
-    throw new ShoalError('invalid-argument', 'an upgrade request must have a Content-Length');
-  }
+  const reader = bodyReaderOf(request);
   const path = await engineRequestTarget(context, engine.version);
   const headers = {
     ...forwardedHeaders(request),
+    ...reader.framing,
     Connection: 'Upgrade',
     Upgrade: request.headers.upgrade ?? 'tcp',
   };
@@ -36,8 +35,10 @@ export async function proxyUpgrade(
     signal: over,
     mayUpgrade: true,
   });
+  const stopBody = sendBody(upstream, socket, head, reader);
   const upgraded = new Promise<boolean>((resolve) => {
     upstream.once('upgrade', (answer: IncomingMessage, stream: Duplex, engineHead: Buffer) => {
+      stopBody();
       joinStreams(socket, stream, answer, engineHead);
       resolve(true);
     });
@@ -46,28 +47,40 @@ export async function proxyUpgrade(
   });
   const answered = waitForResponse(upstream);
   answered.catch(() => undefined); // of an upgrade it never comes
-  sendBody(upstream, socket, head, Number(request.headers['content-length'] ?? 0));
   if (await upgraded) return;
   copyResponseHead(context.response, await answered);
   await pipeline(await answered, context.response).catch(() => socket.destroy());
 }
 
-/** The request's body are the next `length` bytes of the connection; what follows belongs to the upgraded stream. */
-function sendBody(upstream: http.ClientRequest, socket: Duplex, head: Buffer, length: number): void {
-  let missing = length;
-  const take = (chunk: Buffer) => {
-    const body = chunk.subarray(0, missing);
-    missing -= body.length;
-    if (body.length > 0) upstream.write(body);
-    if (missing > 0) return;
-    socket.off('data', take);
-    socket.pause();
-    if (body.length < chunk.length) socket.unshift(chunk.subarray(body.length));
-    upstream.end();
-  };
-  if (head.length > 0) socket.unshift(head);
-  if (length === 0) upstream.end();
-  else socket.on('data', take);
+/**
+ * Sends the request's body; what follows it belongs to the upgraded stream, and must not reach an engine that has not agreed. An engine may agree
+ * before the body has ended, as to a BuildKit session: the result then leaves all further bytes to the stream.
+ */
+function sendBody(upstream: http.ClientRequest, socket: Duplex, head: Buffer, reader: BodyReader): () => void {
+  const stop = () => void socket.off('data', take).pause();
+  function take(bytes: Buffer): void {
+    try {
+      const { body, rest } = reader.read(bytes);
+      const hasRoom = body.length === 0 || upstream.write(body);
+      if (rest !== undefined) {
+        stop();
+        if (rest.length > 0) socket.unshift(rest);
+        upstream.end();
+      } else if (hasRoom) upstream.flushHeaders();
+      else {
+        socket.pause();
+        upstream.once('drain', () => socket.resume());
+      }
+    } catch (thrown) {
+      stop();
+      upstream.destroy(thrown as Error);
+    }
+  }
+  // What has arrived goes out with the headers, in one piece: the engine would take the end of a body that comes later for the start of the stream.
+  const arrived = Buffer.concat([head, socket.read() ?? Buffer.alloc(0)]);
+  socket.on('data', take);
+  take(arrived);
+  return stop;
 }
 
 function joinStreams(socket: Duplex, engine: Duplex, answer: IncomingMessage, engineHead: Buffer): void {
