@@ -94,14 +94,7 @@ export async function getJSON(
   const timer = setTimeout(() => call.abort(engineUnavailable(new Error('it does not respond'))), timeout_ms);
   try {
     const response = await sendSafeRequest(transport, { method: 'GET', path, signal: call.signal });
-    const chunks: Buffer[] = [];
-    let size = 0;
-    for await (const chunk of response as AsyncIterable<Buffer>) {
-      size += chunk.length;
-      if (size > responseMax_bytes) throw new Error('its response is too large');
-      chunks.push(chunk);
-    }
-    const text = Buffer.concat(chunks).toString('utf8');
+    const text = (await readResponse(response)).toString('utf8');
     return { response, body: text.startsWith('{') || text.startsWith('[') ? JSON.parse(text) : text };
   } catch (thrown) {
     throw call.signal.aborted ? call.signal.reason : engineUnavailable(thrown);
@@ -109,6 +102,22 @@ export async function getJSON(
     clearTimeout(timer);
     call.abort();
   }
+}
+
+/** The whole body of a response. Throws `unavailable` if it breaks off, or is too large. */
+export async function readResponse(response: http.IncomingMessage): Promise<Buffer> {
+  const chunks: Buffer[] = [];
+  let size = 0;
+  try {
+    for await (const chunk of response as AsyncIterable<Buffer>) {
+      size += chunk.length;
+      if (size > responseMax_bytes) throw new Error('its response is too large');
+      chunks.push(chunk);
+    }
+  } catch (thrown) {
+    throw engineUnavailable(thrown);
+  }
+  return Buffer.concat(chunks);
 }
 
 function engineUnavailable(thrown: unknown): ShoalError {

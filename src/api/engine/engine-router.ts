@@ -4,6 +4,7 @@ import type { Task } from '../../model/types.js';
 import type { Commit } from '../../store/view.js';
 import type { Backend, ManagerBackend } from '../backend.js';
 import { decodeSegments } from '../http/request-path.js';
+import { ClusterBridges } from './cluster-bridges.js';
 import { type Connect, getJSON } from './engine-request.js';
 import { EngineVersion } from './engine-version.js';
 import { KeepAliveAgent } from './keep-alive-agent.js';
@@ -21,6 +22,7 @@ export interface EngineConnections {
   /** For short requests: connections are reused. */
   keepAlive: KeepAliveAgent;
   version: EngineVersion;
+  bridges: ClusterBridges;
 }
 
 /** Exec ids do not tell which engine created them, so the latest ones are remembered with their engine. */
@@ -47,7 +49,8 @@ function claimingTasks(claims: string | ReadonlySet<string> = new Set()): Iterab
 
 function openConnections(nodeID: string, connect: Connect, streams: Connect, clock: Clock): EngineConnections {
   const version = new EngineVersion(connect, clock);
-  return { nodeID, connect, connectBuffered: streams, keepAlive: new KeepAliveAgent(connect), version };
+  const keepAlive = new KeepAliveAgent(connect);
+  return { nodeID, connect, connectBuffered: streams, keepAlive, version, bridges: new ClusterBridges(keepAlive) };
 }
 
 /**

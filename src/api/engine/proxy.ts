@@ -5,10 +5,12 @@ import { ShoalError } from '../../model/errors.js';
 import { authorizeEngineRequest } from '../access/permissions.js';
 import type { Api, RequestContext } from '../http/request-context.js';
 import { setEngineHeaders, waitForDrain } from '../http/response.js';
+import { showsContainers, withBridgeFilter, withClusterNetworks } from './container-answers.js';
 import {
   type EngineRequest,
   type EngineTransport,
   openRequest,
+  readResponse,
   sendSafeRequest,
   waitForResponse,
 } from './engine-request.js';
@@ -43,7 +45,8 @@ export async function proxyRequest(
 ): Promise<void> {
   const { request, response, closed: over } = context;
   authorizeEngineRequest(context.caller, request.method ?? 'GET', context.path);
-  const path = await engineRequestTarget(context, engine.version);
+  const target = await engineRequestTarget(context, engine.version);
+  const path = showsContainers(context) ? await withBridgeFilter(target, engine.bridges) : target;
   setEngineHeaders(response, api.engines.local.version.lastPing); // of the first request, they are known only now
   const headers: http.OutgoingHttpHeaders = forwardedHeaders(request);
   if (body !== undefined) headers['content-length'] = body.length;
@@ -51,9 +54,15 @@ export async function proxyRequest(
   const answer = isSafeToRetry(context)
     ? await sendSafeRequest(transportFor(context, engine), options)
     : await sendOnce(api, context, await openRequest(engine.connect, options), body);
+  if (showsContainers(context) && answer.statusCode === 200) {
+    const shown = await withClusterNetworks(await readResponse(answer), engine.bridges);
+    copyResponseHead(response, answer);
+    response.setHeader('Content-Length', shown.length).end(shown);
+    return;
+  }
   copyResponseHead(response, answer);
   try {
-    if (createdExec(context, answer)) response.end(recordExec(api, engine, await readAll(answer)));
+    if (createdExec(context, answer)) response.end(recordExec(api, engine, await readResponse(answer)));
     else if (answer.complete) response.end(answer.read() ?? undefined);
     else await forwardStream(answer, response);
   } catch (thrown) {
@@ -110,12 +119,6 @@ async function forwardStream(answer: IncomingMessage, response: http.ServerRespo
 
 function createdExec({ request, path }: RequestContext, answer: IncomingMessage): boolean {
   return request.method === 'POST' && /^\/containers\/[^/]+\/exec$/.test(path) && answer.statusCode === 201;
-}
-
-async function readAll(answer: IncomingMessage): Promise<Buffer> {
-  const parts: Buffer[] = [];
-  for await (const bytes of answer) parts.push(bytes as Buffer);
-  return Buffer.concat(parts);
 }
 
 /** Reads the id of a new exec from the response, since later requests contain nothing else to find its engine by. */

@@ -3,7 +3,9 @@ import type { ClusterEvent } from '../../manager/event-store/cluster-events.js';
 import { ShoalError } from '../../model/errors.js';
 import { isVisibleEvent } from '../access/visible-view.js';
 import { sendSafeRequest } from '../engine/engine-request.js';
+import { withClusterNetworkEvents } from '../engine/network-events.js';
 import { engineRequestTarget } from '../engine/proxy.js';
+import { changeFilter } from '../engine/query-filters.js';
 import { type Filters, parseFilters } from '../http/filters.js';
 import type { Api, RequestContext } from '../http/request-context.js';
 import type { Route } from '../http/router.js';
@@ -44,7 +46,10 @@ async function events(api: Api, context: RequestContext): Promise<void> {
     for (const event of buffered) send(event);
     buffered = undefined;
     if (ofEngine === undefined) await waitForEnd(api, context, until);
-    else await forwardLines(ofEngine, response);
+    else
+      await forwardLines(ofEngine, response, (lines) =>
+        withClusterNetworkEvents(lines, api.engines.local.bridges, filters),
+      );
   } catch (thrown) {
     if (!response.destroyed) throw thrown; // else the client has gone, and the engine's stream with it
   } finally {
@@ -53,8 +58,11 @@ async function events(api: Api, context: RequestContext): Promise<void> {
   }
 }
 
-async function openEngineEvents({ engines: { local: own } }: Api, context: RequestContext): Promise<IncomingMessage> {
-  const path = await engineRequestTarget(context, own.version);
+async function openEngineEvents(api: Api, context: RequestContext): Promise<IncomingMessage> {
+  const { local: own } = api.engines;
+  const path = await changeFilter(await engineRequestTarget(context, own.version), 'network', () => []);
+  // The event of a bridge's removal comes when the engine can no longer say whose it was.
+  if (api.backend.containerNetworks() !== undefined) own.bridges.list().catch(() => {});
   return sendSafeRequest(own.connectBuffered, { method: 'GET', path, signal: context.closed });
 }
 
@@ -78,12 +86,16 @@ function eventKey(event: ClusterEvent): string {
 }
 
 /** Forwards whole lines only, so that the cluster's events are never inserted in the middle of one. */
-async function forwardLines(from: AsyncIterable<Buffer>, response: ServerResponse): Promise<void> {
+async function forwardLines(
+  from: AsyncIterable<Buffer>,
+  response: ServerResponse,
+  change: (lines: Buffer) => Promise<Buffer | string>,
+): Promise<void> {
   let rest: Buffer = Buffer.alloc(0);
   for await (const chunk of from) {
     const text = rest.length === 0 ? chunk : Buffer.concat([rest, chunk]);
     const end = text.lastIndexOf(0x0a) + 1;
-    if (end > 0) write(response, text.subarray(0, end));
+    if (end > 0) write(response, await change(text.subarray(0, end)));
     rest = text.subarray(end);
     if (rest.length > lineMax_bytes) throw new ShoalError('unavailable', 'the engine sent an event without a line end');
   }
