@@ -33,5 +33,7 @@ export async function pinImage(context: CommandContext, spec: ServiceSpec, auth:
 
 /** The X-Registry-Auth header for an image from the user's stored logins; undefined when there is none. */
 export async function registryAuthFor(context: CommandContext, image: string): Promise<string | undefined> {
-  return storedRegistryAuth(context, registryOf(image));
+  const registry = registryOf(image);
+  const written = image.slice(0, registry.length); // helpers know it with the capitals that the user gave it
+  return storedRegistryAuth(context, registry === 'docker.io' ? registry : written);
 }

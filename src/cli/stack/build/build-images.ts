@@ -186,7 +186,9 @@ class Build {
     const login = await storedLogin(this.context, host === 'registry-1.docker.io' ? 'docker.io' : host);
     if (login === undefined) return undefined;
     // The registry takes a token as the password of nobody.
-    return 'password' in login ? login : { username: '', password: login.identitytoken };
+    return login.identitytoken
+      ? { username: '', password: login.identitytoken }
+      : { username: login.username ?? '', password: login.password ?? '' };
   }
 
   private async secret(id: string): Promise<Uint8Array | undefined> {
