@@ -20,7 +20,8 @@ exit 127;
 # Undefined if there is no daemon of this build at a local socket, or it does not answer this command.
 sub ask_daemon {
   return if length($ENV{DOCKER_TLS_VERIFY} // '') || !defined fileno(STDOUT);
-  my ($host) = grep { length($_ // '') } @ENV{'SHOAL_HOST', 'DOCKER_HOST'}, 'unix:///var/run/shoal.sock';
+  my ($host) = grep { length($_ // '') } @ENV{'SHOAL_HOST', 'DOCKER_HOST'};
+  $host //= host_of_context() // return;
   my ($path) = $host =~ m{\Aunix://(.+)\z}s or return;
   open(my $file, '<', "$folder/dist/bundle/build.txt") or return;
   chomp(my $build = <$file> // '');
@@ -39,4 +40,21 @@ sub ask_daemon {
   local $/;
   my ($size, $text) = (<$daemon> // '') =~ /\AHTTP\/1\.\d 200 .*?\r\nContent-Length: (\d+)\r\n(?:.*?\r\n)?\r\n(.*)\z/s;
   return defined $text && length($text) == $size ? $text : undef;
+}
+
+# The default socket, unless a context of Docker's client may lead elsewhere: src/cli/base/client/choose-endpoint.ts decides that.
+sub host_of_context {
+  my $default = 'unix:///var/run/shoal.sock';
+  my $folder = $ENV{DOCKER_CONFIG} || ($ENV{HOME} || (getpwuid($<))[7]) . '/.docker';
+  my $name = $ENV{DOCKER_CONTEXT} || (content("$folder/config.json") =~ /"currentContext"\s*:\s*"([^"]*)"/i)[0] || 'default';
+  return $default if $name eq 'default';
+  opendir(my $contexts, "$folder/contexts/meta") or return;
+  my @same = grep { /\A\{"Name":"\Q$name\E",.*"Host":"\Q$default\E"/s } map { content("$folder/contexts/meta/$_/meta.json") } readdir($contexts);
+  return @same ? $default : undef;
+}
+
+sub content {
+  open(my $file, '<', $_[0]) or return '';
+  local $/;
+  return <$file> // '';
 }

@@ -4,6 +4,8 @@ import type { CommandSpec, CommandTitle } from './base/command-line/command.js';
 
 /** A command by name, and where its code is: loaded only when it is called. */
 export interface CommandEntry extends CommandTitle {
+  /** It is about this machine's daemon: Docker's contexts apply only by `--context`. */
+  isLocal?: boolean;
   load(): Promise<CommandSpec>;
 }
 
@@ -405,5 +407,13 @@ export const stackCommands: readonly CommandEntry[] = [
     name: 'services',
     summary: 'List the services in the stack',
     load: () => import('./stack/services.js').then((m) => m.stackServices),
+  },
+];
+
+export const systemCommands: readonly CommandEntry[] = [
+  {
+    name: 'dial-stdio',
+    summary: 'Connect standard input and output to the daemon, for clients that use ssh://',
+    load: () => import('./system/dial-stdio.js').then((m) => m.dialStdio),
   },
 ];

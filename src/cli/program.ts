@@ -1,9 +1,11 @@
 import { CommanderError } from 'commander';
 import { shoalVersion } from '../model/version.js';
+import { contextFlag, defaultContext } from './base/client/choose-endpoint.js';
 import { tlsFlags } from './base/client/client-tls.js';
+import { defaultHost } from './base/client/host-address.js';
 import { createCommand, DockerCommand, LazyCommand } from './base/command-line/command.js';
 import { booleanFlag, FlagValues, listFlag } from './base/command-line/flag.js';
-import { type CommandContext, defaultHost } from './base/context.js';
+import { type CommandContext, configFlag } from './base/context.js';
 import { CliError } from './base/errors.js';
 import {
   type CommandEntry,
@@ -16,10 +18,11 @@ import {
   serviceCommands,
   stackCommands,
   swarmCommands,
+  systemCommands,
   tokenCommands,
 } from './commands.js';
 
-const hostFlag = listFlag('host', 'Daemon socket to connect to', (host) => host, {
+const hostFlag = listFlag('host', 'Daemon to connect to: unix://, tcp:// or ssh://', (host) => host, {
   short: 'H',
   defaultText: `"${defaultHost}"`,
 });
@@ -35,8 +38,15 @@ export function createProgram(contextFor: ContextFactory): DockerCommand {
   root.description('A cluster orchestrator for Docker Engine').exitOverride().allowExcessArguments();
   root.configureOutput({ writeOut: (text) => out.write(text), writeErr: (text) => err.write(text) });
   const context = () => contextFor(hostFromFlags(root), root.values);
+  /** For commands that can only mean this machine, whatever Docker's current context is. */
+  const localContext = () => {
+    if (!root.values.has(hostFlag) && !root.values.has(contextFlag)) root.values.set(contextFlag, defaultContext);
+    return context();
+  };
   const lazy = (entry: CommandEntry) =>
-    new LazyCommand(entry, async () => createCommand(entry, await entry.load(), context));
+    new LazyCommand(entry, async () =>
+      createCommand(entry, await entry.load(), entry.isLocal ? localContext : context),
+    );
   const group = (name: string, summary: string, entries: readonly CommandEntry[]) => {
     const command = new DockerCommand(name);
     command.copyInheritedSettings(root).description(summary);
@@ -49,7 +59,7 @@ export function createProgram(contextFor: ContextFactory): DockerCommand {
   const shoalOnly = (command: DockerCommand) => Object.assign(command, { isShoalOnly: true });
 
   root.operandsUsage = '[OPTIONS] COMMAND';
-  root.flags.push(hostFlag, ...tlsFlags, versionFlag);
+  root.flags.push(configFlag, contextFlag, hostFlag, ...tlsFlags, versionFlag);
   root.optionsFirst = true;
   root.addCommand(
     lazy({
@@ -99,12 +109,14 @@ export function createProgram(contextFor: ContextFactory): DockerCommand {
   root.addCommand(group('service', 'Manage Swarm services', serviceCommands));
   root.addCommand(group('stack', 'Manage Swarm stacks', stackCommands));
   root.addCommand(group('swarm', 'Manage Swarm', swarmCommands));
+  root.addCommand(group('system', 'Serve other programs', systemCommands));
   root.addCommand(shoalOnly(group('token', 'Manage access tokens', tokenCommands)));
   root.addCommand(
     lazy({
       name: 'upgrade',
       summary: "Restart this node's daemon from the installed version, while its containers run on",
       isShoalOnly: true,
+      isLocal: true,
       load: () => import('./upgrade/upgrade.js').then((m) => m.upgrade),
     }),
   );

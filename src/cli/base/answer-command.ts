@@ -48,6 +48,7 @@ export async function answerCommand(
     delete: async () => refuse(),
     stream: async () => refuse(),
     upgrade: async () => refuse(),
+    connect: async () => refuse(),
     close: () => client.close(),
   };
   const out = new TextSink();

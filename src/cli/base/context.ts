@@ -1,8 +1,8 @@
 import type { Readable, Writable } from 'node:stream';
 import { type Clock, systemClock } from '../../model/async/clock.js';
+import { chooseEndpoint } from './client/choose-endpoint.js';
 import { type Client, createClient } from './client/client.js';
-import { readClientTLS } from './client/client-tls.js';
-import { FlagValues } from './command-line/flag.js';
+import { FlagValues, textFlag } from './command-line/flag.js';
 
 export interface OutputStream extends Writable {
   isTTY?: boolean;
@@ -27,23 +27,26 @@ export interface CommandContext {
   close(): void;
 }
 
-/** The default of `-H`. */
-export const defaultHost = 'unix:///var/run/shoal.sock';
+export const configFlag = textFlag('config', "Location of the files of Docker's client: logins and contexts", {
+  defaultText: '"~/.docker"',
+  values: 'directory',
+});
 
-/** Creates the context of this process. Without `host` the daemon is that of SHOAL_HOST, DOCKER_HOST or the default. */
+/** Creates the context of this process. `host` is the value of `-H`. */
 export function createContext(host: string | undefined, globalFlags: FlagValues = new FlagValues()): CommandContext {
-  const address = host ?? (process.env.SHOAL_HOST || process.env.DOCKER_HOST || defaultHost);
+  const folder = globalFlags.get(configFlag);
+  const env = folder ? { ...process.env, DOCKER_CONFIG: folder } : process.env;
   let client: Client | undefined;
   return {
     out: process.stdout,
     err: process.stderr,
     input: process.stdin,
-    env: process.env,
+    env,
     clock: systemClock,
     get client() {
-      client ??= createClient(address, readClientTLS(process.env, globalFlags), {
-        accessToken: process.env.SHOAL_TOKEN,
-      });
+      if (client !== undefined) return client;
+      const endpoint = chooseEndpoint(host, globalFlags, env);
+      client = createClient(endpoint.host, endpoint.tls, { accessToken: env.SHOAL_TOKEN });
       return client;
     },
     // Loaded when needed: most commands do without.

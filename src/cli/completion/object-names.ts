@@ -5,7 +5,7 @@ import type { CommandSpec } from '../base/command-line/command.js';
 import type { NamedObject } from '../base/command-line/flag.js';
 import { CliError } from '../base/errors.js';
 
-const limits = { timeout_ms: 1000 }; // somebody waits at a prompt
+const limits = { timeout_ms: 1000, isUnattended: true }; // somebody waits at a prompt
 
 const specNames = (path: string) => async (client: Client) =>
   (await client.get<Pick<Service, 'Spec'>[]>(path, limits)).map(({ Spec }) => Spec?.Name);

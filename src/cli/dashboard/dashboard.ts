@@ -1,12 +1,12 @@
 import { hostname, userInfo } from 'node:os';
 import type { Node } from '../base/client/api-types.js';
-import { defaultPorts, parseHost } from '../base/client/client.js';
+import { type Client, createClient } from '../base/client/client.js';
+import { defaultPorts, parseHost } from '../base/client/host-address.js';
 import type { CommandSpec } from '../base/command-line/command.js';
 import { booleanFlag, listFlag, valueFlag } from '../base/command-line/flag.js';
-import type { CommandContext } from '../base/context.js';
 import { CliError } from '../base/errors.js';
 import { parseInteger } from '../base/output/units.js';
-import { type DaemonAddress, ManagerConnections } from './connection.js';
+import { ManagerConnections } from './connection.js';
 import { startLocalServer } from './local-server.js';
 import { hasScreen, openBrowser } from './open-browser.js';
 
@@ -20,7 +20,7 @@ const portFlag = valueFlag(
 const noOpenFlag = booleanFlag('no-open', 'Only print the address, without opening a browser');
 const managerFlag = listFlag(
   'manager',
-  'API of another manager, to go on with when the daemon does not respond (unix://PATH or tcp://HOST:PORT)',
+  'API of another manager, to go on with when the daemon does not respond (an address as for -H)',
   (host) => host,
 );
 
@@ -30,11 +30,11 @@ export const dashboard: CommandSpec = {
   flags: [managerFlag, noOpenFlag, portFlag],
   async run(context, values) {
     const { client, env, out } = context;
-    const defaultPort = client.tls === undefined ? defaultPorts.plain : defaultPorts.tls;
-    const hosts = [client.host, ...(values.get(managerFlag) ?? [])].map((host) => parseHost(host, defaultPort));
+    const clientOf = (host: string) => createClient(host, client.tls, { accessToken: env.SHOAL_TOKEN });
+    const others = (values.get(managerFlag) ?? []).map(clientOf);
     await client.get('/shoal/session'); // fails with the reason if there is no daemon
-    const connections = new ManagerConnections(hosts, client.tls, client.authorization);
-    if ('host' in hosts[0]!) connections.add(await otherManagers(context, hosts[0].port));
+    others.push(...(await otherManagers(client)).map(clientOf));
+    const connections = new ManagerConnections([client, ...others]);
     const server = await startLocalServer(connections, values.get(portFlag) ?? 0).catch((error: Error) => {
       throw new CliError(`--port: cannot listen on 127.0.0.1: ${error.message}`, { cause: error });
     });
@@ -50,13 +50,17 @@ export const dashboard: CommandSpec = {
     });
     removePage();
     await server.close();
+    for (const other of others) other.close();
   },
 };
 
-/** The API of the cluster's other managers, if all serve it at the same port. */
-async function otherManagers({ client }: CommandContext, port: number): Promise<DaemonAddress[]> {
+/** The API of the cluster's other managers, if all serve it at the same TCP port. */
+async function otherManagers(client: Client): Promise<string[]> {
+  const address = parseHost(client.host, client.tls === undefined ? defaultPorts.plain : defaultPorts.tls);
+  if (!('host' in address)) return [];
   const nodes = await client.get<Node[]>('/nodes').catch(() => []);
-  return nodes.flatMap(({ Spec, Status }) =>
-    Spec?.Role === 'manager' && Status?.Addr ? [{ host: Status.Addr, port }] : [],
-  );
+  return nodes
+    .flatMap(({ Spec, Status }) => (Spec?.Role === 'manager' && Status?.Addr ? [Status.Addr] : []))
+    .filter((ip) => ip !== address.host)
+    .map((ip) => `tcp://${ip.includes(':') ? `[${ip}]` : ip}:${address.port}`);
 }

@@ -1,6 +1,6 @@
 import { randomBytes, timingSafeEqual } from 'node:crypto';
 import http from 'node:http';
-import type { AddressInfo, Socket } from 'node:net';
+import type { AddressInfo } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { isFromOwnPage } from '../../model/access/own-page.js';
 import type { ManagerConnections } from './connection.js';
@@ -209,15 +209,15 @@ async function openRequest(
   request: http.IncomingMessage,
   extra: readonly string[] = [],
 ): Promise<http.ClientRequest> {
-  const socket = await connections.connect();
+  const connection = await connections.connect();
   const { method, url: path, rawHeaders } = request;
   const headers = endToEndHeaders(rawHeaders);
-  const authorization = Object.entries(connections.authorizationOn(socket)).flat();
+  const authorization = Object.entries(connection.authorization).flat();
   const replaced = new Set(['cookie', ...(authorization.length > 0 ? ['authorization'] : [])]);
   const kept = headers.filter((_, at) => !replaced.has(headers[at - (at % 2)]!.toLowerCase()));
   if (request.headers['transfer-encoding'] !== undefined) kept.push('Transfer-Encoding', 'chunked');
   return http.request({
-    createConnection: () => socket as Socket,
+    createConnection: () => connection.stream,
     method,
     path,
     headers: [...kept, ...authorization, ...extra],

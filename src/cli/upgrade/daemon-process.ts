@@ -4,7 +4,7 @@ import { defaultDaemonOptions } from '../../daemon/options.js';
 import { isSameFile } from '../../daemon/sockets/engine-path.js';
 import { relayedPath } from '../../daemon/sockets/socket-keeper.js';
 import { unixListeners } from '../../daemon/sockets/unix-listeners.js';
-import { parseHost } from '../base/client/client.js';
+import { parseHost } from '../base/client/host-address.js';
 import { parseArguments } from '../base/command-line/parser.js';
 import type { CommandContext } from '../base/context.js';
 import { CliError } from '../base/errors.js';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import fc from 'fast-check';
-import { parseHost } from '../../../src/cli/base/client/client.js';
+import { parseHost } from '../../../src/cli/base/client/host-address.js';
 import { booleanFlag, type Flag, listFlag, textFlag, valueFlag } from '../../../src/cli/base/command-line/flag.js';
 import { parseArguments } from '../../../src/cli/base/command-line/parser.js';
 import { CliError } from '../../../src/cli/base/errors.js';
@@ -168,7 +168,7 @@ describe('the daemon address', () => {
     for (const host of [
       '',
       'x',
-      'ssh://a',
+      'ftp://a',
       'tcp://',
       'unix://',
       'tcp://a:0',

@@ -3,6 +3,7 @@ import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { booleanFlag, type FlagValues, textFlag } from '../command-line/flag.js';
 import { CliError, fileErrorMessage } from '../errors.js';
+import type { ClientEnvironment } from './docker-config.js';
 
 /** TLS settings of the client; PEM. */
 export interface ClientTLS {
@@ -12,8 +13,6 @@ export interface ClientTLS {
   /** False: the daemon's certificate is not verified. */
   rejectUnauthorized: boolean;
 }
-
-type Env = Readonly<Record<string, string | undefined>>;
 
 const tlsFlag = booleanFlag('tls', 'Use TLS; implied by --tlsverify');
 const verifyFlag = booleanFlag('tlsverify', 'Use TLS and verify the remote');
@@ -30,7 +29,7 @@ export const tlsFlags = [tlsFlag, caFlag, certFlag, keyFlag, verifyFlag];
  * cert.pem and key.pem are read from DOCKER_CERT_PATH, ~/.docker or the paths of the flags. Undefined without TLS. Throws `CliError`
  * for unreadable files.
  */
-export function readClientTLS(env: Env, values: FlagValues): ClientTLS | undefined {
+export function readClientTLS(env: ClientEnvironment, values: FlagValues): ClientTLS | undefined {
   const isVerified = values.get(verifyFlag) ?? Boolean(env.DOCKER_TLS_VERIFY);
   if (!isVerified && !values.get(tlsFlag)) return undefined;
   const folder = env.DOCKER_CERT_PATH || join(homedir(), '.docker');

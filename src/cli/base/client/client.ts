@@ -1,11 +1,13 @@
-import type { Agent, ClientRequest, IncomingMessage, OutgoingHttpHeaders } from 'node:http';
-import type { Socket } from 'node:net';
-import type { Readable } from 'node:stream';
+import type { ClientRequest, IncomingMessage, OutgoingHttpHeaders } from 'node:http';
+import type { Duplex, Readable } from 'node:stream';
 import { parseJSON, stringifyJSON } from '../../../model/encoding/exact-json.js';
 import { withExactIntegers, withRoundedIntegers } from '../../../model/encoding/int64.js';
 import { CliError, DaemonError, DaemonUnreachableError } from '../errors.js';
 import type { ClientTLS } from './client-tls.js';
+import { defaultPorts, parseHost } from './host-address.js';
 import { requestOnSocket } from './socket-request.js';
+import type { RemoteProgram } from './ssh/ssh-dialer.js';
+import { socketTransport, sshTransport } from './transport.js';
 
 export type Query = Readonly<Record<string, string | number | boolean | undefined>>;
 
@@ -17,13 +19,15 @@ export interface RequestOptions {
   headers?: Readonly<Record<string, string>> | undefined;
   /** API version, if another one is needed: `v1.55`. '' for the requests that have none. */
   version?: string;
-  /** No timeout by default. */
+  /** No timeout by default. A login by ssh does not count. */
   timeout_ms?: number;
+  /** Nobody is there to answer a question of ssh. */
+  isUnattended?: boolean;
 }
 
 /** The Docker Engine API of a daemon. Methods throw `DaemonError` for status codes from 400 on. */
 export interface Client {
-  /** As given by the user: unix:///path or tcp://host:port. */
+  /** As given by the user: unix:///path, tcp://host:port or ssh://user@host. */
   readonly host: string;
   readonly tls?: ClientTLS | undefined;
   /** The header with the access token; none without a token or TLS. */
@@ -34,55 +38,39 @@ export interface Client {
   /** Returns the response as a stream. */
   stream(path: string, call?: RequestOptions & { method?: string }): Promise<IncomingMessage>;
   /** Changes the protocol of a new connection to `protocol`, and returns the connection. */
-  upgrade(path: string, protocol: string, headers: OutgoingHttpHeaders): Promise<Socket>;
+  upgrade(path: string, protocol: string, headers: OutgoingHttpHeaders): Promise<Duplex>;
+  /** Opens a connection for requests that the caller writes itself. */
+  connect(timeout_ms?: number): Promise<Duplex>;
   close(): void;
 }
 
 const apiVersion = 'v1.47';
-export const defaultPorts = { plain: 2375, tls: 2376 }; // Docker's
-
-/** Parses a unix://, tcp:// or http:// address. Throws `CliError` for others. */
-export function parseHost(
-  host: string,
-  defaultPort = defaultPorts.plain,
-): { socketPath: string } | { host: string; port: number } {
-  const unix = /^unix:\/\/(.+)$/s.exec(host);
-  if (unix !== null) return { socketPath: unix[1]! };
-  const tcp = /^(?:tcp|http):\/\/(\[[0-9a-fA-F:.]+\]|[^:/?#@[\]\s]+)(?::(\d{1,5}))?\/?$/.exec(host);
-  const port = tcp?.[2] === undefined ? defaultPort : Number(tcp[2]);
-  if (tcp === null || port < 1 || port > 65535) {
-    throw new CliError(
-      `unable to parse docker host ${JSON.stringify(host)}: use unix:///path/to.sock or tcp://HOST:PORT`,
-    );
-  }
-  return { host: tcp[1]!.replace(/^\[|\]$/g, ''), port };
-}
 
 interface ClientOptions {
   /** Larger JSON responses on a unix socket fail. */
   response_bytes_max?: number;
   /** Sent over TLS only. '': none. */
   accessToken?: string | undefined;
+  /** What an ssh:// address leads to; Shoal by default. */
+  remoteProgram?: RemoteProgram;
 }
 
 /** Creates a client that connects on first use and keeps the connection alive. `tls` applies to TCP only. */
 export function createClient(
   host: string,
   tls?: ClientTLS,
-  { response_bytes_max, accessToken = '' }: ClientOptions = {},
+  { response_bytes_max, accessToken = '', remoteProgram = 'Shoal daemon' }: ClientOptions = {},
 ): Client {
   const target = parseHost(host, tls === undefined ? defaultPorts.plain : defaultPorts.tls);
-  const sockets = new Set<Socket>();
-  let agent: Agent | undefined;
+  const sockets = new Set<Duplex>();
+  const transport = 'ssh' in target ? sshTransport(host, remoteProgram) : socketTransport(target, tls);
   const authorization: Readonly<Record<string, string>> =
     accessToken !== '' && tls !== undefined && 'host' in target ? { Authorization: `Bearer ${accessToken}` } : {};
 
-  // Loaded only when needed: Node's HTTP, and with TLS all of its cryptography, take longer than most commands.
-  function loadHttp() {
-    const isSecure = tls !== undefined && 'host' in target;
-    const http = isSecure ? process.getBuiltinModule('node:https') : process.getBuiltinModule('node:http');
-    agent ??= new http.Agent({ keepAlive: true, ...(isSecure && tls) });
-    return { agent, request: http.request };
+  /** Closes the connection together with the client. */
+  function own<T extends Duplex>(socket: T): T {
+    sockets.add(socket);
+    return socket.on('close', () => sockets.delete(socket));
   }
 
   function openRequest(method: string, path: string, call: RequestOptions = {}): Promise<IncomingMessage> {
@@ -90,10 +78,10 @@ export function createClient(
       ...call,
       headers: { ...authorization, ...call.headers },
     });
-    const http = loadHttp();
+    const { timeout_ms: timeout, isUnattended } = call;
     return new Promise((resolve, reject) => {
       // This timeout includes connecting, unlike that of setTimeout().
-      const outgoing = http.request({ ...target, agent: http.agent, timeout: call.timeout_ms, ...message }, resolve);
+      const outgoing = transport.request({ timeout, isUnattended, ...message }, resolve);
       outgoing.on('error', (error: NodeJS.ErrnoException) => reject(connectionError(host, error)));
       outgoing.on('timeout', () => outgoing.destroy(new Error('no response')));
       if (call.upload === undefined) outgoing.end(payload);
@@ -113,11 +101,7 @@ export function createClient(
       return { statusCode, statusMessage, body: await readBody(response, host) };
     }
     const message = { ...requestMessage(method, path, call), timeout_ms: call.timeout_ms, response_bytes_max };
-    const opened = (socket: Socket) => {
-      sockets.add(socket);
-      socket.on('close', () => sockets.delete(socket));
-    };
-    return requestOnSocket(target.socketPath, message, opened).catch((error) => {
+    return requestOnSocket(target.socketPath, message, own).catch((error) => {
       throw connectionError(host, error);
     });
   }
@@ -147,20 +131,15 @@ export function createClient(
       return response;
     },
     upgrade(path, protocol, headers) {
-      const http = loadHttp();
       const message = { method: 'POST', path: `/${apiVersion}${path}` };
       return new Promise((resolve, reject) => {
-        const outgoing = http.request({
-          ...target,
-          ...(tls !== undefined && 'host' in target && tls),
-          agent: false,
+        const outgoing = transport.request({
           ...message,
           headers: { ...authorization, ...headers, Connection: 'Upgrade', Upgrade: protocol },
         });
         outgoing.on('upgrade', (_response, socket, head) => {
-          sockets.add(socket as Socket);
           if (head.length > 0) socket.unshift(head);
-          resolve(socket as Socket);
+          resolve(own(socket));
         });
         outgoing.on('response', (response) => {
           readBody(response, host).then((body) => reject(errorFrom(response, body)), reject);
@@ -169,8 +148,12 @@ export function createClient(
         outgoing.end();
       });
     },
+    connect: (timeout_ms) =>
+      transport.connect(timeout_ms).then(own, (error) => {
+        throw connectionError(host, error);
+      }),
     close() {
-      agent?.destroy();
+      transport.close();
       for (const socket of sockets) socket.destroy();
     },
   };
@@ -240,6 +223,7 @@ function withShoalCommands(message: string): string {
 
 /** Explains a connection error and how to fix it. */
 function connectionError(host: string, error: NodeJS.ErrnoException): CliError {
+  if (error instanceof CliError) return error;
   if (error.code === 'EACCES' || error.code === 'EPERM') {
     return new DaemonUnreachableError(
       `permission denied while trying to connect to the Shoal daemon at ${host}. Run the command as root, or ask for access to the socket.`,
@@ -248,6 +232,11 @@ function connectionError(host: string, error: NodeJS.ErrnoException): CliError {
   }
   if (error.code === 'ECONNRESET' || error.code === 'EPIPE') {
     return new CliError(`the Shoal daemon at ${host} closed the connection without a response`, { cause: error });
+  }
+  if (/CERT|^ERR_(SSL|TLS|OSSL)_|^UNABLE_TO_|^EPROTO$/.test(error.code ?? '')) {
+    return new DaemonUnreachableError(`TLS with the Shoal daemon at ${host} failed: ${error.message.trim()}`, {
+      cause: error,
+    });
   }
   if (error.code === undefined)
     return new CliError(`${error.message} from the Shoal daemon at ${host}`, { cause: error });

@@ -1,9 +1,8 @@
-import type { Client } from '../../base/client/client.js';
-import { createClient, parseHost } from '../../base/client/client.js';
+import { type Client, createClient } from '../../base/client/client.js';
 import { readClientTLS } from '../../base/client/client-tls.js';
+import { parseHost } from '../../base/client/host-address.js';
 import { FlagValues } from '../../base/command-line/flag.js';
 import type { CommandContext } from '../../base/context.js';
-import { openSSHTunnel } from './ssh-tunnel.js';
 
 /** A Docker Engine that is not the one the command talks to otherwise. */
 export interface DockerHost {
@@ -19,24 +18,16 @@ export async function openDockerHost(
   address: string,
   certPath: string | undefined,
 ): Promise<DockerHost> {
-  if (address.startsWith('ssh://')) {
-    const tunnel = await openSSHTunnel(address);
-    const client = createClient(tunnel.address);
-    return {
-      client: { ...client, host: address },
-      isPrivate: true,
-      async close() {
-        client.close();
-        await tunnel.close();
-      },
-    };
+  const target = parseHost(address);
+  if ('ssh' in target) {
+    const client = createClient(address, undefined, { remoteProgram: 'Docker Engine' });
+    return { client, isPrivate: true, close: async () => client.close() };
   }
   const tls = readClientTLS(
     certPath === undefined ? env : { DOCKER_TLS_VERIFY: '1', DOCKER_CERT_PATH: certPath },
     new FlagValues(),
   );
   const client = createClient(address, tls);
-  const target = parseHost(address);
   const isLocal = 'socketPath' in target || /^(localhost|127\..*|::1)$/.test(target.host);
   return { client, isPrivate: isLocal || tls !== undefined, close: async () => client.close() };
 }

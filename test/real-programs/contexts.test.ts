@@ -1,0 +1,91 @@
+import assert from 'node:assert/strict';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { run, tryRun } from '../../src/lab/run.js';
+import { packageRoot } from '../../src/model/package-root.js';
+import { createAuthority } from '../../src/security/certificates/authority.js';
+import { ApiFixture, smallSpec } from '../helpers/api-fixture.js';
+import { issueKeyPair, nodeID } from '../helpers/security/certificates.js';
+import { issueServerCertificate } from '../helpers/security/simulated-external-ca.js';
+
+const program = join(packageRoot(), 'bin', 'shoal');
+
+describe('contexts that Docker’s client has made', () => {
+  const folder = mkdtempSync(join(tmpdir(), 'shoal-contexts-'));
+  const base = { DOCKER_CONFIG: folder, SHOAL_HOST: '', DOCKER_HOST: '', DOCKER_CONTEXT: '' };
+  /** Each has one service, of its name. */
+  const clusters = new Map<string, ApiFixture>();
+  const hostOf = (name: string) => `unix://${clusters.get(name)!.socket}`;
+  const docker = (...args: string[]) => run('docker', args, { env: base });
+  const list = ['service', 'ls', '--format', '{{.Name}}'];
+  const reachedBy = async (client: string, flags: string[], env = {}) => {
+    const { stdout, stderr } = await tryRun(client, [...flags, ...list], { env: { ...base, ...env } });
+    return stdout.trim() || stderr.trim();
+  };
+
+  before(async () => {
+    for (const name of ['current', 'named', 'direct']) {
+      const api = await new ApiFixture().start();
+      clusters.set(name, api);
+      api.backend.initCluster();
+      await api.call('POST', '/services/create', smallSpec(name));
+      await docker('context', 'create', name, '--docker', `host=${hostOf(name)}`);
+    }
+    await docker('context', 'use', 'current');
+  });
+  after(async () => {
+    for (const api of clusters.values()) await api.stop();
+    rmSync(folder, { recursive: true, force: true });
+  });
+
+  it('lead shoal to the same daemon as docker, whatever else is set', async () => {
+    const cases: [flags: string[], env: object, expected: string][] = [
+      [[], {}, 'current'],
+      [[], { DOCKER_CONTEXT: 'named' }, 'named'],
+      [[], { DOCKER_HOST: hostOf('direct') }, 'direct'],
+      [[], { DOCKER_CONTEXT: 'named', DOCKER_HOST: hostOf('direct') }, 'direct'],
+      [['--context', 'named'], { DOCKER_CONTEXT: 'current', DOCKER_HOST: hostOf('direct') }, 'named'],
+      [['-c', 'default'], { DOCKER_HOST: hostOf('direct') }, 'direct'],
+      [['-H', hostOf('direct')], { DOCKER_CONTEXT: 'named' }, 'direct'],
+      [['--config', folder], { DOCKER_CONFIG: join(folder, 'none') }, 'current'],
+    ];
+    for (const [flags, env, expected] of cases) {
+      const reached = await Promise.all([program, 'docker'].map((client) => reachedBy(client, flags, env)));
+      assert.deepEqual(reached, [expected, expected], JSON.stringify([flags, env]));
+    }
+  });
+
+  it('are refused when they do not exist, or beside -H', async () => {
+    assert.match(await reachedBy(program, ['-c', 'typo']), /^context "typo" not found in /);
+    assert.match(await reachedBy(program, [], { DOCKER_CONTEXT: 'typo' }), /^context "typo" not found in /);
+    assert.match(
+      await reachedBy(program, ['-c', 'named', '-H', hostOf('direct')]),
+      /either specify --host or --context/,
+    );
+  });
+
+  it('bring their certificates', async () => {
+    const authority = await createAuthority(Date.now());
+    const server = await issueServerCertificate(authority, '127.0.0.1');
+    const tls = { ca: authority.certificatePEM, cert: server.certificatePEM, key: server.keyPEM };
+    const { port } = (await clusters.get('named')!.server.listen({ host: '127.0.0.1', port: 0, tls })) as {
+      port: number;
+    };
+    const own = await issueKeyPair(authority, nodeID(1), 'worker');
+    const other = (await createAuthority(Date.now())).certificatePEM;
+    const files = { ca: authority.certificatePEM, cert: own.certificatePEM, key: own.keyPEM, other };
+    for (const [name, content] of Object.entries(files)) writeFileSync(join(folder, name), content);
+    const reachedWith = async (name: string, trust: string) => {
+      const endpoint = `host=tcp://127.0.0.1:${port},cert=${folder}/cert,key=${folder}/key,${trust}`;
+      await docker('context', 'create', name, '--docker', endpoint);
+      return reachedBy(program, ['--context', name]);
+    };
+    assert.equal(await reachedWith('verified', `ca=${folder}/ca`), 'named');
+    assert.equal(await reachedWith('unverified', 'skip-tls-verify=true'), 'named');
+    assert.match(
+      await reachedWith('mistrusted', `ca=${folder}/other`),
+      /^TLS with the Shoal daemon at tcp:.* failed: /,
+    );
+  });
+});

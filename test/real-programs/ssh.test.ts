@@ -1,0 +1,140 @@
+import assert from 'node:assert/strict';
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdirSync, symlinkSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { createClient } from '../../src/cli/base/client/client.js';
+import { run, tryRun } from '../../src/lab/run.js';
+import { packageRoot } from '../../src/model/package-root.js';
+import { ApiFixture, type FakeEngine, smallSpec } from '../helpers/api-fixture.js';
+import { eventually } from '../helpers/lab.js';
+import { freePort } from '../helpers/net.js';
+import { useSSHServer } from '../helpers/real-programs/ssh-server.js';
+
+const program = join(packageRoot(), 'bin', 'shoal');
+
+describe('a daemon behind OpenSSH', () => {
+  let api: ApiFixture;
+  let engine: FakeEngine;
+  before(async () => {
+    api = await new ApiFixture().start();
+    api.backend.initCluster();
+    engine = await api.addEngine();
+    await api.call('POST', '/services/create', smallSpec('web'));
+  });
+  after(() => api.stop());
+  const sshd = useSSHServer(() => api.socket);
+  const shoal = (args: string[], env = {}) => tryRun(program, args, { env: { ...sshd().env, ...env } });
+  const list = ['service', 'ls', '--format', '{{.Name}}'];
+  const listed = { code: 0, stdout: 'web\n', stderr: '' };
+  const failureAt = async (host: string, env = {}) => {
+    const { code, stdout, stderr } = await shoal(['-H', host, ...list], env);
+    assert.deepEqual([code, stdout], [1, '']);
+    assert.ok(stderr.startsWith(`Cannot connect to the Shoal daemon at ${host}: `), stderr);
+    return stderr;
+  };
+  /** A folder for a PATH with only these programs. */
+  const pathWith = async (...names: string[]) => {
+    const folder = join(api.folder, `with-${names.join('-')}`);
+    mkdirSync(folder);
+    for (const name of names) symlinkSync((await run('which', [name])).trim(), join(folder, name));
+    return folder;
+  };
+
+  it('is reached by -H, SHOAL_HOST, DOCKER_HOST and a context that Docker’s client has made', async () => {
+    assert.deepEqual(await shoal(['-H', `ssh://root@node:${sshd().port}`, ...list]), listed);
+    assert.deepEqual(await shoal(list, { SHOAL_HOST: 'ssh://node' }), listed);
+    assert.deepEqual(await shoal(list, { DOCKER_HOST: `ssh://node${api.socket}` }), listed);
+    await run('docker', ['context', 'create', 'prod', '--docker', 'host=ssh://node/var/run/shoal.sock'], sshd());
+    assert.deepEqual(await shoal(['--context', 'prod', ...list]), listed);
+    assert.equal(await run('docker', ['--context', 'prod', ...list], sshd()), 'web\n');
+    assert.equal((await shoal(['-c', 'prod', '__names', 'service'])).code, 0);
+  });
+
+  it('is reached through Docker’s client on a node whose shoal cannot do it, and with a key that is bound to the command', async () => {
+    await sshd().addHost('older', `environment="PATH=${await pathWith('docker')}"`);
+    assert.deepEqual(await shoal(['-H', 'ssh://older', ...list]), listed);
+    await sshd().addHost('bound', `restrict,command="PATH=${process.env.PATH} ${program} system dial-stdio"`);
+    assert.deepEqual(await shoal(['-H', 'ssh://bound', ...list]), listed);
+  });
+
+  describe('for a client with many connections', () => {
+    const { PATH } = process.env;
+    before(() => Object.assign(process.env, { PATH: sshd().env.PATH }));
+    after(() => Object.assign(process.env, { PATH }));
+
+    it('needs one login, which ends with the client', async () => {
+      const before = sshd().logins();
+      const client = createClient('ssh://node');
+      try {
+        const answers = await Promise.all([1, 2, 3, 4].map(() => client.get<unknown[]>('/services')));
+        assert.equal(answers.flat().length, 4);
+        assert.equal(sshd().logins() - before, 1);
+      } finally {
+        client.close();
+      }
+      await eventually(async () => (sshd().openLogins() === 0 ? undefined : `${sshd().openLogins()} logins are open`));
+    });
+
+    it('has more streams at once than sshd allows for one login, and passes large answers on whole', async () => {
+      const text = 'x'.repeat(3_000_000);
+      engine.handle = (request, response) => {
+        if (request.url?.endsWith('/logs')) response.writeHead(200).flushHeaders();
+        else response.end(JSON.stringify(text));
+      };
+      const client = createClient('ssh://older');
+      try {
+        const streams = await Promise.all(Array.from({ length: 14 }, () => client.stream('/containers/a/logs')));
+        for (const stream of streams) stream.on('error', () => {}); // of closing the client
+        assert.ok((await client.get('/images/json')) === text);
+        await assert.rejects(client.get('/containers/a/logs', { timeout_ms: 200 }), /no response|closed the conn/);
+      } finally {
+        client.close();
+      }
+    });
+  });
+
+  it('serves the dashboard, from another manager once the first is gone', async () => {
+    const lost = await new ApiFixture().start();
+    const hosts = ['-H', `ssh://node${lost.socket}`, 'dashboard', '--no-open', '--manager', 'ssh://node'];
+    const dashboard = spawn(program, hosts, { env: { ...process.env, ...sshd().env } });
+    const ended = once(dashboard, 'exit');
+    try {
+      const [url] = /http:\S+/.exec(String(await once(dashboard.stdout, 'data')))!;
+      const headers = { cookie: (await fetch(url)).headers.get('set-cookie')!.split(';')[0]! };
+      const get = (path: string) => fetch(new URL(path, url), { headers });
+      assert.match(await (await get('/shoal/ui/')).text(), /<title>/);
+      assert.equal((await get('/services')).status, 503);
+      await lost.stop();
+      assert.match(await (await get('/services')).text(), /"Name":"web"/);
+    } finally {
+      dashboard.kill('SIGINT');
+      await lost.stop();
+    }
+    assert.deepEqual(await ended, [0, null]);
+  });
+
+  it('says what ssh says when the login fails', async () => {
+    await sshd().addHost('stranger', undefined);
+    assert.match(await failureAt('ssh://stranger'), /ssh failed:\n.*Permission denied \(publickey\)/);
+    assert.match(await failureAt(`ssh://node:${await freePort()}`), /ssh failed:\n.*Connection refused/);
+    await sshd().addHost('unknown', '', 'UserKnownHostsFile /dev/null');
+    assert.match(await failureAt('ssh://unknown'), /Host key verification failed/);
+    const PATH = join(api.folder, 'no-ssh');
+    mkdirSync(PATH);
+    symlinkSync(process.execPath, join(PATH, 'node'));
+    assert.match(await failureAt('ssh://node', { PATH }), /the program ssh is not installed/);
+  });
+
+  it('says so when the other machine has no Shoal, or its login prints text', async () => {
+    await sshd().addHost('bare', `environment="PATH=${dirname(api.socket)}"`);
+    assert.match(
+      await failureAt('ssh://bare'),
+      /the login works, but the daemon does not answer.*\n.*shoal: not found/,
+    );
+    assert.match(await failureAt('ssh://node/run/none.sock'), /unix:\/\/\/run\/none.sock. Is the daemon running\?/);
+    assert.match(await failureAt(`ssh://node${engine.path}`), /a Docker Engine answers there, not Shoal/);
+    await sshd().addHost('chatty', 'command="echo Welcome; cat"');
+    assert.match(await failureAt('ssh://chatty'), /the login prints "Welcome/);
+  });
+});
