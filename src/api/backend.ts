@@ -47,7 +47,7 @@ export interface Backend {
 /** See UnmanagedContainers, which this is in a daemon. */
 export type ContainerNetworks = Pick<
   UnmanagedContainers,
-  'find' | 'ensureNetwork' | 'startWithAddresses' | 'connect' | 'disconnect'
+  'find' | 'ensureNetwork' | 'resolverConfig' | 'startWithAddresses' | 'connect' | 'disconnect'
 >;
 
 export interface LocalNode {

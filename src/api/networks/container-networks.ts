@@ -2,7 +2,7 @@ import { parseJSON, stringifyJSON } from '../../model/encoding/exact-json.js';
 import { ShoalError } from '../../model/errors.js';
 import { formatIP, parseIP } from '../../model/network/ip.js';
 import type { Network } from '../../model/types.js';
-import { addressesLabel, nameserversLabel } from '../../worker/networks/network-labels.js';
+import { addressesLabel, nameserversLabel, resolversLabel } from '../../worker/networks/network-labels.js';
 import type { ContainerNetworks } from '../backend.js';
 import { proxyRequest } from '../engine/proxy.js';
 import { readBody } from '../http/request-body.js';
@@ -60,11 +60,15 @@ async function attachToNetworks(request: JSONObject, containers: ContainerNetwor
   }
   const chosen = addresses.filter((address) => address !== '');
   if (chosen.length > 0) labels[addressesLabel] = chosen.join(' ');
-  // The engine's resolver forwards to the node's DNS server, which forwards to the name servers that the user chose.
-  const nameservers = Array.isArray(host.Dns) ? host.Dns.map(String) : [];
-  if (nameservers.length > 0) labels[nameserversLabel] = nameservers.join(' ');
-  request.Labels = labels;
-  request.HostConfig = { ...host, Dns: [gateway] };
+  const given = {
+    Nameservers: copyList(host.Dns),
+    Search: copyList(host.DnsSearch),
+    Options: copyList(host.DnsOptions),
+  };
+  const resolver = await containers.resolverConfig(given, labels, gateway);
+  for (const copied of [nameserversLabel, resolversLabel]) delete labels[copied];
+  request.Labels = { ...labels, ...resolver.Labels };
+  request.HostConfig = { ...host, ...resolver.HostConfig };
   request.NetworkingConfig = { ...copyObject(request.NetworkingConfig), EndpointsConfig: endpoints };
   return true;
 }
@@ -82,7 +86,7 @@ async function connect(api: Api, context: RequestContext): Promise<void> {
   if (attachment === undefined) return;
   const { containers, network, container, request } = attachment;
   const endpoint = copyObject(request.EndpointConfig);
-  const aliases = Array.isArray(endpoint.Aliases) ? endpoint.Aliases.map(String) : [];
+  const aliases = copyList(endpoint.Aliases);
   await containers.connect(container, network, { ...requestedAddresses(endpoint, network), aliases });
   sendEmpty(context, 200);
 }
@@ -140,6 +144,10 @@ function parseObject(body: Buffer): JSONObject | undefined {
 
 function copyObject(value: unknown): JSONObject {
   return isObject(value) ? { ...value } : {};
+}
+
+function copyList(value: unknown): string[] {
+  return Array.isArray(value) ? value.map(String) : [];
 }
 
 function isObject(value: unknown): value is JSONObject {

@@ -2,7 +2,7 @@ import { serviceClient, serviceDefinition } from '../../model/encoding/rpc.js';
 import { buildLabels } from '../../model/feature-level.js';
 import { type Runtime, runtimeOf } from '../../model/runtime.js';
 import type { GenericResource } from '../../model/types.js';
-import { dnsPort } from '../../network/dns/resolv-conf.js';
+import { dnsPort, gatewayDnsPort } from '../../network/dns/resolv-conf.js';
 import { Encryption } from '../../network/encryption/encryption.js';
 import { HostFirewall } from '../../network/firewall/host-firewall.js';
 import { machineAddresses } from '../../network/host/machine-addresses.js';
@@ -19,6 +19,7 @@ import type { ServiceHost } from '../../security/identity.js';
 import { publicPortRange } from '../../worker/container/ports.js';
 import type { Engine } from '../../worker/engine/engine.js';
 import { NodeImages, type NodeImagesOptions } from '../../worker/images/node-images.js';
+import { EngineDns } from '../../worker/networks/engine-dns.js';
 import { HostNetwork, hostAddresses, hostNameservers } from '../../worker/networks/host-network.js';
 import { cleanUpEngine } from '../../worker/node-cleanup.js';
 import { NodeWorker, type NodeWorkerOptions, type WorkerEvents } from '../../worker/node-worker.js';
@@ -116,7 +117,8 @@ export function startLocalWorker(
   }
   const ownRoutes = () => {
     const tunnelPort = kernel?.underlay.dataPathPort;
-    return [...ownPorts.map((own) => `tcp/${own}`), ...(tunnelPort === undefined ? [] : [`udp/${tunnelPort}`])];
+    const udpPorts = [gatewayDnsPort, ...(tunnelPort === undefined ? [] : [tunnelPort])];
+    return [...[...ownPorts, gatewayDnsPort].map((own) => `tcp/${own}`), ...udpPorts.map((own) => `udp/${own}`)];
   };
   const isInKernel = kernelPlane !== undefined && kernel !== undefined;
   const userSpace = new UserSpaceDataPlane({
@@ -127,9 +129,10 @@ export function startLocalWorker(
       ...(isInKernel && { tunnelAddressOf: (other: string) => kernel.tunnelAddressOf(other) }),
     },
     ...(publishAddress === ''
-      ? { separateAddresses: (port) => (port === dnsPort ? machineAddresses() : undefined) }
+      ? { separateAddresses: (port) => (port === dnsPort || port === gatewayDnsPort ? machineAddresses() : undefined) }
       : { addresses: [publishAddress] }),
   });
+  const engineDns = new EngineDns();
   const firewall =
     kernel &&
     new HostFirewall({
@@ -181,6 +184,7 @@ export function startLocalWorker(
     hostNetwork: new HostNetwork({
       tools: systemTools,
       nameservers: hostNameservers,
+      dnsDefaults: () => engineDns.defaults(),
       addresses: hostAddresses,
       ...(firewall && { filteredSubnets: () => firewall.filteredSubnets() }),
       ...(kernel && { changes: () => kernel.changes }),

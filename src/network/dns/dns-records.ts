@@ -2,6 +2,7 @@ import { contains, parseIP } from '../../model/network/ip.js';
 import { subnetsOf } from '../../model/network/subnets.js';
 import type { NetworkService } from '../../model/types.js';
 import { containerKey, type NetworkTopology } from '../routes/network-table.js';
+import { LocalClients } from './local-clients.js';
 import { type AddressOwner, NetworkNames } from './network-names.js';
 import type { DnsAddresses } from './service-names.js';
 
@@ -11,6 +12,15 @@ export interface DnsClient {
   address: string;
 }
 
+/** A search domain for containers whose engine passes no short name on: `db.shoal.internal` means what `db` does. */
+export const clusterDomain = 'shoal.internal';
+
+/**
+ * Who asks for a client's external names: the node, at these servers or, if there are none, at its own; the client's resolver, once the node has
+ * refused; or nobody.
+ */
+export type ExternalLookup = readonly string[] | 'client' | 'nobody';
+
 /** The names on the cluster's networks. An update costs as much as the services that changed. */
 export class DnsRecords {
   private topology: NetworkTopology = { peers: new Map(), networks: new Map(), services: new Map() };
@@ -18,7 +28,10 @@ export class DnsRecords {
   /** Networks by container key. A container may be on several. */
   private readonly networksOfContainer = new Map<string, Set<string>>();
 
-  constructor(topology: NetworkTopology) {
+  constructor(
+    topology: NetworkTopology,
+    private readonly clients = new LocalClients(),
+  ) {
     this.update(topology);
   }
 
@@ -37,7 +50,8 @@ export class DnsRecords {
    */
   resolve(asker: DnsClient, name: string): DnsAddresses | undefined {
     const lower = name.toLowerCase();
-    const desired = lower.endsWith('.') ? lower.slice(0, -1) : lower;
+    const whole = lower.endsWith('.') ? lower.slice(0, -1) : lower;
+    const desired = isInClusterDomain(whole) ? whole.slice(0, -clusterDomain.length - 1) : whole;
     const client = this.ownerOf(asker);
     const networkIDs = this.networksOf(asker);
     const found = this.find(desired, client, networkIDs);
@@ -79,14 +93,15 @@ export class DnsRecords {
     return undefined;
   }
 
-  /** The name servers that the client's task specifies. */
-  nameserversOf(asker: DnsClient): readonly string[] {
-    return this.ownerOf(asker)?.endpoint?.Nameservers ?? [];
-  }
-
-  /** Whether any of the client's networks has external access. */
-  hasExternalAccess(asker: DnsClient): boolean {
-    return this.networksOf(asker).some((id) => this.topology.networks.get(id)?.Spec?.Internal !== true);
+  /** On internal networks alone, only a server that needs no external access is asked. */
+  externalLookupFor(asker: DnsClient): ExternalLookup {
+    const local = this.clients.at(asker.address);
+    const isExternal = (id: string) => this.topology.networks.get(id)?.Spec?.Internal !== true;
+    if (!local?.hasOtherNetwork && !this.networksOf(asker).some(isExternal)) {
+      return local?.hasInnerServer ? 'client' : 'nobody';
+    }
+    if (local?.forwarders?.length === 0) return 'client';
+    return local?.forwarders ?? this.ownerOf(asker)?.endpoint?.Nameservers ?? [];
   }
 
   /** In Docker's order: those with external access first, then by name (libnetwork, `Endpoint.Less`). */
@@ -129,3 +144,5 @@ export class DnsRecords {
     if (names?.isEmpty === true) this.namesByNetwork.delete(NetworkID);
   }
 }
+
+export const isInClusterDomain = (name: string) => name.toLowerCase().endsWith(`.${clusterDomain}`);

@@ -10,8 +10,9 @@ import type { NetworkTopology } from '../routes/network-table.js';
 import { replyTo } from '../udp-reply.js';
 import { type DnsClient, DnsRecords } from './dns-records.js';
 import type { Forwarder } from './forwarder.js';
+import { LocalClients } from './local-clients.js';
 import { answerQuery, asDatagram, type ParsedQuery, serverFailure } from './query-answer.js';
-import { dnsPort } from './resolv-conf.js';
+import { gatewayDnsPort } from './resolv-conf.js';
 import { encodeTcpMessage, TcpMessageReader } from './tcp-messages.js';
 import { passThrough } from './upstream.js';
 
@@ -19,7 +20,7 @@ export interface DnsServerOptions {
   forwarder: Forwarder;
   clock: Clock;
   log: Logger;
-  /** 53 when left out; tests use another. */
+  /** `gatewayDnsPort` when left out. */
   port?: number;
   /** Whether to answer over UDP only: a TCP port cannot be shared with the daemon that this server replaces. */
   isInterim?: boolean;
@@ -36,10 +37,15 @@ type CloseListener = () => Promise<void>;
 /**
  * The DNS server of this node's overlay networks, at each gateway's address, for the containers of that network alone. Their queries come through the
  * engine's resolver, which answers for containers of this node itself. dns-records.ts has the names, query-answer.ts reads a query and writes
- * the answer, and forwarder.ts asks external name servers for all other names.
+ * the answer, and forwarder.ts asks external name servers for containers that do not ask them themselves.
  */
 export class DnsServer {
-  private readonly records = new DnsRecords({ peers: new Map(), networks: new Map(), services: new Map() });
+  /** How the containers of this node are set up; the owner keeps it up to date. */
+  readonly clients = new LocalClients();
+  private readonly records = new DnsRecords(
+    { peers: new Map(), networks: new Map(), services: new Map() },
+    this.clients,
+  );
   /** The addresses that this server listens on. */
   private readonly gateways = new Set<string>();
   /** By network and gateway. */
@@ -83,7 +89,9 @@ export class DnsServer {
 
   private async listen(networkID: string, block: Subnet): Promise<CloseListener | undefined> {
     const gateway = formatIP(block.gateway);
-    const asker = (address: string): DnsClient | undefined => {
+    const asker = (source: string): DnsClient | undefined => {
+      const diversion = this.clients.at(source)?.diversion;
+      const address = diversion?.gateway === gateway ? diversion.address : source;
       const number = parseIP(address.replace(/^::ffff:/, ''));
       return number !== undefined && contains(block.block, number) ? { networkID, address } : undefined;
     };
@@ -180,7 +188,7 @@ export class DnsServer {
   }
 
   private get port(): number {
-    return this.options.port ?? dnsPort;
+    return this.options.port ?? gatewayDnsPort;
   }
 
   /** Returns a promise only for forwarded queries. */
@@ -192,9 +200,10 @@ export class DnsServer {
   }
 
   private async forwardQuery(reading: ParsedQuery, asker: DnsClient, over: 'udp' | 'tcp'): Promise<Buffer> {
+    const lookup = this.records.externalLookupFor(asker);
     const outside = {
       client: asker.address,
-      nameservers: this.records.nameserversOf(asker),
+      nameservers: typeof lookup === 'string' ? [] : lookup,
       excluded: this.gateways,
       protocol: over,
     };

@@ -1,22 +1,23 @@
 import { connect } from 'node:net';
 import type { Clock } from '../../model/async/clock.js';
 import type { Random } from '../../model/random.js';
-import { dnsPort } from './resolv-conf.js';
+import { dnsPort, nameservers_max } from './resolv-conf.js';
 import { encodeTcpMessage, TcpMessageReader } from './tcp-messages.js';
 import { isAnswerTo, Upstream } from './upstream.js';
 
-/** Three servers can be tried within the 4 s that the engine's resolver waits for us. */
-const serverTimeout_ms = 1_200;
-const servers_max = 3; // as in resolv.conf(5)
-/** For this long, a server that did not answer is tried after the others. */
-const avoided_ms = 10_000;
+/** As Docker, which also waits this long for the node's DNS server. */
+const serverTimeout_ms = 4_000;
+/** So the later servers cannot wait for their turn: each is asked by this time at the latest. */
+const askedBy_ms = [0, 2_000, 3_000];
+/** From this time on, the answer of a later server no longer waits for the earlier ones. */
+const orderKept_ms = 3_700;
 /** How long the list of the node's name servers is cached: queries come in bursts. */
 const cacheTtl_ms = 1_000;
 /** Limits of pending queries, so that one busy container uses up neither the agent's file descriptors nor the share of the others. */
-const pending_max = 512;
-const pendingPerClient_max = 128;
-/** Response codes after which another server is tried (RFC 1035, 4.1.1). */
-const retriableCodes: ReadonlySet<number> = new Set([2, 4, 5]);
+const pending_max = 4_096;
+const pendingPerClient_max = 1_024; // as Docker
+/** SERVFAIL and REFUSED, after which Docker tries another server (RFC 1035, 4.1.1). */
+const retriableCodes: ReadonlySet<number> = new Set([2, 5]);
 
 export interface ForwarderOptions {
   /** The node's current name servers. */
@@ -42,7 +43,6 @@ export class Forwarder {
   private pendingCount = 0;
   private readonly pendingByClient = new Map<string, number>();
   private readonly upstreams = new Map<string, Upstream>();
-  private readonly avoidedUntil = new Map<string, number>();
   private cachedNameservers: Promise<readonly string[]> | undefined;
   private cacheExpiry_ms = 0;
 
@@ -61,7 +61,7 @@ export class Forwarder {
       const servers = nameservers.length > 0 ? nameservers : await this.systemNameservers();
       return await this.tryServers(
         query,
-        servers.filter((server) => !excluded.has(server)),
+        servers.filter((server) => !excluded.has(server)).slice(0, nameservers_max),
         protocol,
       );
     } finally {
@@ -81,30 +81,46 @@ export class Forwarder {
     return this.cachedNameservers;
   }
 
-  /** Tries the servers in order, those that recently did not answer last. If all fail with an error code, returns the first such answer. */
-  private async tryServers(
+  /** The answer of the first server in the order that has one in time. If all fail with an error code, the first such answer. */
+  private tryServers(
     query: Buffer,
     servers: readonly string[],
     over: ForwardOptions['protocol'],
   ): Promise<Buffer | undefined> {
     const { clock } = this.options;
-    const isAvoided = (server: string) => (this.avoidedUntil.get(server) ?? 0) > clock.monotonic();
-    const first = servers.slice(0, servers_max);
-    const ordered = [...first.filter((one) => !isAvoided(one)), ...first.filter(isAvoided)];
-    let firstFailure: Buffer | undefined;
-    for (const server of ordered) {
-      const answer = await (over === 'udp' ? this.overUDP(query, server) : this.overTCP(query, server));
-      if (answer === undefined) this.markUnresponsive(server);
-      else if (!retriableCodes.has(answer.readUInt8(3) & 15)) return answer;
-      else firstFailure ??= answer;
-    }
-    return firstFailure;
-  }
-
-  private markUnresponsive(server: string): void {
-    const now_ms = this.options.clock.monotonic();
-    for (const [one, until_ms] of this.avoidedUntil) if (until_ms <= now_ms) this.avoidedUntil.delete(one);
-    this.avoidedUntil.set(server, now_ms + avoided_ms);
+    /** By server, of those that were asked; null: it did not answer. */
+    const results: (Buffer | null | 'pending')[] = [];
+    const cancels: (() => void)[] = [];
+    let keepsOrder = true;
+    let isDone = false;
+    return new Promise((resolve) => {
+      const decide = () => {
+        if (isDone) return;
+        const first = results.find((result) => isFinalAnswer(result) || (keepsOrder && result === 'pending'));
+        const isWaiting = results.includes('pending');
+        if (isFinalAnswer(first) || (!isWaiting && results.length === servers.length)) {
+          isDone = true;
+          for (const cancel of cancels) cancel();
+          resolve(isFinalAnswer(first) ? first : results.find((result) => Buffer.isBuffer(result)));
+        } else if (results.at(-1) !== 'pending') ask(results.length);
+      };
+      const ask = (at: number) => {
+        const server = servers[at];
+        if (server === undefined || at !== results.length || results.some(isFinalAnswer)) return;
+        results.push('pending');
+        void (over === 'udp' ? this.overUDP(query, server) : this.overTCP(query, server)).then((answer) => {
+          results[at] = answer ?? null;
+          decide();
+        });
+      };
+      for (let at = 1; at < servers.length; at++) cancels.push(clock.after(askedBy_ms[at]!, () => ask(at)));
+      const giveUpOrder = () => {
+        keepsOrder = false;
+        decide();
+      };
+      if (servers.length > 1) cancels.push(clock.after(orderKept_ms, giveUpOrder));
+      decide();
+    });
   }
 
   private overUDP(query: Buffer, server: string): Promise<Buffer | undefined> {
@@ -145,3 +161,6 @@ export class Forwarder {
     return this.options.port ?? dnsPort;
   }
 }
+
+const isFinalAnswer = (result: unknown): result is Buffer =>
+  Buffer.isBuffer(result) && !retriableCodes.has(result.readUInt8(3) & 15);

@@ -2,7 +2,7 @@ import { createSocket, type RemoteInfo, type Socket } from 'node:dgram';
 import type { Clock } from '../../model/async/clock.js';
 import type { Random } from '../../model/random.js';
 import { replyTo } from '../udp-reply.js';
-import { dnsPort } from './resolv-conf.js';
+import { dnsPort, gatewayDnsPort } from './resolv-conf.js';
 
 /** How often the address is tried until the former daemon has released it, and how often waiting queries are sent to the next one. */
 const bindInterval_ms = 2;
@@ -32,7 +32,8 @@ export class InterimRelay {
     private readonly gateway: string,
     private readonly clock: Clock,
     private readonly random: Random,
-    private readonly port = dnsPort,
+    /** Where the former daemon listened, and where the next one will. */
+    private readonly ports = { former: dnsPort, next: gatewayDnsPort },
   ) {}
 
   /** Listens as soon as the address is free. */
@@ -42,7 +43,7 @@ export class InterimRelay {
       server.close();
       this.clock.after(bindInterval_ms, () => this.start());
     });
-    server.bind(this.port, this.gateway, () => {
+    server.bind(this.ports.former, this.gateway, () => {
       server.removeAllListeners('error').on('error', () => {});
       server.on('message', (bytes, from) => this.receive(bytes, from));
       server.unref(); // the program ends when it is told to
@@ -59,8 +60,7 @@ export class InterimRelay {
   }
 
   private receive(bytes: Buffer, from: RemoteInfo): void {
-    const isOwn = from.address === this.gateway && from.port === this.sender?.address().port; // nobody else listens yet
-    if (isOwn || bytes.length < 12 || this.waiting.size >= waiting_max) return;
+    if (bytes.length < 12 || this.waiting.size >= waiting_max) return;
     const key = this.random.below(0x1_0000);
     this.waiting.set(key, { from, bytes, id: bytes.readUInt16BE(0), until_ms: this.clock.monotonic() + query_ms_max });
   }
@@ -68,7 +68,7 @@ export class InterimRelay {
   private sendWaiting(): void {
     for (const [key, { bytes, until_ms }] of this.waiting) {
       if (this.clock.monotonic() > until_ms) this.waiting.delete(key);
-      else this.sender?.send(withID(bytes, key), this.port, this.gateway, () => {});
+      else this.sender?.send(withID(bytes, key), this.ports.next, this.gateway, () => {});
     }
     this.clock.after(sendInterval_ms, () => this.sendWaiting());
   }

@@ -4,12 +4,16 @@ import { join } from 'node:path';
 import { packageRoot } from '../../model/package-root.js';
 import type { Network } from '../../model/types.js';
 import type { NetworkTopology } from '../routes/network-table.js';
+import type { LocalClient } from './local-clients.js';
 
 /** What a daemon passes to the program that answers names while it restarts (interim-program.ts). */
 export interface InterimRecords {
   topology: NetworkTopology;
   /** The networks that have a gateway on this node. */
   networks: readonly Network[];
+  /** Daemons of version 0.2.0, which start this program after their files were replaced, pass neither of these, and listen on port 53. */
+  clients?: readonly LocalClient[];
+  port?: number;
 }
 
 /** Without records, queries to the gateways wait for the next daemon. */

@@ -1,9 +1,9 @@
 import packet, { type DecodedPacket, type Question } from 'dns-packet';
 import { formatIP, parseIP, parseIPv4 } from '../../model/network/ip.js';
-import type { DnsClient, DnsRecords } from './dns-records.js';
+import { type DnsClient, type DnsRecords, isInClusterDomain } from './dns-records.js';
 
 // RFC 1035, 4.1.1; RFC 6891, 9
-const rcode = { formatError: 1, failure: 2, noSuchName: 3, notImplemented: 4, badVersion: 16 } as const;
+const rcode = { formatError: 1, failure: 2, noSuchName: 3, notImplemented: 4, refused: 5, badVersion: 16 } as const;
 const recordType = { A: 1, PTR: 12, AAAA: 28 } as const; // 3.2.2; RFC 3596, 2.1
 const internetClass = 1;
 const optionType = 41; // RFC 6891, 6.1.1
@@ -79,11 +79,9 @@ function answerTo(
       : reply(parsed, {});
   }
   const found = book.resolve(asker, name);
-  if (found === undefined) {
-    // With more dots it may be a public name.
-    if (/^tasks\.[^.]+$/i.test(name)) return reply(parsed, { code: rcode.noSuchName });
-    return notFoundUnlessForwarded(parsed, asker, book);
-  }
+  if (found === undefined) return notFoundUnlessForwarded(parsed, asker, book);
+  // As in Docker: a container may be called like a public domain, whose other records it still needs.
+  if (!ownTypes.has(type)) return notFoundUnlessForwarded(parsed, asker, book);
   // A known name without an address of the requested type gets an empty answer.
   const addresses = type === 'A' || isAny(type) ? found.addresses : [];
   const addresses6 = type === 'AAAA' || isAny(type) ? found.addresses6 : [];
@@ -96,6 +94,8 @@ function answerTo(
   return reply(parsed, { records, count: shown + shown6 });
 }
 
+/** The answer for MX is empty, which sends mail to the name's address (RFC 5321, 5.1). */
+const ownTypes: ReadonlySet<string> = new Set(['A', 'AAAA', 'ANY', 'MX']);
 const isAny = (type: string) => type === 'ANY';
 
 /** The address in a name for reverse lookups (RFC 1035, 3.5; RFC 3596, 2.5); undefined for other names. */
@@ -112,7 +112,9 @@ function notFoundUnlessForwarded(
   asker: DnsClient,
   book: DnsRecords,
 ): Buffer | undefined {
-  return book.hasExternalAccess(asker) ? undefined : reply(parsed, { code: rcode.noSuchName });
+  const lookup = isInClusterDomain(parsed.question.name) ? 'nobody' : book.externalLookupFor(asker);
+  if (lookup === 'nobody') return reply(parsed, { code: rcode.noSuchName });
+  return lookup === 'client' ? reply(parsed, { code: rcode.refused }) : undefined;
 }
 
 /** The answer does not repeat a question: there is none, or more than one. */

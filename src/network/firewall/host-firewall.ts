@@ -10,6 +10,7 @@ import {
   overlap,
   parseBlocks,
 } from '../../model/network/ip.js';
+import { gatewayDnsPort } from '../dns/resolv-conf.js';
 import {
   acceptMark,
   encryptedTunnel,
@@ -60,6 +61,7 @@ const addresses_min = 8n;
 const addresses_max = { 4: 1n << 28n, 6: 1n << 120n };
 const ranges_max = 1_000;
 
+const queryPort = BigInt(gatewayDnsPort);
 const mark = { value: BigInt(acceptMark), priority: -10 };
 /** The kinds of packets that published ports and, with a bridge, overlay networks need, with their names for the log. */
 function neededTraffic(bridge: string | undefined): Readonly<Record<string, Packets>> {
@@ -67,7 +69,13 @@ function neededTraffic(bridge: string | undefined): Readonly<Record<string, Pack
     ...(bridge !== undefined && {
       'packets from other nodes to containers': { hook: 'forward', input: tunnelDevice, output: bridge, mark },
       'packets from containers to other nodes': { hook: 'forward', input: bridge, output: tunnelDevice, mark },
-      'DNS queries of containers': { hook: 'input', input: bridge, protocols: ['udp'], port: [53n, 53n], mark },
+      'DNS queries of containers': {
+        hook: 'input',
+        input: bridge,
+        protocols: ['udp'],
+        port: [queryPort, queryPort],
+        mark,
+      },
     }),
     'packets from clients to published ports of other nodes': { hook: 'forward', output: tunnelDevice, mark },
   };

@@ -1,4 +1,6 @@
 import type { Network, Route } from '../../model/types.js';
+import { withDnsRules } from '../dns/dns-rules.js';
+import type { Diversion } from '../dns/local-clients.js';
 import { withoutAddressConflicts } from '../ingress/direct-routing/layer2-peers.js';
 import { type IngressConfig, targetBridges } from '../ingress/ingress-rules.js';
 import { type DesiredTunnel, desiredTunnel, findLocalNetworks } from '../overlay/desired-tunnels.js';
@@ -30,6 +32,7 @@ export interface DesiredStateInputs {
   /** Whether the tunnel of encrypted networks is in use. */
   usesEncryption: boolean;
   supportsIPv6: boolean;
+  diversions?: readonly Diversion[];
 }
 
 /** For a node without networks and published ports. */
@@ -67,7 +70,11 @@ export function computeDesiredState(
       ...(taken.length > 0 && { conflictingAddresses: new Set(taken) }),
     },
     rules: {
-      ipv4: ipv4Ruleset(topology, nodeID, localNetworks, config, usesEncryption),
+      ipv4: withDnsRules(
+        ipv4Ruleset(topology, nodeID, localNetworks, config, usesEncryption),
+        localNetworks,
+        known.diversions ?? [],
+      ),
       ipv6: supportsIPv6 ? ipv6Ruleset(topology, nodeID, localNetworks, config) : undefined,
     },
     balancesPorts: config !== undefined,

@@ -4,6 +4,7 @@ import { messageOf, ShoalError } from '../../model/errors.js';
 import { hasIPv6 } from '../../model/network/subnets.js';
 import { restartWindow_ms } from '../../model/node/restart-window.js';
 import type { DataPathKey, Network, Route, TaskAddress } from '../../model/types.js';
+import type { Diversion } from '../dns/local-clients.js';
 import { EncryptedOverlay, type OverlayInputs } from '../encryption/encrypted-overlay.js';
 import type { Encryption } from '../encryption/encryption.js';
 import { HostIPv6 } from '../host/host-ipv6.js';
@@ -67,6 +68,7 @@ export class KernelNetworks {
   private readonly firewall: KernelFirewall;
   private readonly changeMonitor: ChangeMonitor;
   private changeCount = 0;
+  private diversions: readonly Diversion[] = [];
   private readonly hostIPv6: HostIPv6;
   private readonly encrypted: EncryptedOverlay;
   private readonly localDnat: LocalDnat;
@@ -87,6 +89,8 @@ export class KernelNetworks {
   private failures = 0;
   /** Whether the last synchronisation left the rules up to date, or none: then no connection goes to a removed endpoint. */
   isCurrent = false;
+  /** Called in every resync before the rules lead DNS queries to the gateways of these networks. */
+  beforeRules: (networks: readonly Network[]) => Promise<void> = async () => {};
   /** Called after every resync with the networks whose bridges are on this node, which therefore has their gateways' addresses. */
   onLocalNetworks: (networks: readonly Network[]) => Promise<void> = async () => {};
 
@@ -137,6 +141,12 @@ export class KernelNetworks {
   /** The keys of encrypted networks, in order of generation; none for a node without a task on one. Resolves as `apply` does. */
   setKeys(keys: readonly DataPathKey[]): Promise<void> {
     this.options.encryption?.setKeys(keys);
+    return this.syncLoop.request('changes');
+  }
+
+  /** Leads these DNS queries, and no others, to the daemon. Resolves as `apply` does. */
+  divertQueries(diversions: readonly Diversion[]): Promise<void> {
+    this.diversions = diversions;
     return this.syncLoop.request('changes');
   }
 
@@ -354,6 +364,7 @@ export class KernelNetworks {
     this.traffic.plan(destinations, topology, localNetworks);
     const { tunnel, rules, balancesPorts } = this.desiredState(topology, observed);
     this.mayNeedCleanup = true;
+    if (isResync) await this.beforeRules(localNetworks);
     // Rules first, so that no packet passes that they would drop.
     await this.firewall.apply(rules, this.desiredPolicies(localNetworks, rules), isResync);
     this.changeMonitor.start();
@@ -391,6 +402,7 @@ export class KernelNetworks {
         hasPublishedPorts,
         usesEncryption: this.encrypted.isEnabled(topology, observed),
         supportsIPv6: this.hostIPv6.isAvailable,
+        diversions: this.diversions,
       },
       observed,
     );

@@ -17,7 +17,6 @@ import {
   virtualIPFlag,
 } from './identifiers.js';
 import {
-  acceptPacket,
   anyTunnel,
   nftFamily,
   ourConnections,
@@ -127,11 +126,6 @@ function baseChains(self: NetworkPeer | undefined, ingress: IngressConfig | unde
       after: directRouting.forward.after,
     }),
     ...directRouting.chains,
-    /** Containers send DNS queries to the daemon (dns/dns-server.ts), which the host's firewall would usually drop. */
-    naming: {
-      hook: 'type filter hook input priority -10; policy accept',
-      rules: [`iifname "shl*" meta l4proto { tcp, udp } th dport 53 ${acceptPacket}`],
-    },
     ...sourceChain(self),
     postrouting: {
       hook: postroutingHook,

@@ -1,4 +1,5 @@
 import type { EngineHostOptions } from '../../model/service/container-options/engine-options.js';
+import type { ResolverSettings } from '../../network/dns/resolv-conf.js';
 import type { EndpointAddresses } from './engine-networks.js';
 
 /**
@@ -43,6 +44,8 @@ export interface EndpointConfig {
   IPAMConfig?: EndpointIPAMConfig;
   DriverOpts?: Readonly<Record<string, string>>;
   Aliases?: string[];
+  /** `container:name`. */
+  Links?: string[];
   MacAddress?: string;
   GwPriority?: number;
 }
@@ -55,7 +58,15 @@ export interface EndpointIPAMConfig {
 
 /** Omits what is not set, so that the engine chooses. */
 export function endpointConfig(endpoint: EndpointAddresses): EndpointConfig {
-  const { address, address6, linkLocalAddresses = [], driverOptions, macAddress, gatewayPriority } = endpoint;
+  const {
+    address,
+    address6,
+    linkLocalAddresses = [],
+    driverOptions,
+    macAddress,
+    gatewayPriority,
+    namesPassedOn,
+  } = endpoint;
   const IPAMConfig: EndpointIPAMConfig = {
     ...(address !== '' && { IPv4Address: address }),
     ...(address6 !== '' && { IPv6Address: address6 }),
@@ -66,6 +77,8 @@ export function endpointConfig(endpoint: EndpointAddresses): EndpointConfig {
     ...(driverOptions && { DriverOpts: driverOptions }),
     ...(macAddress !== undefined && { MacAddress: macAddress }),
     ...(gatewayPriority !== undefined && { GwPriority: gatewayPriority }),
+    // The engine looks a linked name up as the link's container alone, and there is no such container.
+    ...(namesPassedOn && { Links: namesPassedOn.map((name) => `shoal-cluster-name:${name}`) }),
   };
 }
 
@@ -166,6 +179,8 @@ export interface Container extends ContainerSummary {
   bindings: readonly PortBinding[];
   /** The engine removes the container once it has ended. */
   autoRemove: boolean;
+  /** Its own DNS settings, and the host's path of its resolv.conf. */
+  resolver?: Partial<ResolverSettings> & { path: string };
   /** IPv4 address on a network of the engine; '' while the container is stopped, and on the host's network. */
   address: string;
 }

@@ -99,6 +99,11 @@ export function parseContainer(answer: Docker.ContainerInspectInfo): Container {
     stopGrace_ms:
       ((answer.Config as { StopTimeout?: number | null } | null)?.StopTimeout ?? stopGrace_s_default) * 1000,
     autoRemove: answer.HostConfig?.AutoRemove === true,
+    resolver: {
+      Nameservers: answer.HostConfig?.Dns ?? [],
+      Options: answer.HostConfig?.DnsOptions ?? [],
+      path: answer.ResolvConfPath ?? '',
+    },
     bindings: bindingsOf(answer.NetworkSettings?.Ports ?? {}),
     address: addressIn(answer.NetworkSettings?.Networks ?? {}),
     networks: networksIn(answer.NetworkSettings?.Networks ?? {}),

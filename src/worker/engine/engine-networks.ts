@@ -28,6 +28,8 @@ export interface EndpointAddresses {
   macAddress?: string;
   /** The network with the highest one provides the default route. */
   gatewayPriority?: number;
+  /** Names that the engine's resolver is to pass on, even if one of its containers has them on this network. */
+  namesPassedOn?: readonly string[];
 }
 
 /** The network calls of an engine. They throw like those of `Engine`. */

@@ -170,6 +170,7 @@ export class AttachedContainers {
       this.containers = new Map(containers.filter((one) => !isOfTask(one)).map((one) => [one.id, one]));
       for (const task of this.tasks.values()) this.updateStatus(task);
       for (const container of this.containers.values()) await this.adopt(container);
+      await networks.containerResolvers.updateAll(containers, this.bridges);
     } catch (error) {
       this.hasFailed = true;
       this.options.log.debug('could not inspect the containers on overlay networks', { reason: messageOf(error) });
@@ -188,6 +189,7 @@ export class AttachedContainers {
       } else this.containers.set(id, container);
       for (const task of this.tasks.values()) if (containerIDOf(task) === id) this.updateStatus(task);
       if (container !== undefined) await this.adopt(container);
+      await this.options.networks.containerResolvers.update(id, container, this.bridges);
     } catch (error) {
       this.options.log.debug('could not inspect a container', { container: id, reason: messageOf(error) });
     }

@@ -1,4 +1,3 @@
-import { readFile } from 'node:fs/promises';
 import { networkInterfaces } from 'node:os';
 import type { Logger } from 'winston';
 import type { Clock } from '../../model/async/clock.js';
@@ -6,7 +5,7 @@ import { messageOf, ShoalError } from '../../model/errors.js';
 import { formatBlock, formatIP } from '../../model/network/ip.js';
 import { subnetsOf } from '../../model/network/subnets.js';
 import type { Network, NodeHostNetwork } from '../../model/types.js';
-import { nameserversIn } from '../../network/dns/resolv-conf.js';
+import { readResolvConf } from '../../network/dns/resolv-conf.js';
 import {
   type HostRoute,
   isShoalDevice,
@@ -17,12 +16,15 @@ import {
 import { conflictsWith, HostSubnets } from '../../network/host/host-subnets.js';
 import { ownInterfaceAddresses } from '../../network/host/machine-addresses.js';
 import type { KernelTools } from '../../network/tools/kernel-tools.js';
+import type { DnsDefaults } from './engine-dns.js';
 
 export interface HostNetworkOptions {
   /** Used for reading only. */
   tools: Pick<KernelTools, 'run'>;
   /** Addresses of the host's name servers, which may be outside its subnets in clouds. */
   nameservers?: () => Promise<readonly string[]>;
+  /** What containers without DNS settings of their own get. */
+  dnsDefaults?: () => Promise<DnsDefaults>;
   /** IPv4 addresses of the host's devices. */
   addresses?: () => readonly string[];
   /** CIDR subnets whose packets another program's firewall drops unless they arrive on its own device. */
@@ -60,6 +62,10 @@ export class HostNetwork {
   private warned = new Set<string>();
 
   constructor(private readonly options: HostNetworkOptions) {}
+
+  get dnsDefaults(): HostNetworkOptions['dnsDefaults'] {
+    return this.options.dnsDefaults;
+  }
 
   /** At most one interval old; null if the routes could never be read. Never rejects. */
   async describe(): Promise<NodeHostNetwork | null> {
@@ -175,8 +181,8 @@ const resolvConfs = ['/etc/resolv.conf', '/run/systemd/resolve/resolv.conf'];
 
 /** The host's name servers, including the upstream servers of a local resolver. */
 export async function hostNameservers(): Promise<string[]> {
-  const texts = await Promise.all(resolvConfs.map((path) => readFile(path, 'utf8').catch(() => '')));
-  return [...new Set(texts.flatMap(nameserversIn))];
+  const files = await Promise.all(resolvConfs.map((path) => readResolvConf(path)));
+  return [...new Set(files.flatMap(({ Nameservers }) => Nameservers.map((address) => address.replace(/%.*/, ''))))];
 }
 
 /** Calls back for each route of the host; without `ip`, for the subnets of its interfaces. Throws the errors of the tools. */

@@ -4,5 +4,7 @@ export const networkLabel = 'shoal.network.id';
 export const segmentLabel = 'shoal.network.segment';
 /** Label of a container on overlay networks: the addresses that its user chose. */
 export const addressesLabel = 'shoal.network.addresses';
-/** Label of a container on an overlay network: the name servers that its user chose. The node's DNS server forwards to them. */
+/** Label of a container on an overlay network: the name servers that its user chose. */
 export const nameserversLabel = 'shoal.network.nameservers';
+/** Label of a container on overlay networks: the name servers, its user's or the engine's, that come after the node's (resolver-config.ts). */
+export const resolversLabel = 'shoal.network.resolvers';

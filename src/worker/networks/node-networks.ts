@@ -11,16 +11,19 @@ import type { Network, Task, TaskAddress } from '../../model/types.js';
 import { DnsServer } from '../../network/dns/dns-server.js';
 import { Forwarder } from '../../network/dns/forwarder.js';
 import { endInterimServer, startInterimServer } from '../../network/dns/interim-server.js';
-import { systemNameservers } from '../../network/dns/resolv-conf.js';
+import { gatewayDnsPort, noResolverSettings, systemNameservers } from '../../network/dns/resolv-conf.js';
 import type { KernelNetworks } from '../../network/kernel/kernel-networks.js';
 import type { NetworkTopology } from '../../network/routes/network-table.js';
 import type { Engine } from '../engine/engine.js';
 import type { EndpointAddresses, EngineNetwork } from '../engine/engine-networks.js';
 import { isIsolated } from './bridge-config.js';
+import { ContainerResolvers } from './container-resolvers.js';
 import { ensureBridges, removeObsolete } from './engine-bridges.js';
 import type { HostNetwork } from './host-network.js';
 import { networkLabel } from './network-labels.js';
 import type { BridgeReplacement } from './replace-bridge.js';
+import type { ResolverConfig } from './resolver-config.js';
+import { shadowingNames } from './shadowing-names.js';
 
 /** A task's endpoint on a network that exists on this node. */
 export interface AttachedNetwork extends EndpointAddresses {
@@ -30,6 +33,8 @@ export interface AttachedNetwork extends EndpointAddresses {
   name: string;
   /** IPv4 address of the gateway, where the node's DNS server listens. */
   gateway: string;
+  /** On the first network of a service's task. */
+  resolver?: ResolverConfig;
 }
 
 /** The engine's bridge for one segment of an overlay network. */
@@ -58,6 +63,8 @@ export interface NodeNetworksOptions extends Runtime {
 const unusedGrace_ms = 10_000;
 /** Delay before unused networks are removed, so that one pass removes several. */
 const removalDelay_ms = 2_000;
+/** How long an engine that hangs may hold up the kernel's configuration when the daemon starts. */
+const loadTimeout_ms = 2_000;
 /** Backoff for networks that could not be removed. */
 const retry_ms_min = 2_000;
 const retry_ms_max = 60_000;
@@ -69,6 +76,8 @@ const retry_ms_max = 60_000;
 export class NodeNetworks {
   private topology: NetworkTopology = { peers: new Map(), networks: new Map(), services: new Map() };
   private readonly resolver: DnsServer;
+  readonly containerResolvers: ContainerResolvers;
+  private resolversLoaded: Promise<void> | undefined;
   private readonly kernel: KernelNetworks | undefined;
   private readonly creating = new Map<string, Promise<EngineNetwork[]>>();
   private readonly removing = new Map<string, Promise<void>>();
@@ -97,8 +106,17 @@ export class NodeNetworks {
     const forwarder = new Forwarder({ nameservers: systemNameservers, clock, random });
     this.resolver = new DnsServer({ forwarder, clock, log });
     this.kernel = options.kernel;
+    this.containerResolvers = new ContainerResolvers({
+      engine: options.engine,
+      clients: this.resolver.clients,
+      topology: () => this.topology,
+      defaults: options.hostNetwork?.dnsDefaults,
+      divert: async (diversions) => this.kernel?.divertQueries(diversions),
+      log,
+    });
     if (this.kernel === undefined) return;
     if (options.hostNetwork) options.hostNetwork.bridged = () => this.localNetworks;
+    this.kernel.beforeRules = (networks) => this.resolver.serve(networks);
     this.kernel.onLocalNetworks = async (networks) => {
       this.localNetworks = networks;
       await this.resolver.serve(networks);
@@ -127,8 +145,23 @@ export class NodeNetworks {
   async apply(items: NetworkTopology): Promise<void> {
     this.topology = items;
     this.updateNames(items);
-    await this.kernel?.apply({ ...items, localAddress: this.options.localAddress });
+    if (this.hasAny && this.kernel !== undefined) this.resolversLoaded ??= this.loadResolvers();
+    await this.resolversLoaded;
+    const { peers, networks, services } = items;
+    await this.kernel?.apply({ peers, networks, services, localAddress: this.options.localAddress });
     this.removeUnusedLater();
+  }
+
+  /** Before this daemon takes over the queries. If the engine does not answer, its first list of containers makes up for it. */
+  private loadResolvers(): Promise<void> {
+    return new Promise((resolve) => {
+      const cancel = this.options.clock.after(loadTimeout_ms, resolve);
+      const end = () => {
+        cancel();
+        resolve();
+      };
+      this.containerResolvers.load().then(end, end);
+    });
   }
 
   /**
@@ -154,14 +187,22 @@ export class NodeNetworks {
         );
       }
       const { id, name, gateway } = bridge;
+      const names = shadowingNames(task, network.ID, this.topology);
       attached.push({
         network: id,
         name,
         address,
         address6: addressPart(Addresses.find(looksLikeIPv6) ?? ''),
         gateway,
+        ...(names.length > 0 && { namesPassedOn: names }),
       });
     }
+    const [first] = attached;
+    const container = task.Spec?.ContainerSpec;
+    if (first === undefined || !container) return attached;
+    first.resolver = await this.containerResolvers.configFor(container.DNSConfig ?? noResolverSettings, first.gateway);
+    const addresses = attached.map(({ address }) => address);
+    this.containerResolvers.expect(task.ID, first.resolver.Labels, addresses);
     return attached;
   }
 
@@ -177,6 +218,7 @@ export class NodeNetworks {
 
   releaseTask(taskID: string): void {
     this.networksByTask.delete(taskID);
+    this.containerResolvers.releaseTask(taskID);
     this.removeUnusedLater();
   }
 
@@ -203,10 +245,11 @@ export class NodeNetworks {
   private async startInterimServer(): Promise<void> {
     const { topology, localNetworks: networks } = this;
     if (networks.length === 0) return;
-    await startInterimServer({ topology, networks }).catch((error) =>
-      this.options.log.warn('names on overlay networks are not answered until the next daemon runs', {
-        reason: messageOf(error),
-      }),
+    await startInterimServer({ topology, networks, clients: this.resolver.clients.all, port: gatewayDnsPort }).catch(
+      (error) =>
+        this.options.log.warn('names on overlay networks are not answered until the next daemon runs', {
+          reason: messageOf(error),
+        }),
     );
   }
 

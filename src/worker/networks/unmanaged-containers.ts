@@ -1,12 +1,14 @@
 import type { Logger } from 'winston';
 import { codeOf, messageOf, ShoalError } from '../../model/errors.js';
 import type { Network } from '../../model/types.js';
+import type { ResolverSettings } from '../../network/dns/resolv-conf.js';
 import type { Container, ContainerNetwork } from '../engine/container.js';
 import type { Engine } from '../engine/engine.js';
 import type { EndpointAddresses } from '../engine/engine-networks.js';
 import { type AttachedContainers, isOfTask } from './attached-containers.js';
-import { addressesLabel, networkLabel } from './network-labels.js';
+import { addressesLabel, nameserversLabel, networkLabel } from './network-labels.js';
 import type { NetworkBridge, NodeNetworks } from './node-networks.js';
+import type { ResolverConfig } from './resolver-config.js';
 
 export interface UnmanagedContainersOptions {
   engine: Engine;
@@ -38,6 +40,24 @@ export class UnmanagedContainers {
     }
     const bridges = await this.options.networks.ensureNetwork(network);
     return bridges.find(({ containsAddress }) => containsAddress(address || address6)) ?? bridges[0]!;
+  }
+
+  /**
+   * The DNS settings of a new container on a network with this gateway. `given` and `labels` are those of the request; tools that create a container again
+   * copy them from the former one, with what was made of the user's settings.
+   */
+  async resolverConfig(
+    given: ResolverSettings,
+    labels: Readonly<Record<string, unknown>>,
+    gateway: string,
+  ): Promise<ResolverConfig> {
+    const { containerResolvers } = this.options.networks;
+    const [first = ''] = given.Nameservers;
+    const isCopy = containerResolvers.isGateway(first);
+    const Nameservers = isCopy ? (String(labels[nameserversLabel] ?? '').match(/\S+/g) ?? []) : given.Nameservers;
+    const config = await containerResolvers.configFor({ ...given, Nameservers }, gateway);
+    if (Nameservers.length > 0) config.Labels[nameserversLabel] = Nameservers.join(' ');
+    return config;
   }
 
   /**
@@ -148,6 +168,7 @@ export class UnmanagedContainers {
       });
       const [assigned] = await networks.attach(task);
       if (assigned === undefined) throw new ShoalError('internal', `task ${task.ID} is on no network`);
+      networks.containerResolvers.expect(container.id, container.labels, [assigned.address]);
       if (
         endpoint.requestedAddress === assigned.address &&
         endpoint.requestedAddress6 === assigned.address6 &&

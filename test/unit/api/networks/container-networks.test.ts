@@ -27,6 +27,10 @@ describe('containers of a node’s own and networks of the cluster, at the API',
         asked('ensureNetwork');
         return { id: 'bridge-id', name: 'blue.at-engine', gateway: '10.0.0.1', containsAddress: () => true };
       },
+      resolverConfig: async ({ Nameservers }, _labels, gateway) => ({
+        HostConfig: { Dns: [gateway, ...Nameservers] },
+        Labels: { 'shoal.network.nameservers': Nameservers.join(' ') },
+      }),
       async startWithAddresses(reference, start) {
         asked('startWithAddresses', reference);
         await start();
@@ -59,7 +63,7 @@ describe('containers of a node’s own and networks of the cluster, at the API',
     assert.deepEqual(sent(), {
       Image: 'web',
       Labels: { a: 'b', 'shoal.network.addresses': '10.0.0.9', 'shoal.network.nameservers': '192.0.2.1' },
-      HostConfig: { NetworkMode: 'blue.at-engine', Dns: ['10.0.0.1'], Memory: 7 },
+      HostConfig: { NetworkMode: 'blue.at-engine', Dns: ['10.0.0.1', '192.0.2.1'], Memory: 7 },
       NetworkingConfig: {
         EndpointsConfig: { 'blue.at-engine': { Aliases: ['x'], IPAMConfig: { IPv4Address: '10.0.0.9' } } },
       },

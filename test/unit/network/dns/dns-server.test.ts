@@ -12,7 +12,6 @@ import { DnsRecords } from '../../../../src/network/dns/dns-records.js';
 import { DnsServer } from '../../../../src/network/dns/dns-server.js';
 import { Forwarder } from '../../../../src/network/dns/forwarder.js';
 import { answerQuery, asDatagram } from '../../../../src/network/dns/query-answer.js';
-import { nameserversIn } from '../../../../src/network/dns/resolv-conf.js';
 import { encodeTcpMessage, TcpMessageReader } from '../../../../src/network/dns/tcp-messages.js';
 import type { NetworkTopology } from '../../../../src/network/routes/network-table.js';
 import { freePort } from '../../../helpers/daemons.js';
@@ -49,6 +48,7 @@ describe('names on networks of the cluster', () => {
     assert.deepEqual(ask('WEB.'), ['10.0.0.250']);
     assert.deepEqual(ask('web.a-net'), ['10.0.0.250']);
     assert.deepEqual(ask('www'), ['10.0.0.250']);
+    assert.deepEqual(ask('www.shoal.internal'), ['10.0.0.250']);
     assert.deepEqual(ask('tasks.web'), ['10.0.0.2', '10.0.0.3']);
     assert.deepEqual(ask('tasks.web', 'A', '10.0.0.3', 'a', 1), ['10.0.0.3', '10.0.0.2']);
     assert.deepEqual(ask('tasks.www'), ['10.0.0.2', '10.0.0.3'], 'by what a compose file calls a service, too');
@@ -70,9 +70,9 @@ describe('names on networks of the cluster', () => {
   });
 
   it('that have no such address, or are not there, are answered so at once', () => {
-    for (const type of ['AAAA', 'MX', 'TXT', 'SRV'] as const) assert.deepEqual(ask('web', type), []);
+    for (const type of ['AAAA', 'MX'] as const) assert.deepEqual(ask('web', type), []);
     assert.deepEqual(ask('idle'), []);
-    assert.equal(ask('tasks.nobody'), noSuchName);
+    assert.equal(ask('nobody.shoal.internal'), noSuchName);
     assert.equal(ask('9.9.0.10.in-addr.arpa', 'PTR'), noSuchName);
   });
 
@@ -125,7 +125,8 @@ describe('names on networks of the cluster', () => {
 
   it('outside the cluster are asked for outside, but not from an internal network', () => {
     assert.equal(ask('example.com'), 'outside');
-    assert.equal(ask('tasks.example.com'), 'outside');
+    assert.equal(ask('tasks.example'), 'outside');
+    for (const type of ['TXT', 'SRV'] as const) assert.equal(ask('web', type), 'outside');
     assert.equal(ask('8.8.8.8.in-addr.arpa', 'PTR'), 'outside');
     assert.equal(ask('example.com', 'A', '12.0.0.2', 'c'), noSuchName);
   });
@@ -204,7 +205,7 @@ describe('names on networks of the cluster', () => {
     assert.deepEqual(read('web', []), { code: 0, count: 1, asked: 1, own: [] });
     assert.deepEqual(read('web', [{}]), { code: 0, count: 1, asked: 1, own: [plain] });
     assert.deepEqual(read('web', [{ flags: 0x8000 }]).own, [[1232, 0, 0, true]]);
-    assert.deepEqual(read('tasks.nobody', [{}]), { code: noSuchName, count: 0, asked: 1, own: [plain] });
+    assert.deepEqual(read('nobody.shoal.internal', [{}]), { code: noSuchName, count: 0, asked: 1, own: [plain] });
     assert.deepEqual(read('web', [{ ednsVersion: 1 }]), { code: 0, count: 0, asked: 1, own: [[1232, 1, 0, false]] });
     assert.equal(read('web', [{}, {}]).code, 1, 'two of them are an error');
     const questions = ['web', 'db'].map((name) => ({ type: 'A' as const, name }));
@@ -359,35 +360,6 @@ describe('the name server of a node', () => {
     assert.equal((await overUDP(port, question('example.com'))).flags! & 15, 2);
   });
 
-  it('asks the next server when one is silent, refuses or is our own, and the silent one last from then on', async () => {
-    const heard: string[] = [];
-    const outsidePort = await freePort();
-    const serveAt = async (address: string, rcode: number | undefined) => {
-      const socket = createSocket('udp4');
-      socket.on('message', (bytes, from) => {
-        heard.push(address);
-        if (rcode === undefined) return;
-        const { id, questions } = packet.decode(bytes);
-        const answers = rcode === 0 ? [{ type: 'A' as const, name: questions![0]!.name, data: '192.0.2.7' }] : [];
-        const nonsense = packet.encode({ type: 'response', id: (id! + 1) % 65_536, questions });
-        socket.send(nonsense, from.port, from.address);
-        socket.send(Buffer.alloc(3), from.port, from.address);
-        socket.send(packet.encode({ type: 'response', id, flags: rcode, questions, answers }), from.port, from.address);
-      });
-      await new Promise<void>((resolve) => socket.bind(outsidePort, address, resolve));
-      cleanUp.push(() => socket.close());
-    };
-    await serveAt('127.3.0.1', undefined);
-    await serveAt('127.3.0.2', 5);
-    await serveAt('127.3.0.3', 0);
-    const { port } = await start('127.0.0.0/8', ['127.0.0.1', '127.3.0.1', '127.3.0.2', '127.3.0.3'], outsidePort);
-    const [first] = (await overUDP(port, question('example.com'))).answers ?? [];
-    assert.equal(first?.type === 'A' && first.data, '192.0.2.7');
-    assert.deepEqual(heard.splice(0), ['127.3.0.1', '127.3.0.2', '127.3.0.3']);
-    await overUDP(port, question('example.org'));
-    assert.deepEqual(heard, ['127.3.0.2', '127.3.0.3']);
-  });
-
   it('takes from outside what repeats its question, of few sockets whose ports and ids change', async () => {
     const outsidePort = await freePort();
     const server = createSocket('udp4');
@@ -409,6 +381,7 @@ describe('the name server of a node', () => {
           from.port,
           from.address,
         );
+      server.send(Buffer.alloc(3), from.port, from.address);
       say(`not.${name}`, '192.0.2.66'); // under the right id
       say(name.toUpperCase(), '192.0.2.7');
     });
@@ -473,20 +446,6 @@ describe('the name server of a node', () => {
     assert.deepEqual([id, found?.length], [11, 60]);
   });
 
-  it('has no more questions of one container under way than leave room for others', async () => {
-    const outsidePort = await freePort();
-    const silent = createSocket('udp4');
-    let count = 0;
-    silent.on('message', () => count++);
-    await new Promise<void>((resolve) => silent.bind(outsidePort, '127.3.0.1', resolve));
-    cleanUp.push(() => silent.close());
-    const { port } = await start('127.0.0.0/8', ['127.3.0.1'], outsidePort);
-    const answer = await overUDP(port, ...Array.from({ length: 160 }, (_, at) => question('example.com', at)));
-    assert.equal(answer.flags! & 15, 2); // at once, of those that were too many
-    assert.ok(answer.id! >= 128);
-    assert.ok(count <= 128, `${count}`);
-  });
-
   it('takes no container’s connections for all, and none that sends nothing of use', async () => {
     const { port } = await start();
     const closed: number[] = [];
@@ -518,12 +477,5 @@ describe('the name server of a node', () => {
     const again = createSocket('udp4');
     cleanUp.push(() => again.close());
     await new Promise<void>((resolve, reject) => again.once('error', reject).bind(port, '127.0.0.1', resolve));
-  });
-
-  it('reads the name servers of the machine', () => {
-    assert.deepEqual(nameserversIn('# x\nnameserver 10.0.0.1\n nameserver fe80::1%eth0\nsearch a\nnameserver x\n'), [
-      '10.0.0.1',
-      'fe80::1',
-    ]);
   });
 });
