@@ -352,6 +352,29 @@ export const configCommands: readonly CommandEntry[] = [
   },
 ];
 
+export const socketCommands: readonly CommandEntry[] = [
+  {
+    name: 'keep',
+    summary: 'Keep the API socket open while daemons come and go, where systemd does not',
+    load: () => import('./socket/socket.js').then((m) => m.socketKeep),
+  },
+  {
+    name: 'release',
+    summary: 'Give /var/run/docker.sock back to the engine',
+    load: () => import('./socket/socket.js').then((m) => m.socketRelease),
+  },
+  {
+    name: 'remount',
+    summary: 'Mount the API socket in running containers that have an earlier one',
+    load: () => import('./socket/socket.js').then((m) => m.socketRemount),
+  },
+  {
+    name: 'take',
+    summary: "Lead /var/run/docker.sock to Shoal, so that Docker's clients reach the cluster",
+    load: () => import('./socket/socket.js').then((m) => m.socketTake),
+  },
+];
+
 export const raftCommands: readonly CommandEntry[] = [
   {
     name: 'dump',

@@ -16,6 +16,7 @@ import {
   raftCommands,
   secretCommands,
   serviceCommands,
+  socketCommands,
   stackCommands,
   swarmCommands,
   systemCommands,
@@ -107,6 +108,7 @@ export function createProgram(contextFor: ContextFactory): DockerCommand {
   root.addCommand(shoalOnly(group('raft', "Inspect a manager's Raft log", raftCommands)));
   root.addCommand(group('secret', 'Manage Swarm secrets', secretCommands));
   root.addCommand(group('service', 'Manage Swarm services', serviceCommands));
+  root.addCommand(shoalOnly(group('socket', "Manage this machine's API socket", socketCommands)));
   root.addCommand(group('stack', 'Manage Swarm stacks', stackCommands));
   root.addCommand(group('swarm', 'Manage Swarm', swarmCommands));
   root.addCommand(group('system', 'Serve other programs', systemCommands));

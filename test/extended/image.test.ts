@@ -10,9 +10,10 @@ import { buildPackage } from '../package/machines/package-files.js';
 
 const read = (path: string) => readFileSync(join(packageRoot(), path), 'utf8');
 
-/** The `docker run` of docs/guide/install.md, as words; `places` replaces what the machine has elsewhere. */
-function documentedRun(places: Record<string, string>): string[] {
-  const block = /^ {4}docker run [\s\S]*?[^\\]$/m.exec(read('docs/guide/install.md'))?.[0] ?? '';
+/** The `docker run` of a container in docs/guide/install.md, as words; `places` replaces what the machine has elsewhere. */
+function documentedRun(name: string, places: Record<string, string> = {}): string[] {
+  const command = new RegExp(`^ {4}docker run -d --name ${name} [\\s\\S]*?[^\\\\]$`, 'm');
+  const block = command.exec(read('docs/guide/install.md'))?.[0] ?? '';
   const line = Object.entries(places).reduce((text, [from, to]) => text.replaceAll(from, to), block);
   return line.replaceAll('\\\n', ' ').trim().split(/\s+/);
 }
@@ -48,12 +49,15 @@ describe("the daemon's image", function () {
     const build = `${context} | DOCKER_BUILDKIT=0 docker -H ${engine} build -q -f deploy/Dockerfile --build-arg BASE=shoal-base -t shoal -`;
     const built = await tryRun('bash', ['-o', 'pipefail', '-c', build]);
     assert.equal(built.code, 0, built.stderr);
-    const words = documentedRun({
+    await startDaemon(target);
+  };
+  const startDaemon = async (target: Host) => {
+    const words = documentedRun('shoal', {
       '-v /var/run/docker.sock:': `-v ${target.engineSocket}:`,
       '-v /var/lib/shoal:': `-v ${join(dirname(target.daemonLog), 'image-state')}:`,
       '"$(getent group docker | cut -d: -f3)"': '4321',
     });
-    await mustOn(target, words[0]!, '-H', engine, ...words.slice(1));
+    await mustOn(target, words[0]!, '-H', engineOf(target), ...words.slice(1));
     await eventually(async () => {
       const log = await logOf(target);
       return log.includes('daemon started') ? undefined : log;
@@ -158,5 +162,46 @@ describe("the daemon's image", function () {
     assert.equal(await must('sh', '-c', 'ls -A /run/shoal'), 'shoal.sock');
     await atEngine('stop', 'shoal');
     assert.equal(await atEngine('inspect', '-f', '{{.State.ExitCode}}', 'shoal'), '0');
+  });
+
+  describe('and containers that mount its socket', () => {
+    const target = () => hosts()[1];
+    const pidOf = async (name: string) => {
+      const id = await atEngineOf(target(), 'ps', '-q', '-f', `name=^${name}`);
+      return id === '' ? '' : atEngineOf(target(), 'inspect', '-f', '{{.State.Pid}}', id);
+    };
+    const pids = () => Promise.all(['proxy', 'plain'].map(pidOf));
+    const listIn = (pid: string) =>
+      target().exec(['curl', '-fsS', '--unix-socket', `/proc/${pid}/root/api.sock`, 'http://x/services']);
+    const reachTheCluster = () =>
+      eventually(async () => (await Promise.all((await pids()).map(listIn))).find(({ code }) => code !== 0)?.stderr);
+
+    it('replaces or restarts them when it has made a new socket', async () => {
+      await clusterOn(target(), 'swarm', 'init', '--advertise-addr', target().address);
+      const mount = ['--mount', 'type=bind,source=/var/run/docker.sock,target=/api.sock'];
+      const policy = ['--restart-condition', 'on-failure', '--restart-delay', '0s', '--stop-grace-period', '0s'];
+      await clusterOn(target(), 'service', 'create', '-d', '--name', 'proxy', ...mount, ...policy, 'shoal/web:1');
+      const plain = ['--name', 'plain', '--restart', 'always', '--stop-timeout', '0'];
+      await atEngineOf(target(), 'run', '-d', ...plain, '-v', '/run/shoal/shoal.sock:/api.sock', 'shoal/web:1');
+      await reachTheCluster();
+      await atEngineOf(target(), ...documentedRun('shoal-socket').slice(1));
+      await eventually(async () => (await target().exec(['ls', '/run/shoal/shoal.sock.keeper'])).stderr || undefined);
+      await atEngineOf(target(), 'restart', 'shoal');
+      await reachTheCluster();
+    });
+
+    it('leaves them running, and lets their calls wait, while it is replaced beside a keeper', async () => {
+      const before = await pids();
+      await atEngineOf(target(), 'rm', '-f', 'shoal');
+      const [answers] = await Promise.all([Promise.all(before.map(listIn)), startDaemon(target())]);
+      for (const { code, stderr } of answers) assert.equal(code, 0, stderr);
+      assert.deepEqual(await pids(), before);
+    });
+
+    it('serves them after a restart of the machine', async () => {
+      await target().crash();
+      await target().start();
+      await reachTheCluster();
+    });
   });
 });

@@ -7,7 +7,7 @@ import { daemonVersion } from '../../src/lab/http.js';
 import { buildImageArchive, importImage } from '../../src/lab/image.js';
 import { labImages } from '../../src/lab/lab.js';
 import { LabLayout } from '../../src/lab/layout.js';
-import type { CommandOutput } from '../../src/lab/run.js';
+import { type CommandOutput, run } from '../../src/lab/run.js';
 import { shoalVersion } from '../../src/model/version.js';
 import { eventually, getFromClient } from '../helpers/lab.js';
 import { type RequestReport, startRequests } from '../helpers/upgrades/request-load.js';
@@ -56,6 +56,15 @@ describe('the Debian package on a machine with systemd', function () {
   const state = async (unit: string) => (await machine.tryRun('systemctl', 'is-active', unit)).stdout.trim();
   const containers = () => machine.shell('docker ps -q --no-trunc | sort');
   const version = () => daemonVersion(machine.path('/run/shoal.sock'));
+  /** Starts a container that mounts a socket, and that the engine starts at boot. */
+  const runWatcher = (socket: string) =>
+    machine.shell(`docker run -d --name watcher --restart always -v ${socket}:/api.sock shoal/web:1`);
+  /** How many services that container sees. */
+  const servicesInWatcher = async () => {
+    const pid = (await machine.run('docker', 'inspect', '-f', '{{.State.Pid}}', 'watcher')).trim();
+    const socketPath = machine.path(`/proc/${pid}/root/api.sock`);
+    return JSON.parse(await run('curl', ['-fsS', '--unix-socket', socketPath, 'http://x/services'])).length;
+  };
   /** Waits until both tasks run, and one answers a client elsewhere. */
   const serves = () =>
     eventually(async () => {
@@ -98,6 +107,25 @@ describe('the Debian package on a machine with systemd', function () {
     await serves();
   });
 
+  it('keeps its socket for a container through a crash, and replaces one that an earlier daemon had made', async () => {
+    await runWatcher('/var/run/shoal.sock');
+    const before = await containers();
+    await machine.shell('kill -KILL "$(systemctl show --value -p MainPID shoal)"');
+    assert.equal(await servicesInWatcher(), 1);
+
+    // As 0.2.0 runs, until its upgrade.
+    await machine.shell('systemctl mask --now --runtime shoal.socket && systemctl restart shoal');
+    await machine.shell('docker restart -t 0 watcher && systemctl unmask --runtime shoal.socket');
+    const startedAt = () => machine.run('docker', 'inspect', '-f', '{{.State.StartedAt}}', 'watcher');
+    const started = await startedAt();
+    await machine.run('shoal', 'upgrade', '--force');
+    assert.equal(await state('shoal.socket'), 'active');
+    assert.equal(await servicesInWatcher(), 1);
+    assert.equal(await startedAt(), started);
+    assert.equal(await containers(), before);
+    await machine.run('docker', 'rm', '-f', 'watcher');
+  });
+
   it('is upgraded while containers and requests go on', async () => {
     const before = await containers();
     assert.equal(await version(), shoalVersion());
@@ -128,27 +156,28 @@ describe('the Debian package on a machine with systemd', function () {
     assert.equal(await containers(), before);
   });
 
-  it("serves clients of Docker's socket with the drop-in for that, also after a restart of the machine", async () => {
-    const dropIn = '/etc/systemd/system/docker.socket.d/shoal.conf';
-    const change = async (commands: string) => {
-      await machine.run('systemctl', 'stop', 'docker.socket', 'docker');
-      await machine.shell(`${commands} && systemctl daemon-reload && systemctl restart docker shoal`);
-      await serves();
-    };
+  it("gives Docker's socket to the daemon and back by one command each, while containers run on", async () => {
     const services = async () => (await machine.tryRun('docker', 'service', 'ls', '--format={{.Name}}')).stdout.trim();
-    await change(
-      `install -D -m 644 /usr/lib/shoal/deploy/docker-socket.conf ${dropIn} && ` +
-        `echo 'SHOAL_FLAGS="--engine-socket /run/docker-engine.sock"' >>/etc/default/shoal`,
-    );
+    const change = async (command: string) => {
+      const before = await containers();
+      await machine.run('shoal', 'socket', command);
+      assert.equal(await containers(), before);
+    };
+    await change('take');
     assert.equal(await services(), 'web');
+    await runWatcher('/var/run/docker.sock');
     await machine.restart();
     await serves();
     assert.equal(await services(), 'web');
-    await change(`rm ${dropIn} && echo SHOAL_FLAGS= >/etc/default/shoal`);
+    assert.equal(await servicesInWatcher(), 1);
+    await machine.run('docker', 'rm', '-f', 'watcher');
+    await change('release');
     assert.equal(await services(), '');
+    await machine.run('systemctl', 'restart', 'docker');
     await eventually(async () =>
       (await containers()).trim().split('\n').length === 2 ? undefined : 'a task is missing',
     );
+    await machine.run('shoal', 'socket', 'take');
   });
 
   it('leaves containers and state when it is removed, and nothing when it is purged', async () => {

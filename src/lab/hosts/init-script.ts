@@ -88,7 +88,12 @@ function remappedUserScript(host: HostLayout): string {
  * /etc/docker/key.json, so hosts must not share that folder; FORWARD is DROP as on a real host, which dockerd leaves alone when
  * forwarding is already on.
  */
-export function initScript(host: HostLayout, options: HostOptions, engine: string | undefined): string {
+export function initScript(
+  host: HostLayout,
+  options: HostOptions,
+  engine: string | undefined,
+  beforeEngine = '',
+): string {
   const d = quoteShellWord(host.directory);
   return `set -e
 export PATH="$PATH:/usr/sbin:/sbin"
@@ -115,6 +120,7 @@ mount --make-rshared /
 hostname ${host.name}
 ${options.legacyFirewall === true ? `${legacyToolsScript(host)}\niptables-legacy -P FORWARD DROP` : 'iptables -P FORWARD DROP'}
 ${options.userNamespaces === true ? remappedUserScript(host) : ''}
+${beforeEngine}
 exec tini -s -- sh -c ${quoteShellWord(`${quoteShellCommand(engineCommand(host, options, engine))} >>${quoteShellWord(host.engineLog)} 2>&1 & while :; do wait; sleep 3600 & wait; done`)}
 `;
 }

@@ -13,6 +13,7 @@ import { BaseHost } from './base-host.js';
 import { daemonCommand } from './daemon-command.js';
 import type { Host } from './host.js';
 import { cgroupCleanScript, engineCommand, initScript } from './init-script.js';
+import { keeperScript, usesKeeper } from './keeper-script.js';
 
 const boot_ms_max = 60_000; // several engines may start at once on few CPUs
 const end_ms_max = 30_000;
@@ -34,7 +35,7 @@ export class NamespaceHost extends BaseHost implements Host {
       rmSync(this.engineSocket, { force: true });
       await createHostNetwork(this.layout, this.options);
       const script = join(this.layout.directory, 'init.sh');
-      writeFileSync(script, initScript(this.layout, this.options, this.engine));
+      writeFileSync(script, initScript(this.layout, this.options, this.engine, this.keeperScript));
       const pid = startDetached(
         'nsenter',
         [
@@ -128,7 +129,7 @@ export class NamespaceHost extends BaseHost implements Host {
     await this.runInHost([
       'sh',
       '-c',
-      `setsid ${command} </dev/null >>${quoteShellCommand([this.daemonLog])} 2>&1 & echo $! >${daemonPidFile}`,
+      `${this.keeperScript}\nsetsid ${command} </dev/null >>${quoteShellCommand([this.daemonLog])} 2>&1 & echo $! >${daemonPidFile}`,
     ]);
     const ready = await waitFor(async () => {
       if (!(await this.isDaemonUp())) return false;
@@ -136,6 +137,10 @@ export class NamespaceHost extends BaseHost implements Host {
     }, boot_ms_max);
     if (ready) return;
     throw this.bootFailure('shoal.log', `its daemon ${(await this.isDaemonUp()) ? 'does not respond' : 'exited'}`);
+  }
+
+  private get keeperScript(): string {
+    return this.options.daemonFlags === undefined ? '' : keeperScript(this.layout, this.installation);
   }
 
   /** Whether the daemon detects the host's only address itself. */
@@ -223,7 +228,10 @@ export class NamespaceHost extends BaseHost implements Host {
 
   async install(folder: string): Promise<void> {
     writeFileSync(this.layout.installationFile, folder);
-    if (this.isUp()) await this.mountInstallation();
+    if (!this.isUp()) return;
+    await this.mountInstallation();
+    // `shoal upgrade` must find the keeper. One that is not needed any more goes with the next daemon's start.
+    if (usesKeeper(folder)) await this.runInHost(['sh', '-c', this.keeperScript]);
   }
 
   /** The path stays the same, as with a package: a running daemon that reads a file of its own gets the new one. */
