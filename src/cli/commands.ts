@@ -356,21 +356,25 @@ export const socketCommands: readonly CommandEntry[] = [
   {
     name: 'keep',
     summary: 'Keep the API socket open while daemons come and go, where systemd does not',
+    isLocal: true,
     load: () => import('./socket/socket.js').then((m) => m.socketKeep),
   },
   {
     name: 'release',
     summary: 'Give /var/run/docker.sock back to the engine',
+    isLocal: true,
     load: () => import('./socket/socket.js').then((m) => m.socketRelease),
   },
   {
     name: 'remount',
     summary: 'Mount the API socket in running containers that have an earlier one',
+    isLocal: true,
     load: () => import('./socket/socket.js').then((m) => m.socketRemount),
   },
   {
     name: 'take',
     summary: "Lead /var/run/docker.sock to Shoal, so that Docker's clients reach the cluster",
+    isLocal: true,
     load: () => import('./socket/socket.js').then((m) => m.socketTake),
   },
 ];
