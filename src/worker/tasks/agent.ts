@@ -38,11 +38,9 @@ export interface Agent {
   onEngineChange(call: () => void): () => void;
   /** How many tasks are assigned, and of how many it is known whether and how their containers run; undefined before the first assignment. */
   readonly taskAdoption: { assigned: number; adopted: number } | undefined;
+  /** Whether a proxy that discovers tasks may send to one of this node's. */
+  readonly hasProxiedTasks: boolean;
   /** Stop grace periods of the tasks that have not ended. */
-  get hasProxiedTasks(): boolean {
-    return [...this.controllers.values()].some(({ isProxied }) => isProxied);
-  }
-
   remainingStopGraces_ms(): number[];
   /** Sends queued status reports immediately. */
   flushReports(): void;
@@ -195,6 +193,10 @@ class NodeAgent implements Agent {
     const controllers = [...this.controllers.values()];
     const adopted = this.isEngineReady ? controllers.filter(({ isAdopted }) => isAdopted).length : 0;
     return { assigned: controllers.length, adopted };
+  }
+
+  get hasProxiedTasks(): boolean {
+    return [...this.controllers.values()].some(({ isProxied }) => isProxied);
   }
 
   remainingStopGraces_ms(): number[] {
