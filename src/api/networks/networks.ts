@@ -12,6 +12,7 @@ import { wholeView } from '../access/visible-view.js';
 import type { ManagerBackend } from '../backend.js';
 import { getJSON } from '../engine/engine-request.js';
 import { engineRequestTarget, proxyRequest } from '../engine/proxy.js';
+import { changeFilter } from '../engine/query-filters.js';
 import { type Filters, parseFilters } from '../http/filters.js';
 import { readBody } from '../http/request-body.js';
 import { type Api, booleanParameter, type RequestContext, requireManager } from '../http/request-context.js';
@@ -47,6 +48,7 @@ const attemptsMax = 5;
 
 interface EngineNetwork {
   Id?: unknown;
+  Driver?: unknown;
   Scope?: unknown;
   Labels?: Record<string, string> | null;
   Containers?: unknown;
@@ -128,31 +130,40 @@ async function list(api: Api, context: RequestContext): Promise<void> {
     return sendJSON(context, 200, await listClusterNetworks(manager, filters, context));
   }
   const { local: own } = api.engines;
-  const { response, body } = await getJSON(own.keepAlive, await engineRequestTarget(context, own.version));
+  let target = await engineRequestTarget(context, own.version);
+  // To the engine, a network of the cluster has another ID, driver and scope.
+  for (const name of manager === undefined ? ['id', 'driver', 'scope'] : [])
+    target = await changeFilter(target, name, () => []);
+  const { response, body } = await getJSON(own.keepAlive, target);
   if (response.statusCode !== 200 || !Array.isArray(body)) {
     return sendJSON(context, response.statusCode ?? 502, body);
   }
-  if (manager === undefined) {
-    const shown = (body as EngineNetwork[]).map((network) => {
-      const ofCluster = api.backend.containerNetworks()?.find(clusterNetworkID(network) ?? '');
-      return {
-        id: ofCluster?.ID ?? network.Id,
-        network: ofCluster === undefined ? network : networkToJSON(ofCluster, context.minor),
-      };
-    });
-    // One of the cluster has a bridge for each of its segments.
-    const once = shown.filter(({ id }, at) => shown.findIndex((one) => one.id === id) === at);
-    return sendJSON(
-      context,
-      200,
-      once.map(({ network }) => network),
-    );
-  }
+  if (manager === undefined) return sendJSON(context, 200, shownOnWorker(api, body, filters, context));
   // Those of the engine's own Swarm, which may run beside this cluster, cannot be used here, and may have the same names.
   const local = (body as EngineNetwork[]).filter(
     (network) => clusterNetworkID(network) === undefined && network.Scope !== 'swarm',
   );
   sendJSON(context, 200, [...local, ...(await listClusterNetworks(manager, filters, context))]);
+}
+
+/** The engine's networks, with those of the cluster in place of their bridges. */
+function shownOnWorker(
+  api: Api,
+  networks: EngineNetwork[],
+  filters: Filters,
+  { minor }: RequestContext,
+): EngineNetwork[] {
+  const shown = networks.map((network): EngineNetwork => {
+    const ofCluster = api.backend.containerNetworks()?.find(clusterNetworkID(network) ?? '');
+    return ofCluster === undefined ? network : networkToJSON(ofCluster, minor);
+  });
+  return shown.filter(
+    ({ Id, Driver, Scope }, at) =>
+      shown.findIndex((one) => one.Id === Id) === at && // it has a bridge for each of its segments
+      filters.matchesSubstring('id', String(Id)) &&
+      filters.matches('driver', String(Driver)) &&
+      filters.matches('scope', String(Scope)),
+  );
 }
 
 async function listClusterNetworks(

@@ -274,6 +274,9 @@ describe('networks', () => {
         body.map(({ Id }: { Id: string }) => Id),
         ['wide', 'b1'],
       );
+      const filters = encodeURIComponent('{"id":["wid"],"driver":["overlay"],"scope":["swarm"]}');
+      assert.deepEqual((await worker.call('GET', `/networks?filters=${filters}`)).body, [body[0]]);
+      assert.equal(own.requests.at(-1)?.url, '/networks?filters=%7B%7D');
       const one = await worker.call('GET', '/networks/wide');
       assert.deepEqual(Object.keys(one.body.Containers), ['c0', 'c1']);
     } finally {
