@@ -1,3 +1,4 @@
+import { ShoalError } from '../../model/errors.js';
 import { networkLabel, segmentLabel } from '../../worker/networks/network-labels.js';
 import { type EngineTransport, getJSON } from './engine-request.js';
 
@@ -30,8 +31,14 @@ export class ClusterBridges {
 
   /** Those that the engine has now. Throws `unavailable`. */
   async list(): Promise<ClusterBridge[]> {
-    const { body } = await getJSON(this.engine, listPath);
-    const bridges = Array.isArray(body) ? body.flatMap((network) => bridgeOf(network ?? {}) ?? []) : [];
+    const { response, body } = await getJSON(this.engine, listPath);
+    if (!Array.isArray(body)) {
+      throw new ShoalError(
+        'unavailable',
+        `the Docker Engine does not list its networks: status ${response.statusCode}`,
+      );
+    }
+    const bridges = body.flatMap((network) => bridgeOf(network ?? {}) ?? []);
     for (const bridge of bridges) this.#remember(bridge.id, bridge);
     return bridges;
   }
@@ -53,12 +60,15 @@ export class ClusterBridges {
   }
 }
 
+/** Of bounded length, as it is kept, and may come from another node. */
+const isName = (text: unknown): text is string => typeof text === 'string' && text.length <= 256;
+
 function bridgeOf({ Id: id, Name: name, Driver, Labels, Options }: ListedNetwork): ClusterBridge | undefined {
   const networkID = Labels?.[networkLabel];
-  if (typeof id !== 'string' || typeof name !== 'string' || typeof networkID !== 'string') return undefined;
+  if (!isName(id) || !isName(name) || !isName(networkID) || !isName(Driver)) return undefined;
   // See src/worker/networks/bridge-config.ts: bridges of overlay networks do not masquerade, and those of further segments are numbered.
   const isOverlay = Driver === 'bridge' && Options?.['com.docker.network.bridge.enable_ip_masquerade'] === 'false';
   const isNumbered = Number(Labels?.[segmentLabel] ?? 0) > 0;
-  const driver = isOverlay ? 'overlay' : String(Driver);
+  const driver = isOverlay ? 'overlay' : Driver;
   return { id, name, network: { id: networkID, name: isNumbered ? name.replace(/\.\d+$/, '') : name, driver } };
 }

@@ -37,7 +37,7 @@ export async function withClusterNetworks(body: Buffer, bridges: ClusterBridges)
   }
   const containers: ShownContainer[] = (Array.isArray(answer) ? answer : [answer]).filter(Boolean);
   const ids = [...new Set(containers.flatMap(networkIDsOf))];
-  await bridges.learn(ids);
+  await bridges.learn(ids).catch(() => {}); // the answer is still of use; the next request asks again
   if (!ids.some((id) => bridges.get(id))) return body;
   for (const container of containers) replaceBridges(container, bridges);
   return Buffer.from(`${stringifyJSON(answer)}\n`);
