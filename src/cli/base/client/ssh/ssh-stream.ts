@@ -3,6 +3,8 @@ import { Duplex } from 'node:stream';
 
 /** The end of what ssh and the remote command wrote on standard error says why they failed. */
 const errorText_bytes_max = 2_000;
+/** How long that is awaited once ssh has ended: the process for a jump host may keep the pipe open as long as the login lasts. */
+const lastWords_ms = 1_000;
 const responseHead_bytes_max = 16 * 1024;
 
 /** `ssh` has ended, or was ended, before the API answered. */
@@ -50,9 +52,9 @@ export class SSHStream extends Duplex {
       this.#ssh.on('error', (error: NodeJS.ErrnoException) => {
         reject(new SSHFailure(null, error.code === 'ENOENT' ? 'the program ssh is not installed' : error.message));
       });
-      this.#ssh.on('close', (code) => {
+      const fail = (code: number | null) =>
         reject(new SSHFailure(code, this.#errorText.replaceAll('\r', '').trim() || 'ssh ended without a message'));
-      });
+      this.#ssh.on('close', fail).on('exit', (code) => setTimeout(fail, lastWords_ms, code).unref());
       stdin.write('HEAD /_ping HTTP/1.1\r\nHost: localhost\r\n\r\n');
     });
     stdout.on('data', (chunk: Buffer) => {
