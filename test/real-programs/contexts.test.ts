@@ -1,11 +1,13 @@
 import assert from 'node:assert/strict';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import type { ServerResponse } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { run, tryRun } from '../../src/lab/run.js';
 import { packageRoot } from '../../src/model/package-root.js';
 import { createAuthority } from '../../src/security/certificates/authority.js';
 import { ApiFixture, smallSpec } from '../helpers/api-fixture.js';
+import { startFakeDaemon } from '../helpers/fake-daemon.js';
 import { issueKeyPair, nodeID } from '../helpers/security/certificates.js';
 import { issueServerCertificate } from '../helpers/security/simulated-external-ca.js';
 
@@ -16,7 +18,8 @@ describe('contexts that Docker’s client has made', () => {
   const base = { DOCKER_CONFIG: folder, SHOAL_HOST: '', DOCKER_HOST: '', DOCKER_CONTEXT: '' };
   /** Each has one service, of its name. */
   const clusters = new Map<string, ApiFixture>();
-  const hostOf = (name: string) => `unix://${clusters.get(name)!.socket}`;
+  const socketOf = (name: string) => join(clusters.get(name)!.folder, 'shoal.sock');
+  const hostOf = (name: string) => `unix://${socketOf(name)}`;
   const docker = (...args: string[]) => run('docker', args, { env: base });
   const list = ['service', 'ls', '--format', '{{.Name}}'];
   const reachedBy = async (client: string, flags: string[], env = {}) => {
@@ -28,6 +31,7 @@ describe('contexts that Docker’s client has made', () => {
     for (const name of ['current', 'named', 'direct']) {
       const api = await new ApiFixture().start();
       clusters.set(name, api);
+      await api.server.listen({ path: socketOf(name) });
       api.backend.initCluster();
       await api.call('POST', '/services/create', smallSpec(name));
       await docker('context', 'create', name, '--docker', `host=${hostOf(name)}`);
@@ -63,6 +67,26 @@ describe('contexts that Docker’s client has made', () => {
       await reachedBy(program, ['-c', 'named', '-H', hostOf('direct')]),
       /either specify --host or --context/,
     );
+  });
+
+  it('keep the node’s daemon from answering a command that is for another', async () => {
+    const own = await startFakeDaemon({
+      'POST /shoal/command': (_request: unknown, response: ServerResponse) => {
+        response.writeHead(200, { 'Content-Length': 8 }).end('answered');
+      },
+    });
+    // A node, in a mount namespace of its own.
+    const start = 'mount -t tmpfs none /var/run && ln -s "$0" /var/run/shoal.sock && exec "$@"';
+    const onNode = ['--mount', 'sh', '-c', start, own.host.replace('unix://', ''), program];
+    try {
+      await docker('context', 'create', 'own', '--docker', 'host=unix:///var/run/shoal.sock');
+      for (const DOCKER_CONTEXT of ['own', 'default'])
+        assert.equal(await reachedBy('unshare', onNode, { DOCKER_CONTEXT }), 'answered');
+      assert.equal(await reachedBy('unshare', onNode, { DOCKER_CONTEXT: 'named' }), 'named');
+      assert.equal(await reachedBy('unshare', onNode), 'current');
+    } finally {
+      await own.close();
+    }
   });
 
   it('bring their certificates', async () => {

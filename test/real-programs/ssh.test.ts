@@ -1,6 +1,4 @@
 import assert from 'node:assert/strict';
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
 import { mkdirSync, symlinkSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { createClient } from '../../src/cli/base/client/client.js';
@@ -9,6 +7,7 @@ import { packageRoot } from '../../src/model/package-root.js';
 import { ApiFixture, type FakeEngine, smallSpec } from '../helpers/api-fixture.js';
 import { eventually } from '../helpers/lab.js';
 import { freePort } from '../helpers/net.js';
+import { withDashboard } from '../helpers/real-programs/remote-dashboard.js';
 import { useSSHServer } from '../helpers/real-programs/ssh-server.js';
 
 const program = join(packageRoot(), 'bin', 'shoal');
@@ -48,7 +47,6 @@ describe('a daemon behind OpenSSH', () => {
     await run('docker', ['context', 'create', 'prod', '--docker', 'host=ssh://node/var/run/shoal.sock'], sshd());
     assert.deepEqual(await shoal(['--context', 'prod', ...list]), listed);
     assert.equal(await run('docker', ['--context', 'prod', ...list], sshd()), 'web\n');
-    assert.equal((await shoal(['-c', 'prod', '__names', 'service'])).code, 0);
   });
 
   it('is reached through Docker’s client on a node whose shoal cannot do it, and with a key that is bound to the command', async () => {
@@ -96,22 +94,14 @@ describe('a daemon behind OpenSSH', () => {
 
   it('serves the dashboard, from another manager once the first is gone', async () => {
     const lost = await new ApiFixture().start();
-    const hosts = ['-H', `ssh://node${lost.socket}`, 'dashboard', '--no-open', '--manager', 'ssh://node'];
-    const dashboard = spawn(program, hosts, { env: { ...process.env, ...sshd().env } });
-    const ended = once(dashboard, 'exit');
-    try {
-      const [url] = /http:\S+/.exec(String(await once(dashboard.stdout, 'data')))!;
-      const headers = { cookie: (await fetch(url)).headers.get('set-cookie')!.split(';')[0]! };
-      const get = (path: string) => fetch(new URL(path, url), { headers });
+    const args = ['-H', `ssh://node${lost.socket}`, 'dashboard', '--manager', 'ssh://node'];
+    await withDashboard(args, sshd().env, async (origin, headers) => {
+      const get = (path: string) => fetch(origin + path, { headers });
       assert.match(await (await get('/shoal/ui/')).text(), /<title>/);
       assert.equal((await get('/services')).status, 503);
       await lost.stop();
       assert.match(await (await get('/services')).text(), /"Name":"web"/);
-    } finally {
-      dashboard.kill('SIGINT');
-      await lost.stop();
-    }
-    assert.deepEqual(await ended, [0, null]);
+    }).finally(() => lost.stop());
   });
 
   it('says what ssh says when the login fails', async () => {

@@ -1,0 +1,130 @@
+import assert from 'node:assert/strict';
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { text } from 'node:stream/consumers';
+import Docker from 'dockerode';
+import type { Host } from '../../src/lab/hosts/host.js';
+import { run, tryRun } from '../../src/lab/run.js';
+import { packageRoot } from '../../src/model/package-root.js';
+import { dockerOutput, eventually, formCluster, startClient } from '../helpers/lab.js';
+import { converged, nodesReady, runningOf } from '../helpers/service.js';
+import { useSharedLab } from '../helpers/shared-lab.js';
+
+const registry = '10.99.0.100:5000';
+/** The same images on the manager itself: BuildKit of Engine 20.10 speaks plain HTTP only there. */
+const localRegistry = '127.0.0.1:5000';
+const shoal = join(packageRoot(), 'bin', 'shoal');
+/** Passwords of three lengths, so that the header of a login has each padding, with their hashes (`htpasswd -nbB`). */
+const users = [
+  { name: 'a', password: 'canary', hash: '$2y$05$.5MQ1acZ4hb9VHhrUdct.uVdc4SjYwDWJiqbd46JVtkA3W2Eu1PzW' },
+  { name: 'b', password: 'canary1', hash: '$2y$05$.5MQ1acZ4hb9VHhrUdct.uEdylRW1TFqYmaqkk.MvrITmN1mD8Mtq' },
+  { name: 'c', password: 'canary12', hash: '$2y$05$.5MQ1acZ4hb9VHhrUdct.uLczFPN9BrmkVtZoeb1sKwhG8uGu7uGm' },
+] as const;
+
+// Also runs on every version of the engine (scripts/test), so it starts few containers.
+describe('builds, and a registry that wants a login (Debian’s docker-registry)', () => {
+  // First, so that it runs while the hosts exist.
+  after(async () => {
+    await server?.stop();
+    await manager().exec(['sh', '-c', `kill $(cat ${folder}/pid)`]);
+    rmSync(folder, { recursive: true, force: true });
+  });
+  const lab = useSharedLab(2);
+  const manager = () => lab().hosts[0] as Host;
+  const folder = mkdtempSync(join(tmpdir(), 'shoal-builds-'));
+  let server: { stop(): Promise<string> } | undefined;
+  const envOf = (user: string) => {
+    const host = `unix://${manager().apiSocket}`;
+    return { DOCKER_CONFIG: join(folder, user), DOCKER_HOST: host, SHOAL_HOST: host };
+  };
+  const as = (user: string, client: string, ...args: string[]) => run(client, args, { env: envOf(user) });
+  /** Leaves the image in the registry only. */
+  const publish = async (name: string, to = registry) => {
+    const image = `${to}/${name}:1`;
+    await as('a', 'docker', 'tag', 'shoal/web:1', image);
+    await as('a', 'docker', 'push', '-q', image);
+    await as('a', 'docker', 'rmi', image);
+    return image;
+  };
+
+  before(async () => {
+    writeFileSync(join(folder, 'htpasswd'), users.map(({ name, hash }) => `${name}:${hash}\n`).join(''));
+    const config = {
+      version: 0.1,
+      log: { level: 'error' },
+      storage: { filesystem: { rootdirectory: join(folder, 'images') } },
+      http: { addr: registry },
+      auth: { htpasswd: { realm: 'test', path: join(folder, 'htpasswd') } },
+    };
+    writeFileSync(join(folder, 'registry.yml'), JSON.stringify(config)); // JSON is YAML
+    server = startClient(lab(), ['docker-registry', 'serve', join(folder, 'registry.yml')]);
+    const serve = `echo $$ >${folder}/pid; REGISTRY_HTTP_ADDR=${localRegistry} exec docker-registry serve ${folder}/registry.yml`;
+    void manager().exec(['sh', '-c', serve]);
+    await formCluster(lab(), 1);
+    await nodesReady(manager(), 2);
+    for (const { name, password } of users) {
+      for (const address of [registry, localRegistry]) {
+        await eventually(async () => {
+          const login = ['login', '-u', name, '--password-stdin', address];
+          const { code, stderr } = await tryRun('docker', login, { env: envOf(name), input: password });
+          return code === 0 ? undefined : stderr;
+        });
+      }
+    }
+  });
+
+  it('logins of every length reach the registry from a worker, through shoal and through docker', async () => {
+    const services: string[] = [];
+    for (const [label, client] of Object.entries({ shoal, docker: 'docker' })) {
+      for (const { name: user } of users) {
+        const name = `${label}-${user}`;
+        const flags = ['-d', '--with-registry-auth', '--constraint', 'node.role==worker', '--stop-grace-period', '0s'];
+        // Each has a repository of its own, so that no pull serves for another.
+        await as(user, client, 'service', 'create', ...flags, '--name', name, await publish(name));
+        services.push(name);
+      }
+    }
+    for (const name of services) {
+      const [task] = await converged(manager(), name, 1);
+      assert.match(task!.Spec.ContainerSpec.Image, new RegExp(`/${name}:1@sha256:`));
+    }
+    await dockerOutput(manager(), 'service', 'rm', ...services);
+  });
+
+  for (const [builder, DOCKER_BUILDKIT] of Object.entries({ buildkit: '1', classic: '0' })) {
+    it(`a stack is built from an image of the registry (${builder}), and runs on a node that did not build it`, async () => {
+      const project = join(folder, builder);
+      mkdirSync(project);
+      writeFileSync(join(project, 'Dockerfile'), `FROM ${await publish(builder, localRegistry)}\nCOPY builder /\n`);
+      writeFileSync(join(project, 'builder'), builder);
+      const web = {
+        build: '.',
+        stop_grace_period: '0s',
+        deploy: { placement: { constraints: ['node.role==worker'] } },
+      };
+      writeFileSync(join(project, 'compose.yml'), JSON.stringify({ services: { web } }));
+      const deploy = ['stack', 'deploy', '-d', '-c', join(project, 'compose.yml'), builder];
+      await run(shoal, deploy, { env: { ...envOf('b'), DOCKER_BUILDKIT } });
+      await converged(manager(), `${builder}_web`, 1);
+      const [task] = await runningOf(manager(), `${builder}_web`);
+      assert.equal(await dockerOutput(manager(), 'exec', `${builder}_web.1.${task!.ID}`, 'cat', '/builder'), builder);
+    });
+  }
+
+  it('dockerode builds with BuildKit through the daemon, and its session answers for the login', async () => {
+    const context = join(folder, 'dockerode');
+    mkdirSync(context);
+    writeFileSync(
+      join(context, 'Dockerfile'),
+      `FROM ${await publish('dockerode', localRegistry)}\nLABEL by=dockerode\n`,
+    );
+    const client = new Docker({ socketPath: manager().apiSocket });
+    const authconfig = { username: users[2].name, password: users[2].password, serveraddress: localRegistry };
+    const options = { t: 'built:1', version: '2', authconfig } as const;
+    const output = await text(await client.buildImage({ context, src: ['Dockerfile'] }, options));
+    assert.match(output, /moby\.buildkit\.trace/);
+    assert.doesNotMatch(output, /errorDetail/);
+    assert.equal((await client.getImage('built:1').inspect()).Config.Labels.by, 'dockerode');
+  });
+});
