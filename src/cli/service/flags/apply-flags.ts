@@ -17,7 +17,7 @@ import { addedItems, removedItems } from './list-flags.js';
 import { mergeByKey, mergeMap } from './merge.js';
 import { getNetworkID, moveNetworkOptionsToLabels, removeNetworkOptions, resolveNetworks } from './networks.js';
 import { applyPlacement } from './placement.js';
-import { matchesAny, mergePorts, moveHostIPsToLabels, portKey, removeHostIPLabels } from './ports.js';
+import { matcherOf, mergePorts, moveHostIPsToLabels, portKey, removeHostIPLabels } from './ports.js';
 import * as scalars from './scalar-flags.js';
 import { applySchedule } from './schedule.js';
 import { applyVolumePlacement } from './volumes.js';
@@ -191,14 +191,13 @@ function updatePorts(
   const { Labels = {} } = spec;
   const before = spec.EndpointSpec?.Ports ?? [];
   // Docker's client does not add existing ports: if they are also removed, they are gone. A port with other host IPs counts as new.
-  const removedPorts = before.filter(
-    (port) => matchesAny(port, removes) && publishedAddresses(Labels, port).length === 0,
+  const isRemoved = matcherOf(removes);
+  const gone = new Set(
+    before.filter((port) => isRemoved(port) && publishedAddresses(Labels, port).length === 0).map(portKey),
   );
-  const added = adds.filter(
-    (one) => one.HostIPs !== undefined || removedPorts.every((port) => portKey(port) !== portKey(one)),
-  );
-  const isReplaced = (port: PortConfig) =>
-    matchesAny(port, removes) || added.some((one) => portKey(one) === portKey(port));
+  const added = adds.filter((one) => one.HostIPs !== undefined || !gone.has(portKey(one)));
+  const addedKeys = new Set(added.map(portKey));
+  const isReplaced = (port: PortConfig) => isRemoved(port) || addedKeys.has(portKey(port));
   const known = { ...removeHostIPLabels(Labels, before, isReplaced), ...Object.fromEntries(given) };
   const kept = before.filter((port) => !isReplaced(port));
   const { ports, labels } = moveHostIPsToLabels(

@@ -98,14 +98,11 @@ export function portKey(port: PortConfig): string {
   return `${port.PublishedPort ?? 0}:${port.TargetPort ?? 0}/${port.Protocol || 'tcp'}/${port.PublishMode || 'ingress'}`;
 }
 
-/** Compares target port, protocol and mode, as for `--publish-rm`. */
-export function matchesAny(port: PortConfig, removed: readonly PortConfig[]): boolean {
-  return removed.some(
-    (one) =>
-      one.TargetPort === port.TargetPort &&
-      (one.Protocol || 'tcp') === (port.Protocol || 'tcp') &&
-      (one.PublishMode || 'ingress') === (port.PublishMode || 'ingress'),
-  );
+/** Whether a port is one of these, by target port, protocol and mode, as for `--publish-rm`. */
+export function matcherOf(removed: readonly PortConfig[]): (port: PortConfig) => boolean {
+  const keyOf = (port: PortConfig) => portKey({ ...port, PublishedPort: 0 });
+  const keys = new Set(removed.map(keyOf));
+  return (port) => keys.has(keyOf(port));
 }
 
 /** Removes ports (by target, protocol and mode), then adds others. Throws when two ports use the same published port. */
@@ -114,7 +111,8 @@ export function mergePorts(
   removed: readonly PortConfig[] = [],
   added: readonly PortConfig[] = [],
 ): PortConfig[] {
-  const kept = [...ports.filter((port) => !matchesAny(port, removed)), ...added];
+  const isRemoved = matcherOf(removed);
+  const kept = [...ports.filter((port) => !isRemoved(port)), ...added];
   const merged = new Map(kept.map((port) => [portKey(port), port]));
   const published = new Map<string, PortConfig>();
   for (const port of merged.values()) {
