@@ -2,8 +2,8 @@ import type { Logger } from 'winston';
 import type { Clock } from '../model/async/clock.js';
 import { messageOf } from '../model/errors.js';
 import type { LatencySummary } from '../model/network/network-check.js';
-import type { Routes } from '../model/types.js';
-import type { DataPlane } from './data-plane.js';
+import type { Route, Routes } from '../model/types.js';
+import type { DataPlane, ShadowedPorts } from './data-plane.js';
 import { DesiredRoutes } from './routes/desired-routes.js';
 import type { NetworkTopology } from './routes/network-table.js';
 
@@ -15,6 +15,12 @@ export interface DataPlaneSyncOptions {
     updateNames(topology: NetworkTopology): void;
     /** Resolves once the kernel is up to date, or cannot be for now. Never rejects. */
     apply(topology: NetworkTopology): Promise<void>;
+  };
+  /** The ports that lead to this node's tasks; left out where there are none. */
+  taskPorts?: {
+    /** Called before routes are applied. */
+    setRoutes(routes: ReadonlyMap<string, Route>): ShadowedPorts;
+    onShadowedChange: () => void;
   };
   clock: Clock;
   log: Logger;
@@ -56,6 +62,7 @@ export class DataPlaneSync {
 
   constructor(private readonly options: DataPlaneSyncOptions) {
     this.stopListening = options.plane.onDrained(() => this.reportApplied());
+    if (options.taskPorts !== undefined) options.taskPorts.onShadowedChange = () => this.applyAgain();
   }
 
   /** The applied revision of the managers' state; 0 before the first. */
@@ -84,6 +91,12 @@ export class DataPlaneSync {
     this.stopWaiting();
     this.stopListening();
     await this.applying;
+  }
+
+  private applyAgain(): void {
+    if (!this.hasPendingChanges) this.receivedAt_ms = this.options.clock.monotonic();
+    this.hasPendingChanges = true;
+    this.applyPending();
   }
 
   private applyPending(): void {
@@ -121,9 +134,10 @@ export class DataPlaneSync {
     const { desiredRevision: revision, receivedAt_ms } = this;
     this.namesRevision = revision;
     try {
-      const { plane, networks } = this.options;
+      const { plane, networks, taskPorts } = this.options;
+      const shadowed = taskPorts?.setRoutes(this.desired.routes);
       const [{ failed }] = await Promise.all([
-        plane.apply([...this.desired.routes.values()]),
+        plane.apply([...this.desired.routes.values()], shadowed),
         networks?.apply(this.desired.topology()),
       ]);
       if (failed.length > 0) {

@@ -16,6 +16,12 @@ import type { Route } from '../model/types.js';
 //   tools/        the commands of the system (ip, nft, conntrack, iptables)
 
 /**
+ * Published ports that this node's engine had given to a task before, and holds until that task ends: by route id, the address at which it has bound
+ * the port. Only the kernel's data plane can serve there all the same.
+ */
+export type ShadowedPorts = ReadonlyMap<string, string>;
+
+/**
  * Publishes ports on one node. The user-space data plane and the kernel's behave alike: test/helpers/network/data-plane-contract.ts.
  */
 export interface DataPlane {
@@ -23,7 +29,10 @@ export interface DataPlane {
    * Replaces the routes. Once it resolves, no new connection goes to an endpoint that `routes` does not name. Established connections to
    * removed endpoints go on until they end or are idle. A port that cannot be bound (another program has it) is reported; the others work.
    */
-  apply(routes: readonly Route[]): Promise<{ failed: readonly { routeID: string; reason: string }[] }>;
+  apply(
+    routes: readonly Route[],
+    shadowed?: ShadowedPorts,
+  ): Promise<{ failed: readonly { routeID: string; reason: string }[] }>;
 
   /** Tasks that left rotation and still have connections here. */
   drainingTasks(): readonly string[];

@@ -14,3 +14,6 @@ export function isPublishedInIngress(port: Pick<PortConfig, 'PublishMode' | 'Pub
 export function publishedPortKey({ Protocol, PublishedPort }: Pick<PortConfig, 'Protocol' | 'PublishedPort'>): string {
   return `${Protocol || 'tcp'}/${PublishedPort}`;
 }
+
+/** The most ingress ports of one task that an engine is ever asked to bind: it starts a process for each. */
+export const engineBindings_max = 512;

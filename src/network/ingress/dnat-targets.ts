@@ -1,4 +1,4 @@
-import { parseIPv4 } from '../../model/network/ip.js';
+import { isIPv4 } from 'node:net';
 import type { Network, NetworkPeer, Route, RouteEndpoint, TaskAddress } from '../../model/types.js';
 import { peerPairAddresses, tunnelAddresses } from '../kernel/identifiers.js';
 import { withShare } from '../routes/canary-share.js';
@@ -28,25 +28,41 @@ export interface PeerView {
  * link, directly, at the port that its engine has bound for it (both keep the client's address); one on a node without a tunnel at
  * that node's own address. Invalid endpoints are left out.
  */
-export function dnatTargets(route: Route, { nodeID, peers, direct }: PeerView): DnatTarget[] {
+export function dnatTargets(route: Route, view: PeerView): DnatTarget[] {
   if (!canBalance(route)) return [];
-  const self = peers.get(nodeID);
+  const { nodeID, peers } = view;
   return withShare(route.Endpoints, route.Canaries, ({ TaskID }) => TaskID).flatMap((endpoint): DnatTarget[] => {
     const { TaskID: taskID, NodeID, Host, Port, ContainerAddress, LocalOnly } = endpoint;
     if (!isReachable(endpoint)) return [];
     const peer = peers.get(NodeID);
-    if (ContainerAddress === '' || peer === undefined || self === undefined) {
+    if (ContainerAddress === '' || peer === undefined || !peers.has(nodeID)) {
       if (LocalOnly) return [];
       return [{ taskID, address: Host, port: Port, needsSnat: true, previousAddresses: [] }];
     }
     if (NodeID === nodeID)
       return [{ taskID, address: ContainerAddress, port: route.TargetPort, needsSnat: false, previousAddresses: [] }];
-    const pairs = !LocalOnly && direct?.link.peers.has(NodeID) ? peerPairAddresses(self, peer) : [];
-    const tunnelled = tunnelAddresses(peer);
-    const isDirect = pairs.length > 0 && direct?.reachable.has(NodeID);
-    const [address = '', ...formerly] = isDirect ? [...pairs, ...tunnelled] : [...tunnelled, ...pairs];
-    return [{ taskID, address, port: Port, needsSnat: false, previousAddresses: formerly }];
+    const { address, previousAddresses } = pathsTo(peer, view)[LocalOnly ? 'tunnelled' : 'best'];
+    return [{ taskID, address, port: Port, needsSnat: false, previousAddresses }];
   });
+}
+
+type PeerPaths = Record<'best' | 'tunnelled', Pick<DnatTarget, 'address' | 'previousAddresses'>>;
+/** Cached by object identity of the view: a range of ports asks for each peer thousands of times. */
+const knownPaths = new WeakMap<PeerView, Map<string, PeerPaths>>();
+
+function pathsTo(peer: NetworkPeer, view: PeerView): PeerPaths {
+  const known = knownPaths.get(view) ?? new Map<string, PeerPaths>();
+  let paths = known.get(peer.ID);
+  if (paths === undefined) {
+    const { nodeID, peers, direct } = view;
+    const pairs = direct?.link.peers.has(peer.ID) ? peerPairAddresses(peers.get(nodeID)!, peer) : [];
+    const tunnelled = tunnelAddresses(peer);
+    const path = ([address = '', ...previousAddresses]: string[]) => ({ address, previousAddresses });
+    const best = direct?.reachable.has(peer.ID) ? [...pairs, ...tunnelled] : [...tunnelled, ...pairs];
+    paths = { best: path(best), tunnelled: path(tunnelled) };
+    knownPaths.set(view, known.set(peer.ID, paths));
+  }
+  return paths;
 }
 
 /** Whether the kernel of a task's node can forward to it what other nodes send to this port. */
@@ -73,12 +89,9 @@ export function dnatDestinations(
   direct: DirectPeers | undefined,
 ): Destinations {
   const destinations = new Map<string, Destination>();
+  const view = { nodeID, peers: topology.peers, direct };
   for (const route of routes) {
-    for (const { taskID, address, previousAddresses, port } of dnatTargets(route, {
-      nodeID,
-      peers: topology.peers,
-      direct,
-    })) {
+    for (const { taskID, address, previousAddresses, port } of dnatTargets(route, view)) {
       for (const led of [address, ...previousAddresses]) {
         destinations.set(`${route.Protocol} ${led} ${port}`, {
           taskID,
@@ -122,9 +135,5 @@ function hasValidTarget({ Protocol, TargetPort }: Route | TaskAddress): boolean 
 }
 
 function isReachable({ Host, Port, ContainerAddress }: RouteEndpoint | TaskAddress): boolean {
-  return (
-    parseIPv4(Host) !== undefined &&
-    isPort(Port) &&
-    (ContainerAddress === '' || parseIPv4(ContainerAddress) !== undefined)
-  );
+  return isIPv4(Host) && isPort(Port) && (ContainerAddress === '' || isIPv4(ContainerAddress));
 }

@@ -1,32 +1,23 @@
-import { parseIPv4 } from '../../model/network/ip.js';
 import type { NetworkPeer, Route } from '../../model/types.js';
+import type { ShadowedPorts } from '../data-plane.js';
 import { encryptedPort } from '../encryption/encrypting-peers.js';
 import {
   acceptMark,
   directReplyTable,
   nodeNumberMask,
   peerPairAddresses,
-  snatFlag,
+  tunnelAddress,
   tunnelAddresses,
   tunnelDevice,
   tunnelMAC,
   virtualIPFlag,
 } from '../kernel/identifiers.js';
-import {
-  anyTunnel,
-  clientHash,
-  oneOrSet,
-  ourConnections,
-  preroutingHook,
-  shareMatch,
-  virtualIPRule,
-} from '../kernel/nft-expressions.js';
-import { connectionCounter, refusalCounter } from '../port-metrics/port-counters.js';
-import { groupByShare } from '../routes/canary-share.js';
+import { anyTunnel, oneOrSet, ourConnections, preroutingHook, virtualIPRule } from '../kernel/nft-expressions.js';
 import { formatMark, type RuleChain } from '../tools/nft-ruleset.js';
+import { balancingElements } from './balancing-rules.js';
 import type { DirectRoutingRules } from './direct-routing/direct-routing-rules.js';
 import type { DirectPeers } from './direct-routing/layer2-peers.js';
-import { type DnatTarget, dnatTargets, type PeerView } from './dnat-targets.js';
+import type { PeerView } from './dnat-targets.js';
 import { keepAliveCloseElements } from './transitions/http-keepalive-close.js';
 import { startupGraceElements } from './transitions/startup-grace.js';
 
@@ -34,7 +25,7 @@ import { startupGraceElements } from './transitions/startup-grace.js';
 //
 //   On the node that the client connects to
 //     prerouting    map `ports` (or `ports_at`, of a port published at certain addresses) leads to the chain `pub_<protocol>_<port>`,
-//                   whose one rule picks a task and sets the destination (DNAT): a task here at its container's address, one on another node
+//                   whose one rule (balancing-rules.ts) picks a task and sets the destination (DNAT): a task here at its container's address, one on another node
 //                   at that node's address in the tunnel or, on the same link, at their pair address (direct-routing/)
 //     output        the same for clients on the node itself
 //     forward       accepts redirected packets (kernel/nft-rules.ts)
@@ -44,6 +35,7 @@ import { startupGraceElements } from './transitions/startup-grace.js';
 //     apart         gives connections of each peer a connection tracking zone of their own
 //     arriving      marks connections from the tunnel with the number of the node that they came through
 //     prerouting    marks those that bypass the tunnel; then map `inside` (or `inside_tunnel`) sets the destination to the container (local-dnat.ts)
+//                   So it does for nodes that balance in user space, if the engine has not bound the task's port (`unbound_ports`)
 //     arriving, answering   send replies back through the node with that number (reply-routing.ts)
 //   While endpoints change
 //     starting, ending      startup grace, and closing of kept HTTP connections (transitions/)
@@ -59,6 +51,10 @@ export interface IngressConfig {
   localDnat: ReadonlyMap<string, string>;
   /** Map `inside_tunnel`: the same for ports published at certain addresses, which peers may reach only through the tunnel. */
   tunnelOnlyDnat?: ReadonlyMap<string, string>;
+  /** Set `unbound_ports`: the keys of `localDnat` that the engine has not bound at the node's address. */
+  unbound?: readonly string[];
+  /** Set `shadowed`. */
+  shadowed?: ShadowedPorts;
   /** Destinations that recently came into rotation, from `StartupGrace`. */
   starting: ReadonlySet<string>;
   /** Destinations that recently left rotation, from `KeepAliveClose`. */
@@ -78,42 +74,17 @@ export function targetBridges(
   maps: readonly (IngressConfig['localDnat'] | undefined)[],
   bridgeOf: (address: string) => string | undefined,
 ): string[] {
-  const bridges = maps
-    .flatMap((entries) => [...(entries?.values() ?? [])])
-    .map((target) => bridgeOf(target.split(' ')[0] ?? ''));
+  const targets = maps.flatMap((entries) => [...(entries?.values() ?? [])]);
+  const bridges = [...new Set(targets.map((target) => target.slice(0, target.indexOf(' '))))].map(bridgeOf);
   return [...new Set(bridges.filter((name) => name !== undefined))].sort();
 }
 
 /** Sets, maps and chains that depend on which ports are published. */
 export function ingressElements(ingress: IngressConfig, nodes: PeerView) {
   const [starting, ending] = [startupGraceElements(ingress.starting), keepAliveCloseElements(ingress.ending)];
-  const chains = new Map<string, RuleChain>([...starting.chains, ...ending.chains]);
-  const ports = new Map<string, string>();
-  const portsAt = new Map<string, string>();
-  const counters = new Set<string>();
-  const refused = new Map<string, string>();
-  const plain = new Map<string, string>();
-  const offset = nodes.peers.get(nodes.nodeID)?.Number ?? 0;
-  for (const route of ingress.routes) {
-    const targets = dnatTargets(route, { ...nodes, peers: ingress.reachablePeers ?? nodes.peers });
-    // Without a task the port is left to the listener in user space, which refuses.
-    if (targets.length === 0) continue;
-    const { Protocol, PublishedPort } = route;
-    const chain = `pub_${Protocol}_${PublishedPort}`;
-    const port = `${Protocol} . ${PublishedPort}`;
-    if (isEverywhere(route)) ports.set(port, `goto ${chain}`);
-    else for (const address of outerAddresses(route)) portsAt.set(`${address} . ${port}`, `goto ${chain}`);
-    const rules = groupByShare(targets, route.Canaries, ({ taskID }) => taskID).map(
-      ({ endpoints, percent }) => shareMatch(percent, route.Sticky) + balancingRule(route, endpoints, offset),
-    );
-    chains.set(chain, { hook: '', rules });
-    counters.add(connectionCounter(route));
-    if (Protocol === 'tcp') {
-      counters.add(refusalCounter(PublishedPort));
-      refused.set(String(PublishedPort), `"${refusalCounter(PublishedPort)}"`);
-    }
-    for (const { address, port, needsSnat } of targets) if (needsSnat) plain.set(`${address} . ${port}`, '');
-  }
+  const balanced = balancingElements(ingress.routes, { ...nodes, peers: ingress.reachablePeers ?? nodes.peers });
+  const { ports, portsAt, counters, refused, plain } = balanced;
+  const chains = new Map<string, RuleChain>([...starting.chains, ...ending.chains, ...balanced.chains]);
   const others = [...nodes.peers.values()].filter(({ ID }) => ID !== nodes.nodeID);
   const pairs = pairAddressNumbers(nodes.direct);
   const setOf = (type: string, elements: Map<string, string>) =>
@@ -129,6 +100,8 @@ export function ingressElements(ingress: IngressConfig, nodes: PeerView) {
     loopback_ports: setOf('inet_proto . inet_service', loopbackPorts(ingress)),
     inside: mapOf(containerByPort, ingress.localDnat),
     inside_tunnel: mapOf(containerByPort, ingress.tunnelOnlyDnat ?? new Map<string, string>()),
+    unbound_ports: setOf('inet_proto . inet_service', unboundPorts(ingress)),
+    shadowed: setOf('ipv4_addr . inet_proto . inet_service', shadowedPorts(ingress)),
     /** For packets from the tunnel: connection mark by MAC address of the sending node. */
     marks: mapOf(
       'type ether_addr : mark',
@@ -168,12 +141,15 @@ function probeAddresses(direct: DirectPeers | undefined): string[] {
   return [...peers.values()].flatMap((peer) => peerPairAddresses(self, peer, 'probe'));
 }
 
-const isEverywhere = ({ HostIPs }: Route) => HostIPs.length === 0 || HostIPs.includes('0.0.0.0');
-const isLoopback = (address: string) => address.startsWith('127.');
+/** A task that has moved to another port keeps its former one for a while, but not against a service that publishes it. */
+function unboundPorts({ routes, unbound = [] }: IngressConfig): Map<string, string> {
+  const ports = new Map(unbound.map((port) => [port, '']));
+  if (ports.size > 0) for (const { Protocol, PublishedPort } of routes) ports.delete(`${Protocol} . ${PublishedPort}`);
+  return ports;
+}
 
-/** The route's own addresses except loopback ones, whose clients go through user space. */
-function outerAddresses({ HostIPs }: Route): string[] {
-  return HostIPs.filter((address) => parseIPv4(address) !== undefined && !isLoopback(address));
+function shadowedPorts({ shadowed }: IngressConfig): Map<string, string> {
+  return new Map([...(shadowed ?? [])].map(([id, address]) => [`${address} . ${id.replace('/', ' . ')}`, '']));
 }
 
 /** `<address> . <protocol> . <port>` of tasks here that may be reached only through their published port. */
@@ -188,7 +164,7 @@ function localTasks({ tunnelOnlyDnat = new Map<string, string>() }: IngressConfi
 
 /** Ports that only loopback clients may use: those published there, and those that the engine has bound there for tasks. */
 function loopbackPorts({ routes, tunnelOnlyDnat }: IngressConfig): Map<string, string> {
-  const published = routes.filter(({ HostIPs }) => HostIPs.some(isLoopback));
+  const published = routes.filter(({ HostIPs }) => HostIPs.some((address) => address.startsWith('127.')));
   const ports = published.map(({ Protocol, PublishedPort }) => `${Protocol} . ${PublishedPort}`);
   return new Map([...ports, ...(tunnelOnlyDnat?.keys() ?? [])].map((port) => [port, '']));
 }
@@ -203,25 +179,6 @@ function pairAddressNumbers(direct: DirectPeers | undefined): [string, number][]
       peer.Number,
     ]),
   );
-}
-
-/**
- * The rule that picks a task. Nodes begin at different tasks, else the first clients of all nodes would go to the same one; but a sticky client
- * has the same task on every node.
- */
-function balancingRule(
-  { Protocol, PublishedPort, UsesSourceNat, Sticky }: Route,
-  targets: readonly DnatTarget[],
-  offset: number,
-): string {
-  const count = targets.length;
-  const destinations = targets.map((_, at) => {
-    const { address, port } = targets[(at + (Sticky ? 0 : offset)) % count]!;
-    return `${at} : ${address} . ${port}`;
-  });
-  const pick = Sticky ? clientHash(count) : `numgen inc mod ${count}`;
-  const mark = formatMark(UsesSourceNat ? acceptMark + snatFlag : acceptMark);
-  return `meta l4proto ${Protocol} counter name "${connectionCounter({ Protocol, PublishedPort })}" ct mark set ${mark} dnat ip to ${pick} map { ${destinations.join(', ')} }`;
 }
 
 /** Routes the reply back through the node that the client connected to: its number is in the connection's mark (reply-routing.ts). */
@@ -244,6 +201,10 @@ export function ingressChains(
   const tunnelled = `iifname "${tunnelDevice}" ${toTunnel}`;
   const tunnelPort = self === undefined ? 'udp dport 0' : `udp dport { ${self.DataPathPort}, ${encryptedPort(self)} }`;
   const published = publishAddress === '' ? 'fib daddr type local' : `ip daddr ${publishAddress}`;
+  // The engine has the port at that address, so the daemon's listener has it at the tunnel's.
+  const unshadow = `ip daddr . meta l4proto . th dport @shadowed dnat to ${self === undefined ? '0.0.0.0' : tunnelAddress(self)}`;
+  // With this node's own number, for which there is no reply table: another node has chosen the task, and has counted the connection.
+  const unbound = `fib daddr type local meta l4proto . th dport @unbound_ports ct mark set ${formatMark(acceptMark + (self?.Number ?? 0))} dnat ip to meta l4proto . th dport map @inside`;
   return {
     /** One client may reach one task through two nodes from the same port: a zone of connection tracking for each node keeps them apart. */
     apart: {
@@ -294,12 +255,19 @@ export function ingressChains(
         `iifname ${anyTunnel} accept`,
         `iifname != @engine ${published} meta l4proto . th dport vmap @ports`,
         `iifname != @engine ${publishedAt}`,
+        unshadow,
+        `ip saddr @nodes ${unbound}`,
       ],
     },
     /** Clients on this node. Those of 127.0.0.1 go through user space: other nodes could not reply to their address. */
     output: {
       hook: 'type nat hook output priority -110; policy accept',
-      rules: [`ip daddr != 127.0.0.0/8 ${published} meta l4proto . th dport vmap @ports`, publishedAt],
+      rules: [
+        `ip daddr != 127.0.0.0/8 ${published} meta l4proto . th dport vmap @ports`,
+        publishedAt,
+        unshadow,
+        `ip daddr != 127.0.0.0/8 ${unbound}`,
+      ],
     },
   };
 }

@@ -1,6 +1,6 @@
 import { ShoalError } from '../../model/errors.js';
 import type { Route } from '../../model/types.js';
-import type { DataPlane } from '../data-plane.js';
+import type { DataPlane, ShadowedPorts } from '../data-plane.js';
 import type { KernelNetworks } from '../kernel/kernel-networks.js';
 
 /** A data plane that listens on published ports itself, and reports which ones it could bind. */
@@ -25,15 +25,20 @@ export interface KernelDataPlaneOptions {
  */
 export class KernelDataPlane implements DataPlane {
   private routes: readonly Route[] = [];
+  private shadowed: ShadowedPorts = new Map();
 
   constructor(private readonly options: KernelDataPlaneOptions) {
     options.userSpace.onListening(() => void this.publish());
   }
 
-  async apply(routes: readonly Route[]): Promise<{ failed: readonly { routeID: string; reason: string }[] }> {
+  async apply(
+    routes: readonly Route[],
+    shadowed: ShadowedPorts = new Map(),
+  ): Promise<{ failed: readonly { routeID: string; reason: string }[] }> {
     this.routes = routes;
+    this.shadowed = shadowed;
     const { userSpace, kernel } = this.options;
-    const result = await userSpace.apply(routes);
+    const result = await userSpace.apply(routes, shadowed);
     await this.publish();
     // Callers rely on removed endpoints getting no new connections, which stale rules cannot guarantee.
     if (!kernel.isCurrent)
@@ -76,9 +81,10 @@ export class KernelDataPlane implements DataPlane {
     for (const route of this.routes) {
       const addresses = userSpace.listensAt(route.ID);
       const replacesOther = route.TakesBusyPort && route.Endpoints.length > 0 && !own.includes(route.ID);
-      if (addresses === undefined) (replacesOther ? ours : others).push(route);
+      if (this.shadowed.has(route.ID)) ours.push(route);
+      else if (addresses === undefined) (replacesOther ? ours : others).push(route);
       else ours.push(addresses.length === 0 ? route : { ...route, HostIPs: [...addresses] });
     }
-    return kernel.publish(ours, others);
+    return kernel.publish(ours, others, this.shadowed);
   }
 }

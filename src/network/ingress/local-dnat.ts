@@ -11,6 +11,8 @@ interface Entry {
   target: string;
   /** Peers may reach it only through the tunnel. */
   isLocalOnly: boolean;
+  /** The engine has not bound the port: only the kernel leads other nodes from this node's address to the container. */
+  isUnbound: boolean;
   /** Infinity while the task is in rotation. */
   until_ms: number;
   /** The worker has told of the task, and no route has yet: routes may still have a dead task at its port. */
@@ -32,21 +34,25 @@ export class LocalDnat {
     return [...this.entries.values()].some(({ until_ms }) => until_ms !== Number.POSITIVE_INFINITY);
   }
 
-  /** The maps `inside` and `inside_tunnel`. */
-  get current(): Pick<IngressConfig, 'localDnat' | 'tunnelOnlyDnat'> {
+  /** The maps `inside` and `inside_tunnel`, and the set `unbound_ports`. */
+  get current(): Pick<IngressConfig, 'localDnat' | 'tunnelOnlyDnat' | 'unbound'> {
     const [localDnat, tunnelOnlyDnat] = [new Map<string, string>(), new Map<string, string>()];
-    for (const [port, { target, isLocalOnly }] of this.entries)
+    const unbound: string[] = [];
+    for (const [port, { target, isLocalOnly, isUnbound }] of this.entries) {
       (isLocalOnly ? tunnelOnlyDnat : localDnat).set(port, target);
-    return { localDnat, tunnelOnlyDnat };
+      if (isUnbound && !isLocalOnly) unbound.push(port);
+    }
+    return { localDnat, tunnelOnlyDnat, unbound };
   }
 
-  /** Adds the ports of a task that is about to come into rotation. Returns whether that changes the maps. */
-  add(addresses: readonly TaskAddress[]): boolean {
+  /** Adds the ports of a task that is about to come into rotation; the engine has not bound `unbound` of them. Returns whether that changes the maps. */
+  add(addresses: readonly TaskAddress[], unbound: ReadonlySet<TaskAddress> = new Set()): boolean {
     const until_ms = this.clock.monotonic() + linger_ms;
     let isChanged = false;
     for (const address of addresses.filter(canForwardTo)) {
-      isChanged ||= !this.has(address);
-      this.set(address, { until_ms, isAheadOfRoutes: true });
+      const isUnbound = unbound.has(address);
+      isChanged ||= !this.has(address) || this.entries.get(portOf(address))?.isUnbound !== isUnbound;
+      this.set(address, { until_ms, isAheadOfRoutes: true, isUnbound });
     }
     return isChanged;
   }
@@ -59,12 +65,15 @@ export class LocalDnat {
       else if (entry.until_ms <= now) this.entries.delete(port);
     }
     for (const { Protocol, TargetPort, Endpoints } of routes.filter(canBalance)) {
-      for (const endpoint of Endpoints) {
-        if (endpoint.NodeID !== this.nodeID) continue;
-        const address = { ...endpoint, Protocol, TargetPort };
-        const isOutdated = this.entries.get(portOf(address))?.isAheadOfRoutes === true && !this.has(address);
-        if (canForwardTo(address) && !isOutdated)
-          this.set(address, { until_ms: Number.POSITIVE_INFINITY, isAheadOfRoutes: false });
+      for (const { NodeID, Host, Port, ContainerAddress, LocalOnly } of Endpoints) {
+        if (NodeID !== this.nodeID) continue;
+        const address = { Protocol, TargetPort, Host, Port, ContainerAddress, LocalOnly };
+        const known = this.entries.get(portOf(address));
+        if (known !== undefined && this.has(address)) {
+          known.until_ms = Number.POSITIVE_INFINITY;
+          known.isAheadOfRoutes = false;
+        } else if (canForwardTo(address) && !known?.isAheadOfRoutes)
+          this.set(address, { until_ms: Number.POSITIVE_INFINITY, isAheadOfRoutes: false, isUnbound: false });
       }
     }
   }
@@ -74,7 +83,7 @@ export class LocalDnat {
     return entry?.target === targetOf(address) && entry.isLocalOnly === address.LocalOnly;
   }
 
-  private set(address: TaskAddress, state: Pick<Entry, 'until_ms' | 'isAheadOfRoutes'>): void {
+  private set(address: TaskAddress, state: Omit<Entry, 'target' | 'isLocalOnly'>): void {
     this.entries.set(portOf(address), { target: targetOf(address), isLocalOnly: address.LocalOnly, ...state });
   }
 }

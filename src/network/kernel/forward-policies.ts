@@ -2,6 +2,7 @@ import type { Logger } from 'winston';
 import { messageOf } from '../../model/errors.js';
 import { type AddressFamily, formatBlock } from '../../model/network/ip.js';
 import { segmentsOf } from '../../model/network/subnets.js';
+import { engineBindings_max } from '../../model/service/published-ports.js';
 import type { Network } from '../../model/types.js';
 import type { KernelTools } from '../tools/kernel-tools.js';
 import { formatMark, type RuleSet } from '../tools/nft-ruleset.js';
@@ -51,8 +52,12 @@ export function forwardPolicies(
       policies.push({ selector: `src ${any} dst ${any}`, mark, action: 'allow' });
     }
   }
-  for (const task of localTasks?.elements.keys() ?? []) {
-    const [address, protocol, port] = task.split(' . ');
+  const targets = [...(localTasks?.elements.keys() ?? [])].map((task) => task.split(' . '));
+  const counts = new Map<string | undefined, number>();
+  for (const [address] of targets) counts.set(address, (counts.get(address) ?? 0) + 1);
+  for (const [address, protocol, port] of targets) {
+    // The engine has opened none of these ports, and every forwarded packet would be compared with thousands of policies.
+    if (counts.get(address)! > engineBindings_max) continue;
     const selector = `src ${anyAddress[4]} dst ${address}/32 proto ${protocol} dport ${port}`;
     policies.push({ selector, mark: '', action: 'block' });
   }

@@ -4,6 +4,7 @@ import { messageOf, ShoalError } from '../../model/errors.js';
 import { hasIPv6 } from '../../model/network/subnets.js';
 import { restartWindow_ms } from '../../model/node/restart-window.js';
 import type { DataPathKey, Network, Route, TaskAddress } from '../../model/types.js';
+import type { ShadowedPorts } from '../data-plane.js';
 import type { Diversion } from '../dns/local-clients.js';
 import { EncryptedOverlay, type OverlayInputs } from '../encryption/encrypted-overlay.js';
 import type { Encryption } from '../encryption/encryption.js';
@@ -63,6 +64,7 @@ export class KernelNetworks {
   private routes: readonly Route[] = [];
   /** Routes whose ports only other nodes publish; tasks here may serve them. */
   private remoteRoutes: readonly Route[] = [];
+  private shadowed: ShadowedPorts = new Map();
   /** Whether `publish` was called. Until then the rules of a former daemon stay: they know more routes than this one. */
   private hasRoutes: boolean;
   private readonly firewall: KernelFirewall;
@@ -193,10 +195,11 @@ export class KernelNetworks {
    * Balances these routes. Resolves as `apply` does, but never leaves rules with other endpoints: without rules, clients reach the
    * listeners in user space. `others` are published only by other nodes, and may lead to tasks here.
    */
-  publish(routes: readonly Route[], others: readonly Route[] = []): Promise<void> {
+  publish(routes: readonly Route[], others: readonly Route[] = [], shadowed: ShadowedPorts = new Map()): Promise<void> {
     const isFirst = this.routes.length + this.remoteRoutes.length === 0;
     this.routes = routes;
     this.remoteRoutes = others;
+    this.shadowed = shadowed;
     this.hasRoutes = true;
     return this.syncLoop.request(isFirst ? 'all' : 'changes');
   }
@@ -204,10 +207,10 @@ export class KernelNetworks {
   /**
    * Forwards these ports of a task here, before any route has it. Other nodes may learn of the task sooner than this one, and connection tracking
    * keeps a client where its first packet went: to no container, or to a dead one whose port a restarted engine has given out again. Resolves as
-   * `apply` does.
+   * `apply` does. `unbound`: those of them that the engine has not bound.
    */
-  async forwardTo(addresses: readonly TaskAddress[]): Promise<void> {
-    if (this.localDnat.add(addresses)) await this.syncLoop.request('changes');
+  async forwardTo(addresses: readonly TaskAddress[], unbound?: ReadonlySet<TaskAddress>): Promise<void> {
+    if (this.localDnat.add(addresses, unbound)) await this.syncLoop.request('changes');
   }
 
   /**
@@ -390,6 +393,7 @@ export class KernelNetworks {
     const config = ingress && {
       publishAddress,
       ...this.localDnatMaps,
+      shadowed: this.shadowed,
       direct: directRouting?.current,
       ...this.transitions.current,
     };

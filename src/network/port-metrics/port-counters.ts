@@ -1,15 +1,13 @@
 import type { Logger } from 'winston';
 import type { Metrics } from '../../model/metrics/metrics.js';
-import type { Route } from '../../model/types.js';
 import type { KernelTools } from '../tools/kernel-tools.js';
 import { NftCounters } from '../tools/nft-counters.js';
 import { KernelRequests } from './kernel-requests.js';
 
-/** The counter of connections to a published port, one packet each: the others pass no rule of it. */
-export const connectionCounter = ({ Protocol, PublishedPort }: Pick<Route, 'Protocol' | 'PublishedPort'>) =>
-  `pub_${Protocol}_${PublishedPort}`;
+/** The counter of connections to a published port, one packet each: the others pass no rule of it. `ports`: a port, or `<first>_<last>` of a range. */
+export const connectionCounter = (protocol: string, ports: string) => `pub_${protocol}_${ports}`;
 /** The counter of connections to a published port that tasks have refused. */
-export const refusalCounter = (port: number) => `refused_tcp_${port}`;
+export const refusalCounter = (ports: string) => `refused_tcp_${ports}`;
 
 const metricNames = { pub: 'connections_total', refused: 'errors_total' } as const;
 
@@ -33,8 +31,9 @@ export class PortCounters {
   async collect(): Promise<void> {
     let hasTcpPorts = false;
     for (const [name, more] of await this.counters.increases().catch(() => [])) {
-      const [, kind, protocol = '', port = ''] = /^(pub|refused)_([a-z]+)_(\d+)$/.exec(name) ?? [];
+      const [, kind, protocol = '', ports = ''] = /^(pub|refused)_([a-z]+)_(\d+(?:_\d+)?)$/.exec(name) ?? [];
       if (kind === undefined) continue;
+      const port = ports.replace('_', '-');
       this.metrics.child('port').count(metricNames[kind as keyof typeof metricNames], { protocol, port }, more);
       hasTcpPorts ||= protocol === 'tcp';
     }

@@ -13,10 +13,12 @@ import { canaryShareOf } from './canary-share.js';
 export function publishedRoutes(view: View): Route[] {
   const routes = new Map<string, Route>();
   for (const service of view.list('Service')) {
+    let tasks: Task[] | undefined;
     for (const [id, port] of portsByRouteID(service)) {
       const owner = routes.get(id);
       if (owner !== undefined && owner.ServiceID <= service.ID) continue;
-      routes.set(id, buildRoute(service, id, port, sortByID(view.tasksOfService(service.ID))));
+      tasks ??= sortByID(view.tasksOfService(service.ID));
+      routes.set(id, buildRoute(service, id, port, tasks));
     }
   }
   return [...routes.values()].sort((a, b) => compareIDs(a.ID, b.ID));
@@ -85,10 +87,20 @@ export function compareIDs(a: string, b: string): number {
 
 function addressOf(task: Task, protocol: string, targetPort: number): TaskAddress | undefined {
   if (!isServing(task)) return undefined;
-  return task.Status.Addresses.find(
-    (address) => protocolOf(address.Protocol) === protocol && address.TargetPort === targetPort,
-  );
+  const { Addresses } = task.Status;
+  if (Addresses.length <= searched_max)
+    return Addresses.find((address) => protocolOf(address.Protocol) === protocol && address.TargetPort === targetPort);
+  let index = addressIndexes.get(Addresses);
+  if (index === undefined) {
+    index = new Map(Addresses.map((one) => [`${protocolOf(one.Protocol)}/${one.TargetPort}`, one]));
+    addressIndexes.set(Addresses, index);
+  }
+  return index.get(`${protocol}/${targetPort}`);
 }
+
+/** Of more addresses than this, a task gets an index: each of its ports has a route that looks for one. */
+const searched_max = 16;
+const addressIndexes = new WeakMap<readonly TaskAddress[], Map<string, TaskAddress>>();
 
 function protocolOf(protocol: string): string {
   return protocol === '' ? 'tcp' : protocol; // Docker's default

@@ -14,6 +14,12 @@ export interface Rulesets {
 }
 
 const reportInterval_ms = 60_000;
+/**
+ * Listing the table of a range of 10,000 ports takes a second or two, for which changes of routes wait. Of a table with more elements than this, a
+ * resync mostly reads one chain, which shows whether it was flushed.
+ */
+const alwaysCompared_max = 10_000;
+const largeCompared_ms = 60_000;
 
 /** Our nft tables, each changed in one transaction. */
 export class NftTables {
@@ -75,6 +81,8 @@ class NftTable {
   private reportedAt_ms = Number.NEGATIVE_INFINITY;
   /** Not reported yet. */
   private restorations = 0;
+  /** When the whole table was last written or compared. */
+  private comparedAt_ms = 0;
   private lacksTimeouts = false;
 
   constructor(
@@ -162,13 +170,21 @@ class NftTable {
   }
 
   private async difference(known: Ruleset): Promise<string | undefined> {
-    const listing = await this.tools.run('nft', ['list', 'table', this.family, tableName]).catch(() => undefined);
+    const { tools, family, clock } = this;
+    const elements = [...known.sets.values()].reduce((sum, set) => sum + set.elements.size, 0);
+    if (elements > alwaysCompared_max && clock.monotonic() - this.comparedAt_ms < largeCompared_ms) {
+      const chain = await tools.run('nft', ['list', 'chain', family, tableName, 'prerouting']).catch(() => '');
+      if (parseNftListing(chain).chains.get('prerouting')?.length) return undefined;
+    }
+    const listing = await tools.run('nft', ['list', 'table', family, tableName]).catch(() => undefined);
+    this.comparedAt_ms = clock.monotonic();
     return listing === undefined ? 'the table is missing' : findDifference(parseNftListing(listing), known);
   }
 
   /** Whatever has deleted the table has probably deleted that of the timeouts too. */
   private async replace(rules: Ruleset): Promise<void> {
     await this.send(renderRuleset(rules), rules);
+    this.comparedAt_ms = this.clock.monotonic();
     try {
       await this.tools.run('nft', ['-f', '-'], renderHalfClosedTimeout(this.family));
     } catch (error) {

@@ -1,7 +1,7 @@
 import type { Clock } from '../../model/async/clock.js';
 import type { Metrics } from '../../model/metrics/metrics.js';
 import type { Random } from '../../model/random.js';
-import type { ConnectionLimit } from './connection-limit.js';
+import type { DescriptorBudget } from './connection-limit.js';
 import type { BalancedEndpoint, EndpointSelector } from './endpoint-selector.js';
 import type { TcpTransport } from './transport/tcp-transport.js';
 
@@ -11,11 +11,9 @@ export interface PortSettings {
   readonly metrics: Metrics | undefined;
   readonly random: Random;
   readonly transport: TcpTransport;
-  readonly connections: ConnectionLimit;
-  /** Limit for one port, so that clients of one port cannot use up the connections of the others. */
-  readonly connectionsOfPort: number;
-  readonly flows: ConnectionLimit;
-  readonly flowsOfPort: number;
+  readonly budget: DescriptorBudget;
+  /** As of a moment ago. */
+  machineAddresses(): readonly string[];
   readonly idle_ms: number;
   readonly connectTimeout_ms: number;
   readonly flowIdle_ms: number;
@@ -33,6 +31,8 @@ export interface PublishedPort {
   tick(now_ms: number): boolean;
   /** Stops listening; resolves once the port is free. Open connections continue, and still need `tick`. */
   stop(): Promise<void>;
+  /** Of a port that must know the machine's addresses: takes the present ones. */
+  followAddresses?(): void;
   /** Resets all connections or flows. */
   resetAll(): void;
   /** Number of open connections or flows. */

@@ -82,7 +82,7 @@ export class TcpPort implements PublishedPort, ProxiedConnectionHost {
   closed(connection: ProxiedConnection): void {
     this.watched.delete(connection);
     if (!this.connections.delete(connection)) return;
-    this.settings.connections.release();
+    this.settings.budget.connections.release();
     this.metrics.closed();
   }
 
@@ -103,7 +103,8 @@ export class TcpPort implements PublishedPort, ProxiedConnectionHost {
   /** Why a client is refused; undefined if it is accepted, and counted. '' is not logged. */
   private refusal(): string | undefined {
     if (this.selector.size === 0 && !this.selector.traffic.demandTask()) return ''; // a route without endpoints is no problem of this machine
-    const hasPlace = this.connections.size < this.settings.connectionsOfPort && this.settings.connections.acquire();
+    const { connections } = this.settings.budget;
+    const hasPlace = this.connections.size < connections.limitOfPort && connections.acquire();
     return hasPlace ? undefined : 'connections';
   }
 }

@@ -1,14 +1,15 @@
-import { createSocket, type RemoteInfo, type Socket } from 'node:dgram';
+import type { RemoteInfo } from 'node:dgram';
 import { isIPv6 } from 'node:net';
 import { PortMetrics } from '../port-metrics/port-metrics.js';
-import { replyTo } from '../udp-reply.js';
 import type { EndpointSelector } from './endpoint-selector.js';
 import { isUnsupportedFamily, type PortSettings, type PublishedPort } from './published-port.js';
+import { withoutMapping } from './transport/tcp-transport.js';
 import { UdpFlow, type UdpFlowHost } from './udp-flow.js';
+import { UdpListener } from './udp-listener.js';
 
 /** A published UDP port: a flow for each client address and port that sends to it. */
 export class UdpPort implements PublishedPort, UdpFlowHost {
-  private readonly sockets: Socket[] = [];
+  private readonly listeners: UdpListener[] = [];
   /** Flows by client, the least recently used one first (accurate to a second). */
   private readonly flows = new Map<string, UdpFlow>();
   private readonly metrics: PortMetrics;
@@ -27,17 +28,24 @@ export class UdpPort implements PublishedPort, UdpFlowHost {
       let missing: unknown;
       for (const address of addresses) {
         try {
-          this.sockets.push(await this.bind(address, port));
+          const listener: UdpListener = await UdpListener.open(address, port, this.settings, (datagram, from, to) =>
+            this.receive(listener, datagram, from, to),
+          );
+          this.listeners.push(listener);
         } catch (error) {
           if (!isIPv6(address) || !isUnsupportedFamily(error)) throw error;
           missing = error;
         }
       }
-      if (this.sockets.length === 0) throw missing;
+      if (this.listeners.length === 0) throw missing;
     } catch (error) {
       await this.stop();
       throw error;
     }
+  }
+
+  followAddresses(): void {
+    for (const listener of this.listeners) listener.followAddresses();
   }
 
   get openCount(): number {
@@ -55,9 +63,7 @@ export class UdpPort implements PublishedPort, UdpFlowHost {
   async stop(): Promise<void> {
     // Flows need this socket to respond to clients, so they end with it.
     this.resetAll();
-    await Promise.all(
-      this.sockets.splice(0).map((socket) => new Promise<void>((resolve) => socket.close(() => resolve()))),
-    );
+    await Promise.all(this.listeners.splice(0).map((listener) => listener.close()));
   }
 
   resetAll(): void {
@@ -71,43 +77,27 @@ export class UdpPort implements PublishedPort, UdpFlowHost {
 
   ended(flow: UdpFlow): void {
     if (!this.flows.delete(flow.key)) return;
-    this.settings.flows.release();
+    this.settings.budget.flows.release();
     this.metrics.closed();
   }
 
-  private bind(address: string, port: number): Promise<Socket> {
-    const family = isIPv6(address) ? 'udp6' : 'udp4';
-    const socket = createSocket({ type: family, ipv6Only: family === 'udp6' });
-    return new Promise((resolve, reject) => {
-      socket.once('error', (error) => {
-        socket.close();
-        reject(error);
-      });
-      socket.bind({ address, port, exclusive: true }, () => {
-        socket.removeAllListeners('error');
-        socket.on('error', () => {}); // a response could not be sent
-        socket.on('message', (datagram, from) => this.receive(socket, datagram, from));
-        resolve(socket);
-      });
-    });
-  }
-
-  private receive(socket: Socket, datagram: Buffer, from: RemoteInfo): void {
+  private receive(listener: UdpListener, datagram: Buffer, from: RemoteInfo, to: string): void {
     if (from.port === 0) return; // forged: no response could be sent there
-    const key = `${from.family} ${from.address} ${from.port}`;
-    const flow = this.flows.get(key) ?? this.begin(key, socket, from);
+    const client = withoutMapping(from.address);
+    const key = `${client} ${from.port} ${to}`;
+    const flow = this.flows.get(key) ?? this.begin(key, client, (bytes) => listener.reply(from, to, bytes));
     flow?.fromClient(datagram);
   }
 
   /** A new flow; if there are too many, the one that was idle for longest is ended. */
-  private begin(key: string, socket: Socket, from: RemoteInfo): UdpFlow | undefined {
+  private begin(key: string, client: string, reply: (bytes: Buffer) => void): UdpFlow | undefined {
     if (this.selector.size === 0) {
       this.selector.traffic.demandTask(); // for the client's next datagram
       return undefined;
     }
-    const { flows, flowsOfPort } = this.settings;
+    const { flows } = this.settings.budget;
     const [oldest] = this.flows.values();
-    if (oldest !== undefined && (this.flows.size >= flowsOfPort || flows.open >= flows.limit)) {
+    if (oldest !== undefined && (this.flows.size >= flows.limitOfPort || flows.open >= flows.limit)) {
       oldest.end();
       this.settings.limitReached('UDP flows');
     }
@@ -116,7 +106,7 @@ export class UdpPort implements PublishedPort, UdpFlowHost {
       this.settings.limitReached('UDP flows');
       return undefined;
     }
-    const flow = new UdpFlow(this, key, from.address, (bytes) => replyTo(socket, from, bytes));
+    const flow = new UdpFlow(this, key, client, reply);
     this.flows.set(key, flow);
     this.metrics.opened();
     this.settings.scheduleTick();

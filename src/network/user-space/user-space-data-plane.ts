@@ -1,3 +1,4 @@
+import { setImmediate } from 'node:timers/promises';
 import type { Logger } from 'winston';
 import type { Clock } from '../../model/async/clock.js';
 import { SerialQueue } from '../../model/async/serial-queue.js';
@@ -5,11 +6,14 @@ import { ShoalError } from '../../model/errors.js';
 import type { Metrics } from '../../model/metrics/metrics.js';
 import { type Random, systemRandom } from '../../model/random.js';
 import type { Route } from '../../model/types.js';
-import type { DataPlane } from '../data-plane.js';
+import type { DataPlane, ShadowedPorts } from '../data-plane.js';
+import { machineAddresses } from '../host/machine-addresses.js';
+import { servicesWithRanges } from '../routes/port-ranges.js';
 import type { RecentTraffic } from '../traffic/node-traffic.js';
-import { ConnectionLimit, type ConnectionLimits, descriptorLimit, limitsFor } from './connection-limit.js';
+import { type ConnectionLimits, DescriptorBudget, descriptorLimit } from './connection-limit.js';
 import { EndpointDraining } from './endpoint-draining.js';
 import { EndpointSelector } from './endpoint-selector.js';
+import { PortLog } from './port-log.js';
 import type { PortSettings, PublishedPort } from './published-port.js';
 import { PublishedRoute, type PublishedRouteHost } from './published-route.js';
 import { libuvHandles } from './transport/libuv-handles.js';
@@ -31,6 +35,8 @@ export interface UserSpaceDataPlaneOptions {
   separateAddresses?: (port: number) => readonly string[] | undefined;
   /** Limits of open connections; by default they depend on the process's descriptor limit. */
   limits?: ConnectionLimits;
+  /** By default the process's limit. */
+  descriptors?: number;
   /** How long an endpoint may take to answer a connect. Long enough for one lost SYN to be sent again (after 1 s). */
   connectTimeout_ms?: number;
   /** A removed endpoint's connection is idle if its server sent last, and nothing was sent for this long. */
@@ -47,10 +53,10 @@ const tick_ms = 250;
 const retry_ms = 500;
 /** Pause before the machine's addresses are looked at again. */
 const addresses_ms = 5000;
-/** Maximum share of the limits for one port. */
-const shareOfPort = 0.8;
-/** Minimum interval between equal warnings. */
-const logInterval_ms = 10_000;
+/** Reading them takes milliseconds on a node with many containers, and every port of a range asks. */
+const addressesKept_ms = 250;
+/** Ports that are bound or closed at a time. Between two batches the process does its other work, such as heartbeats. */
+const batch_max = 256;
 
 /**
  * Balances published ports in this process, without root or kernel features. Create only one per process, since its limits assume all file descriptors.
@@ -59,7 +65,7 @@ const logInterval_ms = 10_000;
  * route's `EndpointSelector` picks an endpoint; `EndpointDraining` tracks connections to endpoints that left rotation.
  */
 export class UserSpaceDataPlane implements DataPlane {
-  private readonly log: Logger;
+  private readonly log: PortLog;
   private readonly clock: Clock;
   private readonly random: Random;
   private readonly host: PublishedRouteHost;
@@ -74,59 +80,52 @@ export class UserSpaceDataPlane implements DataPlane {
   private stopTicking: (() => void) | undefined;
   private stopRetrying: (() => void) | undefined;
   private portBecameAvailable: () => void = () => {};
-  private readonly loggedAt_ms = new Map<string, number>();
+  private addressesRead: { at_ms: number; addresses: readonly string[] } | undefined;
   private isClosed = false;
 
   constructor(options: UserSpaceDataPlaneOptions) {
-    this.log = options.log;
+    this.log = new PortLog(options.log, options.clock);
     this.clock = options.clock;
     this.random = options.random ?? systemRandom;
     this.loopbackAccess = options.loopbackAccess ?? { nodeID: '' };
     this.draining = new EndpointDraining(() => this.scheduleTick());
-    const limits = options.limits ?? limitsFor(descriptorLimit());
+    const budget = new DescriptorBudget(options.descriptors ?? descriptorLimit(), options.limits);
     this.settings = {
       clock: this.clock,
       random: this.random,
       metrics: options.metrics,
       transport: options.transport ?? fastestTransport(),
-      connections: new ConnectionLimit(limits.connections),
-      connectionsOfPort: Math.ceil(limits.connections * shareOfPort),
-      flows: new ConnectionLimit(limits.flows),
-      flowsOfPort: Math.ceil(limits.flows * shareOfPort),
+      budget,
+      machineAddresses: () => this.machineAddresses(),
       idle_ms: options.idle_ms ?? 1000,
       connectTimeout_ms: options.connectTimeout_ms ?? 1500,
       flowIdle_ms: options.flowIdle_ms ?? 60_000,
       scheduleTick: () => this.scheduleTick(),
       unreachable: (target, code) => {
         target.markUnreachable(this.clock.monotonic());
-        const { taskID, port } = target.address;
-        const host = target.address.host();
-        this.warn(`unreachable ${taskID}`, 'endpoint unreachable; trying the next one', {
-          taskID,
-          host,
-          port,
-          code,
-        });
+        this.log.unreachable(target.address, code);
       },
-      limitReached: (what) =>
-        this.warn(`exhausted ${what}`, `limit of open ${what} reached; new ones are refused`, { limits }),
+      limitReached: (what) => this.log.limitReached(what, budget),
     };
+    const { nodeID, tunnelAddressOf } = this.loopbackAccess;
     this.host = {
       settings: this.settings,
-      addresses: options.addresses ?? ['0.0.0.0', '::'],
+      addresses: options.addresses,
+      tunnelAddress: () => tunnelAddressOf?.(nodeID),
+      isBehindKernel: tunnelAddressOf !== undefined,
       separateAddresses: options.separateAddresses ?? (() => undefined),
       stopListening: (port) => this.stopListening(port),
-      listening: ({ ID: route, ServiceName: service }, address) =>
-        this.log.info('published', { route, service, ...(address !== '' && { address }) }),
-      failed: ({ ID: route }, address, reason) => {
-        const fields = { route, ...(address !== '' && { address }), reason };
-        this.warn(`bind ${route} ${address}`, 'cannot bind published port', fields);
-      },
+      listening: (route, address) => this.log.listening(route, address),
+      failed: (route, address, reason) => this.log.failed(route, address, reason),
+      leftToKernel: (route) => this.log.leftToKernel(route, budget),
     };
   }
 
-  apply(routes: readonly Route[]): Promise<{ failed: readonly { routeID: string; reason: string }[] }> {
-    return this.changes.run(() => this.applyNow(routes));
+  apply(
+    routes: readonly Route[],
+    shadowed?: ShadowedPorts,
+  ): Promise<{ failed: readonly { routeID: string; reason: string }[] }> {
+    return this.changes.run(() => this.applyNow(routes, shadowed));
   }
 
   drainingTasks(): readonly string[] {
@@ -170,18 +169,30 @@ export class UserSpaceDataPlane implements DataPlane {
 
   /** Number of open connections and flows of all ports. */
   get openCount(): number {
-    return this.settings.connections.open + this.settings.flows.open;
+    return this.settings.budget.connections.open + this.settings.budget.flows.open;
   }
 
-  private async applyNow(routes: readonly Route[]): Promise<{ failed: { routeID: string; reason: string }[] }> {
+  private async applyNow(
+    routes: readonly Route[],
+    shadowed?: ShadowedPorts,
+  ): Promise<{ failed: { routeID: string; reason: string }[] }> {
     if (this.isClosed) throw new ShoalError('unavailable', 'the data plane is closed');
     const failed: { routeID: string; reason: string }[] = [];
     const before = this.published;
     this.published = this.desiredRoutes(routes, before, failed);
+    const ranges = servicesWithRanges([...this.published.values()].map(({ route }) => route));
+    for (const [key, published] of this.published) {
+      published.isOfRange = ranges.has(published.route.ServiceID);
+      published.shadowedAt = shadowed?.get(key);
+    }
     // Endpoints are removed first: this must not wait for a port that is slow to bind.
     const removed = [...before].filter(([key]) => !this.published.has(key)).map(([, published]) => published);
-    await Promise.all(removed.map((published) => this.unpublish(published)));
-    await Promise.all([...this.published.values()].map((published) => published.listen()));
+    for (const { selector } of removed) {
+      selector.traffic.clear();
+      this.draining.update(selector.setEndpoints([]));
+    }
+    await inBatches(removed, (published) => published.stop());
+    await this.listen([...this.published.values()]);
     for (const { route, failureReason } of this.published.values()) {
       if (failureReason !== '') failed.push({ routeID: route.ID, reason: failureReason });
     }
@@ -230,20 +241,19 @@ export class UserSpaceDataPlane implements DataPlane {
     published.selector.isSticky = route.Sticky;
     published.selector.keepsHttpUntouched = route.KeepsHttpUntouched;
     this.draining.update(published.selector.setEndpoints(checked.endpoints, route.Canaries));
-    if (checked.droppedCount > 0) {
-      const { ID, ServiceName } = route;
-      this.warn(`dropped ${ID}`, 'route has invalid endpoints, which are skipped', {
-        route: ID,
-        service: ServiceName,
-        dropped: checked.droppedCount,
-      });
-    }
+    if (checked.droppedCount > 0) this.log.invalidEndpoints(route, checked.droppedCount);
   }
 
-  private async unpublish({ selector, ports }: PublishedRoute): Promise<void> {
-    selector.traffic.clear();
-    this.draining.update(selector.setEndpoints([]));
-    await Promise.all([...ports.values()].map((port) => this.stopListening(port)));
+  private async listen(routes: readonly PublishedRoute[]): Promise<void> {
+    await inBatches(routes, (route) => route.listen());
+    this.log.flushRanges();
+  }
+
+  private machineAddresses(): readonly string[] {
+    const at_ms = this.clock.monotonic();
+    if (this.addressesRead === undefined || at_ms - this.addressesRead.at_ms >= addressesKept_ms)
+      this.addressesRead = { at_ms, addresses: machineAddresses() };
+    return this.addressesRead.addresses;
   }
 
   private async stopListening(port: PublishedPort): Promise<void> {
@@ -268,7 +278,7 @@ export class UserSpaceDataPlane implements DataPlane {
         const routes = this.unfinished;
         const bound = () => JSON.stringify(routes.map(({ ports }) => [...ports.keys()]));
         const before = bound();
-        if (!this.isClosed) await Promise.all(routes.map((route) => route.listen()));
+        if (!this.isClosed) await this.listen(routes);
         if (bound() !== before) this.portBecameAvailable();
         this.retryLater();
       });
@@ -294,14 +304,12 @@ export class UserSpaceDataPlane implements DataPlane {
     }
     return again;
   }
+}
 
-  private warn(about: string, message: string, fields: object): void {
-    const now = this.clock.monotonic();
-    const last = this.loggedAt_ms.get(about);
-    if (last !== undefined && now - last < logInterval_ms) return;
-    if (this.loggedAt_ms.size >= 1000) this.loggedAt_ms.clear();
-    this.loggedAt_ms.set(about, now);
-    this.log.warn(message, fields);
+async function inBatches<T>(items: readonly T[], work: (item: T) => Promise<void>): Promise<void> {
+  for (let at = 0; at < items.length; at += batch_max) {
+    if (at > 0) await setImmediate();
+    await Promise.all(items.slice(at, at + batch_max).map(work));
   }
 }
 

@@ -67,7 +67,7 @@ export function validateRoute(
       dropped += 1;
       continue;
     }
-    const target = route.StartsOnDemand ? withoutEngineProxy(endpoint, route, reach) : endpoint;
+    const target = withoutEngineProxy(endpoint, route, reach);
     const key = `${target.TaskID} ${target.Host} ${target.Port}`;
     const host = hostOf(target, reach);
     if (host !== undefined) endpoints.set(key, { key, taskID: endpoint.TaskID, host, port: target.Port });
@@ -75,7 +75,10 @@ export function validateRoute(
   return { protocol, port, addresses, endpoints: [...endpoints.values()], droppedCount: dropped };
 }
 
-/** At a loopback port the engine's proxy accepts a connection before the task listens, and closes it: that would lose a client that has waited. */
+/**
+ * A task on this node that is not public is reached at its container: the engine may not have bound its port, and at a loopback port the engine's
+ * proxy accepts a connection before the task listens, and closes it.
+ */
 function withoutEngineProxy(endpoint: RouteEndpoint, { TargetPort }: Route, { nodeID }: LoopbackAccess): RouteEndpoint {
   const { LocalOnly, NodeID, ContainerAddress } = endpoint;
   if (!LocalOnly || NodeID !== nodeID || isIP(ContainerAddress) === 0 || !isPort(TargetPort)) return endpoint;

@@ -8,9 +8,11 @@ import { systemTools } from '../../../src/network/tools/kernel-tools.js';
 import { UserSpaceDataPlane } from '../../../src/network/user-space/user-space-data-plane.js';
 import { dataPlaneContract } from './data-plane-contract.js';
 import { halfClosedContract } from './half-closed-contract.js';
+import { portRangeContract } from './port-range-contract.js';
 import { httpResponse, requestMetricsContract } from './request-metrics-contract.js';
 import { singleNodeKernel } from './single-node-kernel.js';
 import { trafficContract } from './traffic-contract.js';
+import { udpAddressesContract } from './udp-addresses-contract.js';
 
 const log = createLogger({ silent: true });
 const [asked, servers] = ['10.77.0.1', '10.77.0.2'];
@@ -32,6 +34,10 @@ describe('the kernel data plane', () => {
 
 describe('half-closed connections in the kernel', () =>
   halfClosedContract(async () => (await create()).plane, { asked, servers }));
+
+describe('the ports of a range', () => portRangeContract({ asked, servers }));
+
+describe('answers over UDP in user space', () => udpAddressesContract([asked, servers]));
 
 describe('traffic in the kernel', () => trafficContract(create, { asked, servers }));
 

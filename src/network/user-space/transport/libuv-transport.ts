@@ -3,6 +3,7 @@ import { getSystemErrorName } from 'node:util';
 import type { LibuvHandles, Request, TcpHandle } from './libuv-handles.js';
 import {
   backlog,
+  bothFamilies,
   keepAlive_s,
   noEvents,
   type TcpListener,
@@ -87,7 +88,8 @@ export class LibuvTransport implements TcpTransport {
 export async function startListening(server: Server, host: string, port: number): Promise<Server> {
   await new Promise<void>((resolve, reject) => {
     server.once('error', reject);
-    server.listen({ host, port, backlog, ipv6Only: true, exclusive: true }, () => {
+    const at = host === bothFamilies ? {} : { host, ipv6Only: true };
+    server.listen({ ...at, port, backlog, exclusive: true }, () => {
       server.off('error', reject);
       server.on('error', () => {}); // a failed accept affects only that connection
       resolve();
