@@ -150,6 +150,7 @@ export class NodeWorker {
     });
     this.#dataPlaneSync = new DataPlaneSync({
       plane: options.dataPlane,
+      taskPorts: this.#agent.ports,
       networks: this.#networks,
       clock,
       log: log.child({ part: 'plane' }),

@@ -1,9 +1,11 @@
-import { isIngressPort } from '../../model/service/published-ports.js';
+import { isIPv4 } from 'node:net';
+import { ShoalError } from '../../model/errors.js';
+import { engineBindings_max, isIngressPort } from '../../model/service/published-ports.js';
 import type { PortConfig, Task, TaskAddress } from '../../model/types.js';
 import { directTaskAddress } from '../../network/routes/network-table.js';
 import type { Container, HostConfig } from '../engine/container.js';
 
-const protocolOf = (port: PortConfig) => port.Protocol || 'tcp';
+const protocolOf = (port: Pick<PortConfig, 'Protocol'>) => port.Protocol || 'tcp';
 
 /** Whether the task uses the host's network stack: its ports are then the host's, and none are bound for it. */
 export function usesHostNetwork(task: Task): boolean {
@@ -17,7 +19,23 @@ const loopback = '127.0.0.1';
  */
 const loopbackPortRange = { first: 61_000, last: 65_535 };
 const defaultPublicPortRange = { first: 32_768, last: 60_999 };
-const rangeOf = ({ first, last }: typeof loopbackPortRange) => `${first}-${last}`;
+/** For when services publish all of the second. */
+const lowPortRange = { first: 1_024, last: 32_767 };
+const rangeOf = ({ first, last }: PortRange) => `${first}-${last}`;
+
+export interface PortRange {
+  first: number;
+  last: number;
+}
+
+/**
+ * The engine starts a process for each port that it binds. It binds those of a task with at most this many, which are then reachable without Shoal's
+ * rules too. Those of other tasks are forwarded by the kernel alone, where it can.
+ */
+const boundTargets_max = 8;
+
+/** Ports of the node that the kernel forwards to a task without the engine, by `<target port>/<protocol>`. */
+export type ForwardedPorts = ReadonlyMap<string, number>;
 
 /**
  * The range from which the engine must choose ports on the node's address. '' leaves it to the engine, which uses the system's range
@@ -34,17 +52,36 @@ export function publicPortRange(systemPorts: string | undefined): string {
  * host IPs, or if `--publish-addr` binds published ports to another address than the node's.
  */
 function isPublic(
-  task: Task,
-  target: string,
+  ports: readonly PortConfig[],
   { address, localAddress = address, acceptsTunnelTraffic, publishAddress = '' }: NodeReachability,
 ): boolean {
   const isPublishedElsewhere = acceptsTunnelTraffic && !['', '0.0.0.0', '::', localAddress].includes(publishAddress);
-  const ports = (task.Spec?.EndpointPorts ?? []).filter((port) => isIngressPort(port) && targetOf(port) === target);
   return ports.some(({ HostIPs }) => (HostIPs.length === 0 ? !isPublishedElsewhere : HostIPs.some(isUnspecified)));
 }
 
 const isUnspecified = (address: string) => address === '0.0.0.0' || address === '::';
-const targetOf = (port: PortConfig) => `${port.TargetPort}/${protocolOf(port)}`;
+export const targetOf = (port: Pick<PortConfig, 'TargetPort' | 'Protocol'>) => `${port.TargetPort}/${protocolOf(port)}`;
+
+/** The task's ingress ports by target; a target may be published several times. */
+export function ingressTargets(task: Task): Map<string, PortConfig[]> {
+  return groupBy((task.Spec?.EndpointPorts ?? []).filter(isIngressPort), targetOf);
+}
+
+function groupBy<T>(items: readonly T[], keyOf: (item: T) => string): Map<string, T[]> {
+  const groups = new Map<string, T[]>();
+  for (const item of items) if (!groups.get(keyOf(item))?.push(item)) groups.set(keyOf(item), [item]);
+  return groups;
+}
+
+const kernelForwards = ({ acceptsTunnelTraffic = false, address }: NodeReachability) =>
+  acceptsTunnelTraffic && isIPv4(address);
+
+/** Whether the node's kernel can forward ports to the container. */
+export function isForwardable(task: Task, container: Container, node: NodeReachability): boolean {
+  return kernelForwards(node) && containerAddressOf(task, container) !== '';
+}
+
+const containerAddressOf = (task: Task, container: Container) => networkAddresses(task)[0] ?? container.address;
 
 /** The addresses at which the engine binds a host-mode port; '' is every address. */
 const hostAddresses = ({ HostIPs }: PortConfig, { publishAddress = '' }: NodeReachability) =>
@@ -52,26 +89,42 @@ const hostAddresses = ({ HostIPs }: PortConfig, { publishAddress = '' }: NodeRea
 
 /**
  * The engine's port bindings for a task. Host-mode ports are bound as published (PublishedPort 0: any free port). Ingress ports are bound
- * to a free port of the node's address, where the load balancers of all nodes connect, or of loopback if the port is not public.
+ * to a free port of the node's address, where the load balancers of all nodes connect, or of loopback if the port is not public; see also
+ * `boundTargets_max`. Throws `not-supported` if there are too many for a node without the kernel's data path.
  */
 export function portBindings(task: Task, node: NodeReachability): NonNullable<HostConfig['PortBindings']> {
   const bindings: NonNullable<HostConfig['PortBindings']> = {};
-  const ingress = new Set<string>();
+  const targets = ingressTargets(task);
+  const isForwarded = targets.size > boundTargets_max && kernelForwards(node);
+  if (!isForwarded && targets.size > engineBindings_max) {
+    throw new ShoalError(
+      'not-supported',
+      `EndpointSpec.Ports: ${targets.size} target ports need a node that balances published ports in the kernel; this one allows ${engineBindings_max}`,
+    );
+  }
   for (const port of task.Spec?.EndpointPorts ?? []) {
     const target = targetOf(port);
-    if (isIngressPort(port)) {
-      if (ingress.has(target)) continue; // published twice: one binding serves both
-      ingress.add(target);
-    }
-    bindings[target] ??= [];
-    if (!isIngressPort(port)) {
-      const HostPort = port.PublishedPort === 0 ? '' : String(port.PublishedPort);
-      bindings[target].push(...hostAddresses(port, node).map((HostIp) => ({ HostIp, HostPort })));
-    } else if (isPublic(task, target, node))
-      bindings[target].push({ HostIp: node.localAddress ?? node.address, HostPort: node.publicPorts ?? '' });
-    else bindings[target].push({ HostIp: loopback, HostPort: rangeOf(loopbackPortRange) });
+    const HostPort = port.PublishedPort === 0 ? '' : String(port.PublishedPort);
+    const more = isIngressPort(port) ? [] : hostAddresses(port, node).map((HostIp) => ({ HostIp, HostPort }));
+    const ports = targets.get(target);
+    // Published twice: one binding serves both.
+    if (!isForwarded && ports?.[0] === port) more.push(...ingressBinding(ports, node));
+    if (more.length > 0) bindings[target] = [...(bindings[target] ?? []), ...more];
   }
   return bindings;
+}
+
+/** None where services publish the whole range, and the kernel can forward another port. */
+function ingressBinding(ports: readonly PortConfig[], node: NodeReachability): { HostIp: string; HostPort: string }[] {
+  const { freeRange = (_, within) => within, publicPorts = '' } = node;
+  const protocol = protocolOf(ports[0]!);
+  const isOpen = isPublic(ports, node);
+  const usual = isOpen ? defaultPublicPortRange : loopbackPortRange;
+  const free = freeRange(protocol, usual);
+  if (free === undefined && kernelForwards(node)) return [];
+  if (!isOpen) return [{ HostIp: loopback, HostPort: rangeOf(free ?? usual) }];
+  const range = rangeOf(free ?? freeRange(protocol, lowPortRange) ?? usual);
+  return [{ HostIp: node.localAddress ?? node.address, HostPort: range === rangeOf(usual) ? publicPorts : range }];
 }
 
 /**
@@ -86,6 +139,8 @@ export interface NodeReachability {
   /** Default address of published ports; '' is every address. */
   publishAddress?: string;
   publicPorts?: string;
+  /** The longest part of a range that no service publishes; undefined if there is too little. Left out: all of it. */
+  freeRange?: (protocol: string, within: PortRange) => PortRange | undefined;
 }
 
 type Binding = Container['bindings'][number];
@@ -94,6 +149,21 @@ type Binding = Container['bindings'][number];
 const isLoopbackBinding = ({ hostAddress, hostPort }: Binding) =>
   hostAddress === loopback && hostPort >= loopbackPortRange.first;
 
+const bindingsByTarget = ({ bindings }: Container) => groupBy(bindings, (one) => `${one.targetPort}/${one.protocol}`);
+
+/** What the engine has bound for load balancers, by target. */
+export function ingressBindings(task: Task, container: Container, node: NodeReachability): Map<string, Binding> {
+  const address = node.localAddress ?? node.address;
+  const targets = ingressTargets(task);
+  const found = new Map<string, Binding>();
+  for (const [target, bound] of bindingsByTarget(container)) {
+    const binding =
+      bound.find((one) => one.hostAddress === address && !isLoopbackBinding(one)) ?? bound.find(isLoopbackBinding);
+    if (binding !== undefined && targets.has(target)) found.set(target, binding);
+  }
+  return found;
+}
+
 /**
  * The addresses of a running task: ingress targets for load balancers, its addresses on overlay networks, and host-mode ports as published.
  */
@@ -101,57 +171,51 @@ export function reportedPorts(
   task: Task,
   container: Container,
   node: NodeReachability,
+  forwarded: ForwardedPorts = new Map(),
 ): { addresses: TaskAddress[]; published: PortConfig[] } {
   const { address: nodeAddress, localAddress = nodeAddress, acceptsTunnelTraffic } = node;
-  const addresses = new Map<string, TaskAddress>();
-  const published: PortConfig[] = [];
   const onHostNetwork = usesHostNetwork(task);
-  for (const address of networkAddresses(task)) addresses.set(address, directTaskAddress(address));
-  const containerAddress = onHostNetwork ? localAddress : (networkAddresses(task)[0] ?? container.address);
-  for (const port of task.Spec?.EndpointPorts ?? []) {
-    const protocol = protocolOf(port);
-    const bound = container.bindings.filter(
-      (binding) => binding.targetPort === port.TargetPort && binding.protocol === protocol,
-    );
-    const publicBinding = bound.find((one) => one.hostAddress === localAddress && !isLoopbackBinding(one));
-    const ingressBinding = isIngressTarget(task, targetOf(port))
-      ? (publicBinding ?? bound.find(isLoopbackBinding))
-      : undefined;
-    if (!isIngressPort(port)) {
-      const others = bound.filter((one) => one !== ingressBinding);
-      if (onHostNetwork) published.push({ ...port, Protocol: protocol, PublishedPort: port.TargetPort });
-      else published.push(...hostModePorts(port, others, hostAddresses(port, node)));
-      continue;
-    }
-    const hostPort = onHostNetwork ? port.TargetPort : ingressBinding?.hostPort;
-    if (hostPort === undefined) continue;
-    addresses.set(`${port.TargetPort}/${protocol}`, {
-      Protocol: protocol,
-      TargetPort: port.TargetPort,
+  const addresses = [...new Set(networkAddresses(task))].map(directTaskAddress);
+  const containerAddress = onHostNetwork ? localAddress : containerAddressOf(task, container);
+  const bindings = ingressBindings(task, container, node);
+  for (const [target, ports] of ingressTargets(task)) {
+    const [{ TargetPort }, binding] = [ports[0]!, bindings.get(target)];
+    const Port = onHostNetwork ? TargetPort : (forwarded.get(target) ?? binding?.hostPort);
+    if (Port === undefined) continue;
+    addresses.push({
+      Protocol: protocolOf(ports[0]!),
+      TargetPort,
       Host: nodeAddress,
-      Port: hostPort,
+      Port,
       ContainerAddress: acceptsTunnelTraffic ? containerAddress : '',
-      LocalOnly: !onHostNetwork && publicBinding === undefined,
+      LocalOnly: !onHostNetwork && (binding === undefined ? !isPublic(ports, node) : isLoopbackBinding(binding)),
     });
   }
-  return { addresses: [...addresses.values()], published };
+  const bound = bindingsByTarget(container);
+  const published = (task.Spec?.EndpointPorts ?? []).flatMap((port) => {
+    if (isIngressPort(port)) return [];
+    if (onHostNetwork) return { ...port, Protocol: protocolOf(port), PublishedPort: port.TargetPort };
+    const others = (bound.get(targetOf(port)) ?? []).filter((one) => one !== bindings.get(targetOf(port)));
+    return hostModePorts(port, others, hostAddresses(port, node));
+  });
+  return { addresses, published };
 }
 
 /** Whether load balancers cannot reach a port, because the engine bound it to an address that the node had before. */
 export function hasLostIngressAddress(task: Task, container: Container, node: NodeReachability): boolean {
-  const address = node.localAddress ?? node.address;
-  return (task.Spec?.EndpointPorts ?? []).filter(isIngressPort).some((port) => {
-    const bound = container.bindings.filter((one) => `${one.targetPort}/${one.protocol}` === targetOf(port));
-    return bound.length > 0 && !bound.some((one) => one.hostAddress === address || isLoopbackBinding(one));
-  });
+  if (container.bindings.length === 0) return false;
+  const all = task.Spec?.EndpointPorts ?? [];
+  const inHostMode = new Set(all.filter((port) => !isIngressPort(port)).map(targetOf));
+  const [targets, bindings] = [ingressTargets(task), ingressBindings(task, container, node)];
+  // A target whose ingress port is forwarded may have bindings for host mode alone.
+  const mayBeForwarded = (target: string) => inHostMode.has(target) && kernelForwards(node);
+  return [...bindingsByTarget(container).keys()].some(
+    (target) => targets.has(target) && !bindings.has(target) && !mayBeForwarded(target),
+  );
 }
 
 function networkAddresses(task: Task): string[] {
   return task.NetworksAttachments.flatMap(({ Addresses }) => Addresses.map((cidr) => cidr.replace(/\/.*$/, '')));
-}
-
-function isIngressTarget(task: Task, target: string): boolean {
-  return task.Spec?.EndpointPorts.some((port) => isIngressPort(port) && targetOf(port) === target) ?? false;
 }
 
 /** One entry per port, unless the engine chose different ports for different addresses. */

@@ -212,8 +212,8 @@ export class NodeNetworks {
   }
 
   /** Lets other nodes reach a task's ports. Call before they can learn of it. */
-  async forwardTo(addresses: readonly TaskAddress[]): Promise<void> {
-    await this.kernel?.forwardTo(addresses);
+  async forwardTo(addresses: readonly TaskAddress[], unbound: ReadonlySet<TaskAddress>): Promise<void> {
+    await this.kernel?.forwardTo(addresses, unbound);
   }
 
   releaseTask(taskID: string): void {

@@ -56,6 +56,8 @@ export interface SessionOptions extends Runtime {
 
 /** Each has at most 16 KiB, so that a message stays below the size that managers accept from workers. */
 const reportsPerMessage_max = 200;
+/** Half a megabyte; a task with more has a message of its own. */
+const portsPerMessage_max = 10_000;
 const backoffRange_ms = { least: 50, most: 1_000 };
 /**
  * Connecting takes a few round trips and two signatures. On overloaded machines the minimum is too short: it doubles after each round in
@@ -106,10 +108,19 @@ export class ManagerSession {
    * reports the differences.
    */
   report(reports: { taskID: string; status: TaskStatus }[]): void {
-    const Reports = reports.map(({ taskID, status }) => ({ TaskID: taskID, Status: status }));
-    for (let at = 0; at < Reports.length; at += reportsPerMessage_max) {
-      this.current?.send({ TaskReports: { Reports: Reports.slice(at, at + reportsPerMessage_max) } });
+    let Reports: { TaskID: string; Status: TaskStatus }[] = [];
+    let ports = 0;
+    const send = () => {
+      if (Reports.length > 0) this.current?.send({ TaskReports: { Reports } });
+      [Reports, ports] = [[], 0];
+    };
+    for (const { taskID, status } of reports) {
+      const own = status.Addresses.length + (status.PortStatus?.Ports.length ?? 0);
+      if (Reports.length === reportsPerMessage_max || ports + own > portsPerMessage_max) send();
+      Reports.push({ TaskID: taskID, Status: status });
+      ports += own;
     }
+    send();
   }
 
   /** Acknowledges that the data plane applied `revision`. The tasks are no longer load-balanced but still have open connections. */

@@ -3,6 +3,7 @@
 //   agent.ts            routes assignments and events to one controller per task
 //   task-controller.ts  drives a task to its goal; task-step.ts decides the next step
 //   task-container.ts   makes the engine calls; ../container/container-config.ts determines the container's options
+//   node-ports.ts       keeps the ports that lead to tasks out of the way of published ones
 
 import { Limiter } from '../../model/async/limiter.js';
 import type { Runtime } from '../../model/runtime.js';
@@ -21,6 +22,8 @@ import { nodeDescription } from '../node-description.js';
 import { defaultFileAccess, TaskFiles } from '../secrets/task-files.js';
 import { AdaptiveConcurrency } from './adaptive-concurrency.js';
 import { ImagePulls } from './image-pulls.js';
+import { listeningPorts } from './listening-ports.js';
+import { NodePorts } from './node-ports.js';
 import { OrphanedContainers } from './orphaned-containers.js';
 import { StatusReportBatcher } from './status-report-batcher.js';
 import type { TaskContext } from './task-context.js';
@@ -46,6 +49,8 @@ export interface Agent {
   flushReports(): void;
   /** Containers on overlay networks that are not part of a task. */
   readonly unmanagedContainers: UnmanagedContainers;
+  /** The ports at which load balancers reach the tasks. */
+  readonly ports: NodePorts;
   /** After it resolves there are no more callbacks and no more engine calls. */
   stop(): Promise<void>;
 }
@@ -90,6 +95,7 @@ class NodeAgent implements Agent {
   private readonly monitor: EngineMonitor;
   private readonly attached: AttachedContainers;
   readonly unmanagedContainers: UnmanagedContainers;
+  readonly ports: NodePorts;
   private readonly context: TaskContext;
   private readonly concurrency: AdaptiveConcurrency;
   private readonly listeners = new Set<() => void>();
@@ -110,6 +116,7 @@ class NodeAgent implements Agent {
     );
     this.closeable = closeableEngine(options.engine);
     const { engine } = this.closeable;
+    this.ports = new NodePorts({ node, listeningPorts, onConflict: (id) => this.controllers.get(id)?.reviewPorts() });
     this.context = {
       engine,
       node,
@@ -123,6 +130,7 @@ class NodeAgent implements Agent {
       images: new ImagePulls(engine, clock, options.images),
       files: new TaskFiles(options.tmpfsDirectory, log),
       networks: options.networks,
+      ports: this.ports,
       reportStatus: (taskID, status, isAwaited) => this.reports.add(taskID, status, isAwaited),
       onReleased: (taskID) => this.removeTask(taskID),
     };
@@ -247,6 +255,7 @@ class NodeAgent implements Agent {
 
   private removeTask(taskID: string): void {
     this.controllers.delete(taskID);
+    this.ports.release(taskID);
     this.context.files.removeFiles(taskID);
     this.context.networks.releaseTask(taskID);
   }

@@ -8,7 +8,13 @@ import type { Task } from '../../model/types.js';
 import { containerConfig } from '../container/container-config.js';
 import { endpointOptions } from '../container/engine-options.js';
 import { labelNames, specHash } from '../container/labels.js';
-import { hasLostIngressAddress } from '../container/ports.js';
+import {
+  type ForwardedPorts,
+  hasLostIngressAddress,
+  type PortRange,
+  reportedPorts,
+  targetOf,
+} from '../container/ports.js';
 import type { Container, ContainerConfig } from '../engine/container.js';
 import type { TaskContext } from './task-context.js';
 
@@ -23,6 +29,8 @@ export class TaskContainer {
   private readonly specHash: string;
   /** What the engine said of options that it ignores. */
   readonly warnings: string[] = [];
+  /** As of the last `forwardPorts`. */
+  forwarded: ForwardedPorts = new Map();
 
   constructor(
     private readonly task: Task,
@@ -63,7 +71,9 @@ export class TaskContainer {
       ...endpoint,
       ...endpointOptions(this.task, this.task.NetworksAttachments[at]?.Network?.ID),
     }));
-    const config = containerConfig(this.task, { ...this.context.node, description: node }, files, attached);
+    const freeRange = (protocol: string, within: PortRange) =>
+      this.context.ports.freeRange(this.task, protocol, within);
+    const config = containerConfig(this.task, { ...this.context.node, freeRange, description: node }, files, attached);
     const attempt = (Image: string) =>
       this.context.changeLimiter.run(async () => {
         if (signal.aborted) return undefined;
@@ -143,6 +153,18 @@ export class TaskContainer {
       if (!signal.aborted) await this.context.engine.start(container.id);
     });
     if (this.task.NetworksAttachments.length > 0) await this.context.networks.onContainerStarted();
+  }
+
+  /**
+   * Chooses the ports that the engine has not bound, and resolves once the kernel leads all to the container. `isInRoutes`: these tell the kernel of
+   * the others. Throws what `NodePorts.assign` throws.
+   */
+  async forwardPorts(container: Container, isInRoutes: boolean): Promise<void> {
+    const { ports, node, networks } = this.context;
+    this.forwarded = await ports.assign(this.task, container);
+    if (isInRoutes && this.forwarded.size === 0) return;
+    const { addresses } = reportedPorts(this.task, container, node, this.forwarded);
+    await networks.forwardTo(addresses, new Set(addresses.filter((one) => this.forwarded.has(targetOf(one)))));
   }
 
   async stop(container: Container): Promise<void> {

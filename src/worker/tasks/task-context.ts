@@ -7,6 +7,7 @@ import type { Engine } from '../engine/engine.js';
 import type { NodeNetworks } from '../networks/node-networks.js';
 import type { FileAccess, TaskFiles } from '../secrets/task-files.js';
 import type { ImagePulls } from './image-pulls.js';
+import type { NodePorts } from './node-ports.js';
 
 /** What all task controllers of a node share. */
 export interface TaskContext extends Runtime {
@@ -23,6 +24,7 @@ export interface TaskContext extends Runtime {
   images: ImagePulls;
   files: TaskFiles;
   networks: NodeNetworks;
+  ports: NodePorts;
   /** `isAwaited`: see StatusReportBatcher.add. */
   reportStatus(taskID: string, status: TaskStatus, isAwaited?: boolean): void;
   /** Called when a task that is no longer assigned has been cleaned up. */

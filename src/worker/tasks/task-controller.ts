@@ -36,6 +36,7 @@ export class TaskController {
   private paused: boolean;
   private ended = false;
   private hasRunHooks = false;
+  private hasPortConflict = false;
   private isLooping = false;
   private loop: Promise<void> = Promise.resolve();
   /** Checks for events that arrived since the last inspect, or the wait before `running`, began. If one fails, the inspected state is older than the event. */
@@ -57,6 +58,7 @@ export class TaskController {
     this.known = start.known;
     this.paused = start.paused;
     this.backoff = new Backoff(retryFirst_ms, retry_ms_max, context.random);
+    if (!isFinal(this.status.State)) context.ports.add(task);
     this.startLoop();
   }
 
@@ -110,6 +112,12 @@ export class TaskController {
     else if (!matchesSummary(this.known, summary)) this.known = 'unknown';
     this.paused = false;
     this.retry();
+  }
+
+  /** A service wants one of the ports that lead to this task. */
+  reviewPorts(): void {
+    this.hasPortConflict = true;
+    this.startLoop();
   }
 
   /** The engine is unavailable: do nothing until the next container list. */
@@ -176,6 +184,10 @@ export class TaskController {
 
   private chooseStep(): TaskStep {
     this.checkHealth();
+    if (this.hasPortConflict && this.status.State === 'running') {
+      this.hasPortConflict = false;
+      this.known = 'unknown';
+    }
     if (this.awaitsPostStartHooks()) return 'post-start';
     return nextTaskStep(this.status.State, this.goal, this.known, this.failure);
   }
@@ -272,8 +284,25 @@ export class TaskController {
     if (this.known === 'unknown' || this.known?.phase !== 'running' || this.failure !== '') return;
     const { State: state } = this.status;
     // Adopted, or its ports changed; or other services wait for its start, and not for its health.
-    const mayHaveNews = state === 'running' || (state === 'starting' && this.known.health === 'starting');
+    const mayHaveNews =
+      state === 'running' ? await this.forwardPorts() : state === 'starting' && this.known.health === 'starting';
     if (mayHaveNews && hasNewInformation(this.statusAt(state, ''), this.status)) this.reportState(state);
+  }
+
+  /** Has the kernel lead to the container whatever the next report will name. Resolves with whether the task still runs. */
+  private async forwardPorts(): Promise<boolean> {
+    this.eventsDuringInspect = [];
+    try {
+      await this.taskContainer.forwardPorts(this.existingContainer(), this.status.State === 'running');
+    } catch (error) {
+      if (shouldRun(this.goal)) this.failure = messageOf(error);
+      return false;
+    }
+    const { known } = this;
+    if (known === 'unknown') return false;
+    // The engine may have restarted meanwhile, and lost the container without an event.
+    if (!this.eventsDuringInspect.every((agree) => agree(known))) this.known = 'unknown';
+    return this.known === known && known?.phase === 'running' && !this.ended && !isFinal(this.status.State);
   }
 
   /** Takes a failing task out of load balancing before it is stopped, which may take its whole stop grace period. */
@@ -285,17 +314,16 @@ export class TaskController {
 
   /** From this report on, other nodes send clients to the task. */
   private async reportRunning(): Promise<void> {
-    this.eventsDuringInspect = [];
-    await this.context.networks.forwardTo(this.statusAt('running', '').Addresses);
-    const { known } = this;
-    // The engine may have restarted meanwhile, and lost the container without an event.
-    if (known !== 'unknown' && !this.eventsDuringInspect.every((agree) => agree(known))) this.known = 'unknown';
+    await this.forwardPorts();
     if (!this.ended && !this.paused && this.chooseStep() === 'report-running') this.reportState('running');
   }
 
   private reportState(state: string, error = ''): void {
     this.status = this.statusAt(state, error);
-    if (isFinal(state)) this.context.files.removeFiles(this.task.ID);
+    if (isFinal(state)) {
+      this.context.files.removeFiles(this.task.ID);
+      this.context.ports.release(this.task.ID);
+    }
     this.context.reportStatus(this.task.ID, this.status, state === 'ready' && this.goal === 'ready');
   }
 
@@ -313,8 +341,8 @@ export class TaskController {
 
   private statusAt(state: string, error: string): TaskStatus {
     const container = this.known === 'unknown' ? undefined : this.known;
-    const { warnings } = this.taskContainer;
-    const now = { state, error, warnings, container, timestamp: timestamp(this.context.clock) };
+    const { warnings, forwarded } = this.taskContainer;
+    const now = { state, error, warnings, container, forwarded, timestamp: timestamp(this.context.clock) };
     return buildTaskStatus(this.task, this.status, now, this.context.node);
   }
 

@@ -1,6 +1,6 @@
 import { complete } from '../../model/encoding/codec.js';
 import type { Task, TaskStatus } from '../../model/types.js';
-import { type NodeReachability, reportedPorts } from '../container/ports.js';
+import { type ForwardedPorts, type NodeReachability, reportedPorts } from '../container/ports.js';
 import type { Container } from '../engine/container.js';
 
 /** Docker's messages for each state. A failed or rejected task keeps the message of its previous state. */
@@ -25,13 +25,14 @@ export function buildTaskStatus(
     error: string;
     warnings: readonly string[];
     container: Container | undefined;
+    forwarded: ForwardedPorts;
     timestamp: string;
   },
   node: { id: string } & NodeReachability,
 ): TaskStatus {
   const { container } = now;
   const isRunning = now.state === 'running' && container !== undefined;
-  const ports = isRunning ? reportedPorts(task, container, node) : { addresses: [], published: [] };
+  const ports = isRunning ? reportedPorts(task, container, node, now.forwarded) : { addresses: [], published: [] };
   return {
     ...initialStatus,
     Timestamp: now.timestamp,

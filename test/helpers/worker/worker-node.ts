@@ -45,6 +45,8 @@ export class WorkerNode {
   /** All reported states by task. */
   readonly history = new Map<string, string[]>();
   agent: Agent | undefined;
+  /** Of the next `start`. */
+  acceptsTunnelTraffic = false;
   networks: NodeNetworks | undefined;
 
   constructor(
@@ -66,7 +68,7 @@ export class WorkerNode {
     });
     this.agent = startAgent({
       engine: this.engine,
-      node: { id: this.id, hostname: 'host', address: this.address, acceptsTunnelTraffic: false },
+      node: { id: this.id, hostname: 'host', address: this.address, acceptsTunnelTraffic: this.acceptsTunnelTraffic },
       clock: this.clock,
       random: seededRandom(1),
       log: silentLog,

@@ -8,6 +8,8 @@ import { validateNodeAddresses, validateTaskAddresses } from './node-address-val
 // What nodes send is replicated to every manager and stored. The limits are far above anything that a correct node sends.
 const description_bytes_max = 256 * 1024;
 const status_bytes_max = 16 * 1024;
+/** In addition, for each port of the task: its address has two IP addresses. */
+const statusOfPort_bytes_max = 128;
 const textLength_max = 1_024;
 
 const time = /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(\.\d{1,9})?Z$/;
@@ -75,5 +77,6 @@ export function validateStatus(
     RunningAt: '',
   };
   const size_bytes = encode('TaskStatus', status).length;
-  return size_bytes <= status_bytes_max ? { status, size_bytes } : undefined;
+  const ports = task.Spec?.EndpointPorts.length ?? 0;
+  return size_bytes <= status_bytes_max + ports * statusOfPort_bytes_max ? { status, size_bytes } : undefined;
 }

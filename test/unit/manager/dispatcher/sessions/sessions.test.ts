@@ -233,6 +233,23 @@ describe('sessions of nodes with managers', () => {
     assert.deepEqual(one.store.get('Task', 'a')?.Status?.Addresses, own);
   });
 
+  it('accept an address for each of thousands of ports of a task', async () => {
+    const id = cluster.idPreferring(one);
+    const EndpointPorts = Array.from({ length: 6_000 }, (_, at) => ({ TargetPort: at + 1 }));
+    const ids = ['a', 'b', 'c'];
+    await cluster.commit(ids.map((name) => ({ Action: 'create', Task: task(name, id, { Spec: { EndpointPorts } }) })));
+    const node = (await cluster.addNode(id)).start([one]);
+    await cluster.until(() => node.assignments.length > 0);
+    const Addresses = EndpointPorts.map((port) => ({
+      ...port,
+      Host: '10.0.0.1',
+      Port: 60_000,
+      ContainerAddress: '172.17.0.2',
+    }));
+    node.session.report(ids.map((taskID) => ({ taskID, status: status('running', { Addresses }) })));
+    await cluster.until(() => ids.every((name) => one.store.get('Task', name)?.Status?.Addresses.length === 6_000));
+  });
+
   it('allow a node one registration at a time', async () => {
     const id = cluster.idPreferring(one);
     const node = await cluster.addNode(id);

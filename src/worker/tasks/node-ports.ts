@@ -1,0 +1,200 @@
+import { ShoalError } from '../../model/errors.js';
+import { isIngressPort, publishedPortKey } from '../../model/service/published-ports.js';
+import type { PortConfig, Route, Task } from '../../model/types.js';
+import type { ShadowedPorts } from '../../network/data-plane.js';
+import {
+  type ForwardedPorts,
+  ingressBindings,
+  ingressTargets,
+  isForwardable,
+  type NodeReachability,
+  type PortRange,
+  targetOf,
+  usesHostNetwork,
+} from '../container/ports.js';
+import type { Container } from '../engine/container.js';
+import { longestGap, PortNumbers } from './port-numbers.js';
+
+export interface NodePortsOptions {
+  node: NodeReachability;
+  /** See listening-ports.ts. */
+  listeningPorts: () => Promise<readonly string[]>;
+  /** One of the task's ports is needed by another service: it must call `assign` again. */
+  onConflict: (taskID: string) => void;
+}
+
+/** Ports by `<protocol>/<port>`, with the addresses at which they are wanted. */
+type WantedPorts = ReadonlyMap<string, Pick<PortConfig, 'HostIPs'>>;
+
+interface TaskPorts {
+  /** In host mode, or on the host's network. */
+  onHost: WantedPorts;
+  /** The addresses at which the engine has bound ports for load balancers, by `<protocol>/<port>`. */
+  bound: Map<string, string>;
+  /** Until the first `assign`, all that a former daemon has reported. */
+  forwarded: ForwardedPorts;
+}
+
+const keyOf = (target: string, port: number) => `${target.slice(target.indexOf('/') + 1)}/${port}`;
+
+/**
+ * The ports of this node at which load balancers reach its tasks. Nobody has asked for their numbers, so they give way to every port that a service
+ * publishes, whichever was there first.
+ *
+ * The engine binds them for a task with few; it is offered only ports that are not published. For others the kernel forwards a port that is chosen
+ * here. When a service publishes a port that a task has, the task moves to a forwarded one. Where that is not possible, because the node balances in
+ * user space or the port is wanted in host mode, the task fails and is replaced.
+ */
+export class NodePorts {
+  private readonly tasks = new Map<string, TaskPorts>();
+  private readonly numbers = new PortNumbers();
+  private published: WantedPorts = new Map();
+  private shadowed: ShadowedPorts = new Map();
+  /** Called when `setRoutes` would return something else. */
+  onShadowedChange = () => {};
+
+  constructor(private readonly options: NodePortsOptions) {}
+
+  /** Takes the routes of the cluster, by id. */
+  setRoutes(routes: ReadonlyMap<string, Route>): ShadowedPorts {
+    this.published = routes;
+    this.reportConflicts();
+    this.shadowed = this.findShadowed();
+    return this.shadowed;
+  }
+
+  /** Call for a task that is assigned and has not ended. */
+  add(task: Task): void {
+    const isOnHost = usesHostNetwork(task);
+    const wanted = (task.Spec?.EndpointPorts ?? []).flatMap((port) => {
+      if (isOnHost) return { ...port, PublishedPort: port.TargetPort };
+      return isIngressPort(port) || port.PublishedPort === 0 ? [] : port;
+    });
+    const reported = (isOnHost ? [] : (task.Status?.Addresses ?? [])).filter((one) => one.ContainerAddress !== '');
+    this.tasks.set(task.ID, {
+      onHost: new Map(wanted.map((port) => [publishedPortKey(port), port])),
+      bound: new Map(),
+      forwarded: new Map(reported.map((address) => [targetOf(address), address.Port])),
+    });
+    if (wanted.length > 0) this.reportConflicts();
+  }
+
+  /** Call when its container has stopped. */
+  release(taskID: string): void {
+    const hadBindings = (this.tasks.get(taskID)?.bound.size ?? 0) > 0;
+    this.tasks.delete(taskID);
+    if (hadBindings && this.shadowed.size > 0) this.updateShadowed();
+  }
+
+  /** The longest part of the range that no service wants, the task's own included; undefined if there is too little. */
+  freeRange(task: Task, protocol: string, within: PortRange): PortRange | undefined {
+    const keys = [...this.wantedKeys(), ...(task.Spec?.EndpointPorts ?? []).map(publishedPortKey)];
+    const ports = keys.filter((key) => key.startsWith(protocol)).map((key) => Number(key.slice(protocol.length + 1)));
+    return longestGap(within, ports);
+  }
+
+  /**
+   * The ports that the kernel is to forward to the task's running container. Throws `failed-precondition` if the task cannot be reached, or keeps a
+   * port from another service.
+   */
+  async assign(task: Task, container: Container): Promise<ForwardedPorts> {
+    const own = this.tasks.get(task.ID);
+    if (own === undefined || usesHostNetwork(task)) return new Map();
+    if (this.keepUsable(task, container, own).length > 0) {
+      const listening = await this.options.listeningPorts();
+      this.allocate(own, this.keepUsable(task, container, own), listening);
+    }
+    if ([...own.bound.keys()].some((key) => this.published.has(key))) this.updateShadowed();
+    return own.forwarded;
+  }
+
+  /** Takes the engine's bindings, and drops forwarded ports that are wanted by now. Returns the targets that need a port. */
+  private keepUsable(task: Task, container: Container, own: TaskPorts): string[] {
+    const { node } = this.options;
+    const bindings = ingressBindings(task, container, node);
+    const canForward = isForwardable(task, container, node);
+    own.bound = new Map([...bindings].map(([target, one]) => [keyOf(target, one.hostPort), one.hostAddress]));
+    for (const [key, address] of own.bound) {
+      if (this.isWantedOnHost(key, address) || (!canForward && this.isWanted(this.published, key, address)))
+        throw new ShoalError('failed-precondition', `task: its node's port ${key} is published by a service`);
+    }
+    if (!canForward && [...own.forwarded.keys()].some((target) => !bindings.has(target)) && !node.acceptsTunnelTraffic)
+      throw new ShoalError('failed-precondition', "task: its ports need the kernel's data path, which is off now");
+    const others = canForward && bindings.size > 0 ? this.forwardedKeys(own) : new Set<string>();
+    const wanted = canForward ? new Set(this.wantedKeys()) : new Set<string>();
+    const forwarded = new Map<string, number>();
+    const missing: string[] = [];
+    for (const target of canForward ? ingressTargets(task).keys() : []) {
+      const [binding, port] = [bindings.get(target), own.forwarded.get(target)];
+      const boundKey = binding && keyOf(target, binding.hostPort);
+      if (port !== undefined && port !== binding?.hostPort && !wanted.has(keyOf(target, port)))
+        forwarded.set(target, port);
+      else if (boundKey === undefined || wanted.has(boundKey) || others.has(boundKey)) missing.push(target);
+    }
+    own.forwarded = forwarded;
+    return missing;
+  }
+
+  private allocate(own: TaskPorts, targets: readonly string[], listening: readonly string[]): void {
+    const bound = [...this.tasks.values()].flatMap((one) => [...one.bound.keys()]);
+    const taken = new Set([...this.wantedKeys(), ...this.forwardedKeys(), ...bound, ...listening]);
+    const forwarded = new Map(own.forwarded);
+    for (const protocol of ['tcp', 'udp']) {
+      const needy = targets.filter((target) => target.endsWith(protocol));
+      const ports = this.numbers.take((port) => !taken.has(`${protocol}/${port}`), needy.length);
+      if (ports === undefined) {
+        const reason = `task: its node has fewer than ${needy.length} free ${protocol} ports, one for each target port`;
+        throw new ShoalError('failed-precondition', reason);
+      }
+      for (const [at, target] of needy.entries()) forwarded.set(target, ports[at]!);
+    }
+    own.forwarded = forwarded;
+  }
+
+  private reportConflicts(): void {
+    const onHost = new Set([...this.tasks.values()].flatMap((one) => [...one.onHost.keys()]));
+    const isWanted = (key: string) => this.published.has(key) || onHost.has(key);
+    for (const [taskID, { bound, forwarded }] of this.tasks) {
+      const isInTheWay =
+        [...bound].some(
+          ([key, address]) =>
+            (onHost.has(key) && this.isWantedOnHost(key, address)) ||
+            (!this.shadowed.has(key) && this.isWanted(this.published, key, address)),
+        ) || [...forwarded].some(([target, port]) => isWanted(keyOf(target, port)));
+      if (isInTheWay) this.options.onConflict(taskID);
+    }
+  }
+
+  private findShadowed(): ShadowedPorts {
+    if (!this.options.node.acceptsTunnelTraffic) return new Map();
+    const bound = [...this.tasks.values()].flatMap((one) => [...one.bound]);
+    return new Map(bound.filter(([key, address]) => this.isWanted(this.published, key, address)));
+  }
+
+  private updateShadowed(): void {
+    const [before, after] = [this.shadowed, this.findShadowed()];
+    this.shadowed = after;
+    if (String([...before]) !== String([...after])) this.onShadowedChange();
+  }
+
+  private isWantedOnHost(key: string, address: string): boolean {
+    for (const { onHost } of this.tasks.values()) if (this.isWanted(onHost, key, address)) return true;
+    return false;
+  }
+
+  private isWanted(ports: WantedPorts, key: string, address: string): boolean {
+    const named = ports.get(key)?.HostIPs;
+    if (named === undefined) return false;
+    const addresses = named.length > 0 ? named : [this.options.node.publishAddress || '0.0.0.0'];
+    return addresses.includes(address) || addresses.includes('0.0.0.0');
+  }
+
+  private wantedKeys(): string[] {
+    return [...this.published.keys(), ...[...this.tasks.values()].flatMap(({ onHost }) => [...onHost.keys()])];
+  }
+
+  private forwardedKeys(except?: TaskPorts): Set<string> {
+    const others = [...this.tasks.values()].filter((one) => one !== except);
+    return new Set(others.flatMap(({ forwarded }) => [...forwarded].map(([target, port]) => keyOf(target, port))));
+  }
+}

@@ -1,0 +1,165 @@
+import assert from 'node:assert/strict';
+import type { PortConfigInit, Route } from '../../../../src/model/types.js';
+import { longestGap, PortNumbers } from '../../../../src/worker/tasks/port-numbers.js';
+import { ManualClock } from '../../../helpers/manual-clock.js';
+import { until } from '../../../helpers/net.js';
+import { route } from '../../../helpers/network/data-plane-contract.js';
+import { SimulatedEngine } from '../../../helpers/worker/simulated-engine.js';
+import { assignedTask, WorkerNode } from '../../../helpers/worker/worker-node.js';
+
+const numbers = (first: number, count: number) => Array.from({ length: count }, (_, at) => first + at);
+const range = (first: number, count: number) =>
+  numbers(first, count).map((port) => ({ TargetPort: port, PublishedPort: port }));
+const web = [{ TargetPort: 80, PublishedPort: 8080 }];
+
+describe('the ports that lead to tasks', () => {
+  let clock: ManualClock;
+  let engine: SimulatedEngine;
+  let node: WorkerNode;
+
+  async function start({ hasKernel }: { hasKernel: boolean }) {
+    await node.stop();
+    node.acceptsTunnelTraffic = hasKernel;
+    node.start();
+    node.assignAll();
+    await clock.advance(1_000);
+  }
+  /** Ports are chosen after a look at the machine's sockets, which takes real time. */
+  const passUntil = (done: () => boolean) => until(() => clock.advance(100).then(done));
+  async function run(number: number, EndpointPorts: PortConfigInit[], state = 'running') {
+    const id = node.assign(assignedTask(number, node.id, {}, { Spec: { EndpointPorts } }));
+    await passUntil(() => ['running', 'failed', 'rejected'].includes(node.state(id)));
+    assert.equal(node.state(id), state, node.status(id).Err);
+    return id;
+  }
+  const portsOf = (id: string) => node.status(id).Addresses.map(({ Port }) => Port);
+  const bindings = () => [...engine.containers.values()].flatMap((container) => container.bindings);
+  const publish = (ports: readonly number[], init: Partial<Route> = {}) =>
+    node.agent!.ports.setRoutes(new Map(ports.map((port) => [`tcp/${port}`, route(port, [], init)])));
+
+  beforeEach(() => {
+    clock = new ManualClock();
+    engine = new SimulatedEngine(clock, ['web']);
+    const inspect = engine.inspect.bind(engine);
+    engine.inspect = (id) => inspect(id).then((found) => found && { ...found, address: '172.17.0.2' });
+    node = new WorkerNode(engine, clock);
+  });
+  afterEach(() => node.stop());
+
+  describe('on a node that balances in the kernel', () => {
+    beforeEach(() => start({ hasKernel: true }));
+
+    it('are bound by the engine for eight targets, and not for more', async () => {
+      await run(1, range(100, 8));
+      const id = await run(2, range(200, 9));
+      assert.deepEqual([bindings().length, portsOf(id).length], [8, 9]);
+    });
+
+    it('differ from each other and from published ones, and stay through a restart of the daemon', async () => {
+      const published = numbers(55_000, 10_000);
+      publish(published);
+      const ids = [await run(1, range(55_000, 10_000)), await run(2, range(55_000, 10_000))];
+      const before = ids.map(portsOf);
+      await start({ hasKernel: true });
+      publish(published);
+      ids.push(await run(3, range(100, 20)));
+      assert.deepEqual(ids.slice(0, 2).map(portsOf), before);
+      assert.equal(new Set([...published, ...ids.flatMap(portsOf)]).size, 30_020);
+    });
+
+    it('are refused with the reason when too few are left, and are free again once a task has ended', async () => {
+      const first = await run(1, range(1, 40_000));
+      const second = await run(2, range(1, 40_000), 'failed');
+      assert.match(node.status(second).Err, /fewer than 40000 free tcp ports/);
+      node.setDesiredState(first, 'shutdown');
+      await passUntil(() => node.state(first) === 'shutdown');
+      await run(3, range(1, 40_000));
+    });
+
+    for (const [kind, ports] of Object.entries({ bound: web, forwarded: range(100, 9) })) {
+      it(`give way to a service that publishes one that is ${kind}, and the task goes on`, async () => {
+        const id = await run(1, ports);
+        const [taken, ...others] = portsOf(id);
+        const shadowed = kind === 'bound' ? [[`tcp/${taken}`, node.address]] : [];
+        assert.deepEqual([...publish([taken!])], shadowed);
+        await passUntil(() => portsOf(id)[0] !== taken);
+        const moved = portsOf(id);
+        assert.deepEqual([node.state(id), moved.slice(1)], ['running', others]);
+        await start({ hasKernel: true });
+        assert.deepEqual([portsOf(id), [...publish([taken!])]], [moved, shadowed]);
+      });
+    }
+
+    it('stay for a service that publishes the same port at another address', async () => {
+      const id = await run(1, web);
+      const before = portsOf(id);
+      assert.equal(publish(before, { HostIPs: ['127.0.0.1'] }).size, 0);
+      await clock.advance(2_000);
+      assert.deepEqual(portsOf(id), before);
+    });
+
+    it('are forwarded for a task that is not public while services publish all that the engine would bind', async () => {
+      publish(numbers(49_152, 16_384));
+      const id = await run(1, [{ TargetPort: 80, PublishedPort: 8080, HostIPs: ['127.0.0.1'] }]);
+      assert.deepEqual([bindings(), node.status(id).Addresses[0]?.LocalOnly], [[], true]);
+    });
+
+    it('end their task if the engine holds one that another task wants in host mode', async () => {
+      const id = await run(1, web);
+      const [taken] = portsOf(id);
+      const EndpointPorts = [{ TargetPort: 80, PublishedPort: taken, PublishMode: 'host' }];
+      node.assign(assignedTask(2, node.id, {}, { DesiredState: 'ready', Spec: { EndpointPorts } }));
+      await passUntil(() => node.state(id) === 'failed');
+      assert.equal(node.status(id).Err, `task: its node's port tcp/${taken} is published by a service`);
+    });
+
+    it('end their task if they are forwarded and the daemon comes back without the kernel', async () => {
+      const id = await run(1, range(100, 9));
+      await start({ hasKernel: false });
+      await passUntil(() => node.state(id) === 'failed');
+      assert.match(node.status(id).Err, /need the kernel's data path/);
+    });
+  });
+
+  describe('on a node that balances in user space', () => {
+    beforeEach(() => start({ hasKernel: false }));
+
+    it('are bound by the engine, beside those that are published', async () => {
+      publish(numbers(32_768, 10_000));
+      const id = await run(1, range(100, 40));
+      assert.deepEqual([bindings().length, Math.min(...portsOf(id))], [40, 42_768]);
+    });
+
+    it('end their task if a service publishes one', async () => {
+      const id = await run(1, web);
+      assert.equal(publish(portsOf(id)).size, 0);
+      await passUntil(() => node.state(id) === 'failed');
+      assert.match(node.status(id).Err, /is published by a service/);
+    });
+
+    it('are refused by the thousand, since each would be a process', async () => {
+      const id = await run(1, range(100, 1_000), 'rejected');
+      assert.match(node.status(id).Err, /1000 target ports need a node that balances published ports in the kernel/);
+    });
+
+    it('stay those of the engine when the daemon comes back with the kernel, however many they are', async () => {
+      const id = await run(1, range(100, 40));
+      const before = portsOf(id);
+      await start({ hasKernel: true });
+      await passUntil(() => node.status(id).Addresses[0]?.ContainerAddress !== '');
+      assert.deepEqual(portsOf(id), before);
+    });
+  });
+
+  it('are taken from the longest gap, if that is long enough', () => {
+    const within = { first: 1_000, last: 1_999 };
+    assert.deepEqual(longestGap(within, [5, 1_900, 1_100, 3_000]), { first: 1_101, last: 1_899 });
+    assert.deepEqual(longestGap(within, []), within);
+    assert.equal(longestGap(within, numbers(1_000, 990)), undefined);
+  });
+
+  it('are below 32768 only when no higher one is free', () => {
+    const chosen = new PortNumbers().take((port) => port < 32_770, 3);
+    assert.deepEqual(chosen, [32_767, 32_768, 32_769]);
+  });
+});
