@@ -15,8 +15,12 @@ import { converged, nodesOf, runningOf } from '../helpers/service.js';
 
 describe('machines behind one-to-one NAT', function () {
   this.timeout(180_000);
-  // The MTU of Google's cloud. The third host has its address itself.
-  const lab = useTestLab(3, { nats: { node1: 'no-hairpin', node2: 'hairpin' }, mtu: 1460 });
+  // The MTU of Google's cloud. The third host has its address itself, and no daemon is told one.
+  const lab = useTestLab(3, {
+    nats: { node1: 'no-hairpin', node2: 'hairpin' },
+    mtu: 1460,
+    daemonFlags: ['--advertise-addr='],
+  });
   const hosts = () => lab().hosts as [Host, Host, Host];
   const tokenOf = async (role: string) => (await shoalOutput(hosts()[0], 'swarm', 'join-token', '-q', role)).trim();
   const refusalOf = async (host: Host, ...args: string[]) => {
@@ -64,10 +68,18 @@ describe('machines behind one-to-one NAT', function () {
     assert.equal((await nodesOf(first)).length, 1);
   });
 
-  it('join under their public addresses, beside a machine without NAT', async () => {
-    const [first, second, third] = hosts();
+  it('join under the public address that they are given', async () => {
+    const [first, second] = hosts();
     const addresses = ['--advertise-addr', second.address, '--data-path-addr', second.address];
-    await shoalOutput(second, 'swarm', 'join', '--token', await tokenOf('manager'), ...addresses, first.address);
+    await shoalOutput(second, 'swarm', 'join', '--token', await tokenOf('worker'), ...addresses, first.address);
+    assert.equal(await dockerOutput(first, 'node', 'inspect', '-f', '{{.Status.Addr}}', second.name), second.address);
+    await shoalOutput(second, 'swarm', 'leave');
+    await shoalOutput(first, 'node', 'rm', '--force', second.name);
+  });
+
+  it('learn it from the manager otherwise, and work beside a machine without NAT', async () => {
+    const [first, second, third] = hosts();
+    await shoalOutput(second, 'swarm', 'join', '--token', await tokenOf('manager'), first.address);
     await shoalOutput(third, 'swarm', 'join', '--token', await tokenOf('worker'), second.address);
     await shoalOutput(first, 'network', 'create', '--driver', 'overlay', 'net');
     const create = ['service', 'create', '--detach', '--name', 'web', '--mode', 'global', '--network', 'net'];

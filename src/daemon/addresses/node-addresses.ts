@@ -186,9 +186,3 @@ export function resolveDataPathAddress(requested: string, interfaces: Interfaces
   }
   return address;
 }
-
-/** IPv4 addresses that came over an IPv6 socket, in their plain form. */
-export function unmappedIPv4(address: string): string {
-  const mapped = /^::ffff:(.+)$/i.exec(address)?.[1];
-  return mapped !== undefined && isIPv4(mapped) ? mapped : address;
-}

@@ -2,9 +2,9 @@ import { createSocket } from 'node:dgram';
 import { connect, createServer, isIPv6 } from 'node:net';
 import { networkInterfaces } from 'node:os';
 import { messageOf, ShoalError } from '../../model/errors.js';
-import { parseIP } from '../../model/network/ip.js';
+import { parseIP, unmappedIPv4 } from '../../model/network/ip.js';
 import { defaultClusterPort } from '../../model/node/cluster-port.js';
-import { type HostPort, isUnspecified, joinHostPort, unmappedIPv4 } from './node-addresses.js';
+import { type HostPort, isUnspecified, joinHostPort } from './node-addresses.js';
 
 const connectTimeout_ms = 5_000;
 const portInUseAdvice =

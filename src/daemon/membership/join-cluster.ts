@@ -1,10 +1,11 @@
 import type { JoinRequest } from '../../api/backend.js';
 import type { Clock } from '../../model/async/clock.js';
 import { messageOf, ShoalError } from '../../model/errors.js';
-import type { FormerNode } from '../../model/types.js';
+import type { FormerNode, JoiningAddress } from '../../model/types.js';
 import { whileGreeting } from '../../security/join/address-check.js';
 import { joinCluster } from '../../security/join/join.js';
 import { parseJoinToken } from '../../security/join/tokens.js';
+import { managerConnection } from '../addresses/advertised-address.js';
 import { checkAddresses, needsTranslation } from '../addresses/check-addresses.js';
 import { type HostPort, joinHostPort, parseRemoteAddresses, splitHostPort } from '../addresses/node-addresses.js';
 import { localAddressTowards } from '../addresses/probe.js';
@@ -19,21 +20,26 @@ import { isTemporary } from './known-managers.js';
 
 type Application = JoinRequest & { FormerNode: FormerNode | null };
 
-/** Where the node's address must be translated, only another machine can tell whether that works: the manager tries before it registers the node. */
+/**
+ * Only another machine can tell whether an address works that must be translated, or whether a detected one is behind NAT: the manager tries before it
+ * registers the node. Resolves with the addresses that hold then.
+ */
 async function joinThrough(
   manager: string,
   addresses: NodeAddresses,
   { token, availability, FormerNode }: Application,
 ) {
   const listen = splitHostPort(addresses.listenAddress, 0, '');
-  const advertised = splitHostPort(addresses.advertiseAddress, 0, '');
-  if (!(await needsTranslation(listen, advertised))) return joinCluster(manager, token, availability, { FormerNode });
-  return whileGreeting(listen, (Greeting) =>
-    joinCluster(manager, token, availability, {
-      FormerNode,
-      Address: { Host: advertised.host, Port: advertised.port, Greeting },
-    }),
-  );
+  const { host: Host, port: Port } = splitHostPort(addresses.advertiseAddress, 0, '');
+  const IsDetected = addresses.advertiseSource === managerConnection;
+  const join = (Address: JoiningAddress | null) => joinCluster(manager, token, availability, { FormerNode, Address });
+  const { publicHost, ...joined } =
+    IsDetected || (await needsTranslation(listen, { host: Host, port: Port }))
+      ? await whileGreeting(listen, (Greeting) => join({ Host, Port, Greeting, IsDetected }))
+      : await join(null);
+  if (publicHost === '') return { ...joined, addresses };
+  const advertiseAddress = joinHostPort({ host: publicHost, port: Port });
+  return { ...joined, addresses: { ...addresses, advertiseAddress, advertiseSource: '' } };
 }
 
 /** Joins through the first manager that accepts the node. A refused token or address is final: the other managers are not tried. */
@@ -43,7 +49,7 @@ async function joinThroughAnyManager(remotes: readonly HostPort[], request: Appl
     const address = joinHostPort(remote);
     try {
       const addresses = await requestedAddresses(request, options, await localAddressTowards(remote));
-      return { ...(await joinThrough(address, addresses, request)), addresses, address };
+      return { ...(await joinThrough(address, addresses, request)), address };
     } catch (error) {
       if (!isTemporary(error)) throw error;
       failures.push(messageOf(error));

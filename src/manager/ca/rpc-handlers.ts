@@ -1,6 +1,7 @@
 import { timestamp } from '../../model/async/clock.js';
 import { messageOf, ShoalError } from '../../model/errors.js';
 import { newID } from '../../model/ids.js';
+import { hostPart, unmappedIPv4 } from '../../model/network/ip.js';
 import type { Runtime } from '../../model/runtime.js';
 import type {
   CertificateAuthorityHandlers,
@@ -115,7 +116,7 @@ export function certificateAuthorityHandlers(options: CertificateAuthorityOption
   });
 
   /** Joins a node with a valid token: creates its object in the state and issues its certificate. */
-  async function join(request: JoinRequest): Promise<IssuedCertificateInit> {
+  async function join(request: JoinRequest, source: string): Promise<IssuedCertificateInit> {
     const { Token, SigningRequestPEM, Availability, Address, FormerNode: former } = request;
     if (Availability !== '' && !availabilities.includes(Availability)) {
       throw new ShoalError('invalid-argument', `Availability: "${Availability}" must be active, pause or drain`);
@@ -124,7 +125,7 @@ export function certificateAuthorityHandlers(options: CertificateAuthorityOption
     const cluster = initialisedCluster(view.cluster());
     const role = roleOfToken(Token, cluster);
     await requestedPublicKey(SigningRequestPEM); // rejects an invalid request before anything is written
-    if (Address) await checkJoiningAddress(Address, view);
+    const PublicHost = Address ? await checkJoiningAddress(Address, source, view) : '';
     const nodeID = newID(random);
     const validity = validityIn(cluster);
     const node: NodeInit = {
@@ -154,7 +155,7 @@ export function certificateAuthorityHandlers(options: CertificateAuthorityOption
       await retryOnConflict(() => recordExpiry(nodeID, expiryOfCertificate(issued)));
     }
     if (former) await inheritFrom(former, nodeID);
-    return issued;
+    return { ...issued, PublicHost };
   }
 
   /** Gives a new node the labels that its machine had. Never rejects: without a valid proof it is a member all the same. */
@@ -260,7 +261,7 @@ export function certificateAuthorityHandlers(options: CertificateAuthorityOption
       const cluster = initialisedCluster((await store.read()).cluster());
       return { RootCertificatePEM: trustOf(cluster.RootCA).rootPEM };
     }),
-    Join: unaryHandler((request) => retryOnConflict(() => join(request))),
+    Join: unaryHandler((request, call) => retryOnConflict(() => join(request, unmappedIPv4(hostPart(call.getPeer()))))),
     Renew: unaryHandler((request, call) => renewOnce(identityOf(call), request.SigningRequestPEM)),
   };
 }

@@ -132,3 +132,9 @@ export function parseIPv4(text: string): number | undefined {
 export function formatIPv4(address: number): string {
   return [24, 16, 8, 0].map((shift) => Math.floor(address / 2 ** shift) % 256).join('.');
 }
+
+/** IPv4 addresses that came over an IPv6 socket, in their plain form. */
+export function unmappedIPv4(address: string): string {
+  const mapped = /^::ffff:(.+)$/i.exec(address)?.[1];
+  return mapped !== undefined && parseIPv4(mapped) !== undefined ? mapped : address;
+}

@@ -40,7 +40,7 @@ export async function joinCluster(
   token: string,
   availability: string,
   more: Pick<JoinRequestInit, 'Address' | 'FormerNode'> = {},
-): Promise<{ keyPair: NodeKeyPair; identity: Identity }> {
+): Promise<{ keyPair: NodeKeyPair; identity: Identity; publicHost: string }> {
   const expected = parseJoinToken(token).rootDigest;
   const rootPEM = await fetchRoot(address);
   let digest = '';
@@ -68,5 +68,5 @@ export async function joinCluster(
     certificatePEM: issued.CertificatePEM,
     rootPEM: issued.RootCertificatePEM || rootPEM,
   };
-  return { keyPair, identity: new Credentials(keyPair).identity };
+  return { keyPair, identity: new Credentials(keyPair).identity, publicHost: issued.PublicHost ?? '' };
 }
