@@ -36,9 +36,10 @@ describe('clients of a cluster with real engines', () => {
   });
 
   it('Docker Compose leaves unchanged containers on an overlay network alone', async () => {
-    const web = { image: 'shoal/web:1', networks: ['shared'], stop_grace_period: '0s' };
+    const web = { image: 'shoal/web:1', networks: ['shared', 'own'], stop_grace_period: '0s' };
+    const networks = { shared: { external: true }, own: { driver: 'overlay', attachable: true } };
     const file = join(folder, 'plain.yml');
-    writeFileSync(file, JSON.stringify({ services: { web }, networks: { shared: { external: true } } }));
+    writeFileSync(file, JSON.stringify({ services: { web }, networks }));
     const env = { DOCKER_HOST: `unix://${host(0).apiSocket}`, DOCKER_CONFIG: folder };
     const up = async () => {
       await run(compose, ['-p', 'plain', '-f', file, 'up', '-d'], { env });
