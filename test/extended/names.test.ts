@@ -3,7 +3,7 @@ import { isDeepStrictEqual } from 'node:util';
 import type { Host } from '../../src/lab/hosts/host.js';
 import { dockerOutput, eventually, formCluster, networkDifferences, startClient, useTestLab } from '../helpers/lab.js';
 import { lookUp, nameServerSource, startNameServer } from '../helpers/network/name-server.js';
-import { converged, nodesReady, runningOf } from '../helpers/service.js';
+import { converged, nodesReady, runningOf, tasksOf } from '../helpers/service.js';
 import { nodeProgram, runInContainer } from '../helpers/task-shell.js';
 
 describe('names in containers on overlay networks', function () {
@@ -56,12 +56,17 @@ describe('names in containers on overlay networks', function () {
   });
   after(() => outsideServer?.stop());
 
-  it('outside the cluster come from the host’s servers, also slow ones and those on its loopback', async () => {
+  it('outside the cluster come from the host’s servers, also slow ones and those on its loopback, beside the cluster’s own', async () => {
     const task = await startTask('plain', 0, blue);
     await task.resolves('slow.example', ['192.0.2.100', host(0).address]);
     const stop = await startNameServer(host(0), '127.0.0.53', 53);
     await setResolver('127.0.0.53');
     await task.resolves('a.example', ['192.0.2.53', '127.0.0.1']);
+    await docker('network', 'create', 'local');
+    const later = containerOn(0, await docker('run', '-d', '--network', 'local', 'shoal/web:1'));
+    await docker('network', 'connect', 'blue', later.id);
+    assert.match(await later.run('wget -qO- http://web/'), /^v1 /);
+    assert.ok((await lookUp(host(0), later.id, 'a.example')).includes('192.0.2.53'));
     await setResolver(outside);
     await stop();
   });
@@ -134,6 +139,46 @@ describe('names in containers on overlay networks', function () {
     ]);
     const app = await startTask('own_app', 0, [...blue, ...inStack('own')]);
     await app.resolves('db', [await virtualIPOf('own_db')]);
+  });
+
+  it('lead starting tasks to each other and clients to none of them, also by a host name on the same node', async () => {
+    const client = await startTask('client', 0, blue);
+    const member = (name: string, peer: string) => {
+      const check = [
+        '--health-cmd',
+        `test -e /tmp/ready || { wget -qO- -T 1 http://${peer}/ >>/tmp/peer; false; }`,
+        '--health-interval',
+        '200ms',
+      ];
+      const options = [...blue, '--hostname', name, ...check, '--health-start-period', '5m'];
+      return docker(
+        'service',
+        'create',
+        '-d',
+        '--name',
+        name,
+        ...onNode(name === 'one' ? 0 : 1),
+        ...options,
+        'shoal/web:1',
+      );
+    };
+    await Promise.all([member('one', 'two'), member('two', 'one')]);
+    const members: ReturnType<typeof containerOn>[] = [];
+    for (const [at, name] of ['one', 'two'].entries()) {
+      await eventually(async () => {
+        const status = (await tasksOf(host(0), name))[0]?.Status;
+        if (status?.State !== 'starting') return `${name} is ${status?.State}`;
+        members[at] = containerOn(at, status.ContainerStatus!.ContainerID);
+        return /^v1 /.test(await members[at].run('cat /tmp/peer')) ? undefined : `${name} has no peer`;
+      });
+    }
+    const answers = async () =>
+      (await client.run('for name in one two; do timeout 1 wget -qO- http://$name/; done')).match(/^v1 /gm)?.length ??
+      0;
+    assert.equal(await answers(), 0);
+    await members[0]!.run('touch /tmp/ready');
+    await members[1]!.run('touch /tmp/ready');
+    await eventually(async () => ((await answers()) === 2 ? undefined : 'not both answer'));
   });
 
   it('leave port 53 of the host to containers, whether they or the network come first', async () => {

@@ -65,7 +65,8 @@ function toStarting({ Endpoints }: NetworkService, family: AddressFamily): strin
 
 /**
  * An engine itself answers the host names of its containers, healthy or not. Where that is also a name of the service, clients on the task's node get the
- * task's address. Returns such addresses of `local` tasks that do not serve, and rules that send their clients to the service instead.
+ * task's address. Returns such addresses of `local` tasks that do not serve, and rules that send their clients to a task that does. Without one, clients of a
+ * starting task repeat their SYN until it is healthy, and a stopping task keeps its clients.
  */
 export function detourRules(
   service: NetworkService,
@@ -73,13 +74,15 @@ export function detourRules(
   family: AddressFamily,
 ): { addresses: string[]; rules: string[] } | undefined {
   const named = local.filter(({ Serving, Hostname }) => !Serving && Hostname !== '');
-  if (named.length === 0 || !service.Endpoints.some(({ Serving }) => Serving)) return undefined;
+  if (named.length === 0) return undefined;
+  const isServed = service.Endpoints.some(({ Serving }) => Serving);
   const names = aliasesOf(service).add(service.ServiceName.toLowerCase());
-  const addresses = addressesOf(
-    named.filter(({ Hostname }) => names.has(Hostname.toLowerCase())),
-    family,
-  );
-  if (addresses.length === 0) return undefined;
-  const members = `${nftFamily[family].ip} saddr ${oneOrSet(addressesOf(local, family))} accept`;
-  return { addresses, rules: [members, ...balancingRules(service, family)] };
+  const avoided = named.filter((one) => (isServed || one.AwaitsHealth) && names.has(one.Hostname.toLowerCase()));
+  if (avoided.length === 0) return undefined;
+  const source = `${nftFamily[family].ip} saddr`;
+  const others = isServed ? balancingRules(service, family) : [`${source} != @awaiting_health drop`];
+  return {
+    addresses: addressesOf(avoided, family),
+    rules: [`${source} ${oneOrSet(addressesOf(local, family))} accept`, ...others],
+  };
 }

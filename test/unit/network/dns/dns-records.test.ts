@@ -107,4 +107,10 @@ describe('a host name that is also a name of the service', () => {
     assert.match(rules[1]!, /map \{ 0 : 10\.0\.0\.2 \}$/);
     assert.equal(detourRules(db(healthy), [healthy], 4), undefined);
   });
+
+  it('keeps clients from a starting task while none is healthy, but not from the last one that stops', () => {
+    assert.equal(detourRules(db(...local), local, 4)?.rules.at(-1), 'ip saddr != @awaiting_health drop');
+    const stopping = { ...healthy, Serving: false };
+    assert.equal(detourRules(db(stopping), [stopping], 4), undefined);
+  });
 });
