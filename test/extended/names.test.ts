@@ -66,7 +66,8 @@ describe('names in containers on overlay networks', function () {
     const later = containerOn(0, await docker('run', '-d', '--network', 'local', 'shoal/web:1'));
     await docker('network', 'connect', 'blue', later.id);
     assert.match(await later.run('wget -qO- http://web/'), /^v1 /);
-    assert.ok((await lookUp(host(0), later.id, 'a.example')).includes('192.0.2.53'));
+    // The answer includes 127.0.0.1, which comes first for the container: its own server.
+    assert.match(await later.run('timeout 5 wget -qO- http://a.example/'), /^v1 /);
     await setResolver(outside);
     await stop();
   });
@@ -146,7 +147,7 @@ describe('names in containers on overlay networks', function () {
     const member = (name: string, peer: string) => {
       const check = [
         '--health-cmd',
-        `test -e /tmp/ready || { wget -qO- -T 1 http://${peer}/ >>/tmp/peer; false; }`,
+        `test -e /tmp/ready || { timeout 2 wget -qO- http://${peer}/ >>/tmp/peer; false; }`,
         '--health-interval',
         '200ms',
       ];

@@ -152,7 +152,11 @@ export class ContainerResolvers {
       return { ...client, forwarders: [server], diversion: { ...place, sources, server } };
     }
     await this.changeFile(container, path, place.gateway);
-    return { ...client, forwarders: [], hasInnerServer: true };
+    // A refusal sends the container on to the engine, but not programs that ask one server only. The default bridge has no names.
+    const needsEngine =
+      chosen.some(this.isInner) || networks.filter(({ name }) => name !== 'bridge').length > places.length;
+    if (needsEngine) return { ...client, forwarders: [], hasInnerServer: true };
+    return { ...client, forwarders: chosen.length > 0 ? chosen : undefined };
   }
 
   private async asksFromHost(): Promise<boolean> {

@@ -158,6 +158,8 @@ describe('a container that is connected to an overlay network later', () => {
         'nameserver 127.0.0.11',
       ]);
       assert.deepEqual([kernel.diversions, lookupOf(overlay.address)], [[], 'client']);
+      await resolvers.update('c', running([{ ...own, name: 'bridge' }, overlay]), bridges);
+      assert.deepEqual(lookupOf(overlay.address), [], 'on the default bridge the engine knows no other names');
       await resolvers.update('c', running([own]), bridges);
       assert.equal(readFileSync(path, 'utf8'), original);
     }
