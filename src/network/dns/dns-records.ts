@@ -97,7 +97,7 @@ export class DnsRecords {
   externalLookupFor(asker: DnsClient): ExternalLookup {
     const local = this.clients.at(asker.address);
     const isExternal = (id: string) => this.topology.networks.get(id)?.Spec?.Internal !== true;
-    if (!local?.hasOtherNetwork && !this.networksOf(asker).some(isExternal)) {
+    if (!local?.hasOtherWayOut && !this.networksOf(asker).some(isExternal)) {
       return local?.hasInnerServer ? 'client' : 'nobody';
     }
     if (local?.forwarders?.length === 0) return 'client';

@@ -8,8 +8,8 @@ export interface LocalClient {
   forwarders: readonly string[] | undefined;
   /** Whether it has a name server that needs no external access: on its loopback, or on an overlay network. */
   hasInnerServer: boolean;
-  /** Whether it is also on a network of the engine. */
-  hasOtherNetwork: boolean;
+  /** Whether it is also on a network of the engine that is not internal. */
+  hasOtherWayOut: boolean;
   diversion?: Diversion;
 }
 

@@ -195,14 +195,15 @@ export class DockerEngine implements Engine {
     });
   }
 
-  async networks(label: string): Promise<EngineNetwork[]> {
-    const filters = JSON.stringify({ label: [label] });
+  async networks(label?: string): Promise<EngineNetwork[]> {
+    const filters = JSON.stringify(label === undefined ? {} : { label: [label] });
     return this.requests.run('a list of networks', readTimeout_ms, async (abortSignal) =>
-      (await this.docker.listNetworks({ filters, abortSignal })).map(({ Id, Name, Labels, Options }) => ({
+      (await this.docker.listNetworks({ filters, abortSignal })).map(({ Id, Name, Labels, Options, Internal }) => ({
         id: Id,
         name: Name,
         labels: Labels ?? {},
         options: Options ?? {},
+        ...(Internal && { isInternal: true }),
       })),
     );
   }

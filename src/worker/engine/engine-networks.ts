@@ -4,6 +4,7 @@ export interface EngineNetwork {
   labels: Readonly<Record<string, string>>;
   /** Of its driver. */
   options: Readonly<Record<string, string>>;
+  isInternal?: boolean;
 }
 
 /** Request to create a network (POST /networks/create), in the Engine API's terms. */
@@ -34,8 +35,8 @@ export interface EndpointAddresses {
 
 /** The network calls of an engine. They throw like those of `Engine`. */
 export interface EngineNetworks {
-  /** Lists the networks that have the label: `name` or `name=value`. */
-  networks(label: string): Promise<EngineNetwork[]>;
+  /** Lists the networks that have the label: `name` or `name=value`; without one, all. */
+  networks(label?: string): Promise<EngineNetwork[]>;
   /** Resolves with the network's id. Throws `name-conflict` if the name is taken. */
   createNetwork(config: NetworkConfig): Promise<string>;
   /** Succeeds if the network does not exist. Throws while containers are connected to it. */

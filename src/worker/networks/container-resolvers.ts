@@ -137,7 +137,7 @@ export class ContainerResolvers {
     const client = {
       ...this.clientOf(id, labels),
       addresses: places.map(({ address }) => address),
-      hasOtherNetwork: networks.length > places.length,
+      hasOtherWayOut: networks.length > places.length && (await this.hasOtherWayOut(container)),
     };
     if (places.some(({ gateway }) => gateway === own.Nameservers[0])) return client;
     const place = places[0]!;
@@ -157,6 +157,13 @@ export class ContainerResolvers {
       chosen.some(this.isInner) || networks.filter(({ name }) => name !== 'bridge').length > places.length;
     if (needsEngine) return { ...client, forwarders: [], hasInnerServer: true };
     return { ...client, forwarders: chosen.length > 0 ? chosen : undefined };
+  }
+
+  private async hasOtherWayOut({ networks }: Container): Promise<boolean> {
+    const outward = (await this.options.engine.networks()).filter(
+      (one) => !one.isInternal && !one.labels[networkLabel],
+    );
+    return networks.some(({ id }) => outward.some((one) => one.id === id));
   }
 
   private async asksFromHost(): Promise<boolean> {
@@ -191,7 +198,7 @@ export class ContainerResolvers {
       addresses: [],
       forwarders: servers && shareServers(servers, this.isInner).ofNode,
       hasInnerServer: servers?.some(this.isInner) ?? false,
-      hasOtherNetwork: false,
+      hasOtherWayOut: false,
     };
   }
 

@@ -302,7 +302,8 @@ export class SimulatedEngine implements Engine {
     });
   }
 
-  networks(label: string): Promise<EngineNetwork[]> {
+  networks(label?: string): Promise<EngineNetwork[]> {
+    if (label === undefined) return this.answer('networks', () => [...this.bridges.values()]);
     const [name = '', value] = label.split('=');
     return this.answer('networks', () =>
       [...this.bridges.values()].filter(({ labels }) =>

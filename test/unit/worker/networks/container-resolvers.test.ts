@@ -15,6 +15,10 @@ import { items, service, task } from '../../../helpers/network/name-records.js';
 
 const settings = (given: Partial<ResolverSettings>) => ({ ...noResolverSettings, ...given });
 const [one, two, three, inner] = ['192.0.2.1', '192.0.2.2', '192.0.2.3', '10.0.0.53'];
+const engineNetworks = [
+  { id: 'docker0', labels: {} },
+  { id: 'closed', labels: {}, isInternal: true },
+];
 
 /** A node whose host asks 198.51.100.1, unless `host` says otherwise. */
 function nodeWith({ engine = {}, host = {}, version = '26.1.5' } = {}) {
@@ -22,7 +26,7 @@ function nodeWith({ engine = {}, host = {}, version = '26.1.5' } = {}) {
   const clients = new LocalClients();
   const kernel = { diversions: [] as readonly Diversion[] };
   const resolvers = new ContainerResolvers({
-    engine: { info: async () => ({ version }) } as unknown as Engine,
+    engine: { info: async () => ({ version }), networks: async () => engineNetworks } as unknown as Engine,
     clients,
     topology: () => topology,
     defaults: async () => ({ engine: settings(engine), host: settings({ Nameservers: ['198.51.100.1'], ...host }) }),
@@ -141,10 +145,22 @@ describe('a container that is connected to an overlay network later', () => {
     assert.deepEqual(kernel.diversions, [{ ...place, sources: [overlay.address], server: '11.0.0.1' }]);
   });
 
-  it('keeps external names when the network is internal', async () => {
+  it('keeps external names when the network is internal, unless its other one is too', async () => {
     const { resolvers, lookupOf } = nodeWith();
     await resolvers.update('c', running([own, { id: 'bridge-c', address: '12.0.0.2' }], [one]), bridges);
     assert.deepEqual(lookupOf('12.0.0.2', 'c'), [one]);
+    await resolvers.update(
+      'c',
+      running(
+        [
+          { ...own, id: 'closed' },
+          { id: 'bridge-c', address: '12.0.0.2' },
+        ],
+        [one],
+      ),
+      bridges,
+    );
+    assert.equal(lookupOf('12.0.0.2', 'c'), 'nobody');
   });
 
   it('is told to ask the node first where the engine asks from the host', async () => {
