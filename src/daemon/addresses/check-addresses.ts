@@ -59,5 +59,5 @@ export async function checkAddresses(known: KnownAddresses): Promise<void> {
 export async function checkRequestedAddress(state: NodeState, requested: string): Promise<void> {
   const advertiseAddress = await currentAdvertisedAddress(state, { requested });
   checkOwnOrBehindNat(splitHostPort(advertiseAddress, 0, '').host, 'AdvertiseAddr');
-  await findLocalAddresses({ ...state, advertiseAddress });
+  await findLocalAddresses({ ...state, advertiseAddress, ownAddresses: [] });
 }

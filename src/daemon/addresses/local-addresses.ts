@@ -15,21 +15,33 @@ export interface LocalAddresses {
   dataPathAddress: string;
 }
 
-export type KnownAddresses = Pick<NodeState, 'listenAddress' | 'advertiseAddress' | 'dataPathAddress'>;
+export type KnownAddresses = Pick<NodeState, 'listenAddress' | 'advertiseAddress' | 'dataPathAddress' | 'ownAddresses'>;
 
 const hostOf = (address: string) => splitHostPort(address, 0, '').host;
 
 /**
  * Finds them. Those of `before` stay while the machine has them, wherever its routes lead by now. Throws `invalid-argument` when there is no telling
- * which address the NAT translates.
+ * which address the NAT translates, and `unavailable` while an advertised address that was the machine's own is gone.
  */
 export async function findLocalAddresses(known: KnownAddresses, before?: LocalAddresses): Promise<LocalAddresses> {
   const [advertised, listen] = [hostOf(known.advertiseAddress), hostOf(known.listenAddress)];
+  const { ownAddresses = [] } = known;
+  if (ownAddresses.includes(advertised) && !(await isLocalAddress(advertised)))
+    throw new ShoalError('unavailable', `no device has ${advertised}`);
   const address = (await firstLocal(advertised, listen, before?.address)) ?? (await addressBehind(advertised));
   const dataPath = known.dataPathAddress || advertised;
   if (dataPath === advertised) return { address, dataPathAddress: address };
+  if (ownAddresses.includes(dataPath)) return { address, dataPathAddress: dataPath };
   const own = (await firstLocal(dataPath, before?.dataPathAddress)) ?? (await sourceAddressFor(dataPath));
   return { address, dataPathAddress: own ?? address };
+}
+
+/** Those of the advertised addresses that the machine has, or is known to have had. */
+export async function findOwnAddresses(known: KnownAddresses): Promise<string[]> {
+  const own: string[] = [];
+  for (const host of new Set([hostOf(known.advertiseAddress), known.dataPathAddress]))
+    if (host !== '' && (known.ownAddresses?.includes(host) || (await isLocalAddress(host)))) own.push(host);
+  return own;
 }
 
 async function firstLocal(...hosts: (string | undefined)[]): Promise<string | undefined> {

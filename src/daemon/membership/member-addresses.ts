@@ -2,7 +2,12 @@ import { isDeepStrictEqual } from 'node:util';
 import type { Logger } from 'winston';
 import { messageOf } from '../../model/errors.js';
 import { addressSource, currentAdvertisedAddress, overriddenAddress } from '../addresses/advertised-address.js';
-import { dialAddress, findLocalAddresses, type LocalAddresses } from '../addresses/local-addresses.js';
+import {
+  dialAddress,
+  findLocalAddresses,
+  findOwnAddresses,
+  type LocalAddresses,
+} from '../addresses/local-addresses.js';
 import { splitHostPort } from '../addresses/node-addresses.js';
 import type { NodeStateFile } from '../state/node-state-file.js';
 
@@ -38,13 +43,27 @@ export class MemberAddresses {
     if (address !== before || requested !== '') {
       await stateFile.update({
         advertiseAddress: address,
-        ...(requested !== '' && { advertiseSource: addressSource(requested, splitHostPort(listenAddress, 0, '')) }),
+        ...(requested !== '' && {
+          advertiseSource: addressSource(requested, splitHostPort(listenAddress, 0, '')),
+          ownAddresses: [],
+        }),
         overriddenAddress: await overriddenAddress(address, { requested, configured }),
         managers: stateFile.state.managers.map((one) => (one.NodeID === nodeID ? { ...one, Addr: address } : one)),
       });
     }
+    await this.#rememberOwn();
     if (local.address !== splitHostPort(address, 0, '').host)
       log.info('the advertised address is taken for that of a NAT', { advertised: address, local: local.address });
+  }
+
+  /** Never rejects: a node starts on a full disk too. */
+  async #rememberOwn(): Promise<void> {
+    const { stateFile, log } = this;
+    const ownAddresses = await findOwnAddresses(stateFile.state);
+    if (isDeepStrictEqual(ownAddresses, stateFile.state.ownAddresses ?? [])) return;
+    await stateFile
+      .update({ ownAddresses })
+      .catch((error) => log.warn('the addresses of this node could not be saved', { reason: messageOf(error) }));
   }
 
   /** Whether the machine has other addresses by now. */
@@ -58,7 +77,8 @@ export class MemberAddresses {
     const { state } = this.stateFile;
     try {
       const advertised = await currentAdvertisedAddress(state, { requested, configured: this.configured });
-      const local = await findLocalAddresses({ ...state, advertiseAddress: advertised }, this.#local);
+      const known = { ...state, advertiseAddress: advertised, ...(requested !== '' && { ownAddresses: [] }) };
+      const local = await findLocalAddresses(known, this.#local);
       this.#problem = '';
       return { advertised, local };
     } catch (error) {

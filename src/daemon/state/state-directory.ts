@@ -21,6 +21,8 @@ export interface NodeState {
   advertiseSource?: string;
   /** The daemon's --advertise-addr when a command gave an address behind NAT in its place. */
   overriddenAddress?: string | undefined;
+  /** Advertised addresses that the machine has had itself. While one is gone, as that of a VPN may be, it is not taken for that of a NAT. */
+  ownAddresses?: readonly string[];
   /** Address for the data plane between nodes; that of `resolveAdvertiseAddress` when ''. */
   dataPathAddress: string;
   /** As a member of the managers' Raft group; 0 when it is none (yet). */
@@ -145,6 +147,7 @@ function parse(text: string): NodeState {
     advertiseAddress: string('advertiseAddress'),
     ...(fields.advertiseSource !== undefined && { advertiseSource: string('advertiseSource') }),
     ...(fields.overriddenAddress !== undefined && { overriddenAddress: string('overriddenAddress') }),
+    ...(Array.isArray(fields.ownAddresses) && { ownAddresses: fields.ownAddresses.map(String) }),
     dataPathAddress: string('dataPathAddress'),
     raftID: Number(raftID),
     previousRaftID: Number(forgottenRaftID),
