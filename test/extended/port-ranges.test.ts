@@ -130,7 +130,8 @@ describe('ports of the nodes', function () {
     }
   }
 
-  it('serve 10,000 UDP ports on every node without a process for any, while another service is reached', async () => {
+  it('serve 10,000 UDP ports on every node without a process for any, and leave room for other tasks', async () => {
+    const began = performance.now();
     await dockerOutput(
       host(0),
       ...create,
@@ -139,6 +140,11 @@ describe('ports of the nodes', function () {
       '-p32768-42767:50000-59999/udp',
       'shoal/web:1',
     );
+    for (const on of lab().hosts)
+      await eventually(async () =>
+        (await onHost(on, 'nft list chains ip')).includes('pub_udp_32768_42767') ? undefined : on.name,
+      );
+    console.log(`      published on all nodes after ${Math.round(performance.now() - began)} ms`);
     await expectRange('turn', 2, 'udp', 32_768, 50_000);
     // The engine would try the ports of the range first.
     await dockerOutput(host(0), ...create, '--name=other', '--mode=global', '-p5353:53/udp', 'shoal/web:1');

@@ -95,7 +95,8 @@ const hostAddresses = ({ HostIPs }: PortConfig, { publishAddress = '' }: NodeRea
 export function portBindings(task: Task, node: NodeReachability): NonNullable<HostConfig['PortBindings']> {
   const bindings: NonNullable<HostConfig['PortBindings']> = {};
   const targets = ingressTargets(task);
-  const isForwarded = targets.size > boundTargets_max && kernelForwards(node);
+  const isForwarded =
+    targets.size > (node.admitsBoundOnly ? engineBindings_max : boundTargets_max) && kernelForwards(node);
   if (!isForwarded && targets.size > engineBindings_max) {
     throw new ShoalError(
       'not-supported',
@@ -104,14 +105,24 @@ export function portBindings(task: Task, node: NodeReachability): NonNullable<Ho
   }
   for (const port of task.Spec?.EndpointPorts ?? []) {
     const target = targetOf(port);
-    const HostPort = port.PublishedPort === 0 ? '' : String(port.PublishedPort);
-    const more = isIngressPort(port) ? [] : hostAddresses(port, node).map((HostIp) => ({ HostIp, HostPort }));
+    const more = isIngressPort(port) ? [] : hostModeBindings(port, node);
     const ports = targets.get(target);
     // Published twice: one binding serves both.
     if (!isForwarded && ports?.[0] === port) more.push(...ingressBinding(ports, node));
     if (more.length > 0) bindings[target] = [...(bindings[target] ?? []), ...more];
   }
   return bindings;
+}
+
+function hostModeBindings(port: PortConfig, node: NodeReachability): { HostIp: string; HostPort: string }[] {
+  const HostPort = port.PublishedPort === 0 ? unpublishedRange(protocolOf(port), node, '') : String(port.PublishedPort);
+  return hostAddresses(port, node).map((HostIp) => ({ HostIp, HostPort }));
+}
+
+/** A range for the engine without published ports; `usual` if none is in its way. */
+function unpublishedRange(protocol: string, { freeRange }: NodeReachability, usual: string): string {
+  const free = freeRange?.(protocol, defaultPublicPortRange) ?? freeRange?.(protocol, lowPortRange);
+  return free === undefined || rangeOf(free) === rangeOf(defaultPublicPortRange) ? usual : rangeOf(free);
 }
 
 /** None where services publish the whole range, and the kernel can forward another port. */
@@ -123,8 +134,7 @@ function ingressBinding(ports: readonly PortConfig[], node: NodeReachability): {
   const free = freeRange(protocol, usual);
   if (free === undefined && kernelForwards(node)) return [];
   if (!isOpen) return [{ HostIp: loopback, HostPort: rangeOf(free ?? usual) }];
-  const range = rangeOf(free ?? freeRange(protocol, lowPortRange) ?? usual);
-  return [{ HostIp: node.localAddress ?? node.address, HostPort: range === rangeOf(usual) ? publicPorts : range }];
+  return [{ HostIp: node.localAddress ?? node.address, HostPort: unpublishedRange(protocol, node, publicPorts) }];
 }
 
 /**
@@ -139,6 +149,8 @@ export interface NodeReachability {
   /** Default address of published ports; '' is every address. */
   publishAddress?: string;
   publicPorts?: string;
+  /** The engine's firewall drops what comes for ports of the container that it has not bound, unless it was started to accept Shoal's mark. */
+  admitsBoundOnly?: boolean;
   /** The longest part of a range that no service publishes; undefined if there is too little. Left out: all of it. */
   freeRange?: (protocol: string, within: PortRange) => PortRange | undefined;
 }

@@ -28,6 +28,7 @@ export function parseEngineInfo(answer: unknown): EngineInfo {
     Plugins: Record<string, string[] | null>;
     SecurityOptions: string[];
     DockerRootDir: string;
+    FirewallBackend: { Driver?: string };
   }>;
   const security = new Set((info.SecurityOptions ?? []).map((option) => option.split(',')[0]));
   return {
@@ -41,6 +42,7 @@ export function parseEngineInfo(answer: unknown): EngineInfo {
     plugins: Object.fromEntries(Object.entries(info.Plugins ?? {}).map(([kind, names]) => [kind, names ?? []])),
     containerRoot: security.has('name=userns') ? remappedRoot(info.DockerRootDir ?? '') : { uid: 0, gid: 0 },
     labelsFiles: security.has('name=selinux'),
+    ...(info.FirewallBackend?.Driver?.startsWith('nftables') && { filtersByNftables: true }),
   };
 }
 

@@ -81,4 +81,6 @@ export interface EngineInfo {
   containerRoot: { uid: number; gid: number };
   /** Whether SELinux denies containers access to files without their label (--selinux-enabled). */
   labelsFiles: boolean;
+  /** With --firewall-backend=nftables, whose rules Shoal's cannot overrule. */
+  filtersByNftables?: boolean;
 }

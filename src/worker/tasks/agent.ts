@@ -122,6 +122,7 @@ class NodeAgent implements Agent {
       node,
       description: () => nodeDescription(node.hostname, this.info),
       fileAccess: () => this.info ?? defaultFileAccess,
+      filtersByNftables: () => this.info?.filtersByNftables === true,
       clock,
       random,
       log,

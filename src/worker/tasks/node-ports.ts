@@ -31,6 +31,8 @@ interface TaskPorts {
   onHost: WantedPorts;
   /** The addresses at which the engine has bound ports for load balancers, by `<protocol>/<port>`. */
   bound: Map<string, string>;
+  /** The same for ports in host mode whose numbers the engine has chosen. Clients use them directly, so they cannot move. */
+  chosen: [key: string, address: string][];
   /** Until the first `assign`, all that a former daemon has reported. */
   forwarded: ForwardedPorts;
 }
@@ -74,6 +76,7 @@ export class NodePorts {
     this.tasks.set(task.ID, {
       onHost: new Map(wanted.map((port) => [publishedPortKey(port), port])),
       bound: new Map(),
+      chosen: [],
       forwarded: new Map(reported.map((address) => [targetOf(address), address.Port])),
     });
     if (wanted.length > 0) this.reportConflicts();
@@ -105,6 +108,7 @@ export class NodePorts {
       this.allocate(own, this.keepUsable(task, container, own), listening);
     }
     if ([...own.bound.keys()].some((key) => this.published.has(key))) this.updateShadowed();
+    if (own.chosen.length > 0) this.reportConflicts();
     return own.forwarded;
   }
 
@@ -114,14 +118,18 @@ export class NodePorts {
     const bindings = ingressBindings(task, container, node);
     const canForward = isForwardable(task, container, node);
     own.bound = new Map([...bindings].map(([target, one]) => [keyOf(target, one.hostPort), one.hostAddress]));
-    for (const [key, address] of own.bound) {
-      if (this.isWantedOnHost(key, address) || (!canForward && this.isWanted(this.published, key, address)))
+    own.chosen = container.bindings
+      .map((one): [string, string] => [`${one.protocol}/${one.hostPort}`, one.hostAddress])
+      .filter(([key]) => !own.bound.has(key) && !own.onHost.has(key));
+    for (const [key, address] of [...own.bound, ...own.chosen]) {
+      const canMove = canForward && own.bound.has(key);
+      if (this.isWantedOnHost(key, address) || (!canMove && this.isWanted(this.published, key, address)))
         throw new ShoalError('failed-precondition', `task: its node's port ${key} is published by a service`);
     }
     if (!canForward && [...own.forwarded.keys()].some((target) => !bindings.has(target)) && !node.acceptsTunnelTraffic)
       throw new ShoalError('failed-precondition', "task: its ports need the kernel's data path, which is off now");
     const others = canForward && bindings.size > 0 ? this.forwardedKeys(own) : new Set<string>();
-    const wanted = canForward ? new Set(this.wantedKeys()) : new Set<string>();
+    const wanted = canForward ? new Set([...this.wantedKeys(), ...this.chosenKeys()]) : new Set<string>();
     const forwarded = new Map<string, number>();
     const missing: string[] = [];
     for (const target of canForward ? ingressTargets(task).keys() : []) {
@@ -137,7 +145,13 @@ export class NodePorts {
 
   private allocate(own: TaskPorts, targets: readonly string[], listening: readonly string[]): void {
     const bound = [...this.tasks.values()].flatMap((one) => [...one.bound.keys()]);
-    const taken = new Set([...this.wantedKeys(), ...this.forwardedKeys(), ...bound, ...listening]);
+    const taken = new Set([
+      ...this.wantedKeys(),
+      ...this.chosenKeys(),
+      ...this.forwardedKeys(),
+      ...bound,
+      ...listening,
+    ]);
     const forwarded = new Map(own.forwarded);
     for (const protocol of ['tcp', 'udp']) {
       const needy = targets.filter((target) => target.endsWith(protocol));
@@ -153,10 +167,11 @@ export class NodePorts {
 
   private reportConflicts(): void {
     const onHost = new Set([...this.tasks.values()].flatMap((one) => [...one.onHost.keys()]));
-    const isWanted = (key: string) => this.published.has(key) || onHost.has(key);
-    for (const [taskID, { bound, forwarded }] of this.tasks) {
+    const allChosen = new Set(this.chosenKeys());
+    const isWanted = (key: string) => this.published.has(key) || onHost.has(key) || allChosen.has(key);
+    for (const [taskID, { bound, chosen, forwarded }] of this.tasks) {
       const isInTheWay =
-        [...bound].some(
+        [...bound, ...chosen].some(
           ([key, address]) =>
             (onHost.has(key) && this.isWantedOnHost(key, address)) ||
             (!this.shadowed.has(key) && this.isWanted(this.published, key, address)),
@@ -186,11 +201,15 @@ export class NodePorts {
     const named = ports.get(key)?.HostIPs;
     if (named === undefined) return false;
     const addresses = named.length > 0 ? named : [this.options.node.publishAddress || '0.0.0.0'];
-    return addresses.includes(address) || addresses.includes('0.0.0.0');
+    return address === '0.0.0.0' || addresses.includes(address) || addresses.includes('0.0.0.0');
   }
 
   private wantedKeys(): string[] {
     return [...this.published.keys(), ...[...this.tasks.values()].flatMap(({ onHost }) => [...onHost.keys()])];
+  }
+
+  private chosenKeys(): string[] {
+    return [...this.tasks.values()].flatMap(({ chosen }) => chosen.map(([key]) => key));
   }
 
   private forwardedKeys(except?: TaskPorts): Set<string> {

@@ -73,7 +73,9 @@ export class TaskContainer {
     }));
     const freeRange = (protocol: string, within: PortRange) =>
       this.context.ports.freeRange(this.task, protocol, within);
-    const config = containerConfig(this.task, { ...this.context.node, freeRange, description: node }, files, attached);
+    const admitsBoundOnly = attached.length === 0 && this.context.filtersByNftables();
+    const reach = { ...this.context.node, freeRange, admitsBoundOnly };
+    const config = containerConfig(this.task, { ...reach, description: node }, files, attached);
     const attempt = (Image: string) =>
       this.context.changeLimiter.run(async () => {
         if (signal.aborted) return undefined;

@@ -17,6 +17,8 @@ export interface TaskContext extends Runtime {
   description(): NodeDescription;
   /** How containers may access files of the node. */
   fileAccess(): FileAccess;
+  /** See EngineInfo. */
+  filtersByNftables(): boolean;
   /** Limits concurrent creates, starts and removals, so that the engine is busy but not overloaded. */
   changeLimiter: Limiter;
   /** Limits concurrent inspects. */

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import type { PortConfigInit, Route } from '../../../../src/model/types.js';
+import { parseEngineInfo } from '../../../../src/worker/engine/docker-responses.js';
 import { longestGap, PortNumbers } from '../../../../src/worker/tasks/port-numbers.js';
 import { ManualClock } from '../../../helpers/manual-clock.js';
 import { until } from '../../../helpers/net.js';
@@ -111,6 +112,23 @@ describe('the ports that lead to tasks', () => {
       node.assign(assignedTask(2, node.id, {}, { DesiredState: 'ready', Spec: { EndpointPorts } }));
       await passUntil(() => node.state(id) === 'failed');
       assert.equal(node.status(id).Err, `task: its node's port tcp/${taken} is published by a service`);
+    });
+
+    it('in host mode without a number avoid published ones, and end their task if a service publishes one later', async () => {
+      publish(numbers(32_768, 100));
+      const id = await run(1, [{ TargetPort: 80, PublishMode: 'host' }]);
+      assert.equal(node.status(id).PortStatus?.Ports[0]?.PublishedPort, 32_868);
+      publish([32_868]);
+      await passUntil(() => node.state(id) === 'failed');
+      assert.match(node.status(id).Err, /tcp\/32868 is published by a service/);
+    });
+
+    it('are bound by an engine that filters by nftables for a task on its own bridge, up to 512', async () => {
+      engine.info = async () => parseEngineInfo({ FirewallBackend: { Driver: 'nftables+firewalld' } });
+      await start({ hasKernel: true });
+      await run(1, range(100, 40));
+      await run(2, range(1_000, 513));
+      assert.equal(bindings().length, 40);
     });
 
     it('end their task if they are forwarded and the daemon comes back without the kernel', async () => {
