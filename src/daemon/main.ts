@@ -181,8 +181,10 @@ export async function runDaemon(
   try {
     // The API starts before the node has rejoined its cluster, so that it can report why that takes long.
     for (const host of hosts) {
-      if ('path' in host) withdrawals.push(await serve(host, () => serveApiSocket(api, host, passed, log)));
-      else await serve(host, () => api.listen(host));
+      if ('path' in host) {
+        const recover = () => void lostSockets.recover(host.path);
+        withdrawals.push(await serve(host, () => serveApiSocket(api, host, passed, log, recover)));
+      } else await serve(host, () => api.listen(host));
     }
     // Before the node adopts its tasks.
     const recovered = Promise.all(apiSockets.map((path) => lostSockets.recover(path)));

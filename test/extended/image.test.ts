@@ -198,6 +198,16 @@ describe("the daemon's image", function () {
       assert.deepEqual(await pids(), before);
     });
 
+    it('gives a restarted keeper’s socket to a container, while it runs on itself', async () => {
+      const [daemon, plain] = [await pidOf('shoal$'), await pidOf('plain')];
+      await atEngineOf(target(), 'restart', 'shoal-socket');
+      await eventually(async () => {
+        const pid = await pidOf('plain');
+        return pid === plain ? 'it has the former socket' : (await listIn(pid)).stderr || undefined;
+      });
+      assert.equal(await pidOf('shoal$'), daemon);
+    });
+
     it('serves them after a restart of the machine', async () => {
       await target().crash();
       await target().start();

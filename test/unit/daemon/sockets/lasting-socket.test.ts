@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { once } from 'node:events';
+import { EventEmitter, once } from 'node:events';
 import { mkdirSync, mkdtempSync, rmSync, statSync } from 'node:fs';
 import http from 'node:http';
 import { connect, createServer } from 'node:net';
@@ -35,7 +35,7 @@ describe('the API socket', () => {
     backend.initCluster();
     const api = createApiServer(backend, { log, ...options });
     cleanUps.push(() => api.close());
-    await serveApiSocket(api, { path }, new Map(), log);
+    await serveApiSocket(api, { path }, new Map(), log, () => {});
     return api;
   };
   const services = () => httpGet({ socketPath: path, path: '/services' }, false).then(JSON.parse);
@@ -75,6 +75,17 @@ describe('the API socket', () => {
     await first.close();
     await (await startDaemon()).close();
     assert.ok(statSync(path).isSocket());
+  });
+
+  it('gets its mode again from the running daemon when its keeper was restarted', async () => {
+    const stopKeeper = await keepSocket(path, log);
+    const api = createApiServer(new MemoryBackend(), { log });
+    cleanUps.push(() => api.close());
+    const sockets = new EventEmitter();
+    cleanUps.push(await serveApiSocket(api, { path, mode: 0o640 }, new Map(), log, () => sockets.emit('replaced')));
+    stopKeeper();
+    await Promise.all([once(sockets, 'replaced'), keep()]);
+    assert.equal(statSync(path).mode & 0o777, 0o640);
   });
 
   it('has one keeper, and one daemon behind it', async () => {
