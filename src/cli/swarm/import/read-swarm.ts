@@ -112,6 +112,7 @@ async function negotiateVersion(client: Client): Promise<string> {
   if (Components?.some(({ Name }) => Name === 'Shoal')) {
     throw new CliError(
       `${client.host} is the API of a Shoal cluster; specify a manager of a Docker Swarm with --from. ` +
+        'After `shoal socket take` the engine is at unix:///var/run/docker-engine.sock. ' +
         'Shoal clusters are moved with `shoal swarm backup` and `shoal swarm restore`.',
     );
   }

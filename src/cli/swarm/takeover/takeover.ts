@@ -199,6 +199,7 @@ async function confirm({ context: { out }, values, clusters, follow }: Takeover)
   await follow(planConfirmation);
   out.write(
     '\nThe Docker Swarm has no services left. Leave it on each machine, workers first:\n' +
-      '    docker -H unix:///var/run/docker.sock swarm leave --force\n',
+      '    docker -H unix:///var/run/docker.sock swarm leave --force\n' +
+      'After "shoal socket take" that path leads to Shoal: on such a machine use /var/run/docker-engine.sock.\n',
   );
 }

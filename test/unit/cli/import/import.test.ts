@@ -56,7 +56,7 @@ describe('shoal swarm import', () => {
       'a cluster of Shoal',
       'GET /version',
       { ApiVersion: '1.41', Components: [{ Name: 'Shoal' }] },
-      /shoal swarm backup/,
+      /docker-engine\.sock.*shoal swarm backup/,
     ],
   ] as const) {
     it(`explains what to do about ${title}`, async () => {
