@@ -106,6 +106,10 @@ export class HollowEngine implements Engine {
     return [];
   }
 
+  async networkConfiguration(): Promise<undefined> {
+    return undefined;
+  }
+
   async createNetwork(): Promise<string> {
     return '';
   }

@@ -40,6 +40,8 @@ const features = {
   rebalancing: 3,
   /** The number of replicas follows the load. */
   autoscaling: 3,
+  /** Networks have other drivers than overlay. */
+  'per-node-networks': 4,
   /** Nodes know the label that chooses what Docker's socket leads to. */
   'docker-socket': 4,
 } as const;

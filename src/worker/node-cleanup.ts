@@ -1,5 +1,6 @@
 import type { Logger } from 'winston';
 import { messageOf } from '../model/errors.js';
+import { portsNetwork } from '../model/network/per-node-networks.js';
 import { labelNames } from './container/labels.js';
 import type { Engine } from './engine/engine.js';
 import { networkLabel } from './networks/network-labels.js';
@@ -21,6 +22,7 @@ export async function cleanUpEngine(engine: Engine, nodeID: string, log: Logger)
     const byHand = `docker network prune --filter label=${networkLabel}`;
     log.warn('could not remove the overlay networks of this node', { reason: messageOf(error), byHand });
   };
+  await engine.removeNetwork(portsNetwork.name).catch(failed);
   const networks = await engine.networks(networkLabel).catch((error) => {
     failed(error);
     return [];

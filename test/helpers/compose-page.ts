@@ -45,7 +45,8 @@ const meanings: Readonly<Record<string, string>> = {
   mem_reservation: '`deploy.resources.reservations.memory`',
   network_mode:
     '`host`, `none`, and the network of [another service’s tasks](#shared-namespaces); `bridge` is the stack’s default network',
-  networks: 'overlay networks, `driver: bridge` too; fixed addresses need a single replica',
+  networks:
+    'overlay networks, `driver: bridge` too, and [macvlan and ipvlan](macvlan.md#in-a-stack-file); fixed addresses need a single replica',
   oom_score_adj: 'as on one machine',
   pids_limit: '`deploy.resources.limits.pids`',
   platform: 'only nodes of this platform run it',

@@ -2,11 +2,13 @@ import { isDeepStrictEqual } from 'node:util';
 import { matchesStack } from '../../model/access/roles.js';
 import { complete } from '../../model/encoding/codec.js';
 import { ShoalError } from '../../model/errors.js';
+import { driverOf, isOnNodesLink, isPerNode } from '../../model/network/per-node-networks.js';
 import { namespaceService } from '../../model/service/container-options/shared-namespaces.js';
 import { dependenciesOf } from '../../model/service/depends-on.js';
 import { priorityLabel, priorityOf } from '../../model/service/placement-labels.js';
+import { networkAttachmentsOf } from '../../model/service/service-networks.js';
 import { stackLabel } from '../../model/service/stack-label.js';
-import type { Node, OperationInit, Service, ServiceSpec } from '../../model/types.js';
+import type { Network, Node, OperationInit, Service, ServiceSpec } from '../../model/types.js';
 import type { ObjectTypes, View } from '../../store/view.js';
 import type { Caller } from './caller.js';
 import { addedHostAccess } from './host-access.js';
@@ -48,6 +50,12 @@ function authorizeOperation(caller: Caller, view: View, operation: OperationInit
   const after = given && complete(kind, given);
   const before = view.get(kind, after?.ID || operation.ID || '');
   for (const object of [before, after]) if (object) requireStack(caller, kind, object);
+  if (operation.Network && isPerNode(after as Network))
+    requireRole(
+      caller,
+      'admin',
+      `creating a network with the driver ${driverOf(after as Network)}, which uses devices of the nodes,`,
+    );
   if (operation.Service) authorizeService(caller, view, (before as Service | undefined)?.Spec, after as Service);
 }
 
@@ -69,7 +77,7 @@ function authorizeNodeUpdate(caller: Caller, view: View, after: Node): void {
 
 function authorizeService(caller: Caller, view: View, before: ServiceSpec | null | undefined, { Spec }: Service): void {
   if (Spec === null) return;
-  const added = addedHostAccess(before, Spec);
+  const added = addedHostAccess(before, Spec) ?? addedLink(view, before, Spec);
   if (added !== undefined)
     requireRole(caller, 'admin', `adding ${added} to a service, which reaches the node that it runs on,`);
   if (caller.stack === '') return;
@@ -80,6 +88,14 @@ function authorizeService(caller: Caller, view: View, before: ServiceSpec | null
   if (volume !== undefined) requireOwnName(Spec, `the volume ${volume}`, volume);
   requireOwnNamespaces(caller, view, before, Spec);
   if (!before) requireUnclaimedName(caller, view, Spec.Name);
+}
+
+/** A network that would put the service's tasks on a link of their nodes, where they can pose as any machine. */
+function addedLink(view: View, before: ServiceSpec | null | undefined, after: ServiceSpec): string | undefined {
+  const known = new Set(networkAttachmentsOf(before ?? null).map(({ Target }) => Target));
+  const networks = networkAttachmentsOf(after).flatMap(({ Target }) => view.get('Network', Target) ?? []);
+  const added = networks.find((network) => !known.has(network.ID) && isOnNodesLink(network));
+  return added && `the ${driverOf(added)} network ${added.Spec?.Name}`;
 }
 
 /** What does not exist yet belongs to the stack whose name it begins with. */

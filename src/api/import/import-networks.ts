@@ -2,6 +2,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { ShoalError } from '../../model/errors.js';
 import { newID } from '../../model/ids.js';
 import { contains, familyOf, formatBlock, formatIP, lastAddress, parseCIDR, parseIP } from '../../model/network/ip.js';
+import { isPerNode } from '../../model/network/per-node-networks.js';
 import { subnetsOf } from '../../model/network/subnets.js';
 import type { ImportedNetwork, Network, NetworkSpec } from '../../model/types.js';
 import { validateNetworkSpec } from '../../model/validate/network.js';
@@ -37,10 +38,10 @@ export function importNetwork(
       );
     }
     const used = new Set(UsedAddresses.flatMap((text) => parseCIDR(text)?.address ?? parseIP(text) ?? []));
-    const free = withFreeGateways(spec, used);
+    const free = isPerNode({ Spec: spec }) ? spec : withFreeGateways(spec, used);
     validateNetworkSpec(free);
     const ID = newID(api.random);
-    const Released = avoidedAddresses(free, used, api.clock.now());
+    const Released = isPerNode({ Spec: spec }) ? [] : avoidedAddresses(free, used, api.clock.now());
     staged.apply([{ Action: 'create', ID, Network: { ...newNetwork(staged.store, ID, free), Released } }]);
     return created;
   });
@@ -50,11 +51,15 @@ export function importNetwork(
 function differenceOf(existing: Network, spec: NetworkSpec): string | undefined {
   const subnets = (texts: readonly string[]) =>
     texts.flatMap((text) => (parseCIDR(text) ? [formatBlock(parseCIDR(text)!.block)] : [])).sort();
-  const here = subnets((existing.IPAMOptions?.Configs ?? []).map(({ Subnet }) => Subnet));
+  const here = subnets(
+    ((isPerNode(existing) ? existing.Spec! : existing).IPAMOptions?.Configs ?? []).map(({ Subnet }) => Subnet),
+  );
   const there = subnets((spec.IPAMOptions?.Configs ?? []).map(({ Subnet }) => Subnet));
   if (there.length > 0 && !isDeepStrictEqual(here, there))
     return `its subnet is ${here.join(', ')} here and ${there.join(', ')} there`;
-  const settings = ({ Internal, Attachable, IPv6Enabled, Labels, DriverConfiguration }: NetworkSpec) => ({
+  const settings = ({ Internal, Attachable, IPv6Enabled, Labels, DriverConfiguration, ConfigFrom }: NetworkSpec) => ({
+    Driver: DriverConfiguration?.Name || 'overlay',
+    ConfigFrom,
     Internal,
     Attachable,
     IPv6Enabled,

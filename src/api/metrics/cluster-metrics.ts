@@ -3,6 +3,7 @@ import { observedRun } from '../../manager/schedules/observed-run.js';
 import { yieldToEventLoop } from '../../model/async/yield-to-event-loop.js';
 import { featureLevelOf, shoalVersionOf } from '../../model/feature-level.js';
 import { contains, familyOf, lastAddress, looksLikeIPv6 } from '../../model/network/ip.js';
+import { isPerNode } from '../../model/network/per-node-networks.js';
 import { subnetsOf } from '../../model/network/subnets.js';
 import { nodeDisplayName } from '../../model/node/node-names.js';
 import { scalePolicyOf } from '../../model/service/scaling/scale-policy.js';
@@ -52,6 +53,7 @@ export async function addClusterMetrics(scrape: Scrape, manager: ManagerBackend,
   const addresses = await addTasks(scrape, view);
   await addServices(scrape, view, addresses);
   for (const network of view.list('Network')) {
+    if (isPerNode(network)) continue; // the nodes assign its addresses
     const free = assignableCount(network) - (addresses.get(network.ID) ?? 0);
     scrape.add('shoal_network_free_addresses', Math.max(0, free), { network: network.Spec?.Name ?? '' });
   }

@@ -58,6 +58,9 @@ async function attachToNetworks(request: JSONObject, containers: ContainerNetwor
     delete endpoint.NetworkID; // the cluster's id, which the engine does not know
     endpoints[bridge.name] = endpoint;
   }
+  request.HostConfig = host;
+  request.NetworkingConfig = { ...copyObject(request.NetworkingConfig), EndpointsConfig: endpoints };
+  if (gateway === '') return true; // on per-node networks alone, whose addresses and names are the engine's
   const chosen = addresses.filter((address) => address !== '');
   if (chosen.length > 0) labels[addressesLabel] = chosen.join(' ');
   const given = {
@@ -69,7 +72,6 @@ async function attachToNetworks(request: JSONObject, containers: ContainerNetwor
   for (const copied of [nameserversLabel, resolversLabel]) delete labels[copied];
   request.Labels = { ...labels, ...resolver.Labels };
   request.HostConfig = { ...host, ...resolver.HostConfig };
-  request.NetworkingConfig = { ...copyObject(request.NetworkingConfig), EndpointsConfig: endpoints };
   return true;
 }
 

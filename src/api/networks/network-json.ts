@@ -1,6 +1,7 @@
 import { fromJSON } from '../../model/encoding/message-json.js';
 import { ShoalError } from '../../model/errors.js';
 import { addressPart, looksLikeIPv6 } from '../../model/network/ip.js';
+import { driverOf, isPerNode } from '../../model/network/per-node-networks.js';
 import { hasIPv6 } from '../../model/network/subnets.js';
 import { stackLabel } from '../../model/service/stack-label.js';
 import { isNetworkAttachment } from '../../model/task/network-attachment.js';
@@ -12,9 +13,6 @@ import type { View } from '../../store/view.js';
 /** The spec of a cluster network, from a body of POST /networks/create. Throws `invalid-argument` naming the field. */
 export function networkSpecFromJSON(body: unknown): NetworkSpec {
   const request = fromJSON('NetworkCreateRequest', body, '');
-  if ((request.ConfigFrom?.Network ?? '') !== '') {
-    throw new ShoalError('invalid-argument', 'ConfigFrom: not allowed with the overlay driver');
-  }
   if (request.Ingress) {
     throw new ShoalError('not-supported', 'Ingress: published ports need no ingress network in this cluster');
   }
@@ -36,11 +34,12 @@ export function networkSpecFromJSON(body: unknown): NetworkSpec {
       Configs: (IPAM?.Config ?? []).map(({ IPRange, ...config }) => ({ ...config, Range: IPRange })),
     },
     Scope,
+    ...(request.ConfigFrom?.Network && { ConfigFrom: request.ConfigFrom.Network }),
   };
 }
 
 /** Whether a body of POST /networks/create requests a cluster network. False for malformed bodies, which the engine rejects with its own message. */
-export function requestsOverlay(request: unknown): boolean {
+export function requestsClusterNetwork(request: unknown): boolean {
   if (typeof request !== 'object' || request === null) return false;
   // Networks that only hold configuration for others (`--config-only`) belong to the node, whatever their driver.
   if (Object.entries(request).some(([key, value]) => key.toLowerCase() === 'configonly' && value === true))
@@ -53,41 +52,47 @@ export function requestsOverlay(request: unknown): boolean {
 
 const bridgeOptions = 'com.docker.network.bridge.';
 
-/** A stack's network with the driver `bridge` becomes an overlay network: compose files are written for one machine, and services need one that all nodes can use. */
+/**
+ * Compose files are written for one machine, and services need networks that all nodes can use. So a stack's network with the driver `bridge` becomes an
+ * overlay network, and one on the nodes' own link gets the scope `swarm`.
+ */
 export function withClusterDriver(request: unknown): unknown {
-  const { Driver, Labels, Options } = (request ?? {}) as Record<string, unknown>;
-  if (Driver !== 'bridge' || typeof Labels !== 'object' || Labels === null || !(stackLabel in Labels)) return request;
+  const { Driver, Labels, Options, ConfigFrom } = (request ?? {}) as Record<string, unknown>;
+  if (typeof Labels !== 'object' || Labels === null || !(stackLabel in Labels)) return request;
+  if (Driver === 'macvlan' || Driver === 'ipvlan') return { ...(request as object), Scope: 'swarm' };
+  if (Driver !== 'bridge' || ConfigFrom) return request;
   const kept = Object.entries(Options ?? {}).filter(([name]) => !name.startsWith(bridgeOptions));
   return { ...(request as object), Driver: 'overlay', Options: Object.fromEntries(kept) };
 }
 
-/** The network as GET /networks shows it. `containers`: those of this node's engine that are on it. */
-export function networkToJSON(network: Network, minor: number, containers: unknown = null): Record<string, unknown> {
-  const { Spec, IPAMOptions } = network;
+/** The network as GET /networks shows it. */
+export function networkToJSON(network: Network, minor: number): Record<string, unknown> {
+  const { Spec } = network;
+  const IPAMOptions = isPerNode(network) ? Spec?.IPAMOptions : network.IPAMOptions;
   return {
     Name: Spec?.Name ?? '',
     Id: network.ID,
     Created: network.CreatedAt,
     Scope: 'swarm',
-    Driver: 'overlay',
+    Driver: driverOf(network),
     ...(minor >= 48 && { EnableIPv4: true }),
     EnableIPv6: hasIPv6(network),
     IPAM: {
-      Driver: IPAMOptions?.Driver?.Name || 'default',
+      Driver: IPAMOptions?.Driver?.Name || (isPerNode(network) && !IPAMOptions?.Configs.length ? '' : 'default'),
       Options: nullIfEmpty(IPAMOptions?.Driver?.Options),
       Config: (IPAMOptions?.Configs ?? []).map(({ Subnet, Range, Gateway, AuxiliaryAddresses }) => ({
         Subnet,
         ...(Range !== '' && { IPRange: Range }),
-        Gateway,
+        ...(Gateway !== '' && { Gateway }),
         ...(nullIfEmpty(AuxiliaryAddresses) && { AuxiliaryAddresses }),
       })),
     },
     Internal: Spec?.Internal ?? false,
     Attachable: Spec?.Attachable ?? false,
     Ingress: false,
-    ConfigFrom: { Network: '' },
+    ConfigFrom: { Network: Spec?.ConfigFrom ?? '' },
     ConfigOnly: false,
-    Containers: containers,
+    Containers: null,
     Options: nullIfEmpty(Spec?.DriverConfiguration?.Options),
     Labels: nullIfEmpty(Spec?.Labels),
   };

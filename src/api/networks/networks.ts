@@ -1,8 +1,10 @@
 import { hostOverlapWarning } from '../../manager/ipam/host-subnets.js';
 import { allocateSubnets } from '../../manager/ipam/subnet-allocator.js';
 import { ShoalError } from '../../model/errors.js';
+import { isEnabled, levelOf, versionOfLevel } from '../../model/feature-level.js';
 import { newID } from '../../model/ids.js';
 import { encryptionUnsupportedReason, requestsEncryption } from '../../model/network/encrypted-networks.js';
+import { driverOf, isOnNodesLink, isPerNode } from '../../model/network/per-node-networks.js';
 import { checkTunnelOverlap } from '../../model/network/tunnel-subnet.js';
 import type { IPAMOptions, Network, NetworkInit, NetworkSpec } from '../../model/types.js';
 import { validateNetworkSpec } from '../../model/validate/network.js';
@@ -24,7 +26,7 @@ import {
   networkSpecFromJSON,
   networkToJSON,
   predefinedNetworkJSON,
-  requestsOverlay,
+  requestsClusterNetwork,
   verboseNetworkJSON,
   withClusterDriver,
 } from './network-json.js';
@@ -57,7 +59,7 @@ interface EngineNetwork {
 async function create(api: Api, context: RequestContext): Promise<void> {
   const body = await readBody(api, context);
   const request = withClusterDriver(parseBody(body));
-  if (!requestsOverlay(request)) return proxyRequest(api, context, api.engines.local, body);
+  if (!requestsClusterNetwork(request)) return proxyRequest(api, context, api.engines.local, body);
   const manager = requireManager(api);
   const spec = networkSpecFromJSON(request);
   validateNetworkSpec(spec);
@@ -67,7 +69,9 @@ async function create(api: Api, context: RequestContext): Promise<void> {
     const view = wholeView(await manager.read()); // subnets of other stacks are taken, too
     const network = newNetwork(view, ID, spec);
     const { IPAMOptions } = network;
-    Warning = hostOverlapWarning(IPAMOptions, view.list('Node'));
+    Warning = isPerNode({ Spec: spec })
+      ? sharedSubnetWarning(spec)
+      : hostOverlapWarning(IPAMOptions, view.list('Node'));
     try {
       await propose(api, manager, [{ Action: 'create', ID, Network: network }]);
       break;
@@ -87,6 +91,7 @@ export function newNetwork(view: View, ID: string, spec: NetworkSpec): NetworkIn
   if (view.byName('Network', spec.Name) !== undefined) {
     throw new ShoalError('name-conflict', `network with name ${spec.Name} already exists`);
   }
+  if (isPerNode({ Spec: spec })) return newPerNodeNetwork(view, ID, spec);
   checkEncryption(spec, view);
   checkTunnelOverlap('IPAM.Config', spec.IPAMOptions?.Configs ?? [], view.cluster());
   const IPAMOptions = allocateSubnets(spec, view);
@@ -97,6 +102,21 @@ export function newNetwork(view: View, ID: string, spec: NetworkSpec): NetworkIn
     );
   }
   return { ID, Spec: spec, DriverState: { Name: 'overlay' }, IPAMOptions };
+}
+
+/** Its subnets are the nodes' business: the cluster allocates none, and several networks may have the same. */
+function newPerNodeNetwork(view: View, ID: string, spec: NetworkSpec): NetworkInit & { IPAMOptions: IPAMOptions } {
+  const Name = driverOf({ Spec: spec });
+  if (!isEnabled('per-node-networks', view.cluster())) {
+    const version = versionOfLevel(levelOf('per-node-networks'));
+    throw new ShoalError('failed-precondition', `Driver: ${Name} needs shoal ${version} or newer on all managers`);
+  }
+  return { ID, Spec: spec, DriverState: { Name }, IPAMOptions: { Driver: null, Configs: [] } };
+}
+
+function sharedSubnetWarning(spec: NetworkSpec): string {
+  if (!isOnNodesLink({ Spec: spec }) || !spec.IPAMOptions?.Configs.length) return '';
+  return 'each node assigns the addresses of this network by itself, so that tasks on two nodes may get the same: give each node its own range with --config-from';
 }
 
 /** Rejects an encrypted network if no node supports it: its tasks would stay pending. */
@@ -187,7 +207,7 @@ function matches(network: Network, filters: Filters, view: View): boolean {
   return (
     filters.matchesSubstring('name', network.Spec?.Name ?? '') &&
     filters.matchesSubstring('id', network.ID) &&
-    filters.matches('driver', 'overlay') &&
+    filters.matches('driver', driverOf(network)) &&
     filters.matches('scope', 'swarm') &&
     filters.matches('type', 'custom') &&
     filters.matchesAttributes('label', network.Spec?.Labels ?? {}) &&
@@ -202,25 +222,28 @@ async function inspect(api: Api, context: RequestContext): Promise<void> {
   const found = scope === 'local' ? undefined : await findClusterNetwork(api, context);
   if (found === undefined) return inspectLocal(api, context);
   const { network, view } = found;
-  const containers = context.caller.stack === '' ? await localContainersOn(api, network) : null;
-  const shown = networkToJSON(network, context.minor, containers);
+  const local = context.caller.stack === '' ? await localFieldsOf(api, network) : undefined;
+  const shown = { ...networkToJSON(network, context.minor), ...local };
   if (booleanParameter(context, 'verbose'))
     return sendJSON(context, 200, { ...shown, ...verboseNetworkJSON(network, view) });
   // As Docker: a node that has the network knows who else does. Clients that only look whether there is one ask for the scope.
-  const isHere = containers !== null && scope !== 'swarm';
+  const isHere = local !== undefined && scope !== 'swarm' && !isPerNode(network);
   sendJSON(context, 200, isHere ? { ...shown, Peers: verboseNetworkJSON(network, view).Peers } : shown);
 }
 
 /** A network as a node knows it that is no manager: one of the cluster while it is there, and all that are the engine's own. */
 async function inspectLocal(api: Api, context: RequestContext): Promise<void> {
   const network = api.backend.manager() ? undefined : api.backend.containerNetworks()?.find(context.params.id!);
-  const containers = network && (await localContainersOn(api, network));
-  if (network === undefined || containers === null) return proxyRequest(api, context, api.engines.local);
-  sendJSON(context, 200, networkToJSON(network, context.minor, containers));
+  const local = network && (await localFieldsOf(api, network));
+  if (network === undefined || local === undefined) return proxyRequest(api, context, api.engines.local);
+  sendJSON(context, 200, { ...networkToJSON(network, context.minor), ...local });
 }
 
-/** This node's containers on the network, as its engine lists them; null if the engine does not have the network or does not respond. */
-async function localContainersOn(api: Api, network: Network): Promise<unknown> {
+/**
+ * What this node's engine knows of the network: its containers there, and the settings that a per-node network has on this node. Undefined if the engine
+ * does not have the network or does not respond.
+ */
+async function localFieldsOf(api: Api, network: Network): Promise<object | undefined> {
   try {
     const { keepAlive: kept } = api.engines.local;
     const filters = encodeURIComponent(JSON.stringify({ label: [`${networkLabel}=${network.ID}`] }));
@@ -229,9 +252,11 @@ async function localContainersOn(api: Api, network: Network): Promise<unknown> {
     const bridges = ids.filter((id) => typeof id === 'string'); // one a segment
     const answers = await Promise.all(bridges.map((id) => getJSON(kept, `/networks/${encodeURIComponent(id)}`)));
     const shown = answers.flatMap((answer) => (answer.body as EngineNetwork).Containers ?? []);
-    return shown.length === 0 ? null : Object.assign({}, ...shown);
+    if (shown.length === 0) return undefined;
+    const { EnableIPv6, IPAM, Options } = answers[0]!.body as Record<string, unknown>;
+    return { Containers: Object.assign({}, ...shown), ...(isPerNode(network) && { EnableIPv6, IPAM, Options }) };
   } catch {
-    return null;
+    return undefined;
   }
 }
 

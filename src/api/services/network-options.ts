@@ -1,5 +1,6 @@
 import { ShoalError } from '../../model/errors.js';
 import { contains, formatIP, parseCIDR, parseIP } from '../../model/network/ip.js';
+import { isPerNode } from '../../model/network/per-node-networks.js';
 import { subnetsOf } from '../../model/network/subnets.js';
 import { networkOptions, parseNetworkOptionLabel } from '../../model/service/container-options/network-options.js';
 import { networkAttachmentsOf } from '../../model/service/service-networks.js';
@@ -41,8 +42,9 @@ function checkAddress(view: View, where: string, network: Network, text: string,
   const address = parseIP(text)!;
   const name = network.Spec?.Name ?? network.ID;
   const subnet = subnetsOf(network).find(({ block }) => contains(block, address));
-  if (subnet === undefined) fail(where, `${text} is not in a subnet of network ${name}`);
-  if (subnet.reserved.has(address)) fail(where, `${text} is reserved in network ${name}`);
+  // Only the nodes know the subnets of a per-node network.
+  if (subnet === undefined && !isPerNode(network)) fail(where, `${text} is not in a subnet of network ${name}`);
+  if (subnet?.reserved.has(address)) fail(where, `${text} is reserved in network ${name}`);
   const all = wholeView(view);
   const isTaken = ownerOf(all, network.ID, address, serviceID) !== undefined;
   const owner = ownerOf(view, network.ID, address, serviceID) ?? (isTaken ? 'another stack' : undefined);

@@ -1,5 +1,6 @@
 import { isEncrypted } from '../../model/network/encrypted-networks.js';
 import { blockWithPrefix, formatBlock, formatIP, parseCIDR, parseIP } from '../../model/network/ip.js';
+import { portsNetwork } from '../../model/network/per-node-networks.js';
 import { segmentsOf } from '../../model/network/subnets.js';
 import { legacyTunnelSubnet, tunnelBlock6 } from '../../model/network/tunnel-subnet.js';
 import type { Network, NetworkPeer } from '../../model/types.js';
@@ -103,7 +104,7 @@ export function isOverlayBridge(device: string): boolean {
 
 /** Whether a bridge has a name that the engine gives to its own networks' bridges by default. */
 export function isEngineBridge(device: string): boolean {
-  return /^(?:docker0|docker_gwbridge|br-[\da-f]{12})$/.test(device);
+  return /^(?:docker0|docker_gwbridge|br-[\da-f]{12})$/.test(device) || device === portsNetwork.device;
 }
 
 /** The fields of a node that determine its tunnel addresses. */

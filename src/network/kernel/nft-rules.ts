@@ -1,3 +1,4 @@
+import { portsNetwork } from '../../model/network/per-node-networks.js';
 import { hasIPv6 } from '../../model/network/subnets.js';
 import type { Network, NetworkPeer } from '../../model/types.js';
 import { encryptedPort } from '../encryption/encrypting-peers.js';
@@ -134,6 +135,7 @@ function baseChains(self: NetworkPeer | undefined, ingress: IngressConfig | unde
         ...(ingress === undefined
           ? []
           : [
+              `oifname "${portsNetwork.device}" ct status dnat masquerade`,
               `${ourConnections(snatFlag, snatFlag)} ${masquerade}`,
               `${ourConnections(0, virtualIPFlag)} ip daddr . th dport @plain masquerade`,
             ]),

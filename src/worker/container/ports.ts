@@ -1,5 +1,6 @@
 import { isIPv4 } from 'node:net';
 import { ShoalError } from '../../model/errors.js';
+import { portsNetwork } from '../../model/network/per-node-networks.js';
 import { engineBindings_max, isIngressPort } from '../../model/service/published-ports.js';
 import type { PortConfig, Task, TaskAddress } from '../../model/types.js';
 import { directTaskAddress } from '../../network/routes/network-table.js';
@@ -81,7 +82,9 @@ export function isForwardable(task: Task, container: Container, node: NodeReacha
   return kernelForwards(node) && containerAddressOf(task, container) !== '';
 }
 
-const containerAddressOf = (task: Task, container: Container) => networkAddresses(task)[0] ?? container.address;
+function containerAddressOf(task: Task, { networks, address }: Container): string {
+  return networks.find(({ name }) => name === portsNetwork.name)?.address || (networkAddresses(task)[0] ?? address);
+}
 
 /** The addresses at which the engine binds a host-mode port; '' is every address. */
 const hostAddresses = ({ HostIPs }: PortConfig, { publishAddress = '' }: NodeReachability) =>
@@ -95,8 +98,10 @@ const hostAddresses = ({ HostIPs }: PortConfig, { publishAddress = '' }: NodeRea
 export function portBindings(task: Task, node: NodeReachability): NonNullable<HostConfig['PortBindings']> {
   const bindings: NonNullable<HostConfig['PortBindings']> = {};
   const targets = ingressTargets(task);
-  const isForwarded =
-    targets.size > (node.admitsBoundOnly ? engineBindings_max : boundTargets_max) && kernelForwards(node);
+  // The engine binds ports on the network with the default route alone, which may be a per-node network.
+  const isOnPerNodeNetwork = task.NetworksAttachments.some(({ Addresses }) => Addresses.length === 0);
+  const bound_max = node.admitsBoundOnly ? engineBindings_max : isOnPerNodeNetwork ? 0 : boundTargets_max;
+  const isForwarded = targets.size > bound_max && kernelForwards(node);
   if (!isForwarded && targets.size > engineBindings_max) {
     throw new ShoalError(
       'not-supported',

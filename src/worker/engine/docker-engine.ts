@@ -21,7 +21,7 @@ import { createContainer } from './create-container.js';
 import { DockerImages } from './docker-images.js';
 import { parseContainer, parseContainerEvent, parseContainerSummary, parseEngineInfo } from './docker-responses.js';
 import type { Engine, EngineInfo, EventStream } from './engine.js';
-import type { EndpointAddresses, EngineNetwork, NetworkConfig } from './engine-networks.js';
+import type { EndpointAddresses, EngineNetwork, NetworkConfig, NetworkSettings } from './engine-networks.js';
 import { EngineRequests, ignoreStatuses } from './engine-requests.js';
 import { jsonLines, pullErrorIn } from './json-lines.js';
 import { type HookResult, runCommand } from './run-command.js';
@@ -206,6 +206,16 @@ export class DockerEngine implements Engine {
         ...(Internal && { isInternal: true }),
       })),
     );
+  }
+
+  async networkConfiguration(name: string): Promise<NetworkSettings | undefined> {
+    const all = await this.requests.run('a list of networks', readTimeout_ms, (abortSignal) =>
+      this.docker.listNetworks({ abortSignal }),
+    );
+    const found = all.find(({ Name, ConfigOnly }) => Name === name && ConfigOnly);
+    if (found === undefined) return undefined;
+    const { EnableIPv6, IPAM, Options, Labels } = found;
+    return { EnableIPv6, IPAM: IPAM as NetworkSettings['IPAM'], Options: Options ?? {}, Labels: Labels ?? {} };
   }
 
   async createNetwork(config: NetworkConfig): Promise<string> {

@@ -7,15 +7,24 @@ export interface EngineNetwork {
   isInternal?: boolean;
 }
 
-/** Request to create a network (POST /networks/create), in the Engine API's terms. */
-export interface NetworkConfig {
-  Name: string;
-  Driver: 'bridge';
-  CheckDuplicate: true;
+/** What a network that only holds a configuration (`--config-only`) has of a network, in the Engine API's terms. */
+export interface NetworkSettings {
   EnableIPv6: boolean;
-  IPAM: { Driver?: 'default'; Config: { Subnet: string; Gateway: string; IPRange: string }[] };
+  IPAM: {
+    Driver?: string;
+    Options?: Record<string, string>;
+    Config: { Subnet: string; Gateway?: string; IPRange?: string; AuxiliaryAddresses?: Record<string, string> }[];
+  };
   Options: Record<string, string>;
   Labels: Record<string, string>;
+}
+
+/** Request to create a network (POST /networks/create). */
+export interface NetworkConfig extends NetworkSettings {
+  Name: string;
+  Driver: string;
+  CheckDuplicate: true;
+  Internal?: boolean;
 }
 
 /** A container's endpoint on a network. */
@@ -37,6 +46,8 @@ export interface EndpointAddresses {
 export interface EngineNetworks {
   /** Lists the networks that have the label: `name` or `name=value`; without one, all. */
   networks(label?: string): Promise<EngineNetwork[]>;
+  /** Undefined unless a network of this name only holds a configuration. */
+  networkConfiguration(name: string): Promise<NetworkSettings | undefined>;
   /** Resolves with the network's id. Throws `name-conflict` if the name is taken. */
   createNetwork(config: NetworkConfig): Promise<string>;
   /** Succeeds if the network does not exist. Throws while containers are connected to it. */

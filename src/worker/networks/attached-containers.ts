@@ -1,6 +1,7 @@
 import { timestamp } from '../../model/async/clock.js';
 import { messageOf, ShoalError } from '../../model/errors.js';
 import { addressPart, looksLikeIPv6 } from '../../model/network/ip.js';
+import { isPerNode } from '../../model/network/per-node-networks.js';
 import type { Runtime } from '../../model/runtime.js';
 import { isFinal } from '../../model/task/task-states.js';
 import type { AttachNetworkRequestInit, Network, Task, TaskStatus } from '../../model/types.js';
@@ -242,7 +243,8 @@ export class AttachedContainers {
     if (container.phase !== 'running' || isOfTask(container)) return;
     for (const { id, address } of container.networks) {
       const network = networks.find(this.bridges.get(id) ?? '');
-      if (network === undefined || address === '' || this.hasTask(container.id, network.ID)) continue;
+      if (network === undefined || isPerNode(network) || address === '' || this.hasTask(container.id, network.ID))
+        continue;
       this.adopting.add(container.id);
       try {
         const inspected = await engine.inspect(container.id); // lists do not contain aliases

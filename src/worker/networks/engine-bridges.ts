@@ -45,7 +45,7 @@ async function replaceIsolated(
   const configs = bridgeConfigs(network, engineVersion, await kernel.prepare(network));
   const bridges: EngineNetwork[] = [];
   for (const [at, bridge] of known.entries()) {
-    const create = () => createBridge(configs[at]!, network.ID, engine);
+    const create = () => createEngineNetwork(configs[at]!, network.ID, engine);
     const isOutdated = isIsolated(bridge, engineVersion);
     bridges.push(isOutdated ? await replaceBridge(bridge, create, { engine, whileChanging }) : bridge);
   }
@@ -70,7 +70,7 @@ async function createMissing(
   });
   const bridges: EngineNetwork[] = [];
   for (const [at, config] of bridgeConfigs(network, version, mtu).entries()) {
-    bridges.push(known[at] ?? (await createBridge(config, network.ID, engine)));
+    bridges.push(known[at] ?? (await createEngineNetwork(config, network.ID, engine)));
   }
   log.info('overlay network created on this node', { network: network.Spec?.Name, id: network.ID });
   await kernel.refresh();
@@ -78,7 +78,11 @@ async function createMissing(
 }
 
 /** If the user has a network of the same name, ours gets another one: it is identified by its label. */
-async function createBridge(config: NetworkConfig, networkID: string, engine: Engine): Promise<EngineNetwork> {
+export async function createEngineNetwork(
+  config: NetworkConfig,
+  networkID: string,
+  engine: Engine,
+): Promise<EngineNetwork> {
   const { Name: name, Labels: labels, Options: options } = config;
   try {
     return { id: await engine.createNetwork(config), name, labels, options };
@@ -102,7 +106,8 @@ export async function removeObsolete(
     remove: (id: string, networkID: string) => Promise<boolean>;
   },
 ): Promise<boolean> {
-  if (!(error instanceof ShoalError) || !/overlap|conflict|exist|in use/i.test(error.message)) return false;
+  if (!(error instanceof ShoalError) || !/overlap|conflict|exist|in use|already using/i.test(error.message))
+    return false;
   const existing = await options.engine.networks(networkLabel);
   const obsolete = existing.filter(({ labels }) => options.isObsolete(labels[networkLabel] ?? ''));
   for (const { id, labels } of obsolete) {

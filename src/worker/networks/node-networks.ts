@@ -5,6 +5,7 @@ import { Backoff } from '../../model/async/backoff.js';
 import { messageOf, ShoalError } from '../../model/errors.js';
 import { isEncrypted } from '../../model/network/encrypted-networks.js';
 import { addressPart, contains, formatIP, looksLikeIPv6, parseIP } from '../../model/network/ip.js';
+import { isPerNode, portsNetwork } from '../../model/network/per-node-networks.js';
 import { segmentsOf } from '../../model/network/subnets.js';
 import type { Runtime } from '../../model/runtime.js';
 import type { Network, Task, TaskAddress } from '../../model/types.js';
@@ -21,6 +22,13 @@ import { ContainerResolvers } from './container-resolvers.js';
 import { ensureBridges, removeObsolete } from './engine-bridges.js';
 import type { HostNetwork } from './host-network.js';
 import { networkLabel } from './network-labels.js';
+import {
+  ensurePerNodeNetwork,
+  ensurePortsNetwork,
+  needsPortsNetwork,
+  perNodeEndpoint,
+  withoutPerNode,
+} from './per-node-network.js';
 import type { BridgeReplacement } from './replace-bridge.js';
 import type { ResolverConfig } from './resolver-config.js';
 import { shadowingNames } from './shadowing-names.js';
@@ -31,7 +39,7 @@ export interface AttachedNetwork extends EndpointAddresses {
   network: string;
   /** The engine's name of it. */
   name: string;
-  /** IPv4 address of the gateway, where the node's DNS server listens. */
+  /** IPv4 address of the gateway, where the node's DNS server listens; '' on other than overlay networks. */
   gateway: string;
   /** On the first network of a service's task. */
   resolver?: ResolverConfig;
@@ -41,7 +49,7 @@ export interface AttachedNetwork extends EndpointAddresses {
 export interface NetworkBridge {
   id: string;
   name: string;
-  /** IPv4. */
+  /** IPv4; '' on a per-node network. */
   gateway: string;
   containsAddress(address: string): boolean;
 }
@@ -138,7 +146,8 @@ export class NodeNetworks {
 
   /** Updates the names that the DNS server answers. */
   updateNames(items: NetworkTopology): void {
-    this.resolver.updateRecords(items);
+    const { peers, networks, services } = items;
+    this.resolver.updateRecords({ peers, networks: withoutPerNode(networks), services });
   }
 
   /** Applies the networks that the managers announced to the kernel. */
@@ -148,7 +157,12 @@ export class NodeNetworks {
     if (this.hasAny && this.kernel !== undefined) this.resolversLoaded ??= this.loadResolvers();
     await this.resolversLoaded;
     const { peers, networks, services } = items;
-    await this.kernel?.apply({ peers, networks, services, localAddress: this.options.localAddress });
+    await this.kernel?.apply({
+      peers,
+      networks: withoutPerNode(networks),
+      services,
+      localAddress: this.options.localAddress,
+    });
     this.removeUnusedLater();
   }
 
@@ -174,10 +188,17 @@ export class NodeNetworks {
       task.NetworksAttachments.map(({ Network: named }) => named?.ID ?? ''),
     );
     const attached: AttachedNetwork[] = [];
+    const networks: Network[] = [];
     for (const { Network: named, Addresses } of task.NetworksAttachments) {
       const network = this.topology.networks.get(named?.ID ?? '');
       if (network === undefined)
         throw new ShoalError('unavailable', `network ${named?.ID} has not been announced to this node yet`);
+      networks.push(network);
+      if (isPerNode(network)) {
+        const { id, name } = (await this.bridgesOf(network))[0]!;
+        attached.push({ network: id, name, gateway: '', ...perNodeEndpoint(task, network) });
+        continue;
+      }
       const address = addressPart(Addresses.find((cidr) => !looksLikeIPv6(cidr)) ?? '');
       const bridge = (await this.bridgesOf(network)).find(({ containsAddress }) => containsAddress(address));
       if (bridge === undefined) {
@@ -197,13 +218,30 @@ export class NodeNetworks {
         ...(names.length > 0 && { namesPassedOn: names }),
       });
     }
+    if (needsPortsNetwork(task, networks)) attached.push(await this.portsEndpoint());
     const [first] = attached;
+    const overlays = attached.filter(({ gateway }) => gateway !== '');
     const container = task.Spec?.ContainerSpec;
-    if (first === undefined || !container) return attached;
-    first.resolver = await this.containerResolvers.configFor(container.DNSConfig ?? noResolverSettings, first.gateway);
-    const addresses = attached.map(({ address }) => address);
+    if (first === undefined || overlays[0] === undefined || !container) return attached;
+    first.resolver = await this.containerResolvers.configFor(
+      container.DNSConfig ?? noResolverSettings,
+      overlays[0].gateway,
+    );
+    const addresses = overlays.map(({ address }) => address);
     this.containerResolvers.expect(task.ID, first.resolver.Labels, addresses);
     return attached;
+  }
+
+  private async portsEndpoint(): Promise<AttachedNetwork> {
+    const found = await this.createOnce(portsNetwork.name, async () => [await ensurePortsNetwork(this.options.engine)]);
+    return {
+      network: found[0]!.id,
+      name: portsNetwork.name,
+      address: '',
+      address6: '',
+      gateway: '',
+      gatewayPriority: -1,
+    };
   }
 
   /** Updates the kernel after a container on an overlay network was started. */
@@ -260,6 +298,10 @@ export class NodeNetworks {
   }
 
   private async bridgesOf(network: Network): Promise<NetworkBridge[]> {
+    if (isPerNode(network)) {
+      const found = await this.bridgesAtEngine(network);
+      return found.map(({ id, name }) => ({ id, name, gateway: '', containsAddress: () => true }));
+    }
     if (isEncrypted(network) && this.kernel?.encryptionError) {
       throw new ShoalError('not-supported', `network ${network.Spec?.Name}: ${this.kernel.encryptionError}`);
     }
@@ -282,42 +324,54 @@ export class NodeNetworks {
     const existing = await this.options.engine.networks(networkLabel);
     const isolated = existing
       .filter((bridge) => isIsolated(bridge, this.engineVersion))
-      .flatMap(({ labels }) => this.topology.networks.get(labels[networkLabel] ?? '') ?? []);
+      .flatMap(({ labels }) => withoutPerNode(this.topology.networks).get(labels[networkLabel] ?? '') ?? []);
     for (const network of new Set(isolated)) await this.bridgesAtEngine(network);
     return isolated.length > 0;
   }
 
   private bridgesAtEngine(network: Network): Promise<EngineNetwork[]> {
-    let creation = this.creating.get(network.ID);
+    return this.createOnce(network.ID, () => this.createBridges(network));
+  }
+
+  /** Tasks that start together share one creation. */
+  private createOnce(id: string, create: () => Promise<EngineNetwork[]>): Promise<EngineNetwork[]> {
+    let creation = this.creating.get(id);
     if (creation === undefined) {
-      const removed = this.removing.get(network.ID) ?? Promise.resolve();
-      creation = removed.then(() => this.createBridges(network)).finally(() => this.creating.delete(network.ID));
-      this.creating.set(network.ID, creation);
+      const removed = this.removing.get(id) ?? Promise.resolve();
+      creation = removed.then(create).finally(() => this.creating.delete(id));
+      this.creating.set(id, creation);
     }
     return creation;
   }
 
   /** In the order of the segments. */
   private async createBridges(network: Network): Promise<EngineNetwork[]> {
+    const { engine } = this.options;
+    const create = async () =>
+      isPerNode(network) ? [await ensurePerNodeNetwork(network, engine)] : this.createOverlayBridges(network);
+    this.mayHaveBridges = true;
+    this.onBridges();
+    try {
+      return await create();
+    } catch (error) {
+      const isObsolete = (networkID: string) => !this.topology.networks.has(networkID);
+      const remove = (id: string, networkID: string) => this.remove(id, networkID);
+      if (!(await removeObsolete(network, error, { engine, isObsolete, remove }))) throw error;
+      return create();
+    }
+  }
+
+  private createOverlayBridges(network: Network): Promise<EngineNetwork[]> {
+    const { kernel, engineVersion, whileChanging } = this;
     const { engine, log } = this.options;
-    if (this.kernel === undefined) {
+    if (kernel === undefined) {
       throw new ShoalError(
         'not-supported',
         `network ${network.Spec?.Name}: overlay networks require the daemon of this node to run as root`,
       );
     }
-    this.mayHaveBridges = true;
-    this.onBridges();
-    const { kernel, engineVersion, whileChanging } = this;
-    const options = { engine, kernel, engineVersion, whileChanging, check: () => this.checkOverlaps(network), log };
-    try {
-      return await ensureBridges(network, options);
-    } catch (error) {
-      const isObsolete = (networkID: string) => !this.topology.networks.has(networkID);
-      const remove = (id: string, networkID: string) => this.remove(id, networkID);
-      if (!(await removeObsolete(network, error, { engine, isObsolete, remove }))) throw error;
-      return ensureBridges(network, options);
-    }
+    const check = () => this.checkOverlaps(network);
+    return ensureBridges(network, { engine, kernel, engineVersion, whileChanging, check, log });
   }
 
   private async checkOverlaps(network: Network): Promise<void> {

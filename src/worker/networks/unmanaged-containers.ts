@@ -1,5 +1,6 @@
 import type { Logger } from 'winston';
 import { codeOf, messageOf, ShoalError } from '../../model/errors.js';
+import { isPerNode } from '../../model/network/per-node-networks.js';
 import type { Network } from '../../model/types.js';
 import type { ResolverSettings } from '../../network/dns/resolv-conf.js';
 import type { Container, ContainerNetwork } from '../engine/container.js';
@@ -98,7 +99,7 @@ export class UnmanagedContainers {
       const message = `endpoint with name ${container.name} already exists in network ${network.Spec?.Name}`;
       throw new ShoalError('forbidden', message);
     }
-    if (container.phase !== 'running') {
+    if (container.phase !== 'running' || isPerNode(network)) {
       return engine.connectNetwork(bridge.id, container.id, requested, requested.aliases);
     }
     const addresses = { requestedAddress: requested.address, requestedAddress6: requested.address6 };
@@ -188,7 +189,7 @@ export class UnmanagedContainers {
     return container.networks.flatMap((endpoint) => {
       const bridge = bridges.find(({ id, name }) => id === endpoint.id || name === endpoint.name);
       const network = bridge && networks.find(bridge.labels[networkLabel] ?? '');
-      return network === undefined ? [] : [{ network, endpoint }];
+      return network === undefined || isPerNode(network) ? [] : [{ network, endpoint }];
     });
   }
 }

@@ -8,7 +8,12 @@ import type {
   ContainerSummary,
 } from '../../../src/worker/engine/container.js';
 import type { Engine, EngineInfo, EventStream } from '../../../src/worker/engine/engine.js';
-import type { EndpointAddresses, EngineNetwork, NetworkConfig } from '../../../src/worker/engine/engine-networks.js';
+import type {
+  EndpointAddresses,
+  EngineNetwork,
+  NetworkConfig,
+  NetworkSettings,
+} from '../../../src/worker/engine/engine-networks.js';
 import type { HookResult } from '../../../src/worker/engine/run-command.js';
 import { healthOf, programOf, SimulatedContainer } from './simulated-container.js';
 
@@ -61,6 +66,8 @@ const firstEphemeralPort = 32768;
  */
 export class SimulatedEngine implements Engine {
   readonly containers = new Map<string, SimulatedContainer>();
+  /** Networks that only hold a configuration, by name. */
+  readonly configurations = new Map<string, NetworkSettings>();
   readonly bridges = new Map<string, EngineNetwork & { config: NetworkConfig }>();
   cpus = simulatedInfo.cpus;
   version = simulatedInfo.version;
@@ -310,6 +317,10 @@ export class SimulatedEngine implements Engine {
         value === undefined ? labels[name] !== undefined : labels[name] === value,
       ),
     );
+  }
+
+  networkConfiguration(name: string): Promise<NetworkSettings | undefined> {
+    return this.answer('networks', () => this.configurations.get(name));
   }
 
   createNetwork(config: NetworkConfig): Promise<string> {

@@ -37,7 +37,7 @@ export function planImport(swarm: DockerSwarm): ImportPlan {
     if (network.Driver === 'overlay') return add('network', network.Name ?? '', 'unchanged');
     omitted.add(network.Id ?? '');
     return add('network', network.Name ?? '', 'omitted', [
-      `networks of a cluster have the driver overlay, not ${network.Driver}. Move its services to an overlay network, or to the network host`,
+      `networks with the driver ${network.Driver} are not imported: an engine cannot have two on one device or subnet. Create it and deploy its services here once Docker has released it`,
     ]);
   });
   const secrets = swarm.secrets.filter(({ Spec }) => {

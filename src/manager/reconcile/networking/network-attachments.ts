@@ -1,6 +1,8 @@
 import { engineNetworks } from '../../../model/network/engine-networks.js';
 import { type AddressFamily, parseIP } from '../../../model/network/ip.js';
+import { isPerNode } from '../../../model/network/per-node-networks.js';
 import { networkAttachmentsOf } from '../../../model/service/service-networks.js';
+import { isFinal } from '../../../model/task/task-states.js';
 import type { Network, NetworkAttachment, NetworkAttachmentConfig, ServiceSpec, Task } from '../../../model/types.js';
 import type { View } from '../../../store/view.js';
 import { addressesOf, type IPAllocator } from './ip-allocator.js';
@@ -14,7 +16,10 @@ export interface AddressShortage {
 
 /** The overlay networks among those of the service. The others exist on each engine by itself. */
 export function overlayAttachments(spec: ServiceSpec | null, view: View): NetworkAttachmentConfig[] {
-  return networkAttachmentsOf(spec).filter(({ Target }) => view.get('Network', Target) !== undefined);
+  return networkAttachmentsOf(spec).filter(({ Target }) => {
+    const network = view.get('Network', Target);
+    return network !== undefined && !isPerNode(network);
+  });
 }
 
 /**
@@ -31,6 +36,13 @@ export function allocateAttachments(
     if (engineNetworks.has(Target)) continue;
     const network = view.get('Network', Target);
     if (network === undefined) return { reason: `network ${Target} not found`, isResolvedBy: () => false };
+    if (isPerNode(network)) {
+      const isHolder = (other: Task) => other.ID !== task.ID && holdsAddress(other, Target, requested);
+      if (requested.length > 0 && [...view.tasksOfService(task.ServiceID)].some(isHolder))
+        return { reason: addressUnavailable(network, requested), isResolvedBy: isHolder };
+      attachments.push({ Network: networkReference(Target), Addresses: [] }); // the node's engine assigns them
+      continue;
+    }
     const allocated =
       requested.length === 0 ? addresses.allocateForTask(Target) : addresses.allocateRequested(Target, requested);
     if (allocated === undefined || typeof allocated === 'number') {
@@ -48,6 +60,20 @@ function hasAddressOn(task: Task, onNetworkID: string, requested: readonly strin
   const parsed = requested.map(parseIP);
   return [...addressesOf(task)].some(
     ({ networkID, address }) => networkID === onNetworkID && (parsed.length === 0 || parsed.includes(address)),
+  );
+}
+
+/** Whether the task was placed with one of these fixed addresses on a per-node network, and has not ended. No engine knows what the others assign. */
+function holdsAddress(
+  { Spec, Status, NetworksAttachments }: Task,
+  networkID: string,
+  fixed: readonly string[],
+): boolean {
+  if (NetworksAttachments.length === 0 || isFinal(Status?.State ?? '')) return false;
+  return (
+    Spec?.Networks.some(
+      ({ Target, Addresses }) => Target === networkID && Addresses.some((one) => fixed.includes(one)),
+    ) ?? false
   );
 }
 
