@@ -3,6 +3,7 @@ import { isDeepStrictEqual } from 'node:util';
 import type { Logger } from 'winston';
 import { messageOf } from '../../model/errors.js';
 import { contains, formatIP, parseIP } from '../../model/network/ip.js';
+import { isPerNode } from '../../model/network/per-node-networks.js';
 import { segmentsOf, subnetsOf } from '../../model/network/subnets.js';
 import type { Diversion, LocalClient, LocalClients } from '../../network/dns/local-clients.js';
 import { noResolverSettings, type ResolverSettings } from '../../network/dns/resolv-conf.js';
@@ -10,6 +11,7 @@ import type { NetworkTopology } from '../../network/routes/network-table.js';
 import { labelNames } from '../container/labels.js';
 import type { Container, ContainerSummary } from '../engine/container.js';
 import type { Engine } from '../engine/engine.js';
+import type { EngineNetwork } from '../engine/engine-networks.js';
 import { setFirstNameserver } from './container-resolv-conf.js';
 import type { DnsDefaults } from './engine-dns.js';
 import { networkLabel, resolversLabel } from './network-labels.js';
@@ -52,11 +54,24 @@ export class ContainerResolvers {
     return resolverConfig(own, await this.defaults(), gateway, this.isInner);
   }
 
-  /** Call before a container with these labels starts. `id` is its task's, if it has one. */
-  expect(id: string, labels: Readonly<Record<string, string>>, addresses: readonly string[]): void {
-    const known = this.options.clients.get(id);
-    const all = [...new Set([...(known?.addresses ?? []), ...addresses])];
-    this.options.clients.set({ ...(known ?? this.clientOf(id, labels)), addresses: all });
+  /** Call before a container with these labels starts. `id` is its task's, if it has one; `networkIDs` are the task's networks in the cluster. */
+  expect(
+    id: string,
+    labels: Readonly<Record<string, string>>,
+    addresses: readonly string[],
+    networkIDs: readonly string[] = [],
+  ): void {
+    const client = this.options.clients.get(id) ?? this.clientOf(id, labels);
+    this.options.clients.set({
+      ...client,
+      addresses: [...new Set([...client.addresses, ...addresses])],
+      hasOtherWayOut: client.hasOtherWayOut || networkIDs.some((networkID) => this.isOtherWayOut(networkID)),
+    });
+  }
+
+  private isOtherWayOut(networkID: string): boolean {
+    const network = this.options.topology().networks.get(networkID);
+    return network !== undefined && isPerNode(network) && network.Spec?.Internal !== true;
   }
 
   releaseTask(taskID: string): void {
@@ -81,8 +96,11 @@ export class ContainerResolvers {
       if (taskID === undefined) {
         const isKnown = this.unmanaged.get(id) === stateOf(container) && !this.changedFiles.has(id);
         if (!isKnown && (this.unmanaged.has(id) || this.placesOf(container, bridges).length > 0)) changed.push(id);
-      } else if (phase !== 'exited' && labels[resolversLabel] !== undefined) {
-        this.expect(taskID, labels, networks.map((one) => one.address || one.requestedAddress).filter(this.isInner));
+      } else if (phase !== 'exited') {
+        const networkIDs = networks.map((one) => bridges.get(one.id) ?? '');
+        if (labels[resolversLabel] === undefined && !networkIDs.some((one) => this.isOtherWayOut(one))) continue;
+        const addresses = networks.map((one) => one.address || one.requestedAddress).filter(this.isInner);
+        this.expect(taskID, labels, addresses, networkIDs);
       }
     }
     // A list does not contain the resolver, and may be older than the last update.
@@ -134,10 +152,11 @@ export class ContainerResolvers {
   private async connect(container: Container, places: readonly Place[]): Promise<LocalClient> {
     const { id, labels, networks, resolver: { path = '', ...given } = {} } = container;
     const own = { ...noResolverSettings, ...given };
+    const others = await this.otherNetworksOf(container, places);
     const client = {
       ...this.clientOf(id, labels),
       addresses: places.map(({ address }) => address),
-      hasOtherWayOut: networks.length > places.length && (await this.hasOtherWayOut(container)),
+      hasOtherWayOut: others.some(({ isInternal }) => !isInternal),
     };
     if (places.some(({ gateway }) => gateway === own.Nameservers[0])) return client;
     const place = places[0]!;
@@ -147,23 +166,23 @@ export class ContainerResolvers {
     const defaults = await this.defaults();
     const chosen = firstSet(own.Nameservers, defaults.engine.Nameservers);
     const [server = ''] = firstSet(chosen, defaults.host.Nameservers);
-    const isDivertible = isIPv4(server) && !this.isInner(server) && !hasNdots(own, defaults);
+    const bypassesNode = others.some(({ options }) => options.parent !== undefined); // macvlan, ipvlan
+    const isDivertible = !bypassesNode && isIPv4(server) && !this.isInner(server) && !hasNdots(own, defaults);
     if (isDivertible && (chosen.length > 0 || !(await this.asksFromHost()))) {
       return { ...client, forwarders: [server], diversion: { ...place, sources, server } };
     }
     await this.changeFile(container, path, place.gateway);
     // A refusal sends the container on to the engine, but not programs that ask one server only. The default bridge has no names.
-    const needsEngine =
-      chosen.some(this.isInner) || networks.filter(({ name }) => name !== 'bridge').length > places.length;
+    const needsEngine = chosen.some(this.isInner) || others.some(({ name }) => name !== 'bridge');
     if (needsEngine) return { ...client, forwarders: [], hasInnerServer: true };
     return { ...client, forwarders: chosen.length > 0 ? chosen : undefined };
   }
 
-  private async hasOtherWayOut({ networks }: Container): Promise<boolean> {
-    const outward = (await this.options.engine.networks()).filter(
-      (one) => !one.isInternal && !one.labels[networkLabel],
-    );
-    return networks.some(({ id }) => outward.some((one) => one.id === id));
+  /** The container's networks that are not overlay networks. */
+  private async otherNetworksOf({ networks }: Container, places: readonly Place[]): Promise<EngineNetwork[]> {
+    const others = networks.filter(({ address }) => !places.some((place) => place.address === address));
+    const all = others.length === 0 ? [] : await this.options.engine.networks();
+    return all.filter(({ id }) => others.some((one) => one.id === id));
   }
 
   private async asksFromHost(): Promise<boolean> {

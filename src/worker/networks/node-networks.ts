@@ -228,7 +228,7 @@ export class NodeNetworks {
       overlays[0].gateway,
     );
     const addresses = overlays.map(({ address }) => address);
-    this.containerResolvers.expect(task.ID, first.resolver.Labels, addresses);
+    this.containerResolvers.expect(task.ID, first.resolver.Labels, addresses, this.networksByTask.get(task.ID));
     return attached;
   }
 

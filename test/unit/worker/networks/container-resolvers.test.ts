@@ -16,13 +16,17 @@ import { items, service, task } from '../../../helpers/network/name-records.js';
 const settings = (given: Partial<ResolverSettings>) => ({ ...noResolverSettings, ...given });
 const [one, two, three, inner] = ['192.0.2.1', '192.0.2.2', '192.0.2.3', '10.0.0.53'];
 const engineNetworks = [
-  { id: 'docker0', labels: {} },
-  { id: 'closed', labels: {}, isInternal: true },
+  { id: 'docker0', name: 'bridge', options: {} },
+  { id: 'own', name: 'own', options: {} },
+  { id: 'closed', name: 'closed', options: {}, isInternal: true },
+  { id: 'lan', name: 'lan', options: { parent: 'eth0' } },
 ];
 
 /** A node whose host asks 198.51.100.1, unless `host` says otherwise. */
 function nodeWith({ engine = {}, host = {}, version = '26.1.5' } = {}) {
-  const topology = items(service('a', 'old', '', task('old', '10.0.0.7', { Nameservers: [three] })));
+  const overlays = items(service('a', 'old', '', task('old', '10.0.0.7', { Nameservers: [three] })));
+  const lan = complete('Network', { ID: 'lan', Spec: { DriverConfiguration: { Name: 'macvlan' } } });
+  const topology = { ...overlays, networks: new Map(overlays.networks).set('lan', lan) };
   const clients = new LocalClients();
   const kernel = { diversions: [] as readonly Diversion[] };
   const resolvers = new ContainerResolvers({
@@ -71,6 +75,24 @@ describe('external names of a container on an overlay network', () => {
     const lookup = async (...Nameservers: string[]) =>
       (await nodeWith().create({ Nameservers }, ['c', '12.0.0'])).lookup;
     assert.deepEqual([await lookup(), await lookup(one), await lookup('12.0.0.53')], ['nobody', 'nobody', 'client']);
+  });
+
+  it('are asked for a task on an internal network and a macvlan one, also by the next daemon', async () => {
+    const [first, next] = [nodeWith(), nodeWith()];
+    first.resolvers.expect('t', {}, ['12.0.0.2'], ['c', 'lan']);
+    const networks = [
+      { id: 'bridge-c', address: '12.0.0.2' },
+      { id: 'engine-lan', address: '192.168.1.9' },
+    ];
+    const listed = { id: 'x', phase: 'running', labels: { 'com.docker.swarm.task.id': 't' }, networks };
+    await next.resolvers.updateAll(
+      [listed as unknown as Container],
+      new Map([
+        ['bridge-c', 'c'],
+        ['engine-lan', 'lan'],
+      ]),
+    );
+    for (const { lookupOf } of [first, next]) assert.deepEqual(lookupOf('12.0.0.2', 'c'), []);
   });
 
   it('are still asked by the node for a container of a former version, which has no other server', () => {
@@ -163,18 +185,23 @@ describe('a container that is connected to an overlay network later', () => {
     assert.equal(lookupOf('12.0.0.2', 'c'), 'nobody');
   });
 
+  it('is told to ask the node first when it is on a macvlan network, whose packets pass no rule', async () => {
+    await nodeWith().resolvers.update('c', running([{ id: 'lan', address: '192.168.1.9' }, overlay]), bridges);
+    assert.match(readFileSync(path, 'utf8'), /^nameserver 10\.0\.0\.1$/m);
+  });
+
   it('is told to ask the node first where the engine asks from the host', async () => {
     for (const { resolvers, kernel, lookupOf } of [
       nodeWith({ version: '28.5.2' }),
       nodeWith({ host: { Nameservers: ['127.0.0.53'] } }),
     ]) {
-      for (const _ of [1, 2]) await resolvers.update('c', running([own, overlay]), bridges);
+      for (const _ of [1, 2]) await resolvers.update('c', running([{ ...own, id: 'own' }, overlay]), bridges);
       assert.deepEqual(readFileSync(path, 'utf8').match(/^nameserver .*/gm), [
         'nameserver 10.0.0.1',
         'nameserver 127.0.0.11',
       ]);
       assert.deepEqual([kernel.diversions, lookupOf(overlay.address)], [[], 'client']);
-      await resolvers.update('c', running([{ ...own, name: 'bridge' }, overlay]), bridges);
+      await resolvers.update('c', running([own, overlay]), bridges);
       assert.deepEqual(lookupOf(overlay.address), [], 'on the default bridge the engine knows no other names');
       await resolvers.update('c', running([own]), bridges);
       assert.equal(readFileSync(path, 'utf8'), original);
