@@ -34,18 +34,18 @@ export interface PlacementFilter {
 }
 
 /** What filters ask about the cluster as a whole. */
-export type PoolProperties = Pick<NodePool, 'encryptedNetworks' | 'announcesGPUs'>;
+export type PoolProperties = Pick<NodePool, 'encryptedNetworks' | 'perNodeNetworks' | 'announcesGPUs'>;
 
 /** The filters for all tasks of a spec. */
 export function placementFilters(
   spec: TaskSpec,
-  { encryptedNetworks, announcesGPUs }: PoolProperties,
+  { encryptedNetworks, perNodeNetworks, announcesGPUs }: PoolProperties,
 ): PlacementFilter[] {
   // In Docker's order: a node is counted for the first filter that it fails.
   return [
     ready,
     resources(spec),
-    featureLevel(spec),
+    featureLevel(requiredLevel(spec, perNodeNetworks)),
     engineVersion(spec),
     privileges(spec),
     announcedGPUs(spec, announcesGPUs),
@@ -86,10 +86,18 @@ function resources(spec: TaskSpec): PlacementFilter | undefined {
   };
 }
 
-/** An older build would ignore the fields that it does not know. */
-function featureLevel(spec: TaskSpec): PlacementFilter | undefined {
+/** The feature level that a task needs of its node: an older build would ignore the fields and labels that it does not know, or reject the task. */
+export function requiredLevel(spec: TaskSpec, perNodeNetworks: ReadonlySet<string>): number {
   const choosesSocket = spec.ContainerSpec?.OptionLabels[dockerSocketLabel] !== undefined;
-  const level = Math.max(requiredLevelOfSpec(spec), choosesSocket ? levelOf('docker-socket') : 0);
+  const isOnPerNodeNetwork = spec.Networks.some(({ Target }) => perNodeNetworks.has(Target));
+  return Math.max(
+    requiredLevelOfSpec(spec),
+    choosesSocket ? levelOf('docker-socket') : 0,
+    isOnPerNodeNetwork ? levelOf('per-node-networks') : 0,
+  );
+}
+
+function featureLevel(level: number): PlacementFilter | undefined {
   if (level <= oldestLevel) return undefined;
   return {
     isStatic: true,

@@ -1,4 +1,3 @@
-import { requiredLevelOfSpec } from '../model/encoding/field-levels.js';
 import { requirementsOfOptions } from '../model/service/container-options/node-requirements.js';
 import { requiredEngineMajor } from '../model/service/engine-requirements.js';
 import type { TaskSpec } from '../model/types.js';
@@ -8,6 +7,7 @@ import {
   type PlacementFilter,
   type PoolProperties,
   placementFilters,
+  requiredLevel,
   requiredVolumePlugins,
 } from './filters.js';
 import { GrowingHeap } from './heap.js';
@@ -76,13 +76,13 @@ export class NodeClasses {
 /** Everything in a spec that static filters depend on, as a key. Specs with the same key share one `NodeClass`. */
 export function staticRequirementsKey(
   spec: TaskSpec,
-  { encryptedNetworks }: Pick<PoolProperties, 'encryptedNetworks'>,
+  { encryptedNetworks, perNodeNetworks }: Pick<PoolProperties, 'encryptedNetworks' | 'perNodeNetworks'>,
 ): string {
   const { Constraints: constraints = [], Platforms: platforms = [] } = spec.Placement ?? {};
   const logDriver = spec.LogDriver?.Name ?? '';
   const mounts = spec.ContainerSpec?.Mounts ?? [];
   const encrypts = needsEncryption(spec, encryptedNetworks);
-  const level = requiredLevelOfSpec(spec);
+  const level = requiredLevel(spec, perNodeNetworks);
   if (
     !encrypts &&
     level === 0 &&

@@ -59,6 +59,25 @@ describe('placement of tasks', () => {
     assert.deepEqual(reasons(found), ['no suitable node (encrypted networks not supported by the kernel on 2 nodes)']);
   });
 
+  it('keeps tasks that need a newer version off older nodes, also beside a service that does not', () => {
+    const ofLevel = (id: string, level?: number) =>
+      node(id, { Description: { Engine: { EngineVersion: '28.5.2', Labels: buildLabels(level) } } });
+    const placed = (...specs: TaskSpecInit[]) => {
+      const pool = new NodePool([ofLevel('old', 3), ofLevel('new')], new Set(), new Set(['lan']));
+      const groups = specs.map((spec, at) => group(2, spec, { serviceID: `s${at}` }));
+      return counts(computePlacement(pool, groups));
+    };
+    assert.deepEqual(placed({ Networks: [{ Target: 'overlay' }] }, { Networks: [{ Target: 'lan' }] }), {
+      old: 1,
+      new: 3,
+    });
+    const labelled = (OptionLabels: Record<string, string>) => ({ ContainerSpec: { OptionLabels } });
+    assert.deepEqual(placed(labelled({ 'shoal.shm-size': '1g' }), labelled({ 'shoal.docker-socket': 'engine' })), {
+      old: 1,
+      new: 3,
+    });
+  });
+
   describe('with options that labels set', () => {
     const options = (OptionLabels: Record<string, string>): TaskSpecInit => ({ ContainerSpec: { OptionLabels } });
     const Engine = (more: Record<string, string> = {}) => ({

@@ -1,5 +1,6 @@
 import { isEnabled } from '../../../model/feature-level.js';
 import { isEncrypted } from '../../../model/network/encrypted-networks.js';
+import { isPerNode } from '../../../model/network/per-node-networks.js';
 import { namespaceService } from '../../../model/service/container-options/shared-namespaces.js';
 import { isBinpacked, priorityOf } from '../../../model/service/placement-labels.js';
 import { isNetworkAttachment } from '../../../model/task/network-attachment.js';
@@ -204,8 +205,13 @@ export function occupancyOf(reconciler: ServiceReconciler): Pick<PlacementGroup,
 
 /** All nodes, with the tasks that they have once the plan is applied. */
 export function nodePoolOf(context: ReconcileContext): NodePool {
-  const encrypted = [...context.view.list('Network')].filter(isEncrypted).map(({ ID }) => ID);
-  const pool = new NodePool(context.view.list('Node'), new Set(encrypted));
+  const networks = [...context.view.list('Network')];
+  const idsOf = (some: typeof networks) => new Set(some.map(({ ID }) => ID));
+  const pool = new NodePool(
+    context.view.list('Node'),
+    idsOf(networks.filter(isEncrypted)),
+    idsOf(networks.filter(isPerNode)),
+  );
   for (const { node } of pool.candidates) {
     for (const task of context.view.tasksOfNode(node.ID)) {
       if (!isNetworkAttachment(task)) pool.account(task, context.plan.willBeDesiredUp(task));

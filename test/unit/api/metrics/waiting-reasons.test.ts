@@ -14,7 +14,11 @@ describe('the reason for which a task waits', () => {
       Placement: { Constraints: ['node.role==worker'], MaxReplicas: 1, Platforms: [{ OS: 'linux' }] },
       Resources: { Reservations: { NanoCPUs: 1 } },
     });
-    const filters = placementFilters(spec, { encryptedNetworks: new Set(['secret']), announcesGPUs: true });
+    const filters = placementFilters(spec, {
+      encryptedNetworks: new Set(['secret']),
+      perNodeNetworks: new Set(),
+      announcesGPUs: true,
+    });
     assert.ok(filters.length >= 9);
     for (const filter of filters) {
       for (const nodes of [1, 2]) assert.notEqual(waitingReason(filter.reason(nodes)), 'other', filter.reason(nodes));
