@@ -37,10 +37,10 @@ describe('a state directory of an earlier release', () => {
       const Resources = Spec!.TaskTemplate!.Resources;
       assert.deepEqual(
         [Resources?.SwapBytes, Resources?.MemorySwappiness],
-        format === 'level-3' ? [32 * 1024 * 1024, 30] : [undefined, undefined],
+        format.startsWith('level-') ? [32 * 1024 * 1024, 30] : [undefined, undefined],
       );
       const networks = named(view.list('Network'));
-      assert.deepEqual([...networks.keys()].sort(), ['back', 'six']);
+      assert.deepEqual([...networks.keys()].sort(), format === 'level-4' ? ['back', 'lan', 'six'] : ['back', 'six']);
       assert.equal(subnetsOf(networks.get('six')!).length, 2);
       assert.equal(Buffer.from(named(view.list('Secret')).get('password')!.Spec!.Data).toString(), 'hunter2');
       assert.equal(Buffer.from(named(view.list('Config')).get('site')!.Spec!.Data).toString(), 'worker_processes 1;\n');
