@@ -152,7 +152,13 @@ export class TaskContainer {
 
   async start(container: Container, signal: AbortSignal): Promise<void> {
     await this.context.changeLimiter.run(async () => {
-      if (!signal.aborted) await this.context.engine.start(container.id);
+      for (let attempt = 1; !signal.aborted; attempt++) {
+        try {
+          return await this.context.engine.start(container.id);
+        } catch (error) {
+          if (attempt === portAttempts_max || !isChosenPortInUse(this.task, error)) throw error;
+        }
+      }
     });
     if (this.task.NetworksAttachments.length > 0) await this.context.networks.onContainerStarted();
   }
@@ -265,4 +271,13 @@ function createdContainer(id: string, name: string, config: ContainerConfig): Co
     address: '',
     networks: [],
   };
+}
+
+/** An engine tries this many ports where it may choose any. Of a range, those before 28 try one at each start. */
+const portAttempts_max = 10;
+
+/** Whether a start has failed on a port that the engine chose, and that another program or container has. */
+function isChosenPortInUse({ Spec }: Task, error: unknown): boolean {
+  const port = /:(\d+): bind: address already in use/.exec(messageOf(error))?.[1];
+  return port !== undefined && !Spec?.EndpointPorts.some(({ PublishedPort }) => PublishedPort === Number(port));
 }

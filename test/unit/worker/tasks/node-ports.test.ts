@@ -56,6 +56,23 @@ describe('the ports that lead to tasks', () => {
       assert.deepEqual([bindings().length, portsOf(id).length], [8, 9]);
     });
 
+    it('are chosen again when the engine’s choice is in use, unlike a port that is asked for', async () => {
+      const startContainer = engine.start.bind(engine);
+      const inUse: number[] = [];
+      engine.start = async (id) => {
+        if (inUse.length === 0) return startContainer(id);
+        throw new Error(
+          `Error starting userland proxy: listen tcp4 0.0.0.0:${inUse.shift()}: bind: address already in use`,
+        );
+      };
+      inUse.push(32_769, 32_770);
+      await run(1, web);
+      inUse.push(8081);
+      await run(2, [{ TargetPort: 80, PublishedPort: 8081, PublishMode: 'host' }], 'failed');
+      inUse.push(...numbers(32_771, 10));
+      await run(3, web, 'failed');
+    });
+
     it('differ from each other and from published ones, and stay through a restart of the daemon', async () => {
       const published = numbers(55_000, 10_000);
       publish(published);
