@@ -91,6 +91,8 @@ export class KernelNetworks {
   private failures = 0;
   /** Whether the last synchronisation left the rules up to date, or none: then no connection goes to a removed endpoint. */
   isCurrent = false;
+  /** Resolves when the first topology is given, where that is held back. Routes cannot be applied before. */
+  firstTopology: Promise<void> | undefined;
   /** Called in every resync before the rules lead DNS queries to the gateways of these networks. */
   beforeRules: (networks: readonly Network[]) => Promise<void> = async () => {};
   /** Called after every resync with the networks whose bridges are on this node, which therefore has their gateways' addresses. */
@@ -201,7 +203,8 @@ export class KernelNetworks {
     this.remoteRoutes = others;
     this.shadowed = shadowed;
     this.hasRoutes = true;
-    return this.syncLoop.request(isFirst ? 'all' : 'changes');
+    const request = () => this.syncLoop.request(isFirst ? 'all' : 'changes');
+    return this.topology === undefined && this.firstTopology ? this.firstTopology.then(request) : request();
   }
 
   /**

@@ -85,7 +85,6 @@ export class NodeNetworks {
   private topology: NetworkTopology = { peers: new Map(), networks: new Map(), services: new Map() };
   private readonly resolver: DnsServer;
   readonly containerResolvers: ContainerResolvers;
-  private resolversLoaded: Promise<void> | undefined;
   private readonly kernel: KernelNetworks | undefined;
   private readonly creating = new Map<string, Promise<EngineNetwork[]>>();
   private readonly removing = new Map<string, Promise<void>>();
@@ -154,8 +153,8 @@ export class NodeNetworks {
   async apply(items: NetworkTopology): Promise<void> {
     this.topology = items;
     this.updateNames(items);
-    if (this.hasAny && this.kernel !== undefined) this.resolversLoaded ??= this.loadResolvers();
-    await this.resolversLoaded;
+    if (this.hasAny && this.kernel !== undefined) this.kernel.firstTopology ??= this.loadResolvers();
+    await this.kernel?.firstTopology;
     const { peers, networks, services } = items;
     await this.kernel?.apply({
       peers,

@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { setImmediate } from 'node:timers/promises';
 import { createLogger } from 'winston';
 import { ShoalError } from '../../../../src/model/errors.js';
 import type { Route } from '../../../../src/model/types.js';
@@ -82,6 +83,19 @@ describe('the kernel data plane', () => {
     plane = new KernelDataPlane({ userSpace: base, kernel, ownRoutes: () => ['tcp/2377'] });
   });
   afterEach(() => plane.close());
+
+  it('waits with its first routes for a topology that is held back', async () => {
+    const ingress = { publishAddress: '', closesKeepAlive: true };
+    const log = createLogger({ silent: true });
+    const late = new KernelNetworks({ nodeID: 'node', tools: machine, ingress, clock, log });
+    late.firstTopology = setImmediate();
+    const topology = { peers: new Map(), networks: new Map(), services: new Map() };
+    await Promise.all([
+      late.firstTopology.then(() => late.apply(topology)),
+      late.publish([web(80)]).then(() => assert.ok(late.isCurrent)),
+    ]);
+    await late.close();
+  });
 
   it('publishes its routes, and leaves a port to the program that has it until that ends', async () => {
     base.missing.add('tcp/81');
