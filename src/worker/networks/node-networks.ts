@@ -1,7 +1,6 @@
 // Overlay networks on this node. In: networks and endpoints from the managers, and the tasks that use them. Out: bridges at the engine, addresses for
 // containers. An unmanaged container is one that a user started, not a task of a service.
 
-import { Backoff } from '../../model/async/backoff.js';
 import { messageOf, ShoalError } from '../../model/errors.js';
 import { isEncrypted } from '../../model/network/encrypted-networks.js';
 import { addressPart, contains, formatIP, looksLikeIPv6, parseIP } from '../../model/network/ip.js';
@@ -18,6 +17,7 @@ import type { NetworkTopology } from '../../network/routes/network-table.js';
 import type { Engine } from '../engine/engine.js';
 import type { EndpointAddresses, EngineNetwork } from '../engine/engine-networks.js';
 import { isIsolated } from './bridge-config.js';
+import { BridgeUsage } from './bridge-usage.js';
 import { ContainerResolvers } from './container-resolvers.js';
 import { ensureBridges, removeObsolete } from './engine-bridges.js';
 import type { HostNetwork } from './host-network.js';
@@ -67,15 +67,8 @@ export interface NodeNetworksOptions extends Runtime {
   managers?: () => readonly string[];
 }
 
-/** A requested network is kept for this long even if unused: its container may not exist yet. */
-const unusedGrace_ms = 10_000;
-/** Delay before unused networks are removed, so that one pass removes several. */
-const removalDelay_ms = 2_000;
 /** How long an engine that hangs may hold up the kernel's configuration when the daemon starts. */
 const loadTimeout_ms = 2_000;
-/** Backoff for networks that could not be removed. */
-const retry_ms_min = 2_000;
-const retry_ms_max = 60_000;
 
 /**
  * The overlay networks on this node. Each network that a local task uses gets a bridge at the engine; the kernel connects the bridges of
@@ -86,18 +79,7 @@ export class NodeNetworks {
   private readonly resolver: DnsServer;
   readonly containerResolvers: ContainerResolvers;
   private readonly kernel: KernelNetworks | undefined;
-  private readonly creating = new Map<string, Promise<EngineNetwork[]>>();
-  private readonly removing = new Map<string, Promise<void>>();
-  /** Networks by task, until the task is released. The managers' announcement may arrive after the container was created. */
-  private readonly networksByTask = new Map<string, readonly string[]>();
-  /** When a network was last requested, in monotonic time. */
-  private readonly ensuredAt_ms = new Map<string, number>();
-  private cancelRemoval: (() => void) | undefined;
-  private cancelRetry: () => void = () => {};
-  private readonly backoff = new Backoff(retry_ms_min, retry_ms_max);
-  /** True before the first pass: a previous agent may have left bridges. */
-  private mayHaveBridges = true;
-  private isClosed = false;
+  private readonly usage: BridgeUsage;
   /** Those that have all of their bridges on this node. */
   private localNetworks: readonly Network[] = [];
   /** True before this daemon answers DNS queries: something may do so for the former one. */
@@ -113,6 +95,7 @@ export class NodeNetworks {
     const forwarder = new Forwarder({ nameservers: systemNameservers, clock, random });
     this.resolver = new DnsServer({ forwarder, clock, log });
     this.kernel = options.kernel;
+    this.usage = new BridgeUsage({ ...options, topology: () => this.topology, onBridges: () => this.onBridges() });
     this.containerResolvers = new ContainerResolvers({
       engine: options.engine,
       clients: this.resolver.clients,
@@ -182,7 +165,7 @@ export class NodeNetworks {
    * announced yet; any other error means that the task cannot run here.
    */
   async attach(task: Task): Promise<AttachedNetwork[]> {
-    this.networksByTask.set(
+    this.usage.networksByTask.set(
       task.ID,
       task.NetworksAttachments.map(({ Network: named }) => named?.ID ?? ''),
     );
@@ -227,12 +210,14 @@ export class NodeNetworks {
       overlays[0].gateway,
     );
     const addresses = overlays.map(({ address }) => address);
-    this.containerResolvers.expect(task.ID, first.resolver.Labels, addresses, this.networksByTask.get(task.ID));
+    this.containerResolvers.expect(task.ID, first.resolver.Labels, addresses, this.usage.networksByTask.get(task.ID));
     return attached;
   }
 
   private async portsEndpoint(): Promise<AttachedNetwork> {
-    const found = await this.createOnce(portsNetwork.name, async () => [await ensurePortsNetwork(this.options.engine)]);
+    const found = await this.usage.createOnce(portsNetwork.name, async () => [
+      await ensurePortsNetwork(this.options.engine),
+    ]);
     return {
       network: found[0]!.id,
       name: portsNetwork.name,
@@ -254,26 +239,19 @@ export class NodeNetworks {
   }
 
   releaseTask(taskID: string): void {
-    this.networksByTask.delete(taskID);
+    this.usage.networksByTask.delete(taskID);
     this.containerResolvers.releaseTask(taskID);
     this.removeUnusedLater();
   }
 
   removeUnusedLater(): void {
-    if (this.isClosed || this.kernel === undefined || !this.mayHaveBridges) return;
-    this.cancelRemoval ??= this.options.clock.after(removalDelay_ms, () => {
-      this.cancelRemoval = undefined;
-      void this.removeUnused();
-    });
+    this.usage.removeUnusedLater();
   }
 
   /** Removes the kernel's configuration, or leaves it to the next daemon. Bridges stay, because containers keep running. */
   async close({ isRestart } = { isRestart: false }): Promise<void> {
-    this.isClosed = true;
     const isAnswering = isRestart ? this.startInterimServer() : this.kernel && endInterimServer();
-    this.cancelRemoval?.();
-    this.cancelRetry();
-    await Promise.allSettled([...this.creating.values(), ...this.removing.values()]);
+    await this.usage.close();
     await (isRestart ? this.kernel?.suspend() : this.kernel?.close());
     await isAnswering;
     await this.resolver.close();
@@ -292,7 +270,7 @@ export class NodeNetworks {
 
   /** Creates the network's bridges for a new container, one per segment. Throws if the node cannot provide the network. */
   ensureNetwork(network: Network): Promise<NetworkBridge[]> {
-    this.ensuredAt_ms.set(network.ID, this.options.clock.monotonic());
+    this.usage.recordRequest(network.ID);
     return this.bridgesOf(network);
   }
 
@@ -329,18 +307,7 @@ export class NodeNetworks {
   }
 
   private bridgesAtEngine(network: Network): Promise<EngineNetwork[]> {
-    return this.createOnce(network.ID, () => this.createBridges(network));
-  }
-
-  /** Tasks that start together share one creation. */
-  private createOnce(id: string, create: () => Promise<EngineNetwork[]>): Promise<EngineNetwork[]> {
-    let creation = this.creating.get(id);
-    if (creation === undefined) {
-      const removed = this.removing.get(id) ?? Promise.resolve();
-      creation = removed.then(create).finally(() => this.creating.delete(id));
-      this.creating.set(id, creation);
-    }
-    return creation;
+    return this.usage.createOnce(network.ID, () => this.createBridges(network));
   }
 
   /** In the order of the segments. */
@@ -348,13 +315,12 @@ export class NodeNetworks {
     const { engine } = this.options;
     const create = async () =>
       isPerNode(network) ? [await ensurePerNodeNetwork(network, engine)] : this.createOverlayBridges(network);
-    this.mayHaveBridges = true;
-    this.onBridges();
+    this.usage.recordBridges();
     try {
       return await create();
     } catch (error) {
       const isObsolete = (networkID: string) => !this.topology.networks.has(networkID);
-      const remove = (id: string, networkID: string) => this.remove(id, networkID);
+      const remove = (id: string, networkID: string) => this.usage.remove(id, networkID);
       if (!(await removeObsolete(network, error, { engine, isObsolete, remove }))) throw error;
       return create();
     }
@@ -377,73 +343,5 @@ export class NodeNetworks {
     const { nodeID, hostNetwork, managers } = this.options;
     const peers = [...this.topology.peers.values()].filter(({ ID }) => ID !== nodeID).map(({ Address }) => Address);
     await hostNetwork?.checkSubnets(network, [...peers, ...(managers?.() ?? [])]);
-  }
-
-  private async removeUnused(): Promise<void> {
-    const { engine, log } = this.options;
-    let kept = 0;
-    let failed = 0;
-    try {
-      const existing = await engine.networks(networkLabel);
-      const unused = existing.filter(({ labels }) => !this.isUsed(labels[networkLabel] ?? ''));
-      // Stopped containers need their network at the next start.
-      const containers = unused.length === 0 ? [] : await engine.list({});
-      const referenced = new Set(containers.flatMap(({ networks }) => networks.flatMap(({ id, name }) => [id, name])));
-      for (const { id, name, labels } of existing) {
-        const networkID = labels[networkLabel] ?? '';
-        const isReferenced = this.topology.networks.has(networkID) && (referenced.has(id) || referenced.has(name));
-        if (this.isClosed || isReferenced || this.isUsed(networkID) || this.creating.has(networkID)) kept += 1;
-        else if (!(await this.remove(id, networkID))) failed += 1;
-      }
-      if (kept > 0) this.onBridges();
-      this.mayHaveBridges = kept + failed + this.creating.size > 0;
-      await this.kernel?.refresh();
-    } catch (error) {
-      log.debug('could not list unused networks', { reason: messageOf(error) });
-      failed += 1;
-    }
-    this.cancelRetry();
-    if (failed === 0 && this.ensuredAt_ms.size > 0)
-      this.cancelRetry = this.options.clock.after(unusedGrace_ms, () => this.removeUnusedLater());
-    if (failed === 0) this.backoff.reset();
-    else if (!this.isClosed) {
-      this.cancelRetry = this.options.clock.after(this.backoff.next_ms(), () => this.removeUnusedLater());
-    }
-  }
-
-  /** Returns whether the network was removed. Requests for the network meanwhile wait and create it again. */
-  private async remove(id: string, networkID: string): Promise<boolean> {
-    const { engine, log } = this.options;
-    let isGone = false;
-    const removing = engine
-      .removeNetwork(id)
-      .then(
-        () => {
-          isGone = true;
-          log.info('overlay network removed from this node', { id: networkID });
-        },
-        (error) => log.debug('could not remove an overlay network', { id: networkID, reason: messageOf(error) }),
-      )
-      .then(() => {
-        this.removing.delete(networkID);
-      });
-    this.removing.set(networkID, removing);
-    await removing;
-    return isGone;
-  }
-
-  /** Whether a local task is on the network, or is being connected to it. */
-  private isUsed(networkID: string): boolean {
-    const { nodeID, clock } = this.options;
-    const brought_ms = this.ensuredAt_ms.get(networkID);
-    if (brought_ms !== undefined) {
-      if (clock.monotonic() - brought_ms < unusedGrace_ms) return true;
-      this.ensuredAt_ms.delete(networkID);
-    }
-    for (const networks of this.networksByTask.values()) if (networks.includes(networkID)) return true;
-    for (const { NetworkID, Endpoints } of this.topology.services.values()) {
-      if (NetworkID === networkID && Endpoints.some((one) => one.NodeID === nodeID)) return true;
-    }
-    return false;
   }
 }
