@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import type { Host } from '../../src/lab/hosts/host.js';
 import { tryRun } from '../../src/lab/run.js';
 import { docker, eventually, formCluster, startClient } from '../helpers/lab.js';
+import { startRegistry } from '../helpers/registry.js';
 import { converged, nodesReady, runningOf, tasksOf } from '../helpers/service.js';
 import { useSharedLab } from '../helpers/shared-lab.js';
 
@@ -25,15 +26,7 @@ describe('images of a registry that wants a login (Debian’s docker-registry)',
 
   before(async () => {
     writeFileSync(join(folder, 'htpasswd'), `${passwordLine}\n`);
-    const config = {
-      version: 0.1,
-      log: { level: 'error' },
-      storage: { filesystem: { rootdirectory: join(folder, 'images') } },
-      http: { addr: registry },
-      auth: { htpasswd: { realm: 'test', path: join(folder, 'htpasswd') } },
-    };
-    writeFileSync(join(folder, 'registry.yml'), JSON.stringify(config)); // JSON is YAML
-    server = startClient(lab(), ['docker-registry', 'serve', join(folder, 'registry.yml')]);
+    server = startRegistry(lab(), folder, registry);
     loginWith('right', password);
     loginWith('wrong', 'parrot');
     await formCluster(lab(), 1);

@@ -7,7 +7,8 @@ import Docker from 'dockerode';
 import type { Host } from '../../src/lab/hosts/host.js';
 import { run, tryRun } from '../../src/lab/run.js';
 import { packageRoot } from '../../src/model/package-root.js';
-import { dockerOutput, eventually, formCluster, startClient } from '../helpers/lab.js';
+import { dockerOutput, eventually, formCluster } from '../helpers/lab.js';
+import { startRegistry } from '../helpers/registry.js';
 import { converged, nodesReady, runningOf } from '../helpers/service.js';
 import { useSharedLab } from '../helpers/shared-lab.js';
 
@@ -50,15 +51,7 @@ describe('builds, and a registry that wants a login (Debian’s docker-registry)
 
   before(async () => {
     writeFileSync(join(folder, 'htpasswd'), users.map(({ name, hash }) => `${name}:${hash}\n`).join(''));
-    const config = {
-      version: 0.1,
-      log: { level: 'error' },
-      storage: { filesystem: { rootdirectory: join(folder, 'images') } },
-      http: { addr: registry },
-      auth: { htpasswd: { realm: 'test', path: join(folder, 'htpasswd') } },
-    };
-    writeFileSync(join(folder, 'registry.yml'), JSON.stringify(config)); // JSON is YAML
-    server = startClient(lab(), ['docker-registry', 'serve', join(folder, 'registry.yml')]);
+    server = startRegistry(lab(), folder, registry);
     const serve = `echo $$ >${folder}/pid; REGISTRY_HTTP_ADDR=${localRegistry} exec docker-registry serve ${folder}/registry.yml`;
     void manager().exec(['sh', '-c', serve]);
     await formCluster(lab(), 1);
