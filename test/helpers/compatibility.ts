@@ -154,6 +154,22 @@ const differences: readonly (readonly [string, string])[] = [
     'stops it first, one after the other, and says why in `UpdateStatus.Message`; in Docker the update never ends',
   ],
   [
+    '`/var/run/docker.sock`',
+    'leads to Shoal in services, and on the host after [`shoal socket take`](../guide/docker-socket.md); until then it is the bare engine’s there',
+  ],
+  [
+    'a task behind Traefik that is to stop',
+    'runs on for 20 s, [until the proxy has seen it go](../guide/reverse-proxies.md#updates); Docker stops it at once',
+  ],
+  [
+    'names on overlay networks',
+    'a task’s own stack wins a short name, and tasks that wait for their health check find each other; [names](../guide/names.md) has the rest',
+  ],
+  [
+    'a machine that leaves and joins again',
+    'keeps its labels, and its name means the new node; in Docker the name is ambiguous',
+  ],
+  [
     'a node that joins or returns',
     'gets its share of the running tasks, unless [rebalancing](../guide/services.md#even-out-nodes) is off; Docker leaves it empty',
   ],
@@ -258,6 +274,7 @@ ${commandRows.join('\n')}
 | \`docker-client.test.ts\` | Docker's clients 20.10 and 28 on a real cluster |
 | \`ecosystem.test.ts\` | stacks, dockerode, the Python SDK, and the calls of a dashboard (Portainer) and of a proxy that discovers services (Traefik) |
 | \`registry.test.ts\`, \`remote-containers.test.ts\` | a registry that requires a login; containers of other nodes |
+| \`test/real-programs/\` | Traefik, nginx, PostgreSQL, etcd, Docker Compose, BuildKit, registry logins, contexts and ssh, with the real programs |
 
 ## Endpoints
 
