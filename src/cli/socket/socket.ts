@@ -46,7 +46,10 @@ export const socketTake = socketCommand(async (context, socket) => {
   if ((await daemonStatus(context))?.Version !== installedBuild().Version) {
     throw new CliError('the running daemon is not of the installed version: run "shoal upgrade" first');
   }
-  const { apiSocket: api } = await findDaemon(socket);
+  const { apiSocket: api } = await findDaemon(
+    socket,
+    "its socket cannot take the place of Docker's; point clients to it with DOCKER_HOST",
+  );
   if (api === dockerSocket) throw new CliError(`${dockerSocket} is the daemon's own socket, by its --host`);
   const hasUnit = hasSystemd() && (await tryRun('systemctl', ['is-active', '--quiet', 'docker.socket'])).code === 0;
   await change({ docker: dockerSocket, api, dropIn: hasUnit ? dropIn : undefined }, takeDockerSocket);

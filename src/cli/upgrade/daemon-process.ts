@@ -31,7 +31,10 @@ export function localSocket({ client }: CommandContext): string {
 }
 
 /** The process that serves the API at this unix socket. Throws `CliError`, which says what to do, if it cannot be restarted from here. */
-export async function findDaemon(socketPath: string): Promise<DaemonProcess> {
+export async function findDaemon(
+  socketPath: string,
+  adviceForContainer = 'replace the container with one of the new image',
+): Promise<DaemonProcess> {
   const apiSocket = await realpath(socketPath).catch(() => socketPath);
   const listener = await listenerOf(apiSocket);
   if (listener === undefined) {
@@ -41,9 +44,7 @@ export async function findDaemon(socketPath: string): Promise<DaemonProcess> {
   }
   const { pid, words } = listener;
   if ((await readlink(`/proc/${pid}/ns/pid`)) !== (await readlink('/proc/self/ns/pid'))) {
-    throw new CliError(
-      `the daemon (process ${pid}) runs in a container: replace the container with one of the new image`,
-    );
+    throw new CliError(`the daemon (process ${pid}) runs in a container: ${adviceForContainer}`);
   }
   const at = words.indexOf('daemon');
   if (at < 1) throw new CliError(`process ${pid} serves ${socketPath}, and is no Shoal daemon: ${words.join(' ')}`);
