@@ -27,6 +27,7 @@ export function readDocumentation(folder: string, paths: readonly string[]): Doc
   const guide = readdirSync(join(folder, 'guide'))
     .filter((name) => name.endsWith('.md'))
     .sort();
+  const firstPage = 'tour.md'; // it has the plainest examples, which those of other pages must not crowd out
   const filesPage = read('reference', 'ports-and-files.md');
   const [belowState, elsewhere] = tablesOf(filesPage, 'Files');
   const [environment] = tablesOf(filesPage, 'Environment variables');
@@ -35,7 +36,7 @@ export function readDocumentation(folder: string, paths: readonly string[]): Doc
   }
   const row = (cells: readonly string[]) => ({ term: cells[0]!, meaning: cells.at(-1)! });
   return {
-    examples: examplesIn(guide.map((name) => read('guide', name)).join('\n'), paths),
+    examples: examplesIn([firstPage, ...guide].map((name) => read('guide', name)).join('\n'), paths),
     environment: environment.map(row),
     files: [
       ...belowState.map(row).map(({ term, meaning }) => ({ term: term.replace('`', '`/var/lib/shoal/'), meaning })),
