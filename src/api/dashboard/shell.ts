@@ -83,9 +83,7 @@ async function runShell(
     if (node === undefined) throw new ShoalError('not-found', `node ${task.NodeID} is not available`);
     const connect = () => manager.connectEngineOf(node);
     const options = { connect, clock: api.clock, container, mark: newID(api.random), command, size };
-    // A busy engine sometimes closes a new connection before it has read the request. What it may have started all the same has the same mark,
-    // and so ends with this shell.
-    const session = await ExecSession.start(options).catch(() => ExecSession.start(options));
+    const session = await ExecSession.start(options);
     const place = { task: task.ID, service: task.ServiceName, node: node.Description?.Hostname || node.ID };
     api.log.info('a shell was opened in a task', { by, ...place });
     const isOver = await connectTerminal(api, page, session);

@@ -28,7 +28,18 @@ export function connectEngineSocket(path: string, onread?: OnReadOpts): Promise<
       clearTimeout(timer);
       socket.removeAllListeners('error');
       socket.on('error', () => {}); // until the user of the stream adds a listener, an error must not throw
-      resolve(socket);
+      resolve(withoutEmptyWrites(socket));
     });
   });
+}
+
+/**
+ * Node's HTTP client may end a request with a write of no bytes. If the engine has answered and closed the connection by then, that write fails
+ * with EPIPE, and takes the unread answer with it.
+ */
+function withoutEmptyWrites(socket: Socket): Socket {
+  const write = socket._write.bind(socket);
+  socket._write = (chunk: Buffer | string, encoding, done) =>
+    chunk.length === 0 ? done() : write(chunk, encoding, done);
+  return socket;
 }
