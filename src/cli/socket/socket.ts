@@ -1,5 +1,6 @@
 import { once } from 'node:events';
 import { existsSync } from 'node:fs';
+import { hasSystemd } from '../../daemon/process/machine-shutdown.js';
 import { type DockerSocketPaths, releaseDockerSocket, takeDockerSocket } from '../../daemon/sockets/docker-socket.js';
 import { movedEngineSocket } from '../../daemon/sockets/engine-path.js';
 import { remountSocket } from '../../daemon/sockets/stale-mounts.js';
@@ -32,8 +33,6 @@ function socketCommand(act: (context: CommandContext, socket: string) => Promise
     },
   };
 }
-
-const hasSystemd = () => existsSync('/run/systemd/system'); // sd_booted(3)
 
 async function change(paths: DockerSocketPaths, how: (paths: DockerSocketPaths) => void): Promise<void> {
   how(paths);

@@ -1,5 +1,6 @@
 import { spawn } from 'node:child_process';
 import { openSync, readFileSync, statSync } from 'node:fs';
+import { hasSystemd } from '../../daemon/process/machine-shutdown.js';
 import { daemonEnvironment, shoalCommand } from '../../lab/hosts/daemon-command.js';
 import { identifyProcess, isProcessAlive, type ProcessIdentity, signalProcess } from '../../lab/processes.js';
 import { run, tryRun, waitFor } from '../../lab/run.js';
@@ -38,7 +39,7 @@ export async function restartDaemon(
 
 /** The unit, if it is the one that starts this very process: a daemon in a terminal or a test belongs to somebody else's unit. */
 async function managingUnit({ unit, pid }: DaemonProcess): Promise<string | undefined> {
-  if (unit === undefined || statSync('/run/systemd/system', { throwIfNoEntry: false }) === undefined) return undefined;
+  if (unit === undefined || !hasSystemd()) return undefined;
   const { stdout } = await tryRun('systemctl', ['show', '--property=MainPID', '--value', unit]);
   return stdout.trim() === String(pid) ? unit : undefined;
 }

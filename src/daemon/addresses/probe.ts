@@ -2,7 +2,7 @@ import { createSocket } from 'node:dgram';
 import { connect, createServer, isIPv6 } from 'node:net';
 import { networkInterfaces } from 'node:os';
 import { messageOf, ShoalError } from '../../model/errors.js';
-import { parseIP, unmappedIPv4 } from '../../model/network/ip.js';
+import { isLoopback, parseIP, unmappedIPv4 } from '../../model/network/ip.js';
 import { defaultClusterPort } from '../../model/node/cluster-port.js';
 import { type HostPort, isUnspecified, joinHostPort } from './node-addresses.js';
 
@@ -52,8 +52,6 @@ export function sourceAddressFor(host: string): Promise<string | undefined> {
     socket.connect(defaultClusterPort, host);
   });
 }
-
-export const isLoopback = (host: string) => host.startsWith('127.') || host === '::1';
 
 /** Whether this machine has the address. */
 export async function isLocalAddress(host: string): Promise<boolean> {

@@ -138,3 +138,8 @@ export function unmappedIPv4(address: string): string {
   const mapped = /^::ffff:(.+)$/i.exec(address)?.[1];
   return mapped !== undefined && parseIPv4(mapped) !== undefined ? mapped : address;
 }
+
+/** Of an address in its canonical form. */
+export function isLoopback(address: string): boolean {
+  return address.startsWith('127.') || address === '::1';
+}

@@ -1,13 +1,12 @@
 import { createSocket, type RemoteInfo, type Socket } from 'node:dgram';
 import { isIPv6 } from 'node:net';
+import { isLoopback } from '../../model/network/ip.js';
 import { replyTo } from '../udp-reply.js';
 import { isUnsupportedFamily, type PortSettings } from './published-port.js';
 import { bothFamilies, withoutMapping } from './transport/tcp-transport.js';
 
 /** `to`: the address that the datagram was sent to, as far as that is known; answers go out from it. */
 export type DatagramHandler = (datagram: Buffer, from: RemoteInfo, to: string) => void;
-
-const isLoopback = (address: string) => address === '::1' || address.startsWith('127.');
 
 /**
  * A UDP port at one address, or at all addresses of a family or of both.

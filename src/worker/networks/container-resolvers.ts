@@ -2,7 +2,7 @@ import { isIPv4 } from 'node:net';
 import { isDeepStrictEqual } from 'node:util';
 import type { Logger } from 'winston';
 import { messageOf } from '../../model/errors.js';
-import { contains, formatIP, parseIP } from '../../model/network/ip.js';
+import { contains, formatIP, isLoopback, parseIP } from '../../model/network/ip.js';
 import { isPerNode } from '../../model/network/per-node-networks.js';
 import { segmentsOf, subnetsOf } from '../../model/network/subnets.js';
 import type { Diversion, LocalClient, LocalClients } from '../../network/dns/local-clients.js';
@@ -36,8 +36,6 @@ type Place = Pick<Diversion, 'address' | 'gateway'>;
 const askingFromHost_major = 28;
 
 const stateOf = ({ phase, networks }: ContainerSummary) => [phase, ...networks.map(({ address }) => address)].join();
-
-const isLoopback = (address: string) => address.startsWith('127.') || address === '::1';
 
 /** Sets up the resolvers of this node's containers on overlay networks, and tells the node's DNS server how each is set up. */
 export class ContainerResolvers {
