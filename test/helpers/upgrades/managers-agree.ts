@@ -14,7 +14,7 @@ const lists = [
 ];
 /** Of the cluster; managers of 0.1.0 do not show it. */
 const newFields = ['TunnelSubnet'];
-/** How long nothing may be written for the log to count as at rest: longer than controllers wait before they write what was observed. */
+/** How long nothing may be written before the managers are read, so that each has applied its whole log. */
 const rest_ms = 3_000;
 
 /** What a manager stores of its Raft log. */
@@ -25,18 +25,19 @@ export async function raftLog(lab: Lab, host: Host) {
   return { term: hardState.term, last: last.index };
 }
 
-/** Waits until the managers write nothing more, and compares all that they answer. */
+/** Compares all that the managers answer, read while nothing is written. A timer may write at any moment, as at the end of an update. */
 export async function managersAgree(lab: Lab, managers: readonly Host[]): Promise<void> {
   const logs = () => Promise.all(managers.map((host) => raftLog(lab, host)));
+  let states: Record<string, unknown>[] = [];
   await eventually(async () => {
     const before = await logs();
     await new Promise((resolve) => setTimeout(resolve, rest_ms));
+    states = await Promise.all(managers.map(stateOf));
     const after = await logs();
-    const [first] = after;
-    if (after.some(({ last }) => last !== first!.last)) return `the logs end at ${after.map(({ last }) => last)}`;
-    return before[0]!.last === first!.last ? undefined : `the log grew from ${before[0]!.last} to ${first!.last}`;
+    const [from, to] = [before, after].map((each) => each.map(({ last }) => last)) as [number[], number[]];
+    return new Set([...from, ...to]).size === 1 ? undefined : `the logs ended at ${from}, and now at ${to}`;
   });
-  const [first, ...others] = await Promise.all(managers.map(stateOf));
+  const [first, ...others] = states;
   for (const [at, state] of others.entries()) {
     assert.deepEqual(state, first, `${managers[at + 1]!.name} and ${managers[0]!.name}`);
   }
