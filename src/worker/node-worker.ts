@@ -338,6 +338,7 @@ export class NodeWorker {
     this.#options.hostNetwork?.close();
     if (how.isRestart) await this.#session.leaveOwnManager();
     this.#agent.flushReports(); // a node that leaves has waited for its tasks to end: their final states must still be sent
+    if (!how.isRestart) this.#session.routesRemoved();
     this.#session.stop();
     await this.#dataPlaneSync.close();
     const { dataPlane, images } = this.#options;

@@ -51,6 +51,15 @@ interface Report {
   errors: Record<string, number>;
 }
 
+/** Begins its answer, keeps it going, and ends it at SIGHUP. */
+const slowServer = `require('http').createServer((_, answer) => {
+  console.log('asked');
+  answer.write('first');
+  const timer = setInterval(() => answer.write(' '), 200);
+  process.on('SIGHUP', () => { clearInterval(timer); answer.end('last'); });
+}).listen(80);
+process.on('SIGTERM', () => process.exit());`;
+
 /** Answers each datagram with the name of its container. */
 const udpServer = `const socket = require('dgram').createSocket('udp4');
 socket.on('message', (_, { port, address }) => socket.send(require('os').hostname(), port, address)).bind(53);
@@ -65,6 +74,12 @@ setTimeout(() => process.exit(), 1000);`;
 /** Of this host: it has processes of its own. */
 const endClients =
   'cd /proc; for p in [0-9]*; do if tr "\\0" " " <$p/cmdline 2>/dev/null | grep -q "^[^ ]*node -e const { Agent"; then kill -TERM $p; fi; done';
+
+const hasRules = (host: Host, chain: string) =>
+  eventually(async () => {
+    const { code, stderr } = await host.exec(['nft', 'list', 'chain', 'ip', 'shoal', chain]);
+    return code === 0 ? undefined : stderr;
+  });
 
 describe('a restart of the daemons', function () {
   this.timeout(240_000);
@@ -185,10 +200,7 @@ describe('a restart of the daemons', function () {
         return answer === Status.ContainerStatus!.ContainerID.slice(0, 12) ? undefined : `the answer is "${answer}"`;
       });
     // A flow that begins before the node has its rules would stay with the daemon's own listener.
-    await eventually(async () => {
-      const { code, stderr } = await three.exec(['nft', 'list', 'chain', 'ip', 'shoal', 'pub_udp_8053']);
-      return code === 0 ? undefined : stderr;
-    });
+    await hasRules(three, 'pub_udp_8053');
     const [former] = await converged(one, 'udp', 1);
     await isAnsweredBy(former!);
     await three.signalDaemon('SIGTERM');
@@ -198,6 +210,31 @@ describe('a restart of the daemons', function () {
     await three.startDaemon();
     await isAnsweredBy(next!);
     await nodesReady(three, 3);
+  });
+
+  it('lets a request end whose task left rotation meanwhile', async () => {
+    const [one, , three] = hosts() as [Host, Host, Host];
+    const options = ['-p', '8081:80', '--constraint', 'node.hostname==node1', '--stop-grace-period', '2m'];
+    await dockerOutput(one, 'service', 'create', '-d', '--name', 'slow', ...options, ...nodeProgram(slowServer));
+    const [task] = await converged(one, 'slow', 1);
+    await hasRules(three, 'pub_tcp_8081');
+    const container = task!.Status.ContainerStatus!.ContainerID;
+    const curl = ['curl', '--silent', '--show-error', '--noproxy', '*', `http://${three.address}:8081/`];
+    const [program = '', ...args] = [...lab().clientPrefix(), ...curl, '--max-time', '200'];
+    const request = tryRun(program, args);
+    await eventually(async () => ((await docker(one, 'engine', 'logs', container)).stdout ? undefined : 'not asked'));
+    await three.signalDaemon('SIGTERM');
+    await dockerOutput(one, 'service', 'scale', '-d', 'slow=0');
+    await three.startDaemon();
+    // Tasks of `web` stop only after every node has reported later routes.
+    await dockerOutput(one, 'service', 'update', '-d', '--force', 'web');
+    await converged(one, 'web', 3, ({ Spec }) => Spec.ForceUpdate === 1);
+    await docker(one, 'engine', 'kill', '--signal', 'HUP', container);
+    const { stdout, stderr } = await request;
+    assert.match(stdout, /^first +last$/, stderr);
+    await eventually(
+      async () => (await docker(one, 'engine', 'ps', '-q', '-f', `id=${container}`)).stdout || undefined,
+    );
   });
 
   it('does not follow from an upgrade that has nothing to do, or would cost the managers their quorum', async () => {

@@ -4,6 +4,7 @@ import { simulateCanaries } from './cluster/canaries/scenario.js';
 import { simulateIdle } from './cluster/idle.js';
 import { simulateMoves } from './cluster/moves.js';
 import { simulateProxies } from './cluster/proxies/scenario.js';
+import { simulateRestarts } from './cluster/restarts/scenario.js';
 import { simulate as simulateCluster } from './cluster/scenario.js';
 import { simulateSchedules } from './cluster/schedules.js';
 import { simulate as simulateRaft } from './raft/scenario.js';
@@ -24,6 +25,7 @@ const scenarios = {
   moves: simulateMoves,
   idle: simulateIdle,
   proxies: simulateProxies,
+  restarts: simulateRestarts,
   schedules: (seed: number) => simulateSchedules(seed),
 };
 const usage = `usage: npm run simulate -- [${Object.keys(scenarios).join('|')}] [--seeds N] [--seed FIRST] [--until-failure], N and FIRST integers`;

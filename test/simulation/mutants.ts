@@ -13,6 +13,7 @@ import {
 } from './cluster/mutants.js';
 import { placementMutants } from './cluster/placement-mutants.js';
 import { proxyMutants } from './cluster/proxies/mutants.js';
+import { restartMutants } from './cluster/restarts/mutants.js';
 import { raftMutants } from './raft/mutants.js';
 
 // npm run simulate:mutants -- [one of `hunts`] [--seeds N] [NAME…]: puts one deliberate bug after the other into a copy of the built
@@ -36,6 +37,7 @@ const hunts = {
   upgrades: { mutants: upgradesMutants, source: 'src', seeds: 60, scenario: 'upgrades' },
   rebalancing: { mutants: rebalancingMutants, source: 'src', seeds: 20, scenario: 'moves' },
   proxies: { mutants: proxyMutants, source: 'src', seeds: 20, scenario: 'proxies' },
+  restarts: { mutants: restartMutants, source: 'src', seeds: 20, scenario: 'restarts' },
   idle: { mutants: idleMutants, source: 'src', seeds: 30, scenario: 'idle' },
   schedules: { mutants: schedulesMutants, source: 'src', seeds: 5, scenario: 'schedules' },
 };

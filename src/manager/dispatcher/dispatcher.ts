@@ -7,6 +7,7 @@ import { grpcStatusOf, unaryHandler } from '../../security/grpc-calls.js';
 import type { Commit } from '../../store/view.js';
 import type { DispatcherOptions } from './dispatcher-options.js';
 import { AbsentNodes } from './draining/absent-nodes.js';
+import { connectedTasks } from './draining/connected-tasks.js';
 import { DrainCoordinator } from './draining/drain-coordinator.js';
 import { NetworkAttachments } from './network-attachments.js';
 import { AssignmentPublisher, type NodeSession } from './publishing/assignment-publisher.js';
@@ -234,7 +235,7 @@ export class Dispatcher {
       ...(error && { reason: error.message }),
     });
     this.failureDetector.sessionEnded(session, isClosedByNode);
-    this.absentNodes.sessionEnded(session);
+    this.absentNodes.sessionEnded(session, isClosedByNode);
     this.scheduleFlush();
   }
 
@@ -244,16 +245,18 @@ export class Dispatcher {
 
   // ------------------------------------------------------------ messages of nodes
 
-  private handleMessage(session: Session, { Heartbeat, TaskReports, RoutesApplied, NodeReport }: FromNode): void {
+  private handleMessage(session: Session, message: FromNode): void {
+    const { Heartbeat, TaskReports, RoutesApplied, RoutesRemoved, NodeReport } = message;
     if (this.nodeSessions.get(session.nodeID)?.session !== session) return; // a message of a session that has ended
     session.recordActivity();
     if (Heartbeat && !Heartbeat.Requested) session.acknowledge(this.heartbeat_ms);
     if (TaskReports) for (const report of TaskReports.Reports) this.statusReports.addTaskReport(session.nodeID, report);
     if (RoutesApplied) {
-      const known = RoutesApplied.ConnectedTaskIDs.filter((id) => this.options.store.get('Task', id) !== undefined);
-      session.recordAppliedRoutes(RoutesApplied.Revision, known);
+      const busy = connectedTasks(this.options.store, session, RoutesApplied.ConnectedTaskIDs);
+      session.recordAppliedRoutes(RoutesApplied.Revision, busy);
       this.scheduleFlush();
     }
+    if (RoutesRemoved) session.removesRoutes = true;
     if (NodeReport) this.statusReports.addNodeReport(session, NodeReport);
   }
 
@@ -275,6 +278,8 @@ export class Dispatcher {
   }
 
   private handleNodeChange(id: string, before: Node | undefined, after: Node | undefined): void {
+    // Tasks wait until all managers have reported since the newest session was opened.
+    if (after?.Status?.SessionEpoch !== before?.Status?.SessionEpoch) this.taskMayWait = true;
     if (after?.Spec?.Role !== before?.Spec?.Role) this.trust.publishManagers();
     const isSilent = (node: Node | undefined) => node?.Status != null && isMarkedSilent(node.Status);
     if (isSilent(after) && !isSilent(before)) this.drains.peers.suspect(id);

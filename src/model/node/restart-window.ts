@@ -7,3 +7,6 @@
  * and within ten on one with far too little processor time.
  */
 export const restartWindow_ms = 30_000;
+
+/** In place of task ids: the tasks that left rotation before the node's daemon started. Its kernel may have connections to them. */
+export const formerTasks = '*';

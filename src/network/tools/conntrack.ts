@@ -43,12 +43,18 @@ export async function listConnections(
   return listByMark(tools, ourMark, isWanted, { ipv4: !all.every(looksLikeIPv6), ipv6: all.some(looksLikeIPv6) });
 }
 
-/**
- * The connections that this node has balanced and that may still go to another task: UDP flows, and TCP connections that are not answered yet.
- * Throws what the tools throw.
- */
-export async function listRedirectable(tools: KernelTools, hasIPv6: boolean): Promise<TrackedConnection[]> {
-  const isWanted = (line: string) => /^(?:udp |tcp +\d+ \d+ SYN_SENT )/.test(line);
+/** Where the connections lead that this node has balanced and that have not ended. Throws what the tools throw. */
+export async function listDestinationsInUse(
+  tools: KernelTools,
+  hasIPv6: boolean,
+): Promise<Pick<TrackedConnection, 'protocol' | 'address' | 'port'>[]> {
+  const seen = new Set<string>();
+  const isWanted = (line: string) => {
+    const destination = `${line.slice(0, 3)} ${serverAddressOf(line)} ${lastField(line, 'sport')}`;
+    if (seen.has(destination) || endedPattern.test(line)) return false;
+    seen.add(destination);
+    return true;
+  };
   return listByMark(tools, balancedHereMark, isWanted, { ipv4: true, ipv6: hasIPv6 });
 }
 
@@ -70,9 +76,11 @@ async function listByMark(
 /** Matches lines of `conntrack -L` about connections that have ended. */
 export const endedPattern = /^tcp +\d+ \d+ (?:TIME_WAIT|LAST_ACK|CLOSE) /;
 
-/** The last `src` of a line: the first is the client. */
-function serverAddressOf(line: string): string {
-  const from = line.lastIndexOf(' src=') + ' src='.length;
+const serverAddressOf = (line: string) => lastField(line, 'src');
+
+/** Of the reply's direction: the first field of that name is the client's. */
+function lastField(line: string, name: string): string {
+  const from = line.lastIndexOf(` ${name}=`) + name.length + 2;
   return line.slice(from, line.indexOf(' ', from));
 }
 

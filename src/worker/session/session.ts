@@ -185,6 +185,11 @@ export class ManagerSession {
     });
   }
 
+  /** Call before `stop` unless the routes outlast the daemon: managers then hold no task back for this node. */
+  routesRemoved(): void {
+    this.current?.send({ RoutesRemoved: {} });
+  }
+
   /** Closes the session, so that the manager notices immediately. */
   stop(): void {
     this.stopped = true;

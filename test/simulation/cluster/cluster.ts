@@ -55,6 +55,7 @@ export class Cluster {
       world,
       links: this.links,
       rpc: this.rpc,
+      trace: this.trace,
       raft: this.raft,
       traffic: this.traffic,
       founders,

@@ -48,6 +48,11 @@ describe('a cluster with jobs, constraints, reservations, rollbacks and failing 
     for (const what of ['polls', 'stops']) assert.ok((sums.get(what) ?? 0) > 0, `there were no ${what}`);
   });
 
+  it('stops no task that the kernel of a restarting node still sends to', async () => {
+    const sums = await simulateSeeds('restarts', 1, Number(process.env.RESTARTS_SEEDS ?? 4));
+    for (const what of ['restarts', 'tasks']) assert.ok((sums.get(what) ?? 0) > 0, `there were no ${what}`);
+  });
+
   it('lets good versions past their canaries, and no bad one', async () => {
     const sums = await simulateSeeds('canaries', 1, Number(process.env.CANARIES_SEEDS ?? 8));
     for (const what of ['promotions', 'refusals']) assert.ok((sums.get(what) ?? 0) > 0, `there were no ${what}`);

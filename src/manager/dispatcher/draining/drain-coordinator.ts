@@ -1,7 +1,7 @@
 import type { View } from '../../../store/view.js';
 import type { ManagerAddress } from '../publishing/managers.js';
 import type { Session } from '../sessions/session.js';
-import { DrainGate, type DrainProgress } from './drain-gate.js';
+import { DrainGate, type DrainProgress, type DrainReport } from './drain-gate.js';
 import { Idleness } from './idleness.js';
 import { ManagerPeers, type ManagerPeersOptions } from './manager-peers.js';
 
@@ -87,11 +87,18 @@ export class DrainCoordinator {
   }
 
   /** Updates the gate with the progress of this manager's own sessions. Nothing is sent. */
-  recordOwnProgress(sessions: Iterable<Session>, index: number): DrainProgress {
-    const progress = progressOf(sessions, index, this.options.absentNodes());
-    this.gate.setProgress(this.options.self, progress);
-    return progress;
+  recordOwnProgress(sessions: Iterable<Session>, index: number): DrainReport {
+    const { self, store, absentNodes } = this.options;
+    const report = { ...progressOf(sessions, index, absentNodes()), newestSession: newestSession(store) };
+    this.gate.setProgress(self, report);
+    return report;
   }
+}
+
+function newestSession(store: View): number {
+  let newest = 0;
+  for (const { Status } of store.list('Node')) newest = Math.max(newest, Status?.SessionEpoch ?? 0);
+  return newest;
 }
 
 /** The progress of these sessions up to `index` of the store, and of `others`. Without any nothing is left to wait for. */

@@ -13,6 +13,11 @@ export interface DrainProgress {
   tasksWithConnections: ReadonlySet<string>;
 }
 
+export interface DrainReport extends DrainProgress {
+  /** The highest session epoch that the manager knew of; 0 if it does not say. Reports with the same one agree on which manager has which node. */
+  newestSession: number;
+}
+
 /**
  * Decides when a task may be told to stop: when no node sends it new connections and none has open ones, or when its stop grace period is
  * over (an hour for one that moved to another node). A manager without reports blocks this for `lost_ms`; then it no longer counts, since its nodes have lost their sessions by then.
@@ -21,7 +26,7 @@ export interface DrainProgress {
  */
 export class DrainGate {
   /** Invariant: every tracked manager is either in `progress` or in `silentSince`. */
-  private readonly progress = new Map<string, DrainProgress>();
+  private readonly progress = new Map<string, DrainReport>();
   /** Managers that have not reported their progress, and since when. */
   private readonly silentSince = new Map<string, number>();
   /** Since when each task has been held back, and the `discoveryTime_ms` of its service then. */
@@ -41,7 +46,7 @@ export class DrainGate {
   }
 
   /** Reports of other managers are ignored. */
-  setProgress(nodeID: string, progress: DrainProgress): void {
+  setProgress(nodeID: string, progress: DrainReport): void {
     if (!this.isTracked(nodeID)) return;
     this.progress.set(nodeID, progress);
     this.silentSince.delete(nodeID);
@@ -98,7 +103,14 @@ export class DrainGate {
     const index = task.Version?.Index ?? 0;
     for (const { revision, tasksWithConnections: busy } of this.progress.values())
       if (revision < index || busy.has(task.ID)) return false;
-    return true;
+    return this.coversAllNodes();
+  }
+
+  /** A node that moves to another manager is in no report between the first of its former manager without it, and the first of its new one with it. */
+  private coversAllNodes(): boolean {
+    const epochs = new Set([...this.progress.values()].map(({ newestSession }) => newestSession));
+    epochs.delete(0);
+    return epochs.size <= 1;
   }
 }
 
@@ -111,7 +123,7 @@ function drainTime_ms(task: Task): number {
 }
 
 /** Whether the task runs, has an address that clients connect to, and is to stop. */
-function mustDrain(task: Task): boolean {
+export function mustDrain(task: Task): boolean {
   return (
     isLaterState(task.DesiredState, 'running') && task.Status?.State === 'running' && task.Status.Addresses.length > 0
   );

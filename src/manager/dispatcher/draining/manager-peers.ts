@@ -6,7 +6,7 @@ import type { DrainState, DrainStateInit, ManagerPeersClient, ManagerPeersHandle
 import type { IdentityOf } from '../../../security/identity.js';
 import type { ManagerAddress } from '../publishing/managers.js';
 import { ConflatingStream } from './conflating-stream.js';
-import type { DrainProgress } from './drain-gate.js';
+import type { DrainReport } from './drain-gate.js';
 
 const reconnect_ms = { least: 100, most: 2_000 };
 const uint32_max = 2 ** 32 - 1;
@@ -16,7 +16,7 @@ export interface ManagerPeersOptions extends Runtime {
   connect(manager: ManagerAddress): ManagerPeersClient;
   identityOf: IdentityOf;
   /** A manager has reported the progress of its sessions. */
-  onProgress(nodeID: string, progress: DrainProgress): void;
+  onProgress(nodeID: string, progress: DrainReport): void;
   /** While this manager leads: milliseconds since the last Raft message of each other one, by node id. */
   silenceAsLeader_ms(): ReadonlyMap<string, number> | undefined;
   /** The leader, which may be this manager, has reported that for all managers. */
@@ -76,10 +76,10 @@ export class ManagerPeers {
   }
 
   /** Must be called at every change of progress or `isIdle` and, unless `areAllIdle`, often enough in between that silence means a failure. */
-  broadcast({ revision, tasksWithConnections: busy }: DrainProgress, isIdle = false): void {
+  broadcast({ revision, tasksWithConnections: busy, newestSession }: DrainReport, isIdle = false): void {
     const { self, clock, silenceAsLeader_ms, onLeaderReport } = this.options;
     if (isIdle !== this.isIdle) this.awake_ms = isIdle ? Number.POSITIVE_INFINITY : clock.monotonic();
-    this.latest = { Revision: revision, ConnectedTaskIDs: [...busy], Idle: isIdle };
+    this.latest = { Revision: revision, ConnectedTaskIDs: [...busy], NewestSession: newestSession, Idle: isIdle };
     let report = this.latest;
     const silence_ms = silenceAsLeader_ms();
     if (silence_ms !== undefined) {
@@ -128,7 +128,7 @@ export class ManagerPeers {
     const mine = { call, at_ms: clock.monotonic(), isIdle: false };
     this.incoming.set(nodeID, mine);
     call.sendMetadata(new grpc.Metadata()); // tells the other manager that it is connected
-    call.on('data', ({ Revision, ConnectedTaskIDs, Time, Idle, Silence }: DrainState) => {
+    call.on('data', ({ Revision, ConnectedTaskIDs, NewestSession, Time, Idle, Silence }: DrainState) => {
       if (this.incoming.get(nodeID) !== mine) return;
       mine.at_ms = clock.monotonic();
       mine.isIdle = Idle;
@@ -137,7 +137,11 @@ export class ManagerPeers {
         onTime(time_ms);
         onLeaderReport(Silence, Idle);
       }
-      onProgress(nodeID, { revision: Revision, tasksWithConnections: new Set(ConnectedTaskIDs) });
+      onProgress(nodeID, {
+        revision: Revision,
+        tasksWithConnections: new Set(ConnectedTaskIDs),
+        newestSession: NewestSession,
+      });
     });
     const over = () => {
       if (this.incoming.get(nodeID) !== mine) return;

@@ -21,6 +21,10 @@ export interface NodeSessionOptions {
 export class Session {
   /** Tasks that get no new connections, but to which the node still has open ones. */
   tasksWithConnections: ReadonlySet<string> = new Set();
+  /** Whether the node has said that its routes end with this session. */
+  removesRoutes = false;
+  /** See `connectedTasks`. */
+  possibleFormerTasks: readonly string[] | undefined;
   readonly answersRequests: boolean;
   private readonly call: SessionCall;
   private readonly clock: Clock;

@@ -2,12 +2,13 @@ import type { Logger } from 'winston';
 import type { Clock } from '../../../model/async/clock.js';
 import { messageOf } from '../../../model/errors.js';
 import { looksLikeIPv6 } from '../../../model/network/ip.js';
+import { formerTasks } from '../../../model/node/restart-window.js';
 import { halfClosedTimeout_s } from '../../kernel/half-closed-connections.js';
 import {
   deleteConnection,
   deleteConnections,
   listConnections,
-  listRedirectable,
+  listDestinationsInUse,
   type TrackedConnection,
 } from '../../tools/conntrack.js';
 import type { KernelTools } from '../../tools/kernel-tools.js';
@@ -36,8 +37,6 @@ const singles_max = 8;
 const calls_max = 32;
 /** The kernel's default timeout of half-closed connections, the longer of two. Silent ones are waited for this long. */
 const kernelHalfClosed_s = 120;
-/** Stands for the tasks that only a former daemon knew. */
-const unknownTask = '';
 
 interface Activity {
   asked_bytes: number;
@@ -81,20 +80,18 @@ export class ConnectionDraining {
   }
 
   /**
-   * Call when the first rules are applied. The rules of a former daemon may have sent clients to tasks that are gone by now, and the kernel
-   * keeps a client's destination for as long as it goes on sending. Resolves with false if the connections could not be listed.
+   * Call when the first rules are applied. The rules of a former daemon may have sent clients to tasks that have left rotation by now, or are
+   * gone, and the kernel keeps a client's destination for as long as it goes on sending. Resolves with false if the connections could not be listed.
    */
   async adoptConnections(current: Destinations): Promise<boolean> {
     const { tools, log } = this.options;
     const former = new Map<string, Destination>();
     try {
-      for (const { protocol, address, port } of await listRedirectable(
-        tools,
-        [...current.keys()].some(looksLikeIPv6),
-      )) {
+      const hasIPv6 = [...current.keys()].some(looksLikeIPv6);
+      for (const { protocol, address, port } of await listDestinationsInUse(tools, hasIPv6)) {
         const destination = `${protocol} ${address} ${port}`;
         const isKnown = [destination, address].some((one) => current.has(one) || this.destinations.has(one));
-        if (!isKnown) former.set(destination, { taskID: unknownTask, keepsHttpUntouched: true });
+        if (!isKnown) former.set(destination, { taskID: formerTasks, keepsHttpUntouched: true });
       }
     } catch (error) {
       const reason = messageOf(error);
@@ -107,7 +104,7 @@ export class ConnectionDraining {
   }
 
   drainingTasks(): readonly string[] {
-    return [...this.busy].filter((taskID) => taskID !== unknownTask);
+    return [...this.busy];
   }
 
   /** Calls back when `drainingTasks` has become shorter; the returned function unsubscribes. */

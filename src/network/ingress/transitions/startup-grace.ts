@@ -11,18 +11,19 @@ const grace_ms = 10_000;
 /** Destinations that recently came into rotation, whose servers may not listen yet. */
 export class StartupGrace {
   private readonly until_ms = new Map<string, number>();
-  private isFirst = true;
 
   constructor(private readonly clock: Clock) {}
 
-  /** The destinations change from `before` to `after`. Returns the TCP destinations that are new; those of the first call are not. */
+  /**
+   * The destinations change from `before` to `after`. Returns the TCP destinations that are new. After a restart of the daemon all are: any of them may
+   * have come while it was away.
+   */
   update(before: Destinations, after: Destinations): ReadonlySet<string> {
     const now = this.clock.monotonic();
     for (const destination of after.keys()) {
-      if (this.isFirst || before.has(destination) || destination.startsWith('udp')) continue;
+      if (before.has(destination) || destination.startsWith('udp')) continue;
       this.until_ms.set(destination, now + grace_ms);
     }
-    this.isFirst = false;
     for (const [destination, until_ms] of this.until_ms) {
       if (!after.has(destination) || until_ms <= now) this.until_ms.delete(destination);
     }

@@ -2,6 +2,8 @@ import type { Route } from '../../../../src/model/types.js';
 import type { DataPlane } from '../../../../src/network/data-plane.js';
 import type { World } from '../../world.js';
 
+const takeOver_ms_max = 1_500;
+
 /** A data plane without sockets: what it routes to, and which connections to tasks out of rotation are still open. */
 export class SimulatedDataPlane implements DataPlane {
   routes: readonly Route[] = [];
@@ -13,7 +15,11 @@ export class SimulatedDataPlane implements DataPlane {
   constructor(
     private readonly world: World,
     private readonly alive: () => boolean,
-  ) {}
+    /** What a former daemon left in the kernel. A daemon that starts takes a while to replace it. */
+    private inherited?: readonly Route[],
+  ) {
+    this.routes = inherited ?? [];
+  }
 
   /** Whether a new connection may go to the task. */
   routesTo(taskID: string): boolean {
@@ -22,7 +28,9 @@ export class SimulatedDataPlane implements DataPlane {
 
   async apply(routes: readonly Route[]): Promise<{ failed: readonly { routeID: string; reason: string }[] }> {
     const { world } = this;
-    await world.sleep(world.random.below(SimulatedDataPlane.apply_ms_max / 2));
+    await world.sleep(world.random.below(this.inherited ? takeOver_ms_max : SimulatedDataPlane.apply_ms_max / 2));
+    if (!this.alive()) return { failed: [] };
+    this.inherited = undefined;
     const before = this.routes;
     this.routes = routes;
     for (const { Endpoints } of before) for (const { TaskID } of Endpoints) this.left(TaskID);
@@ -49,8 +57,8 @@ export class SimulatedDataPlane implements DataPlane {
     return () => this.listeners.delete(call);
   }
 
-  async close(): Promise<void> {
-    this.routes = [];
+  async close({ isRestart } = { isRestart: false }): Promise<void> {
+    if (!isRestart) this.routes = [];
     this.busy.clear();
   }
 }

@@ -4,7 +4,7 @@ import type { Clock } from '../../../../src/model/async/clock.js';
 import { ShoalError } from '../../../../src/model/errors.js';
 import { buildLabels, newestLevel, oldestLevel } from '../../../../src/model/feature-level.js';
 import { seededRandom } from '../../../../src/model/random.js';
-import type { TransactionInit } from '../../../../src/model/types.js';
+import type { Route, TransactionInit } from '../../../../src/model/types.js';
 import type { RaftCore } from '../../../../src/raft/core/core.js';
 import type { Member, RaftNode, StateMachine } from '../../../../src/raft/node.js';
 import { startRaft } from '../../../../src/raft/start-raft.js';
@@ -16,6 +16,7 @@ import type { Network } from '../../raft/network.js';
 import { processClock, type World } from '../../world.js';
 import type { Links } from '../network/links.js';
 import { Port, type Rpc } from '../network/rpc.js';
+import type { Trace } from '../trace.js';
 import type { SimulatedTraffic } from '../workload/traffic.js';
 import { SimulatedDataPlane } from './data-plane.js';
 import { type EngineWitness, engineFor, WatchedEngine } from './engine.js';
@@ -25,6 +26,7 @@ export interface Ground {
   world: World;
   links: Links;
   rpc: Rpc;
+  trace: Trace;
   raft: Network;
   traffic: SimulatedTraffic;
   /** Nobody else of the cluster is known to a node that starts for the first time. */
@@ -81,6 +83,8 @@ export class Host {
   process: Process | undefined;
   private known: readonly { NodeID: string; Addr: string }[];
   private isFirstStart = true;
+  /** Of the former daemon, while it restarts. */
+  private formerPlane: SimulatedDataPlane | undefined;
   /** The highest feature level of the installed build. A daemon that runs is of the build that was installed when it started. */
   installed = newestLevel;
 
@@ -115,6 +119,11 @@ export class Host {
     return this.process?.plane;
   }
 
+  /** The routes that clients get, also during `restart`. */
+  get kernelRoutes(): readonly Route[] {
+    return (this.plane ?? this.formerPlane)?.routes ?? [];
+  }
+
   get core(): RaftCore | undefined {
     const raft = this.manager?.raft as unknown as { core: RaftCore } | undefined;
     return raft?.core;
@@ -135,10 +144,11 @@ export class Host {
     const own: Process = {
       isAlive: true,
       level: this.installed,
-      plane: new SimulatedDataPlane(world, () => own.isAlive),
+      plane: new SimulatedDataPlane(world, () => own.isAlive, this.formerPlane?.routes),
       disconnect: () => {},
     };
     this.process = own;
+    this.formerPlane = undefined;
     const alive = () => own.isAlive;
     const clock = processClock(world, this.rate, alive, this.error);
     const port = new Port(alive);
@@ -269,8 +279,18 @@ export class Host {
     else this.disk.abandon();
   }
 
+  /** The daemon ends and is back after `away_ms`. The kernel goes on with its routes. */
+  async restart(how: 'kill' | 'stop', away_ms: number): Promise<void> {
+    this.ground.trace.add(`${this.name} restarts: ${how}, away for ${away_ms} ms`);
+    this.formerPlane = this.plane;
+    if (how === 'kill') this.kill();
+    else await this.stop({ isRestart: true });
+    await this.ground.world.sleep(away_ms);
+    this.start();
+  }
+
   /** SIGTERM: the daemon stops cleanly. Resolves when it is gone, also when it is killed meanwhile. */
-  async stop(): Promise<void> {
+  async stop(how = { isRestart: false }): Promise<void> {
     const { process } = this;
     if (process === undefined) return;
     const end = new Promise<void>((resolve) => {
@@ -280,13 +300,13 @@ export class Host {
         resolve();
       };
     });
-    await Promise.race([end, this.stopInOrder(process)]);
+    await Promise.race([end, this.stopInOrder(process, how)]);
   }
 
-  private async stopInOrder(process: Process): Promise<void> {
+  private async stopInOrder(process: Process, how: { isRestart: boolean }): Promise<void> {
     this.ground.links.trouble(this.name);
     await process.manager?.transferLeadership();
-    if (process.isAlive) await process.worker?.stop();
+    if (process.isAlive) await process.worker?.stop(how);
     if (process.isAlive) await process.manager?.stop();
     if (process.isAlive) this.kill();
   }

@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { formerTasks } from '../../../../../src/model/node/restart-window.js';
 import { TestCluster, type TestManager, type TestNode } from '../../../../helpers/manager/dispatcher-cluster.js';
 
 describe('a task with a published port that is to stop', () => {
@@ -68,6 +69,43 @@ describe('a task with a published port that is to stop', () => {
     other.acknowledge(['a']);
     assert.equal(await told(), 'running');
     owner.acknowledge();
+    assert.equal(await told(), 'running');
+    other.acknowledge();
+    await cluster.until(() => owner.desired.a === 'shutdown');
+  });
+
+  it('waits for a restarted node that is back at another manager, whose report of it has not arrived', async () => {
+    const restarts = await cluster.connected(one);
+    restarts.session.stop();
+    await cluster.shutDown('a');
+    await routedAway();
+    owner.acknowledge();
+    other.acknowledge();
+    assert.equal(await told(), 'running');
+    two.deliverReport = () => undefined;
+    const back = cluster.addTwin(restarts, two);
+    back.acknowledges = false;
+    await cluster.until(() => back.routes.length > 0);
+    assert.equal(await told(), 'running');
+    two.deliverReport = (report) => report;
+    back.acknowledges = true;
+    back.acknowledge();
+    await cluster.pass(1_500);
+    await cluster.until(() => owner.desired.a === 'shutdown');
+  });
+
+  it('waits for connections that a node has from its former daemon; tasks that leave rotation later do not', async () => {
+    await cluster.runWeb('c', owner.id);
+    await cluster.shutDown('a');
+    await cluster.until(() => [owner, other].every((node) => node.routed[0] === 'tcp/8080: b c'));
+    owner.acknowledge();
+    other.acknowledge([formerTasks]);
+    assert.equal(await told(), 'running');
+    await cluster.shutDown('c');
+    await routedAway();
+    owner.acknowledge();
+    other.acknowledge([formerTasks]);
+    await cluster.until(() => owner.desired.c === 'shutdown');
     assert.equal(await told(), 'running');
     other.acknowledge();
     await cluster.until(() => owner.desired.a === 'shutdown');

@@ -13,7 +13,11 @@ describe('the drain gate', () => {
       Status: { State: 'running', Addresses: [{ Port: 1 }] },
       ...over,
     });
-  const at = (revision: number, ...busy: string[]) => ({ revision, tasksWithConnections: new Set(busy) });
+  const at = (revision: number, ...busy: string[]) => ({
+    revision,
+    tasksWithConnections: new Set(busy),
+    newestSession: 5,
+  });
   const gateOf = (...managers: string[]) => {
     const gate = new DrainGate(new Store(), () => 3_000);
     gate.setManagers(managers, 0);
@@ -31,6 +35,17 @@ describe('the drain gate', () => {
     gate.setProgress('n', at(10, 'another'));
     assert.ok(!gate.mustKeepRunning(task(), 0));
     assert.deepEqual(gate.waitingTasks(), []);
+  });
+
+  it('does not go by reports from before and after a node changed its manager, unless the manager is too old to say', () => {
+    const gate = gateOf('m', 'n');
+    gate.setProgress('m', { ...at(10), newestSession: 11 });
+    gate.setProgress('n', at(10));
+    assert.ok(gate.mustKeepRunning(task(), 0));
+    gate.setProgress('n', { ...at(10), newestSession: 11 });
+    assert.ok(!gate.mustKeepRunning(task(), 0));
+    gate.setProgress('n', { ...at(10), newestSession: 0 });
+    assert.ok(!gate.mustKeepRunning(task(), 0));
   });
 
   it('does not hold back tasks without traffic', () => {

@@ -46,11 +46,11 @@ describe('drain reports between managers', () => {
       heard = revision;
     };
     const { teller, hearer } = await pair({ onProgress });
-    teller.broadcast({ revision: 1, tasksWithConnections: new Set() });
+    teller.broadcast({ revision: 1, tasksWithConnections: new Set(), newestSession: 0 });
     await until('the first word', () => heard === 1);
 
     hearer.expire(0);
-    teller.broadcast({ revision: 2, tasksWithConnections: new Set() });
+    teller.broadcast({ revision: 2, tasksWithConnections: new Set(), newestSession: 0 });
     await until('word on a new stream', () => {
       void clock.advance(1_000);
       return heard === 2;
@@ -82,8 +82,8 @@ describe('drain reports between managers', () => {
     );
     one!.manager.setManagers([{ nodeID: 'two', address: two!.address }]);
     two!.manager.setManagers([{ nodeID: 'one', address: one!.address }]);
-    one!.manager.broadcast({ revision: 1, tasksWithConnections: new Set() });
-    two!.manager.broadcast({ revision: 2, tasksWithConnections: new Set() });
+    one!.manager.broadcast({ revision: 1, tasksWithConnections: new Set(), newestSession: 0 });
+    two!.manager.broadcast({ revision: 2, tasksWithConnections: new Set(), newestSession: 0 });
     await until('both reports', () => heard.length === 2);
     one!.manager.expire(0);
     await until('new streams of both', () => {
@@ -106,7 +106,7 @@ describe('drain reports between managers', () => {
       { silenceAsLeader_ms: () => (leads ? new Map() : undefined) },
     );
     const tell = async () => {
-      teller.broadcast({ revision: ++said, tasksWithConnections: new Set() });
+      teller.broadcast({ revision: ++said, tasksWithConnections: new Set(), newestSession: 0 });
       await until('word', () => heard === said);
     };
     await tell();

@@ -344,6 +344,29 @@ describe('sessions of nodes with managers', () => {
     assert.deepEqual(back.routed, ['tcp/8080: b']);
   });
 
+  it('wait as long for a node without tasks, though it is down, but not for one that has removed its routes', async () => {
+    const runs = await cluster.connected(one);
+    const leaves = await cluster.connected(one);
+    const restarts = await cluster.connected(one);
+    for (const id of ['a', 'b']) await cluster.runWeb(id, runs.id, { StopGracePeriod: 120e9 });
+    await cluster.until(() => runs.desired.b === 'running');
+    const goesDown = async (node: TestNode) => {
+      node.session.stop();
+      await cluster.pass(4_000);
+      await cluster.until(() => nodeStatus(node)?.State === 'down');
+    };
+    leaves.session.routesRemoved();
+    await goesDown(leaves);
+    await cluster.shutDown('a');
+    await cluster.until(() => runs.desired.a === 'shutdown');
+    await goesDown(restarts);
+    await cluster.shutDown('b');
+    await cluster.pass(restartWindow_ms - 6_000);
+    assert.equal(runs.desired.b, 'running');
+    await cluster.pass(4_000);
+    await cluster.until(() => runs.desired.b === 'shutdown');
+  });
+
   it('ignore messages of an old session once the node has opened another', async () => {
     const node = await cluster.connected(one);
     const first = nodeStatus(node)?.SessionEpoch ?? 0;

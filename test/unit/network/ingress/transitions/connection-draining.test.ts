@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { createLogger } from 'winston';
 import { ShoalError } from '../../../../../src/model/errors.js';
+import { formerTasks } from '../../../../../src/model/node/restart-window.js';
 import { ConnectionDraining } from '../../../../../src/network/ingress/transitions/connection-draining.js';
 import { parseConnections } from '../../../../../src/network/tools/conntrack.js';
 import type { KernelTools } from '../../../../../src/network/tools/kernel-tools.js';
@@ -89,7 +90,19 @@ describe('connections to tasks that left rotation', () => {
     assert.equal(await retiring.adoptConnections(onlyB), false);
     isMissing = false;
     assert.equal(await retiring.adoptConnections(onlyB), true);
-    assert.deepEqual([lines.map(({ from }) => from), retiring.drainingTasks()], [[2, 3], []]);
+    assert.deepEqual(
+      lines.map(({ from }) => from),
+      [2, 3],
+    );
+  });
+
+  it('of a former daemon are waited for until they have ended, unless their task is still in rotation', async () => {
+    lines = [new Line(1, '172.17.0.2'), new Line(2, '172.17.0.3'), new Line(3, '172.17.0.4', 'TIME_WAIT')];
+    await retiring.adoptConnections(onlyB);
+    assert.deepEqual(retiring.drainingTasks(), [formerTasks]);
+    lines[0]!.state = 'TIME_WAIT';
+    await pass(600);
+    assert.deepEqual([retiring.drainingTasks(), released], [[], 1]);
   });
 
   it('are told from the many that are over or lead elsewhere line by line, before anything is made of them', async () => {

@@ -5,12 +5,13 @@ import { ManualClock } from '../../../../helpers/manual-clock.js';
 const to = (...keys: string[]) => new Map(keys.map((key) => [key, { taskID: key, keepsHttpUntouched: false }]));
 
 describe('a task that came into rotation', () => {
-  it('may refuse for ten seconds, and no longer; what was there at first, left again or is UDP has no such time', async () => {
+  it('may refuse for ten seconds, and no longer; also after a restart of the daemon; what left again or is UDP has no such time', async () => {
     const clock = new ManualClock();
     const starting = new StartupGrace(clock);
     const old = to('tcp 172.17.0.2 80');
     const more = to('tcp 172.17.0.2 80', 'tcp 172.17.0.3 80', 'udp 172.17.0.3 53', '10.0.1.2', '10.0.1.3');
-    assert.deepEqual([...starting.update(new Map(), old)], []);
+    assert.deepEqual([...starting.update(new Map(), old)], ['tcp 172.17.0.2 80']);
+    await clock.advance(10_000);
     assert.deepEqual([...starting.update(old, more)], ['tcp 172.17.0.3 80', '10.0.1.2', '10.0.1.3']);
     const fewer = new Map([...more].filter(([key]) => key !== '10.0.1.3'));
     await clock.advance(9_000);
