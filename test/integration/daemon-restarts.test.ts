@@ -212,9 +212,9 @@ describe('a restart of the daemons', function () {
     await nodesReady(three, 3);
   });
 
-  it('lets a request end whose task left rotation meanwhile', async () => {
+  it('lets a request end whose task left rotation meanwhile, though no other node sees it', async () => {
     const [one, , three] = hosts() as [Host, Host, Host];
-    const options = ['-p', '8081:80', '--constraint', 'node.hostname==node1', '--stop-grace-period', '2m'];
+    const options = ['-p', '8081:80', '--constraint', 'node.hostname==node3', '--stop-grace-period', '2m'];
     await dockerOutput(one, 'service', 'create', '-d', '--name', 'slow', ...options, ...nodeProgram(slowServer));
     const [task] = await converged(one, 'slow', 1);
     await hasRules(three, 'pub_tcp_8081');
@@ -222,18 +222,18 @@ describe('a restart of the daemons', function () {
     const curl = ['curl', '--silent', '--show-error', '--noproxy', '*', `http://${three.address}:8081/`];
     const [program = '', ...args] = [...lab().clientPrefix(), ...curl, '--max-time', '200'];
     const request = tryRun(program, args);
-    await eventually(async () => ((await docker(one, 'engine', 'logs', container)).stdout ? undefined : 'not asked'));
+    await eventually(async () => ((await docker(three, 'engine', 'logs', container)).stdout ? undefined : 'not asked'));
     await three.signalDaemon('SIGTERM');
     await dockerOutput(one, 'service', 'scale', '-d', 'slow=0');
     await three.startDaemon();
     // Tasks of `web` stop only after every node has reported later routes.
     await dockerOutput(one, 'service', 'update', '-d', '--force', 'web');
     await converged(one, 'web', 3, ({ Spec }) => Spec.ForceUpdate === 1);
-    await docker(one, 'engine', 'kill', '--signal', 'HUP', container);
+    await docker(three, 'engine', 'kill', '--signal', 'HUP', container);
     const { stdout, stderr } = await request;
     assert.match(stdout, /^first +last$/, stderr);
     await eventually(
-      async () => (await docker(one, 'engine', 'ps', '-q', '-f', `id=${container}`)).stdout || undefined,
+      async () => (await docker(three, 'engine', 'ps', '-q', '-f', `id=${container}`)).stdout || undefined,
     );
   });
 
