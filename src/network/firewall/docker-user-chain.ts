@@ -27,6 +27,8 @@ export class DockerUserChain {
   /** The same for those whose rules could not be changed in the last scan: chains may disappear meanwhile, as when the engine restarts. */
   private failed = new Map<Iptables, string>();
   private engineProblems: readonly string[] = [];
+  /** In the last scan. Once says nothing: the engine takes its jump out and puts it back whenever it creates a network. */
+  private wasUnreachable = false;
   private scans = 0;
   private lastWarning = '';
 
@@ -59,7 +61,9 @@ export class DockerUserChain {
     const hasChain = chains.includes('active');
     if (hasChain) this.engineProblems = [];
     else if (isFull) this.engineProblems = await this.engineTableProblems();
-    const isFlushed = !hasChain && chains.includes('unreachable');
+    const isUnreachable = !hasChain && chains.includes('unreachable');
+    const isFlushed = isUnreachable && this.wasUnreachable;
+    this.wasUnreachable = isUnreachable;
     this.warnOnce([
       ...this.missing.values(),
       ...failedAgain,

@@ -151,6 +151,15 @@ describe('the accept rule in DOCKER-USER', () => {
     assert.match(machine.said[0]!, /restart the engine/);
   });
 
+  it('reports no flush when the engine’s chain is out of reach for one scan', async () => {
+    const machine = new Machine(engine('-j RETURN'));
+    for (const isFlushed of [false, true, false, true]) {
+      machine.isFlushed = isFlushed;
+      await machine.chain.ensureAccepted();
+    }
+    assert.deepEqual(machine.said, []);
+  });
+
   it('takes one command a scan for each variant, and is restored by the next one when it was removed', async () => {
     const machine = new Machine(new Map(), engine('-j RETURN'));
     await machine.chain.ensureAccepted();
