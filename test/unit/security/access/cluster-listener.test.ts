@@ -33,14 +33,15 @@ describe('the cluster port', function () {
     authority = await createAuthority(Date.now());
   });
 
-  beforeEach(async () => {
+  /** The limit of handshakes is real time, so only the test of it has a short one. */
+  const listen = async (handshakeTimeout_ms = 60_000) => {
     lastCaller = '';
     listenerCredentials = new Credentials(await issueKeyPair(authority, nodeID(0), 'manager'));
     listener = new ClusterListener({
       credentials: listenerCredentials,
       clock: systemClock,
       log,
-      handshakeTimeout_ms: 300,
+      handshakeTimeout_ms,
       handshakes_max: 50,
       anonymous_max: 3,
     });
@@ -66,7 +67,8 @@ describe('the cluster port', function () {
       },
     });
     port = await listener.listen(host, 0);
-  });
+  };
+  beforeEach(() => listen());
 
   afterEach(async () => {
     for (const client of clients.splice(0)) client.close();
@@ -197,11 +199,11 @@ describe('the cluster port', function () {
     await isServing();
   });
 
-  it('closes connections without TLS or HTTP/2, and silent ones', async () => {
-    for (const bytes of ['GET / HTTP/1.1\r\n\r\n', '\u0000'.repeat(4096), 'PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n', '']) {
+  it('closes connections without TLS or HTTP/2', async () => {
+    for (const bytes of ['GET / HTTP/1.1\r\n\r\n', '\u0000'.repeat(4096), 'PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n']) {
       const socket = connectTCP({ host, port });
       socket.on('error', () => {});
-      if (bytes !== '') socket.write(bytes);
+      socket.write(bytes);
       socket.resume();
       await once(socket, 'close');
     }
@@ -216,6 +218,12 @@ describe('the cluster port', function () {
     garbled.resume();
     await once(garbled, 'close');
     await isServing();
+  });
+
+  it('closes silent connections', async () => {
+    await listener.close();
+    await listen(300);
+    await once(connectTCP({ host, port }).resume(), 'close');
   });
 
   it('closes all connections when it stops, including unfinished handshakes', async () => {
