@@ -1,5 +1,6 @@
 import type { JoinRequest } from '../../api/backend.js';
 import type { Clock } from '../../model/async/clock.js';
+import { poll } from '../../model/async/poll.js';
 import { messageOf, ShoalError } from '../../model/errors.js';
 import type { FormerNode, JoiningAddress } from '../../model/types.js';
 import { whileGreeting } from '../../security/join/address-check.js';
@@ -103,7 +104,6 @@ export async function joinAsMember(
 
 /** As in Docker: how long `join` waits before it reports that joining continues in the background. */
 export const joinTimeout_ms = 20_000;
-const pollInterval_ms = 50;
 
 /**
  * Waits until the node has joined. Throws `forbidden` with the managers' message when they refuse it. When it takes too long, throws `unavailable`
@@ -111,26 +111,23 @@ const pollInterval_ms = 50;
  */
 export async function waitUntilJoined(member: ClusterMember, clock: Clock): Promise<void> {
   const end_ms = clock.monotonic() + joinTimeout_ms;
-  await poll(member, clock, end_ms, () => member.hasJoined);
+  await waitUntil(member, clock, () => member.hasJoined);
   if (member.manager !== undefined) await member.manager.waitUntilReady(Math.max(end_ms - clock.monotonic(), 0));
 }
 
 /** The same for a node that was told where its managers are now. Its role may have changed; it takes the new one by itself. */
 export function waitUntilFound(member: ClusterMember, clock: Clock): Promise<void> {
-  return poll(member, clock, clock.monotonic() + joinTimeout_ms, () => member.hasSession);
+  return waitUntil(member, clock, () => member.hasSession);
 }
 
-async function poll(member: ClusterMember, clock: Clock, end_ms: number, isDone: () => boolean): Promise<void> {
-  while (!isDone()) {
-    if (member.rejection !== '') throw new ShoalError('forbidden', member.rejection);
-    if (clock.monotonic() > end_ms) {
-      throw new ShoalError(
-        'unavailable',
-        'Timeout was reached before node joined. The attempt to join the swarm will continue in the background. ' +
-          'Use the "docker info" command to see the current swarm status of your node. ' +
-          (member.roleProblem || `Can managers reach it at ${member.state.advertiseAddress} (--advertise-addr)?`),
-      );
-    }
-    await new Promise<void>((resolve) => clock.after(pollInterval_ms, resolve));
-  }
+async function waitUntil(member: ClusterMember, clock: Clock, isDone: () => boolean): Promise<void> {
+  await poll(clock, joinTimeout_ms, () => isDone() || member.rejection !== '');
+  if (isDone()) return;
+  if (member.rejection !== '') throw new ShoalError('forbidden', member.rejection);
+  throw new ShoalError(
+    'unavailable',
+    'Timeout was reached before node joined. The attempt to join the swarm will continue in the background. ' +
+      'Use the "docker info" command to see the current swarm status of your node. ' +
+      (member.roleProblem || `Can managers reach it at ${member.state.advertiseAddress} (--advertise-addr)?`),
+  );
 }

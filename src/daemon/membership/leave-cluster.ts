@@ -1,6 +1,7 @@
 import type { ChannelCredentials } from '@grpc/grpc-js';
 import type { Logger } from 'winston';
 import type { Clock } from '../../model/async/clock.js';
+import { poll } from '../../model/async/poll.js';
 import { messageOf } from '../../model/errors.js';
 import { callOnce } from '../../security/grpc-calls.js';
 import type { LocalWorker } from './local-worker.js';
@@ -16,7 +17,6 @@ export interface LeaveContext {
 
 const drainTimeout_ms = 5_000; // for a manager to commit the drain
 const reportDelay_ms = 5_000; // for route updates and the report that a task has ended, in addition to its stop grace period
-const pollInterval_ms = 50;
 const leaveRaftTimeout_ms = 15_000;
 
 /**
@@ -33,10 +33,7 @@ export async function drainNode(
   const isDraining = await callFirstAvailable(context, 'could not drain this node; its tasks stop at once', (manager) =>
     callOnce('Membership', 'Drain', manager, {}, { credentials: context.credentials, timeout_ms: drainTimeout_ms }),
   );
-  const end_ms = clock.monotonic() + 2 * grace_ms + reportDelay_ms;
-  while (isDraining && worker.remainingStopGrace_ms !== undefined && clock.monotonic() < end_ms) {
-    await new Promise<void>((resolve) => clock.after(pollInterval_ms, resolve));
-  }
+  if (isDraining) await poll(clock, 2 * grace_ms + reportDelay_ms, () => worker.remainingStopGrace_ms === undefined);
 }
 
 /** Takes this manager out of the Raft group. Never rejects: a manager that is to leave by force does so when nobody answers, too. */

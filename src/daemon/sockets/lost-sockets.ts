@@ -1,7 +1,7 @@
 import { statSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import type { Logger } from 'winston';
-import { type Connect, getJSON, openRequest, waitForResponse } from '../../api/engine/engine-request.js';
+import { type Connect, getJSON, openRequest, readResponse, waitForResponse } from '../../api/engine/engine-request.js';
 import { messageOf } from '../../model/errors.js';
 import { labelNames } from '../../worker/container/labels.js';
 import { isSameFile } from './engine-path.js';
@@ -66,7 +66,7 @@ export class LostSockets {
     try {
       const request = await openRequest(this.connectEngine, { method: 'POST', path: `/containers/${Id}/restart` });
       const response = await waitForResponse(request.end());
-      const answer = Buffer.concat(await response.toArray()).toString('utf8');
+      const answer = (await readResponse(response)).toString('utf8');
       if (response.statusCode !== 204) throw new Error(answer.trim());
       this.log.warn('restarted a container that had lost the API socket', { container });
     } catch (error) {

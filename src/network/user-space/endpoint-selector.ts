@@ -1,9 +1,9 @@
+import { unmappedIPv4 } from '../../model/network/ip.js';
 import type { Random } from '../../model/random.js';
 import type { CanaryShare } from '../../model/types.js';
 import { groupByShare, withShare } from '../routes/canary-share.js';
 import type { RecentTraffic } from '../traffic/node-traffic.js';
 import { RouteTraffic } from './route-traffic.js';
-import { withoutMapping } from './transport/tcp-transport.js';
 import type { EndpointAddress } from './validated-route.js';
 
 /** A TCP connection or the flow of a UDP client. */
@@ -104,7 +104,7 @@ export class EndpointSelector {
    * last resort. Undefined: all were tried. `client` returns the client's address.
    */
   select(now_ms: number, tried: ReadonlySet<BalancedEndpoint>, client: () => string): BalancedEndpoint | undefined {
-    const hash = this.isSticky ? hashClientAddress(withoutMapping(client())) : undefined;
+    const hash = this.isSticky ? hashClientAddress(unmappedIPv4(client())) : undefined;
     if (this.canaryPercent === 0) return this.others.select(now_ms, tried, hash);
     const lot = hash === undefined ? this.random.below(100) : (hash >>> 12) % 100;
     const [first, second] = lot < this.canaryPercent ? [this.canaries, this.others] : [this.others, this.canaries];

@@ -1,9 +1,9 @@
 import { createSocket, type RemoteInfo, type Socket } from 'node:dgram';
 import { isIPv6 } from 'node:net';
-import { isLoopback } from '../../model/network/ip.js';
+import { isLoopback, unmappedIPv4 } from '../../model/network/ip.js';
 import { replyTo } from '../udp-reply.js';
 import { isUnsupportedFamily, type PortSettings } from './published-port.js';
-import { bothFamilies, withoutMapping } from './transport/tcp-transport.js';
+import { bothFamilies } from './transport/tcp-transport.js';
 
 /** `to`: the address that the datagram was sent to, as far as that is known; answers go out from it. */
 export type DatagramHandler = (datagram: Buffer, from: RemoteInfo, to: string) => void;
@@ -36,7 +36,7 @@ export class UdpListener {
 
   reply(to: RemoteInfo, from: string, bytes: Uint8Array): void {
     const own = this.ofAddress.get(from);
-    if (own !== undefined) replyTo(own, { address: withoutMapping(to.address), port: to.port }, bytes);
+    if (own !== undefined) replyTo(own, { address: unmappedIPv4(to.address), port: to.port }, bytes);
     else replyTo(this.socket, to, bytes);
   }
 
@@ -61,7 +61,7 @@ export class UdpListener {
 
   /** What arrives at the socket for all addresses was sent to one without a socket of its own. If only one can be meant, it is known. */
   private destinationOf({ address: sender }: RemoteInfo): string {
-    const client = withoutMapping(sender);
+    const client = unmappedIPv4(sender);
     const [only, ...others] = this.followAddresses().filter(
       (address) => isIPv6(address) === isIPv6(client) && isLoopback(address) === isLoopback(client),
     );

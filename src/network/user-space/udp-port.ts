@@ -1,9 +1,9 @@
 import type { RemoteInfo } from 'node:dgram';
 import { isIPv6 } from 'node:net';
+import { unmappedIPv4 } from '../../model/network/ip.js';
 import { PortMetrics } from '../port-metrics/port-metrics.js';
 import type { EndpointSelector } from './endpoint-selector.js';
 import { isUnsupportedFamily, type PortSettings, type PublishedPort } from './published-port.js';
-import { withoutMapping } from './transport/tcp-transport.js';
 import { UdpFlow, type UdpFlowHost } from './udp-flow.js';
 import { UdpListener } from './udp-listener.js';
 
@@ -83,7 +83,7 @@ export class UdpPort implements PublishedPort, UdpFlowHost {
 
   private receive(listener: UdpListener, datagram: Buffer, from: RemoteInfo, to: string): void {
     if (from.port === 0) return; // forged: no response could be sent there
-    const client = withoutMapping(from.address);
+    const client = unmappedIPv4(from.address);
     const key = `${client} ${from.port} ${to}`;
     const flow = this.flows.get(key) ?? this.begin(key, client, (bytes) => listener.reply(from, to, bytes));
     flow?.fromClient(datagram);

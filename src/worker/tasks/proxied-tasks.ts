@@ -1,17 +1,14 @@
 import type { Clock } from '../../model/async/clock.js';
+import { poll } from '../../model/async/poll.js';
 import type { Agent } from './agent.js';
 
 /** Enough for Traefik's default interval, and for the tasks to stop. The service unit's `TimeoutStopSec` leaves room for it. */
 export const proxyWait_ms_max = 30_000;
-const pollInterval_ms = 100;
 
 /**
  * Before the machine shuts down: waits until the tasks have ended that proxies may still send to. Managers stop them once the proxies have had time
  * to see them go; without managers that never happens.
  */
 export async function awaitProxiedTasks(agent: Pick<Agent, 'hasProxiedTasks'>, clock: Clock): Promise<void> {
-  const end_ms = clock.monotonic() + proxyWait_ms_max;
-  while (agent.hasProxiedTasks && clock.monotonic() < end_ms) {
-    await new Promise<void>((resolve) => clock.after(pollInterval_ms, resolve));
-  }
+  await poll(clock, proxyWait_ms_max, () => !agent.hasProxiedTasks);
 }

@@ -40,8 +40,6 @@ export interface TcpListener {
 
 /** In place of an address to listen at: all addresses of IPv4 and, if the machine has it, of IPv6, with one socket. */
 export const bothFamilies = '*';
-/** Such a socket gives clients of IPv4 an address of IPv6 (RFC 4291, 2.5.5.2); this is their own. */
-export const withoutMapping = (address: string) => address.replace(/^::ffff:(?=\d+\.)/, '');
 
 /** Creates streams. `host` is always an address, never a name. */
 export interface TcpTransport {
