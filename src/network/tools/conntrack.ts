@@ -64,13 +64,11 @@ async function listByMark(
   isWanted: (line: string) => boolean,
   { ipv4, ipv6 }: { ipv4: boolean; ipv6: boolean },
 ): Promise<TrackedConnection[]> {
-  const list = async (...family: string[]) =>
-    parseConnections(await tools.run('conntrack', ['-L', ...family, '-m', mark], undefined, isWanted));
-  // Without a family, some versions of conntrack list both.
-  return [
-    ...(ipv4 ? (await list()).filter(({ address }) => !looksLikeIPv6(address)) : []),
-    ...(ipv6 ? await list('-f', 'ipv6') : []),
-  ];
+  const list = async (family: string[], keep: (line: string) => boolean) =>
+    parseConnections(await tools.run('conntrack', ['-L', ...family, '-m', mark], undefined, keep));
+  // Without a family, some versions of conntrack list both. `isWanted` must see each connection once.
+  const isWantedIPv4 = (line: string) => !looksLikeIPv6(serverAddressOf(line)) && isWanted(line);
+  return [...(ipv4 ? await list([], isWantedIPv4) : []), ...(ipv6 ? await list(['-f', 'ipv6'], isWanted) : [])];
 }
 
 /** Matches lines of `conntrack -L` about connections that have ended. */

@@ -105,6 +105,12 @@ describe('connections to tasks that left rotation', () => {
     assert.deepEqual([retiring.drainingTasks(), released], [[], 1]);
   });
 
+  it('of a former daemon are found over IPv6 too, though conntrack lists them first among those of IPv4', async () => {
+    lines = [new Line(1, 'fd00::2'), new Line(2, 'fd00::3')];
+    await retiring.adoptConnections(new Map([['fd00::3', to('b')]]));
+    assert.deepEqual(retiring.drainingTasks(), [formerTasks]);
+  });
+
   it('are told from the many that are over or lead elsewhere line by line, before anything is made of them', async () => {
     const over = ['TIME_WAIT', 'LAST_ACK', 'CLOSE'].map((state, at) => new Line(at, '172.17.0.2', state));
     lines = [...over, new Line(7, '172.17.0.2'), new Line(8, '172.17.0.3'), new Line(9, '172.17.0.2', '', 'udp')];
