@@ -73,7 +73,11 @@ export class ConnectionDraining {
       this.destinations.set(destination, { taskID, since_ms });
       isNew = true;
     }
-    for (const destination of after.keys()) this.destinations.delete(destination);
+    for (const [destination, { taskID }] of this.destinations) {
+      // Adopted destinations have a port even where the rules know only the address.
+      const isReused = taskID === formerTasks && after.has(addressOf(destination));
+      if (isReused || after.has(destination)) this.destinations.delete(destination);
+    }
     if (!isNew) return;
     await this.scanning; // which may have begun before the rules changed
     await this.scan();
@@ -166,9 +170,9 @@ export class ConnectionDraining {
     }
   }
 
-  /** The addresses of the removed destinations: each is an address, or a protocol, an address and a port. */
+  /** The addresses of the removed destinations. */
   private addresses(): Set<string> {
-    return new Set([...this.destinations.keys()].map((destination) => destination.split(' ')[1] ?? destination));
+    return new Set([...this.destinations.keys()].map(addressOf));
   }
 
   private destinationOf({
@@ -258,6 +262,9 @@ export class ConnectionDraining {
     return watched;
   }
 }
+
+/** A destination is an address, or a protocol, an address and a port. */
+const addressOf = (destination: string) => destination.split(' ')[1] ?? destination;
 
 /** Connections to one destination that are to be redirected. */
 interface Redirects {

@@ -111,6 +111,15 @@ describe('connections to tasks that left rotation', () => {
     assert.deepEqual(retiring.drainingTasks(), [formerTasks]);
   });
 
+  it('to an address that a former daemon had sent to are those of the task that has it now', async () => {
+    lines = [new Line(1, '10.0.1.2'), new Line(2, '10.0.1.3')];
+    await retiring.adoptConnections(new Map());
+    const reused = new Map([['10.0.1.3', to('c')]]);
+    await retiring.destinationsChanged(new Map(), reused);
+    await retiring.destinationsChanged(reused, new Map());
+    assert.deepEqual(retiring.drainingTasks(), [formerTasks, 'c']);
+  });
+
   it('are told from the many that are over or lead elsewhere line by line, before anything is made of them', async () => {
     const over = ['TIME_WAIT', 'LAST_ACK', 'CLOSE'].map((state, at) => new Line(at, '172.17.0.2', state));
     lines = [...over, new Line(7, '172.17.0.2'), new Line(8, '172.17.0.3'), new Line(9, '172.17.0.2', '', 'udp')];
