@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { createLogger } from 'winston';
 import { systemClock } from '../../../src/model/async/clock.js';
 import { KernelDataPlane } from '../../../src/network/ingress/kernel-data-plane.js';
+import { startupGrace_ms } from '../../../src/network/ingress/transitions/startup-grace.js';
 import { PortCounters } from '../../../src/network/port-metrics/port-counters.js';
 import { systemTools } from '../../../src/network/tools/kernel-tools.js';
 import { UserSpaceDataPlane } from '../../../src/network/user-space/user-space-data-plane.js';
@@ -20,12 +21,21 @@ const [asked, servers] = ['10.77.0.1', '10.77.0.2'];
 async function create() {
   // Without rules this namespace tracks nothing, so connections of former tests stay listed as open; a new server may get the port of one of them.
   await systemTools.run('conntrack', ['-D', '--reply-src', servers]).catch(() => {}); // none is an error
-  const kernel = await singleNodeKernel('node', asked, log);
+  let skipped_ms = 0;
+  const clock = { ...systemClock, monotonic: () => systemClock.monotonic() + skipped_ms };
+  const kernel = await singleNodeKernel('node', asked, log, clock);
   const userSpace = new UserSpaceDataPlane({ log, clock: systemClock });
-  return {
-    plane: new KernelDataPlane({ userSpace, kernel, ownRoutes: () => [] }),
-    sources: [userSpace, kernel.traffic],
+  const plane = new KernelDataPlane({ userSpace, kernel, ownRoutes: () => [] });
+  // The first endpoints have had their time to start listening, so that their refusals reach clients.
+  const apply = plane.apply.bind(plane);
+  plane.apply = async (...routes) => {
+    plane.apply = apply;
+    const result = await apply(...routes);
+    skipped_ms = startupGrace_ms;
+    await kernel.refresh();
+    return result;
   };
+  return { plane, sources: [userSpace, kernel.traffic] };
 }
 
 describe('the kernel data plane', () => {

@@ -4,12 +4,17 @@ import { KernelNetworks } from '../../../src/network/kernel/kernel-networks.js';
 import { systemTools } from '../../../src/network/tools/kernel-tools.js';
 
 /** Sets up the network namespace of this process as the only node of a cluster, ready to publish ports. */
-export async function singleNodeKernel(nodeID: string, address: string, log: Logger): Promise<KernelNetworks> {
+export async function singleNodeKernel(
+  nodeID: string,
+  address: string,
+  log: Logger,
+  clock = systemClock,
+): Promise<KernelNetworks> {
   const kernel = new KernelNetworks({
     nodeID,
     tools: systemTools,
     ingress: { publishAddress: '', closesKeepAlive: true },
-    clock: systemClock,
+    clock,
     log,
   });
   const self = {

@@ -6,7 +6,7 @@ import type { Destinations } from '../dnat-targets.js';
 import { dnatSets } from './dnat-sets.js';
 
 /** A server may take this long to listen after its container has started. */
-const grace_ms = 10_000;
+export const startupGrace_ms = 10_000;
 
 /** Destinations that recently came into rotation, whose servers may not listen yet. */
 export class StartupGrace {
@@ -22,7 +22,7 @@ export class StartupGrace {
     const now = this.clock.monotonic();
     for (const destination of after.keys()) {
       if (before.has(destination) || destination.startsWith('udp')) continue;
-      this.until_ms.set(destination, now + grace_ms);
+      this.until_ms.set(destination, now + startupGrace_ms);
     }
     for (const [destination, until_ms] of this.until_ms) {
       if (!after.has(destination) || until_ms <= now) this.until_ms.delete(destination);
