@@ -20,4 +20,10 @@ export const restartMutants: readonly Mutant[] = [
     find: '&& !this.mayStillRoute(node)',
     replace: '',
   },
+  {
+    name: 'a node that leaves without saying that its routes are gone',
+    file: 'worker/node-worker.js',
+    find: 'this.#session.routesRemoved()',
+    replace: '',
+  },
 ];

@@ -3,6 +3,7 @@ import { updateIfUnchanged } from '../../../../src/manager/replicated-store/opti
 import { complete } from '../../../../src/model/encoding/codec.js';
 import { seededRandom } from '../../../../src/model/random.js';
 import { withStoredDefaults } from '../../../../src/model/service/spec-defaults.js';
+import type { ServiceSpec } from '../../../../src/model/types.js';
 import { World } from '../../world.js';
 import { taskOf } from '../hosts/engine.js';
 import { ScriptedScenario } from '../scripted-scenario.js';
@@ -21,16 +22,29 @@ class RestartsScenario extends ScriptedScenario {
     await this.create();
     await this.pass(15_000);
     for (let count = 1; count <= restarts; count++) {
-      await this.update(count);
+      await this.change((spec) => ({ ...spec, TaskTemplate: { ...spec.TaskTemplate!, ForceUpdate: count } }));
       await this.watch(world.between(0, 1_000));
       this.oneOf(cluster.hosts)
         .restart(this.oneOf(['kill', 'stop']), world.between(100, 5_000))
         .catch((error) => cluster.failed(error));
       await this.watch(15_000);
-      await this.watch(60_000, () => this.isUpdated);
+      await this.watch(120_000, () => this.isUpdated);
       assert.ok(this.isUpdated, 'the update does not end');
     }
+    await this.leave();
     return { trace: cluster.trace.digest(), restarts, tasks: this.routed.size };
+  }
+
+  /** Nothing waits for a node that has removed its routes. Simulated connections last 20 s at most, which is less than a restart may take. */
+  private async leave(): Promise<void> {
+    const { hosts } = this.cluster;
+    const worker = hosts.at(-1)!;
+    await this.setAvailability([worker], 'drain');
+    await this.watch(40_000);
+    worker.stop().catch((error) => this.cluster.failed(error));
+    await this.change((spec) => ({ ...spec, Mode: { ...spec.Mode!, Replicated: { Replicas: 0 } } }));
+    await this.watch(25_000);
+    assert.equal(hosts.flatMap(({ engine }) => engine.running()).length, 0, 'a task waits for a node that has left');
   }
 
   protected check(): void {}
@@ -60,18 +74,17 @@ class RestartsScenario extends ScriptedScenario {
         Name: 'web',
         Mode: { Replicated: { Replicas: replicas } },
         UpdateConfig: { Parallelism: 1, Order: this.oneOf(['stop-first', 'start-first']) },
-        TaskTemplate: { ContainerSpec: { Image: 'web' } },
+        TaskTemplate: { ContainerSpec: { Image: 'web', StopGracePeriod: 60e9 } },
         EndpointSpec: { Ports: [{ TargetPort: 80 }] },
       }),
     );
     return this.propose(() => [{ Action: 'create', Service: { ID: 'web'.padEnd(25, '0'), Spec } }]);
   }
 
-  private update(ForceUpdate: number): Promise<void> {
+  private change(changed: (spec: ServiceSpec) => ServiceSpec): Promise<void> {
     return this.propose(() => {
       const service = this.stored('web');
-      const Spec = { ...service.Spec!, TaskTemplate: { ...service.Spec!.TaskTemplate!, ForceUpdate } };
-      return [updateIfUnchanged('Service', { ...service, Spec })];
+      return [updateIfUnchanged('Service', { ...service, Spec: changed(service.Spec!) })];
     });
   }
 }
