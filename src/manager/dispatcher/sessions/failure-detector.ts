@@ -64,10 +64,10 @@ export class FailureDetector {
     this.sessionExpiry.sessionEnded(nodeID, epoch, this.options.clock.monotonic(), silent_ms, return_ms);
   }
 
-  /** A node that leaves the cluster has stopped its tasks before. */
+  /** Of services or jobs. A node that leaves the cluster has stopped its tasks before. */
   private runsTasks(nodeID: string): boolean {
     for (const { DesiredState, Status } of this.options.store.tasksOfNode(nodeID)) {
-      if (!isLaterState(DesiredState, 'running') && Status?.State === 'running') return true;
+      if (!isLaterState(DesiredState, 'complete') && Status?.State === 'running') return true;
     }
     return false;
   }

@@ -328,6 +328,15 @@ describe('sessions of nodes with managers', () => {
     await cluster.until(() => nodeStatus(busy)?.State === 'down');
   });
 
+  it('keep such a node ready if all that it runs is a job', async () => {
+    const node = await cluster.connected(one);
+    const job = task('job', node.id, { DesiredState: 'complete', Status: { State: 'running' } });
+    await cluster.commit([{ Action: 'create', Task: job }]);
+    node.session.stop();
+    await cluster.pass(restartWindow_ms - 1_000);
+    assert.equal(nodeStatus(node)?.State, 'ready');
+  });
+
   it('stop no task that a node whose daemon is restarting may still send clients to', async () => {
     const runs = await cluster.connected(one);
     const restarts = await cluster.connected(one);
