@@ -154,8 +154,7 @@ async function update(api: Api, context: RequestContext): Promise<void> {
       await propose(api, manager, [...operations, ...checks]);
       break;
     } catch (thrown) {
-      if (attemptsLeft <= 1 || !(mayHaveMetBackgroundWrite(thrown, current) || isReferenceRemoved(thrown, checks)))
-        throw thrown;
+      if (attemptsLeft <= 1 || !(mayHaveMetBackgroundWrite(thrown) || isReferenceRemoved(thrown, checks))) throw thrown;
     }
   }
   sendJSON(context, 200, { Warnings });

@@ -4,7 +4,6 @@ import { complete } from '../../model/encoding/codec.js';
 import { ShoalError } from '../../model/errors.js';
 import { isUpToDate } from '../../model/service/background-writes.js';
 import { openCanariesOf, promoted, untriedCanaries } from '../../model/service/canaries/canary-status.js';
-import { isAutoscaled } from '../../model/service/scaling/scale-labels.js';
 import type { Service, ServiceSpec, UpdateStatus } from '../../model/types.js';
 import { type Handler, requireManager, versionParameter } from '../http/request-context.js';
 import { sendEmpty } from '../http/response.js';
@@ -29,10 +28,9 @@ export const updateControlRoutes: readonly Route[] = [
 
 const attempts_max = 5;
 
-/** Whether a proposed update may have been rejected only because the leader wrote the service in the same moment. */
-export function mayHaveMetBackgroundWrite(thrown: unknown, service: Service): boolean {
-  const isWritten = isAutoscaled(service.Spec?.Labels ?? {}) || openCanariesOf(service) !== undefined;
-  return isWritten && thrown instanceof ShoalError && thrown.code === 'out-of-sequence';
+/** Whether a proposed update may have been rejected only because the leader wrote the service in the same moment. The next attempt finds out. */
+export function mayHaveMetBackgroundWrite(thrown: unknown): boolean {
+  return thrown instanceof ShoalError && thrown.code === 'out-of-sequence';
 }
 
 function changeUpdate(next: (service: Service, now: string) => Partial<Service>): Handler {
@@ -53,7 +51,7 @@ function changeUpdate(next: (service: Service, now: string) => Partial<Service>)
         await propose(api, manager, [operation]);
         break;
       } catch (thrown) {
-        if (attemptsLeft <= 1 || !mayHaveMetBackgroundWrite(thrown, current)) throw thrown;
+        if (attemptsLeft <= 1 || !mayHaveMetBackgroundWrite(thrown)) throw thrown;
       }
     }
     sendEmpty(context, 200);

@@ -1,3 +1,4 @@
+import { asPlannedWrite } from '../../../model/service/background-writes.js';
 import { serviceSlotKey } from '../../../model/task/task-names.js';
 import type {
   Network,
@@ -49,16 +50,17 @@ export interface PlanContents {
  * leader changes after it: an entry has all changes of a slot, and all changes of a service whose object changes.
  */
 export function toTransactions(contents: PlanContents, now: number): TransactionInit[] {
+  const Time = new Date(now).toISOString();
   const entries = divideIntoEntries(contents).map((entry, at) => ({
     Operations: [
       ...versionChecks(entry, contents),
-      ...(at === 0 ? objectUpdates(contents) : []),
+      ...(at === 0 ? objectUpdates(contents, Time) : []),
       ...entry.removed.flatMap((task) => [removeOperation(task), ...(contents.volumeLocations.get(task.ID) ?? [])]),
       ...entry.changes.flatMap(changeOperations),
       ...entry.newTasks.map((task): OperationInit => ({ Action: 'create', ID: task.ID, Task: task })),
     ],
     Origin: 'reconcile',
-    Time: new Date(now).toISOString(),
+    Time,
   }));
   return entries.filter(({ Operations }) => Operations.length > 0);
 }
@@ -171,14 +173,14 @@ function versionChecks({ removed, changes, newTasks }: EntryContents, contents: 
   return checks;
 }
 
-function objectUpdates({ services, networks }: PlanContents): OperationInit[] {
+function objectUpdates({ services, networks }: PlanContents, Time: string): OperationInit[] {
   return [
     ...services.map(
       ({ before, after }): OperationInit => ({
         Action: 'update',
         ID: after.ID,
         ExpectedVersion: before.Version?.Index ?? 0,
-        Service: after,
+        Service: asPlannedWrite(before, after, Time),
       }),
     ),
     ...networks.map(

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { apiVersion } from '../../../../src/api/http/api-version.js';
+import { asPlannedWrite } from '../../../../src/model/service/background-writes.js';
 import { ApiFixture, smallSpec } from '../../../helpers/api-fixture.js';
 
 const filters = (value: unknown) => encodeURIComponent(typeof value === 'string' ? value : JSON.stringify(value));
@@ -245,6 +246,21 @@ describe('the services endpoint', () => {
     assert.equal(late.status, 500);
     assert.match(late.body.message, /^rpc error: code = Unknown desc = update out of sequence$/);
     assert.notEqual(shown.Version.Index, version);
+  });
+
+  it('accepts an update although the leader notes the progress of the last one in the same moment', async () => {
+    await create(smallSpec('web'));
+    const version = await versionOf('web');
+    api.backend.beforePropose = () => {
+      api.backend.beforePropose = undefined;
+      const before = api.backend.view.byName('Service', 'web')!;
+      const Time = '2040-01-01T00:00:00.000Z';
+      const UpdateStatus = { State: 'completed', StartedAt: Time, CompletedAt: Time, Message: '' };
+      const Service = asPlannedWrite(before, { ...before, UpdateStatus }, Time);
+      api.backend.commit({ Time, Operations: [{ Action: 'update', ID: before.ID, Service }] });
+    };
+    const { status } = await api.call('POST', `/services/web/update?version=${version}`, smallSpec('web'));
+    assert.equal(status, 200);
   });
 
   it('refuses an update that two clients made at once from the same version', async () => {

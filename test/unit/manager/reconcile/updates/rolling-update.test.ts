@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { isUpToDate } from '../../../../../src/model/service/background-writes.js';
 import type { ServiceSpecInit, Task, UpdateConfigInit } from '../../../../../src/model/types.js';
 import { ReconcileHarness } from '../../../../helpers/manager/reconcile-harness.js';
 
@@ -22,6 +23,33 @@ describe('a rolling update', () => {
   /** Those that a worker was told to have running or to prepare: what is up or may come up. */
   const old = () => world.desiredUp('web').filter((task) => !isNew(task));
   const fresh = () => world.desiredUp('web').filter(isNew);
+
+  it('outdates no version that a client has read by starting and completing', () => {
+    running(3);
+    const before = world.service('web').Version!.Index;
+    world.advanceClock(1_000);
+    world.setImage('web', 'web:2');
+    const read = world.service('web').Version!.Index;
+    world.settle();
+    assert.equal(status()?.State, 'completed');
+    assert.deepEqual(
+      [before, read].map((version) => isUpToDate(world.service('web'), version)),
+      [false, true],
+    );
+  });
+
+  for (const FailureAction of ['pause', 'rollback']) {
+    it(`outdates it by failing, with the action ${FailureAction}`, () => {
+      running(3, { FailureAction });
+      world.setImage('web', 'web:2');
+      world.planAll();
+      const read = world.service('web').Version!.Index;
+      world.report(fresh()[0]!, 'rejected');
+      world.settleNow();
+      assert.match(status()!.State, /^(paused|rollback_)/);
+      assert.equal(isUpToDate(world.service('web'), read), false);
+    });
+  }
 
   it('replaces one task after the other, each once its predecessor has stopped, by default', () => {
     running(3);
