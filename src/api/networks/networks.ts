@@ -1,5 +1,6 @@
 import { hostOverlapWarning } from '../../manager/ipam/host-subnets.js';
 import { allocateSubnets } from '../../manager/ipam/subnet-allocator.js';
+import { poll } from '../../model/async/poll.js';
 import { ShoalError } from '../../model/errors.js';
 import { isEnabled, levelOf, versionOfLevel } from '../../model/feature-level.js';
 import { newID } from '../../model/ids.js';
@@ -47,6 +48,8 @@ export const networkRoutes: readonly Route[] = [
 
 /** Attempts to create a network when another one takes its subnet concurrently. */
 const attemptsMax = 5;
+/** How long the answer waits for this node to learn of a new network. It is created either way. */
+const announcement_ms_max = 10_000;
 
 interface EngineNetwork {
   Id?: unknown;
@@ -83,6 +86,9 @@ async function create(api: Api, context: RequestContext): Promise<void> {
         throw new ShoalError('forbidden', error.message);
     }
   }
+  // The client's next request may be a container on it, as with Compose.
+  const containers = spec.Attachable ? api.backend.containerNetworks() : undefined;
+  if (containers !== undefined) await poll(api.clock, announcement_ms_max, () => containers.find(ID) !== undefined);
   sendJSON(context, 201, { Id: ID, Warning });
 }
 

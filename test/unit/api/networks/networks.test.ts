@@ -70,6 +70,16 @@ describe('networks', () => {
     ]);
   });
 
+  it('that are attachable are reported as created once this node can put containers on them', async () => {
+    let looks = 0;
+    const find = (id: string) => (++looks < 3 ? undefined : api.backend.view.get('Network', id));
+    api.backend.containers = { find } as ContainerNetworks;
+    assert.equal((await create('plain')).status, 201);
+    assert.equal(looks, 0);
+    assert.equal((await create('open', { Attachable: true })).status, 201);
+    assert.equal(looks, 3);
+  });
+
   it('are made whatever clients leave empty, in every version of the API', async () => {
     const subnet = { Subnet: '10.9.0.0/24' };
     const bodies = [
