@@ -72,6 +72,7 @@ describe('a cluster with jobs, constraints, reservations, rollbacks and failing 
   it('runs a service once for each planned time, though its leader is killed each time', async () => {
     const sums = await simulateSeeds('schedules', 1, schedulesSeeds);
     assert.equal(sums.get('runs'), 20 * schedulesSeeds);
+    await simulateEach('schedules', [44]); // this has failed
   });
 
   it('is not misled by clocks that were set, and converges when nothing fails', async () => {
