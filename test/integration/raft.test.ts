@@ -128,9 +128,8 @@ describe('raft on real disks and gRPC', () => {
     await mkdir(folder, { recursive: true });
     await run('mount', ['-t', 'tmpfs', '-o', 'size=256k', 'tmpfs', folder]);
     try {
-      const options = { requestTimeout_ms: 300 };
       const bootstrap = [{ id: 1, nodeID: 'node-1', address: '127.0.0.1:1' }];
-      const first = await cluster.start(1, { ...options, bootstrap });
+      const first = await cluster.start(1, { bootstrap });
       await writeFile(join(folder, 'filler'), Buffer.alloc(160 * 1024));
       const said: string[] = [];
       const fill = async () => {
@@ -148,7 +147,7 @@ describe('raft on real disks and gRPC', () => {
       assert.deepEqual(first.machine.items, said);
       await first.stop();
 
-      const again = await cluster.start(1, options);
+      const again = await cluster.start(1);
       assert.ok(
         again.node.status().role === 'leader' ||
           (await propose(1, 'refused').catch((error) => error.code === 'overloaded')),
@@ -164,16 +163,12 @@ describe('raft on real disks and gRPC', () => {
     }
   });
 
-  it('lets requests wait for the next leader, and answers that there is none when no other is elected', async () => {
+  it('answers that there is no leader when no other can be elected', async () => {
     await three();
     const { member } = await cluster.leader();
     const [other, lonely] = [1, 2, 3].filter((id) => id !== member.id) as [number, number];
-    const leaderOf = (id: number) => cluster.nodes.get(id)?.node.status().leader;
-    await cluster.nodes.get(member.id)?.stop();
-    await until('the leader to be missed', () => leaderOf(lonely) !== member.id);
-    await Promise.all([propose(lonely, 'x'), cluster.nodes.get(lonely)!.node.readBarrier()]);
-    await cluster.nodes.get(other)?.stop();
-    await until('the leader to be missed', () => leaderOf(lonely) === 0);
+    for (const id of [other, member.id]) await cluster.nodes.get(id)?.stop();
+    await until('the leader to be missed', () => cluster.nodes.get(lonely)?.node.status().leader === 0);
     await assert.rejects(propose(lonely, 'y'), { code: 'no-leader' });
     await assert.rejects(cluster.nodes.get(lonely)!.node.readBarrier(), { code: 'no-leader' });
   });

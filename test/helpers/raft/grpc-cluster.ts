@@ -100,7 +100,6 @@ export class GrpcRaftCluster {
       clock: systemClock,
       random: systemRandom,
       log: quietLog,
-      tick_ms: 20,
       ...options,
     });
     const stop = async () => {
