@@ -1,6 +1,8 @@
 import { retryOnConflict, updateIfUnchanged } from '../../../src/manager/replicated-store/optimistic-updates.js';
+import { complete } from '../../../src/model/encoding/codec.js';
 import { newestLevel } from '../../../src/model/feature-level.js';
-import type { OperationInit } from '../../../src/model/types.js';
+import { withStoredDefaults } from '../../../src/model/service/spec-defaults.js';
+import type { OperationInit, ServiceSpec } from '../../../src/model/types.js';
 import type { View } from '../../../src/store/view.js';
 import { processClock, type World } from '../world.js';
 import { Cluster } from './cluster.js';
@@ -50,6 +52,34 @@ export abstract class ScriptedScenario {
       (error) => this.cluster.failed(error),
     );
     await this.pass(10_000, () => isApplied);
+  }
+
+  /** Creates a service that publishes a port, and is updated one task at a time. */
+  protected createService(
+    Name: string,
+    Replicas: number,
+    Order: string,
+    { Labels = {}, StopGracePeriod = 2e9 } = {},
+  ): Promise<void> {
+    const Spec = withStoredDefaults(
+      complete('ServiceSpec', {
+        Name,
+        Labels,
+        Mode: { Replicated: { Replicas } },
+        UpdateConfig: { Parallelism: 1, Order },
+        TaskTemplate: { ContainerSpec: { Image: 'web', StopGracePeriod } },
+        EndpointSpec: { Ports: [{ TargetPort: 80 }] },
+      }),
+    );
+    return this.propose(() => [{ Action: 'create', Service: { ID: Name.padEnd(25, '0'), Spec } }]);
+  }
+
+  protected changeSpecs(names: readonly string[], changed: (spec: ServiceSpec) => ServiceSpec): Promise<void> {
+    return this.propose(() =>
+      names.map((name) =>
+        updateIfUnchanged('Service', { ...this.stored(name), Spec: changed(this.stored(name).Spec!) }),
+      ),
+    );
   }
 
   protected setAvailability(hosts: readonly Host[], Availability: string): Promise<void> {

@@ -1,9 +1,6 @@
 import assert from 'node:assert/strict';
-import { updateIfUnchanged } from '../../../../src/manager/replicated-store/optimistic-updates.js';
-import { complete } from '../../../../src/model/encoding/codec.js';
 import { seededRandom } from '../../../../src/model/random.js';
-import { withStoredDefaults } from '../../../../src/model/service/spec-defaults.js';
-import type { ServiceSpec, Task } from '../../../../src/model/types.js';
+import type { Task } from '../../../../src/model/types.js';
 import type { View } from '../../../../src/store/view.js';
 import { World } from '../../world.js';
 import { taskOf } from '../hosts/engine.js';
@@ -33,10 +30,10 @@ class ProxiesScenario extends ScriptedScenario {
     await cluster.found();
     const [first, ...others] = cluster.hosts as [Host, ...Host[]];
     await this.setAvailability(others, 'pause');
-    await this.create('shop', world.between(2, 4), 'start-first', watched);
-    await this.create('blog', world.between(3, 4), 'stop-first', watched);
-    await this.create('plain', 3, 'stop-first', {});
-    await this.create('single', 1, 'stop-first', watched);
+    await this.createService('shop', world.between(2, 4), 'start-first', { Labels: watched });
+    await this.createService('blog', world.between(3, 4), 'stop-first', { Labels: watched });
+    await this.createService('plain', 3, 'stop-first');
+    await this.createService('single', 1, 'stop-first', { Labels: watched });
     await this.pass(15_000 + world.between(0, interval_ms));
     this.poll();
 
@@ -44,13 +41,13 @@ class ProxiesScenario extends ScriptedScenario {
     await this.step(() => this.setAvailability([others[0]!], 'active'));
     await this.step(() => this.setAvailability(cluster.hosts, 'active'));
     await this.step(() =>
-      this.change([...unhurried, ...prompt], (spec) => ({
+      this.changeSpecs([...unhurried, ...prompt], (spec) => ({
         ...spec,
         TaskTemplate: { ...spec.TaskTemplate!, ForceUpdate: 1 },
       })),
     );
     await this.step(() =>
-      this.change(unhurried, (spec) => ({ ...spec, Mode: { ...spec.Mode!, Replicated: { Replicas: 1 } } })),
+      this.changeSpecs(unhurried, (spec) => ({ ...spec, Mode: { ...spec.Mode!, Replicated: { Replicas: 1 } } })),
     );
     return { trace: cluster.trace.digest(), polls: this.polls, stops: this.leftAt.size };
   }
@@ -104,28 +101,6 @@ class ProxiesScenario extends ScriptedScenario {
       const isKept = Status?.State === 'running' && now_ms - left_ms > 10_000;
       assert.ok(!isKept || !prompt.includes(ServiceName), `a task of ${ServiceName} is kept, though that helps nobody`);
     }
-  }
-
-  private create(Name: string, Replicas: number, Order: string, Labels: Record<string, string>): Promise<void> {
-    const Spec = withStoredDefaults(
-      complete('ServiceSpec', {
-        Name,
-        Labels,
-        Mode: { Replicated: { Replicas } },
-        UpdateConfig: { Parallelism: 1, Order },
-        TaskTemplate: { ContainerSpec: { Image: 'web', StopGracePeriod: 2e9 } },
-        EndpointSpec: { Ports: [{ TargetPort: 80 }] },
-      }),
-    );
-    return this.propose(() => [{ Action: 'create', Service: { ID: Name.padEnd(25, '0'), Spec } }]);
-  }
-
-  private change(names: readonly string[], changed: (spec: ServiceSpec) => ServiceSpec): Promise<void> {
-    return this.propose(() =>
-      names.map((name) =>
-        updateIfUnchanged('Service', { ...this.stored(name), Spec: changed(this.stored(name).Spec!) }),
-      ),
-    );
   }
 }
 

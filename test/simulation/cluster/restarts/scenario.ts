@@ -1,9 +1,5 @@
 import assert from 'node:assert/strict';
-import { updateIfUnchanged } from '../../../../src/manager/replicated-store/optimistic-updates.js';
-import { complete } from '../../../../src/model/encoding/codec.js';
 import { seededRandom } from '../../../../src/model/random.js';
-import { withStoredDefaults } from '../../../../src/model/service/spec-defaults.js';
-import type { ServiceSpec } from '../../../../src/model/types.js';
 import { World } from '../../world.js';
 import { taskOf } from '../hosts/engine.js';
 import { ScriptedScenario } from '../scripted-scenario.js';
@@ -19,10 +15,13 @@ class RestartsScenario extends ScriptedScenario {
   async run() {
     const { cluster, world } = this;
     await cluster.found();
-    await this.create();
+    await this.createService('web', replicas, this.oneOf(['stop-first', 'start-first']), { StopGracePeriod: 60e9 });
     await this.pass(15_000);
     for (let count = 1; count <= restarts; count++) {
-      await this.change((spec) => ({ ...spec, TaskTemplate: { ...spec.TaskTemplate!, ForceUpdate: count } }));
+      await this.changeSpecs(['web'], (spec) => ({
+        ...spec,
+        TaskTemplate: { ...spec.TaskTemplate!, ForceUpdate: count },
+      }));
       await this.watch(world.between(0, 1_000));
       this.oneOf(cluster.hosts)
         .restart(this.oneOf(['kill', 'stop']), world.between(100, 5_000))
@@ -42,7 +41,7 @@ class RestartsScenario extends ScriptedScenario {
     await this.setAvailability([worker], 'drain');
     await this.watch(40_000);
     worker.stop().catch((error) => this.cluster.failed(error));
-    await this.change((spec) => ({ ...spec, Mode: { ...spec.Mode!, Replicated: { Replicas: 0 } } }));
+    await this.changeSpecs(['web'], (spec) => ({ ...spec, Mode: { ...spec.Mode!, Replicated: { Replicas: 0 } } }));
     await this.watch(25_000);
     assert.equal(hosts.flatMap(({ engine }) => engine.running()).length, 0, 'a task waits for a node that has left');
   }
@@ -65,26 +64,6 @@ class RestartsScenario extends ScriptedScenario {
         }
       }
       return isDone();
-    });
-  }
-
-  private create(): Promise<void> {
-    const Spec = withStoredDefaults(
-      complete('ServiceSpec', {
-        Name: 'web',
-        Mode: { Replicated: { Replicas: replicas } },
-        UpdateConfig: { Parallelism: 1, Order: this.oneOf(['stop-first', 'start-first']) },
-        TaskTemplate: { ContainerSpec: { Image: 'web', StopGracePeriod: 60e9 } },
-        EndpointSpec: { Ports: [{ TargetPort: 80 }] },
-      }),
-    );
-    return this.propose(() => [{ Action: 'create', Service: { ID: 'web'.padEnd(25, '0'), Spec } }]);
-  }
-
-  private change(changed: (spec: ServiceSpec) => ServiceSpec): Promise<void> {
-    return this.propose(() => {
-      const service = this.stored('web');
-      return [updateIfUnchanged('Service', { ...service, Spec: changed(service.Spec!) })];
     });
   }
 }
