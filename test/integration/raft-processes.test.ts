@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { type ChildProcess, spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -71,6 +72,11 @@ class RemoteMember {
     this.child?.kill(name);
   }
 
+  async kill(): Promise<void> {
+    const { child } = this;
+    if (child?.kill('SIGKILL')) await once(child, 'exit');
+  }
+
   /** What the member answers; an error when it is killed or does not answer in time, so that the fate of an append is not known. */
   order(order: Omit<Order, 'number'>): Promise<Partial<Outcome>> {
     const number = ++this.orders;
@@ -108,7 +114,7 @@ describe(`five managers as processes that are killed, stopped and cut off (RAFT_
   });
   after(async () => {
     isOver = true;
-    for (const member of all) member.signal('SIGKILL');
+    await Promise.all(all.map((member) => member.kill()));
     for (const id of members) await removeHostNetwork(layout.host(id));
     await removeNetwork(layout);
     await rm(directory, { recursive: true, force: true });
@@ -160,7 +166,7 @@ describe(`five managers as processes that are killed, stopped and cut off (RAFT_
 
   async function kill(member: RemoteMember): Promise<void> {
     seen.kills++;
-    member.signal('SIGKILL');
+    await member.kill();
     await sleep(random.below(1500));
     member.start();
   }
@@ -184,35 +190,40 @@ describe(`five managers as processes that are killed, stopped and cut off (RAFT_
       () => partition([leader().id]),
       () => partition([leader().id, pick(members)]),
     ];
+    const begun: Promise<unknown>[] = [];
     while (performance.now() < until_ms) {
-      const fault = pick(faults)();
+      const fault = pick(faults)().catch((error) => failures.push(String(error)));
+      begun.push(fault);
       // Now and then the next one comes before this one is over.
       if (random.below(4) > 0) await fault;
-      else void fault.catch((error) => failures.push(String(error)));
       await sleep(random.below(1500));
     }
+    await Promise.all(begun);
   }
 
   it('lose nothing that was acknowledged, show one history to all clients, and are whole again afterwards', async () => {
     const clients = Promise.all(Array.from({ length: 12 }, (_, number) => client(number)));
     const end_ms = performance.now() + seconds * 1000;
     await Promise.all([trouble(end_ms), trouble(end_ms)]);
-    await sleep(5000); // for faults that are not over yet
-    for (const member of all) {
-      member.signal('SIGCONT');
-      member.start();
-    }
     isOver = true;
     await clients;
     const limit_ms = performance.now() + recovery_ms;
-    for (const member of all) {
-      while (!(await append(member, `last ${member.id} ${++said}`))) {
+    /** Any request may meet an election. */
+    const recovered = async (problem: string, attempt: () => Promise<boolean>) => {
+      while (!(await attempt())) {
         assert.deepEqual(failures, []);
-        assert.ok(performance.now() < limit_ms, `member ${member.id} takes no writes after the faults`);
+        assert.ok(performance.now() < limit_ms, `${problem} after the faults`);
         await sleep(100);
       }
+    };
+    for (const member of all) {
+      await recovered(`member ${member.id} takes no writes`, () => append(member, `last ${member.id} ${++said}`));
     }
-    const lists = await Promise.all(all.map(async (member) => (await member.order({ items: true })).items ?? []));
+    let lists: (string[] | undefined)[] = [];
+    await recovered('not all members serve reads', async () => {
+      lists = await Promise.all(all.map(async (member) => (await member.order({ items: true })).items));
+      return !lists.includes(undefined);
+    });
     for (const list of lists) assert.deepEqual(list, lists[0]);
     assert.deepEqual(failures, []);
     history.check(lists[0] ?? []);
