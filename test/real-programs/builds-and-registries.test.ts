@@ -3,6 +3,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
+import * as grpc from '@grpc/grpc-js';
 import Docker from 'dockerode';
 import type { Host } from '../../src/lab/hosts/host.js';
 import { run, tryRun } from '../../src/lab/run.js';
@@ -22,6 +23,22 @@ const users = [
   { name: 'b', password: 'canary1', hash: '$2y$05$.5MQ1acZ4hb9VHhrUdct.uEdylRW1TFqYmaqkk.MvrITmN1mD8Mtq' },
   { name: 'c', password: 'canary12', hash: '$2y$05$.5MQ1acZ4hb9VHhrUdct.uLczFPN9BrmkVtZoeb1sKwhG8uGu7uGm' },
 ] as const;
+
+/**
+ * Makes the sessions that dockerode opens in `build` answer BuildKit's health checks. Dockerode's own do not, so an engine closes them at a check,
+ * whether or not Shoal is between the two: Engine 20.10 after one second, which a build on a busy machine needs to get to its login.
+ */
+async function withHealthySessions<T>(build: () => Promise<T>): Promise<T> {
+  const { createConnectionInjector } = grpc.Server.prototype;
+  const serving = Buffer.from([0x08, 0x01]); // field 1, `status`: SERVING
+  const check: grpc.handleUnaryCall<Buffer, Buffer> = (_call, answer) => answer(null, serving);
+  const raw = (message: Buffer) => message;
+  grpc.Server.prototype.createConnectionInjector = function (credentials) {
+    this.register('/grpc.health.v1.Health/Check', check, raw, raw, 'unary');
+    return createConnectionInjector.call(this, credentials);
+  };
+  return build().finally(() => Object.assign(grpc.Server.prototype, { createConnectionInjector }));
+}
 
 // Also runs on every version of the engine (scripts/test), so it starts few containers.
 describe('builds, and a registry that wants a login (Debian’s docker-registry)', () => {
@@ -115,7 +132,8 @@ describe('builds, and a registry that wants a login (Debian’s docker-registry)
     const client = new Docker({ socketPath: manager().apiSocket });
     const authconfig = { username: users[2].name, password: users[2].password, serveraddress: localRegistry };
     const options = { t: 'built:1', version: '2', authconfig } as const;
-    const output = await text(await client.buildImage({ context, src: ['Dockerfile'] }, options));
+    const build = () => client.buildImage({ context, src: ['Dockerfile'] }, options);
+    const output = await text(await withHealthySessions(build));
     assert.match(output, /moby\.buildkit\.trace/);
     assert.doesNotMatch(output, /errorDetail/);
     assert.equal((await client.getImage('built:1').inspect()).Config.Labels.by, 'dockerode');
