@@ -1,5 +1,4 @@
 import { mkdtemp, rm } from 'node:fs/promises';
-import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import winston from 'winston';
@@ -13,6 +12,7 @@ import { type Clock, systemClock } from '../../src/model/async/clock.js';
 import { complete } from '../../src/model/encoding/codec.js';
 import { ShoalError } from '../../src/model/errors.js';
 import { systemRandom } from '../../src/model/random.js';
+import { freePort } from './net.js';
 import type { RaftGroup } from './raft/raft-group.js';
 import { SimulatedEngine } from './worker/simulated-engine.js';
 
@@ -20,16 +20,7 @@ async function noSocket(): Promise<never> {
   throw new ShoalError('unavailable', 'a simulated engine has no socket');
 }
 
-/** A port that was free a moment ago on 127.0.0.1. */
-export function freePort(): Promise<number> {
-  return new Promise((resolve) => {
-    const server = createServer();
-    server.listen(0, '127.0.0.1', () => {
-      const { port } = server.address() as { port: number };
-      server.close(() => resolve(port));
-    });
-  });
-}
+export { freePort };
 
 export const initRequest = (request: Partial<InitRequest> = {}): InitRequest => ({
   listenAddress: '',
