@@ -1,5 +1,8 @@
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
+import { existsSync, mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { createTools, systemTools } from '../../../../src/network/tools/kernel-tools.js';
 import { PersistentShell } from '../../../../src/network/tools/persistent-shell.js';
@@ -73,14 +76,26 @@ describe('the persistent shell', () => {
     assert.equal(pieces.length, 1);
   });
 
+  /** What a command prints that has ended, but whose limit passes before this process reads that. */
+  const answerAfterLimit = async () => {
+    const folder = mkdtempSync(join(tmpdir(), 'shoal-shell-'));
+    const answered = join(folder, 'answered');
+    // It runs the two lines of one command, and leaves a mark.
+    const script = 'read -r command; read -r end; eval "$command"; eval "$end"; : >"$0"; read -r _';
+    const standing = new PersistentShell(['/bin/sh', '-c', script, answered]);
+    shells.push(standing);
+    const answer = run(standing, ['echo', 'x'], '', 10);
+    const limit_ms = performance.now() + 20;
+    while (!existsSync(answered) || performance.now() < limit_ms) assert.ok(performance.now() < limit_ms + 60_000);
+    rmSync(folder, { recursive: true });
+    return (await answer).out;
+  };
+
   it('ends a command that takes too long or writes too much', async () => {
     const slow = shell();
     await assert.rejects(run(slow, ['sleep', '60'], '', 100), /timed out after 0.1 s/);
     await assert.rejects(run(slow, ['true']), /its shell has ended/);
-    const standing = shell();
-    const answer = run(standing, ['echo', 'x'], '', 100);
-    for (const until = performance.now() + 150; performance.now() < until; ) {} // its limit passes while nobody reads
-    assert.equal((await answer).out, 'x\n');
+    assert.equal(await answerAfterLimit(), 'x\n');
     const loud = shell();
     await assert.rejects(
       loud.run(['yes'], '', 20_000, () => false),
