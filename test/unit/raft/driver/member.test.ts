@@ -10,6 +10,7 @@ import { ListMachine, until } from '../../../helpers/raft/grpc-cluster.js';
 import { SimulatedDisk } from '../../../helpers/raft/simulated-disk.js';
 
 const self = { id: 1, nodeID: 'node-1', address: 'host-1' };
+const requestTimeout_ms = 60_000;
 const nowhere: Transport = { start() {}, setPeers() {}, send() {}, stop: async () => {} };
 
 describe('a single member', () => {
@@ -18,6 +19,9 @@ describe('a single member', () => {
   let machine: ListMachine;
   let logged: string[];
   let fatal: Error[];
+  /** Requests run out of time only where a test adds to this. */
+  let skipped_ms = 0;
+  const clock = { ...systemClock, monotonic: () => systemClock.monotonic() + skipped_ms };
   beforeEach(() => {
     device = new SimulatedDisk();
     logged = [];
@@ -33,7 +37,7 @@ describe('a single member', () => {
     const say = (text: string) => logged.push(text);
     const log = { debug: say, info: say, warn: say, error: say, log: say } as unknown as Logger;
     const parts = { self, disk: device.mount(), transport: nowhere, stateMachine: machine, log };
-    const rest = { clock: systemClock, random: seededRandom(1), bootstrap: [self], tick_ms: 5, requestTimeout_ms: 200 };
+    const rest = { clock, random: seededRandom(1), bootstrap: [self], tick_ms: 5, requestTimeout_ms };
     node = await startRaft({ ...parts, ...rest, onFatal: (error) => fatal.push(error), ...options });
     return node;
   }
@@ -63,7 +67,10 @@ describe('a single member', () => {
     await start();
     await propose('before');
     device.faults.capacity = 0;
-    await assert.rejects(propose('stuck'), { code: 'unavailable' });
+    const stuck = assert.rejects(propose('stuck'), { code: 'unavailable' });
+    await until('the full disk', () => logged.includes('the disk is full'));
+    skipped_ms += requestTimeout_ms;
+    await stuck;
     await assert.rejects(propose('refused'), {
       code: 'overloaded',
       message: /the disk of this manager is full: ENOSPC/,
@@ -143,7 +150,6 @@ describe('a single member', () => {
     device.faults.capacity = 0;
     const waiting = assert.rejects(propose('x'), { code: 'unavailable' });
     await until('the full disk', () => logged.includes('the disk is full'));
-    device.faults.capacity = Number.POSITIVE_INFINITY;
     await node?.stop();
     await waiting;
     await assert.rejects(propose('y'), { code: 'unavailable' });
