@@ -1,5 +1,5 @@
 import { createLogger } from 'winston';
-import { systemClock } from '../../../../src/model/async/clock.js';
+import { type Clock, systemClock } from '../../../../src/model/async/clock.js';
 import { libuvHandles } from '../../../../src/network/user-space/transport/libuv-handles.js';
 import { LibuvTransport } from '../../../../src/network/user-space/transport/libuv-transport.js';
 import { SocketTransport } from '../../../../src/network/user-space/transport/socket-transport.js';
@@ -10,13 +10,29 @@ import { trafficContract } from '../../../helpers/network/traffic-contract.js';
 
 const log = createLogger({ silent: true });
 
+/** Its time passes with its timers alone, so that a connection does not become idle while this process stands still. */
+function clockOfTimers(): Clock {
+  let now_ms = 0;
+  return {
+    now: systemClock.now,
+    monotonic: () => now_ms,
+    after(delay_ms, call) {
+      const due_ms = now_ms + delay_ms;
+      return systemClock.after(delay_ms, () => {
+        now_ms = Math.max(now_ms, due_ms);
+        call();
+      });
+    },
+  };
+}
+
 describe('the user-space plane', () => {
   describe("on Node's handles", () => {
     dataPlaneContract(
       () =>
         new UserSpaceDataPlane({
           log,
-          clock: systemClock,
+          clock: clockOfTimers(),
           idle_ms: 300,
           transport: new LibuvTransport(libuvHandles()!),
         }),
@@ -24,7 +40,7 @@ describe('the user-space plane', () => {
   });
   describe('on sockets', () => {
     dataPlaneContract(
-      () => new UserSpaceDataPlane({ log, clock: systemClock, idle_ms: 300, transport: new SocketTransport() }),
+      () => new UserSpaceDataPlane({ log, clock: clockOfTimers(), idle_ms: 300, transport: new SocketTransport() }),
     );
   });
 });
