@@ -22,8 +22,7 @@ import { issueServerCertificate } from '../../helpers/security/simulated-externa
 
 const silent = winston.createLogger({ silent: true });
 
-describe('the addresses of the API', function () {
-  this.timeout(30_000);
+describe('the addresses of the API', () => {
   let folder: string;
   let authority: Authority;
   let options: ApiOptions;

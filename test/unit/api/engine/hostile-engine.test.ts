@@ -25,8 +25,7 @@ const answers: Record<string, string> = {
   'trailers of every kind': 'HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n0\r\n__proto__: x\r\nX: \x01\r\n\r\n',
 };
 
-describe('whatever a hostile engine answers, the API', function () {
-  this.timeout(30_000);
+describe('whatever a hostile engine answers, the API', () => {
   let api: ApiFixture;
   let engine: Server;
   let answer = '';

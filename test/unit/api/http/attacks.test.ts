@@ -6,8 +6,7 @@ import { gzipSync } from 'node:zlib';
 import { ApiFixture } from '../../../helpers/api-fixture.js';
 import { waitUntil } from '../../../helpers/daemons.js';
 
-describe('attacks on the API', function () {
-  this.timeout(30_000);
+describe('attacks on the API', () => {
   let api: ApiFixture;
   beforeEach(async () => {
     api = await new ApiFixture().start();

@@ -5,9 +5,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { packageRoot } from '../../../../src/model/package-root.js';
 
-describe('the process of a daemon', function () {
-  this.timeout(20_000);
-
+describe('the process of a daemon', () => {
   it('opens no debugger at SIGUSR1, goes on, and leaves its memory out of core dumps', async () => {
     const module = join(packageRoot(), 'dist/src/daemon/process/hardening.js');
     const program = `const { hardenProcess } = await import(${JSON.stringify(module)});

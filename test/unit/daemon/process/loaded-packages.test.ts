@@ -3,9 +3,7 @@ import { execFileSync } from 'node:child_process';
 import { packageRoot } from '../../../../src/model/package-root.js';
 
 // Each takes memory on every node: docs/decisions/0050-daemon-memory.md.
-describe('the packages of a daemon', function () {
-  this.timeout(20_000);
-
+describe('the packages of a daemon', () => {
   it('include none for YAML, WebSockets or Redis', () => {
     const program = `import { createRequire } from 'node:module';
       import './dist/src/cli/daemon.js';

@@ -16,8 +16,7 @@ import { issueKeyPair, nodeID } from '../../../helpers/security/certificates.js'
 
 const log = winston.createLogger({ silent: true });
 
-describe('the tunnel to an engine', function () {
-  this.timeout(20_000);
+describe('the tunnel to an engine', () => {
   let authority: Authority;
   let manager: Credentials;
   let listener: ClusterListener;

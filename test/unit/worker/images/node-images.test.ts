@@ -15,8 +15,7 @@ import { ImageNode } from '../../../helpers/worker/image-node.js';
 const layer = () => randomBytes(3_000_000);
 const options = { registryFailed: false, signal: new AbortController().signal, onProgress: () => {} };
 
-describe('images between nodes', function () {
-  this.timeout(20_000);
+describe('images between nodes', () => {
   let authority: Authority;
   let nodes: ImageNode[] = [];
 
