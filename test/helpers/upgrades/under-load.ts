@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import type { Host } from '../../../src/lab/hosts/host.js';
 import type { Lab } from '../../../src/lab/lab.js';
+import { eventually } from '../lab.js';
 import { raftLog } from './managers-agree.js';
 import { startRequests } from './request-load.js';
 import { WriteLoad } from './write-load.js';
@@ -20,7 +21,15 @@ export interface ClusterUnderLoad {
  */
 export async function underLoad(cluster: ClusterUnderLoad, change: () => Promise<void>): Promise<number> {
   const { lab, managers, members, port } = cluster;
-  const term = async () => (await raftLog(lab, managers()[0]!)).term;
+  /** The files cannot be read at the moment at which the manager replaces its snapshot. */
+  const term = async () => {
+    let found = 0;
+    await eventually(async () => {
+      found = (await raftLog(lab, managers()[0]!)).term;
+      return undefined;
+    });
+    return found;
+  };
   const before = await term();
   const requests = startRequests(lab, members, port);
   const writes = new WriteLoad(managers);
