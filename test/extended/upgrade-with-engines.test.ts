@@ -7,6 +7,7 @@ import { packageRoot } from '../../src/model/package-root.js';
 import { shoalVersion } from '../../src/model/version.js';
 import { docker, dockerOutput, eventually, useTestLab } from '../helpers/lab.js';
 import { converged, leaderOf, nodesOf, nodesReady, runningOf } from '../helpers/service.js';
+import { changeNode } from '../helpers/upgrades/change-node.js';
 import { managersAgree } from '../helpers/upgrades/managers-agree.js';
 import { releases, useRelease } from '../helpers/upgrades/releases.js';
 import { underLoad } from '../helpers/upgrades/under-load.js';
@@ -112,7 +113,7 @@ describe(`a cluster of ${release.version} on four versions of Docker Engine`, fu
     await underLoad(load(), async () => {
       for (const host of lab().hosts.filter(({ engine }) => engine !== newestEngine)) {
         const began = performance.now();
-        await dockerOutput(first, 'node', 'update', '--availability', 'drain', host.name);
+        await changeNode(first, host, 'update', '--availability', 'drain');
         const { ID } = (await nodesOf(first)).find(({ Description }) => Description.Hostname === host.name)!;
         for (const service of ['web', ...Object.keys(stackServices)]) {
           await eventually(async () => {
@@ -122,7 +123,7 @@ describe(`a cluster of ${release.version} on four versions of Docker Engine`, fu
         }
         await converged(first, 'web', 5);
         await host.replaceEngine(newestEngine);
-        await dockerOutput(first, 'node', 'update', '--availability', 'active', host.name);
+        await changeNode(first, host, 'update', '--availability', 'active');
         await nodesReady(first, 5);
         console.log(`      ${host.name}: ${Math.round(performance.now() - began)} ms`);
       }

@@ -8,6 +8,7 @@ import { packageRoot } from '../../src/model/package-root.js';
 import { shoalVersion } from '../../src/model/version.js';
 import { api, docker, dockerOutput, eventually, useTestLab } from '../helpers/lab.js';
 import { converged, leaderOf, nodesOf, nodesReady } from '../helpers/service.js';
+import { changeNode, tryChangeNode } from '../helpers/upgrades/change-node.js';
 import { useInFull } from '../helpers/upgrades/cluster-in-use.js';
 import { managersAgree } from '../helpers/upgrades/managers-agree.js';
 import { type Release, releases, useRelease } from '../helpers/upgrades/releases.js';
@@ -52,7 +53,7 @@ function upgradeFrom(this: Mocha.Suite, release: Release): void {
     await nodesReady(via, members().length);
   };
   const promote = async (target: Host) => {
-    await dockerOutput(managers[0]!, 'node', 'promote', target.name);
+    await changeNode(managers[0]!, target, 'promote');
     workers = workers.filter((each) => each !== target);
     managers.push(target);
     await hasRole(target, 'reachable');
@@ -60,7 +61,7 @@ function upgradeFrom(this: Mocha.Suite, release: Release): void {
   const demote = async (target: Host) => {
     managers = managers.filter((each) => each !== target);
     workers.push(target);
-    await dockerOutput(managers[0]!, 'node', 'demote', target.name);
+    await changeNode(managers[0]!, target, 'demote');
     await hasRole(target, undefined);
   };
   const hasRole = (target: Host, reachability: string | undefined) =>
@@ -78,15 +79,21 @@ function upgradeFrom(this: Mocha.Suite, release: Release): void {
     assert.equal(await daemonVersion(target.apiSocket), shoalVersion());
   };
   /** Restarts the daemon without `shoal upgrade`, which 0.1.0 does not have. */
-  const restart = async (target: Host) => {
+  const restart = async (target: Host, whileAway?: () => Promise<unknown>) => {
     const removesPortsWhenStopped = (await daemonVersion(target.apiSocket)) === '0.1.0';
     await target.signalDaemon(removesPortsWhenStopped ? 'SIGKILL' : 'SIGTERM');
+    await whileAway?.();
     await target.startDaemon();
     await eventually(async () => {
       const { LocalNodeState: state, Error: reason } = await swarmOf(target);
       return state === 'active' ? undefined : `${target.name}: ${reason}`;
     });
     await nodesReady(managers.includes(target) ? target : managers[0]!, members().length);
+  };
+  /** The daemon starts once another manager leads: one that is back during the election may win it. */
+  const restartLeader = (target: Host) => {
+    const others = managers.filter((each) => each !== target);
+    return restart(target, () => leaderOf(others, others[0]!));
   };
   const downgrade = async (target: Host) => {
     await target.install(older);
@@ -151,7 +158,7 @@ function upgradeFrom(this: Mocha.Suite, release: Release): void {
   it('can stop half-way while the cluster is used in full, led by a newer manager', async () => {
     const old = await leader();
     const [first, second] = await followers();
-    await restart(old);
+    await restartLeader(old);
     assert.notEqual(await leader(), old);
     await joinAs(host(5), 'manager'); // gets a snapshot from a newer leader
     await useInFull(lab(), [old, first], host(5));
@@ -160,7 +167,7 @@ function upgradeFrom(this: Mocha.Suite, release: Release): void {
     // With one newer manager left, an older one leads next.
     await demote(second);
     await demote(host(4));
-    if ((await leader()) === first) await restart(first);
+    if ((await leader()) === first) await restartLeader(first);
     await promote(second);
     await managersAgree(lab(), managers);
     const { Level, HeldBackBy } = (await swarmOf(first)).FeatureLevel!;
@@ -210,7 +217,7 @@ function upgradeFrom(this: Mocha.Suite, release: Release): void {
     await target.signalDaemon('SIGTERM');
     await target.startDaemon();
     await joinAs(target, 'worker');
-    const { stderr } = await docker(via, 'cluster', 'node', 'promote', target.name);
+    const { stderr } = await tryChangeNode(via, target, 'promote');
     assert.match(stderr, new RegExp(`managers need shoal ${versionOfLevel(newestLevel)} or newer`));
     await dockerOutput(via, 'service', 'update', '-d', '--force', 'web');
     await converged(via, 'web', 4, ({ Spec }) => Spec.ForceUpdate === 1);

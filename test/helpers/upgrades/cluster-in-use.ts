@@ -5,6 +5,7 @@ import type { Host } from '../../../src/lab/hosts/host.js';
 import type { Lab } from '../../../src/lab/lab.js';
 import { docker, dockerOutput, eventually } from '../lab.js';
 import { converged, nodesOf, runningOf } from '../service.js';
+import { changeNode } from './change-node.js';
 
 const stack = `services:
   site:
@@ -23,7 +24,8 @@ configs:
  */
 export async function useInFull(lab: Lab, managers: readonly [Host, Host], drained: Host): Promise<void> {
   let turn = 0;
-  const run = (...args: string[]) => dockerOutput(managers[turn++ % 2]!, ...args);
+  const next = () => managers[turn++ % 2]!;
+  const run = (...args: string[]) => dockerOutput(next(), ...args);
   const folder = lab.layout.directory;
   writeFileSync(join(folder, 'page.txt'), 'a page');
   writeFileSync(join(folder, 'stack.yaml'), `version: '3.8'\n${stack}`);
@@ -52,14 +54,14 @@ export async function useInFull(lab: Lab, managers: readonly [Host, Host], drain
   await converged(managers[0], 'used', 3, ({ Spec }) => Spec.ContainerSpec.Image.startsWith('shoal/web:2'));
   await converged(managers[1], 'whole_site', 2);
 
-  await run('node', 'update', '--availability', 'drain', '--label-add', 'disk=ssd', drained.name);
+  await changeNode(next(), drained, 'update', '--availability', 'drain', '--label-add', 'disk=ssd');
   const { ID } = (await nodesOf(managers[1])).find(({ Description }) => Description.Hostname === drained.name)!;
   await eventually(async () => {
     const left = (await runningOf(managers[0], 'used')).filter(({ NodeID }) => NodeID === ID);
     return left.length === 0 ? undefined : `${left.length} tasks on the drained node`;
   });
   await converged(managers[1], 'used', 3);
-  await run('node', 'update', '--availability', 'active', '--label-rm', 'disk', drained.name);
+  await changeNode(next(), drained, 'update', '--availability', 'active', '--label-rm', 'disk');
 
   const [task] = await runningOf(managers[0], 'used');
   const runner = lab.host((await nodesOf(managers[0])).find((node) => node.ID === task!.NodeID)!.Description.Hostname);
