@@ -116,6 +116,14 @@ describe('published ports between nodes on one link', function () {
       }
       return undefined;
     });
+  /** Waits until the kernel of each node leads the port to a task: nodes learn of one some time after the manager. User space hides the client. */
+  const leadsToTask = (port: number, ...nodes: Host[]) =>
+    eventually(async () => {
+      const to = nodes.map(({ address }) => `http://${address}:${port}/`);
+      const output = await outside(client, 'new', String(to.length), ...to);
+      const { answers, sources } = JSON.parse(output) as Seen;
+      return answers === to.length && sources.join() === lab().layout.clientAddress ? undefined : output;
+    });
   const tunnelled = async () => {
     const counts = lab().hosts.map((on) => onHost(on, 'cat /sys/class/net/shv0/statistics/tx_packets'));
     return (await Promise.all(counts)).map(Number);
@@ -158,6 +166,7 @@ describe('published ports between nodes on one link', function () {
   it('tell apart one client port through two nodes to one task', async () => {
     await create('single', '-p', '8081:80', '--constraint', onThird);
     await converged(host(0), 'single', 1);
+    await leadsToTask(8081, host(0), host(1));
     const answers = (await outside(onePort, host(0).address, host(1).address)).trim().split('\n');
     assert.equal(answers.length, 4);
     assert.ok(
@@ -177,12 +186,13 @@ describe('published ports between nodes on one link', function () {
     await run('ip', [...way, 'add', '246.198.0.0/15', 'via', address]);
     try {
       for (const port of [...ports, '2377', '9']) {
-        for (const pair of ['246.198.0.3', '246.199.0.3', '246.198.9.9']) {
+        const asked = ['246.198.0.3', '246.199.0.3', '246.198.9.9'].map(async (pair) => {
           const ask = ['curl', '-s', '--max-time', '1', `http://${pair}:${port}/`];
           const [program = '', ...prefix] = lab().clientPrefix();
           const { code } = await tryRun(program, [...prefix, ...ask]);
           assert.notEqual(code, 0, `${pair}:${port}`);
-        }
+        });
+        await Promise.all(asked);
       }
     } finally {
       await run('ip', [...way, 'del', '246.198.0.0/15']);
@@ -199,6 +209,7 @@ describe('published ports between nodes on one link', function () {
         return /246\.198\.0\.[23]\b/.test(rules) ? undefined : rules;
       });
     }
+    await leadsToTask(8084, host(0));
     const { code, stderr } = await docker(host(0), 'engine', 'network', 'create', 'own');
     assert.equal(code, 0, stderr);
     const at = (port: number) => `http://${host(0).address}:${port}/`;
@@ -286,6 +297,7 @@ describe('published ports between nodes on one link', function () {
       const ways = await onHost(host(0), 'ip route show root 246.198.0.0/16 proto 83');
       return ways.includes(`246.198.0.5 via ${host(2).address}`) ? undefined : ways;
     });
+    await verified();
     const url = `http://${host(0).address}:8083/`;
     const { answers, errors } = JSON.parse(await outside(client, 'new', '4', url)) as Seen;
     assert.deepEqual([answers, errors], [4, []]);
