@@ -86,7 +86,8 @@ export const placement: readonly Scenario[] = [
       `${create} --name filled --replicas 2 --config source=tpl,target=/tpl --env COLOUR=blue
        --env 'E={{.Service.Name}} {{.Node.Hostname}} {{.Task.Slot}}' --hostname '{{.Node.Hostname}}-{{.Task.Slot}}'
        --constraint node.hostname=={NAME_A} --stop-grace-period 1s {IMAGE} sh -c 'hostname; cat /tpl; echo; echo $E; sleep 1000'`,
-      'until blue: service logs --raw filled',
+      runs('filled', '2/2'),
+      'until 6: service logs --raw filled', // three lines of each task
       'service logs --raw $(service ps -q --filter name=filled.2 filled)',
       'config rm tpl',
       'service rm filled',

@@ -14,6 +14,10 @@ export interface Scenario {
   files?: Readonly<Record<string, string>>;
 }
 
+/** Both kinds of cluster give a service its ports and virtual IPs after they have answered its creation or update. */
+export const endpointShows = (service: string, words: string) =>
+  `until ${words}: service inspect --format {{json .Endpoint}} ${service}`;
+
 export interface Line {
   words: string[];
   host: 'A' | 'B';

@@ -1,4 +1,4 @@
-import type { Scenario } from './scenario.js';
+import { endpointShows, type Scenario } from './scenario.js';
 
 /** Every flag of `service create` in three services of which no task finds a node, and what is shown of them. */
 export const serviceCreate: readonly Scenario[] = [
@@ -39,6 +39,7 @@ export const serviceCreate: readonly Scenario[] = [
        --update-monitor 1s --update-order start-first --update-parallelism 2 --rollback-delay 1s --rollback-failure-action continue
        --rollback-max-failure-ratio 0.5 --rollback-monitor 1s --rollback-order start-first --rollback-parallelism 2
        --endpoint-mode dnsrr --publish mode=host,target=81,published=8081,protocol=udp --no-healthcheck {IMAGE}`,
+      endpointShows('plan', 'PublishMode'),
       'service inspect plan',
       'service inspect --pretty plan',
       'service inspect --format {{json .Spec.TaskTemplate.Resources}} plan',
@@ -60,6 +61,7 @@ export const serviceCreate: readonly Scenario[] = [
       `service create -d -q --name everywhere --no-resolve-image --mode global --constraint node.labels.nowhere==yes
        --network name=net,alias=other --secret source=key,target=k,uid=1,gid=2,mode=0400
        --config source=conf,target=/c,uid=1,gid=2,mode=0444 {IMAGE}`,
+      endpointShows('everywhere', 'VirtualIPs'),
       'service inspect everywhere',
       'service inspect --pretty everywhere',
       'service create -d --name job --no-resolve-image --mode replicated-job --replicas 5 --max-concurrent 2 --constraint node.labels.nowhere==yes {IMAGE} true',

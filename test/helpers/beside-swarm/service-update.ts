@@ -1,6 +1,7 @@
-import type { Scenario } from './scenario.js';
+import { endpointShows, type Scenario } from './scenario.js';
 
 const create = `service create -d -q --name s --no-resolve-image --constraint node.labels.nowhere==yes`;
+const isUpdating = 'until updating: service inspect --format {{json .UpdateStatus}} s';
 
 /** Every flag of `service update`: what adds, then what takes away again. */
 export const serviceUpdate: readonly Scenario[] = [
@@ -12,6 +13,7 @@ export const serviceUpdate: readonly Scenario[] = [
       'config create conf conf',
       'network create -d overlay net',
       `${create} --env OLD=1 {IMAGE} sleep 1`,
+      'until Pending: service ps --format {{.CurrentState}} s', // without a task there is nothing to update
       `service update -d -q --no-resolve-image --args 'sleep 2' --cap-add NET_ADMIN --cap-drop SYS_TIME --config-add conf --constraint-add node.role==manager
        --container-label-add c=d --dns-add 10.1.1.1 --dns-option-add ndots:1 --dns-search-add example.org --entrypoint 'sh -c' --env-add OLD=2
        --generic-resource-add gpu=1 --group-add 100 --health-cmd true --health-interval 10s --health-retries 2 --health-start-period 1s
@@ -24,6 +26,8 @@ export const serviceUpdate: readonly Scenario[] = [
        --stop-grace-period 5s --stop-signal SIGINT --sysctl-add net.core.somaxconn=1024 --tty --ulimit-add nofile=10:20 --update-delay 1s
        --update-failure-action continue --update-max-failure-ratio 0.2 --update-monitor 1s --update-order start-first
        --update-parallelism 2 --user 1:1 --with-registry-auth --workdir /w s`,
+      endpointShows('s', 'VirtualIPs'),
+      isUpdating,
       'service inspect s',
       'service inspect --pretty s',
       `service update --detach --quiet --no-resolve-image --cap-drop NET_ADMIN --cap-add SYS_TIME --config-rm conf --constraint-rm node.role==manager
@@ -35,6 +39,8 @@ export const serviceUpdate: readonly Scenario[] = [
        --generic-resource-rm gpu --group-rm 100 --host-rm db:10.0.0.9 --label-rm l --mount-rm /v --network-rm net
        --placement-pref-rm spread=node.labels.zone --publish-rm 81 --secret-rm key --sysctl-rm net.core.somaxconn --ulimit-rm nofile
        --credential-spec '' --endpoint-mode dnsrr s`,
+      endpointShows('s', 'dnsrr'),
+      isUpdating,
       'service inspect s',
       'service update -d -q --no-resolve-image --force s',
       'service inspect --format {{.Spec.TaskTemplate.ForceUpdate}} s',

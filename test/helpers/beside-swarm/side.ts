@@ -31,7 +31,7 @@ export interface Outcome {
 export const image = '127.0.0.1:9/web:1';
 const patience_ms = 100_000;
 /** A command that hangs is ended, and counts with the exit code 124. */
-const lineMax_s = 25;
+const lineMax_s = 60;
 
 /** Runs one line, and waits with it if it is of that kind. */
 export async function runLine(side: Side, text: string): Promise<Outcome> {

@@ -1,4 +1,4 @@
-import type { Scenario } from './scenario.js';
+import { endpointShows, type Scenario } from './scenario.js';
 
 const compose = (replicas: number, more = '') => `version: "3.8"
 services:
@@ -44,7 +44,9 @@ export const stacks: readonly Scenario[] = [
       'stack services --format {{.Name}}/{{.Mode}}/{{.Replicas}}/{{.Image}} shop',
       'stack services -q --filter name=shop_web shop',
       'stack services --filter nonsense=1 shop',
+      endpointShows('shop_web', 'VirtualIPs'),
       'service inspect shop_web',
+      endpointShows('shop_agent', 'VirtualIPs'),
       'service inspect shop_agent',
       'until overlay: network inspect --format {{.Driver}} shop_back',
       'network inspect shop_back',
