@@ -3,7 +3,7 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import type { Host } from '../../src/lab/hosts/host.js';
 import { docker, eventually, formCluster, getFromClient, shoal, useTestLab } from '../helpers/lab.js';
-import { nodesReady, runningOf, tasksOf } from '../helpers/service.js';
+import { converged, nodesReady, runningOf, tasksOf } from '../helpers/service.js';
 
 // What a compose file says is compared with what its containers see.
 describe('a deployed compose file', function () {
@@ -155,7 +155,8 @@ configs: {settings: {content: "on"}}
     const first = await together();
     await must('vpn', file(2));
     await answers();
-    assert.notEqual((await together()).id, first.id);
+    const second = await together();
+    assert.notEqual(second.id, first.id);
     const gate = await containerOf('vpn_gate');
     await docker(gate.host, 'engine', 'kill', gate.id);
     await eventually(async () => {
@@ -164,6 +165,8 @@ configs: {settings: {content: "on"}}
       return isBack ? undefined : 'the gate is not back';
     });
     await answers();
+    // The new client answers before the manager hears that it runs.
+    await converged(manager(), 'vpn_client', 1, ({ Status }) => Status.ContainerStatus?.ContainerID !== second.id);
     await together();
   });
 
@@ -176,7 +179,7 @@ configs: {settings: {content: "on"}}
     image: shoal/web:1
     volumes: [/kept]
     command: ["sh", "-c", "trap 'exit 0' TERM; hostname > /kept/name; httpd -f -p 80 -h /www & wait"]
-    healthcheck: {test: "wget -q -O /dev/null http://storage/", interval: 500ms, timeout: 2s, retries: 3}
+    healthcheck: {test: "wget -q -O /dev/null http://storage/", interval: 500ms, timeout: 2s, retries: 60}
 `,
     );
     const [name] = await inside('media_storage', 'hostname');
