@@ -115,13 +115,21 @@ describe('a cluster in trouble', function () {
     const [first] = hosts() as [Host];
     const before = await converged(first, 'web', 6);
     const ids = before.map((task) => task.Status.ContainerStatus?.ContainerID).sort();
+    const containers = async () => {
+      const listed = await Promise.all(
+        hosts().map((host) =>
+          docker(host, 'engine', 'ps', '-q', '--no-trunc', '--filter', 'label=com.docker.swarm.service.name=web'),
+        ),
+      );
+      return listed.flatMap((output) => output.stdout.split('\n').filter(Boolean)).sort();
+    };
+    // A daemon that the test before has killed may still be stopping the tasks that were replaced meanwhile.
+    await eventually(async () => {
+      const { length } = await containers();
+      return length === ids.length ? undefined : `${length} containers run`;
+    });
     await Promise.all(hosts().map((host) => host.signalDaemon('SIGTERM')));
-    const left = await Promise.all(
-      hosts().map((host) =>
-        docker(host, 'engine', 'ps', '-q', '--no-trunc', '--filter', 'label=com.docker.swarm.service.name=web'),
-      ),
-    );
-    assert.deepEqual(left.flatMap((output) => output.stdout.split('\n').filter(Boolean)).sort(), ids);
+    assert.deepEqual(await containers(), ids);
     await Promise.all(hosts().map((host) => host.startDaemon()));
     await nodesReady(first, 3);
     const after = await converged(first, 'web', 6);
