@@ -153,6 +153,10 @@ describe('what people have', function () {
     await eventually(async () =>
       (await getFromClient(lab(), host(1).address, 9101))?.includes('v1') ? undefined : 'no agent',
     );
+    await eventually(async () => {
+      const states = (await tasksOf(host(0), 'job_migrate')).map(({ Status }) => Status.State);
+      return states.includes('complete') ? undefined : `the migration is ${states.join()}`;
+    });
     assert.match(await must(docker(host(0), 'cluster', 'service', 'logs', '--raw', 'job_migrate')), /^migrated to 1$/m);
     const [app] = await tasksOf(host(0), 'settings_app');
     const told = ['cat', '/run/secrets/password', '/etc/app.conf', '/etc/where'];
