@@ -6,6 +6,7 @@ import { shoalCommand } from '../../src/lab/hosts/daemon-command.js';
 import type { Host } from '../../src/lab/hosts/host.js';
 import { run } from '../../src/lab/run.js';
 import { packageRoot } from '../../src/model/package-root.js';
+import { traefikInterval_ms_default } from '../../src/model/service/proxy-discovery.js';
 import { api, dockerOutput, eventually, formCluster, shoalOutput, useTestLab } from '../helpers/lab.js';
 import {
   databasePassword,
@@ -21,6 +22,8 @@ import { releases, useRelease } from '../helpers/upgrades/releases.js';
 const release = releases.find(({ version }) => version === '0.2.0')!;
 /** Traefik's interval and a little: only then would a proxy that has lost its socket, or a task too early, show. */
 const nextPoll_ms = 17_000;
+/** A part of Traefik's interval, counted from the start of its container: it has asked by then, and a daemon has time to stop before it asks again. */
+const betweenPolls_ms = { from: 3_000, to: 10_000 };
 
 describe('the production stack on three hosts, behind the real Traefik with its defaults', function () {
   this.timeout(600_000);
@@ -44,6 +47,7 @@ describe('the production stack on three hosts, behind the real Traefik with its 
     await owner.deploy(1);
     await owner.publish(1);
     await owner.deploy(1);
+    await sitesSettled(host(1), hasPublished(1)); // a task may have started from the image that was built on its host
     await isWhole(host(1), 3);
     await sitesAnswer(lab(), lab().hosts, 1);
     await pause(nextPoll_ms); // all three proxies know of all tasks
@@ -52,6 +56,8 @@ describe('the production stack on three hosts, behind the real Traefik with its 
   after(() => rmSync(folder, { recursive: true, force: true }));
 
   const pause = (time_ms: number) => new Promise((resolve) => setTimeout(resolve, time_ms));
+  const hasPublished = (version: number) => (task: ListedTask) =>
+    task.Spec.ContainerSpec.Image.includes(`/site:${version}@sha256:`);
 
   /** Waits until the sites have their replicas, and no other task of theirs runs. */
   async function sitesSettled(via: Host, isRight?: (task: ListedTask) => boolean): Promise<void> {
@@ -69,6 +75,20 @@ describe('the production stack on three hosts, behind the real Traefik with its 
     await converged(via, 'production_proxy', proxies);
     for (const name of ['db', 'registry']) await converged(via, `production_${name}`, 1);
     await sitesSettled(via);
+    await eventually(() => query('select 1').then(() => undefined)); // nodes learn of a task after the managers
+  }
+
+  /**
+   * The release refuses calls while it stops. If that begins in the middle of a poll, Traefik drops the routes of the services that it has not read
+   * yet, until its next one.
+   */
+  async function awaitPauseOfProxy(target: Host): Promise<void> {
+    const id = await dockerOutput(target, 'ps', '-q', '--filter=name=production_proxy');
+    const startedAt = Date.parse(await dockerOutput(target, 'inspect', '--format={{.State.StartedAt}}', id));
+    await eventually(async () => {
+      const phase_ms = (Date.now() - startedAt) % traefikInterval_ms_default;
+      return phase_ms >= betweenPolls_ms.from && phase_ms <= betweenPolls_ms.to ? undefined : 'Traefik may be asking';
+    });
   }
 
   /** Asks the database by its name, with the secret's password. */
@@ -110,6 +130,7 @@ describe('the production stack on three hosts, behind the real Traefik with its 
       const before = await tasks();
       for (const each of lab().hosts) {
         await each.install(packageRoot());
+        await awaitPauseOfProxy(each);
         const { code, stderr } = await each.exec(['shoal', 'upgrade', '--quiet']);
         assert.equal(code, 0, `${each.name}: ${stderr}`);
       }
@@ -123,7 +144,7 @@ describe('the production stack on three hosts, behind the real Traefik with its 
       const deploy = ['stack', 'deploy', '--detach', '--with-registry-auth', '-c', stackFile, 'production'];
       const [program = '', ...args] = shoalCommand('-H', `unix://${host(1).apiSocket}`, ...deploy);
       await run(program, args, { env: { ...owner.environment, VERSION: '2' } });
-      await sitesSettled(host(1), ({ Spec }) => Spec.ContainerSpec.Image.includes('/site:2@sha256:'));
+      await sitesSettled(host(1), hasPublished(2));
       await sitesAnswer(lab(), lab().hosts, 2);
     });
   });
