@@ -2,9 +2,17 @@ import assert from 'node:assert/strict';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { docker, dockerOutput, eventually, formCluster, shoalOutput, useTestLab } from '../helpers/lab.js';
+import {
+  docker,
+  dockerOutput,
+  eventually,
+  formCluster,
+  getFromClient,
+  shoalOutput,
+  useTestLab,
+} from '../helpers/lab.js';
 import { loadImage } from '../helpers/real-programs/images.js';
-import { StackOwner, sitesAnswer, stackFile, underRequests } from '../helpers/real-programs/production-stack.js';
+import { StackOwner, sites, sitesAnswer, stackFile, underRequests } from '../helpers/real-programs/production-stack.js';
 import { converged, tasksOf } from '../helpers/service.js';
 
 describe('proxies that send to the addresses of tasks', function () {
@@ -35,6 +43,12 @@ describe('proxies that send to the addresses of tasks', function () {
       for (const version of [1, 2]) await owner.publish(version);
       await owner.deploy(1, stackFile, override);
       await sitesAnswer(lab(), [host()], 1);
+      // Docker refuses a deployment as out of sequence when it records the end of the last update at that moment.
+      await eventually(async () => {
+        const names = sites.map((site) => `production_${site}`);
+        const states = await owner.docker(['service', 'inspect', '--format={{.UpdateStatus.State}}', ...names]);
+        return states.match(/completed|paused/g)?.length === sites.length ? undefined : states;
+      });
       const { errors } = await underRequests(lab(), [host()], async () => {
         await owner.deploy(2, stackFile, override);
         await sitesAnswer(lab(), [host()], 2);
@@ -64,6 +78,7 @@ describe('proxies that send to the addresses of tasks', function () {
       await create('proxy', '-p', '80:80', '--config=source=proxy,target=/etc/nginx/conf.d/default.conf', 'nginx:1');
       await converged(host(), 'site', 2);
       await converged(host(), 'proxy', 1);
+      await eventually(async () => ((await getFromClient(lab(), host().address, 80)) ? undefined : 'no answer yet'));
       const { errors } = await underRequests(lab(), [host()], async () => {
         await dockerOutput(host(), 'service', 'update', '-d', '--no-resolve-image', '--image=shoal/web:2', 'site');
         await converged(host(), 'site', 2, ({ Spec }) => Spec.ContainerSpec.Image === 'shoal/web:2');
