@@ -68,6 +68,9 @@ describe('the Debian package on a machine with systemd', function () {
   /** Waits until both tasks run, and one answers a client elsewhere. */
   const serves = () =>
     eventually(async () => {
+      // After a restart of the machine, the manager counts the former tasks at first.
+      const running = await machine.run('docker', 'ps', '-q', '--filter=name=web');
+      if (running.trim().split('\n').length !== 2) return `containers: ${running}`;
       const replicas = await machine.run('shoal', 'service', 'ls', '--format', '{{.Replicas}}');
       if (replicas.trim() !== '2/2') return `replicas: ${replicas}`;
       return (await getFromClient(outside, machine.address, 8080)) === undefined ? 'it does not answer' : undefined;
@@ -115,7 +118,11 @@ describe('the Debian package on a machine with systemd', function () {
 
     // As 0.2.0 runs, until its upgrade.
     await machine.shell('systemctl mask --now --runtime shoal.socket && systemctl restart shoal');
-    await machine.shell('docker restart -t 0 watcher && systemctl unmask --runtime shoal.socket');
+    await eventually(async () => {
+      const log = await machine.run('journalctl', '--unit=shoal', '--output=cat');
+      return log.includes('restarted a container that had lost the API socket') ? undefined : log;
+    });
+    await machine.run('systemctl', 'unmask', '--runtime', 'shoal.socket');
     const startedAt = () => machine.run('docker', 'inspect', '-f', '{{.State.StartedAt}}', 'watcher');
     const started = await startedAt();
     await machine.run('shoal', 'upgrade', '--force');

@@ -75,10 +75,11 @@ describe('the guide from three bare machines to a service that answers', functio
     await first.shell(init!);
     const [join = ''] = /^ *\S+ swarm join .*$/m.exec(await first.shell(token!)) ?? [];
     for (const machine of others) await machine.shell(join.replace(/^ *docker /, 'shoal '));
-    assert.equal(
-      (await first.shell("shoal node ls --format '{{.Hostname}} {{.Status}}'")).split('\n').sort().join(' ').trim(),
-      'node1 Ready node2 Ready node3 Ready',
-    );
+    // A manager has joined once it votes, which may be before its worker has a session.
+    await eventually(async () => {
+      const listed = await first.shell("shoal node ls --format '{{.Hostname}} {{.Status}}'");
+      return listed.split('\n').sort().join(' ').trim() === 'node1 Ready node2 Ready node3 Ready' ? undefined : listed;
+    });
     await others[0]!.shell(create!);
     const outside = { clientPrefix: () => ['ip', 'netns', 'exec', layout.clientNamespace] };
     for (const { address } of machines) {
