@@ -3,7 +3,8 @@ import { shoalCommand } from '../../src/lab/hosts/daemon-command.js';
 import type { Host } from '../../src/lab/hosts/host.js';
 import { tryRun } from '../../src/lab/run.js';
 import { docker, dockerOutput, eventually, formCluster, startClient } from '../helpers/lab.js';
-import { converged, type ListedTask, nodesOf, nodesReady, runningOf } from '../helpers/service.js';
+import { portLeadsTo, virtualIPsLeadTo } from '../helpers/network/in-rotation.js';
+import { converged, type ListedTask, leaderOf, nodesOf, nodesReady, runningOf } from '../helpers/service.js';
 import { useSharedLab } from '../helpers/shared-lab.js';
 import { nodeProgram } from '../helpers/task-shell.js';
 
@@ -110,8 +111,8 @@ describe('a restart of the daemons', function () {
     );
     const ports = ['--network', 'blue', '-p', '8080:80', '--replicas', '3'];
     await dockerOutput(first(), 'service', 'create', '-d', '--name', 'web', ...ports, ...nodeProgram(server));
-    await converged(first(), 'web', 3);
-    await converged(first(), 'client', 3);
+    const onBlue = [...(await converged(first(), 'web', 3)), ...(await converged(first(), 'client', 3))];
+    await Promise.all([portLeadsTo(hosts(), 8080, 3), virtualIPsLeadTo(hosts(), onBlue)]);
     const format = '{{(index .Endpoint.VirtualIPs 0).Addr}}';
     virtualIP = (await dockerOutput(first(), 'service', 'inspect', '-f', format, 'web')).replace(/\/.*/, '');
     for (const host of hosts()) {
@@ -242,11 +243,13 @@ describe('a restart of the daemons', function () {
     const upToDate = await upgrade(one);
     assert.deepEqual([upToDate.code, /up to date/.test(upToDate.stdout)], [0, true], upToDate.stderr);
     await three.signalDaemon('SIGKILL');
+    // A follower would miss it only when the time for a restart is over.
+    const leader = await leaderOf([one, two], two);
     await eventually(async () => {
-      const lost = (await nodesOf(two)).filter(({ ManagerStatus }) => ManagerStatus?.Reachability !== 'reachable');
+      const lost = (await nodesOf(leader)).filter(({ ManagerStatus }) => ManagerStatus?.Reachability !== 'reachable');
       return lost.length === 1 ? undefined : 'no manager is missed';
     });
-    const refused = await upgrade(two, '--format', '{{.Problems}}');
+    const refused = await upgrade(leader, '--format', '{{.Problems}}');
     assert.equal(refused.code, 0, 'it is not needed');
     assert.match(refused.stdout, /lose their quorum: 1 of 3 would be left, and 2 are needed; bring back node3 first/);
     await three.startDaemon();

@@ -1,7 +1,17 @@
 import assert from 'node:assert/strict';
 import type { Host } from '../../src/lab/hosts/host.js';
 import { run, tryRun } from '../../src/lab/run.js';
-import { api, dockerOutput, eventually, formCluster, shoal, startClient, useTestLab } from '../helpers/lab.js';
+import {
+  api,
+  dockerOutput,
+  eventually,
+  formCluster,
+  networkDifferences,
+  shoal,
+  startClient,
+  useTestLab,
+} from '../helpers/lab.js';
+import { portLeadsTo } from '../helpers/network/in-rotation.js';
 import { converged, nodesReady } from '../helpers/service.js';
 
 /** What hosts have besides the network that joins them: by whom, or as what. */
@@ -154,10 +164,7 @@ describe('a host’s own addresses', () => {
     await dockerOutput(host(0), 'network', 'create', '-d', 'overlay', 'inner');
     await create('web', '--replicas', '2', '--network', 'inner', '-p', '8080:80', 'shoal/web:1');
     await converged(host(0), 'web', 2);
-    await eventually(async () => {
-      const rules = await onHost(host(1), 'nft list map ip shoal ports');
-      return rules.includes('8080') ? undefined : rules;
-    });
+    await portLeadsTo(lab().hosts, 8080, 2);
     await answer();
   });
 
@@ -181,10 +188,7 @@ describe('a host’s own addresses', () => {
     await create('hidden', '-p', '7002:7', '--label', 'shoal.lb.source=masquerade', ...server);
     for (const name of ['echo', 'hidden']) await converged(host(0), name, 1);
     const targets = [7001, 7002].map((published) => `${host(1).address}:${published}`);
-    await eventually(async () => {
-      const rules = await onHost(host(1), 'nft list map ip shoal ports');
-      return rules.includes('7001') && rules.includes('7002') ? undefined : rules;
-    });
+    for (const published of [7001, 7002]) await portLeadsTo(lab().hosts, published, 1);
     const subnet = async () => (await api<{ TunnelSubnet: string }>(host(0), 'GET', '/swarm')).body.TunnelSubnet;
     const onTunnel = () => onHost(host(1), 'ip -4 -o address show dev shv0');
     const before = await subnet();
@@ -208,10 +212,7 @@ describe('a host’s own addresses', () => {
       return left.includes(` ${prefix(before)}.`) ? left : undefined;
     }, 100_000);
     await onHost(host(1), `ip address del ${taken}/32 dev ${vpn}`);
-    for (const on of lab().hosts) {
-      const { code, stdout, stderr } = await shoal(on as Host, 'network', 'verify');
-      assert.equal(code, 0, stdout + stderr);
-    }
+    for (const on of lab().hosts) await eventually(() => networkDifferences(on));
     await answer();
   });
 

@@ -5,6 +5,7 @@ import type { LoadReport } from '../../src/lab/load-generator.js';
 import { tryRun } from '../../src/lab/run.js';
 import { packageRoot } from '../../src/model/package-root.js';
 import { dockerOutput, eventually, formCluster, networkDifferences, shoal, startClient } from '../helpers/lab.js';
+import { portLeadsTo } from '../helpers/network/in-rotation.js';
 import { converged, type ListedTask, nodesReady, runningOf } from '../helpers/service.js';
 import { useSharedLab } from '../helpers/shared-lab.js';
 import { nodeProgram, runInTask } from '../helpers/task-shell.js';
@@ -55,12 +56,14 @@ describe('the routing mesh in the kernel on three real engines', function () {
     }
     return { sources: [...sources].sort(), tasks: tasks.size };
   };
-  const create = async (name: string, ...args: string[]) => {
-    await dockerOutput(host(0), 'service', 'create', '-d', '--name', name, '--replicas', '3', ...args, 'shoal/web:1');
+  const create = async (name: string, port: number, ...args: string[]) => {
+    const options = ['--name', name, '--replicas', '3', '-p', `${port}:80`, ...args];
+    await dockerOutput(host(0), 'service', 'create', '-d', ...options, 'shoal/web:1');
     const tasks = await converged(host(0), name, 3);
     const program = '/www/cgi-bin/who';
     const script = `printf '#!/bin/sh\\necho; echo $REMOTE_ADDR $(hostname)\\n' > ${program}; chmod +x ${program}`;
     await Promise.all(tasks.map((task) => within(task, script)));
+    await portLeadsTo(lab().hosts, port, 3);
     return tasks;
   };
   const client = () => lab().layout.clientAddress;
@@ -69,7 +72,14 @@ describe('the routing mesh in the kernel on three real engines', function () {
     await formCluster(lab(), 1);
     await nodesReady(host(0), 3);
     await dockerOutput(host(0), 'network', 'create', '-d', 'overlay', 'blue');
-    await create('web', '-p', '8080:80');
+    await create('web', 8080);
+    // A node that finds the direct way to another one writes its rule anew, whose turns then begin again.
+    for (const on of lab().hosts) {
+      await eventually(async () => {
+        const rule = await onHost(on, 'nft list chain ip shoal pub_tcp_8080');
+        return rule.match(/ 246\.198\./g)?.length === 2 ? undefined : `${on.name}: ${rule}`;
+      });
+    }
   });
 
   it('shows every task the client’s own address, whatever node it came to', async () => {
@@ -94,9 +104,9 @@ describe('the routing mesh in the kernel on three real engines', function () {
   });
 
   it('shows tasks of services on networks of the cluster the client too, or the node if the service asks for that', async () => {
-    const tasks = await create('inner', '-p', '8082:80', '--network', 'blue');
-    await create('hidden', '-p', '8081:80', '--label', 'shoal.lb.source=masquerade');
-    await create('loyal', '-p', '8083:80', '--label', 'shoal.lb.sticky=ip');
+    const tasks = await create('inner', 8082, '--network', 'blue');
+    await create('hidden', 8081, '--label', 'shoal.lb.source=masquerade');
+    await create('loyal', 8083, '--label', 'shoal.lb.sticky=ip');
     for (const on of lab().hosts) {
       assert.deepEqual(await seen(() => outside(...curl(on.address, 8082))), { sources: [client()], tasks: 3 });
       const hidden = await seen(() => outside(...curl(on.address, 8081)));

@@ -11,6 +11,7 @@ import {
   shoal,
   startClient,
 } from '../helpers/lab.js';
+import { virtualIPsLeadTo } from '../helpers/network/in-rotation.js';
 import { converged, type ListedTask, nodesReady, runningOf } from '../helpers/service.js';
 import { useSharedLab } from '../helpers/shared-lab.js';
 import { locateTask, runInTask } from '../helpers/task-shell.js';
@@ -49,9 +50,9 @@ describe('networks of a cluster on three real engines', function () {
     await create('web', '--network', 'name=blue,alias=www,driver-opt=colour=red', '--replicas', '3', '-p', '8080:80');
     await create('caller', '--network', 'blue', '--mode', 'global');
     await create('stranger', '--network', 'red');
-    await converged(host(0), 'web', 3);
-    await converged(host(0), 'caller', 3);
+    const onBlue = [...(await converged(host(0), 'web', 3)), ...(await converged(host(0), 'caller', 3))];
     await converged(host(0), 'stranger', 1);
+    await virtualIPsLeadTo(lab().hosts, onBlue);
   });
 
   it('carry every task to every other at its own address, with that address as the source', async () => {
@@ -80,10 +81,10 @@ describe('networks of a cluster on three real engines', function () {
 
   it('carry packets of full size in one piece, to the same node and to others, and say of larger ones that they are', async () => {
     const [servers, [caller]] = [await runningOf(host(0), 'web'), await runningOf(host(0), 'caller')];
+    const echo =
+      'import socket\ns = socket.socket(2, 2)\ns.bind(("", 7777))\nwhile 1:\n b, a = s.recvfrom(65535)\n s.sendto(b, a)';
+    for (const server of servers) await python(server, echo, '> /dev/null 2>&1 &');
     for (const server of servers) {
-      const echo =
-        'import socket\ns = socket.socket(2, 2)\ns.bind(("", 7777))\nwhile 1:\n b, a = s.recvfrom(65535)\n s.sendto(b, a)';
-      await python(server, echo, '> /dev/null 2>&1 &');
       // IP_MTU_DISCOVER, IP_PMTUDISC_DO: never in pieces.
       const probe = (bytes: number) =>
         python(
