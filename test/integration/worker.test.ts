@@ -4,7 +4,7 @@ import type { Host } from '../../src/lab/hosts/host.js';
 import type { NamespaceHost } from '../../src/lab/hosts/namespace-host.js';
 import type { Lab } from '../../src/lab/lab.js';
 import { tryRun } from '../../src/lab/run.js';
-import { systemClock } from '../../src/model/async/clock.js';
+import { type Clock, systemClock } from '../../src/model/async/clock.js';
 import type { ContainerSpecInit, TaskInit } from '../../src/model/types.js';
 import { DockerEngine } from '../../src/worker/engine/docker-engine.js';
 import { docker, eventually, useTestLab } from '../helpers/lab.js';
@@ -22,9 +22,9 @@ function workerOn(lab: () => { hosts: readonly Host[] }) {
   const host = () => lab().hosts[0] as NamespaceHost;
   const memory = mkdtempSync('/dev/shm/shoal-worker-test-'); // the lab's hosts see the same /dev/shm as this process
 
-  const nodeCalled = (id: string) => {
-    const engine = new DockerEngine(`unix://${host().engineSocket}`, systemClock);
-    const node = new WorkerNode(engine, systemClock, id, memory, host().address);
+  const nodeCalled = (id: string, clock = systemClock) => {
+    const engine = new DockerEngine(`unix://${host().engineSocket}`, clock);
+    const node = new WorkerNode(engine, clock, id, memory, host().address);
     engines.push(engine);
     nodes.push(node);
     node.start();
@@ -51,7 +51,7 @@ function workerOn(lab: () => { hosts: readonly Host[] }) {
   return {
     host,
     memory,
-    node: () => nodeCalled('node0000000000000000000001'),
+    node: (clock?: Clock) => nodeCalled('node0000000000000000000001', clock),
     otherNode: () => nodeCalled('node0000000000000000000002'),
     task(node: WorkerNode, container: ContainerSpecInit = {}, init: TaskInit = {}) {
       count += 1;
@@ -105,6 +105,20 @@ async function page(lab: Lab, address = '', port = 0): Promise<string | undefine
   const [program = '', ...args] = [...lab.clientPrefix(), ...command];
   const output = await tryRun(program, args);
   return output.code === 0 ? output.stdout.trim() : undefined;
+}
+
+/** The system's clock, which can be made to go faster. Timers keep the speed at which they were set. */
+function clockWithSpeed(): Clock & { setSpeed(factor: number): void } {
+  let [speed, real_ms, shown_ms] = [1, 0, 0];
+  const monotonic = () => shown_ms + (systemClock.monotonic() - real_ms) * speed;
+  return {
+    now: systemClock.now,
+    monotonic,
+    after: (delay_ms, call) => systemClock.after(delay_ms / speed, call),
+    setSpeed(factor) {
+      [shown_ms, real_ms, speed] = [monotonic(), systemClock.monotonic(), factor];
+    },
+  };
 }
 
 const reaches = (node: WorkerNode, id: string, state: string, limit_ms?: number) =>
@@ -310,6 +324,10 @@ describe('worker on a real engine', () => {
     const stubborn = worker.task(node, { ...sleeper, StopGracePeriod: 1e9 });
     await reaches(node, polite, 'running');
     await reaches(node, stubborn, 'running');
+    await eventually(async () => {
+      const { stdout } = await docker(worker.host(), 'engine', 'top', node.status(polite).ContainerStatus!.ContainerID);
+      return /\d +sleep 100000$/m.test(stdout) ? undefined : `the shell has not set its trap yet: ${stdout}`;
+    });
     node.setDesiredState(polite, 'shutdown');
     node.setDesiredState(stubborn, 'shutdown');
     await reaches(node, polite, 'shutdown');
@@ -388,13 +406,16 @@ describe('worker on a real engine', () => {
   });
 
   it('reports a hanging engine, and continues when it responds again', async () => {
-    const node = worker.node();
+    const clock = clockWithSpeed();
+    const node = worker.node(clock);
     const before = worker.task(node, sleeper);
     await reaches(node, before, 'running');
     const pid = (await worker.host().exec(['sh', '-c', 'cat /run/docker.pid'])).stdout.trim();
     await worker.host().exec(['kill', '-STOP', pid]);
+    clock.setSpeed(10); // pings take 18 s to give up on it
     try {
       await eventually(async () => (node.agent?.engineError() === '' ? 'no error yet' : undefined));
+      clock.setSpeed(1);
       worker.task(node, sleeper);
     } finally {
       await worker.host().exec(['kill', '-CONT', pid]);

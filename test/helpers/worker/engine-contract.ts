@@ -134,6 +134,9 @@ export function engineContract(under: () => EngineUnderTest): void {
 
   it('sends the stop signal first', async () => {
     const id = await started({ StopTimeout: 7 });
+    // The image's shell starts its server once it handles the signal.
+    const findServer = { command: ['pidof', 'httpd'], user: '', workingDir: '', environment: [], privileged: false };
+    await until(async () => (await under().engine.run(id, findServer, { timeout_ms: 20_000 })).exitCode === 0);
     await under().engine.stop(id, 20_000);
     const after = await under().engine.inspect(id);
     assert.deepEqual([after?.phase, after?.exitCode, after?.stopGrace_ms], ['exited', 0, 7_000]);
