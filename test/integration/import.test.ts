@@ -5,9 +5,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { shoalCommand } from '../../src/lab/hosts/daemon-command.js';
 import type { Host } from '../../src/lab/hosts/host.js';
+import { httpGet } from '../../src/lab/http.js';
 import type { LoadReport } from '../../src/lab/load-generator.js';
 import { packageRoot } from '../../src/model/package-root.js';
 import { docker, dockerOutput, eventually, getFromClient, shoal, startClient } from '../helpers/lab.js';
+import { until } from '../helpers/net.js';
 import { useSharedLab } from '../helpers/shared-lab.js';
 import { runInContainer } from '../helpers/task-shell.js';
 
@@ -71,7 +73,9 @@ describe('importing a Docker Swarm', function () {
     const [program = '', ...args] = shoalCommand('-H', `unix://${host().apiSocket}`, 'swarm', 'import', source());
     const command = spawn(program, args, { stdio: 'ignore' });
     const ended = new Promise((resolve) => command.on('exit', resolve));
-    await eventually(async () => ((await leftBehind())[2] === '' ? 'no container reads secrets yet' : undefined));
+    // The container is there for a second or less: no time to start programs that look for it.
+    const containers = () => httpGet({ socketPath: host().engineSocket, path: '/containers/json?all=1' }, false);
+    await until(async () => (await containers()).includes('"/shoal-import'));
     command.kill('SIGINT');
     assert.equal(await ended, 130);
     assert.deepEqual(await leftBehind(), before);
@@ -110,10 +114,7 @@ describe('importing a Docker Swarm', function () {
         '--env-add=VERSION=new',
         'web',
       );
-      await eventually(
-        async () => ((await answer())?.startsWith('new ') ? undefined : 'the former service answers'),
-        20_000,
-      );
+      await eventually(async () => ((await answer())?.startsWith('new ') ? undefined : 'the former service answers'));
       await swarm('service', 'scale', 'web=0');
     } finally {
       output = await load.stop();
