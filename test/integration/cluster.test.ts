@@ -201,7 +201,10 @@ describe('three managers on three real engines', function () {
       ...briefly,
       'shoal/web:1',
     );
-    assert.match(String(await getFromClient(lab(), host(1).address, 9090)), /^v1 /);
+    await eventually(async () => {
+      const answer = await getFromClient(lab(), host(1).address, 9090);
+      return answer?.startsWith('v1 ') ? undefined : `answered ${answer}`;
+    });
     assert.equal(await getFromClient(lab(), host(0).address, 9090), undefined);
     await shoalOutput(host(0), 'service', 'rm', 'local');
   });

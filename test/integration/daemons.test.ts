@@ -112,12 +112,7 @@ describe('daemons as processes', function () {
     assert.equal(await former.end('SIGTERM'), 0, former.output);
     await assert.rejects(stat(former.socket), { code: 'ENOENT' });
     await canWrite(others(former)[0]!, 'after-hand-over');
-    assert.match(
-      others(former)
-        .map((daemon) => daemon.output)
-        .join(),
-      /planning begins/,
-    );
+    await waitUntil(() => others(former).some(({ output }) => /planning begins/.test(output)), 'another one plans');
     await former.start();
     await waitUntil(async () => (await former.call('GET', '/nodes')).status === 200, 'it is back');
     assert.deepEqual(await configs(former), [...written].sort());

@@ -133,6 +133,7 @@ describe('a cluster of two managers and a worker that somebody attacks', functio
     });
     await removeService(host(0), 'holder');
     await eventually(async () => ((await inMemory()) === '' ? undefined : 'the secret is still in memory'));
+    await eventually(async () => (await containers(host(2))).join() || undefined);
   });
 
   it('replaces its root while tasks run on, as nobody notices', async () => {

@@ -106,6 +106,14 @@ describe('all that a service can ask for', function () {
     };
     const actions = ({ Tasks }: Preview) => Tasks.map(({ Action }) => Action).sort();
 
+    // The tasks of a removed service learn of that from a later entry.
+    before(() =>
+      eventually(async () => {
+        const { body } = await api<Declared[]>(manager(), 'GET', '/tasks');
+        return body.every(({ DesiredState }) => DesiredState === 'remove') ? undefined : 'former tasks are wanted';
+      }),
+    );
+
     it('is done as it was said: created, updated, scaled, drained, rolled back, removed', async () => {
       const create = ['-d', '--name', 'web', '--replicas', '4', '--update-parallelism', '0'];
       const policy = ['--rollback-parallelism', '0', '--update-monitor', '1s', '--rollback-monitor', '1s'];
