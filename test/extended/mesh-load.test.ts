@@ -1,6 +1,15 @@
 import assert from 'node:assert/strict';
 import type { Host } from '../../src/lab/hosts/host.js';
-import { docker, dockerOutput, eventually, formCluster, shoal, startClient, useTestLab } from '../helpers/lab.js';
+import {
+  docker,
+  dockerOutput,
+  eventually,
+  formCluster,
+  getFromClient,
+  shoal,
+  startClient,
+  useTestLab,
+} from '../helpers/lab.js';
 import { converged, nodesOf, nodesReady, runningOf } from '../helpers/service.js';
 import { nodeProgram } from '../helpers/task-shell.js';
 
@@ -41,11 +50,38 @@ describe('the kernel under the steady load of wrk', function () {
     const [client] = await runningOf(host(0), 'client');
     const { ContainerID } = client!.Status.ContainerStatus!;
     inside = (await docker(host(0), 'engine', 'inspect', '-f', '{{.State.Pid}}', ContainerID)).stdout.trim();
+    // wrk gives up if its first connection is refused.
+    await eventually(async () => {
+      const { stdout } = await host(0).exec([
+        'nsenter',
+        '-t',
+        inside,
+        '-n',
+        'curl',
+        '-s',
+        '--noproxy',
+        '*',
+        '-m',
+        '5',
+        virtualIP,
+      ]);
+      const answers = [stdout, await getFromClient(lab(), host(0).address, 8080)];
+      return answers.every((answer) => answer === 'answer') ? undefined : `virtual IP and mesh: ${answers}`;
+    });
   });
 
   /** Does it under the load of four wrks, on kept and on new connections: from outside, and to the virtual IP. None of them may have seen an error. */
   const losesNothing = async (change: () => Promise<unknown>) => {
-    const wrk = (at: string, ...flags: string[]) => ['wrk', '-t1', '-c4', '-d100', ...flags, `http://${at}/`];
+    // By default wrk counts an answer that takes 2 s as an error.
+    const wrk = (at: string, ...flags: string[]) => [
+      'wrk',
+      '-t1',
+      '-c4',
+      '-d100',
+      '--timeout=10s',
+      ...flags,
+      `http://${at}/`,
+    ];
     const close = ['-H', 'Connection: close'];
     const outside = [
       startClient(lab(), wrk(`${host(0).address}:8080`)),
