@@ -11,7 +11,7 @@ import {
   shoalOutput,
   useTestLab,
 } from '../helpers/lab.js';
-import { converged, nodesOf, runningOf } from '../helpers/service.js';
+import { converged, nodesOf, nodesReady, runningOf } from '../helpers/service.js';
 
 describe('machines behind one-to-one NAT', function () {
   this.timeout(180_000);
@@ -131,6 +131,7 @@ describe('machines behind one-to-one NAT', function () {
     const before = await taskIDs();
     await first.signalDaemon('SIGTERM');
     await first.startDaemon();
+    await nodesReady(first, 3); // both managers are needed for an answer
     await eventually(() => networkDifferences(first));
     await publishedPortsWork();
     assert.deepEqual(await taskIDs(), before);

@@ -202,6 +202,8 @@ describe('a container on another node, at the manager', function () {
       const told = (word: string) => new Set(text.match(new RegExp(`(?<=\\dZ ${word} )\\w{12}(?=\\r?\\n)`, 'g')));
       await must('service', 'scale', '-d', 'talk=3');
       await converged(host(0), 'talk', 3);
+      // A shell that has not set its trap yet ignores the signal.
+      await eventually(async () => (told('start').size === 3 ? undefined : text));
       await must(
         'service',
         'update',

@@ -1,5 +1,7 @@
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { get } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { shoalCommand } from '../../src/lab/hosts/daemon-command.js';
@@ -83,6 +85,12 @@ describe('a swarm whose only manager is destroyed', function () {
     await shoal(heir, 'swarm', 'leave', '--force');
     for (const each of [heir, worker]) each.setClock('+400d');
     await eventually(async () => (/expired at/.test(await errorOf(worker)) ? undefined : 'it has not expired yet'));
+    // Each daemon reads its new time at a moment of its own.
+    await eventually(async () => {
+      const [answer] = await once(get({ socketPath: heir.apiSocket, path: '/_ping' }), 'response');
+      const { date } = answer.resume().headers;
+      return Date.parse(date) - Date.now() > 399 * 86_400_000 ? undefined : `${heir.name} has the date ${date}`;
+    });
 
     const [file, passphrase] = [join(folder, 'swarm.backup'), join(folder, 'passphrase')];
     await shoal(heir, 'swarm', 'restore', '--listen-addr', '0.0.0.0:2378', '--passphrase-file', passphrase, file);
