@@ -4,7 +4,7 @@ import type { Host } from '../../src/lab/hosts/host.js';
 import { tryRun } from '../../src/lab/run.js';
 import { docker, dockerOutput, eventually, formCluster, startClient } from '../helpers/lab.js';
 import { portLeadsTo, virtualIPsLeadTo } from '../helpers/network/in-rotation.js';
-import { converged, type ListedTask, leaderOf, nodesOf, nodesReady, runningOf } from '../helpers/service.js';
+import { converged, type ListedTask, nodesOf, nodesReady, runningOf } from '../helpers/service.js';
 import { useSharedLab } from '../helpers/shared-lab.js';
 import { nodeProgram } from '../helpers/task-shell.js';
 
@@ -243,13 +243,11 @@ describe('a restart of the daemons', function () {
     const upToDate = await upgrade(one);
     assert.deepEqual([upToDate.code, /up to date/.test(upToDate.stdout)], [0, true], upToDate.stderr);
     await three.signalDaemon('SIGKILL');
-    // A follower would miss it only when the time for a restart is over.
-    const leader = await leaderOf([one, two], two);
     await eventually(async () => {
-      const lost = (await nodesOf(leader)).filter(({ ManagerStatus }) => ManagerStatus?.Reachability !== 'reachable');
+      const lost = (await nodesOf(two)).filter(({ ManagerStatus }) => ManagerStatus?.Reachability !== 'reachable');
       return lost.length === 1 ? undefined : 'no manager is missed';
     });
-    const refused = await upgrade(leader, '--format', '{{.Problems}}');
+    const refused = await upgrade(two, '--format', '{{.Problems}}');
     assert.equal(refused.code, 0, 'it is not needed');
     assert.match(refused.stdout, /lose their quorum: 1 of 3 would be left, and 2 are needed; bring back node3 first/);
     await three.startDaemon();
