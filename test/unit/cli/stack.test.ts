@@ -71,6 +71,16 @@ describe('a stack', () => {
     assert.equal((await run(['ls', '--format', '{{.Name}} {{.Services}}'])).out, 'shop 1\n');
   });
 
+  it('keeps a service that gets, has or loses a schedule', async () => {
+    const scheduled = web.replace('replicas: 2', 'labels: {shoal.schedule: "0 3 * * *"}');
+    await deploy(web);
+    const { ID } = await service('shop_web');
+    for (const services of [scheduled, scheduled, web]) {
+      assert.equal((await deploy(services)).code, 0);
+      assert.equal((await service('shop_web')).ID, ID);
+    }
+  });
+
   it('deployed by Docker’s client keeps its image digest while no registry is available', async () => {
     await deploy(web);
     const { ID, Version, Spec } = await service('shop_web');

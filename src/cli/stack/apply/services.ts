@@ -1,4 +1,5 @@
 import { normaliseImageName } from '../../../model/service/image-name.js';
+import { isScheduledJob } from '../../../model/service/schedule/schedule-labels.js';
 import { isJob } from '../../../model/service/service-mode.js';
 import { imageLabel } from '../../../model/service/stack-label.js';
 import type { Service, ServiceSpec } from '../../base/client/api-types.js';
@@ -62,6 +63,15 @@ function keepUpdateCounter(spec: ServiceSpec, before: Service | undefined): void
   if (before !== undefined) spec.TaskTemplate!.ForceUpdate = before.Spec?.TaskTemplate?.ForceUpdate ?? 0;
 }
 
+/**
+ * A service that others wait for to complete is a job, and the daemon refuses to make one of a service. With a schedule it does so itself, whatever
+ * mode the file asks for.
+ */
+function needsReplacement(before: ServiceSpec, after: ServiceSpec): boolean {
+  if ([before, after].some(({ Labels = {} }) => isScheduledJob(Labels))) return false;
+  return isJob(before.Mode) !== isJob(after.Mode);
+}
+
 /** Returns the ID of the service. */
 export async function createOrUpdateService(
   context: CommandContext,
@@ -69,8 +79,7 @@ export async function createOrUpdateService(
   existing: Service | undefined,
   options: ImageOptions,
 ): Promise<string> {
-  // A service that others wait for to complete is a job, and the daemon refuses to make one of a service.
-  const becomesOther = existing !== undefined && isJob(existing.Spec?.Mode) !== isJob(spec.Mode);
+  const becomesOther = existing !== undefined && needsReplacement(existing.Spec ?? {}, spec);
   if (becomesOther) await removeServices(context, [existing]);
   const before = becomesOther ? undefined : existing;
   const auth = await completeSpec(context, spec, before, options);
