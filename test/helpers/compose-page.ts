@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { serviceFields } from '../../src/cli/stack/compose/schema-service.js';
-import { ignoredKeys, serviceReplacements, silentKeys } from '../../src/cli/stack/compose/unsupported.js';
+import { serviceReplacements, silentKeys } from '../../src/cli/stack/compose/unsupported.js';
 import { packageRoot } from '../../src/model/package-root.js';
 import { containerOptions, refusedOptions } from '../../src/model/service/container-options/container-options.js';
 
@@ -29,6 +29,7 @@ const meanings: Readonly<Record<string, string>> = {
   env_file: 'read when the stack is deployed; see above',
   environment: 'as on one machine',
   extends: 'resolved when the stack is deployed',
+  external_links: 'accepted',
   extra_hosts: 'as on one machine',
   group_add: 'as on one machine',
   healthcheck:
@@ -52,6 +53,7 @@ const meanings: Readonly<Record<string, string>> = {
   platform: 'only nodes of this platform run it',
   ports:
     'published on every node; with an address, [at that address](networking.md#publish-at-one-address) of each node that has it',
+  pre_start: 'accepted',
   profiles: 'deployed only when the profile is enabled',
   read_only: 'as on one machine',
   restart: '`deploy.restart_policy`. Without either, tasks restart always',
@@ -91,8 +93,6 @@ function meaningOf(key: string, labels: ReadonlyMap<string, string>): string {
   const known = meanings[key];
   if (known !== undefined) return known;
   if (silentKeys.some((one) => one === key)) return 'accepted; it says nothing about the containers';
-  const ignored = ignoredKeys[key];
-  if (ignored !== undefined) return `ignored with a warning: ${ignored}`;
   const label = labels.get(key);
   if (label === undefined) throw new Error(`docs/guide/compose.md: what becomes of the key ${key}?`);
   return `as on one machine, through the label \`${label}\``;

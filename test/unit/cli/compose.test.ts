@@ -312,7 +312,7 @@ describe('a compose file', () => {
   });
 
   it('says once, with its places, what a cluster does differently', async () => {
-    const service = (name: string) => `  ${name}:\n    image: a\n    external_links: [x]\n`;
+    const service = (name: string) => `  ${name}:\n    image: a\n    networks: {default: {interface_name: x}}\n`;
     const content = `services:\n${service('a')}${service('b')}networks: {default: {driver: bridge}}\n`;
     const { code, err } = await run('deploy', { '/s/c.yml': content });
     assert.deepEqual(
@@ -320,7 +320,7 @@ describe('a compose file', () => {
       [
         0,
         [
-          '/s/c.yml:4, 7: external_links has no effect: put both services on one network, and use its aliases',
+          '/s/c.yml:4, 7: interface_name has no effect: the nodes name the interfaces of tasks',
           '/s/c.yml:8: the bridge becomes an overlay network, which reaches the services on all nodes',
           '',
         ],

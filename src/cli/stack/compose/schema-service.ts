@@ -3,7 +3,7 @@ import { splitWords } from '../../../model/shell-words.js';
 import { build, hosts, ignoredField, resourceLimit } from './schema-build.js';
 import { bytes, deploy, duration, healthcheck } from './schema-deploy.js';
 import { mounts, ports, tmpfsMounts } from './short-syntax.js';
-import { ignoredKeys, serviceReplacements, silentKeys } from './unsupported.js';
+import { serviceReplacements, silentKeys } from './unsupported.js';
 import {
   anything,
   array,
@@ -134,12 +134,23 @@ const extended = shortOrLong(
   }>,
 );
 
+/** A container that runs to its end before the service's own starts. */
+const preStartHook = object({
+  command,
+  image: string,
+  user: stringOrNumber,
+  privileged: boolean,
+  working_dir: string,
+  environment: nullableKeyValues(),
+  per_replica: boolean,
+});
+export type ComposePreStartHook = Infer<typeof preStartHook>;
+
 /** Keys whose values become labels; those are validated when the service is converted. */
 const labelledKeys = [...labelledComposeKeys, 'cpu_count', 'cpu_percent'];
 
 export const serviceFields = {
   ...Object.fromEntries(silentKeys.map((key) => [key, anything])),
-  ...Object.fromEntries(Object.entries(ignoredKeys).map(([key, reason]) => [key, ignoredField(reason)])),
   ...Object.fromEntries(labelledKeys.map((key) => [key, plainValue])),
   build,
   cgroupns_mode: string,
@@ -160,6 +171,7 @@ export const serviceFields = {
     Array.isArray(value) ? array(envFile)(value, fieldPath) : [envFile(value, fieldPath)],
   environment: nullableKeyValues(),
   extends: extended,
+  external_links: array(string),
   extra_hosts: hosts,
   group_add: array(stringOrNumber),
   healthcheck,
@@ -179,6 +191,7 @@ export const serviceFields = {
   pids_limit: integer,
   platform: string,
   ports,
+  pre_start: array(preStartHook),
   profiles: array(string),
   pull_policy: string,
   read_only: boolean,

@@ -11,6 +11,7 @@ import {
   fileMode,
   integer,
   invalid,
+  keyValues,
   object,
   shortOrLong,
   string,
@@ -81,7 +82,8 @@ export interface ComposeMount {
     recursive?: string | undefined;
     selinux?: string | undefined;
   };
-  volume?: { nocopy?: boolean | undefined; subpath?: string | undefined } | undefined;
+  volume?: { nocopy?: boolean | undefined; subpath?: string | undefined; labels?: Map<string, string> | undefined };
+  image?: { subpath?: string | undefined };
   tmpfs?: { size?: number | undefined; mode?: number | undefined } | undefined;
 }
 
@@ -136,7 +138,8 @@ const longMount: Validator<ComposeMount> = object(
     read_only: boolean,
     consistency: string,
     bind: object({ propagation: string, create_host_path: boolean, recursive, selinux }),
-    volume: object({ nocopy: boolean, subpath: string }),
+    volume: object({ nocopy: boolean, subpath: string, labels: keyValues() }),
+    image: object({ subpath: string }),
     tmpfs: object({ size: bytes, mode: fileMode }),
     cluster: object({}),
   },

@@ -3,11 +3,6 @@
 /** Accepted without a word: they say nothing about the containers that run. */
 export const silentKeys = ['attach', 'develop', 'expose'] as const;
 
-/** Accepted, and named in the output with the reason. */
-export const ignoredKeys: Readonly<Record<string, string>> = {
-  external_links: 'external_links has no effect: put both services on one network, and use its aliases',
-};
-
 /** Alternatives for rejected keys. They are not ignored because that would change what the service does. */
 export const serviceReplacements: Readonly<Record<string, string>> = {
   models: 'run the model as a service, and pass its address in environment',
