@@ -44,6 +44,8 @@ const features = {
   'per-node-networks': 4,
   /** Nodes know the label that chooses what Docker's socket leads to. */
   'docker-socket': 4,
+  /** Nodes report their volumes. */
+  'reported-volumes': 4,
 } as const;
 
 /** The level of the cluster's state. A new cluster starts with the newest one. */

@@ -17,6 +17,7 @@ export class StagedChanges {
     Config: new Map(),
     VolumeLocation: new Map(),
     AccessToken: new Map(),
+    Volume: new Map(),
   };
   /** All pending changes, one per object, in the order in which the objects were first changed. */
   private readonly changes: Change[] = [];

@@ -73,6 +73,15 @@ export class Store implements View, StateMachine {
   tasksOfNode(nodeID: string) {
     return this.tables.tasksOfNode(nodeID);
   }
+  volumeOn(nodeID: string, name: string) {
+    return this.tables.volumeOn(nodeID, name);
+  }
+  volumesOfNode(nodeID: string) {
+    return this.tables.volumesOfNode(nodeID);
+  }
+  volumesNamed(name: string) {
+    return this.tables.volumesNamed(name);
+  }
   cluster() {
     return this.tables.cluster();
   }

@@ -1,6 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { isPublishedInIngress, publishedPortKey } from '../model/service/published-ports.js';
-import type { Service, Task, TaskSpec } from '../model/types.js';
+import type { Service, Task, TaskSpec, Volume } from '../model/types.js';
+import { nameOfVolume } from '../model/volume/storage.js';
 import { TaskInterner } from './interning.js';
 import type { NamedKind, ObjectKind, ObjectTypes, View } from './view.js';
 
@@ -22,11 +23,14 @@ export class ObjectTables implements View {
     Config: new Map(),
     VolumeLocation: new Map(),
     AccessToken: new Map(),
+    Volume: new Map(),
   };
   private readonly names = new Map<string, string>(); // "Service/web" → id
   private readonly ports = new Map<string, string>(); // "tcp/8080" → id of the service that publishes it
   private readonly byService = new Map<string, Map<string, Task>>();
   private readonly byNode = new Map<string, Map<string, Task>>();
+  private readonly volumesByNode = new Map<string, Map<string, Volume>>();
+  private readonly volumesByName = new Map<string, Map<string, Volume>>();
   private readonly specs = new Map<string, TaskSpec[]>(); // by service, the newest first
   private readonly highest: { Node: number | undefined; Network: number | undefined } = { Node: 0, Network: 0 }; // undefined: must be determined again
   private readonly interner = new TaskInterner();
@@ -59,6 +63,18 @@ export class ObjectTables implements View {
 
   tasksOfNode(nodeID: string): Iterable<Task> {
     return this.byNode.get(nodeID)?.values() ?? [];
+  }
+
+  volumeOn(nodeID: string, name: string): Volume | undefined {
+    return this.get('Volume', this.names.get(volumeKey(nodeID, name)) ?? '');
+  }
+
+  volumesOfNode(nodeID: string): Iterable<Volume> {
+    return this.volumesByNode.get(nodeID)?.values() ?? [];
+  }
+
+  volumesNamed(name: string): Iterable<Volume> {
+    return this.volumesByName.get(name)?.values() ?? [];
   }
 
   cluster() {
@@ -98,6 +114,11 @@ export class ObjectTables implements View {
     const name = nameKey(kind, object);
     if (name !== undefined) this.names.set(name, object.ID);
     if (kind === 'Service') for (const port of ingressPortKeys(object as Service)) this.ports.set(port, object.ID);
+    if (kind === 'Volume') {
+      const volume = object as Volume;
+      groupOf(this.volumesByNode, volume.NodeID).set(volume.ID, volume);
+      groupOf(this.volumesByName, nameOfVolume(volume)).set(volume.ID, volume);
+    }
     return object;
   }
 
@@ -145,6 +166,10 @@ export class ObjectTables implements View {
       this.removeFromService(object as Task);
       removeFromGroup(this.byNode, (object as Task).NodeID, object.ID);
     }
+    if (kind === 'Volume') {
+      removeFromGroup(this.volumesByNode, (object as Volume).NodeID, object.ID);
+      removeFromGroup(this.volumesByName, nameOfVolume(object as Volume), object.ID);
+    }
   }
 
   /** The shared object for a task's spec: the tasks of a service usually have only a few different ones. */
@@ -172,7 +197,12 @@ export class ObjectTables implements View {
 /** The key of an object's name in the index; undefined for kinds whose names may repeat. */
 export function nameKey(kind: ObjectKind, object: ObjectTypes[ObjectKind]): string | undefined {
   if (kind === 'Task' || kind === 'Node' || kind === 'VolumeLocation') return undefined;
+  if (kind === 'Volume') return volumeKey((object as Volume).NodeID, nameOfVolume(object as Volume));
   return `${kind}/${(object as ObjectTypes[NamedKind]).Spec?.Name ?? ''}`;
+}
+
+function volumeKey(nodeID: string, name: string): string {
+  return `Volume/${nodeID}/${name}`;
 }
 
 function groupOf<V>(groups: Map<string, Map<string, V>>, key: string): Map<string, V> {

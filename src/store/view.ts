@@ -10,6 +10,7 @@ import type {
   Service,
   Task,
   TransactionInit,
+  Volume,
   VolumeLocation,
 } from '../model/types.js';
 
@@ -24,6 +25,7 @@ export interface ObjectTypes {
   Config: Config;
   VolumeLocation: VolumeLocation;
   AccessToken: AccessToken;
+  Volume: Volume;
 }
 export type ObjectKind = keyof ObjectTypes;
 export const objectKinds: readonly ObjectKind[] = [
@@ -36,9 +38,10 @@ export const objectKinds: readonly ObjectKind[] = [
   'Config',
   'VolumeLocation',
   'AccessToken',
+  'Volume',
 ];
 /** Kinds whose objects have a name in their spec. */
-export type NamedKind = Exclude<ObjectKind, 'Task' | 'VolumeLocation'>;
+export type NamedKind = Exclude<ObjectKind, 'Task' | 'Volume' | 'VolumeLocation'>;
 
 /** The content of the store as of `index`. API checks, the reconciler and routes read the state through this. */
 export interface View {
@@ -53,6 +56,11 @@ export interface View {
   /** Tasks by what they belong to, in no particular order. */
   tasksOfService(serviceID: string): Iterable<Task>;
   tasksOfNode(nodeID: string): Iterable<Task>;
+  /** A node has one volume of a name at most. */
+  volumeOn(nodeID: string, name: string): Volume | undefined;
+  /** Volumes by their node and by their name, in no particular order. */
+  volumesOfNode(nodeID: string): Iterable<Volume>;
+  volumesNamed(name: string): Iterable<Volume>;
   /** The one cluster object, once the cluster is initialised. */
   cluster(): Cluster | undefined;
 }

@@ -98,6 +98,11 @@ export function expandContainer(task: Task, container: ContainerSpec, node: Temp
   };
 }
 
+/** Expands a mount of a task's container as `expandContainer` does; throws the same. */
+export function expandTaskMount(task: Task, mount: Mount, node: TemplateNode): Mount {
+  return expandMount(mount, 'Mounts', expander(task, node));
+}
+
 function expandMount(mount: Mount, where: string, expand: Expand): Mount {
   const fill = (text: string, what: string, field: string) =>
     expand(text, () => `expanding mounts failed: ${what}`, `${where}.${field}`);

@@ -2,7 +2,7 @@ import type { ClusterEvent } from '../../manager/event-store/cluster-events.js';
 import { matchesStack } from '../../model/access/roles.js';
 import { ShoalError } from '../../model/errors.js';
 import { stackLabel } from '../../model/service/stack-label.js';
-import type { Task } from '../../model/types.js';
+import type { Task, Volume } from '../../model/types.js';
 import type { Change, Commit, NamedKind, ObjectKind, ObjectTypes, View } from '../../store/view.js';
 import type { Caller } from './caller.js';
 import { stackOf } from './change-rules.js';
@@ -55,6 +55,18 @@ export class VisibleView implements View {
     return this.showAll('Task', this.all.tasksOfNode(nodeID));
   }
 
+  volumeOn(nodeID: string, name: string): Volume | undefined {
+    return this.show('Volume', this.all.volumeOn(nodeID, name));
+  }
+
+  volumesOfNode(nodeID: string): Iterable<Volume> {
+    return this.showAll('Volume', this.all.volumesOfNode(nodeID));
+  }
+
+  volumesNamed(name: string): Iterable<Volume> {
+    return this.showAll('Volume', this.all.volumesNamed(name));
+  }
+
   cluster() {
     return this.all.cluster();
   }
@@ -88,6 +100,7 @@ export class VisibleView implements View {
     const { stack } = this.caller;
     if (stack === '' || kind === 'Node' || kind === 'Cluster' || kind === 'VolumeLocation') return true;
     if (kind === 'Task') return matchesStack(stack, this.stackOfTask(object as Task));
+    if (kind === 'Volume') return matchesStack(stack, (object as Volume).Owner?.Stack ?? '');
     const actual = stackOf(object as ObjectTypes['Service']);
     return (kind === 'Network' && actual === '') || matchesStack(stack, actual);
   }

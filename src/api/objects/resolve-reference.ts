@@ -2,7 +2,7 @@ import { ShoalError } from '../../model/errors.js';
 import { withoutFormerEntries } from '../../model/node/node-names.js';
 import type { ObjectTypes, View } from '../../store/view.js';
 
-type ReferencedKind = Exclude<keyof ObjectTypes, 'Cluster' | 'VolumeLocation'>;
+type ReferencedKind = Exclude<keyof ObjectTypes, 'Cluster' | 'Volume' | 'VolumeLocation'>;
 
 /**
  * Finds an object as Docker does: by full id, else by name (for nodes: the host name), else by id prefix. Throws `not-found`, or

@@ -1,5 +1,6 @@
 import type { Mount, TaskSpec } from '../types.js';
 import { checkOneOf } from '../validate/check.js';
+import { isNamedVolume, requestedStorageOf } from '../volume/storage.js';
 
 /** The label that says how the tasks of a service follow their local volumes. */
 export const volumePlacementLabel = 'shoal.volume.placement';
@@ -38,11 +39,6 @@ export function localVolumesOf(spec: TaskSpec | null): readonly string[] {
   return volumes;
 }
 
-/** Anonymous volumes (without a source) end with their container. */
-function isLocalVolume({ Type, Source, VolumeOptions }: Mount): boolean {
-  const driver = VolumeOptions?.DriverConfig;
-  if (Type !== 'volume' || Source === '' || !['', 'local'].includes(driver?.Name ?? '')) return false;
-  // With options, the engine's own driver mounts what they name: a disk of the node, or NFS, a tmpfs or a folder, which Shoal leaves to the user.
-  const { type = '', device = '' } = driver?.Options ?? {};
-  return (type === '' && device === '') || device.startsWith('/dev/');
+function isLocalVolume(mount: Mount): boolean {
+  return isNamedVolume(mount) && requestedStorageOf(mount) === 'local';
 }

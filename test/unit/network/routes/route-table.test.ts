@@ -31,6 +31,9 @@ class Objects implements View {
   tasksOfNode(nodeID: string): Iterable<Task> {
     return [...this.tasks.values()].filter((task) => task.NodeID === nodeID);
   }
+  volumeOn = () => undefined;
+  volumesOfNode = () => [];
+  volumesNamed = () => [];
   cluster(): undefined {
     return undefined;
   }

@@ -1,0 +1,73 @@
+import { isEnabled, levelOf, supportedLevelOf } from '../../model/feature-level.js';
+import type { Mount, Node, Task, Volume } from '../../model/types.js';
+import {
+  isNamedVolume,
+  nameOfVolume,
+  requestedStorageOf,
+  type Storage,
+  storageOf,
+} from '../../model/volume/storage.js';
+import type { View } from '../../store/view.js';
+import { expandTaskMount } from '../../template/task-templates.js';
+
+/** Whether the store has the node's volumes. Of a node with an older build nothing is known but what its tasks ask for. */
+export function reportsVolumes(view: View, node: Node): boolean {
+  return isEnabled('reported-volumes', view.cluster()) && supportedLevelOf(node) >= levelOf('reported-volumes');
+}
+
+/** A named volume of a task, on the task's node. */
+export interface NamedVolume {
+  /** As in the specification, where it may be a template. */
+  source: string;
+  /** With its templates expanded: `Source` is the volume's name. */
+  mount: Mount;
+  /** Undefined while the node has not reported it. */
+  volume: Volume | undefined;
+  /** That of the reported volume; without one, of the volume that the mount would create. */
+  storage: Storage;
+}
+
+/** The named volumes that the task has, or would get, on its node. */
+export function namedVolumesOf(view: View, task: Task): NamedVolume[] {
+  return (task.Spec?.ContainerSpec?.Mounts ?? []).filter(isNamedVolume).map((written) => {
+    const mount = expandedMount(view, task, written);
+    const volume = view.volumeOn(task.NodeID, mount.Source);
+    const storage = volume?.Description ? storageOf(volume.Description) : requestedStorageOf(mount);
+    return { source: written.Source, mount, volume, storage };
+  });
+}
+
+/** The volumes that the engine has made for the task alone: for its mounts without a source, and for the VOLUMEs of its image. */
+export function anonymousVolumesOf(view: View, task: Task): Volume[] {
+  return [...view.volumesOfNode(task.NodeID)].filter(({ Description }) => Description?.Anonymous?.TaskID === task.ID);
+}
+
+/** The tasks on the volume's node that mount it, also those that have ended. */
+export function tasksOfVolume(view: View, volume: Volume): Task[] {
+  const anonymous = volume.Description?.Anonymous;
+  const name = nameOfVolume(volume);
+  return [...view.tasksOfNode(volume.NodeID)].filter((task) =>
+    anonymous ? task.ID === anonymous.TaskID : namedVolumesOf(view, task).some(({ mount }) => mount.Source === name),
+  );
+}
+
+/** Mounts are immutable, and shared by the tasks of a service. */
+const templates = new WeakMap<Mount, boolean>();
+
+export function hasTemplate(mount: Mount): boolean {
+  let found = templates.get(mount);
+  if (found === undefined) {
+    found = JSON.stringify([mount.Source, mount.VolumeOptions?.DriverConfig]).includes('{{');
+    templates.set(mount, found);
+  }
+  return found;
+}
+
+function expandedMount(view: View, task: Task, mount: Mount): Mount {
+  if (!hasTemplate(mount)) return mount;
+  try {
+    return expandTaskMount(task, mount, view.get('Node', task.NodeID)?.Description ?? undefined);
+  } catch {
+    return mount; // the node rejects the task, with the reason
+  }
+}
