@@ -174,7 +174,7 @@ const differences: readonly (readonly [string, string])[] = [
     'gets its share of the running tasks, unless [rebalancing](../guide/services.md#even-out-nodes) is off; Docker leaves it empty',
   ],
   [
-    'a task with a [local volume](../guide/services.md#volumes) whose node is lost, drained or full',
+    'a task with a [local volume](../guide/volumes.md) whose node is lost, drained or full',
     'waits for that node; Docker starts it elsewhere with an empty volume',
   ],
   [

@@ -69,7 +69,7 @@ const meanings: Readonly<Record<string, string>> = {
   ulimits: 'as on one machine',
   user: 'as on one machine',
   volume_driver: 'of volumes that declare none',
-  volumes: 'a task runs where the data of its [named volumes](services.md#volumes) is. Missing folders are created',
+  volumes: 'a task runs where the data of its [named volumes](volumes.md) is. Missing folders are created',
   working_dir: 'as on one machine',
 };
 
