@@ -54,7 +54,7 @@ export function tasksOfVolume(view: View, volume: Volume): Task[] {
 /** Mounts are immutable, and shared by the tasks of a service. */
 const templates = new WeakMap<Mount, boolean>();
 
-export function hasTemplate(mount: Mount): boolean {
+export function isTemplatedMount(mount: Mount): boolean {
   let found = templates.get(mount);
   if (found === undefined) {
     found = JSON.stringify([mount.Source, mount.VolumeOptions?.DriverConfig]).includes('{{');
@@ -64,7 +64,7 @@ export function hasTemplate(mount: Mount): boolean {
 }
 
 function expandedMount(view: View, task: Task, mount: Mount): Mount {
-  if (!hasTemplate(mount)) return mount;
+  if (!isTemplatedMount(mount)) return mount;
   try {
     return expandTaskMount(task, mount, view.get('Node', task.NodeID)?.Description ?? undefined);
   } catch {
