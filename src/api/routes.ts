@@ -4,6 +4,7 @@ import { liveRoutes } from './dashboard/live-routes.js';
 import { replicaRoutes } from './dashboard/replica-routes.js';
 import { shellRoutes } from './dashboard/shell.js';
 import { uiRoutes } from './dashboard/ui-routes.js';
+import { dryRunRoutes } from './dry-runs/several-requests.js';
 import type { Route } from './http/router.js';
 import { importRoutes } from './import/import.js';
 import { logRoutes } from './logs/logs.js';
@@ -27,6 +28,7 @@ import { systemRoutes } from './system/system.js';
 /** Every endpoint that we answer ourselves. */
 export const routes: readonly Route[] = [
   ...stackRoutes,
+  ...dryRunRoutes,
   ...systemRoutes,
   ...eventRoutes,
   ...swarmRoutes,

@@ -64,6 +64,8 @@ export const routeAccess: Readonly<Record<string, RouteAccess>> = {
   'GET /shoal/readyz': viewersOfAll,
   'HEAD /shoal/readyz': viewersOfAll,
 
+  'GET /shoal/dry-run': operators,
+  'POST /shoal/dry-run': operators,
   'POST /services/create': operators,
   'POST /services/{id}/update': operators,
   'DELETE /services/{id}': operators,

@@ -84,8 +84,11 @@ async function update(kind: Kind, api: Api, context: RequestContext): Promise<vo
   checkObjectLabels('Spec', spec.Labels);
   const file = resolveReference(await manager.read(), kind, context.params.id!);
   if (file.Version?.Index !== version) throw outOfSequenceError();
+  // The content of a template is another than that of a plain file with the same bytes.
+  const isSameKind = !hasVersions(file) || (spec.Templating?.Name ?? '') === (file.Spec?.Templating?.Name ?? '');
   const isSameData =
-    spec.Data.length === 0 || Buffer.from(spec.Data as Uint8Array).equals(Buffer.from(file.Spec!.Data as Uint8Array));
+    spec.Data.length === 0 ||
+    (isSameKind && Buffer.from(spec.Data as Uint8Array).equals(Buffer.from(file.Spec!.Data as Uint8Array)));
   const isNewVersion = !isSameData && spec.Name === file.Spec?.Name && hasVersions(file);
   if (spec.Name !== file.Spec?.Name || (!isSameData && !isNewVersion)) {
     throw new ShoalError(

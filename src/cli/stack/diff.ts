@@ -1,12 +1,16 @@
+import { PassThrough } from 'node:stream';
 import type { CommandSpec } from '../base/command-line/command.js';
 import { booleanFlag, textFlag } from '../base/command-line/flag.js';
 import type { CommandContext } from '../base/context.js';
 import { CliError } from '../base/errors.js';
 import { formatChanges, formatSummary, printPreview } from '../base/output/dry-run.js';
+import { oneLine } from '../base/output/table.js';
+import { checkExternalNetwork } from './apply/networks.js';
 import { type ObjectPreview, previewStack } from './apply/preview.js';
 import { chooseImages } from './build/choose-images.js';
 import { withoutBuildSecrets } from './convert/files.js';
 import { planStack } from './convert/plan.js';
+import { imageOptionsOf, resolveImageFlag, stackAuthFlag } from './image-flags.js';
 import { checkStackName, scopedName } from './names.js';
 import { loadSelectedProject, projectFlags } from './project-flags.js';
 
@@ -17,7 +21,7 @@ const pruneFlag = booleanFlag('prune', 'Show the services too that --prune would
 export const stackDiff: CommandSpec = {
   usage: '[OPTIONS] STACK',
   operands: { min: 1, max: 1 },
-  flags: [...projectFlags, formatFlag, pruneFlag],
+  flags: [...projectFlags, formatFlag, pruneFlag, resolveImageFlag, stackAuthFlag],
   async run(context, values, [stack = '']) {
     checkStackName(stack);
     const form = values.get(formatFlag) ?? 'text';
@@ -26,35 +30,54 @@ export const stackDiff: CommandSpec = {
     const { project: selected, names } = await loadSelectedProject(context, values, stack);
     const { project, present } = await chooseImages(context, stack, selected, 'missing');
     const plan = await planStack(context, stack, withoutBuildSecrets(project, selected));
+    for (const name of plan.networks.external) await checkExternalNetwork(context, name);
     const kept = values.get(pruneFlag) ? names.map((name) => scopedName(stack, name)) : undefined;
-    const options = { resolve: 'never', withAuth: false, built: present };
-    const previews = await previewStack(context, stack, plan, options, kept);
+    const options = { ...imageOptionsOf(values), built: present, kept };
+    // Remarks on the file and its images are no differences.
+    const previews = await previewStack({ ...context, err: new PassThrough().resume() }, stack, plan, options);
     printObjects(context, previews, form, false);
   },
 };
 
-const signs = { create: '+', update: '~', remove: '-', none: ' ' } as const;
+const signs = { create: '+', update: '~', replace: '±', remove: '-', affect: '~', build: '*', none: ' ' } as const;
+const explanations: Partial<Record<ObjectPreview['action'], string>> = {
+  replace: 'is removed and created anew, with another ID: a service cannot become a job, nor a job a service',
+  affect: 'is not changed itself; its tasks are, because of another service',
+  build: 'is built first; if it turns out otherwise than the deployed one, the tasks of the service are replaced',
+};
 
-/** One line for each object that changes, followed by what changes in a service. `withTasks`: and by its tasks, step by step. */
+/** One line for each object that changes, followed by what changes in it. `withTasks`: and by a service's tasks, step by step. */
 export function printObjects(
   context: CommandContext,
   previews: readonly ObjectPreview[],
   form: 'text' | 'json',
   withTasks: boolean,
 ): void {
+  for (const { action, preview, warnings = preview?.Warnings ?? [] } of previews) {
+    if (action === 'none') for (const warning of warnings) context.err.write(`${warning}\n`);
+  }
   const changed = previews.filter(({ action }) => action !== 'none');
   if (form === 'json') {
     context.out.write(`${JSON.stringify(changed, undefined, 4)}\n`);
     return;
   }
   if (changed.length === 0) context.out.write('No changes.\n');
-  for (const { kind, name, action, preview, added = [], waitsFor = [] } of changed) {
-    context.out.write(`${signs[action]} ${kind} ${name}\n`);
-    for (const one of added) context.out.write(`  + ${one}\n`);
-    for (const one of waitsFor) context.out.write(`  ${one}\n`);
-    if (preview === undefined) continue;
-    if (withTasks) printPreview(context, preview, 'text');
-    else if (action === 'update')
-      context.out.write(`${formatChanges(preview.Changes ?? [])}  ${formatSummary(preview)}\n`);
+  for (const one of changed) printObject(context, one, withTasks);
+}
+
+function printObject(context: CommandContext, object: ObjectPreview, withTasks: boolean): void {
+  const { kind, name, action, preview, changes = [], added = [], waitsFor = [] } = object;
+  const printLines = (lines: readonly string[]) => context.out.write(lines.map((line) => `  ${line}\n`).join(''));
+  context.out.write(`${signs[action]} ${kind} ${name}\n`);
+  const isJobRun = action === 'update' && preview?.Changes?.length === 0;
+  const explanation = isJobRun ? 'is a job, and runs again' : explanations[action];
+  printLines([...(explanation === undefined ? [] : [explanation]), ...added.map((one) => `+ ${one}`), ...waitsFor]);
+  if (preview !== undefined && withTasks) {
+    printPreview(context, preview, 'text');
+    return;
   }
+  // That the content of a secret or config is new goes without saying.
+  context.out.write(formatChanges(preview?.Changes ?? changes.filter(({ Field }) => Field !== 'Data')));
+  if (preview !== undefined && (action === 'update' || action === 'affect')) printLines([formatSummary(preview)]);
+  printLines((preview?.Warnings ?? object.warnings ?? []).map((warning) => `Warning: ${oneLine(warning)}`));
 }

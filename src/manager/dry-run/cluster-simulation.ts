@@ -57,11 +57,15 @@ export class ClusterSimulation {
     this.store.watch((commit) => this.#recordCommit(commit));
   }
 
-  /** Makes the change and runs until nothing follows from it any more. Throws as the store would reject the change. */
-  async run(operations: readonly OperationInit[]): Promise<void> {
+  /** Makes a change as the API does. Throws as the store would reject it. */
+  change(operations: readonly OperationInit[]): void {
     this.#commit(operations, 'api');
+  }
+
+  /** Runs until nothing follows from the changes any more. */
+  async settle(): Promise<void> {
     for (let plans = 0; ; plans++) {
-      const hasPlanned = this.#planAll();
+      const hasPlanned = this.plan();
       const hasMoved = this.#advanceTasks();
       if (!hasPlanned && !hasMoved) {
         const wake = this.#schedule.nextWakeAt({ withPeriodic: false });
@@ -80,7 +84,7 @@ export class ClusterSimulation {
   }
 
   /** Has every controller that is due plan once. Whether there was anything to plan. */
-  #planAll(): boolean {
+  plan(): boolean {
     const planned = new Set<Controller>();
     let hasPlanned = false;
     for (;;) {

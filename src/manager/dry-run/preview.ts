@@ -1,7 +1,17 @@
 import type { Random } from '../../model/random.js';
 import { slotKey } from '../../model/task/task-names.js';
-import type { Node, OperationInit, Preview, PreviewNode, PreviewTask, Service, Task } from '../../model/types.js';
+import type {
+  Node,
+  OperationInit,
+  Preview,
+  PreviewNode,
+  PreviewTask,
+  Service,
+  ServicePreview,
+  Task,
+} from '../../model/types.js';
 import { isDesiredUp } from '../../scheduler/nodes.js';
+import { Store } from '../../store/store.js';
 import type { View } from '../../store/view.js';
 import { isUpdating, updatePolicyOf } from '../reconcile/policy.js';
 import { ClusterSimulation } from './cluster-simulation.js';
@@ -19,36 +29,53 @@ export async function previewChange(
   const subjects = new Set(
     operations.map(({ Service: service, Kind, ID }) => service?.ID ?? (Kind === 'Service' ? ID : '')),
   );
-  const before = new Map<string, Task[]>();
-  const simulation = new ClusterSimulation(view, now, random);
-  const activeTasksOf = (id: string, of: View) => [...of.tasksOfService(id)].filter(isDesiredUp);
-  const servicesBefore = new Map<string, Service>();
-  for (const service of view.list('Service')) {
-    servicesBefore.set(service.ID, service);
-    before.set(service.ID, activeTasksOf(service.ID, view));
-  }
-  await simulation.run(operations);
-  const tasks: PreviewTask[] = [];
-  for (const id of simulation.plannedServices) {
-    const service = simulation.store.get('Service', id) ?? servicesBefore.get(id);
-    if (service === undefined) continue;
-    const rows = rowsOf(service, before.get(id) ?? [], finalTasks(simulation, id), simulation);
-    if (subjects.has(id) || rows.some(({ Step }) => Step !== 0)) tasks.push(...rows);
-  }
+  const before = Store.copyOf(view);
+  const simulation = new ClusterSimulation(before, now, random);
+  simulation.change(operations);
+  await simulation.settle();
+  const tasks = [...simulation.plannedServices].flatMap((id) => {
+    const rows = rowsOfService(before, id, simulation);
+    return subjects.has(id) || rows.some(({ Step }) => Step !== 0) ? rows : [];
+  });
   return {
     Tasks: tasks,
     Nodes: nodesOf(tasks),
     Steps: simulation.steps,
     LumpedFrom: simulation.batchedFromStep,
     Unfinished: simulation.truncated,
-    Warnings: warningsOf(simulation),
+    Warnings: warningsOf(simulation, [...simulation.plannedServices]),
   };
 }
 
+/** What has happened in a settled simulation, which began as `before`. A service that took the name of a removed one has the tasks of both. */
+export function previewsByService(before: View, simulation: ClusterSimulation): ServicePreview[] {
+  const idsByName = new Map<string, string[]>();
+  for (const id of simulation.plannedServices) {
+    const name = (simulation.store.get('Service', id) ?? before.get('Service', id))?.Spec?.Name;
+    if (name !== undefined) idsByName.set(name, [...(idsByName.get(name) ?? []), id]);
+  }
+  const { batchedFromStep, truncated } = simulation;
+  return [...idsByName].map(([Name, ids]) => {
+    const tasks = ids.flatMap((id) => rowsOfService(before, id, simulation));
+    const steps = [...new Set(tasks.map(({ Step }) => Step))].filter((step) => step > 0).sort((a, b) => a - b);
+    const numbers = new Map(steps.map((step, at) => [step, at + 1]));
+    const Preview = {
+      Changes: [],
+      Tasks: tasks.map((task) => ({ ...task, Step: numbers.get(task.Step) ?? 0 })),
+      Nodes: nodesOf(tasks),
+      Steps: steps.length,
+      LumpedFrom: batchedFromStep && steps.findIndex((step) => step >= batchedFromStep) + 1,
+      Unfinished: truncated,
+      Warnings: warningsOf(simulation, ids),
+    };
+    return { Name, Preview };
+  });
+}
+
 /** Warnings about updates that cannot complete. */
-function warningsOf({ store, plannedServices, truncated }: ClusterSimulation): string[] {
+function warningsOf({ store, truncated }: ClusterSimulation, serviceIDs: readonly string[]): string[] {
   if (truncated) return [];
-  const stuck = [...plannedServices]
+  const stuck = serviceIDs
     .map((id) => store.get('Service', id))
     .filter((service) => isUpdating(service?.UpdateStatus ?? null));
   return stuck.map((service) =>
@@ -56,6 +83,12 @@ function warningsOf({ store, plannedServices, truncated }: ClusterSimulation): s
       ? `the update of ${service.Spec?.Name} would wait until you promote its canaries`
       : `the update of ${service?.Spec?.Name} would not complete until pending tasks can be placed`,
   );
+}
+
+function rowsOfService(before: View, id: string, simulation: ClusterSimulation): PreviewTask[] {
+  const service = simulation.store.get('Service', id) ?? before.get('Service', id);
+  if (service === undefined) return [];
+  return rowsOf(service, [...before.tasksOfService(id)].filter(isDesiredUp), finalTasks(simulation, id), simulation);
 }
 
 /** The tasks of a service at the end, with those of a job that have completed. */

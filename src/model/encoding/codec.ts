@@ -34,6 +34,7 @@ export interface MessageTypes {
   UpdateConfig: model.UpdateConfig;
   NodeResources: model.NodeResources;
   Preview: model.Preview;
+  RequestsPreview: model.RequestsPreview;
   ImportRequest: model.ImportRequest;
   ImportResult: model.ImportResult;
   SwarmSpec: model.SwarmSpec;

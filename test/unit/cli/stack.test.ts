@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { levelLabel, newestLevel } from '../../../src/model/feature-level.js';
 import { ApiFixture } from '../../helpers/api-fixture.js';
 import { type CliResult, cli } from '../../helpers/cli.js';
 import type { FakeDaemon } from '../../helpers/fake-daemon.js';
@@ -150,6 +151,10 @@ describe('a stack', () => {
     const services = `db: {image: "shop:1"}, vpn: {image: "shop:1"},
   web: {image: "shop:1", depends_on: {db: {condition: service_healthy}}, network_mode: "service:vpn"}`;
     const file = { '/s/compose.yml': `services: {${services}}` };
+    api.backend.addNode(
+      { ID: 'new', Description: { Engine: { Labels: { [levelLabel]: String(newestLevel) } } } },
+      'node2',
+    );
     const { code, out } = await run(
       ['deploy', '--dry-run', '--resolve-image=never', '-c', '/s/compose.yml', 'shop'],
       file,

@@ -26,6 +26,7 @@ export type Secret = ApiType<model.Secret>;
 export type AccessToken = ApiType<model.AccessToken>;
 export type Config = ApiType<model.Config>;
 export type Preview = ApiType<model.Preview>;
+export type RequestsPreview = ApiType<model.RequestsPreview>;
 export type ImportRequest = ApiType<model.ImportRequest>;
 export type ImportResult = ApiType<model.ImportResult>;
 export type ExternalCA = ApiType<model.ExternalCA>;
@@ -43,5 +44,8 @@ export interface Network {
   EnableIPv4?: boolean;
   EnableIPv6?: boolean;
   Internal?: boolean;
+  Attachable?: boolean;
+  Options?: Record<string, string> | null;
+  IPAM?: { Config?: Record<string, unknown>[] | null };
   Labels?: Record<string, string> | null;
 }

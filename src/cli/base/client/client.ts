@@ -186,7 +186,7 @@ function sendFile(file: Readable, outgoing: ClientRequest, failed: (error: Error
   file.pipe(outgoing);
 }
 
-function queryString(query: Query = {}): string {
+export function queryString(query: Query = {}): string {
   const pairs = Object.entries(query).flatMap(([key, value]): [string, string][] =>
     value === undefined ? [] : [[key, typeof value === 'boolean' ? (value ? '1' : '0') : String(value)]],
   );

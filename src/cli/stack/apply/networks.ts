@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util';
 import type { Network } from '../../base/client/api-types.js';
 import { objectPath } from '../../base/client/client.js';
 import type { CommandContext } from '../../base/context.js';
@@ -5,6 +6,7 @@ import { CliError } from '../../base/errors.js';
 import type { NetworkRequest } from '../convert/networks.js';
 import { getIfExists } from './get-if-exists.js';
 import { getStackNetworks } from './stack-objects.js';
+import type { Step } from './steps.js';
 
 export async function checkExternalNetwork(context: CommandContext, name: string): Promise<void> {
   if (['host', 'bridge', 'none'].includes(name)) return; // exist on every node
@@ -20,23 +22,35 @@ export async function checkExternalNetwork(context: CommandContext, name: string
   );
 }
 
-/** The networks that do not exist yet. */
-export async function missingNetworks(
+/** Networks are created where they are missing. One that exists cannot be changed, and gets a warning if the file says otherwise. */
+export async function networkSteps(
   context: CommandContext,
   stack: string,
   requests: readonly NetworkRequest[],
-): Promise<NetworkRequest[]> {
-  const existing = new Set((await getStackNetworks(context, stack)).map(({ Name }) => Name));
-  return requests.filter(({ Name }) => !existing.has(Name));
+): Promise<Step[]> {
+  const deployed = await getStackNetworks(context, stack);
+  return requests.map((body): Step => {
+    const { Name: name } = body;
+    const existing = deployed.find(({ Name }) => Name === name);
+    if (existing === undefined) return { kind: 'network', name, action: 'create', body };
+    const keys = differingKeys(existing, body);
+    const warning = `network ${name} stays as it is, and differs from the file in ${keys.join(', ')}: a network cannot be changed. Give it another name, or remove the stack first`;
+    return { kind: 'network', name, action: 'none', warnings: keys.length === 0 ? [] : [warning] };
+  });
 }
 
-export async function createNetworks(
-  context: CommandContext,
-  stack: string,
-  requests: readonly NetworkRequest[],
-): Promise<void> {
-  for (const network of await missingNetworks(context, stack, requests)) {
-    context.out.write(`Creating network ${network.Name}\n`);
-    await context.client.post('/networks/create', { body: network });
-  }
+/** As a compose file names them. Addresses that the file leaves open are the cluster's choice. */
+function differingKeys(existing: Network, wanted: NetworkRequest): string[] {
+  const pools = existing.IPAM?.Config ?? [];
+  const hasPool = (pool: object) => pools.some((one) => isDeepStrictEqual({ ...one, ...pool }, one));
+  const isSame = {
+    driver: existing.Driver === wanted.Driver,
+    driver_opts: isDeepStrictEqual(existing.Options ?? {}, wanted.Options ?? {}),
+    internal: !existing.Internal === !wanted.Internal,
+    attachable: !existing.Attachable === !wanted.Attachable,
+    enable_ipv6: existing.EnableIPv6 === true || !wanted.EnableIPv6,
+    ipam: (wanted.IPAM?.Config ?? []).every(hasPool),
+    labels: isDeepStrictEqual(existing.Labels ?? {}, wanted.Labels),
+  };
+  return Object.entries(isSame).flatMap(([key, same]) => (same ? [] : key));
 }

@@ -3,11 +3,12 @@ import { isScheduledJob } from '../../../model/service/schedule/schedule-labels.
 import { isJob } from '../../../model/service/service-mode.js';
 import { imageLabel } from '../../../model/service/stack-label.js';
 import type { Service, ServiceSpec } from '../../base/client/api-types.js';
-import { objectPath } from '../../base/client/client.js';
 import type { CommandContext } from '../../base/context.js';
 import { pinImage, registryAuthFor } from '../../service/pin-image.js';
 import type { BuiltImage } from '../build/build-images.js';
-import { removeServices } from '../rm.js';
+import type { Project } from '../compose/project.js';
+import { addFileReferences } from '../convert/files.js';
+import type { ServiceStep, Step } from './steps.js';
 
 export interface ImageOptions {
   /** When the registry is asked for the image: always, changed or never. */
@@ -21,7 +22,7 @@ export interface ImageOptions {
  * Completes a specification by what the cluster has: the digest of the image, and the counter of forced updates. Returns the header with the
  * registry's credentials.
  */
-export async function completeSpec(
+async function completeSpec(
   context: CommandContext,
   spec: ServiceSpec,
   before: Service | undefined,
@@ -59,7 +60,7 @@ function completeBuilt(spec: ServiceSpec, before: Service | undefined, { referen
 }
 
 /** Changing it would force an update. */
-function keepUpdateCounter(spec: ServiceSpec, before: Service | undefined): void {
+export function keepUpdateCounter(spec: ServiceSpec, before: Service | undefined): void {
   if (before !== undefined) spec.TaskTemplate!.ForceUpdate = before.Spec?.TaskTemplate?.ForceUpdate ?? 0;
 }
 
@@ -72,37 +73,19 @@ function needsReplacement(before: ServiceSpec, after: ServiceSpec): boolean {
   return isJob(before.Mode) !== isJob(after.Mode);
 }
 
-/** Returns the ID of the service. */
-export async function createOrUpdateService(
+/** The step for a service of the file, before it is known whether an update would change anything. Completes `spec`. */
+export async function serviceStep(
   context: CommandContext,
-  spec: ServiceSpec,
+  stack: string,
+  project: Project,
+  { spec, entry }: Pick<ServiceStep, 'spec' | 'entry'>,
   existing: Service | undefined,
   options: ImageOptions,
-): Promise<string> {
-  const becomesOther = existing !== undefined && needsReplacement(existing.Spec ?? {}, spec);
-  if (becomesOther) await removeServices(context, [existing]);
-  const before = becomesOther ? undefined : existing;
+): Promise<Step> {
+  const action = existing === undefined ? 'create' : needsReplacement(existing.Spec ?? {}, spec) ? 'replace' : 'update';
+  const before = action === 'update' ? existing : undefined;
+  await addFileReferences(context, stack, project, entry, spec, { namesAsIDs: true });
   const auth = await completeSpec(context, spec, before, options);
-  const headers = auth === undefined ? undefined : { 'X-Registry-Auth': auth };
-  if (before === undefined) {
-    context.out.write(`Creating service ${spec.Name}\n`);
-    const created = await context.client.post<{ ID: string; Warnings?: string[] | null }>('/services/create', {
-      body: spec,
-      headers,
-    });
-    for (const warning of created.Warnings ?? []) context.err.write(`${warning}\n`);
-    return created.ID;
-  }
-  context.out.write(`Updating service ${spec.Name} (id: ${before.ID})\n`);
-  const query = { version: before.Version?.Index, ...(options.withAuth ? {} : { registryAuthFrom: 'spec' }) };
-  const updated = await context.client.post<{ Warnings?: string[] | null }>(
-    objectPath('services', before.ID ?? '', 'update'),
-    {
-      query,
-      body: spec,
-      headers,
-    },
-  );
-  for (const warning of updated?.Warnings ?? []) context.err.write(`${warning}\n`);
-  return before.ID ?? '';
+  const service = { spec, entry, before, auth, keepsAuth: !options.withAuth };
+  return { kind: 'service', name: spec.Name ?? '', action, existing, body: spec, service };
 }

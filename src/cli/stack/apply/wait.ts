@@ -28,6 +28,8 @@ export interface WaitOptions {
   quiet: boolean;
   /** Undefined: until everything runs, or fails. */
   timeout_ms: number | undefined;
+  /** IDs of the services that the deployment left as they were. A rollback of one has led to what the file says, and is no failure. */
+  unchanged?: ReadonlySet<string>;
 }
 
 /**
@@ -139,7 +141,9 @@ class StackWatcher {
 
   #judge(service: Service, tasks: readonly Task[], nodes: ReadonlySet<string>, now: number): Verdict {
     const watched = this.#services.get(service.ID ?? '')!;
-    const { State: update = '', Message: message = '' } = service.UpdateStatus ?? {};
+    const { State: state = '', Message: message = '' } = service.UpdateStatus ?? {};
+    const isAsWanted = this.options.unchanged?.has(service.ID ?? '') === true;
+    const update = (isAsWanted && asUpdate[state]) || state;
     const failures = tasks.filter(isFailed);
     watched.earlierFailures ??= new Set(failures.map(({ ID = '' }) => ID));
     const recent = failures.filter(({ ID = '' }) => !watched.earlierFailures!.has(ID)).sort(byAge);
@@ -228,6 +232,7 @@ function countVanished(watched: WatchedService, tasks: readonly Task[]): void {
   watched.started = new Map(started.map((task) => [task.ID ?? '', slotOf(task)]));
 }
 
+const asUpdate: Readonly<Record<string, string>> = { rollback_started: 'updating', rollback_completed: 'completed' };
 const hasStarted: ReadonlySet<string> = new Set(['preparing', 'ready', 'starting', 'running']);
 const unknownReason =
   'a task keeps failing, and the cluster keeps no failed tasks: to see why, shoal swarm update --task-history-limit 5';

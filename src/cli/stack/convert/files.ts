@@ -1,6 +1,7 @@
 import type { ServiceSpec } from '../../base/client/api-types.js';
 import type { CommandContext } from '../../base/context.js';
 import {
+  type ReferenceOptions,
   resolveConfigs,
   resolveSecrets,
   type FileReference as ServiceFileReference,
@@ -97,35 +98,25 @@ export function convertFileReferences(
   return resolved.sort((a, b) => (a.source < b.source ? -1 : 1));
 }
 
-/**
- * Adds the secrets and configs of a service, which have IDs now, to its specification. Those in `missing` (as `secret NAME`) do not exist; they are left out
- * and returned.
- */
+/** Sets the secrets and configs of a service in its specification. */
 export async function addFileReferences(
   context: CommandContext,
   stack: string,
   project: Project,
   [name, service]: readonly [string, ComposeService],
   spec: ServiceSpec,
-  missing: ReadonlySet<string> = new Set(),
-): Promise<string[]> {
+  options: ReferenceOptions = {},
+): Promise<void> {
   const container = spec.TaskTemplate!.ContainerSpec!;
-  const leftOut: string[] = [];
   const references = (kind: FileKind, used: readonly ComposeFileReference[] | undefined) =>
-    convertFileReferences(stack, project, name, kind, used).filter(({ source }) => {
-      const isMissing = missing.has(`${kind} ${source}`);
-      if (isMissing) leftOut.push(`${kind} ${source}`);
-      return !isMissing;
-    });
-  container.Secrets = await resolveSecrets(context, references('secret', service.secrets));
-  container.Configs = await resolveConfigs(context, references('config', service.configs));
+    convertFileReferences(stack, project, name, kind, used);
+  container.Secrets = await resolveSecrets(context, references('secret', service.secrets), options);
+  container.Configs = await resolveConfigs(context, references('config', service.configs), options);
   const source = service.credential_spec?.config;
-  if (!source) return leftOut;
+  if (!source) return;
   // The config is for the runtime, not a file in the container.
-  const [runtimeConfig] = await resolveConfigs(context, references('config', [{ source }]));
-  if (runtimeConfig === undefined) return leftOut;
-  const { ConfigID, ConfigName } = runtimeConfig;
+  const [runtimeConfig] = await resolveConfigs(context, references('config', [{ source }]), options);
+  const { ConfigID, ConfigName } = runtimeConfig!;
   container.Configs.push({ Runtime: {}, ConfigID, ConfigName });
   container.Privileges = { ...container.Privileges, CredentialSpec: { Config: ConfigID } };
-  return leftOut;
 }

@@ -1,0 +1,75 @@
+import { complete } from '../../model/encoding/codec.js';
+import { normaliseImageName } from '../../model/service/image-name.js';
+import { networkAttachmentsOf } from '../../model/service/service-networks.js';
+import { withEffectiveDefaults } from '../../model/service/spec-defaults.js';
+import type { Config, NetworkAttachmentConfig, PreviewChange, Secret, Service } from '../../model/types.js';
+import type { View } from '../../store/view.js';
+import { specChanges } from '../objects/dry-run.js';
+
+// What an update has changed. Where that is nothing, it need not be made.
+
+const newContent = { Before: '"earlier content"', After: '"new content"' };
+/** What one client sends and another leaves out. */
+const emptyValues: ReadonlySet<string> = new Set(['', '{}', '[]', 'null']);
+
+export function fileChanges(
+  kind: 'Secret' | 'Config',
+  before: Secret | Config,
+  after: Secret | Config,
+): PreviewChange[] {
+  const [was, is] = [before, after].map(({ Spec }) => complete(`${kind}Spec`, { ...Spec, Data: Buffer.alloc(0) }));
+  return [
+    ...(before.ID === after.ID ? [] : [{ Field: 'Data', ...newContent }]),
+    ...specChanges(`${kind}Spec`, was!, is!),
+  ];
+}
+
+/** `view` has the networks of both. */
+export function serviceChanges(view: View, before: Service, after: Service): PreviewChange[] {
+  const [was, is] = [shownSpec(view, before), shownSpec(view, after)];
+  const changes = specChanges('ServiceSpec', was, is).filter(
+    ({ Before, After }) => !(emptyValues.has(Before) && emptyValues.has(After)),
+  );
+  const earlierIDs = fileIDsOf(before);
+  for (const [Field, id] of fileIDsOf(after)) {
+    if ((earlierIDs.get(Field) ?? id) !== id) changes.push({ Field, ...newContent });
+  }
+  if (before.RegistryAuth !== after.RegistryAuth) {
+    const [Before, After] = [before.RegistryAuth && '"earlier login"', after.RegistryAuth && '"new login"'];
+    changes.push({ Field: 'RegistryAuth', Before, After });
+  }
+  // As in Docker, any update continues one that is paused.
+  const { State: state = '' } = before.UpdateStatus ?? {};
+  if (state.endsWith('paused')) changes.push({ Field: 'UpdateStatus.State', Before: `"${state}"`, After: '' });
+  return changes;
+}
+
+/** With defaults, in one order and spelling, and with names for IDs: those of objects that a dry run creates mean nothing. */
+function shownSpec(view: View, { Spec }: Service) {
+  const spec = withEffectiveDefaults(Spec!);
+  const { ContainerSpec: container, RestartPolicy: restart } = spec.TaskTemplate!;
+  restart!.MaxAttempts ??= 0;
+  restart!.Window ??= 0;
+  for (const attachment of networkAttachmentsOf(spec) as NetworkAttachmentConfig[]) {
+    attachment.Target = view.get('Network', attachment.Target)?.Spec?.Name ?? attachment.Target;
+  }
+  if (!container) return spec;
+  container.Image = normaliseImageName(container.Image);
+  container.Secrets = sorted(container.Secrets.map((one) => ({ ...one, SecretID: '' })));
+  container.Configs = sorted(container.Configs.map((one) => ({ ...one, ConfigID: '' })));
+  return spec;
+}
+
+function sorted<T>(items: T[]): T[] {
+  return items.sort((a, b) => (JSON.stringify(a) < JSON.stringify(b) ? -1 : 1));
+}
+
+/** By the field that names the secret or config. */
+function fileIDsOf({ Spec }: Service): Map<string, string> {
+  const { Secrets = [], Configs = [] } = Spec?.TaskTemplate?.ContainerSpec ?? {};
+  const field = (list: string, name: string) => `TaskTemplate.ContainerSpec.${list}[${JSON.stringify(name)}]`;
+  return new Map([
+    ...Secrets.map(({ SecretName, SecretID }) => [field('Secrets', SecretName), SecretID] as const),
+    ...Configs.map(({ ConfigName, ConfigID }) => [field('Configs', ConfigName), ConfigID] as const),
+  ]);
+}
