@@ -1,5 +1,6 @@
 import { giveUpVolumes } from '../../manager/reconcile/placement/volumes.js';
 import { updateIfUnchanged } from '../../manager/replicated-store/optimistic-updates.js';
+import { overlapWarnings } from '../../manager/volumes/overlap.js';
 import { timestamp } from '../../model/async/clock.js';
 import { complete } from '../../model/encoding/codec.js';
 import { fromJSON, toJSON } from '../../model/encoding/message-json.js';
@@ -166,6 +167,7 @@ function warningsOf(view: View, spec: ServiceSpec, others: readonly string[] = [
   const warnings = [
     ...(TaskTemplate === null ? [] : ignoredOptionWarnings(TaskTemplate, view.list('Node'))),
     ...placementWarnings(spec),
+    ...overlapWarnings(view, spec),
     ...others,
   ];
   return warnings.length === 0 ? null : warnings;

@@ -13,7 +13,7 @@ import { createListFlags } from './flags/list-flags.js';
 import { priorityFlag } from './flags/placement.js';
 import * as scalars from './flags/scalar-flags.js';
 import { scheduleFlags } from './flags/schedule.js';
-import { volumePlacementFlag } from './flags/volumes.js';
+import { volumeOverlapFlag, volumePlacementFlag } from './flags/volumes.js';
 import { waitForService } from './output/progress.js';
 import { pinImage, registryAuthFor } from './pin-image.js';
 
@@ -59,6 +59,7 @@ export const serviceCreate: CommandSpec = {
     ...Object.values(canaryFlags),
     priorityFlag,
     volumePlacementFlag,
+    volumeOverlapFlag,
     ...Object.values(scaleFlags),
     ...Object.values(scheduleFlags),
     ...createOptionFlags,

@@ -17,7 +17,7 @@ import { updateListFlags } from './flags/list-flags.js';
 import { priorityFlag } from './flags/placement.js';
 import * as scalars from './flags/scalar-flags.js';
 import { scheduleFlags } from './flags/schedule.js';
-import { startEmptyFlag, volumePlacementFlag } from './flags/volumes.js';
+import { startEmptyFlag, volumeOverlapFlag, volumePlacementFlag } from './flags/volumes.js';
 import { waitForService } from './output/progress.js';
 import { pinImage, registryAuthFor } from './pin-image.js';
 import { getService, postUpdate, previewUpdate } from './requests.js';
@@ -47,6 +47,7 @@ export const serviceUpdate: CommandSpec = {
     ...Object.values(canaryFlags).map(withoutDefault),
     withoutDefault(priorityFlag),
     withoutDefault(volumePlacementFlag),
+    withoutDefault(volumeOverlapFlag),
     startEmptyFlag,
     ...Object.values(scaleFlags).map(withoutDefault),
     ...Object.values(scheduleFlags).map(withoutDefault),

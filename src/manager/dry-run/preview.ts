@@ -13,7 +13,7 @@ import type {
 import { isDesiredUp } from '../../scheduler/nodes.js';
 import { Store } from '../../store/store.js';
 import type { View } from '../../store/view.js';
-import { isUpdating, updatePolicyOf } from '../reconcile/policy.js';
+import { isUpdating } from '../reconcile/policy.js';
 import { ClusterSimulation } from './cluster-simulation.js';
 
 /**
@@ -147,7 +147,7 @@ function rowOf(
   const stopped = from === undefined ? 0 : (stoppedAt.get(from.ID) ?? 0);
   const replaces = from !== undefined && from !== to && from.NodeID !== '';
   const startsFirst = stopped > started && !stoppedFirst.has(from?.ID ?? '');
-  const isStopFirstInstead = replaces && updatePolicyOf(service).startFirst && (to?.StopFirstReason ?? '') !== '';
+  const isStopFirstInstead = replaces && orderOf(service) === 'start-first' && (to?.StopFirstReason ?? '') !== '';
   const stopFirstReason = isStopFirstInstead ? `stop-first: ${to?.StopFirstReason}` : '';
   const preemptor = from && from !== to && store.get('Task', from.ID)?.PreemptedBy;
   const action = isPending ? 'wait' : from === to ? 'keep' : to === undefined ? 'stop' : replaces ? 'replace' : 'start';
@@ -164,6 +164,11 @@ function rowOf(
     Step: action === 'keep' ? 0 : to === undefined ? stopped : started,
     Reason: isPending ? (to.Status?.Err ?? '') : preemptor ? `makes room for ${preemptor}` : stopFirstReason,
   };
+}
+
+/** Of the update or the rollback that the service has been through. */
+function orderOf({ Spec, UpdateStatus }: Service): string | undefined {
+  return (UpdateStatus?.State.startsWith('rollback') ? Spec?.RollbackConfig : Spec?.UpdateConfig)?.Order;
 }
 
 function nameOf(node: Node | undefined): string {

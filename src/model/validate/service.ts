@@ -13,6 +13,7 @@ import { validateSchedule } from '../service/schedule/schedule.js';
 import { isJob } from '../service/service-mode.js';
 import { validatePortLabels, validateShoalLabels } from '../service/shoal-labels.js';
 import type { EndpointSpec, ServiceMode, ServiceSpec, UpdateConfig } from '../types.js';
+import { validateVolumeOverlap } from '../volume/overlap.js';
 import {
   checkNoControlCharacters,
   checkOneOf,
@@ -39,6 +40,7 @@ export function validateServiceSpec(spec: ServiceSpec, where = 'Spec'): void {
   validateDependsOn(`${where}.Labels`, spec.Labels, spec.Name);
   validatePlacementLabels(`${where}.Labels`, spec.Labels);
   validateVolumePlacement(`${where}.Labels`, spec.Labels);
+  validateVolumeOverlap(`${where}.Labels`, spec.Labels);
   validateSchedule(`${where}.Labels`, spec.Labels);
   validateRebalancing(`${where}.Labels`, spec.Labels);
   if (!spec.TaskTemplate) failWith('mismatched Runtime and *Spec fields', `${where}.TaskTemplate.ContainerSpec`);

@@ -37,6 +37,15 @@ describe('local volumes on the command line', () => {
     assert.deepEqual(updated.Labels, { a: 'b', 'shoal.volume.placement': 'shared' });
   });
 
+  it('lets tasks overlap on their volumes', async () => {
+    await run('service create -d --no-resolve-image --volume-overlap allow web');
+    const { Labels } = daemon.sent('POST /services/create') as { Labels: object };
+    assert.deepEqual(Labels, { 'shoal.volume.overlap': 'allow' });
+    await run('service update -d --volume-overlap never db');
+    const updated = daemon.sent('POST /services/id1/update') as { Labels: object };
+    assert.deepEqual(updated.Labels, { a: 'b', 'shoal.volume.overlap': 'never' });
+  });
+
   it('starts tasks that wait with empty volumes', async () => {
     const { code, err } = await run('service update -d --start-empty db');
     assert.deepEqual([code, err], [0, '']);

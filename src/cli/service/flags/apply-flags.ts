@@ -20,7 +20,7 @@ import { applyPlacement } from './placement.js';
 import { matcherOf, mergePorts, moveHostIPsToLabels, portKey, removeHostIPLabels } from './ports.js';
 import * as scalars from './scalar-flags.js';
 import { applySchedule } from './schedule.js';
-import { applyVolumePlacement } from './volumes.js';
+import { applyVolumeFlags } from './volumes.js';
 
 const defaultUpdate: UpdateConfig = {
   Parallelism: 1,
@@ -40,7 +40,7 @@ export async function applyFlags(context: CommandContext, spec: ServiceSpec, val
   spec.TaskTemplate.ContainerSpec ??= {};
   spec.Labels = mergeMap(spec.Labels, removedItems(values, lists.label), addedItems(values, lists.label));
   applyDependencies(spec, values);
-  applyVolumePlacement(spec, values);
+  applyVolumeFlags(spec, values);
   applyAutoscaling(spec, values);
   applySchedule(spec, values);
   await applyContainerOptions(context, spec, values);

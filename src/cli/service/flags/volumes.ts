@@ -1,4 +1,5 @@
 import { volumePlacementLabel, volumePlacements } from '../../../model/service/local-volumes.js';
+import { volumeOverlapLabel, volumeOverlaps } from '../../../model/volume/overlap.js';
 import type { ServiceSpec } from '../../base/client/api-types.js';
 import { booleanFlag, type Flag, type FlagValues } from '../../base/command-line/flag.js';
 import { shoalLabelFlag } from './label-flags.js';
@@ -9,6 +10,12 @@ export const volumePlacementFlag = shoalLabelFlag(
   { defaultText: '"keep"', values: volumePlacements },
 );
 
+export const volumeOverlapFlag = shoalLabelFlag(
+  'volume-overlap',
+  'Whether a task may start while the one before it still runs on a writable local volume ("never", "allow")',
+  { defaultText: '"never"', values: volumeOverlaps },
+);
+
 export const startEmptyFlag: Flag<boolean> = {
   ...booleanFlag(
     'start-empty',
@@ -17,7 +24,9 @@ export const startEmptyFlag: Flag<boolean> = {
   isShoalOnly: true,
 };
 
-export function applyVolumePlacement(spec: ServiceSpec, values: FlagValues): void {
+export function applyVolumeFlags(spec: ServiceSpec, values: FlagValues): void {
   const placement = values.get(volumePlacementFlag);
   if (placement !== undefined) spec.Labels = { ...spec.Labels, [volumePlacementLabel]: placement };
+  const overlap = values.get(volumeOverlapFlag);
+  if (overlap !== undefined) spec.Labels = { ...spec.Labels, [volumeOverlapLabel]: overlap };
 }

@@ -6,6 +6,7 @@ import { priorityOf } from '../../../model/service/placement-labels.js';
 import { isGlobal } from '../../../model/service/service-mode.js';
 import { isFinal } from '../../../model/task/task-states.js';
 import type { Cluster, Node, Service, Task } from '../../../model/types.js';
+import { awaitedContainerOf } from '../../../model/volume/overlap.js';
 import type { Change, View } from '../../../store/view.js';
 import { earliestOf, type Plan } from '../../reconcile/plan/plan.js';
 import { allServiceIDs } from '../../reconcile/reconcile.js';
@@ -171,13 +172,14 @@ export class ReconcileQueue {
 
 /**
  * Whether a changed task requires a new plan for its service. Of status reports, only two kinds do: a task has ended or, where a service awaits
- * progress, a replacement is ready or running. Most reports are of other kinds. With those, a service would be planned several times a second while
+ * progress, a replacement is ready, held back or running. Most reports are of other kinds. With those, a service would be planned several times a second while
  * its tasks start.
  */
 function affectsPlan(before: Task | undefined, after: Task | undefined, awaitingProgress: boolean): boolean {
   if (before === undefined || after === undefined || before.Version?.Index !== after.Version?.Index) return true;
   const [was, is] = [before.Status?.State ?? '', after.Status?.State ?? ''];
   if (isFinal(was) !== isFinal(is)) return true;
+  if (awaitingProgress && awaitedContainerOf(after) !== undefined) return true;
   const awaited = after.DesiredState === 'ready' ? 'ready' : 'running';
   return awaitingProgress && is === awaited && was !== awaited && after.ReplacesTaskID !== '';
 }

@@ -10,6 +10,7 @@ import type { Node, Task, TaskSpec, TaskStatus } from '../../../model/types.js';
 import { computePlacement } from '../../../scheduler/compute-placement.js';
 import { NodePool } from '../../../scheduler/nodes.js';
 import type { PlacementGroup, PlacementRequest } from '../../../scheduler/placement.js';
+import { overlapReason } from '../../volumes/overlap.js';
 import type { ReconcileContext } from '../context.js';
 import { allocateAttachments } from '../networking/network-attachments.js';
 import type { NewTask } from '../plan/plan-builder.js';
@@ -72,8 +73,12 @@ export function placeTasks(context: ReconcileContext, reconcilers: readonly Serv
       continue;
     }
     used.add(place.nodeID);
-    // Set even if the update order is stop-first now: it may change, and there is no room for both tasks to run.
-    const stopFirstReason = unplacedTask.runningTask === undefined ? '' : place.stopFirstReason;
+    // Set even if the update order is stop-first now: it may change, and both tasks cannot run.
+    const { task, runningTask } = unplacedTask;
+    const stopFirstReason =
+      runningTask === undefined
+        ? ''
+        : overlapReason(context.view, { ...task, NodeID: place.nodeID }, runningTask) || place.stopFirstReason;
     const status = assignedStatus(context, unplacedTask.reconciler.updatePolicy.startFirst ? stopFirstReason : '');
     const placement = {
       NodeID: place.nodeID,

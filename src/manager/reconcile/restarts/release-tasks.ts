@@ -1,6 +1,7 @@
 import { stopGracePeriod_ms } from '../../../model/task/stop-grace-period.js';
 import type { Task } from '../../../model/types.js';
 import { isDesiredUp } from '../../../scheduler/nodes.js';
+import { overlapReason, reportedOverlapReason } from '../../volumes/overlap.js';
 import { discoveryTime_ms } from '../networking/discovering-proxies.js';
 import { awaitsDisplacedTasks } from '../placement/priorities.js';
 import { isBeingMoved } from '../placement/rebalancing.js';
@@ -22,10 +23,12 @@ const stopTimeout_ms = 60_000;
  *  - for the end of its restart delay (restart-delay.ts);
  *  - for the tasks of lower priority whose resources it takes over (placement/priorities.ts);
  *  - unless successors start first: until it is prepared and the task before it has stopped;
- *  - for every other task of the slot that is still stopping;
+ *  - for every other task of the slot that is still stopping; for one with its volume, however long that takes;
  *  - where the task before it must leave its node, and is the last one that a proxy would find: until another slot has one again.
  */
 export function releaseReadyTasks(reconciler: ServiceReconciler, slot: Slot): void {
+  const { view } = reconciler.context;
+  stopAwaitedTask(reconciler, slot);
   for (const task of [...slot.live]) {
     if (task.DesiredState !== 'ready' || reconciler.isNew(task) || isTaskEnded(task)) continue;
     const startAfter = restartDelayedUntil(reconciler, task);
@@ -39,7 +42,8 @@ export function releaseReadyTasks(reconciler: ServiceReconciler, slot: Slot): vo
       reconciler.stopTask(slot, task);
       continue;
     }
-    if (!reconciler.startsFirst(slot.runningTask) || task.StopFirstReason !== '') {
+    const overlaps = (other: Task | undefined) => overlapReason(view, task, other) !== '';
+    if (!reconciler.startsFirst(slot.runningTask) || task.StopFirstReason !== '' || overlaps(slot.runningTask)) {
       if (slot.runningTask !== undefined && !isReadyToTakeOver(task)) continue;
       if (staysForProxies(reconciler, slot)) continue;
       // Tasks that this plan creates are not to be stopped by it.
@@ -47,17 +51,30 @@ export function releaseReadyTasks(reconciler: ServiceReconciler, slot: Slot): vo
         reconciler.stopTask(slot, other);
       }
     } else if (task.NodeID === '' && slot.runningTask !== undefined) continue;
+    if (slot.stopping.some(overlaps)) continue;
     const stopping = slot.stopping.filter((one) => !isBeingMoved(one)); // those may keep their connections for an hour
     if (stopping.length > 0) {
       const stopBy = stopping.map((one) => stopRequestedAt(reconciler, one) + stopGracePeriod_ms(one.Spec));
-      const latest =
-        Math.max(...stopBy) + discoveryTime_ms(reconciler.context.view, reconciler.service) + stopTimeout_ms;
+      const latest = Math.max(...stopBy) + discoveryTime_ms(view, reconciler.service) + stopTimeout_ms;
       if (latest > reconciler.now) {
         reconciler.wakeAt(latest);
         continue;
       }
     }
     reconciler.plan.changeTask(task, { DesiredState: reconciler.targetState });
+  }
+}
+
+/** A successor that was to start first is held back by its node, for the running task: each would wait for the other. */
+function stopAwaitedTask(reconciler: ServiceReconciler, slot: Slot): void {
+  const running = slot.live.length > 1 ? slot.runningTask : undefined;
+  if (running === undefined) return;
+  for (const task of slot.live) {
+    const StopFirstReason = reportedOverlapReason(task, running);
+    if (StopFirstReason === '') continue;
+    reconciler.plan.changeTask(task, { StopFirstReason });
+    reconciler.stopTask(slot, running);
+    return;
   }
 }
 

@@ -10,6 +10,7 @@ import {
 } from '../../../model/service/canaries/canary-status.js';
 import type { CanaryStatus, Task } from '../../../model/types.js';
 import { isDesiredUp } from '../../../scheduler/nodes.js';
+import { exclusiveVolumeOf } from '../../volumes/overlap.js';
 import { hasExited } from '../restarts/restart-attempts.js';
 import type { ServiceReconciler } from '../service-reconciler.js';
 import { countsAsReplica } from '../slots/replicated.js';
@@ -131,7 +132,9 @@ function chooseSlots(reconciler: ServiceReconciler, chosen: readonly number[], p
   const slots = [...reconciler.slots.values()].filter((slot) => countsAsReplica(reconciler, slot));
   const kept = chosen.filter((number) => slots.some((slot) => slot.number === number));
   const replicas = reconciler.service.Spec?.Mode?.Replicated?.Replicas ?? 1;
-  const count = Math.min(policy.replicas, reconciler.updatePolicy.startFirst ? replicas : Math.max(1, replicas - 1));
+  const { updatePolicy, context, service } = reconciler;
+  const startsFirst = updatePolicy.startFirst && exclusiveVolumeOf(context.view, service.Spec!) === undefined;
+  const count = Math.min(policy.replicas, startsFirst ? replicas : Math.max(1, replicas - 1));
   if (kept.length >= count) return kept;
   const others = slots.filter(({ number }) => !kept.includes(number)).sort(idleSlotsFirst);
   return [...kept, ...others.slice(0, count - kept.length).map(({ number }) => number)];
