@@ -55,6 +55,7 @@ const meanings: Readonly<Record<string, string>> = {
     'published on every node; with an address, [at that address](networking.md#publish-at-one-address) of each node that has it',
   pre_start: 'accepted',
   profiles: 'deployed only when the profile is enabled',
+  pull_refresh_after: 'how often `pull_policy: refresh` pulls',
   read_only: 'as on one machine',
   restart: '`deploy.restart_policy`. Without either, tasks restart always',
   scale: '`deploy.replicas`',

@@ -2,16 +2,10 @@ import type { CommandSpec } from '../base/command-line/command.js';
 import { booleanFlag } from '../base/command-line/flag.js';
 import { loadProject } from './compose/load.js';
 import { printProject } from './compose/print.js';
+import { requestedProfiles } from './compose/project.js';
 import { withoutBuildSecrets } from './convert/files.js';
 import { planStack } from './convert/plan.js';
-import {
-  composeFilesOf,
-  envFileFlag,
-  profileFlag,
-  projectFlags,
-  requestedProfiles,
-  selectProfiles,
-} from './project-flags.js';
+import { composeFilesOf, envFileFlag, profileFlag, projectFlags, selectProfiles } from './project-flags.js';
 
 const skipInterpolationFlag = booleanFlag('skip-interpolation', 'Skip interpolation and output only merged config');
 /** The shortest possible stack name, so that names are not rejected for their length. */
@@ -26,6 +20,7 @@ export const stackConfig: CommandSpec = {
     const loaded = await loadProject(context, composeFilesOf(context, values), {
       skipInterpolation,
       envFiles: values.get(envFileFlag),
+      profiles: values.get(profileFlag),
     });
     const profiles = requestedProfiles(loaded, values.get(profileFlag));
     const { project } = selectProfiles(loaded, profiles);

@@ -1,7 +1,7 @@
 import { type FlagValues, listFlag } from '../base/command-line/flag.js';
 import type { CommandContext } from '../base/context.js';
 import { loadProject } from './compose/load.js';
-import type { Project } from './compose/project.js';
+import { isOfProfiles, type Project, requestedProfiles } from './compose/project.js';
 
 export const composeFileFlag = {
   ...listFlag('compose-file', 'Path to a Compose file, or "-" to read from stdin', (path) => path, {
@@ -45,7 +45,7 @@ export async function loadSelectedProject(
   values: FlagValues,
   stack: string,
 ): Promise<{ project: Project; names: string[] }> {
-  const options = { envFiles: values.get(envFileFlag), projectName: stack };
+  const options = { envFiles: values.get(envFileFlag), profiles: values.get(profileFlag), projectName: stack };
   const loaded = await loadProject(context, composeFilesOf(context, values), options);
   const { project, skipped } = selectProfiles(loaded, requestedProfiles(loaded, values.get(profileFlag)));
   if (skipped.length > 0) {
@@ -62,16 +62,8 @@ export function selectProfiles(
   project: Project,
   requested: readonly string[],
 ): { project: Project; skipped: string[] } {
-  const isRequested = (profile: string) => requested.includes(profile) || requested.includes('*');
   const services = [...project.services];
-  const isSelected = ([, { profiles = [] }]: (typeof services)[number]) =>
-    profiles.length === 0 || profiles.some(isRequested);
+  const isSelected = ([, service]: (typeof services)[number]) => isOfProfiles(service, requested);
   const skipped = services.filter((entry) => !isSelected(entry)).map(([name]) => name);
   return { project: { ...project, services: new Map(services.filter(isSelected)) }, skipped };
-}
-
-/** The profiles of --profile and COMPOSE_PROFILES. */
-export function requestedProfiles({ environment }: Project, flagged: readonly string[] = []): string[] {
-  const fromEnvironment = (environment.COMPOSE_PROFILES ?? '').split(',').map((name) => name.trim());
-  return [...flagged, ...fromEnvironment.filter((name) => name !== '')];
 }

@@ -101,7 +101,10 @@ lines"
       '/s/a.env': "PASSWORD=pa$word\nOTHER='pa$word'\n",
     });
     assert.deepEqual(containerOf(services.a).Env, ['OTHER=pa$word', 'PASSWORD=pa']);
-    assert.equal(err, 'Variables that are not set default to an empty string: word (/s/a.env)\n');
+    assert.match(
+      err,
+      /^Variables that are not set default to an empty string: word \(\/s\/a\.env\)\n[^\n]*docker stack[^\n]*\n$/,
+    );
   });
 
   it('extends services, also of other files with their own paths', async () => {

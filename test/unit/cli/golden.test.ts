@@ -47,7 +47,7 @@ function withoutAdditions(sent: unknown): unknown {
 }
 
 /** Refused by Docker's client, but valid in the Compose specification. */
-const acceptedFiles = ['wrong-envtype.yml', 'wrong-version.yml'];
+const acceptedFiles = ['wrong-envtype.yml', 'wrong-health.yml', 'wrong-version.yml'];
 
 /** Help without what Docker does not have: it stands in a paragraph of its own. */
 function withoutOwn(help: string): string {

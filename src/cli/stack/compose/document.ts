@@ -3,7 +3,6 @@ import {
   type DocumentOptions,
   isAlias,
   isMap,
-  isNode,
   isScalar,
   isSeq,
   LineCounter,
@@ -13,10 +12,13 @@ import {
   parseAllDocuments,
   parseDocument,
   type SchemaOptions,
+  visit,
 } from 'yaml';
 import { CliError } from '../../base/errors.js';
 import { decodeText } from '../../base/input-files.js';
 import { scalarTags } from './scalars.js';
+import { replacingTags, taggedParts, withoutPart } from './tags.js';
+import { toStandardYAML } from './yaml-dialect.js';
 
 /** Far above real compose files; parsing this much takes seconds. */
 const size_max_bytes = 4 * 1024 * 1024;
@@ -24,14 +26,13 @@ const size_max_bytes = 4 * 1024 * 1024;
 const values_max = 1_000_000;
 const depth_max = 100;
 
-/** Tags with which a part of a file replaces that of earlier files (`!override`), or removes it (`!reset`), instead of being merged. */
-const replacingTags = ['!override', '!reset'];
-
-/** A parsed compose file with the line numbers of its parts. */
+/** A parsed compose file, or one of its YAML documents, with the line numbers of its parts. */
 export class ComposeDocument {
   readonly root: Record<string, unknown>;
   /** The parts of earlier files that do not count, by their keys. */
   readonly replaced: readonly (readonly string[])[];
+  /** Tags that mean nothing to Compose. */
+  readonly unknownTags: readonly { tag: string; line: number }[];
   /** Variables that are not set, and have no default, with the keys of the text that they stand in. */
   readonly #unset: { keys: readonly string[]; variable: string }[] = [];
 
@@ -42,43 +43,49 @@ export class ComposeDocument {
     /** What may be behind an error in the file. */
     readonly hint: string,
   ) {
-    this.replaced = withDepthErrors(file, () => takeReplaced(document.contents));
+    const tags = withDepthErrors(file, () => ownTags(document));
     const value = withDepthErrors(file, () => readDocument(document, file, hint));
     if (typeof value !== 'object' || value === null || Array.isArray(value)) {
       throw new CliError(`top-level object must be a mapping (${file})`);
     }
     withDepthErrors(file, () => checkSize(value, file));
-    this.root = value as Record<string, unknown>;
+    const tagged = tags.length > 0 ? taggedParts(document) : [];
+    const resets = tagged.filter(({ isReset }) => isReset).map(({ keys }) => keys);
+    // From the end, so that the entries of lists keep their numbers.
+    this.root = resets.reduceRight(withoutPart, value as Record<string, unknown>);
+    const isInList = (keys: readonly string[]) => keys.slice(2).some((key) => /^\d+$/.test(key));
+    this.replaced = [...tagged.map(({ keys }) => keys).filter((keys) => !isInList(keys)), ...nullCommands(this.root)];
+    this.unknownTags = tags
+      .filter(({ tag }) => !replacingTags.includes(tag))
+      .map(({ tag, offset }) => ({ tag, line: lines.linePos(offset).line }));
   }
 
-  /** Throws `CliError` with file and line for invalid, multiple or oversized documents. */
-  static parse(content: Uint8Array, file: string): ComposeDocument {
+  /** The documents of a file that are not empty. Throws `CliError` with file and line for invalid or oversized ones. */
+  static parse(content: Uint8Array, file: string): ComposeDocument[] {
     if (content.length > size_max_bytes) {
       throw new CliError(
         `yaml: the file is too large: ${content.length} bytes, the maximum is ${size_max_bytes} (${file})`,
       );
     }
-    const lines = new LineCounter();
     const errorAt = (offset: number, what: string) =>
       new CliError(`yaml: line ${lines.linePos(offset).line}: ${what}${noBreakSpaceHint(text)} (${file})`);
-    const text = decodeText(content, file).replace(/\r\n?/g, '\n');
-    const [document, ...more] = parse(text, lines, file);
-    const second = more.find(({ contents }) => contents !== null && !(isScalar(contents) && contents.value === null));
-    const unknownTag = document?.warnings.find(
-      ({ code, message }) =>
-        code === 'TAG_RESOLVE_FAILED' && !replacingTags.some((tag) => message.startsWith(`Unresolved tag: ${tag}`)),
-    );
-    const wrong = document?.errors[0] ?? unknownTag;
+    let text = decodeText(content, file).replace(/\r\n?/g, '\n');
+    let [documents, lines] = parse(text, file);
+    if (documents.some(({ errors }) => errors.length > 0)) {
+      const standard = toStandardYAML(text);
+      const [again, linesAgain] = parse(standard, file);
+      if (again.every(({ errors }) => errors.length === 0)) [text, documents, lines] = [standard, again, linesAgain];
+    }
+    const [wrong] = documents.flatMap(({ errors }) => errors);
     if (wrong?.code === 'DUPLICATE_KEY') {
       const [key = ''] = /^[^\s:,}]+/.exec(text.slice(wrong.pos[0])) ?? [];
       throw errorAt(wrong.pos[0], `mapping key ${JSON.stringify(key)} is defined more than once`);
     }
     if (wrong !== undefined && /call stack/.test(wrong.message)) throw depthError(file);
     if (wrong !== undefined) throw errorAt(wrong.pos[0], wrong.message.split(' at line ')[0]!);
-    if (second !== undefined)
-      throw errorAt(second.range?.[0] ?? 0, 'multiple documents are not supported: use one file for each');
-    if (document === undefined) throw new CliError(`top-level object must be a mapping (${file})`);
-    return new ComposeDocument(file, document, lines, noBreakSpaceHint(text));
+    return documents
+      .filter(({ contents }) => contents !== null && !(isScalar(contents) && contents.value === null))
+      .map((document) => new ComposeDocument(file, document, lines, noBreakSpaceHint(text)));
   }
 
   addUnset(variable: string, keys: readonly string[]): void {
@@ -155,37 +162,41 @@ export function errorAt(documents: readonly ComposeDocument[], keys: readonly st
   return new CliError(`${message}${unsetHint([...unset])}${hint} (${locate(documents, keys)})`);
 }
 
-function parse(text: string, lineCounter: LineCounter, file: string): Document[] {
+function parse(text: string, file: string): [Document[], LineCounter] {
+  const lineCounter = new LineCounter();
   const documents = withDepthErrors(file, () => parseAllDocuments(text, { ...parseOptions, lineCounter }));
-  return Array.isArray(documents) ? documents : []; // an empty file has no document
+  return [Array.isArray(documents) ? documents : [], lineCounter]; // an empty file has no document
 }
 
 const isNumber = /:(?:int|float)$/;
 const parseOptions: ParseOptions & DocumentOptions & SchemaOptions = {
   merge: true,
+  strict: false, // a comment may follow a quote without a space
   stringKeys: true,
   customTags: (tags) => [...tags.filter((tag) => typeof tag === 'string' || !isNumber.test(tag.tag)), ...scalarTags],
   uniqueKeys: (a, b) => isScalar(a) && isScalar(b) && a.value === b.value && a.value !== '<<',
   logLevel: 'error',
 };
 
-/** Collects the parts with one of `replacingTags`, and removes those that are reset. */
-function takeReplaced(node: unknown, keys: readonly string[] = []): (readonly string[])[] {
-  if (isSeq(node)) return node.items.flatMap((item, at) => takeReplaced(item, [...keys, String(at)]));
-  if (!isMap(node)) return [];
-  const found: (readonly string[])[] = [];
-  node.items = node.items.filter(({ key, value }) => {
-    const path = [...keys, isScalar(key) ? String(key.value) : ''];
-    const tag = isNode(value) ? value.tag : undefined;
-    if (tag !== undefined && replacingTags.includes(tag)) found.push(path);
-    if (tag === '!reset') return false;
-    // The tag hides what a plain scalar is: a number, true or false.
-    if (tag === '!override' && isScalar(value) && value.type === 'PLAIN')
-      value.value = parseDocument(value.source ?? '', parseOptions).toJS();
-    found.push(...takeReplaced(value, path));
-    return true;
+/** The tags that are not YAML's. Gives their values back what a tag hides: a plain scalar may be a number, true or false. */
+function ownTags(document: Document): { tag: string; offset: number }[] {
+  const found: { tag: string; offset: number }[] = [];
+  visit(document, {
+    Value(_, node) {
+      if (!node.tag?.startsWith('!')) return;
+      found.push({ tag: node.tag, offset: node.range?.[0] ?? 0 });
+      if (node.tag === '!override' && isScalar(node) && node.type === 'PLAIN')
+        node.value = parseDocument(node.source ?? '', parseOptions).toJS();
+    },
   });
   return found;
+}
+
+/** Null is no value, except for these keys, where it stands for that of the image. */
+function nullCommands({ services }: Record<string, unknown>): string[][] {
+  return Object.entries(services ?? {}).flatMap(([name, service]) =>
+    ['command', 'entrypoint'].filter((key) => service?.[key] === null).map((key) => ['services', name, key]),
+  );
 }
 
 function readDocument(document: Document, file: string, hint: string): unknown {

@@ -2,22 +2,34 @@ import { escapedCharacters } from '../../../template/quote.js';
 import type { CommandContext } from '../../base/context.js';
 import { CliError, fileErrorMessage } from '../../base/errors.js';
 import { decodeText } from '../../base/input-files.js';
-import { type Environment, substitute, type Variables, variableOf } from './interpolate.js';
+import { type Environment, substitute, variableOf } from './interpolate.js';
 
 /** What reading files of variables needs. */
-export interface EnvFileContext extends Pick<CommandContext, 'env' | 'readFile'> {
+export interface EnvFileContext extends Pick<CommandContext, 'readFile'> {
   /** Called for every variable that a file uses and nothing sets; it is replaced by an empty string. */
   missing(file: string, variable: string): void;
 }
 
-const name = /^[ \t]*(?:export[ \t]+)?([A-Za-z0-9_.[\]-]+)[ \t]*(?:([=:])[ \t]*|(?=$|\n|#))/;
-/** The text up to the closing quote, then what follows on its last line. */
-const quoted = { '"': /^"((?:\\[\s\S]|[^"\\])*)"([^\n]*)/, "'": /^'((?:\\'|[^'])*)'([^\n]*)/ } as const;
-const escapeSequence = /\\([abfnrtv\\"'$]|0[0-7]{1,3})/g;
+export interface DotenvOptions {
+  /** The variables of the files before this one. The result has them too. */
+  earlier?: ReadonlyMap<string, string>;
+  /** Called for a value that is not the text behind its `=`. */
+  interpreted?(line: number): void;
+  /** Called for a value that is followed by a word, which Compose drops. */
+  cut?(line: number): void;
+}
+
+const blank = /(?:\s|#[^\n]*)*/y;
+const name = /(?:export[^\S\n]+)?([\p{L}\p{N}_.[\]-]+)[^\S\n]*(?:([=:])([^\S\n]*)|(?=$|\n|#))/uy;
+const doubleQuoted = /"((?:\\[\s\S]|[^"\\])*)"/y;
+/** Where a backslash before the only closing quote would leave the value open, it is a backslash. */
+const singleQuoted = /'((?:\\[\s\S]|[^'\\])*|[^']*)'/y;
+const restOfLine = /[^\n]*/y;
+const escapeSequence = /\\(?:([abfnrtv\\"$])|0(\d{0,3}))/g;
 const escaped: Readonly<Record<string, string>> = { ...escapedCharacters, $: '$$' }; // `$$` is no variable
 
 /**
- * Parses a file of variables as Compose does: quotes are removed, ` #` begins a comment, and variables are replaced, but not within single
+ * Parses a file of variables as Compose does: quotes are removed, ` #` behind a value begins a comment, and variables are replaced, but not within single
  * quotes. Quoted values may have several lines. `environment` comes before the file's earlier variables, and gives a name without `=` its value.
  * Throws `CliError` with file and line.
  */
@@ -25,80 +37,75 @@ export function parseDotenv(
   text: string,
   file: string,
   environment: Environment,
-  missing: Variables['missing'],
+  missing: (variable: string) => void,
+  { earlier, interpreted, cut }: DotenvOptions = {},
 ): Map<string, string> {
-  const found = new Map<string, string>();
+  const found = new Map(earlier);
   const lookUp = (variable: string) => variableOf(environment, variable) ?? found.get(variable);
-  const variables = { lookUp, missing };
-  const source = text.replace(/\r\n?/g, '\n');
-  const refuse = (at: number, what: string) =>
-    new CliError(`${what} (${file}:${source.slice(0, at).split('\n').length})`);
-  const replaced = (value: string, at: number) => {
-    try {
-      return substitute(value, variables);
-    } catch (thrown) {
-      throw thrown instanceof CliError ? refuse(at, thrown.message) : thrown;
-    }
+  const source = text.includes('\n') ? text : text.replaceAll('\r', '\n');
+  let [at, line] = [0, 1];
+  const peek = (pattern: RegExp) => {
+    pattern.lastIndex = at;
+    return pattern.exec(source);
   };
-  for (let at = 0; at < source.length; ) {
-    const rest = source.slice(at);
-    const blank = /^[ \t]*(?:#[^\n]*)?(?:\n|$)/.exec(rest);
-    if (blank !== null) {
-      at += Math.max(blank[0].length, 1);
-      continue;
+  const take = (pattern: RegExp) => {
+    const match = peek(pattern);
+    at += match?.[0].length ?? 0;
+    line += (match?.[0].split('\n').length ?? 1) - 1;
+    return match;
+  };
+  const takeValue = (key: string): string => {
+    const quote = source[at];
+    if (quote !== '"' && quote !== "'")
+      return substitute(take(restOfLine)![0].split(' #', 1)[0]!.trimEnd(), { lookUp, missing });
+    const [, inner] = take(quote === '"' ? doubleQuoted : singleQuoted) ?? [];
+    if (inner === undefined) throw new CliError(`the value of ${key} has no closing quote`);
+    if (quote === "'") return inner.replace(/\\([\s\S])/g, (all, one) => (one === "'" ? one : all));
+    return substitute(inner.replace(escapeSequence, unescaped), { lookUp, missing });
+  };
+  /** The variable whose closing quote stands before this place, on the same line. */
+  let before: string | undefined;
+  for (take(blank); at < source.length; take(blank)) {
+    const [first, written] = [line, peek(restOfLine)![0].trim()];
+    try {
+      const [, key, separator, spaces] = take(name) ?? [];
+      if (key === undefined && before !== undefined)
+        throw new CliError(`the value of ${before} goes on after its closing quote; put all of it in quotes`);
+      if (key === undefined) throw new CliError(`${JSON.stringify(written)} is not a variable: expected NAME=VALUE`);
+      const raw = `${spaces}${peek(restOfLine)![0].replace(/\r$/, '')}`;
+      const value = separator === undefined ? lookUp(key) : takeValue(key);
+      if (value !== undefined) found.set(key, value);
+      if (before !== undefined) cut?.(first);
+      else if (separator !== undefined && value !== raw) interpreted?.(first);
+      before = /^\s*(?:#|$)/.test(peek(restOfLine)![0]) ? undefined : key;
+    } catch (thrown) {
+      throw thrown instanceof CliError ? new CliError(`${thrown.message} (${file}:${first})`) : thrown;
     }
-    const match = name.exec(rest);
-    const line = rest.split('\n', 1)[0]!;
-    if (match === null) throw refuse(at, `${JSON.stringify(line.trim())} is not a variable: expected NAME=VALUE`);
-    const [{ length }, key = '', separator] = match;
-    if (separator === undefined) {
-      const inherited = lookUp(key);
-      if (inherited !== undefined) found.set(key, inherited);
-      at += line.length + 1;
-      continue;
-    }
-    const value = rest.slice(length);
-    const quote = value[0] === '"' || value[0] === "'" ? value[0] : undefined;
-    if (quote === undefined) {
-      const plain = value.split('\n', 1)[0]!;
-      found.set(key, replaced(plain.replace(/(^|\s)#.*$/, '').trim(), at));
-      at += length + plain.length + 1;
-      continue;
-    }
-    const closed = quoted[quote].exec(value);
-    if (closed === null) throw refuse(at, `the value of ${key} has no closing quote`);
-    const [{ length: end }, inner = '', after = ''] = closed;
-    if (!/^\s*(#.*)?$/.test(after))
-      throw refuse(at, `the value of ${key} goes on after its closing quote; put all of it in quotes`);
-    found.set(
-      key,
-      quote === "'"
-        ? inner.replaceAll("\\'", "'")
-        : replaced(
-            inner.replace(escapeSequence, (_, one: string) =>
-              one.startsWith('0') ? String.fromCharCode(Number.parseInt(one, 8)) : escaped[one]!,
-            ),
-            at,
-          ),
-    );
-    at += length + end + 1;
   }
   return found;
 }
 
-/** Undefined when the file does not exist and is not required. */
+/** `\0` and three octal digits are a character; of other digits Compose drops the zero. */
+function unescaped(_: string, letter: string | undefined, digits: string): string {
+  if (letter !== undefined) return escaped[letter]!;
+  return /^[0-3][0-7]{2}$/.test(digits) ? String.fromCharCode(Number.parseInt(digits, 8)) : `\\${digits}`;
+}
+
+/** A file that is not required may be missing, or a folder, as the `.env` of Python is. */
 export async function readDotenv(
   context: EnvFileContext,
   path: string,
   environment: Environment,
-  isRequired = true,
-): Promise<Map<string, string> | undefined> {
+  { isRequired = true, ...options }: DotenvOptions & { isRequired?: boolean },
+): Promise<Map<string, string>> {
   let content: Buffer;
   try {
     content = await context.readFile(path);
   } catch (thrown) {
-    if (!isRequired && (thrown as NodeJS.ErrnoException).code === 'ENOENT') return undefined;
+    const isAbsent = ['ENOENT', 'EISDIR', 'ENOTDIR'].includes((thrown as NodeJS.ErrnoException).code ?? '');
+    if (isAbsent && !isRequired) return new Map(options.earlier);
     throw new CliError(fileErrorMessage(path, thrown), { cause: thrown });
   }
-  return parseDotenv(decodeText(content, path), path, environment, (variable) => context.missing(path, variable));
+  const missing = (variable: string) => context.missing(path, variable);
+  return parseDotenv(decodeText(content, path), path, environment, missing, options);
 }

@@ -2,8 +2,10 @@ import { resolve } from 'node:path';
 import type { CommandContext } from '../../base/context.js';
 import { CliError, fileErrorMessage } from '../../base/errors.js';
 import { readEnvFile } from '../../service/flags/env-file.js';
+import { differences } from './differences.js';
 import { type EnvFileContext, readDotenv } from './dotenv.js';
 import { type Environment, variableOf } from './interpolate.js';
+import { noteDifference, type Project, resolveProjectPath } from './project.js';
 import type { ComposeService } from './schema-service.js';
 
 /** Reads a file that the compose file refers to. */
@@ -26,79 +28,95 @@ export async function readProjectEnvironment(
   files: readonly string[] = [],
 ): Promise<Environment> {
   const paths = files.length > 0 ? files : [resolve(directory, '.env')];
-  const found = new Map<string, string>();
-  for (const path of paths) {
-    const known = { ...Object.fromEntries(found), ...inherited };
-    for (const [name, value] of (await readDotenv(context, path, known, files.length > 0)) ?? [])
-      found.set(name, value);
-  }
+  let found = new Map<string, string>();
+  for (const path of paths)
+    found = await readDotenv(context, path, inherited, { isRequired: files.length > 0, earlier: found });
   return { ...Object.fromEntries(found), ...inherited };
 }
 
+/** Gives variables without a value that of `environment`; they stay null where it has none either. */
+export function withInherited(variables: ReadonlyMap<string, string | null>, environment: Environment) {
+  return new Map([...variables].map(([key, value]) => [key, value ?? variableOf(environment, key) ?? null]));
+}
+
+/** What reading the files of a service needs: `env` is the client's own environment. */
+export type ServiceFileContext = EnvFileContext & Pick<CommandContext, 'env'>;
+
 /** All variables and labels of a service, those of `env_file` and `label_file` included, and its security options with the content of profiles. */
 export async function readServiceFiles(
-  context: EnvFileContext,
-  directory: string,
-  environment: Environment,
+  context: ServiceFileContext,
+  project: Project,
+  name: string,
   service: ComposeService,
 ): Promise<Pick<ComposeService, 'environment' | 'labels' | 'security_opt'>> {
-  const labels = await resolveLabels(context, directory, environment, service);
-  const profiles = (service.security_opt ?? []).map((option) => withSeccompProfile(context, directory, option));
+  const labels = await resolveLabels(context, project.directory, service);
+  const profiles = (service.security_opt ?? []).map((option) => withSeccompProfile(context, project.directory, option));
   return {
-    environment: await resolveEnvironment(context, directory, environment, service),
-    ...(labels !== undefined && { labels }),
     ...(profiles.length > 0 && { security_opt: await Promise.all(profiles) }),
+    environment: await resolveEnvironment(context, project, name, service),
+    ...(labels !== undefined && { labels }),
   };
 }
 
-/**
- * Merges `env_file` and `environment` of a service; the latter wins. Variables without a value take it from the project's environment and
- * are null when it is unset there too. As in Docker, an empty one takes it from the client's environment.
- */
+/** Merges `env_file` and `environment` of a service; the latter wins, and the files may use its variables. */
 async function resolveEnvironment(
-  context: EnvFileContext,
-  directory: string,
-  environment: Environment,
+  context: ServiceFileContext,
+  project: Project,
+  name: string,
   service: ComposeService,
 ): Promise<Map<string, string | null>> {
-  const variables = new Map<string, string | null>();
-  const set = (key: string, value: string | null) =>
-    variables.set(
-      key,
-      value || ((value === null ? variableOf(environment, key) : variableOf(context.env, key)) ?? value),
-    );
-  for (const { path, isRequired, isRaw } of service.env_file ?? []) {
-    const file = resolve(directory, path);
+  const keys = ['services', name, 'env_file'];
+  const own = withInherited(service.environment ?? new Map(), project.environment);
+  const known = Object.fromEntries([...own].filter(([, value]) => value !== null)) as Environment;
+  let found = new Map<string, string>();
+  for (const { path, isRequired, isRaw, scope } of service.env_file ?? []) {
+    const file = resolveProjectPath(path, project.directory);
+    const env = { ...known, ...scope, ...project.environment };
+    const note = (text: string) => (line: number) => project.notes.add(text, keys, { file, line });
     if (isRaw) {
-      for (const line of await readEnvFile(context, file, isRequired)) {
+      for (const line of await readEnvFile({ env, readFile: (one) => context.readFile(one) }, file, isRequired)) {
         const at = line.indexOf('=');
-        set(line.slice(0, at), line.slice(at + 1));
+        found.set(line.slice(0, at), line.slice(at + 1));
       }
     } else {
-      const known = { ...Object.fromEntries([...variables].filter(([, value]) => value !== null)), ...environment };
-      for (const [key, value] of (await readDotenv(context, file, known as Environment, isRequired)) ?? [])
-        set(key, value);
+      found = await readDotenv(context, file, env, {
+        isRequired,
+        earlier: found,
+        interpreted: note(differences.envFileValue),
+        cut: note('what follows the closing quote is no part of the value; put all of it in quotes'),
+      });
     }
   }
-  for (const [key, value] of service.environment ?? []) set(key, value);
+  const variables = new Map<string, string | null>([...found, ...own]);
+  const lastWith = (field: string, test: (written: unknown) => boolean) =>
+    project.documents.findLastIndex(({ root }) => test(Object(Object(root.services)[name])[field]));
+  const lastWithFiles = lastWith('env_file', Boolean);
+  for (const [key, value] of variables) {
+    const place = own.has(key) ? ['services', name, 'environment', key] : keys;
+    if (value === '' && variableOf(context.env, key)) noteDifference(project, place, differences.emptyVariable);
+    if (found.has(key) && found.get(key) !== value && lastWithFiles > Math.max(0, lastWith('environment', sets(key))))
+      noteDifference(project, keys, differences.environmentWins);
+  }
   return variables;
 }
 
-/** The labels of `label_file`, and those of `labels`, which win. */
+/** Whether an `environment` as it is written, a list or a mapping, has a variable. */
+const sets = (key: string) => (written: unknown) =>
+  Array.isArray(written)
+    ? written.some((line) => `${line}=`.startsWith(`${key}=`))
+    : Object.hasOwn(Object(written), key);
+
+/** The labels of `label_file`, and those of `labels`, which win. The only variables in these files are their own labels. */
 async function resolveLabels(
   context: EnvFileContext,
   directory: string,
-  environment: Environment,
   service: ComposeService,
 ): Promise<Map<string, string> | undefined> {
   if (service.label_file === undefined) return service.labels;
-  const labels = new Map<string, string>();
-  for (const path of service.label_file) {
-    for (const [key, value] of (await readDotenv(context, resolve(directory, path), environment)) ?? [])
-      labels.set(key, value);
-  }
-  for (const [key, value] of service.labels ?? []) labels.set(key, value);
-  return labels;
+  let labels = new Map<string, string>();
+  for (const path of service.label_file)
+    labels = await readDotenv(context, resolveProjectPath(path, directory), {}, { earlier: labels });
+  return new Map([...labels, ...(service.labels ?? [])]);
 }
 
 /** The nodes do not have the file of a seccomp profile, so its content is sent. */

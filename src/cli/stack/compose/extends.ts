@@ -1,10 +1,10 @@
 import { dirname, resolve } from 'node:path';
 import type { ComposeDocument } from './document.js';
-import { extendService, withoutPart } from './merge.js';
+import { extendService } from './merge.js';
 import { resolveProjectPath } from './project.js';
-import type { ComposeFileObject } from './schema.js';
 import { isRemoteContext } from './schema-build.js';
-import type { ComposeService } from './schema-service.js';
+import type { WrittenService } from './schema-service.js';
+import { withoutPart } from './tags.js';
 import { FieldError } from './validators.js';
 
 /** A compose file whose services can be extended. */
@@ -13,7 +13,7 @@ export interface ServiceSource {
   /** Base of its relative paths. */
   readonly directory: string;
   /** Validates a service; undefined when there is none with this name. */
-  read(name: string): ComposeService | undefined;
+  read(name: string): WrittenService | undefined;
 }
 
 /**
@@ -25,7 +25,7 @@ export async function resolveExtends(
   name: string,
   open: (path: string) => Promise<ServiceSource>,
   chain: readonly string[] = [],
-): Promise<ComposeService> {
+): Promise<WrittenService> {
   const { extends: extended, ...own } = source.read(name)!;
   if (extended === undefined) return own;
   const keys = ['services', name, 'extends'];
@@ -47,14 +47,17 @@ export async function resolveExtends(
 }
 
 /** For a service of a file in another directory. */
-export function withAbsolutePaths(service: ComposeService, directory: string): ComposeService {
+export function withAbsolutePaths(service: WrittenService, directory: string): WrittenService {
   const { build, volumes, env_file: envFiles, label_file: labelFiles } = service;
-  const { context = '.' } = build ?? {};
+  const { context } = build ?? {};
   return {
     ...service,
-    ...(build && { build: { ...build, context: isRemoteContext(context) ? context : resolve(directory, context) } }),
-    ...(envFiles && { env_file: envFiles.map((file) => ({ ...file, path: resolve(directory, file.path) })) }),
-    ...(labelFiles && { label_file: labelFiles.map((path) => resolve(directory, path)) }),
+    ...(context !== undefined &&
+      !isRemoteContext(context) && { build: { ...build, context: resolveProjectPath(context, directory) } }),
+    ...(envFiles && {
+      env_file: envFiles.map((file) => ({ ...file, path: resolveProjectPath(file.path, directory) })),
+    }),
+    ...(labelFiles && { label_file: labelFiles.map((path) => resolveProjectPath(path, directory)) }),
     ...(volumes && {
       volumes: volumes.map((mount) =>
         mount.type === 'bind' && mount.source
@@ -63,11 +66,6 @@ export function withAbsolutePaths(service: ComposeService, directory: string): C
       ),
     }),
   };
-}
-
-/** For a secret or config of a file in another directory. */
-export function withAbsoluteFile(declared: ComposeFileObject, directory: string): ComposeFileObject {
-  return declared.file ? { ...declared, file: resolveProjectPath(declared.file, directory) } : declared;
 }
 
 /** The directory of a compose file. */

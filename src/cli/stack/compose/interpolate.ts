@@ -11,6 +11,8 @@ export interface Variables {
   lookUp(variable: string): string | undefined;
   /** Called for every variable that is unset and has no default; it is replaced by an empty string. `keys`: where the text stands; none in env files. */
   missing(variable: string, keys: readonly string[]): void;
+  /** Called where a default value that is used has a `$` itself. */
+  nested?(keys: readonly string[]): void;
 }
 
 /** Looks up variables in `environment`, whatever their names are. */
@@ -18,7 +20,7 @@ export function variableOf(environment: Environment, variable: string): string |
   return Object.hasOwn(environment, variable) ? environment[variable] : undefined;
 }
 
-/** Replaces variables in a value of an env file. Unset ones are empty, and a `$` that begins no variable stays. */
+/** Replaces variables in a value of an env file. Unset ones are empty. */
 export function substitute(text: string, variables: Variables): string {
   return text.includes('$') ? new Template(text, variables, undefined).replaced() : text;
 }
@@ -26,7 +28,7 @@ export function substitute(text: string, variables: Variables): string {
 /**
  * Replaces variables in every string below `value` as Compose does: `$NAME`, `${NAME}`, `${NAME:-default}`, `${NAME:+other}` and
  * `${NAME:?error}`; without the colon an empty variable counts as set. The text after the operator may contain variables, and
- * `$$` is a dollar sign. Throws `FieldError` with Docker's message.
+ * `$$` is a dollar sign, like a `$` that begins no variable. Throws `FieldError` with Docker's message.
  */
 export function interpolate(value: unknown, variables: Variables, keys: readonly string[]): unknown {
   if (typeof value === 'string') {
@@ -65,7 +67,6 @@ class Template {
         from = end + 1;
       } else {
         const variable = match(name, text, at + 1);
-        if (variable === '' && this.keys !== undefined) throw this.#refusal(this.text);
         result += variable === '' ? '$' : (this.variables.lookUp(variable) ?? this.#missing(variable));
         from = at + 1 + variable.length;
       }
@@ -85,7 +86,10 @@ class Template {
     const isSet = mark.startsWith(':') ? Boolean(value) : value !== undefined;
     if (mark.endsWith('+')) return isSet ? this.replaced(rest) : '';
     if (isSet) return value!;
-    if (mark.endsWith('-')) return this.replaced(rest);
+    if (mark.endsWith('-')) {
+      if (rest.includes('$')) this.variables.nested?.(this.keys ?? []);
+      return this.replaced(rest);
+    }
     const reason = this.replaced(rest);
     const text = `required variable ${variable} is missing a value${reason === '' ? '' : `: ${reason}`}`;
     if (this.keys === undefined) throw new CliError(`${text}; set it in the environment`);
@@ -111,12 +115,16 @@ function match(pattern: RegExp, text: string, at: number): string {
   return pattern.exec(text)?.[0] ?? '';
 }
 
-/** The index of the matching closing brace, or of the first one when braces are unbalanced. */
+/**
+ * The index of the matching closing brace. Compose does not count the character behind an opening one, so `{{` opens once. Where braces are unbalanced,
+ * it is the last one of the line.
+ */
 function closingBrace(text: string, open: number): number {
-  let depth = 0;
-  for (let at = open; at < text.length; at++) {
-    if (text[at] === '{') depth++;
-    else if (text[at] === '}' && --depth === 0) return at;
-  }
-  return text.indexOf('}', open);
+  const [line = ''] = text.slice(open).split('\n', 1);
+  const matching = (within: string, braces: RegExp) => {
+    let depth = 0;
+    return [...within.matchAll(braces)].find(([brace]) => (brace === '}' ? --depth : ++depth) === 0)?.index;
+  };
+  const at = matching(line, /\{.?|\}/g) ?? matching(text.slice(open), /[{}]/g) ?? line.lastIndexOf('}');
+  return at < 0 ? at : open + at;
 }

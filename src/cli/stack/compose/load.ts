@@ -1,18 +1,25 @@
-import { resolve } from 'node:path';
+import { basename, resolve } from 'node:path';
 import type { CommandContext } from '../../base/context.js';
 import { CliError } from '../../base/errors.js';
+import { checkDeployable, completeService } from './complete.js';
+import { differences } from './differences.js';
 import { ComposeDocument, errorAt, locate, placeOf } from './document.js';
-import type { EnvFileContext } from './dotenv.js';
-import { readProjectEnvironment, readReferencedFile, readServiceFiles } from './environment.js';
-import { directoryOf, resolveExtends, type ServiceSource, withAbsoluteFile, withAbsolutePaths } from './extends.js';
+import {
+  readProjectEnvironment,
+  readReferencedFile,
+  readServiceFiles,
+  type ServiceFileContext,
+} from './environment.js';
+import { directoryOf, resolveExtends, type ServiceSource } from './extends.js';
+import { type Scope, withinScope } from './include.js';
 import { type Environment, interpolate, variableOf } from './interpolate.js';
-import { mergeProjects } from './merge.js';
+import { mergeModels, withUniqueEntries } from './merge.js';
 import { Notes } from './notes.js';
-import type { Project } from './project.js';
+import { isOfProfiles, type Project, requestedProfiles } from './project.js';
 import { TypedScalar } from './scalars.js';
-import { composeFile, type Include } from './schema.js';
-import { type ComposeService, composeService } from './schema-service.js';
-import { type Diagnostics, FieldError, FieldPath } from './validators.js';
+import { composeFile, type Include, type Model } from './schema.js';
+import { composeService } from './schema-service.js';
+import { type Diagnostics, FieldError, FieldPath, plainValue } from './validators.js';
 
 const sections = ['name', 'include', 'services', 'networks', 'volumes', 'secrets', 'configs'] as const;
 /** Assumed by Docker's client for files without a version. */
@@ -23,8 +30,10 @@ export interface LoadOptions {
   skipInterpolation?: boolean;
   /** Read instead of `.env`. */
   envFiles?: readonly string[] | undefined;
-  /** The value of COMPOSE_PROJECT_NAME. */
+  /** The value of COMPOSE_PROJECT_NAME. Without it, that is found as Compose does. */
   projectName?: string;
+  /** Enabled besides those of COMPOSE_PROFILES. The files that other services name are not read. */
+  profiles?: readonly string[] | undefined;
 }
 
 /**
@@ -34,32 +43,55 @@ export interface LoadOptions {
 export async function loadProject(
   context: CommandContext,
   files: readonly string[],
-  { skipInterpolation = false, envFiles, projectName }: LoadOptions = {},
+  { skipInterpolation = false, envFiles, projectName, profiles }: LoadOptions = {},
 ): Promise<Project> {
   if (files.length === 0) throw new CliError('Specify a Compose file (with --compose-file)');
   const directory = directoryOf(files[0]!);
-  const named = projectName === undefined ? {} : { COMPOSE_PROJECT_NAME: projectName };
   const loader = new ProjectLoader(context, skipInterpolation);
-  const environment = await readProjectEnvironment(loader, directory, { ...named, ...context.env }, envFiles);
-  const project = await loader.load(files, { directory, environment }, []);
+  const variables = await readProjectEnvironment(loader, directory, context.env, envFiles);
+  const documents = await loader.parse(files);
+  const [first] = documents;
+  if (first === undefined) throw new CliError(`top-level object must be a mapping (${files[0]})`);
+  const name = loader.nameOf(documents, variables);
+  const COMPOSE_PROJECT_NAME =
+    projectName ?? (variables.COMPOSE_PROJECT_NAME || normalizedName(name || basename(directory)));
+  const scope = { directory, environment: { ...variables, COMPOSE_PROJECT_NAME } };
+  const { services, ...declared } = await loader.load(documents, scope, []);
+  const project: Project = {
+    ...declared,
+    ...scope,
+    services: new Map(),
+    name,
+    version: versionOf(first.root.version),
+    documents: loader.documents,
+    extensions: Object.assign({}, ...loader.documents.map(({ root }) => plainExtensions(root))),
+    notes: loader.notes,
+  };
+  for (const [key, written] of services) {
+    const service = completeService(project, key, written);
+    project.services.set(key, service);
+    if (!isOfProfiles(service, requestedProfiles(project, profiles))) continue;
+    checkDeployable(project, key, service);
+    const read = await readServiceFiles(loader, project, key, service).catch((thrown: Error) => {
+      const isMissingFile = (thrown.cause as NodeJS.ErrnoException | undefined)?.code !== undefined;
+      throw isMissingFile ? errorAt(project.documents, ['services', key, 'env_file'], thrown.message) : thrown;
+    });
+    Object.assign(service, read);
+  }
   loader.printWarnings();
   return project;
 }
 
-/** What relative paths and variables of a file refer to. */
-interface Scope {
-  directory: string;
-  environment: Environment;
-}
-
-class ProjectLoader implements EnvFileContext {
-  readonly #notes = new Notes();
+class ProjectLoader implements ServiceFileContext {
+  readonly notes = new Notes();
+  /** Those that were read, each behind those that it includes. */
+  readonly documents: ComposeDocument[] = [];
   /** Numbers and times that Docker's client writes in another way than the file. */
   readonly #reformatted = new Set<string>();
   /** Unset variables, by file. */
   readonly #missing = new Map<string, Set<string>>();
   /** Files that are extended, by path. */
-  readonly #opened = new Map<string, Promise<ServiceSource>>();
+  readonly #opened = new Map<string, Promise<ComposeDocument[]>>();
 
   constructor(
     private readonly context: CommandContext,
@@ -79,18 +111,37 @@ class ProjectLoader implements EnvFileContext {
   }
 
   /** `including`: the files that include these, from the outermost on. */
-  async load(files: readonly string[], scope: Scope, including: readonly string[]): Promise<Project> {
-    const projects: Project[] = [];
-    for (const file of files) {
-      const document = await this.#parse(file);
-      projects.push(await this.#read(document, scope, [...including, resolve(file)]));
+  async load(documents: readonly ComposeDocument[], scope: Scope, including: readonly string[]): Promise<Model> {
+    let model = modelOf({});
+    for (const document of documents) {
+      const read = await this.#read(document, scope, [...including, resolve(document.file)]);
+      model = mergeModels(model, read, document.replaced, (text, keys) => {
+        if (including.length === 0) this.notes.add(text, keys, placeOf([document], keys));
+      });
     }
-    return projects.reduce(mergeProjects);
+    return model;
   }
 
-  async #parse(file: string): Promise<ComposeDocument> {
-    const content = await readComposeFile(this.context, file);
-    return ComposeDocument.parse(content, file === '-' ? 'standard input' : file);
+  /** Several documents in a file count as several files. */
+  async parse(files: readonly string[]): Promise<ComposeDocument[]> {
+    const documents: ComposeDocument[] = [];
+    for (const file of files) {
+      const content = await readComposeFile(this.context, file);
+      documents.push(...ComposeDocument.parse(content, file === '-' ? 'standard input' : file));
+    }
+    for (const { file, unknownTags } of documents) {
+      for (const { tag, line } of unknownTags)
+        this.notes.add(`the tag ${tag} has no effect; put a value that begins with ! in quotes`, [], { file, line });
+    }
+    return documents;
+  }
+
+  /** The last `name` of the files. */
+  nameOf(documents: readonly ComposeDocument[], environment: Environment): string | undefined {
+    const document = documents.findLast(({ root }) => typeof root.name === 'string');
+    if (document === undefined) return undefined;
+    const replaced = () => this.#replaceVariables(document, document.root.name, ['name'], environment);
+    return plainValue(withPlace(document, replaced), this.#fieldPath(document)) as string;
   }
 
   printWarnings(): void {
@@ -104,88 +155,57 @@ class ProjectLoader implements EnvFileContext {
     );
   }
 
-  async #read(document: ComposeDocument, scope: Scope, including: readonly string[]): Promise<Project> {
+  async #read(document: ComposeDocument, scope: Scope, including: readonly string[]): Promise<Model> {
     const { directory, environment } = scope;
-    const [version, read] = withPlace(document, () => [
-      checkVersion(document.root.version),
+    const read = withPlace(document, () =>
       composeFile(this.#interpolated(document, environment), this.#fieldPath(document)),
-    ]);
-    const source: ServiceSource = { document, directory, read: (name) => read.services?.get(name) };
-    const services = new Map<string, ComposeService>();
-    for (const name of read.services?.keys() ?? []) {
-      const service = await resolveExtends(source, name, (path) => this.#open(path, environment)).catch((thrown) =>
-        failAt(document, thrown),
-      );
-      const files = await readServiceFiles(this, directory, environment, service).catch((thrown: Error) => {
-        const isMissingFile = (thrown.cause as NodeJS.ErrnoException | undefined)?.code !== undefined;
-        throw isMissingFile ? errorAt([document], ['services', name, 'env_file'], thrown.message) : thrown;
-      });
-      services.set(name, { ...service, ...files });
-    }
-    const own: Project = {
-      services,
-      networks: read.networks ?? new Map(),
-      volumes: read.volumes ?? new Map(),
-      secrets: read.secrets ?? new Map(),
-      configs: read.configs ?? new Map(),
-      name: read.name,
-      version,
-      directory,
-      documents: [document],
-      extensions: plainExtensions(document.root),
-      environment,
-      notes: this.#notes,
-    };
-    const included: Project[] = [];
+    );
+    let included = modelOf({});
     for (const entry of read.include ?? []) {
-      included.push(await this.#include(entry, scope, including).catch((thrown) => failAt(document, thrown)));
+      const next = await this.#include(entry, scope, including).catch((thrown) => failAt(document, thrown));
+      // Where included projects meet, the first one wins. Services keep their order.
+      const merged = mergeModels(next, included);
+      included = { ...merged, services: new Map([...included.services, ...merged.services]) };
     }
-    return { ...[...included, own].reduce(mergeProjects), name: own.name, version, directory, environment };
+    this.documents.push(document);
+    const model = mergeModels(included, modelOf(read), document.replaced);
+    const source: ServiceSource = { document, directory, read: (name) => model.services.get(name) };
+    const services: Model['services'] = new Map();
+    for (const name of model.services.keys()) {
+      const extended = resolveExtends(source, name, (path) => this.#open(path, environment));
+      services.set(name, withUniqueEntries(await extended.catch((thrown) => failAt(document, thrown))));
+    }
+    return { ...model, services };
   }
 
   /** Another project, with its own directory and variables. */
   async #include(
     { path, project_directory: projectDirectory, env_file: envFiles }: Include,
-    { directory, environment }: Scope,
+    outer: Scope,
     including: readonly string[],
-  ): Promise<Project> {
-    const files = path.map((one) => resolve(directory, one));
+  ): Promise<Model> {
+    const absolute = (one: string) => resolve(outer.directory, one);
+    const files = path.map(absolute);
     const again = files.find((file) => including.includes(file));
     if (again !== undefined) throw new FieldError(['include'], `include: ${again} includes itself`);
-    const own = projectDirectory === undefined ? directoryOf(files[0]!) : resolve(directory, projectDirectory);
-    const variables = await readProjectEnvironment(
-      this,
-      own,
-      environment,
-      envFiles?.map((file) => resolve(directory, file)),
-    );
-    const project = await this.load(files, { directory: own, environment: variables }, including);
-    if (own === directory) return project;
-    const absolute = <T>(objects: ReadonlyMap<string, T>, convert: (object: T, from: string) => T) =>
-      new Map([...objects].map(([name, object]): [string, T] => [name, convert(object, own)]));
-    return {
-      ...project,
-      services: absolute(project.services, withAbsolutePaths),
-      secrets: absolute(project.secrets, withAbsoluteFile),
-      configs: absolute(project.configs, withAbsoluteFile),
-    };
+    const directory = projectDirectory === undefined ? directoryOf(files[0]!) : absolute(projectDirectory);
+    const environment = await readProjectEnvironment(this, directory, outer.environment, envFiles?.map(absolute));
+    const own = { directory, environment };
+    return withinScope(await this.load(await this.parse(files), own, including), own, outer);
   }
 
   /** Reads a file of which single services are extended: the others need not be valid. */
-  #open(path: string, environment: Environment): Promise<ServiceSource> {
-    const known = this.#opened.get(path);
-    if (known !== undefined) return known;
-    const opened = this.#parse(path).then((document): ServiceSource => {
-      const services = (document.root.services ?? {}) as Record<string, unknown>;
-      const read = (name: string) => {
-        if (!Object.hasOwn(services, name)) return undefined;
-        const service = this.#replaceVariables(document, services[name], ['services', name], environment);
-        return composeService(service, this.#fieldPath(document).child('services').child(name));
-      };
-      return { document, directory: directoryOf(path), read: (name) => withPlace(document, () => read(name)) };
-    });
-    this.#opened.set(path, opened);
-    return opened;
+  async #open(path: string, environment: Environment): Promise<ServiceSource> {
+    if (!this.#opened.has(path)) this.#opened.set(path, this.parse([path]));
+    const [document] = await this.#opened.get(path)!;
+    if (document === undefined) throw new CliError(`top-level object must be a mapping (${path})`);
+    const services = (document.root.services ?? {}) as Record<string, unknown>;
+    const read = (name: string) => {
+      if (!Object.hasOwn(services, name)) return undefined;
+      const service = this.#replaceVariables(document, services[name] ?? {}, ['services', name], environment);
+      return composeService(service, this.#fieldPath(document).child('services').child(name));
+    };
+    return { document, directory: directoryOf(path), read: (name) => withPlace(document, () => read(name)) };
   }
 
   #fieldPath(document: ComposeDocument): FieldPath {
@@ -194,7 +214,8 @@ class ProjectLoader implements EnvFileContext {
         const place = locate([document], fieldPath.keys);
         this.#reformatted.add(`  ${fieldPath}: ${source} becomes ${text} (${place})\n`);
       },
-      note: (text, { keys }) => this.#notes.add(text, keys, placeOf([document], keys)),
+      note: (text, { keys }) => this.notes.add(text, keys, placeOf([document], keys)),
+      located: ({ keys, message }) => errorAt([document], keys, message),
     };
     return new FieldPath(diagnostics);
   }
@@ -219,7 +240,8 @@ class ProjectLoader implements EnvFileContext {
       this.missing(document.file, name);
       document.addUnset(name, at);
     };
-    return interpolate(value, { lookUp, missing }, keys);
+    const nested = (at: readonly string[]) => this.notes.add(differences.nestedVariable, at, placeOf([document], at));
+    return interpolate(value, { lookUp, missing, nested }, keys);
   }
 }
 
@@ -244,14 +266,27 @@ async function readComposeFile(context: CommandContext, file: string): Promise<B
   return Buffer.concat(chunks);
 }
 
-/** Compose ignores the version. Files of version 2 have the same keys, so they count as the default one. */
-function checkVersion(version: unknown): string {
-  const text = version instanceof TypedScalar ? version.source : (version ?? defaultVersion);
-  if (typeof text !== 'string') throw new FieldError(['version'], 'version must be a string');
-  if (!/^[23](\.\d{1,2})?$/.test(text)) {
-    throw new FieldError(['version'], `unsupported Compose file version: ${text}; remove the line, or use 2 or 3`);
-  }
-  return text.startsWith('2') ? defaultVersion : text;
+/** Compose ignores the version. One of `docker stack` is kept, for `stack config`. */
+function versionOf(version: unknown): string {
+  const text = version instanceof TypedScalar ? version.source : String(version);
+  return /^3(\.\d{1,2})?$/.test(text) ? text : defaultVersion;
+}
+
+const normalizedName = (name: string) =>
+  name
+    .toLowerCase()
+    .replace(/[^a-z0-9_-]/g, '')
+    .replace(/^[_-]+/, '');
+
+function modelOf(read: ReturnType<typeof composeFile>): Model {
+  const {
+    services = new Map(),
+    networks = new Map(),
+    volumes = new Map(),
+    secrets = new Map(),
+    configs = new Map(),
+  } = read;
+  return { services, networks, volumes, secrets, configs };
 }
 
 function plainExtensions(root: object): Record<string, unknown> {

@@ -1,120 +1,150 @@
+import { posix } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
-import type { Project } from './project.js';
-import type { ComposeService } from './schema-service.js';
+import type { PortConfig } from '../../base/client/api-types.js';
+import { differences } from './differences.js';
+import type { Model } from './schema.js';
+import type { ComposeFileReference, WrittenService } from './schema-service.js';
+import { withoutPart } from './tags.js';
 
-/** The identity of list entries: a later file replaces entries with the same key. */
+// Compose's rules for a later file, which are also those of `extends` and `include`: mappings are merged, lists are joined, other values are replaced.
+
+/** Told where `docker stack` would merge in another way. */
+export type OnMergeDifference = (text: string, keys: readonly string[]) => void;
+
+const fileKey =
+  (folder: string) =>
+  ({ source, target }: ComposeFileReference) =>
+    posix.resolve(folder, target || source);
+const mountKey = ({ target = '' }: { target?: string }) => posix.join(target, '.');
+
+/** The identity of entries of a service's lists: a later entry replaces one with the same key. Other entries are their own key. */
 const entryKeys: Readonly<Record<string, (entry: never) => unknown>> = {
-  ports: (port: { PublishedPort?: number; TargetPort?: number; Protocol?: string }) =>
-    `${port.PublishedPort || `:${port.TargetPort}`}/${port.Protocol || 'tcp'}`,
-  secrets: (file: { source: string }) => file.source,
-  configs: (file: { source: string }) => file.source,
-  volumes: (mount: { target?: string }) => mount.target,
-  tmpfs: (mount: { target?: string }) => mount.target,
+  ports: ({ HostIPs: [address = '0.0.0.0'] = [], PublishedPort = 0, TargetPort, Protocol }: PortConfig) =>
+    `${address}:${PublishedPort}:${TargetPort}/${Protocol || 'tcp'}`,
+  secrets: fileKey('/run/secrets'),
+  configs: fileKey('/'),
+  volumes: mountKey,
+  tmpfs: mountKey,
+  env_file: ({ path }: { path: string }) => posix.normalize(path),
+  devices: (device: string | { source?: string; target?: string }) => {
+    const [source, target] = typeof device === 'string' ? device.split(':') : [device.source, device.target];
+    return target?.startsWith('/') ? target : source;
+  },
 };
-/** Lists that a later file replaces instead of extending. */
-const replaced: ReadonlySet<string> = new Set(['command', 'entrypoint', 'test']);
-/** Fields in which a later file may set an empty string. */
-const meaningful: ReadonlySet<string> = new Set(['hostname']);
+/** Parts of a service that are replaced as a whole. */
+const replaced = /^(?:command|entrypoint|healthcheck\.test)$/;
+/** Where the content of a secret or config comes from: it has one source. */
+const sources = ['file', 'content', 'environment'];
 
-/** Merges `over` into `base`: services field by field, other objects as a whole. */
-export function mergeProjects(earlier: Project, over: Project): Project {
-  const base = over.documents.flatMap(({ replaced }) => replaced).reduce(withoutPart, earlier);
-  const services = new Map(base.services);
-  for (const [name, service] of over.services) {
-    const before = services.get(name);
-    services.set(name, before === undefined ? service : (mergeValues(before, service, '') as ComposeService));
+/** Merges `over` into `earlier`, of which the parts at `without` do not count. */
+export function mergeModels(
+  earlier: Model,
+  over: Model,
+  without: readonly (readonly string[])[] = [],
+  onDifference: OnMergeDifference = () => {},
+): Model {
+  return new Merger(onDifference).merge(without.reduce(withoutPart, earlier), over, []) as Model;
+}
+
+/** A service that `extends` another one. */
+export function extendService(base: WrittenService, own: WrittenService): WrittenService {
+  return new Merger(() => {}).merge(base, own, ['services', '']) as WrittenService;
+}
+
+/** Within one file, too, the later of two entries with one key counts. */
+export function withUniqueEntries(service: WrittenService): WrittenService {
+  const unique = Object.entries(service).map(([key, value]) => [
+    key,
+    Array.isArray(value) && Object.hasOwn(entryKeys, key) ? uniqueBy(value, entryKeys[key]!) : value,
+  ]);
+  return Object.fromEntries(unique);
+}
+
+/** Each key has the place of its first entry, and the value of its last. */
+function uniqueBy(entries: readonly unknown[], keyOf: (entry: never) => unknown): unknown[] {
+  return [...new Map(entries.map((entry) => [keyOf(entry as never), entry])).values()];
+}
+
+class Merger {
+  constructor(private readonly onDifference: OnMergeDifference) {}
+
+  merge(base: unknown, over: unknown, keys: readonly string[]): unknown {
+    if (over === undefined) return base;
+    if (base === undefined) return over;
+    const [section, , ...below] = keys;
+    const field = section === 'services' ? below.join('.') : '';
+    if (base instanceof Map && over instanceof Map) {
+      const merged = new Map(base);
+      for (const [name, value] of over) merged.set(name, this.merge(base.get(name), value, [...keys, name]));
+      return merged;
+    }
+    if (Array.isArray(base) && Array.isArray(over) && !replaced.test(field))
+      return this.#lists(base, over, keys, field);
+    if (isObject(base) && isObject(over)) return this.#objects(base, over, keys, field);
+    if (!isEmpty(over) || isEmpty(base)) return over;
+    // Compose refuses these, so they keep the meaning that `docker stack` gives them.
+    if (/^(?:deploy\.resources\.\w+\.)?cpus$/.test(field)) return base;
+    if (section === 'services' && !/^(?:(?:deploy\.)?labels|sysctls|logging\.options)\./.test(field))
+      this.onDifference(differences.emptyOverrides, keys);
+    return over;
   }
-  return {
-    services,
-    networks: mergeDeclared(base.networks, over.networks),
-    volumes: mergeDeclared(base.volumes, over.volumes),
-    secrets: mergeDeclared(base.secrets, over.secrets),
-    configs: mergeDeclared(base.configs, over.configs),
-    name: over.name ?? base.name,
-    version: base.version,
-    directory: base.directory,
-    documents: [...base.documents, ...over.documents],
-    extensions: { ...base.extensions, ...over.extensions },
-    environment: base.environment,
-    notes: base.notes,
-  };
-}
 
-/** A service that `extends` another one. Unlike a later file, it can set variables and labels to an empty value. */
-export function extendService(base: ComposeService, own: ComposeService): ComposeService {
-  const merged = mergeValues(base, own, '') as ComposeService;
-  for (const key of ['environment', 'labels'] as const) {
-    const values = new Map<string, string | null>([...(base[key] ?? []), ...(own[key] ?? [])]);
-    if (values.size > 0) Object.assign(merged, { [key]: values });
+  #objects(base: Fields, over: Fields, keys: readonly string[], field: string): Fields {
+    // Options belong to their log driver.
+    if (field === 'logging' && 'driver' in base && 'driver' in over && base.driver !== over.driver) {
+      if (over.driver === '') this.onDifference(differences.emptyOverrides, [...keys, 'driver']);
+      return over;
+    }
+    const isService = keys.length === 2 && keys[0] === 'services';
+    const isDeclaration = keys.length === 2 && !isService;
+    const hasSource = isDeclaration && sources.some((source) => source in over);
+    const merged = Object.fromEntries(Object.entries(base).filter(([name]) => !(hasSource && sources.includes(name))));
+    for (const [name, part] of Object.entries(over)) {
+      // As above: without a build, Compose refuses an empty image.
+      if (isService && name === 'image' && part === '' && !('build' in base || 'build' in over)) continue;
+      merged[name] = name.startsWith('x-') ? part : this.merge(merged[name], part, [...keys, name]);
+    }
+    if (isDeclaration && !isDeepStrictEqual(merged, over)) this.onDifference(differences.declarationMerged, keys);
+    return merged;
   }
-  return merged;
-}
 
-/** A copy of a project or service without the part at `keys`. */
-export function withoutPart<T>(value: T, [key = '', ...rest]: readonly string[]): T {
-  if (value instanceof Map) {
-    const copy = new Map(value);
-    if (rest.length > 0 && copy.has(key)) copy.set(key, withoutPart(copy.get(key), rest));
-    else copy.delete(key);
-    return copy as T;
+  #lists(base: unknown[], over: unknown[], keys: readonly string[], field: string): unknown[] {
+    if (keys[0] === 'networks') {
+      // The address pools of the later file, each with what the earlier one says about its subnet.
+      const earlier = (pool: Fields) => (base as Fields[]).find(({ subnet }) => subnet === pool.subnet);
+      return (over as Fields[]).map((pool, at) => this.merge(earlier(pool), pool, [...keys, String(at)]));
+    }
+    const merged = Object.hasOwn(entryKeys, field)
+      ? uniqueBy([...base, ...over], entryKeys[field]!)
+      : [...base, ...over.filter((one) => !base.some((each) => isDeepStrictEqual(each, one)))];
+    const rule = stackRules.find(({ fields }) => fields.test(field));
+    if (rule !== undefined && over.length > 0) {
+      const later = new Set(over.map((entry) => rule.keyOf(entry as never)));
+      const ofStack = [...base.filter((entry) => !later.has(rule.keyOf(entry as never))), ...over];
+      const lacks = (list: unknown[]) => (one: unknown) => !list.some((each) => isDeepStrictEqual(each, one));
+      if (merged.some(lacks(ofStack)) || ofStack.some(lacks(merged))) this.onDifference(rule.text, keys);
+    }
+    return merged;
   }
-  if (!isObject(value) || !(key in value)) return value;
-  const { [key]: part, ...others } = value;
-  return (rest.length > 0 ? { ...others, [key]: withoutPart(part, rest) } : others) as T;
 }
 
-/** An empty declaration in a later file keeps the earlier one. */
-function mergeDeclared<T extends object>(base: ReadonlyMap<string, T>, over: ReadonlyMap<string, T>): Map<string, T> {
-  const isEmpty = (declared: T) => Object.keys(declared).length === 0;
-  return new Map([...base, ...[...over].filter(([name, declared]) => !(base.has(name) && isEmpty(declared)))]);
+/** Lists whose entries have other keys for `docker stack`. */
+const stackRules: readonly { fields: RegExp; keyOf: (entry: never) => unknown; text: string }[] = [
+  {
+    fields: /^(?:secrets|configs)$/,
+    keyOf: ({ source }: ComposeFileReference) => source,
+    text: differences.filesByTarget,
+  },
+  { fields: /^ports$/, keyOf: ({ PublishedPort = 0 }: PortConfig) => PublishedPort, text: differences.portsAdded },
+  { fields: /^networks\..*\.aliases$/, keyOf: () => '', text: differences.aliasesAdded },
+];
+
+type Fields = Record<string, unknown>;
+
+function isObject(value: unknown): value is Fields {
+  return typeof value === 'object' && value !== null && Object.getPrototypeOf(value) === Object.prototype;
 }
 
-/** An empty value, often from an unset variable, does not override. */
-function isUnset(value: unknown, key: string): boolean {
-  if (value === '') return !meaningful.has(key);
-  return value === undefined || (Array.isArray(value) && value.length === 0);
-}
-
-function mergeValues(base: unknown, over: unknown, key: string): unknown {
-  if (isUnset(over, key)) return base;
-  if (base === undefined || replaced.has(key)) return over;
-  if (base instanceof Map && over instanceof Map) return mergeMaps(base, over, key);
-  if (Array.isArray(base) && Array.isArray(over)) return mergeLists(base, over, key);
-  if (!isObject(base) || !isObject(over)) return over;
-  // Options belong to their log driver.
-  if (key === 'logging' && base.driver && over.driver && base.driver !== over.driver) return over;
-  const merged: Record<string, unknown> = { ...base };
-  for (const [name, part] of Object.entries(over)) merged[name] = mergeValues(base[name], part, name);
-  return merged;
-}
-
-function mergeMaps(base: Map<unknown, unknown>, over: Map<unknown, unknown>, key: string): Map<unknown, unknown> {
-  if (key === 'environment')
-    return new Map([...base, ...[...over].filter(([name, value]) => value || !base.has(name))]);
-  const merged = new Map(base);
-  for (const [name, value] of over) {
-    const before = base.get(name);
-    const isPart = key !== 'ulimits' && isObject(before) && isObject(value);
-    // A network without settings keeps its aliases; an empty label value overrides.
-    merged.set(name, isPart ? mergeValues(before, value, '') : (value ?? before));
-  }
-  return merged;
-}
-
-function mergeLists(base: readonly unknown[], over: readonly unknown[], key: string): unknown[] {
-  const keyOf = entryKeys[key] as ((entry: unknown) => unknown) | undefined;
-  if (keyOf === undefined)
-    return [...base, ...over.filter((one) => !base.some((each) => isDeepStrictEqual(each, one)))];
-  const later = new Map<unknown, unknown[]>();
-  for (const one of over) later.set(keyOf(one), [...(later.get(keyOf(one)) ?? []), one]);
-  const merged = base.flatMap((one) => {
-    const instead = later.get(keyOf(one));
-    if (instead !== undefined) later.set(keyOf(one), []);
-    return instead ?? [one];
-  });
-  return [...merged, ...[...later.values()].flat()];
-}
-
-function isObject(value: unknown): value is Record<string, unknown> {
-  return typeof value === 'object' && value !== null && !Array.isArray(value) && !(value instanceof Map);
+function isEmpty(value: unknown): boolean {
+  return value === '' || value === null || (Array.isArray(value) && value.length === 0);
 }

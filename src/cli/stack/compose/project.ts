@@ -1,5 +1,5 @@
 import { homedir } from 'node:os';
-import { resolve } from 'node:path';
+import { join, resolve } from 'node:path';
 import { type ComposeDocument, placeOf } from './document.js';
 import type { Environment } from './interpolate.js';
 import type { Notes } from './notes.js';
@@ -29,8 +29,19 @@ export interface Project {
 
 /** Resolves a path relative to the project; `~` is the home directory of the user. */
 export function resolveProjectPath(path: string, directory: string): string {
-  if (path === '~' || path.startsWith('~/')) return resolve(homedir(), path.slice(2));
+  if (path.startsWith('~')) return join(homedir(), path.slice(1), '.');
   return resolve(directory, path);
+}
+
+/** The profiles of --profile and COMPOSE_PROFILES. */
+export function requestedProfiles({ environment }: Project, flagged: readonly string[] = []): string[] {
+  const fromEnvironment = (environment.COMPOSE_PROFILES ?? '').split(',').map((name) => name.trim());
+  return [...flagged, ...fromEnvironment.filter((name) => name !== '')];
+}
+
+/** Whether a service has no profile, or a requested one. */
+export function isOfProfiles({ profiles = [] }: ComposeService, requested: readonly string[]): boolean {
+  return profiles.length === 0 || requested.includes('*') || profiles.some((profile) => requested.includes(profile));
 }
 
 /** Records what the cluster does differently from the part of the file at `keys`. */

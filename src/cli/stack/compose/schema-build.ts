@@ -5,7 +5,6 @@ import {
   bigInteger,
   boolean,
   type Infer,
-  invalid,
   keyValues,
   mapping,
   nullableKeyValues,
@@ -13,6 +12,7 @@ import {
   optional,
   shortOrLong,
   string,
+  stringOrList,
   stringOrNumber,
   transform,
   type Validator,
@@ -37,33 +37,24 @@ export const resourceLimit: Validator<Limits> = shortOrLong(
   object({ soft: bigInteger, hard: bigInteger }, { required: ['soft', 'hard'] }) as Validator<Limits>,
 );
 
-/** `host:ip` or `host=ip` lines, or a mapping. IPv6 addresses may be in brackets. */
+/** `host=ip` or `host:ip` lines, or a mapping. A host may have several addresses, and IPv6 addresses may be in brackets. */
 export const hosts: Validator<[string, string][]> = (value, fieldPath) => {
-  const withoutBrackets = (address: string) => address.replace(/^\[(.+)\]$/, '$1');
+  const pairs = (host: string, addresses: readonly string[]) =>
+    addresses
+      .flatMap((list) => list.split(','))
+      .map((address): [string, string] => [host, address.replace(/^\[(.+)\]$/, '$1')]);
   if (!Array.isArray(value)) {
-    const parsed = [...mapping(optional(stringOrNumber))(value, fieldPath)].filter(
-      ([, address]) => address !== undefined,
-    );
-    return parsed.map(([host, address]): [string, string] => [host, withoutBrackets(address!)]).sort();
+    const addresses = optional(shortOrLong(stringOrNumber, array(string)));
+    const parsed = [...mapping(addresses)(value, fieldPath)].sort(([a], [b]) => (a < b ? -1 : 1));
+    return parsed.flatMap(([host, list = []]) => pairs(host, [list].flat()));
   }
   return array(string)(value, fieldPath).flatMap((line, at): [string, string][] => {
     const match = /^([^:=]+)[:=](.*)$/s.exec(line);
-    if (match !== null) return [[match[1]!, withoutBrackets(match[2]!)]];
+    if (match !== null) return pairs(match[1]!, [match[2]!]);
     const text = `${JSON.stringify(line)} has no address and is ignored; use HOST:ADDRESS`;
     fieldPath.diagnostics.note(text, fieldPath.child(at));
     return [];
   });
-};
-
-/** Builds run on the engine of one node, for its platform. */
-const platforms: Validator<string[]> = (value, fieldPath) => {
-  const names = array(string)(value, fieldPath);
-  if (names.length > 1)
-    throw invalid(
-      fieldPath,
-      'must be one platform: build for several by docker buildx, push the image, and remove build',
-    );
-  return names;
 };
 
 const secretReference = shortOrLong(
@@ -92,7 +83,8 @@ const longBuild = object(
     isolation: string,
     network: string,
     no_cache: boolean,
-    platforms,
+    no_cache_filter: stringOrList,
+    platforms: array(string),
     provenance: ignoredField('build.provenance has no effect: images of the engine have no attestations'),
     pull: boolean,
     sbom: ignoredField('build.sbom has no effect: images of the engine have no attestations'),

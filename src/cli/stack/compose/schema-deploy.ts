@@ -15,10 +15,22 @@ import {
 
 // The sections `deploy` and `healthcheck` of a service.
 
-export const duration = transform(string, parseDuration);
-export const bytes = transform(stringOrNumber, parseBytes);
-/** Validated, but kept as text. */
-const cpus = transform(stringOrNumber, (processors) => {
+/** Compose knows days and weeks too. */
+export const duration = transform(string, (text) => {
+  const inHours = (_: string, amount: string, unit: string) => `${Number(amount) * (unit === 'w' ? 168 : 24)}h`;
+  try {
+    return parseDuration(text.replace(/(\d+\.?\d*|\.\d+)([dw])/g, inHours));
+  } catch {
+    return parseDuration(text); // for an error with the text of the file
+  }
+});
+/** -1 is no limit, like 0. */
+export const bytes = transform(stringOrNumber, (text) =>
+  text === '-1' ? 0 : parseBytes(text.replace(/^[\d.]+e[-+]?\d+/i, (amount) => Number(amount).toFixed(9))),
+);
+/** Validated, but kept as text. A billionth is the smallest unit. */
+export const cpus = transform(stringOrNumber, (written) => {
+  const processors = written.replace(/^(\d*\.\d{9})\d+$/, '$1');
   if (processors !== '') parseCpus(processors);
   return processors;
 });

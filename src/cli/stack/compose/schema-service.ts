@@ -1,7 +1,8 @@
 import { labelledComposeKeys } from '../../../model/service/container-options/compose-labels.js';
-import { splitWords } from '../../../model/shell-words.js';
+import { command, splitCommand } from './command-words.js';
+import type { Environment } from './interpolate.js';
 import { build, hosts, ignoredField, resourceLimit } from './schema-build.js';
-import { bytes, deploy, duration, healthcheck } from './schema-deploy.js';
+import { bytes, cpus, deploy, duration, healthcheck } from './schema-deploy.js';
 import { mounts, ports, tmpfsMounts } from './short-syntax.js';
 import { serviceReplacements, silentKeys } from './unsupported.js';
 import {
@@ -28,8 +29,6 @@ import {
 } from './validators.js';
 
 // The schema of a service: compose file version 3, and the parts of the Compose Specification that apply to a cluster.
-
-const command: Validator<string[]> = shortOrLong(transform(string, splitWords), array(string));
 
 export interface ComposeFileReference {
   source: string;
@@ -76,21 +75,19 @@ export interface Dependency {
 const conditions = ['service_started', 'service_healthy', 'service_completed_successfully'] as const;
 type Condition = (typeof conditions)[number];
 
-const dependency: Validator<Dependency> = transform(
-  object({ condition: string, restart: boolean, required: boolean }),
-  ({ condition: name = 'service_started', restart = false, required = true }, fieldPath) => {
-    const condition = conditions.find((one) => one === name);
-    if (condition === undefined) throw invalid(fieldPath.child('condition'), `must be one of ${conditions.join(', ')}`);
-    return { condition, required, restart };
-  },
-);
+const condition: Validator<Condition> = transform(string, (name, fieldPath) => {
+  const known = conditions.find((one) => one === name);
+  if (known === undefined) throw invalid(fieldPath, `must be one of ${conditions.join(', ')}`);
+  return known;
+});
+const dependency = object({ condition, restart: boolean, required: boolean }) as Validator<Partial<Dependency>>;
 
-/** The short form. */
+/** The short form, and the defaults of the long one. */
 export const startedFirst: Dependency = { condition: 'service_started', required: true, restart: false };
-const dependencies: Validator<Map<string, Dependency>> = (value, fieldPath) => {
+const dependencies: Validator<Map<string, Partial<Dependency>>> = (value, fieldPath) => {
   if (!Array.isArray(value)) return mapping(dependency)(value, fieldPath);
   const names = array(string)(value, fieldPath);
-  return new Map(names.map((name) => [name, { ...startedFirst }]));
+  return new Map(names.map((name) => [name, { condition: 'service_started', required: true }]));
 };
 
 export interface EnvFile {
@@ -98,6 +95,8 @@ export interface EnvFile {
   isRequired: boolean;
   /** Values are taken as they are written, with quotes and all. */
   isRaw: boolean;
+  /** The variables of the included project that names it. */
+  scope?: Environment;
 }
 const envFile: Validator<EnvFile> = shortOrLong(
   transform(string, (path) => ({ path, isRequired: true, isRaw: false })),
@@ -146,12 +145,26 @@ const preStartHook = object({
 });
 export type ComposePreStartHook = Infer<typeof preStartHook>;
 
+/** Hooks stay as they are written, where their label means the same by that. */
+const hooks: Validator<unknown[]> = array((value, fieldPath) => {
+  const hook = plainValue(value, fieldPath);
+  if (typeof hook !== 'object' || hook === null) return hook;
+  const { command: line, privileged } = hook as Record<string, unknown>;
+  const isSplit = typeof line === 'string' && /[\\;&|<>`(]/.test(line);
+  return {
+    ...hook,
+    ...(isSplit && { command: transform(string, splitCommand)(line, fieldPath.child('command')) }),
+    ...(typeof privileged === 'string' && { privileged: boolean(privileged, fieldPath.child('privileged')) }),
+  };
+});
+
 /** Keys whose values become labels; those are validated when the service is converted. */
 const labelledKeys = [...labelledComposeKeys, 'cpu_count', 'cpu_percent'];
 
 export const serviceFields = {
   ...Object.fromEntries(silentKeys.map((key) => [key, anything])),
   ...Object.fromEntries(labelledKeys.map((key) => [key, plainValue])),
+  annotations: transform(keyValues(), (pairs) => Object.fromEntries(pairs)),
   build,
   cgroupns_mode: string,
   cap_add: array(string),
@@ -159,11 +172,11 @@ export const serviceFields = {
   command,
   configs: array(fileReference),
   container_name: string,
-  cpus: stringOrNumber,
+  cpus,
   credential_spec: object({ config: string, file: string, registry: string }),
   depends_on: dependencies,
   deploy,
-  dns: stringOrList,
+  dns: transform(stringOrList, (servers) => servers.filter((server) => server !== '')),
   dns_opt: stringOrList,
   dns_search: stringOrList,
   entrypoint: command,
@@ -187,13 +200,18 @@ export const serviceFields = {
   mem_reservation: bytes,
   network_mode: networkMode,
   networks: attachments,
+  oom_kill_disable: boolean,
   oom_score_adj: integer,
   pids_limit: integer,
   platform: string,
   ports,
+  post_start: shortOrLong(plainValue, hooks),
   pre_start: array(preStartHook),
+  pre_stop: shortOrLong(plainValue, hooks),
+  privileged: boolean,
   profiles: array(string),
   pull_policy: string,
+  pull_refresh_after: duration,
   read_only: boolean,
   restart,
   scale: integer,
@@ -215,4 +233,9 @@ export const serviceFields = {
 };
 
 export const composeService = object(serviceFields, { replacements: serviceReplacements });
-export type ComposeService = Infer<typeof composeService>;
+/** A service as one file has it. */
+export type WrittenService = Infer<typeof composeService>;
+/** A service of all files, with its defaults. */
+export type ComposeService = Omit<WrittenService, 'depends_on' | 'pull_refresh_after'> & {
+  depends_on?: Map<string, Dependency> | undefined;
+};

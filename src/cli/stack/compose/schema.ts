@@ -1,5 +1,4 @@
-import { type ComposeService, composeService } from './schema-service.js';
-import { sectionReplacements } from './unsupported.js';
+import { composeService, type WrittenService } from './schema-service.js';
 import {
   anything,
   array,
@@ -60,8 +59,23 @@ const storedFile = object({
 });
 export type ComposeFileObject = Infer<typeof storedFile>;
 
-const named = <T>(read: Validator<T>): Validator<Map<string, T>> =>
-  mapping((value, fieldPath) => optional(read)(value, fieldPath) ?? ({} as T));
+/** What a file declares, or several that are merged. */
+export interface Model {
+  services: Map<string, WrittenService>;
+  networks: Map<string, ComposeNetwork>;
+  volumes: Map<string, ComposeVolume>;
+  secrets: Map<string, ComposeFileObject>;
+  configs: Map<string, ComposeFileObject>;
+}
+
+/** `external: {name: …}` is an older way to write `name`. */
+const named = <T extends Pick<ComposeVolume, 'name' | 'external'>>(read: Validator<T>): Validator<Map<string, T>> =>
+  mapping((value, fieldPath) => {
+    const declared = optional(read)(value, fieldPath) ?? ({} as T);
+    if (typeof declared.external !== 'object') return declared;
+    const { name } = declared.external;
+    return { ...declared, external: true, ...(name && { name }) };
+  });
 
 export interface Include {
   path: string[];
@@ -77,24 +91,23 @@ const include: Validator<Include> = shortOrLong(
 );
 
 /** Extensions may stand among the services, where they are not one themselves. */
-const services: Validator<Map<string, ComposeService>> = (value, fieldPath) => {
-  if (typeof value !== 'object' || value === null) return mapping(composeService)(value, fieldPath);
+const services: Validator<Map<string, WrittenService>> = (value, fieldPath) => {
+  const read = mapping((service, at) => composeService(service ?? {}, at));
+  if (typeof value !== 'object' || value === null) return read(value, fieldPath);
   const isExtension = ([name, service]: [string, unknown]) =>
     name.startsWith('x-') && !['image', 'build', 'extends'].some((key) => key in Object(service));
   const entries = Object.entries(value).filter((entry) => !isExtension(entry));
-  return mapping(composeService)(Array.isArray(value) ? value : Object.fromEntries(entries), fieldPath);
+  return read(Array.isArray(value) ? value : Object.fromEntries(entries), fieldPath);
 };
 
-export const composeFile = object(
-  {
-    version: anything,
-    name: string,
-    include: array(include),
-    services,
-    networks: named(network),
-    volumes: named(volume),
-    secrets: named(storedFile),
-    configs: named(storedFile),
-  },
-  { replacements: sectionReplacements },
-);
+export const composeFile = object({
+  version: anything,
+  name: string,
+  include: array(include),
+  services,
+  networks: named(network),
+  volumes: named(volume),
+  secrets: named(storedFile),
+  configs: named(storedFile),
+  models: anything, // refused where a service uses one
+});

@@ -8,6 +8,7 @@ import { bytes } from './schema-deploy.js';
 import {
   array,
   boolean,
+  type FieldPath,
   fileMode,
   integer,
   invalid,
@@ -25,16 +26,11 @@ import {
 
 /** Parses short port syntax: `80:8000`, `7000-7002:7100-7102/udp`, `8000-8002:80`, `127.0.0.1:5432:5432`. */
 function shortPorts(line: string): PortConfig[] {
-  const match =
-    /^(?:(\[[0-9a-f:.]+\]|[0-9a-f:]*:[0-9a-f:.]*|\d+(?:\.\d+){3}):)?(?:(\d[\d-]*)?:)?(\d[\d-]*)(\/[a-z]+)?$/i.exec(
-      line,
-    );
+  const match = /^(?:(?:(.*):)?([\d-]*):)?(\d[\d-]*)(?:\/([a-z]*))?$/i.exec(line);
   if (match === null) throw new CliError("Does not match format 'ports'");
   const [, address = '', published = '', target = '', protocol = ''] = match;
   const host = address.includes(':') && !address.startsWith('[') ? `[${address}]` : address;
-  const leading = host === '' ? '' : `${host}:`;
-  const mapped = published === '' && leading === '' ? target : `${published}:${target}`;
-  return parsePublish(`${leading}${mapped}${protocol}`);
+  return parsePublish(`${host === '' ? '' : `${host}:`}${published}:${target}/${protocol || 'tcp'}`);
 }
 
 const longPort: Validator<PortConfig[]> = (value, fieldPath) => {
@@ -43,7 +39,7 @@ const longPort: Validator<PortConfig[]> = (value, fieldPath) => {
     target: integer,
     published: stringOrNumber,
     protocol: string,
-    host_ip: transform(string, parseHostIP),
+    host_ip: transform(string, (address) => (address === '' ? undefined : parseHostIP(address))),
     name: string, // documentation only
     app_protocol: string, // a hint for other tools
   })(value, fieldPath);
@@ -58,7 +54,7 @@ const longPort: Validator<PortConfig[]> = (value, fieldPath) => {
   if (target < 1) throw invalid(fieldPath, 'target is required');
   return [
     {
-      ...(port.protocol === undefined ? {} : { Protocol: port.protocol }),
+      ...(port.protocol === undefined ? {} : { Protocol: port.protocol.toLowerCase() }),
       TargetPort: target,
       PublishedPort: Number(published),
       ...(port.mode === undefined ? {} : { PublishMode: port.mode }),
@@ -104,9 +100,13 @@ const recursive: Validator<string> = (value, fieldPath) => {
 };
 
 /** Parses short volume syntax: `/target`, `source:/target` or `source:/target:options`. */
-function shortMount(line: string): ComposeMount {
+function shortMount(line: string, fieldPath: FieldPath): ComposeMount {
   if (line === '') throw new CliError('invalid empty volume spec');
   const [source = '', target, options = '', ...more] = line.split(':');
+  if (/^[a-z]$/i.test(source) && (target?.startsWith('\\') || options.startsWith('/')))
+    throw new CliError(
+      `invalid volume specification: ${line}: the nodes run Linux; use one of their paths, or a volume`,
+    );
   if (more.length > 0 || (target !== undefined && (source === '' || target === ''))) {
     throw new CliError(`invalid volume specification: ${line}`);
   }
@@ -124,10 +124,21 @@ function shortMount(line: string): ComposeMount {
       if (isPath) mount.bind = { ...mount.bind, selinux: option };
     } else if (option !== '') {
       const known = ['ro', 'rw', 'nocopy', ...selinuxOptions, ...propagations, ...consistencies];
-      throw new CliError(`invalid volume specification: ${line}: unknown option ${option}; use ${known.join(', ')}`);
+      fieldPath.diagnostics.note(`the unknown option ${option} has no effect; use ${known.join(', ')}`, fieldPath);
     }
   }
   return mount;
+}
+
+/** Compose ignores the options for other types of mounts. */
+function withOwnOptions(mount: ComposeMount, fieldPath: FieldPath): ComposeMount {
+  const own = { ...mount };
+  for (const type of ['bind', 'volume', 'tmpfs', 'image'] as const) {
+    if (own[type] === undefined || type === own.type) continue;
+    fieldPath.diagnostics.note(`${type} options have no effect on a mount of type ${own.type}`, fieldPath);
+    delete own[type];
+  }
+  return own;
 }
 
 const longMount: Validator<ComposeMount> = object(
@@ -146,7 +157,9 @@ const longMount: Validator<ComposeMount> = object(
   { required: ['type'] },
 );
 
-export const mounts: Validator<ComposeMount[]> = array(shortOrLong(transform(string, shortMount), longMount));
+export const mounts: Validator<ComposeMount[]> = array(
+  transform(shortOrLong(transform(string, shortMount), longMount), withOwnOptions),
+);
 
 /** Options that the engine sets anyway, or that have no effect. */
 const tmpfsDefaults = ['rw', 'noexec', 'nosuid', 'nodev'];

@@ -9,8 +9,3 @@ export const serviceReplacements: Readonly<Record<string, string>> = {
   provider: 'run what it provides as a service, or outside of the cluster',
   use_api_socket: 'mount /var/run/docker.sock, and run the service on managers (deploy.placement.constraints)',
 };
-
-/** Alternatives for top-level sections. */
-export const sectionReplacements: Readonly<Record<string, string>> = {
-  models: 'run the model as a service',
-};

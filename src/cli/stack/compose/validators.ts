@@ -13,6 +13,8 @@ export interface Diagnostics {
   reformatted(scalar: TypedScalar, fieldPath: FieldPath): void;
   /** What the cluster does differently. The same text is printed once for all its places, so it names no service. */
   note(text: string, fieldPath: FieldPath): void;
+  /** Adds file and line to an error. */
+  located(error: FieldError): CliError;
 }
 
 /** The path of a field in a compose file, for messages. */
@@ -38,6 +40,21 @@ export class FieldError extends CliError {
     message: string,
   ) {
     super(message);
+  }
+}
+
+/** Stands for a value that Compose accepts and a cluster cannot do. It counts only if no later file removes it, and its service is deployed. */
+export class RefusedValue {
+  readonly error: CliError;
+
+  constructor(error: FieldError, { diagnostics }: FieldPath) {
+    this.error = diagnostics.located(error);
+  }
+
+  /** Throws the first one in a service or its sections. */
+  static throwAny(value: unknown): void {
+    if (value instanceof RefusedValue) throw value.error;
+    if (isMapping(value)) for (const part of Object.values(value)) RefusedValue.throwAny(part);
   }
 }
 
@@ -123,12 +140,13 @@ export const stringOrNumber: Validator<string> = (value, fieldPath) => toText(va
 
 export const anything: Validator<unknown> = (value) => value;
 
-/** Accepts any value, and returns it with plain numbers and strings. */
+/** Accepts any value, and returns it with plain numbers and strings, and without extensions. */
 export const plainValue: Validator<unknown> = (value, fieldPath) => {
   if (value instanceof TypedScalar) return value.value ?? value.text;
   if (Array.isArray(value)) return value.map((one) => plainValue(one, fieldPath));
   if (!isMapping(value)) return unwrap(value);
-  return Object.fromEntries(Object.entries(value).map(([key, one]) => [key, plainValue(one, fieldPath)]));
+  const entries = Object.entries(value).filter(([key]) => !key.startsWith('x-'));
+  return Object.fromEntries(entries.map(([key, one]) => [key, plainValue(one, fieldPath)]));
 };
 
 /** A list whose entries are validated by `item`. */
@@ -171,13 +189,19 @@ export function object<F extends Fields>(fields: F, options: ObjectOptions<F> = 
       if (key.startsWith('x-')) result[key] = part;
       if (key.startsWith('x-')) continue;
       const field = Object.hasOwn(fields, key) ? fields[key] : undefined;
-      if (field === undefined) throw unknownKey(fieldPath, key, Object.keys(fields), instead);
-      if (part !== null && part !== undefined) result[key] = field(part, fieldPath.child(key));
+      if (field === undefined) {
+        const error = unknownKey(fieldPath, key, Object.keys(fields), instead);
+        if (!Object.hasOwn(instead, key)) throw error;
+        result[key] = asksForNothing(unwrap(part)) ? false : new RefusedValue(error, fieldPath);
+      } else if (part !== null && part !== undefined) result[key] = field(part, fieldPath.child(key));
     }
     for (const key of required) if (result[key] === undefined) throw invalid(fieldPath, `${key} is required`);
     return result as Result<F>;
   };
 }
+
+const asksForNothing = (value: unknown) =>
+  !value || value === 'false' || (typeof value === 'object' && Object.keys(value).length === 0);
 
 function unknownKey(
   fieldPath: FieldPath,

@@ -4,10 +4,10 @@ services:
   list:
     image: index.docker.io/team/list
     env_file: [variables.env]
-    environment: ["OWN=", TAG, "NOWHERE=", NEITHER, "QUOTED=\"x\""]
+    environment: [TAG, "NOWHERE=", NEITHER, "QUOTED=\"x\""]
     labels: ["OWN=", TAG]
   map:
     image: library/map@sha256:aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa
     env_file: variables.env
-    environment: {<<: [*one, *two], C: "5", OF_FILE: , OWN: ""}
+    environment: {<<: [*one, *two], C: "5", OF_FILE: , OWN: x}
     labels: {a: "${OWN:-x}$$", b: "${NOPE-}${NOPE:-a:b}", c: "${OWN?}"}

@@ -1,0 +1,32 @@
+// What `docker stack` reads in another way than Docker Compose, whose reading counts. Each is said once, with its lines.
+
+const unlike = (compose: string, stack: string) => `${compose}, as in Docker Compose; docker stack ${stack}`;
+
+export const differences = {
+  emptyOverrides: unlike('an empty value replaces that of an earlier file', 'keeps the earlier one'),
+  declarationMerged: unlike('this is merged with its declaration in an earlier file', 'forgets the earlier one'),
+  filesByTarget: unlike(
+    'a secret or config replaces the one that an earlier file has at the same target',
+    'replaces the one with the same source',
+  ),
+  portsAdded: unlike(
+    'ports are added to those of an earlier file',
+    'replaces those with the same published port; write ports: !override for that',
+  ),
+  aliasesAdded: unlike('aliases are added to those of an earlier file', 'replaces them'),
+  environmentWins: unlike('environment wins over the env_file of a later file', 'takes the value of the env file'),
+  emptyVariable: unlike('an empty variable stays empty', 'gives it the value that it has in your shell'),
+  envFileValue: unlike(
+    'quotes, comments, spaces and variables in this value are interpreted',
+    'takes it as it is written, like format: raw',
+  ),
+  nestedVariable: unlike('a $ within a default value is interpreted', 'leaves it as it is written'),
+  commandEnds: unlike(
+    'the command ends before the first of ; & | < > outside of quotes',
+    "passes them on as arguments. No shell runs it: write sh -c '…' for one",
+  ),
+  commandWords: unlike(
+    'in a command \\n and \\t are a new line and a tab, # begins no comment, and $(…) or `…` is one word',
+    'splits it in another way: write it as a list',
+  ),
+} as const;

@@ -1,0 +1,46 @@
+import { withInherited } from './environment.js';
+import { withAbsolutePaths } from './extends.js';
+import { type Environment, variableOf } from './interpolate.js';
+import { resolveProjectPath } from './project.js';
+import type { ComposeFileObject, Model } from './schema.js';
+import type { WrittenService } from './schema-service.js';
+
+/** What relative paths and variables of a file refer to. */
+export interface Scope {
+  directory: string;
+  environment: Environment;
+}
+
+/** An included project, so that it means the same within the scope of the one that includes it. */
+export function withinScope(model: Model, own: Scope, outer: Scope): Model {
+  const { directory, environment } = own;
+  const isElsewhere = directory !== outer.directory;
+  const service = (written: WrittenService): WrittenService => {
+    const { build, env_file: files, environment: variables } = written;
+    const scoped: WrittenService = {
+      ...written,
+      ...(files && { env_file: files.map((file) => ({ scope: environment, ...file })) }),
+      ...(variables && { environment: withInherited(variables, environment) }),
+      ...(build && {
+        build: { context: '.', ...build, ...(build.args && { args: withInherited(build.args, environment) }) },
+      }),
+    };
+    return isElsewhere ? withAbsolutePaths(scoped, directory) : scoped;
+  };
+  const stored = (declared: ComposeFileObject): ComposeFileObject => {
+    const { environment: variable = '', ...others } = declared;
+    const content = variableOf(environment, variable);
+    if (content !== undefined && content !== variableOf(outer.environment, variable)) return { ...others, content };
+    return declared.file && isElsewhere
+      ? { ...declared, file: resolveProjectPath(declared.file, directory) }
+      : declared;
+  };
+  const each = <T>(objects: ReadonlyMap<string, T>, convert: (object: T) => T) =>
+    new Map([...objects].map(([name, object]) => [name, convert(object)]));
+  return {
+    ...model,
+    services: each(model.services, service),
+    secrets: each(model.secrets, stored),
+    configs: each(model.configs, stored),
+  };
+}
