@@ -7,12 +7,14 @@ import type {
 import type { Engine, EngineInfo, EventStream } from '../../src/worker/engine/engine.js';
 import type { HookResult } from '../../src/worker/engine/run-command.js';
 import { simulatedInfo } from '../../test/helpers/worker/simulated-engine.js';
+import { SimulatedVolumes } from '../../test/helpers/worker/simulated-volumes.js';
 
 /**
  * An engine that costs next to nothing: a thousand of them share a machine with the managers that are measured. Each call takes effect, and
  * returns, at once; containers run until they are stopped. (test/helpers/worker/simulated-engine.ts is the one with faults, and with a timer a call.)
  */
 export class HollowEngine implements Engine {
+  readonly volumes = new SimulatedVolumes(async (work) => work());
   private readonly containers = new Map<string, Container>();
   private readonly byName = new Map<string, Container>();
   private emit: (event: ContainerEvent) => void = () => {};

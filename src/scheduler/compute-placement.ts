@@ -28,7 +28,7 @@ export function computePlacement(
 ): Placement {
   const classes = new NodeClasses(nodePool);
   const order = groups.map((group) => {
-    const nodes = classes.of(group.spec);
+    const nodes = classes.of(group.spec, group.exclusions);
     const choice = isHeldByVolumes(group, volumes, nodePool) ? 1 : nodes.candidates.length;
     return { group, nodes, choice, weight: weightOf(group.spec) };
   });

@@ -13,6 +13,7 @@ import { engineMajor, requiredEngineMajor } from '../model/service/engine-requir
 import type { Node, TaskSpec } from '../model/types.js';
 import { demandOf } from './demand.js';
 import type { Candidate, NodePool } from './nodes.js';
+import type { NodeExclusion } from './placement.js';
 
 /**
  * A condition that a node must meet to get a task. `isStatic`: the answer stays the same throughout a batch; that of the others only ever turns
@@ -61,6 +62,14 @@ export function placementFilters(
 /** The static filters, without the one for whether the node is available now. */
 export function eligibilityFilters(spec: TaskSpec, nodePool: PoolProperties): PlacementFilter[] {
   return placementFilters(spec, nodePool).filter((filter) => filter.isStatic && filter !== ready);
+}
+
+export function exclusionFilters(exclusions: readonly NodeExclusion[] = []): PlacementFilter[] {
+  return exclusions.map(({ nodeIDs, reason }) => ({
+    isStatic: true,
+    passes: ({ node }) => !nodeIDs.has(node.ID),
+    reason: () => reason,
+  }));
 }
 
 /** The filters that are not static. */

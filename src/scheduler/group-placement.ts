@@ -1,7 +1,13 @@
 import { nodeDisplayName } from '../model/node/node-names.js';
 import { type Demand, demandOf } from './demand.js';
 import { explainForNode, explainUnplaced } from './explain.js';
-import { capacityFilters, eligibilityFilters, type PlacementFilter, placementFilters } from './filters.js';
+import {
+  capacityFilters,
+  eligibilityFilters,
+  exclusionFilters,
+  type PlacementFilter,
+  placementFilters,
+} from './filters.js';
 import { type NodeClass, staticRequirementsKey } from './node-class.js';
 import type { Candidate, NodePool } from './nodes.js';
 import {
@@ -97,7 +103,8 @@ export class GroupPlacement implements GroupState {
   explainUnplaced(placement: Placement, explained: Map<string, string>): void {
     const alone = this.#running.size + this.#leaving.size > 0 ? this.#group.serviceID : '';
     const limit = this.#group.spec.Placement?.MaxReplicas ?? 0;
-    const key = JSON.stringify([staticRequirementsKey(this.#group.spec, this.#nodePool), this.#demand, limit, alone]);
+    const requirements = staticRequirementsKey(this.#group.spec, this.#nodePool);
+    const key = JSON.stringify([requirements, this.#demand, limit, alone, this.#group.exclusions ?? []]);
     let reason = explained.get(key);
     if (reason === undefined) {
       reason = this.#explain(undefined);
@@ -113,6 +120,9 @@ export class GroupPlacement implements GroupState {
     const restriction = this.#restrictions.get(id);
     const target = this.#nodePool.get(targetNodeID ?? '');
     if (restriction === undefined) return this.#explain(target);
+    const [only, ...others] = restriction.candidates;
+    const exclusion = this.#group.exclusions?.find(({ nodeIDs }) => nodeIDs.has(only?.node.ID ?? ''));
+    if (exclusion !== undefined && others.length === 0) return `waits, because ${exclusion.reason}`;
     return explainRestriction(restriction, (candidate) =>
       target === undefined || target === candidate
         ? this.#explain(candidate)
@@ -121,7 +131,8 @@ export class GroupPlacement implements GroupState {
   }
 
   #explain(only: Candidate | undefined): string {
-    const filters = placementFilters(this.#group.spec, this.#nodePool);
+    const { spec, exclusions } = this.#group;
+    const filters = [...placementFilters(spec, this.#nodePool), ...exclusionFilters(exclusions)];
     if (only !== undefined) return explainForNode(only, filters, this.#presentOn(only));
     return explainUnplaced(this.#nodePool.candidates, filters, (candidate) => this.#presentOn(candidate));
   }
@@ -233,7 +244,8 @@ export class GroupPlacement implements GroupState {
   }
 
   #willFitOnSome(candidates: readonly Candidate[], awaitsDownNodes: boolean): boolean {
-    const filters = eligibilityFilters(this.#group.spec, this.#nodePool);
+    const { spec, exclusions } = this.#group;
+    const filters = [...eligibilityFilters(spec, this.#nodePool), ...exclusionFilters(exclusions)];
     return candidates.some((candidate) => {
       const { endingTasks, isSchedulable, isUnreachable } = candidate;
       if (isSchedulable ? endingTasks.length === 0 : !(awaitsDownNodes && isUnreachable)) return false;

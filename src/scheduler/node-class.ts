@@ -3,6 +3,7 @@ import { requiredEngineMajor } from '../model/service/engine-requirements.js';
 import type { TaskSpec } from '../model/types.js';
 import { demandOf } from './demand.js';
 import {
+  exclusionFilters,
   needsEncryption,
   type PlacementFilter,
   type PoolProperties,
@@ -12,6 +13,7 @@ import {
 } from './filters.js';
 import { GrowingHeap } from './heap.js';
 import type { Candidate, NodePool } from './nodes.js';
+import type { NodeExclusion } from './placement.js';
 import { type Spread, SpreadTree } from './spread.js';
 
 /**
@@ -62,11 +64,15 @@ export class NodeClasses {
     this.#nodePool = nodePool;
   }
 
-  of(spec: TaskSpec): NodeClass {
-    const key = staticRequirementsKey(spec, this.#nodePool);
+  of(spec: TaskSpec, exclusions: readonly NodeExclusion[] = []): NodeClass {
+    const excluded = exclusions.flatMap(({ nodeIDs }) => [...nodeIDs]);
+    const key = staticRequirementsKey(spec, this.#nodePool) + excluded.join();
     let found = this.#classes.get(key);
     if (found === undefined) {
-      found = new NodeClass(this.#nodePool, placementFilters(spec, this.#nodePool));
+      found = new NodeClass(this.#nodePool, [
+        ...placementFilters(spec, this.#nodePool),
+        ...exclusionFilters(exclusions),
+      ]);
       this.#classes.set(key, found);
     }
     return found;

@@ -15,10 +15,18 @@ export interface PlacementGroup {
   requests: readonly PlacementRequest[];
   /** Undefined: no volume decides where the tasks go. */
   volumes?: VolumeRequirements | undefined;
+  /** Nodes that the tasks must not go to, whatever the spec allows. */
+  exclusions?: readonly NodeExclusion[];
   /** Tasks go to the fullest node that has room, not to the emptiest. */
   isBinpacked?: boolean;
   /** Groups with a higher one are placed first, and may take the room of tasks with a lower one. Default: 0. */
   priority?: number;
+}
+
+export interface NodeExclusion {
+  nodeIDs: ReadonlySet<string>;
+  /** For the user. It names the nodes. */
+  reason: string;
 }
 
 export interface PlacementRequest {

@@ -1,4 +1,5 @@
 import { nodeDisplayName } from '../model/node/node-names.js';
+import { joinedNames } from '../model/text.js';
 import type { Node } from '../model/types.js';
 import type { Candidate, NodePool } from './nodes.js';
 
@@ -8,6 +9,8 @@ export interface VolumeRequirements {
   volumes: readonly string[];
   /** Whether a new replica goes where the volumes of the others are. */
   sharesVolumes: boolean;
+  /** Ids of the nodes that have a volume which the replica would get, whoever wrote to it. */
+  nodesWithCopy?(volume: string, slot: number): readonly string[];
 }
 
 /** One replica of a service. By its name, so that a service that is removed and created again finds its data. */
@@ -61,11 +64,8 @@ export class VolumeLocations {
   }
 
   /** The nodes that have the volumes of the replica; undefined if it may start with new ones on any node. */
-  restrictionOf(
-    { serviceName, volumes, sharesVolumes }: VolumeRequirements,
-    slot: number,
-    nodePool: NodePool,
-  ): VolumeRestriction | undefined {
+  restrictionOf(requirements: VolumeRequirements, slot: number, nodePool: NodePool): VolumeRestriction | undefined {
+    const { serviceName, volumes, sharesVolumes } = requirements;
     const byVolume = new Map<string, readonly Candidate[]>();
     let isInUse = false;
     for (const volume of volumes) {
@@ -79,6 +79,8 @@ export class VolumeLocations {
           isInUse ||= copy.data?.isInUse ?? true;
         }
       }
+      if (nodes.size === 0)
+        for (const node of this.#unusedCopies(volume, requirements, slot, nodePool)) nodes.add(node);
       if (nodes.size > 0) byVolume.set(volume, [...nodes]);
     }
     const [first, ...rest] = byVolume.values();
@@ -109,6 +111,17 @@ export class VolumeLocations {
     return sharesVolumes ? siblings : [];
   }
 
+  /** The nodes with a volume that is no replica's: one that was filled by hand, or that a machine had before it joined. */
+  #unusedCopies(volume: string, requirements: VolumeRequirements, slot: number, nodePool: NodePool): Candidate[] {
+    const nodes = new Set(requirements.nodesWithCopy?.(volume, slot).flatMap((id) => nodePool.get(id) ?? []));
+    if (nodes.size === 0 || volume.includes('.Task.')) return [...nodes]; // each slot has another name
+    for (const [name, copies] of this.#copies.get(volume) ?? []) {
+      if (name !== requirements.serviceName && volume.includes('.Service.')) continue;
+      for (const copy of copies.values()) nodes.delete(nodeOf(copy, nodePool)!);
+    }
+    return [...nodes];
+  }
+
   #copyOf({ serviceName, slot }: Replica, volume: string): VolumeCopy {
     const services = getOrAdd(this.#copies, volume, () => new Map<string, Map<number, VolumeCopy>>());
     const replicas = getOrAdd(services, serviceName, () => new Map<number, VolumeCopy>());
@@ -134,7 +147,8 @@ export function explainRestriction(
   { candidates, byVolume, serviceName, isInUse }: VolumeRestriction,
   explain: (candidate: Candidate) => string,
 ): string {
-  const namesOf = (nodes: readonly Candidate[]) => joined(nodes.map(({ node }) => nodeDisplayName(node)).sort(), 'or');
+  const namesOf = (nodes: readonly Candidate[]) =>
+    joinedNames(nodes.map(({ node }) => nodeDisplayName(node)).sort(), 'or');
   const volumes = [...byVolume.keys()];
   const flag = isInUse ? '--volume-placement ignore' : '--start-empty';
   const remedy = `to start with an empty volume elsewhere: shoal service update ${flag} ${serviceName}`;
@@ -144,7 +158,7 @@ export function explainRestriction(
     return `waits, because no node has all of its volumes: ${places.join(', ')}; ${remedy}`;
   }
   const isOne = candidates.length === 1;
-  const what = `${isOne ? 'has' : 'have'} the volume${volumes.length === 1 ? '' : 's'} ${joined(volumes, 'and')}`;
+  const what = `${isOne ? 'has' : 'have'} the volume${volumes.length === 1 ? '' : 's'} ${joinedNames(volumes, 'and')}`;
   const why = isOne ? ` (${unavailability(first.node) ?? explain(first)})` : '';
   return `waits for ${namesOf(candidates)}, which ${what}${why}; ${remedy}`;
 }
@@ -153,9 +167,4 @@ export function explainRestriction(
 function unavailability({ Spec, Status }: Node): string | undefined {
   if (Status?.State !== 'ready') return 'down';
   return Spec?.Availability === 'drain' ? 'drained' : Spec?.Availability === 'pause' ? 'paused' : undefined;
-}
-
-/** `a, b and c` */
-function joined(names: readonly string[], word: 'and' | 'or'): string {
-  return names.length < 2 ? names.join() : `${names.slice(0, -1).join(', ')} ${word} ${names.at(-1)}`;
 }

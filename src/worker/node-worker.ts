@@ -8,6 +8,7 @@ import { awaitProxiedTasks } from './tasks/proxied-tasks.js';
 //   secrets/    secrets and configs as files of a container
 //   networks/   overlay networks on this node
 //   images/     images from and for other nodes
+//   volumes/    the report of the engine's volumes
 //   engine/     calls to the Docker Engine
 
 import { complete } from '../model/encoding/codec.js';
@@ -37,6 +38,7 @@ import { NodeNetworks } from './networks/node-networks.js';
 import type { UnmanagedContainers } from './networks/unmanaged-containers.js';
 import { ManagerSession, type SessionOptions } from './session/session.js';
 import { type Agent, startAgent } from './tasks/agent.js';
+import { NodeVolumes } from './volumes/node-volumes.js';
 
 /** What managers tell the node about itself and the cluster. */
 export interface WorkerEvents {
@@ -112,6 +114,7 @@ export class NodeWorker {
   readonly #session: ManagerSession;
   readonly #dataPlaneSync: DataPlaneSync;
   readonly #networks: NodeNetworks;
+  readonly #volumes: NodeVolumes;
   #cancelEngineReport: () => void = () => {};
   readonly #stopWatching: () => void;
   #hasConnected = false;
@@ -132,6 +135,12 @@ export class NodeWorker {
       managers: () => this.#managers.map(hostPart),
       ...runtimeOf(options, 'networks'),
     });
+    this.#volumes = new NodeVolumes({
+      nodeID: node.id,
+      engine: options.engine.volumes,
+      onChange: () => this.#reportVolumes(),
+      ...runtimeOf(options, 'volumes'),
+    });
     this.#agent = startAgent({
       engine: options.engine,
       node: {
@@ -146,6 +155,7 @@ export class NodeWorker {
       tmpfsDirectory: options.tmpfsDirectory,
       networks: this.#networks,
       images: options.images,
+      volumes: this.#volumes,
       attachNetwork: (request) => this.#session.attachNetwork(request),
     });
     this.#dataPlaneSync = new DataPlaneSync({
@@ -182,6 +192,7 @@ export class NodeWorker {
         onState: ({ connected }) => {
           if (!connected) return events.onDisconnected?.();
           this.#hasConnected = true;
+          this.#reportVolumes();
           events.onConnected();
         },
       },
@@ -250,6 +261,10 @@ export class NodeWorker {
       (description) => this.#session.reportNode(description, this.#unavailability),
       (error) => this.#options.log.warn('could not report the description of the node', { reason: messageOf(error) }),
     );
+  }
+
+  #reportVolumes(): void {
+    if (this.#volumes.report !== undefined) this.#session.reportVolumes(this.#volumes.report);
   }
 
   async #describe(): Promise<NodeDescription> {
@@ -335,6 +350,7 @@ export class NodeWorker {
       await awaitProxiedTasks(this.#agent, this.#options.clock);
     }
     this.#stopWatching();
+    this.#volumes.stop();
     this.#options.hostNetwork?.close();
     if (how.isRestart) await this.#session.leaveOwnManager();
     this.#agent.flushReports(); // a node that leaves has waited for its tasks to end: their final states must still be sent

@@ -7,6 +7,7 @@ import { simulateProxies } from './cluster/proxies/scenario.js';
 import { simulateRestarts } from './cluster/restarts/scenario.js';
 import { simulate as simulateCluster } from './cluster/scenario.js';
 import { simulateSchedules } from './cluster/schedules.js';
+import { simulateVolumes } from './cluster/volumes.js';
 import { simulate as simulateRaft } from './raft/scenario.js';
 
 // npm run simulate -- [SCENARIO] [--seeds N] [--seed FIRST] [--until-failure]: runs N scenarios from seed FIRST on (one, if only
@@ -23,6 +24,7 @@ const scenarios = {
   upgrades: (seed: number) => simulateCluster(seed, 'upgrades'),
   rebalancing: (seed: number) => simulateCluster(seed, 'rebalancing'),
   moves: simulateMoves,
+  volumes: simulateVolumes,
   idle: simulateIdle,
   proxies: simulateProxies,
   restarts: simulateRestarts,

@@ -14,6 +14,7 @@ import {
 import { placementMutants } from './cluster/placement-mutants.js';
 import { proxyMutants } from './cluster/proxies/mutants.js';
 import { restartMutants } from './cluster/restarts/mutants.js';
+import { volumeMutants } from './cluster/volume-mutants.js';
 import { raftMutants } from './raft/mutants.js';
 
 // npm run simulate:mutants -- [one of `hunts`] [--seeds N] [NAME…]: puts one deliberate bug after the other into a copy of the built
@@ -38,6 +39,7 @@ const hunts = {
   rebalancing: { mutants: rebalancingMutants, source: 'src', seeds: 20, scenario: 'moves' },
   proxies: { mutants: proxyMutants, source: 'src', seeds: 20, scenario: 'proxies' },
   restarts: { mutants: restartMutants, source: 'src', seeds: 20, scenario: 'restarts' },
+  volumes: { mutants: volumeMutants, source: 'src', seeds: 40, scenario: 'volumes' },
   idle: { mutants: idleMutants, source: 'src', seeds: 30, scenario: 'idle' },
   schedules: { mutants: schedulesMutants, source: 'src', seeds: 5, scenario: 'schedules' },
 };

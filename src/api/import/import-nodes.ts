@@ -1,4 +1,4 @@
-import { volumeLocationID } from '../../manager/reconcile/placement/volumes.js';
+import { volumeLocationID } from '../../manager/volumes/replica-data.js';
 import { complete } from '../../model/encoding/codec.js';
 import { isEnabled } from '../../model/feature-level.js';
 import { withoutFormerEntries } from '../../model/node/node-names.js';

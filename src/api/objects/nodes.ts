@@ -1,4 +1,4 @@
-import { volumesOfNode } from '../../manager/reconcile/placement/volumes.js';
+import { dataOnlyOn } from '../../manager/volumes/rejoined-nodes.js';
 import { complete } from '../../model/encoding/codec.js';
 import { fromJSON, toJSON } from '../../model/encoding/message-json.js';
 import type { Node, OperationInit } from '../../model/types.js';
@@ -89,7 +89,7 @@ async function remove(api: Api, context: RequestContext): Promise<void> {
   const view = await manager.read();
   const node = resolveReference(view, 'Node', context.params.id!);
   const name = node.Description?.Hostname || node.ID;
-  const Warnings = [...volumesOfNode(view, node.ID)].map(
+  const Warnings = [...dataOnlyOn(view, node.ID)].map(
     ([volume, services]) =>
       `the volume ${volume} of ${services.join(', ')} stays behind on ${name}: other nodes start with an empty one`,
   );

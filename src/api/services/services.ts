@@ -1,5 +1,5 @@
-import { giveUpVolumes } from '../../manager/reconcile/placement/volumes.js';
 import { updateIfUnchanged } from '../../manager/replicated-store/optimistic-updates.js';
+import { giveUpVolumes } from '../../manager/volumes/give-up.js';
 import { overlapWarnings } from '../../manager/volumes/overlap.js';
 import { timestamp } from '../../model/async/clock.js';
 import { complete } from '../../model/encoding/codec.js';

@@ -13,7 +13,7 @@ import { rootRotationController } from './root-rotation.js';
 import { scheduledRunsController } from './scheduled-runs.js';
 import { ServiceController } from './services/service-controller.js';
 import { tunnelSubnetController } from './tunnel-subnet.js';
-import { volumeLocationsController } from './volume-locations.js';
+import { volumesController } from './volumes.js';
 
 export interface ControllerInputs {
   /** Undefined: the members of the Raft group must not change now. */
@@ -41,7 +41,7 @@ export function createControllers({
     overlayKeysController,
     tunnelSubnetController,
     featureLevelController(level),
-    volumeLocationsController,
+    volumesController,
     scheduledRunsController,
     new AutoscalingController(load),
     new RebalancingController(upToDate !== undefined),

@@ -18,6 +18,7 @@ import { RoutePublisher } from './publishing/route-publisher.js';
 import { TrustPublisher } from './publishing/trust-publisher.js';
 import { isMarkedSilent } from './reports/node-state.js';
 import { StatusReports } from './reports/status-reports.js';
+import { VolumeReports } from './reports/volume-reports.js';
 import { FailureDetector } from './sessions/failure-detector.js';
 import { HeartbeatRequests } from './sessions/heartbeat-requests.js';
 import { RaftLiveness } from './sessions/raft-liveness.js';
@@ -37,7 +38,7 @@ const leaderlessGrace_ms = 2_000;
  *
  * - sessions/: registration of nodes, checks of what they send, detection of lost nodes
  * - publishing/: what is sent to nodes
- * - reports/: status reports of nodes and tasks on their way into the store
+ * - reports/: reports on nodes, tasks and volumes on their way into the store
  * - draining/: holds a task back from stopping until no node sends it traffic
  *
  * It reads this manager's copy of the store, so every manager serves. A manager without a leader accepts no sessions, and ends the existing
@@ -54,6 +55,7 @@ export class Dispatcher {
   private readonly heartbeats: HeartbeatRequests;
   readonly raftLiveness: RaftLiveness;
   private readonly statusReports: StatusReports;
+  private readonly volumeReports: VolumeReports;
   private readonly assignments: AssignmentPublisher;
   private readonly routes: RoutePublisher;
   private readonly trust: TrustPublisher;
@@ -71,6 +73,7 @@ export class Dispatcher {
     const heartbeat_ms = () => this.heartbeat_ms;
     this.notifications = new NotificationBatcher(options.clock, () => this.flush());
     this.statusReports = new StatusReports(options);
+    this.volumeReports = new VolumeReports(options);
     this.routes = new RoutePublisher(store);
     this.trust = new TrustPublisher({ ...options, sessions: () => this.sessions() });
     const currentEpoch = (nodeID: string) => this.nodeSessions.get(nodeID)?.session.epoch;
@@ -229,6 +232,7 @@ export class Dispatcher {
     session.end(error && grpcStatusOf(error));
     if (this.nodeSessions.get(session.nodeID)?.session !== session) return; // a newer one has replaced it
     this.nodeSessions.delete(session.nodeID);
+    this.volumeReports.forget(session.nodeID);
     this.options.log.info('session ended', {
       node: session.nodeID,
       epoch: session.epoch,
@@ -246,7 +250,7 @@ export class Dispatcher {
   // ------------------------------------------------------------ messages of nodes
 
   private handleMessage(session: Session, message: FromNode): void {
-    const { Heartbeat, TaskReports, RoutesApplied, RoutesRemoved, NodeReport } = message;
+    const { Heartbeat, TaskReports, RoutesApplied, RoutesRemoved, NodeReport, VolumeReport } = message;
     if (this.nodeSessions.get(session.nodeID)?.session !== session) return; // a message of a session that has ended
     session.recordActivity();
     if (Heartbeat && !Heartbeat.Requested) session.acknowledge(this.heartbeat_ms);
@@ -258,12 +262,14 @@ export class Dispatcher {
     }
     if (RoutesRemoved) session.removesRoutes = true;
     if (NodeReport) this.statusReports.addNodeReport(session, NodeReport);
+    if (VolumeReport) this.volumeReports.add(session.nodeID, VolumeReport);
   }
 
   // ------------------------------------------------------------ changes of the store
 
   private handleCommit(commit: Commit): void {
     this.routes.recordCommit(commit);
+    this.volumeReports.recordCommit(commit);
     let ends = false;
     for (const { kind, id, before, after } of commit.changes) {
       if (kind === 'Task') {

@@ -6,6 +6,7 @@ import type { Actor, OperationInit, RemovedNode } from '../../model/types.js';
 import type { View } from '../../store/view.js';
 import { retryOnConflict, updateIfUnchanged } from '../replicated-store/optimistic-updates.js';
 import type { ReplicatedStore } from '../replicated-store/replicated-store.js';
+import { releaseDataOfNode } from '../volumes/rejoined-nodes.js';
 import { checkRemoval } from './role-change-checks.js';
 
 /** The error for a removed node; undefined if it was not removed. */
@@ -46,13 +47,6 @@ function markTasksOrphaned(view: View, nodeID: string, now: string): OperationIn
     }));
 }
 
-/** Its data is given up: what needs it starts with empty volumes on other nodes. */
-function removeVolumeLocations(view: View, nodeID: string): OperationInit[] {
-  return [...view.list('VolumeLocation')]
-    .filter(({ NodeID }) => NodeID === nodeID)
-    .map(({ ID }) => ({ Action: 'remove', Kind: 'VolumeLocation', ID }));
-}
-
 /** Removes a node for good and records its removal. Throws as `checkRemoval` does. */
 export async function removeNode(
   store: ReplicatedStore,
@@ -77,7 +71,7 @@ export async function removeNode(
         updateIfUnchanged('Cluster', { ...cluster, RemovedNodes }),
         { Action: 'remove', Kind: 'Node', ID: nodeID, ExpectedVersion: node.Version?.Index ?? 0 },
         ...markTasksOrphaned(view, nodeID, now),
-        ...removeVolumeLocations(view, nodeID),
+        ...releaseDataOfNode(view, nodeID),
       ],
     });
   });

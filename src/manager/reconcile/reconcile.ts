@@ -1,11 +1,11 @@
 import type { Random } from '../../model/random.js';
 import type { View } from '../../store/view.js';
+import { recordLocations } from '../volumes/replica-data.js';
 import { removeTasks } from './cleanup/task-removal.js';
 import { createReconcileContext } from './create-context.js';
 import { reconcileAttachedContainers, unmanagedServiceID } from './networking/attached-containers.js';
 import { recordReleased } from './networking/ip-allocator.js';
 import { placeTasks } from './placement/placement.js';
-import { recordLocations } from './placement/volumes.js';
 import { earliestOf, type Plan } from './plan/plan.js';
 import { reconcileEarlierRun, reconcileService } from './reconcile-service.js';
 import type { ServiceReconciler } from './service-reconciler.js';

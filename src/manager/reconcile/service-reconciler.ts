@@ -192,6 +192,7 @@ export class ServiceReconciler {
       PreemptedBy: '',
       PredecessorPreemptedBy: '',
       AwaitedTaskIDs: [],
+      ExpectedVolumes: [],
     };
     slot.live.push(task);
     this.#newTasks.add(task);

@@ -1,5 +1,7 @@
+import { complete } from '../../model/encoding/codec.js';
 import { isEnabled, levelOf, supportedLevelOf } from '../../model/feature-level.js';
-import type { Mount, Node, Task, Volume } from '../../model/types.js';
+import type { Mount, Node, Task, TaskSpec, Volume } from '../../model/types.js';
+import { hasTemplate } from '../../model/validate/check.js';
 import {
   isNamedVolume,
   nameOfVolume,
@@ -7,12 +9,17 @@ import {
   type Storage,
   storageOf,
 } from '../../model/volume/storage.js';
+import type { Replica } from '../../scheduler/volume-locations.js';
 import type { View } from '../../store/view.js';
 import { expandTaskMount } from '../../template/task-templates.js';
 
 /** Whether the store has the node's volumes. Of a node with an older build nothing is known but what its tasks ask for. */
 export function reportsVolumes(view: View, node: Node): boolean {
   return isEnabled('reported-volumes', view.cluster()) && supportedLevelOf(node) >= levelOf('reported-volumes');
+}
+
+export function namedMountsOf(spec: TaskSpec | null | undefined): Mount[] {
+  return spec?.ContainerSpec?.Mounts.filter(isNamedVolume) ?? [];
 }
 
 /** A named volume of a task, on the task's node. */
@@ -29,7 +36,7 @@ export interface NamedVolume {
 
 /** The named volumes that the task has, or would get, on its node. */
 export function namedVolumesOf(view: View, task: Task): NamedVolume[] {
-  return (task.Spec?.ContainerSpec?.Mounts ?? []).filter(isNamedVolume).map((written) => {
+  return namedMountsOf(task.Spec).map((written) => {
     const mount = expandedMount(view, task, written);
     const volume = view.volumeOn(task.NodeID, mount.Source);
     const storage = volume?.Description ? storageOf(volume.Description) : requestedStorageOf(mount);
@@ -51,13 +58,36 @@ export function tasksOfVolume(view: View, volume: Volume): Task[] {
   );
 }
 
+/** By id of a node: the mount as a task of the replica would get it there. */
+export function mountsByNode(view: View, mount: Mount, { serviceName, slot }: Replica): (nodeID: string) => Mount {
+  if (!isTemplatedMount(mount)) return () => mount;
+  const service = view.byName('Service', serviceName);
+  const task = complete('Task', {
+    ServiceID: service?.ID ?? '',
+    ServiceName: serviceName,
+    ServiceLabels: service?.Spec?.Labels ?? {},
+    Slot: slot,
+  });
+  const expand = (NodeID: string) => expandedMount(view, { ...task, NodeID }, mount);
+  if (slot === 0 || JSON.stringify(mount).includes('Node')) return expand; // the slot 0 is named after the node
+  const expanded = expand('');
+  return () => expanded;
+}
+
+/** The same for the source of a mount alone. */
+export function volumeNamesByNode(view: View, source: string, replica: Replica): (nodeID: string) => string {
+  if (!hasTemplate(source)) return () => source;
+  const mountOn = mountsByNode(view, complete('Mount', { Type: 'volume', Source: source }), replica);
+  return (nodeID) => mountOn(nodeID).Source;
+}
+
 /** Mounts are immutable, and shared by the tasks of a service. */
 const templates = new WeakMap<Mount, boolean>();
 
 export function isTemplatedMount(mount: Mount): boolean {
   let found = templates.get(mount);
   if (found === undefined) {
-    found = JSON.stringify([mount.Source, mount.VolumeOptions?.DriverConfig]).includes('{{');
+    found = hasTemplate(JSON.stringify([mount.Source, mount.VolumeOptions?.DriverConfig]));
     templates.set(mount, found);
   }
   return found;

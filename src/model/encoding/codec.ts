@@ -19,6 +19,8 @@ export interface MessageTypes {
   Task: model.Task;
   TaskSpec: model.TaskSpec;
   TaskStatus: model.TaskStatus;
+  Mount: model.Mount;
+  VolumeDescription: model.VolumeDescription;
   Network: model.Network;
   NetworkSpec: model.NetworkSpec;
   NetworkCreateRequest: model.NetworkCreateRequest;

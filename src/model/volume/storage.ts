@@ -39,6 +39,11 @@ export function isNamedVolume({ Type, Source }: Mount): boolean {
   return Type === 'volume' && Source !== '';
 }
 
+/** Whether the engine chose the name, for a volume that was given none. */
+export function isGeneratedName(name: string): boolean {
+  return /^[0-9a-f]{64}$/.test(name);
+}
+
 export function nameOfVolume({ Description }: Volume): string {
   return Description?.Name ?? '';
 }

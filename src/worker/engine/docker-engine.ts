@@ -20,9 +20,10 @@ import {
 import { createContainer } from './create-container.js';
 import { DockerImages } from './docker-images.js';
 import { parseContainer, parseContainerEvent, parseContainerSummary, parseEngineInfo } from './docker-responses.js';
-import type { Engine, EngineInfo, EventStream } from './engine.js';
+import { DockerVolumes } from './docker-volumes.js';
+import type { Engine, EngineInfo, EngineVolumes, EventStream } from './engine.js';
 import type { EndpointAddresses, EngineNetwork, NetworkConfig, NetworkSettings } from './engine-networks.js';
-import { EngineRequests, ignoreStatuses } from './engine-requests.js';
+import { EngineRequests, ignoreStatuses, labelFilter } from './engine-requests.js';
 import { jsonLines, pullErrorIn } from './json-lines.js';
 import { type HookResult, runCommand } from './run-command.js';
 
@@ -51,6 +52,7 @@ export class DockerEngine implements Engine {
   private readonly httpAgent: EngineHTTPAgent;
   /** The images of this engine. */
   readonly images: ImageStore;
+  readonly volumes: EngineVolumes;
 
   /** `host`: `unix:///var/run/docker.sock` or a plain path, or a function that returns the path for each new connection. */
   constructor(
@@ -64,6 +66,7 @@ export class DockerEngine implements Engine {
     const docker = new Docker(connectionOptions(currentPath(), this.httpAgent));
     this.docker = docker;
     this.images = new DockerImages(docker, this.requests);
+    this.volumes = new DockerVolumes(docker, this.requests);
   }
 
   /** The returned function records a container action that has succeeded. */
@@ -289,9 +292,6 @@ function socketPathOf(host: string): string {
   }
   return path;
 }
-
-const labelFilter = (labels: Readonly<Record<string, string>>) =>
-  Object.entries(labels).map(([name, value]) => `${name}=${value}`);
 
 /**
  * Keeps connections to the engine alive between calls. Renders as one word in `util.inspect`: docker-modem renders the options of each

@@ -131,3 +131,8 @@ export function ignoreStatuses(...statuses: number[]): (error: unknown) => undef
 function httpStatusOf(cause: unknown): number {
   return Number((cause as { statusCode?: unknown } | undefined)?.statusCode ?? 0);
 }
+
+/** The engine's filter for objects that have all these labels. */
+export function labelFilter(labels: Readonly<Record<string, string>>): string[] {
+  return Object.entries(labels).map(([name, value]) => `${name}=${value}`);
+}

@@ -2,7 +2,7 @@
 // whatever the engine's version. engine-monitor.ts tracks whether the engine is available.
 
 import type { ContainerHook } from '../../model/service/container-options/hooks.js';
-import type { GenericResource } from '../../model/types.js';
+import type { GenericResource, VolumeDescription } from '../../model/types.js';
 import type { Container, ContainerConfig, ContainerEvent, ContainerSummary } from './container.js';
 import type { EngineNetworks } from './engine-networks.js';
 import type { HookResult } from './run-command.js';
@@ -14,6 +14,8 @@ import type { HookResult } from './run-command.js';
  * taken effect. Any other code: the engine rejected the call, with its own message.
  */
 export interface Engine extends EngineNetworks {
+  readonly volumes: EngineVolumes;
+
   /** Health check: fails fast if the engine does not answer. */
   ping(): Promise<void>;
   info(): Promise<EngineInfo>;
@@ -56,6 +58,30 @@ export interface Engine extends EngineNetworks {
 
   /** Aborts all calls and streams with `unavailable`. For an engine that hangs. */
   reset(): void;
+}
+
+/** The volumes of the node's engine. Implemented by docker-volumes.ts, and simulated beside the engine. Calls throw as those of `Engine` do. */
+export interface EngineVolumes {
+  /** Without `Anonymous`. The volumes of a plugin that does not answer are left out. */
+  list(): Promise<VolumeDescription[]>;
+  has(name: string): Promise<boolean>;
+  /** The volumes of the containers, running or not, that have all these labels. */
+  mounts(labels: Readonly<Record<string, string>>): Promise<MountedVolume[]>;
+  /** Calls back when a volume is created, mounted or removed, from the moment this resolves until the stream ends. */
+  events(call: (event: VolumeEvent) => void): Promise<EventStream>;
+}
+
+export interface MountedVolume {
+  name: string;
+  target: string;
+  isReadOnly: boolean;
+  /** Of the container. */
+  labels: Readonly<Record<string, string>>;
+}
+
+export interface VolumeEvent {
+  kind: 'create' | 'mount' | 'destroy';
+  name: string;
 }
 
 export interface EventStream {

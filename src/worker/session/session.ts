@@ -16,6 +16,7 @@ import type {
   TaskStatus,
   ToNode,
   TrustRoots,
+  VolumeReport,
 } from '../../model/types.js';
 import { ConnectionAttempt, registrationTimeout_ms } from './connection-attempt.js';
 import { type ManagerCandidate, ManagerSelector } from './manager-selector.js';
@@ -140,6 +141,11 @@ export class ManagerSession {
   reportNode(Description: NodeDescriptionInit, EngineError: string): void {
     this.current?.reportNode({ Description, EngineError });
     this.preferredAttempt?.reportNode({ Description, EngineError });
+  }
+
+  /** Dropped while disconnected. */
+  reportVolumes(VolumeReport: VolumeReport): void {
+    this.current?.send({ VolumeReport });
   }
 
   /** A manager announced itself, because it has no session with this node. Does nothing while there is one with another manager. */

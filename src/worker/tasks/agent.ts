@@ -72,6 +72,7 @@ export interface AgentOptions extends Runtime {
   networks: NodeNetworks;
   /** Undefined: images come from registries only. */
   images?: ClusterImages | undefined;
+  volumes?: TaskContext['volumes'];
   /** Requests an address for an unmanaged container from the managers: Dispatcher.AttachNetwork. */
   attachNetwork(request: AttachNetworkRequestInit): Promise<Task>;
 }
@@ -131,6 +132,7 @@ class NodeAgent implements Agent {
       images: new ImagePulls(engine, clock, options.images),
       files: new TaskFiles(options.tmpfsDirectory, log),
       networks: options.networks,
+      volumes: options.volumes,
       ports: this.ports,
       reportStatus: (taskID, status, isAwaited) => this.reports.add(taskID, status, isAwaited),
       onReleased: (taskID) => this.removeTask(taskID),

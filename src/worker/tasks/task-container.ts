@@ -78,6 +78,7 @@ export class TaskContainer {
     const config = containerConfig(this.task, { ...reach, description: node }, files, attached);
     const attempt = (Image: string) =>
       this.context.changeLimiter.run(async () => {
+        if (this.task.ExpectedVolumes.length > 0) await this.context.volumes?.require(this.task.ExpectedVolumes);
         if (signal.aborted) return undefined;
         const container = await this.createOrAdopt({ ...config, Image });
         for (const endpoint of attached.slice(1)) {

@@ -6,6 +6,7 @@ import type { NodeReachability } from '../container/ports.js';
 import type { Engine } from '../engine/engine.js';
 import type { NodeNetworks } from '../networks/node-networks.js';
 import type { FileAccess, TaskFiles } from '../secrets/task-files.js';
+import type { NodeVolumes } from '../volumes/node-volumes.js';
 import type { ImagePulls } from './image-pulls.js';
 import type { NodePorts } from './node-ports.js';
 
@@ -26,6 +27,7 @@ export interface TaskContext extends Runtime {
   images: ImagePulls;
   files: TaskFiles;
   networks: NodeNetworks;
+  volumes?: Pick<NodeVolumes, 'require'> | undefined;
   ports: NodePorts;
   /** `isAwaited`: see StatusReportBatcher.add. */
   reportStatus(taskID: string, status: TaskStatus, isAwaited?: boolean): void;

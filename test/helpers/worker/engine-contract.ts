@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { ShoalError } from '../../../src/model/errors.js';
+import { isGeneratedName } from '../../../src/model/volume/storage.js';
 import type { ContainerConfig, ContainerEvent } from '../../../src/worker/engine/container.js';
-import type { Engine } from '../../../src/worker/engine/engine.js';
+import type { Engine, VolumeEvent } from '../../../src/worker/engine/engine.js';
 
 export interface EngineUnderTest {
   engine: Engine;
@@ -220,6 +221,24 @@ export function engineContract(under: () => EngineUnderTest): void {
     giveUp.abort();
     const pull = under().engine.pull('shoal.test/missing:1', { signal: giveUp.signal });
     await assert.rejects(pull, refusal('unavailable', /cancelled/));
+  });
+
+  it('tells of the volumes that it makes for a container, and of their end', async () => {
+    const { volumes } = under().engine;
+    const events: VolumeEvent[] = [];
+    const stream = await volumes.events((event) => events.push(event));
+    const VolumeOptions = { Labels: { colour: 'blue' } };
+    const id = await started({ HostConfig: { Mounts: [{ Type: 'volume', Target: '/data', VolumeOptions }] } });
+    const [{ name = '', target, isReadOnly } = {}, ...others] = await volumes.mounts({ [label]: 'mine' });
+    assert.deepEqual([isGeneratedName(name), target, isReadOnly, others], [true, '/data', false, []]);
+    const { Driver, Options, Labels } = (await volumes.list()).find(({ Name }) => Name === name)!;
+    assert.deepEqual([Driver, Options, Labels.colour, await volumes.has(name)], ['local', {}, 'blue', true]);
+
+    await under().engine.remove(id);
+    const kinds = () => [...new Set(events.filter((event) => event.name === name).map(({ kind }) => kind))];
+    await until(() => kinds().includes('destroy'));
+    assert.deepEqual([kinds(), await volumes.has(name)], [['create', 'mount', 'destroy'], false]);
+    stream.close();
   });
 
   it('aborts all calls on reset and keeps working', async () => {

@@ -16,6 +16,7 @@ import type {
 } from '../../../src/worker/engine/engine-networks.js';
 import type { HookResult } from '../../../src/worker/engine/run-command.js';
 import { healthOf, programOf, SimulatedContainer } from './simulated-container.js';
+import { SimulatedVolumes } from './simulated-volumes.js';
 
 export type EngineCall =
   | 'ping'
@@ -30,6 +31,7 @@ export type EngineCall =
   | 'inspect'
   | 'list'
   | 'events'
+  | 'volumes'
   | 'networks'
   | 'createNetwork'
   | 'removeNetwork'
@@ -69,6 +71,7 @@ export class SimulatedEngine implements Engine {
   /** Networks that only hold a configuration, by name. */
   readonly configurations = new Map<string, NetworkSettings>();
   readonly bridges = new Map<string, EngineNetwork & { config: NetworkConfig }>();
+  readonly volumes = new SimulatedVolumes((work) => this.answer('volumes', work));
   cpus = simulatedInfo.cpus;
   version = simulatedInfo.version;
   /** On the node. */
@@ -212,6 +215,7 @@ export class SimulatedEngine implements Engine {
       const made = new SimulatedContainer(id, name, structuredClone(config));
       made.names = (network) => this.bridges.get(network)?.name ?? network;
       this.containers.set(id, made);
+      this.volumes.containerCreated(made);
       for (const warning of this.warnings) onWarning?.(warning);
       return id;
     });
@@ -226,6 +230,7 @@ export class SimulatedEngine implements Engine {
       container.starts += 1;
       container.pid = 1000 + this.nextPort;
       container.health = container.hasHealthcheck ? 'starting' : '';
+      this.volumes.containerStarted(container);
       this.sendEvent(container, { kind: 'start' });
       const { ends } = programOf(container.config);
       if (ends !== undefined) {
@@ -419,6 +424,7 @@ export class SimulatedEngine implements Engine {
     for (const giveUp of [...this.givenUp]) giveUp(new ShoalError('unavailable', reason));
     for (const listener of [...this.listeners]) listener.end(reason);
     this.listeners.clear();
+    this.volumes.disconnect(reason);
   }
 
   private getContainer(id: string): SimulatedContainer {
@@ -466,6 +472,7 @@ export class SimulatedEngine implements Engine {
   private removeContainer(container: SimulatedContainer): void {
     this.exitContainer(container, 137);
     this.containers.delete(container.id);
+    this.volumes.containerRemoved(container);
     this.sendEvent(container, { kind: 'destroy' });
   }
 

@@ -27,6 +27,7 @@ const staying: readonly ServiceSpecInit[] = [
   service('single', 1, 1),
   service('paused', 2, 1),
   service('volume', 2, 1, { Mounts: [{ Type: 'volume', Source: 'data', Target: '/data' }] }),
+  service('image', 2, 1, { Image: 'db' }),
   service('folder', 2, 1, { Mounts: [{ Type: 'bind', Source: '/srv', Target: '/data' }] }),
   {
     ...service('port', 2, 1),
@@ -53,6 +54,7 @@ class MovesScenario extends ScriptedScenario {
   async run() {
     const { cluster, world } = this;
     await cluster.found();
+    for (const { engine } of cluster.hosts) engine.volumes.ofImages.set('db', ['/data']);
     await this.setAvailability(this.newHosts, 'pause');
     await this.propose(() =>
       this.specs.map((spec) => {

@@ -342,8 +342,14 @@ export const rebalancingMutants: readonly Mutant[] = [
   {
     name: 'a local volume that stays behind',
     file: 'manager/reconcile/placement/choose-moves.js',
-    find: '!template.ContainerSpec.Mounts.some(hasDataOfNode)',
-    replace: 'true',
+    find: "storage !== 'shared'",
+    replace: 'false',
+  },
+  {
+    name: 'a volume of the image that stays behind',
+    file: 'manager/reconcile/placement/choose-moves.js',
+    find: 'anonymousVolumesOf(view, task).length > 0',
+    replace: 'false',
   },
   {
     name: 'tasks that move back and forth',
@@ -360,8 +366,8 @@ export const rebalancingMutants: readonly Mutant[] = [
   {
     name: 'data that stays behind',
     file: 'manager/reconcile/placement/choose-moves.js',
-    find: 'return !ReadOnly;',
-    replace: 'return false;',
+    find: "Type === 'bind' && !ReadOnly",
+    replace: 'false',
   },
   {
     name: 'a task that fails on the new node again and again',

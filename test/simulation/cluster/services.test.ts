@@ -43,6 +43,11 @@ describe('a cluster with jobs, constraints, reservations, rollbacks and failing 
     for (const what of ['moves', 'failures']) assert.ok((sums.get(what) ?? 0) > 0, `there were no ${what}`);
   });
 
+  it('knows the volumes of all nodes, and starts no task on an empty one in place of its own', async () => {
+    const sums = await simulateSeeds('volumes', 1, 4);
+    assert.ok((sums.get('volumes') ?? 0) > 0);
+  });
+
   it('stops no task that a proxy which discovers tasks still sends to, and slows no other service down', async () => {
     const sums = await simulateSeeds('proxies', 1, Number(process.env.PROXIES_SEEDS ?? 4));
     for (const what of ['polls', 'stops']) assert.ok((sums.get(what) ?? 0) > 0, `there were no ${what}`);

@@ -123,8 +123,8 @@ export class ReconcileQueue {
       if (before && after && claimsOf(before as Service) !== claimsOf(after as Service)) this.add(this.#unplaced);
     } else if (kind === 'Task') this.#recordTaskChange(before as Task | undefined, after as Task | undefined, view);
     else if (kind === 'Node') this.#recordNodeChange(id, before as Node | undefined, after as Node | undefined, view);
-    else if (kind === 'VolumeLocation')
-      this.add(this.#unplaced); // data that a task waited for may be given up
+    else if (kind === 'VolumeLocation' || kind === 'Volume')
+      this.add(this.#unplaced); // a volume that a task waited for may be there, or given up
     else if (kind === 'Cluster' && planningFields(before as Cluster) !== planningFields(after as Cluster)) {
       this.#all = true;
     }

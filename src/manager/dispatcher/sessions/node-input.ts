@@ -2,7 +2,8 @@ import { type Clock, timestamp } from '../../../model/async/clock.js';
 import { encode } from '../../../model/encoding/codec.js';
 import { ShoalError } from '../../../model/errors.js';
 import { stateOrder } from '../../../model/task/task-states.js';
-import type { Hello, Node, NodeDescription, Task, TaskStatus } from '../../../model/types.js';
+import type { Hello, Node, NodeDescription, Task, TaskStatus, VolumeReport } from '../../../model/types.js';
+import { withinReportLimits } from '../../../model/volume/report-limits.js';
 import { validateNodeAddresses, validateTaskAddresses } from './node-address-validation.js';
 
 // What nodes send is replicated to every manager and stored. The limits are far above anything that a correct node sends.
@@ -34,6 +35,13 @@ export function validateDescription(received: NodeDescription, field: string): N
     ...replaceControlCharacters(received, controls),
     TLSInfo: replaceControlCharacters(received.TLSInfo, controlsInText),
   };
+}
+
+/** A node's report of its volumes, safe to store. */
+export function validateVolumeReport(received: VolumeReport): VolumeReport {
+  const all = replaceControlCharacters(received.Volumes, controls).filter(({ Name }) => Name !== '');
+  const Volumes = withinReportLimits([...new Map(all.map((volume) => [volume.Name, volume])).values()]);
+  return { ...received, Volumes, IsIncomplete: received.IsIncomplete || Volumes.length < received.Volumes.length };
 }
 
 // Clients print these texts, and terminals act on control characters.

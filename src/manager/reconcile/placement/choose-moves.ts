@@ -1,19 +1,22 @@
+import { isEnabled } from '../../../model/feature-level.js';
 import { rebalancingLabel } from '../../../model/rebalancing-labels.js';
 import { namespaceService } from '../../../model/service/container-options/shared-namespaces.js';
 import { isBinpacked } from '../../../model/service/placement-labels.js';
 import { networkAttachmentsOf } from '../../../model/service/service-networks.js';
-import type { Mount, Service, Task } from '../../../model/types.js';
+import type { Service, Task } from '../../../model/types.js';
 import { computePlacement } from '../../../scheduler/compute-placement.js';
 import type { Candidate, NodePool } from '../../../scheduler/nodes.js';
 import type { PlacementGroup } from '../../../scheduler/placement.js';
 import { spreadOf } from '../../../scheduler/spread.js';
 import type { View } from '../../../store/view.js';
+import { anonymousVolumesOf, namedVolumesOf, reportsVolumes } from '../../volumes/task-volumes.js';
 import type { ReconcileContext } from '../context.js';
 import { ServiceReconciler } from '../service-reconciler.js';
 import { isOlder } from '../slots/task-state.js';
 import { parseTime } from '../time.js';
 import { nodePoolOf, occupancyOf } from './placement.js';
 import { isBeingMoved } from './rebalancing.js';
+import { VolumePlacement } from './volumes.js';
 
 /** A task that has run for less may be one of many that just came back. */
 const settled_ms = 3_000;
@@ -39,6 +42,7 @@ export function chooseMoves(context: ReconcileContext, services: Iterable<Servic
     if (candidate !== undefined) candidate.tasks--;
   }
   const shared = sharedServices(view);
+  const volumes = new VolumePlacement(context);
   const tasks: Task[] = [];
   const settled: string[] = [];
   for (const service of services) {
@@ -56,7 +60,7 @@ export function chooseMoves(context: ReconcileContext, services: Iterable<Servic
       continue;
     }
     const limit = Math.min(count - tasks.length, updatePolicy.parallelism);
-    const moved = new ServiceMoves(reconciler, nodePool).choose(limit);
+    const moved = new ServiceMoves(reconciler, nodePool, volumes).choose(limit);
     if (moved === 'settled') settled.push(service.ID);
     else tasks.push(...moved);
   }
@@ -86,15 +90,17 @@ function mayMove({ Spec, UpdateStatus }: Service): boolean {
   if (Spec.EndpointSpec?.Ports.some(({ PublishMode }) => PublishMode === 'host')) return false;
   if (networkAttachmentsOf(Spec).some(({ Target }) => Target === 'host')) return false;
   if (namespaceService(Spec.Labels) !== undefined) return false;
-  return !template.ContainerSpec.Mounts.some(hasDataOfNode);
+  return !template.ContainerSpec.Mounts.some(({ Type, ReadOnly }) => Type === 'bind' && !ReadOnly);
 }
 
-/** Whether what is written there is only on the task's node. */
-function hasDataOfNode({ Type, Source, ReadOnly, VolumeOptions }: Mount): boolean {
-  if (Type === 'bind') return !ReadOnly;
-  const driver = VolumeOptions?.DriverConfig;
-  if (Type !== 'volume' || Source === '' || !['', 'local'].includes(driver?.Name ?? '')) return false;
-  return !/^(?:nfs|cifs|smb|ceph|gluster)/.test(driver?.Options.type ?? '');
+/** Whether the task has a volume that its successor on another node would not have. */
+function hasVolumeOfNode(view: View, task: Task): boolean {
+  if (namedVolumesOf(view, task).some(({ storage }) => storage !== 'shared')) return true;
+  if (task.Spec?.ContainerSpec?.Mounts.some(({ Type, Source }) => Type === 'volume' && Source === '')) return true;
+  // Only the node knows the volumes of the image.
+  const node = view.get('Node', task.NodeID);
+  const isUnknown = isEnabled('reported-volumes', view.cluster()) && node !== undefined && !reportsVolumes(view, node);
+  return isUnknown || anonymousVolumesOf(view, task).length > 0;
 }
 
 /** Whether the task's successor did not start elsewhere. A later change of the nodes may have mended that. */
@@ -110,6 +116,7 @@ class ServiceMoves {
   constructor(
     private readonly reconciler: ServiceReconciler,
     private readonly nodePool: NodePool,
+    private readonly volumes: VolumePlacement,
   ) {
     const { running, leaving, failures } = occupancyOf(reconciler);
     this.#running = new Map(running);
@@ -119,10 +126,12 @@ class ServiceMoves {
 
   /** `settled`: none is better off elsewhere. */
   choose(count: number): Task[] | 'settled' {
-    const { now, nodes } = this.reconciler;
+    const { now, nodes, context } = this.reconciler;
     let movable = [...this.reconciler.slots.values()].flatMap(({ runningTask }) => {
       const isMovable = runningTask !== undefined && nodes.condition(runningTask.NodeID) === 'usable';
-      return isMovable && runningTask.Rebalancing === '' ? [runningTask] : [];
+      return isMovable && runningTask.Rebalancing === '' && !hasVolumeOfNode(context.view, runningTask)
+        ? [runningTask]
+        : [];
     });
     const chosen: Task[] = [];
     while (chosen.length < count && movable.length > 0) {
@@ -151,8 +160,9 @@ class ServiceMoves {
     home.tasks--;
     this.#running.set(task.NodeID, others);
     const request = { id: task.ID, slot: task.Slot, ...(this.#hasSpread && { preferredNodeID: task.NodeID }) };
+    const exclusions = this.volumes.exclusionsOf(this.reconciler, this.#group.spec, task.Slot);
     const { placed } = computePlacement(this.nodePool, [
-      { ...this.#group, running: this.#running, requests: [request] },
+      { ...this.#group, running: this.#running, requests: [request], exclusions },
     ]);
     const place = placed.get(task.ID);
     const target = place && this.nodePool.get(place.nodeID);

@@ -23,7 +23,7 @@ import { awaitedDependency } from './dependencies.js';
 import { displaceTasks, occupantsOf, preemptorOf, withPreemptor } from './priorities.js';
 import { recentFailures } from './recent-failures.js';
 import { namespaceTask } from './shared-namespaces.js';
-import { volumeLocationsOf, volumeRequirementsOf, volumesOfCompanions } from './volumes.js';
+import { VolumePlacement } from './volumes.js';
 
 /** A task that needs a node: a new one, or one that is pending. */
 interface UnplacedTask {
@@ -45,17 +45,13 @@ export function placeTasks(context: ReconcileContext, reconcilers: readonly Serv
   for (const newTask of context.plan.newTasks) newTasks.set(newTask.task.ID, newTask);
   const unplacedTasks = new Map<string, UnplacedTask>();
   const groups: PlacementGroup[] = [];
-  let known: ReadonlyMap<string, readonly string[]> | undefined; // most plans place nothing
-  const companions = () => {
-    known ??= volumesOfCompanions(context.view);
-    return known;
-  };
-  for (const reconciler of reconcilers) groups.push(...groupsOf(reconciler, newTasks, unplacedTasks, companions));
+  const volumes = new VolumePlacement(context);
+  for (const reconciler of reconcilers) groups.push(...groupsOf(reconciler, newTasks, unplacedTasks, volumes));
   if (groups.length === 0) return;
   const { placed, unplaced, awaitingRoom } = computePlacement(
     nodePoolOf(context),
     groups,
-    groups.some(({ volumes }) => volumes !== undefined) ? volumeLocationsOf(context) : undefined,
+    groups.some((group) => group.volumes !== undefined) ? volumes.locations() : undefined,
     occupantsOf(context),
   );
   const used = new Set<string>();
@@ -80,10 +76,12 @@ export function placeTasks(context: ReconcileContext, reconcilers: readonly Serv
         ? ''
         : overlapReason(context.view, { ...task, NodeID: place.nodeID }, runningTask) || place.stopFirstReason;
     const status = assignedStatus(context, unplacedTask.reconciler.updatePolicy.startFirst ? stopFirstReason : '');
+    const ExpectedVolumes = volumes.expectedVolumes(unplacedTask.reconciler, unplacedTask.task, place.nodeID);
     const placement = {
       NodeID: place.nodeID,
       AssignedGenericResources: place.generic,
       NetworksAttachments: attachments,
+      ...(ExpectedVolumes.length > 0 && { ExpectedVolumes }),
       ...(stopFirstReason !== '' && { StopFirstReason: stopFirstReason, DesiredState: 'ready' }),
       ...(unplacedTask.namespaceTask && { NamespaceContainer: containerName(unplacedTask.namespaceTask) }),
       ...(place.displaces && { AwaitedTaskIDs: place.displaces.map(({ ID }) => ID), DesiredState: 'ready' }),
@@ -110,7 +108,7 @@ function groupsOf(
   reconciler: ServiceReconciler,
   newTasks: ReadonlyMap<string, NewTask>,
   unplacedTasks: Map<string, UnplacedTask>,
-  companions: () => ReadonlyMap<string, readonly string[]>,
+  volumes: VolumePlacement,
 ): PlacementGroup[] {
   const bySpec = new Map<TaskSpec, PlacementRequest[]>();
   let waitsFor: string | undefined; // most services have no unplaced task
@@ -163,15 +161,16 @@ function groupsOf(
   }
   if (bySpec.size === 0) return [];
   const occupancy = occupancyOf(reconciler);
-  return [...bySpec].map(([spec, requests]) => ({
-    serviceID: reconciler.service.ID,
-    spec,
-    requests,
-    volumes: volumeRequirementsOf(reconciler, spec, companions()),
-    isBinpacked: isBinpacked(reconciler.service),
-    priority: priorityOf(reconciler.service.Spec),
-    ...occupancy,
-  }));
+  return [...bySpec].flatMap(([spec, requests]) =>
+    volumes.groupsOf(reconciler, spec, requests).map((group) => ({
+      serviceID: reconciler.service.ID,
+      spec,
+      ...group,
+      isBinpacked: isBinpacked(reconciler.service),
+      priority: priorityOf(reconciler.service.Spec),
+      ...occupancy,
+    })),
+  );
 }
 
 function startsFirst(reconciler: ServiceReconciler, task: Task, runningTask: Task | undefined): boolean {

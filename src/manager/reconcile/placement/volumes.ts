@@ -1,209 +1,128 @@
-import { ShoalError } from '../../../model/errors.js';
 import { isEnabled } from '../../../model/feature-level.js';
-import { namespaceService } from '../../../model/service/container-options/shared-namespaces.js';
-import { localVolumesOf, volumePlacementOf } from '../../../model/service/local-volumes.js';
-import type { Node, OperationInit, Service, Task, TaskSpec } from '../../../model/types.js';
-import { isDesiredUp } from '../../../scheduler/nodes.js';
-import { type Replica, VolumeLocations, type VolumeRequirements } from '../../../scheduler/volume-locations.js';
-import type { View } from '../../../store/view.js';
+import { volumePlacementOf } from '../../../model/service/local-volumes.js';
+import type { Mount, Task, TaskSpec, Volume } from '../../../model/types.js';
+import { requestedStorageOf } from '../../../model/volume/storage.js';
+import type { NodeExclusion, PlacementGroup, PlacementRequest } from '../../../scheduler/placement.js';
+import { VolumeLocations, type VolumeRequirements } from '../../../scheduler/volume-locations.js';
+import { mountsOfCompanions } from '../../volumes/companions.js';
+import { nodeOfData, rejoinedNodes } from '../../volumes/rejoined-nodes.js';
+import { currentData, dataOfTask, hasRun, type ReplicaData, volumeOfData } from '../../volumes/replica-data.js';
+import { isTemplatedMount, namedMountsOf, namedVolumesOf } from '../../volumes/task-volumes.js';
+import { isSharedByHand, unfitNodes } from '../../volumes/unfit-nodes.js';
+import { copiesFor } from '../../volumes/unused-copies.js';
 import type { ReconcileContext } from '../context.js';
 import type { ServiceReconciler } from '../service-reconciler.js';
 import { mayStillRun } from '../slots/slot.js';
 import { isTaskRunning } from '../slots/task-state.js';
 
-// Where the data of a local volume lies is known from the tasks that ran with it. The store has the latest tasks of each slot; when the last of them
-// leaves it, a `VolumeLocation` takes their place.
+type VolumeGroup = Pick<PlacementGroup, 'requests' | 'volumes' | 'exclusions'>;
 
-/** By name of a service: the volumes of others that share its namespaces, and so run where it does. */
-export function volumesOfCompanions(view: View): ReadonlyMap<string, readonly string[]> {
-  const volumes = new Map<string, readonly string[]>();
-  for (const { Spec } of view.list('Service')) {
-    const name = namespaceService(Spec?.TaskTemplate?.ContainerSpec?.OptionLabels ?? {});
-    if (name === undefined || volumePlacementOf(Spec?.Labels ?? {}) === 'ignore') continue;
-    volumes.set(name, [...(volumes.get(name) ?? []), ...localVolumesOf(Spec?.TaskTemplate ?? null)]);
-  }
-  return volumes;
-}
+/** What volumes mean for the tasks that one plan places. Nothing is looked up before it is needed: most plans place no task with a volume. */
+export class VolumePlacement {
+  #companions: ReadonlyMap<string, readonly Mount[]> | undefined;
+  #data: readonly ReplicaData[] | undefined;
+  #withData: ReadonlySet<Volume | undefined> | undefined;
 
-/** The volumes that decide where tasks of the service go; undefined if none does. A global service has its own on each node. */
-export function volumeRequirementsOf(
-  { context, service, isGlobal }: ServiceReconciler,
-  spec: TaskSpec,
-  companions: ReadonlyMap<string, readonly string[]>,
-): VolumeRequirements | undefined {
-  const volumes = withCompanions(localVolumesOf(spec), companions.get(service.Spec?.Name ?? ''));
-  if (volumes.length === 0 || isGlobal || !isEnabled('volume-locations', context.view.cluster())) return undefined;
-  const placement = volumePlacementOf(service.Spec?.Labels ?? {});
-  if (placement === 'ignore') return undefined;
-  return { serviceName: service.Spec?.Name ?? '', volumes, sharesVolumes: placement === 'shared' };
-}
+  constructor(private readonly context: ReconcileContext) {}
 
-function withCompanions(volumes: readonly string[], others: readonly string[] = []): readonly string[] {
-  return others.length === 0 ? volumes : [...new Set([...volumes, ...others])];
-}
-
-/** Where the data of all local volumes lies. */
-export function volumeLocationsOf({ view, plan, nodes }: ReconcileContext): VolumeLocations {
-  const locations = new VolumeLocations();
-  const rejoined = rejoinedNodes(view);
-  for (const { replica, volume, nodeID: usedOn, index, task } of recordedData(view)) {
-    const nodeID = rejoined.get(usedOn) ?? usedOn;
-    const isInUse =
-      task !== undefined && isTaskRunning(task) && plan.willBeDesiredUp(task) && nodes.isReachable(nodeID);
-    locations.recordData(replica, volume, { nodeID, index, isInUse });
-  }
-  for (const task of view.list('Task')) {
-    const volumes = keptVolumesOf(view, task);
-    if (volumes.length > 0 && !hasRun(task) && mayStillRun(task, nodes))
-      locations.recordPlaced({ serviceName: task.ServiceName, slot: task.Slot }, volumes, task.NodeID);
-  }
-  return locations;
-}
-
-/** By id of a node that is down: the node as which its machine has joined again, as after a restore. It has the volumes still. */
-function rejoinedNodes(view: View): ReadonlyMap<string, string> {
-  const machineOf = ({ Description, Status }: Node) => `${Description?.Hostname} ${Status?.Addr}`;
-  const ready = new Map<string, string>();
-  for (const node of view.list('Node')) if (node.Status?.State === 'ready') ready.set(machineOf(node), node.ID);
-  const rejoined = new Map<string, string>();
-  for (const node of view.list('Node')) {
-    const successor = node.Status?.State === 'down' ? ready.get(machineOf(node)) : undefined;
-    if (successor !== undefined) rejoined.set(node.ID, successor);
-  }
-  return rejoined;
-}
-
-/** What is known of a replica's copy of a volume, from one of its tasks or from a record. The one with the highest index counts. */
-interface RecordedData {
-  replica: Replica;
-  volume: string;
-  /** '': given up. */
-  nodeID: string;
-  index: number;
-  task?: Task;
-}
-
-function* recordedData(view: View): Iterable<RecordedData> {
-  for (const { ServiceName, Slot, Volume, NodeID, TaskIndex } of view.list('VolumeLocation'))
-    yield { replica: { serviceName: ServiceName, slot: Slot }, volume: Volume, nodeID: NodeID, index: TaskIndex };
-  for (const task of view.list('Task')) {
-    if (!hasRun(task)) continue;
-    const replica = { serviceName: task.ServiceName, slot: task.Slot };
-    for (const volume of keptVolumesOf(view, task))
-      yield { replica, volume, nodeID: task.NodeID, index: task.CreatedIndex, task };
-  }
-}
-
-/** The task's volumes whose data is not to be lost; none before it has a node. */
-function keptVolumesOf(view: View, task: Task): readonly string[] {
-  const volumes = localVolumesOf(task.Spec);
-  if (volumes.length === 0 || task.NodeID === '' || task.TargetNodeID !== '') return [];
-  const labels = view.get('Service', task.ServiceID)?.Spec?.Labels ?? task.ServiceLabels;
-  return volumePlacementOf(labels) === 'ignore' ? [] : volumes;
-}
-
-/** A task of a job may end before anything is reported of its start. */
-function hasRun({ Status }: Task): boolean {
-  return Boolean(Status?.RunningAt) || Status?.State === 'complete';
-}
-
-export function volumeLocationID(volume: string, { serviceName, slot }: Replica): string {
-  return `${volume}/${serviceName}.${slot}`;
-}
-
-/** By id of a task that is removed from the store: the operations that record where its volumes are, unless a later task of the slot still tells. */
-export function recordLocations(view: View, removed: Iterable<Task>): Map<string, OperationInit[]> {
-  const newest = new Map<string, Task>();
-  const removedIDs = new Set<string>();
-  const services = new Set<string>();
-  const take = (task: Task) => {
-    for (const volume of hasRun(task) ? keptVolumesOf(view, task) : []) {
-      const id = volumeLocationID(volume, { serviceName: task.ServiceName, slot: task.Slot });
-      if (task.CreatedIndex >= (newest.get(id)?.CreatedIndex ?? 0)) newest.set(id, task);
+  /** The requests, grouped by the nodes that their volumes rule out: with templates each slot has volumes of its own. */
+  groupsOf(reconciler: ServiceReconciler, spec: TaskSpec, requests: readonly PlacementRequest[]): VolumeGroup[] {
+    const mounts = this.#mountsOf(reconciler, spec);
+    if (mounts.length === 0) return [{ requests }];
+    const volumes = this.#requirementsOf(reconciler, spec, mounts);
+    if (!mounts.some(isTemplatedMount))
+      return [{ requests, volumes, exclusions: this.exclusionsOf(reconciler, spec, 0) }];
+    const groups = new Map<string, VolumeGroup & { requests: PlacementRequest[] }>();
+    for (const request of requests) {
+      const exclusions = this.exclusionsOf(reconciler, spec, request.slot ?? 0);
+      const key = JSON.stringify(exclusions.map(({ nodeIDs, reason }) => [reason, ...nodeIDs]));
+      const group = groups.get(key) ?? { requests: [], volumes, exclusions };
+      group.requests.push(request);
+      groups.set(key, group);
     }
-  };
-  for (const task of removed) {
-    if (localVolumesOf(task.Spec).length === 0) continue;
-    removedIDs.add(task.ID);
-    services.add(task.ServiceID);
-    take(task);
+    return [...groups.values()];
   }
-  const operations = new Map<string, OperationInit[]>();
-  if (newest.size === 0 || !isEnabled('volume-locations', view.cluster())) return operations;
-  for (const id of services) for (const task of view.tasksOfService(id)) if (!removedIDs.has(task.ID)) take(task);
-  for (const [id, task] of newest) {
-    const isKnown = (view.get('VolumeLocation', id)?.TaskIndex ?? 0) >= task.CreatedIndex;
-    if (!removedIDs.has(task.ID) || isKnown || view.get('Node', task.NodeID) === undefined) continue;
-    const replica = { serviceName: task.ServiceName, slot: task.Slot };
-    const volume = id.slice(0, id.lastIndexOf('/'));
-    const operation = writeLocation(view, { replica, volume, nodeID: task.NodeID, index: task.CreatedIndex });
-    operations.set(task.ID, [...(operations.get(task.ID) ?? []), operation]);
+
+  exclusionsOf(reconciler: ServiceReconciler, spec: TaskSpec, slot: number): NodeExclusion[] {
+    const { view } = this.context;
+    const hasCurrentData = (volume: Volume) => {
+      this.#withData ??= new Set(this.#currentData().map((data) => volumeOfData(view, data)));
+      return this.#withData.has(volume);
+    };
+    const { service } = reconciler;
+    return this.#mountsOf(reconciler, spec).flatMap((mount) =>
+      unfitNodes(view, { service, slot, mount, hasCurrentData }),
+    );
   }
-  return operations;
-}
 
-function writeLocation(view: View, { replica, volume, nodeID, index }: RecordedData): OperationInit {
-  const ID = volumeLocationID(volume, replica);
-  const before = view.get('VolumeLocation', ID);
-  const VolumeLocation = {
-    ID,
-    Volume: volume,
-    ServiceName: replica.serviceName,
-    Slot: replica.slot,
-    NodeID: nodeID,
-    TaskIndex: index,
-  };
-  if (before === undefined) return { Action: 'create', VolumeLocation };
-  return { Action: 'update', ExpectedVersion: before.Version?.Index ?? 0, VolumeLocation };
-}
-
-/** The current data of each replica, by `volumeLocationID`. */
-function newestData(view: View): ReadonlyMap<string, RecordedData> {
-  const newest = new Map<string, RecordedData>();
-  for (const data of recordedData(view)) {
-    const id = volumeLocationID(data.volume, data.replica);
-    if (data.index > (newest.get(id)?.index ?? -1)) newest.set(id, data);
+  /** The volumes of the task that its node is known to have. The node checks that they are still there. */
+  expectedVolumes({ service }: ServiceReconciler, task: Task, NodeID: string): string[] {
+    if (namedMountsOf(task.Spec).length === 0 || volumePlacementOf(service.Spec?.Labels ?? {}) === 'ignore') return [];
+    return namedVolumesOf(this.context.view, { ...task, NodeID })
+      .filter(({ volume, storage }) => volume !== undefined && !volume.IsUnwritten && storage === 'local')
+      .map(({ mount }) => mount.Source);
   }
-  return newest;
-}
 
-/** The volumes with the current data of replicas that lies on the node, each with the names of their services. Global services have data on every node. */
-export function volumesOfNode(view: View, nodeID: string): ReadonlyMap<string, readonly string[]> {
-  const volumes = new Map<string, readonly string[]>();
-  if (rejoinedNodes(view).has(nodeID)) return volumes;
-  for (const { replica, volume, nodeID: usedOn } of newestData(view).values()) {
-    if (usedOn !== nodeID || replica.slot === 0) continue;
-    volumes.set(volume, [...new Set([...(volumes.get(volume) ?? []), replica.serviceName])].sort());
-  }
-  return volumes;
-}
-
-/**
- * Gives up the data that tasks of the service wait for, so that they start on any node with empty volumes. Other services that used the same data,
- * and have no task running with it, follow them. Throws `failed-precondition` if no task waits.
- */
-export function giveUpVolumes(view: View, service: Service): OperationInit[] {
-  const name = service.Spec?.Name ?? '';
-  const waiting = [...view.tasksOfService(service.ID)].filter((task) => task.NodeID === '' && isDesiredUp(task));
-  const companions = volumesOfCompanions(view).get(name);
-  const newest = newestData(view);
-  const isInUse = ({ task, nodeID }: RecordedData) =>
-    task !== undefined &&
-    isTaskRunning(task) &&
-    isDesiredUp(task) &&
-    view.get('Node', nodeID)?.Status?.State === 'ready';
-  const givenUp = new Set<RecordedData>();
-  for (const { Slot: slot, Spec } of waiting) {
-    for (const volume of withCompanions(localVolumesOf(Spec), companions)) {
-      const own = newest.get(volumeLocationID(volume, { serviceName: name, slot }));
-      if (own?.nodeID) givenUp.add(own);
-      for (const data of newest.values()) {
-        const isSameCopy = data.volume === volume && (own?.nodeID ? data.nodeID === own.nodeID : data.nodeID !== '');
-        if (isSameCopy && data.replica.serviceName !== name && !isInUse(data)) givenUp.add(data);
-      }
+  /** Where the data of all local volumes lies. */
+  locations(): VolumeLocations {
+    const { view, plan, nodes } = this.context;
+    const locations = new VolumeLocations();
+    for (const { replica, source, nodeID, isLocal, index, task } of this.#currentData()) {
+      const isInUse =
+        task !== undefined && isTaskRunning(task) && plan.willBeDesiredUp(task) && nodes.isReachable(nodeID);
+      if (isLocal) locations.recordData(replica, source, { nodeID, index, isInUse });
     }
+    for (const task of view.list('Task')) {
+      if (hasRun(task) || !mayStillRun(task, nodes)) continue;
+      for (const { replica, source, isLocal } of dataOfTask(view, task))
+        if (isLocal) locations.recordPlaced(replica, [source], task.NodeID);
+    }
+    return locations;
   }
-  if (givenUp.size === 0 || !isEnabled('volume-locations', view.cluster()))
-    throw new ShoalError('failed-precondition', `no task of ${name} waits for a volume`);
-  return [...givenUp].map((data) => writeLocation(view, { ...data, nodeID: '' }));
+
+  #currentData(): readonly ReplicaData[] {
+    if (this.#data === undefined) {
+      const { view } = this.context;
+      const rejoined = rejoinedNodes(view);
+      this.#data = [...currentData(view).values()].map((one) => ({ ...one, nodeID: nodeOfData(view, one, rejoined) }));
+    }
+    return this.#data;
+  }
+
+  /** The named volumes that have a say in where tasks of the service go. */
+  #mountsOf({ service }: ServiceReconciler, spec: TaskSpec): Mount[] {
+    const { Name = '', Labels = {} } = service.Spec ?? {};
+    if (volumePlacementOf(Labels) === 'ignore') return [];
+    this.#companions ??= mountsOfCompanions(this.context.view);
+    return [...namedMountsOf(spec), ...(this.#companions.get(Name) ?? [])];
+  }
+
+  /** The volumes whose data may lie on one node; undefined if there are none. A global service has its own on each node. */
+  #requirementsOf(
+    { service, isGlobal }: ServiceReconciler,
+    spec: TaskSpec,
+    mounts: readonly Mount[],
+  ): VolumeRequirements | undefined {
+    const { view } = this.context;
+    if (isGlobal || !isEnabled('volume-locations', view.cluster())) return undefined;
+    const { Name: serviceName = '', Labels = {} } = service.Spec ?? {};
+    const asksForLocal = (mount: Mount) => requestedStorageOf(mount) === 'local' && !isSharedByHand(view, mount);
+    const local = new Set(mounts.filter(asksForLocal).map(({ Source }) => Source));
+    // Whatever the service asks for, its tasks have written to what their nodes had.
+    const hasLocalData = (source: string) =>
+      this.#currentData().some(
+        (data) => data.isLocal && data.source === source && data.replica.serviceName === serviceName,
+      );
+    const volumes = [...new Set(mounts.map(({ Source }) => Source))].filter(
+      (one) => local.has(one) || hasLocalData(one),
+    );
+    if (volumes.length === 0) return undefined;
+    return {
+      serviceName,
+      volumes: volumes.sort(),
+      sharesVolumes: volumePlacementOf(Labels) === 'shared',
+      nodesWithCopy: (source, slot) =>
+        local.has(source) ? copiesFor(view, source, { serviceName, slot }, spec).map(({ NodeID }) => NodeID) : [],
+    };
+  }
 }

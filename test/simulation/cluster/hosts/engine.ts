@@ -1,6 +1,6 @@
 import { labelNames } from '../../../../src/worker/container/labels.js';
 import type { ContainerConfig, ContainerEvent } from '../../../../src/worker/engine/container.js';
-import type { Engine, EventStream } from '../../../../src/worker/engine/engine.js';
+import type { Engine, EventStream, VolumeEvent } from '../../../../src/worker/engine/engine.js';
 import type { SimulatedContainer } from '../../../helpers/worker/simulated-container.js';
 import { SimulatedEngine } from '../../../helpers/worker/simulated-engine.js';
 import type { World } from '../../world.js';
@@ -69,23 +69,31 @@ export function engineFor(engine: Engine, alive: () => boolean): Engine & { disc
         (error) => alive() && reject(error),
       );
     });
-  const guarded = new Proxy(engine, {
-    get(target, name) {
-      const member: unknown = Reflect.get(target, name);
-      if (typeof member !== 'function') return member;
-      return (...values: unknown[]) => {
-        if (!alive()) return new Promise(() => {});
-        const result: unknown = member.apply(target, values);
-        return result instanceof Promise ? answers(result) : result;
-      };
-    },
-  });
-  return Object.assign(Object.create(guarded) as Engine, {
-    async events(labels: Readonly<Record<string, string>>, call: (event: ContainerEvent) => void) {
-      const stream = await guarded.events(labels, (event) => alive() && call(event));
-      streams.add(stream);
-      return stream;
-    },
+  const guard = <T extends object>(object: T) =>
+    new Proxy(object, {
+      get(target, name) {
+        const member: unknown = Reflect.get(target, name);
+        if (typeof member !== 'function') return member;
+        return (...values: unknown[]) => {
+          if (!alive()) return new Promise(() => {});
+          const result: unknown = member.apply(target, values);
+          return result instanceof Promise ? answers(result) : result;
+        };
+      },
+    });
+  const [guarded, volumes] = [guard(engine), guard(engine.volumes)];
+  const kept = (stream: EventStream) => {
+    streams.add(stream);
+    return stream;
+  };
+  const withOwn = <T extends object, Own extends object>(object: T, own: Own): T & Own =>
+    Object.create(object, Object.getOwnPropertyDescriptors(own));
+  return withOwn(guarded, {
+    events: (labels: Readonly<Record<string, string>>, call: (event: ContainerEvent) => void) =>
+      guarded.events(labels, (event) => alive() && call(event)).then(kept),
+    volumes: withOwn(volumes, {
+      events: (call: (event: VolumeEvent) => void) => volumes.events((event) => alive() && call(event)).then(kept),
+    }),
     disconnect() {
       for (const stream of streams) stream.close();
     },

@@ -1,32 +1,18 @@
 import assert from 'node:assert/strict';
-import { giveUpVolumes, volumesOfNode } from '../../../../../src/manager/reconcile/placement/volumes.js';
+import { giveUpVolumes } from '../../../../../src/manager/volumes/give-up.js';
+import { dataOnlyOn } from '../../../../../src/manager/volumes/rejoined-nodes.js';
 import { oldestLevel } from '../../../../../src/model/feature-level.js';
-import type { MountInit, ServiceSpecInit } from '../../../../../src/model/types.js';
-import { ReconcileHarness } from '../../../../helpers/manager/reconcile-harness.js';
-
-const volume = (Source: string, VolumeOptions?: MountInit['VolumeOptions']): MountInit => ({
-  Type: 'volume',
-  Source,
-  Target: `/${Source}`,
-  ...(VolumeOptions && { VolumeOptions }),
-});
-const mounting = (mounts: MountInit[], spec: ServiceSpecInit = {}): ServiceSpecInit => ({
-  ...spec,
-  TaskTemplate: { ...spec.TaskTemplate, ContainerSpec: { Image: 'db:1', Mounts: mounts } },
-});
+import type { MountInit } from '../../../../../src/model/types.js';
+import { mounting, VolumeHarness, volumeMount as volume } from '../../../../helpers/manager/volume-harness.js';
 
 describe('a service with a local volume', () => {
-  let cluster: ReconcileHarness;
+  let cluster: VolumeHarness;
   beforeEach(() => {
-    cluster = new ReconcileHarness();
+    cluster = new VolumeHarness();
     cluster.addNodes(3);
   });
-  const nodesOf = (name: string) => cluster.running(name).map(({ NodeID }) => NodeID);
-  const reasonsOf = (name: string) =>
-    cluster
-      .desiredUp(name)
-      .filter(({ NodeID }) => NodeID === '')
-      .map(({ Status }) => Status?.Err);
+  const nodesOf = (name: string) => cluster.nodesOf(name);
+  const reasonsOf = (name: string) => cluster.reasonsOf(name);
   const waitingFor = (node: string, why: string, name = 'db') =>
     `waits for ${node}, which has the volume data (${why}); to start with an empty volume elsewhere: shoal service update --start-empty ${name}`;
   /** Runs the service and returns its node. */
@@ -191,7 +177,7 @@ describe('a service with a local volume', () => {
     cluster.settle();
     const known = ['node1', 'node2', 'node3'].map((id): [string, unknown[]] => [
       id,
-      [...volumesOfNode(cluster.store, id)],
+      [...dataOnlyOn(cluster.store, id)],
     ]);
     assert.deepEqual(
       known.filter(([, volumes]) => volumes.length > 0),
@@ -207,7 +193,7 @@ describe('a service with a local volume', () => {
   it('finds its data on a machine that joined again as another node', () => {
     const home = start('db');
     cluster.setNodeState(home, 'down');
-    cluster.addNode('again', { Description: { Hostname: home } });
+    cluster.rejoin(home, 'again');
     cluster.settle();
     assert.deepEqual(nodesOf('db'), ['again']);
   });
@@ -286,7 +272,7 @@ describe('a service with a local volume', () => {
 
   it('is not moved by an upgrade, and held by its node from then on', () => {
     const { ID } = cluster.store.cluster()!;
-    const old = new ReconcileHarness(2);
+    const old = new VolumeHarness(2);
     old.commit([{ Action: 'remove', Kind: 'Cluster', ID }]);
     old.commit([{ Action: 'create', Cluster: { ID, FeatureLevel: oldestLevel, Spec: { Name: 'default' } } }]);
     old.addNodes(3);

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { volumeLocationsController } from '../../../../src/manager/controllers/volume-locations.js';
+import { volumesController } from '../../../../src/manager/controllers/volumes.js';
 import { seededRandom } from '../../../../src/model/random.js';
 import type { TransactionInit } from '../../../../src/model/types.js';
 import { LocalProposer } from '../../../helpers/local-proposer.js';
@@ -18,7 +18,7 @@ describe('where the volumes of services are', () => {
     ];
     const began = Date.parse('2026-01-01T00:00:00Z');
     local.commit({ Operations, Time: new Date(began).toISOString() } as TransactionInit);
-    const plan = (after_ms: number) => volumeLocationsController.plan(local.store, began + after_ms, seededRandom(1));
+    const plan = (after_ms: number) => volumesController.plan(local.store, began + after_ms, seededRandom(1));
     assert.deepEqual(plan(89 * day_ms), { transactions: [], wakeAt: began + 90 * day_ms });
     local.commit(plan(90 * day_ms).transactions[0] as TransactionInit);
     assert.deepEqual(

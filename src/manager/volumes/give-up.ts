@@ -1,0 +1,56 @@
+import { ShoalError } from '../../model/errors.js';
+import { isEnabled } from '../../model/feature-level.js';
+import type { OperationInit, Service, Volume } from '../../model/types.js';
+import { isDesiredUp } from '../../scheduler/nodes.js';
+import type { View } from '../../store/view.js';
+import { mountsOfCompanions } from './companions.js';
+import { currentData, type ReplicaData, volumeLocationID, volumeOfData, writeLocation } from './replica-data.js';
+import { namedMountsOf } from './task-volumes.js';
+import { copiesFor, volumesFor } from './unused-copies.js';
+import { removeVolume, updateVolume } from './volume-operations.js';
+
+/**
+ * Gives up the data that tasks of the service wait for, so that they start on any node with empty volumes. Other services that used the same data,
+ * and have no task running with it, follow them. Throws `failed-precondition` if no task waits.
+ */
+export function giveUpVolumes(view: View, service: Service): OperationInit[] {
+  const serviceName = service.Spec?.Name ?? '';
+  const waiting = [...view.tasksOfService(service.ID)].filter((task) => task.NodeID === '' && isDesiredUp(task));
+  const companions = mountsOfCompanions(view).get(serviceName) ?? [];
+  const current = new Map([...currentData(view)].filter(([, data]) => data.isLocal && data.nodeID !== ''));
+  const givenUp = new Set<ReplicaData>();
+  const copies = new Set<Volume>();
+  for (const { Slot: slot, Spec, TargetNodeID } of waiting) {
+    const replica = { serviceName, slot };
+    for (const { Source: source } of [...namedMountsOf(Spec), ...companions]) {
+      for (const volume of volumesFor(view, source, replica)) if (volume.IsMissing) copies.add(volume);
+      if (TargetNodeID !== '') continue; // a global service waits for nothing else
+      for (const volume of copiesFor(view, source, replica, Spec)) copies.add(volume);
+      const own = current.get(volumeLocationID(source, replica));
+      if (own !== undefined) givenUp.add(own);
+      for (const data of current.values()) {
+        const isSameCopy = data.source === source && (own === undefined || data.nodeID === own.nodeID);
+        if (isSameCopy && data.replica.serviceName !== serviceName && !isInUse(view, data)) givenUp.add(data);
+      }
+    }
+  }
+  for (const data of givenUp) {
+    const volume = volumeOfData(view, data);
+    if (volume !== undefined) copies.add(volume);
+  }
+  for (const data of current.values()) {
+    const volume = givenUp.has(data) ? undefined : volumeOfData(view, data);
+    if (volume !== undefined) copies.delete(volume); // it is the data of another replica
+  }
+  if (givenUp.size + copies.size === 0 || !isEnabled('volume-locations', view.cluster()))
+    throw new ShoalError('failed-precondition', `no task of ${serviceName} waits for a volume`);
+  return [
+    ...[...givenUp].map((data) => writeLocation(view, { ...data, nodeID: '' })),
+    ...[...copies].map((one) => (one.IsMissing ? removeVolume(one) : updateVolume({ ...one, IsGivenUp: true }))),
+  ];
+}
+
+function isInUse(view: View, { task, nodeID }: ReplicaData): boolean {
+  const isRunning = task?.Status?.State === 'running' && isDesiredUp(task);
+  return isRunning && view.get('Node', nodeID)?.Status?.State === 'ready';
+}

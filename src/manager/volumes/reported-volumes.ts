@@ -1,0 +1,113 @@
+import { isDeepStrictEqual } from 'node:util';
+import { stackLabel } from '../../model/service/stack-label.js';
+import { isFinal } from '../../model/task/task-states.js';
+import type { OperationInit, Task, Volume, VolumeDescription, VolumeOwner, VolumeReport } from '../../model/types.js';
+import { nameOfVolume, storageOf } from '../../model/volume/storage.js';
+import { isDesiredUp } from '../../scheduler/nodes.js';
+import type { View } from '../../store/view.js';
+import { currentData, hasRun, volumeOfData, writeLocation } from './replica-data.js';
+import { namedVolumesOf, volumeNamesByNode } from './task-volumes.js';
+import { removeVolume, updateVolume } from './volume-operations.js';
+
+/** The operations that make the store agree with a node's report; none if it does. */
+export function applyVolumeReport(
+  view: View,
+  NodeID: string,
+  report: VolumeReport,
+  newID: () => string,
+): OperationInit[] {
+  const operations = operationsOnAbsent(view, NodeID, report);
+  if (report.Volumes.length === 0) return operations;
+  const users = usersOn(view, NodeID);
+  for (const Description of report.Volumes) {
+    const known = view.volumeOn(NodeID, Description.Name);
+    const task = view.get('Task', Description.Anonymous?.TaskID ?? '');
+    const user = task?.NodeID === NodeID ? userOf(task) : users.get(Description.Name);
+    const Owner = ownerOf(Description, known?.Owner, user?.owner);
+    if (known === undefined) {
+      const IsUnwritten = user !== undefined && !user.hasRun && Description.Anonymous === null;
+      operations.push({ Action: 'create', Volume: { ID: newID(), NodeID, Description, Owner, IsUnwritten } });
+      continue;
+    }
+    const [IsGivenUp, IsUnwritten] = [known.IsGivenUp && !user?.isRunning, known.IsUnwritten && !user?.hasRun];
+    const volume = { ...known, Description, Owner, IsMissing: false, IsGivenUp, IsUnwritten };
+    if (!isDeepStrictEqual(volume, known)) operations.push(updateVolume(volume));
+  }
+  return operations;
+}
+
+/** A volume that somebody removed frees its replicas to start anywhere. One with data that has disappeared otherwise is kept, as missing. */
+function operationsOnAbsent(view: View, nodeID: string, report: VolumeReport): OperationInit[] {
+  const present = new Set(report.Volumes.map(({ Name }) => Name));
+  const removedNames = new Set(report.Removed);
+  const removed = new Set<Volume | undefined>();
+  const operations: OperationInit[] = [];
+  for (const volume of view.volumesOfNode(nodeID)) {
+    const name = nameOfVolume(volume);
+    if (present.has(name)) continue;
+    if (removedNames.has(name)) removed.add(volume);
+    if (removed.has(volume) || !hadData(volume)) operations.push(removeVolume(volume));
+    else if (!volume.IsMissing && !report.IsIncomplete) operations.push(updateVolume({ ...volume, IsMissing: true }));
+  }
+  if (removed.size === 0) return operations;
+  const givenUp = [...currentData(view).values()].filter((data) => {
+    const hasCreatedAgain = data.task !== undefined && !isFinal(data.task.Status?.State ?? '');
+    return data.nodeID === nodeID && !hasCreatedAgain && removed.has(volumeOfData(view, data));
+  });
+  return [...givenUp.map((data) => writeLocation(view, { ...data, nodeID: '' })), ...operations];
+}
+
+function hadData({ Description, Owner, IsGivenUp, IsUnwritten }: Volume): boolean {
+  if (Description === null || Description.Anonymous !== null || IsGivenUp || IsUnwritten) return false;
+  return Boolean(Owner?.ServiceName) && storageOf(Description) === 'local';
+}
+
+interface User {
+  owner: VolumeOwner;
+  hasRun: boolean;
+  isRunning: boolean;
+}
+
+function userOf(task: Task): User {
+  return {
+    owner: { Stack: task.ServiceLabels[stackLabel] ?? '', ServiceName: task.ServiceName, Slot: task.Slot },
+    hasRun: hasRun(task),
+    isRunning: task.Status?.State === 'running' && isDesiredUp(task),
+  };
+}
+
+/** By name of a volume on the node: the first replica that mounted it, and whether any task has run, or runs, with it. */
+function usersOn(view: View, nodeID: string): ReadonlyMap<string, User> {
+  const users = new Map<string, User>();
+  for (const { Volume, ServiceName, Slot, NodeID } of view.list('VolumeLocation')) {
+    if (NodeID !== nodeID) continue;
+    const name = volumeNamesByNode(view, Volume, { serviceName: ServiceName, slot: Slot })(nodeID);
+    const Stack = view.byName('Service', ServiceName)?.Spec?.Labels[stackLabel] ?? '';
+    if (!users.has(name)) users.set(name, { owner: { Stack, ServiceName, Slot }, hasRun: true, isRunning: false });
+  }
+  for (const task of [...view.tasksOfNode(nodeID)].sort((a, b) => a.CreatedIndex - b.CreatedIndex)) {
+    for (const { mount } of namedVolumesOf(view, task)) {
+      const user = userOf(task);
+      const first = users.get(mount.Source) ?? user;
+      users.set(mount.Source, {
+        ...first,
+        hasRun: first.hasRun || user.hasRun,
+        isRunning: first.isRunning || user.isRunning,
+      });
+    }
+  }
+  return users;
+}
+
+function ownerOf(
+  { Labels }: VolumeDescription,
+  known: VolumeOwner | null | undefined,
+  user: VolumeOwner | undefined,
+): VolumeOwner {
+  const first = known?.ServiceName ? known : user;
+  return {
+    Stack: known?.Stack || Labels[stackLabel] || first?.Stack || '',
+    ServiceName: first?.ServiceName ?? '',
+    Slot: first?.Slot ?? 0,
+  };
+}

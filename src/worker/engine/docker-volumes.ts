@@ -1,0 +1,71 @@
+import type Docker from 'dockerode';
+import type { VolumeDescription } from '../../model/types.js';
+import type { EngineVolumes, EventStream, MountedVolume, VolumeEvent } from './engine.js';
+import { type EngineRequests, ignoreStatuses, labelFilter } from './engine-requests.js';
+import { jsonLines } from './json-lines.js';
+
+// The engine asks every plugin for its volumes, and waits for one that does not answer.
+const timeout_ms = 90_000;
+
+const eventKinds: readonly VolumeEvent['kind'][] = ['create', 'mount', 'destroy'];
+
+export class DockerVolumes implements EngineVolumes {
+  constructor(
+    private readonly docker: Docker,
+    private readonly requests: EngineRequests,
+  ) {}
+
+  list(): Promise<VolumeDescription[]> {
+    return this.requests.run('a list of volumes', timeout_ms, async (abortSignal) => {
+      const { Volumes } = await this.docker.listVolumes({ abortSignal });
+      return (Volumes ?? []).map(({ Name, Driver, Options, Labels, Scope, Mountpoint }) => ({
+        Name,
+        Driver,
+        Options: Options ?? {},
+        Labels: Labels ?? {},
+        Scope: Scope ?? '',
+        Mountpoint: Mountpoint ?? '',
+        Anonymous: null,
+      }));
+    });
+  }
+
+  async has(name: string): Promise<boolean> {
+    const volume = this.docker.getVolume(encodeURIComponent(name));
+    const found = await this.requests
+      .run('a volume', timeout_ms, (abortSignal) => volume.inspect({ abortSignal }))
+      .catch(ignoreStatuses(404));
+    return found !== undefined;
+  }
+
+  mounts(labels: Readonly<Record<string, string>>): Promise<MountedVolume[]> {
+    const filters = JSON.stringify({ label: labelFilter(labels) });
+    return this.requests.run('a list', timeout_ms, async (abortSignal) => {
+      const containers = await this.docker.listContainers({ all: true, filters, abortSignal });
+      return containers.flatMap(({ Mounts, Labels }) =>
+        (Mounts ?? [])
+          .filter(({ Type }) => Type === 'volume')
+          .map(({ Name = '', Destination, RW }) => ({
+            name: Name,
+            target: Destination,
+            isReadOnly: !RW,
+            labels: Labels ?? {},
+          })),
+      );
+    });
+  }
+
+  events(call: (event: VolumeEvent) => void): Promise<EventStream> {
+    const filters = JSON.stringify({ type: ['volume'], event: eventKinds });
+    return this.requests.stream('the event stream of volumes', timeout_ms, async (abortSignal) => {
+      const stream = await this.docker.getEvents({ filters, abortSignal });
+      return async () => {
+        for await (const line of jsonLines(stream)) {
+          const { Action, Actor } = (line ?? {}) as { Action?: string; Actor?: { ID?: string } };
+          const kind = eventKinds.find((one) => one === Action);
+          if (kind !== undefined && Actor?.ID !== undefined) call({ kind, name: Actor.ID });
+        }
+      };
+    });
+  }
+}

@@ -1,0 +1,154 @@
+import { isDeepStrictEqual } from 'node:util';
+import { Backoff } from '../../model/async/backoff.js';
+import { messageOf, ShoalError } from '../../model/errors.js';
+import type { Runtime } from '../../model/runtime.js';
+import type { TaskMount, VolumeDescription, VolumeReport } from '../../model/types.js';
+import { withinReportLimits } from '../../model/volume/report-limits.js';
+import { isGeneratedName } from '../../model/volume/storage.js';
+import { labelNames } from '../container/labels.js';
+import type { EngineVolumes, EventStream, VolumeEvent } from '../engine/engine.js';
+
+/** For the volumes of plugins, which other nodes create and remove without an event here. */
+const listInterval_ms = 300_000;
+/** After a list the next one waits this many times as long as it took: the engine has other work when hundreds of tasks start. */
+const restFactor = 3;
+const retryRange_ms = { least: 250, most: 5_000 };
+const removed_max = 1_000;
+
+export interface NodeVolumesOptions extends Runtime {
+  nodeID: string;
+  engine: EngineVolumes;
+  /** Called when `report` has changed. */
+  onChange(): void;
+}
+
+/** Keeps a report of the engine's volumes up to date: all that have a name, and the anonymous ones of tasks. */
+export class NodeVolumes {
+  /** Undefined until the engine has answered. */
+  report: VolumeReport | undefined;
+  /** Named volumes that went while the engine was watched, and are not back: somebody removed them. Others that are gone may be on a missing disk. */
+  readonly #removed = new Set<string>();
+  #stream: EventStream | undefined;
+  #isStale = false;
+  #isStopped = false;
+  #wake = () => {};
+
+  constructor(private readonly options: NodeVolumesOptions) {
+    void this.#run();
+  }
+
+  /** Throws `failed-precondition` if one of the volumes has disappeared: the engine would create it again, empty. */
+  async require(names: readonly string[]): Promise<void> {
+    for (const name of names) {
+      if ((await this.options.engine.has(name)) || this.#removed.has(name)) continue;
+      this.#markStale();
+      throw new ShoalError('failed-precondition', `the volume ${name} has disappeared from this node`);
+    }
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+    this.#stream?.close();
+    this.#wake();
+  }
+
+  async #run(): Promise<void> {
+    const { engine, random, log } = this.options;
+    const backoff = new Backoff(retryRange_ms.least, retryRange_ms.most, random);
+    while (!this.#isStopped) {
+      try {
+        this.#stream = await engine.events((event) => this.#record(event));
+        await this.#follow(this.#stream, () => backoff.reset());
+      } catch (error) {
+        log.debug('cannot list the volumes', { reason: messageOf(error) });
+      }
+      this.#stream?.close();
+      await this.#pause(backoff.next_ms(), () => false);
+    }
+  }
+
+  /** Lists the volumes after each event, until the stream ends. */
+  async #follow(stream: EventStream, onListed: () => void): Promise<void> {
+    const { clock } = this.options;
+    let hasEnded = false;
+    void stream.ended.then(() => {
+      hasEnded = true;
+      this.#wake();
+    });
+    let before: readonly string[] = [];
+    while (!hasEnded && !this.#isStopped) {
+      this.#isStale = false;
+      const start_ms = clock.monotonic();
+      const volumes = await this.#list();
+      if (hasEnded || this.#isStopped) return;
+      onListed();
+      const names = new Set(volumes.map(({ Name }) => Name));
+      for (const name of before) if (!names.has(name)) this.#recordRemoval(name); // engines drop events for slow listeners
+      for (const name of names) this.#removed.delete(name);
+      before = [...names];
+      this.#publish(volumes);
+      await this.#pause((clock.monotonic() - start_ms) * restFactor, () => hasEnded);
+      await this.#pause(listInterval_ms, () => hasEnded || this.#isStale);
+    }
+  }
+
+  /** The volumes of tasks come first, since a report has a limit. */
+  async #list(): Promise<VolumeDescription[]> {
+    const { engine, nodeID } = this.options;
+    const all = await engine.list();
+    if (all.length === 0) return [];
+    const mounts = new Map<string, TaskMount>();
+    for (const { name, target, isReadOnly, labels } of await engine.mounts({ [labelNames.nodeID]: nodeID }))
+      mounts.set(name, { TaskID: labels[labelNames.taskID] ?? '', Target: target, ReadOnly: isReadOnly });
+    const isMounted = ({ Name }: VolumeDescription) => Number(mounts.has(Name));
+    return all
+      .flatMap((volume) => {
+        if (!isGeneratedName(volume.Name)) return volume;
+        const Anonymous = mounts.get(volume.Name);
+        return Anonymous === undefined ? [] : { ...volume, Anonymous };
+      })
+      .sort((a, b) => isMounted(b) - isMounted(a) || (a.Name < b.Name ? -1 : 1));
+  }
+
+  #publish(volumes: readonly VolumeDescription[]): void {
+    const Volumes = withinReportLimits(volumes);
+    const report = { Volumes, Removed: [...this.#removed], IsIncomplete: Volumes.length < volumes.length };
+    if (isDeepStrictEqual(report, this.report)) return;
+    if (report.IsIncomplete && !this.report?.IsIncomplete)
+      this.options.log.warn('too many volumes to report', { volumes: volumes.length, reported: Volumes.length });
+    this.report = report;
+    this.options.onChange();
+  }
+
+  #record({ kind, name }: VolumeEvent): void {
+    if (kind === 'destroy') this.#recordRemoval(name);
+    else this.#removed.delete(name);
+    // A volume is created before its container can be listed: whose it is may be known only when it is mounted.
+    const isKnown = kind === 'mount' && this.report?.Volumes.some(({ Name }) => Name === name);
+    if (!isKnown) this.#markStale();
+  }
+
+  #recordRemoval(name: string): void {
+    if (isGeneratedName(name)) return;
+    this.#removed.add(name);
+    const [oldest = ''] = this.#removed;
+    if (this.#removed.size > removed_max) this.#removed.delete(oldest);
+  }
+
+  #markStale(): void {
+    this.#isStale = true;
+    this.#wake();
+  }
+
+  #pause(time_ms: number, isOver: () => boolean): Promise<void> {
+    return new Promise((resolve) => {
+      const cancel = this.options.clock.after(time_ms, resolve);
+      this.#wake = () => {
+        if (!this.#isStopped && !isOver()) return;
+        cancel();
+        resolve();
+      };
+      this.#wake();
+    });
+  }
+}

@@ -1,0 +1,96 @@
+import { volumesController } from '../../../src/manager/controllers/volumes.js';
+import { giveUpVolumes } from '../../../src/manager/volumes/give-up.js';
+import { releaseDataOfNode } from '../../../src/manager/volumes/rejoined-nodes.js';
+import { applyVolumeReport } from '../../../src/manager/volumes/reported-volumes.js';
+import { namedVolumesOf } from '../../../src/manager/volumes/task-volumes.js';
+import { complete } from '../../../src/model/encoding/codec.js';
+import { newID } from '../../../src/model/ids.js';
+import type { MountInit, ServiceSpecInit, Task, TaskStatusInit, VolumeDescription } from '../../../src/model/types.js';
+import { requestedDriverOf } from '../../../src/model/volume/storage.js';
+import { ReconcileHarness } from './reconcile-harness.js';
+
+export const volumeMount = (Source: string, VolumeOptions?: MountInit['VolumeOptions']): MountInit => ({
+  Type: 'volume',
+  Source,
+  Target: `/${Source}`,
+  ...(VolumeOptions && { VolumeOptions }),
+});
+
+export const mounting = (mounts: MountInit[], spec: ServiceSpecInit = {}): ServiceSpecInit => ({
+  ...spec,
+  TaskTemplate: { ...spec.TaskTemplate, ContainerSpec: { Image: 'db:1', Mounts: mounts } },
+});
+
+/** Its workers create the volumes of their tasks as an engine does, and report what they have. */
+export class VolumeHarness extends ReconcileHarness {
+  readonly #engines = new Map<string, Map<string, VolumeDescription>>();
+  readonly #removed = new Map<string, string[]>();
+
+  /** The volumes of a node's engine, by name. */
+  engine(nodeID: string): Map<string, VolumeDescription> {
+    if (!this.#engines.has(nodeID)) this.#engines.set(nodeID, new Map());
+    return this.#engines.get(nodeID)!;
+  }
+
+  createVolume(nodeID: string, Name: string, init: Partial<VolumeDescription> = {}): void {
+    if (this.engine(nodeID).has(Name)) return;
+    this.engine(nodeID).set(Name, complete('VolumeDescription', { Name, Driver: 'local', ...init }));
+  }
+
+  /** As `docker volume rm`: the node sees it. */
+  removeVolume(nodeID: string, name: string): void {
+    this.engine(nodeID).delete(name);
+    this.#removed.set(nodeID, [...(this.#removed.get(nodeID) ?? []), name]);
+  }
+
+  /** The machine of the node, which is down, joins as another one. */
+  rejoin(formerID: string, id: string): void {
+    this.#engines.set(id, this.engine(formerID));
+    this.addNode(id, { Description: { Hostname: formerID } });
+  }
+
+  startEmpty(name: string): void {
+    this.commit(giveUpVolumes(this.store, this.service(name)));
+  }
+
+  override removeNode(id: string): void {
+    this.commit(releaseDataOfNode(this.store, id));
+    super.removeNode(id);
+  }
+
+  override report(task: Task, state: string, more: TaskStatusInit = {}): void {
+    if (state !== 'shutdown' && state !== 'rejected') {
+      for (const { mount } of namedVolumesOf(this.store, task)) {
+        const Labels = mount.VolumeOptions?.Labels ?? {};
+        this.createVolume(task.NodeID, mount.Source, { ...requestedDriverOf(mount), Labels });
+      }
+      this.#reportVolumes(task.NodeID);
+    }
+    super.report(task, state, more);
+  }
+
+  override plan(): boolean {
+    for (const { ID } of [...this.store.list('Node')]) this.#reportVolumes(ID);
+    const { transactions } = volumesController.plan(this.store, this.now, this.random);
+    for (const transaction of transactions) this.apply(transaction);
+    return super.plan() || transactions.length > 0;
+  }
+
+  #reportVolumes(nodeID: string): void {
+    if (this.unresponsiveNodes.has(nodeID)) return;
+    const Volumes = [...this.engine(nodeID).values()];
+    const report = { Volumes, Removed: this.#removed.get(nodeID) ?? [], IsIncomplete: false };
+    this.#removed.delete(nodeID);
+    const operations = applyVolumeReport(this.store, nodeID, report, () => newID(this.random));
+    if (operations.length > 0) this.commit(operations);
+  }
+
+  nodesOf(name: string): string[] {
+    return this.running(name).map(({ NodeID }) => NodeID);
+  }
+
+  /** Why tasks of the service have no node. */
+  reasonsOf(name: string): string[] {
+    return this.desiredUp(name).flatMap(({ NodeID, Status }) => (NodeID === '' ? (Status?.Err ?? '') : []));
+  }
+}

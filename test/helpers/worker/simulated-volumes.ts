@@ -1,0 +1,85 @@
+import { complete } from '../../../src/model/encoding/codec.js';
+import type { VolumeDescription } from '../../../src/model/types.js';
+import type { EngineVolumes, EventStream, MountedVolume, VolumeEvent } from '../../../src/worker/engine/engine.js';
+import type { SimulatedContainer } from './simulated-container.js';
+
+/** The volumes of a SimulatedEngine. */
+export class SimulatedVolumes implements EngineVolumes {
+  readonly all = new Map<string, VolumeDescription>();
+  /** By image: the paths of its VOLUMEs. */
+  readonly ofImages = new Map<string, readonly string[]>();
+  private readonly mounted = new Map<string, (MountedVolume & { isAnonymous: boolean })[]>();
+  private readonly listeners = new Map<(event: VolumeEvent) => void, (reason: string) => void>();
+  private made = 0;
+
+  constructor(private readonly answer: <T>(work: () => T) => Promise<T>) {}
+
+  /** As `docker volume create`: one that exists stays as it is. */
+  create(init: Partial<VolumeDescription> & { Name: string }): void {
+    if (this.all.has(init.Name)) return;
+    this.all.set(init.Name, complete('VolumeDescription', { Scope: 'local', ...init, Driver: init.Driver || 'local' }));
+    this.send({ kind: 'create', name: init.Name });
+  }
+
+  remove(name: string): void {
+    if (this.all.delete(name)) this.send({ kind: 'destroy', name });
+  }
+
+  containerCreated({ id, config, labels }: SimulatedContainer): void {
+    const mounts = config.HostConfig.Mounts ?? [];
+    const ofImage = (this.ofImages.get(config.Image) ?? []).filter(
+      (path) => !mounts.some(({ Target }) => Target === path),
+    );
+    const all = [...mounts, ...ofImage.map((Target): (typeof mounts)[number] => ({ Type: 'volume', Target }))];
+    const volumes = all
+      .filter(({ Type }) => Type === 'volume')
+      .map(({ Source, Target, ReadOnly = false, VolumeOptions: { Labels, DriverConfig } = {} }) => {
+        const name = Source ?? (++this.made).toString(16).padStart(64, 'a');
+        this.create({ Name: name, Labels, Driver: DriverConfig?.Name, Options: DriverConfig?.Options });
+        return { name, target: Target, isReadOnly: ReadOnly, labels, isAnonymous: Source === undefined };
+      });
+    this.mounted.set(id, volumes);
+  }
+
+  containerStarted({ id }: SimulatedContainer): void {
+    for (const { name } of this.mounted.get(id) ?? []) this.send({ kind: 'mount', name });
+  }
+
+  containerRemoved({ id }: SimulatedContainer): void {
+    for (const { name, isAnonymous } of this.mounted.get(id) ?? []) if (isAnonymous) this.remove(name);
+    this.mounted.delete(id);
+  }
+
+  disconnect(reason: string): void {
+    for (const end of this.listeners.values()) end(reason);
+    this.listeners.clear();
+  }
+
+  list(): Promise<VolumeDescription[]> {
+    return this.answer(() => [...this.all.values()]);
+  }
+
+  has(name: string): Promise<boolean> {
+    return this.answer(() => this.all.has(name));
+  }
+
+  mounts(labels: Readonly<Record<string, string>>): Promise<MountedVolume[]> {
+    const matches = (one: MountedVolume) => Object.entries(labels).every(([name, value]) => one.labels[name] === value);
+    return this.answer(() => [...this.mounted.values()].flat().filter(matches));
+  }
+
+  events(call: (event: VolumeEvent) => void): Promise<EventStream> {
+    return this.answer(() => {
+      const ended = new Promise<string>((resolve) => this.listeners.set(call, resolve));
+      const close = () => {
+        this.listeners.get(call)?.('the event stream was closed');
+        this.listeners.delete(call);
+      };
+      return { ended, close };
+    });
+  }
+
+  private send(event: VolumeEvent): void {
+    for (const call of [...this.listeners.keys()]) call(event);
+  }
+}

@@ -1,0 +1,28 @@
+import type { Mutant } from '../mutants.js';
+
+export const volumeMutants: Mutant[] = [
+  {
+    name: 'volumes that are reported only when a session begins',
+    file: 'worker/node-worker.js',
+    find: 'onChange: () => this.#reportVolumes()',
+    replace: 'onChange: () => {}',
+  },
+  {
+    name: 'a volume that is taken for removed when it has disappeared',
+    file: 'manager/volumes/reported-volumes.js',
+    find: 'if (removedNames.has(name))',
+    replace: 'if (true)',
+  },
+  {
+    name: 'a task that creates its volume again before the node has reported',
+    file: 'worker/tasks/task-container.js',
+    find: 'this.task.ExpectedVolumes.length > 0',
+    replace: 'false',
+  },
+  {
+    name: 'a task on a node that lacks its shared volume',
+    file: 'manager/volumes/unfit-nodes.js',
+    find: "this.#isShared(mount) ? 'unshared' : undefined;\n        if",
+    replace: 'undefined;\n        if',
+  },
+];

@@ -1,0 +1,68 @@
+import assert from 'node:assert/strict';
+import { seededRandom } from '../../../../src/model/random.js';
+import { labelNames } from '../../../../src/worker/container/labels.js';
+import { NodeVolumes } from '../../../../src/worker/volumes/node-volumes.js';
+import { ManualClock } from '../../../helpers/manual-clock.js';
+import { SimulatedEngine } from '../../../helpers/worker/simulated-engine.js';
+import { silentLog } from '../../../helpers/worker/worker-node.js';
+
+describe("the report of a node's volumes", () => {
+  let clock: ManualClock;
+  let engine: SimulatedEngine;
+  let volumes: NodeVolumes;
+  let changes: number;
+  beforeEach(async () => {
+    clock = new ManualClock();
+    engine = new SimulatedEngine(clock);
+    engine.volumes.create({ Name: 'data' });
+    changes = 0;
+    const runtime = { clock, random: seededRandom(1), log: silentLog };
+    volumes = new NodeVolumes({ nodeID: 'node', engine: engine.volumes, onChange: () => changes++, ...runtime });
+    await clock.advance(1_000);
+  });
+  afterEach(() => volumes.stop());
+  const names = () => volumes.report?.Volumes.map(({ Name }) => Name);
+
+  it('has the anonymous volumes of tasks, and not those of other containers', async () => {
+    engine.volumes.ofImages.set('web', ['/cache']);
+    const Labels = { [labelNames.nodeID]: 'node', [labelNames.taskID]: 'task' };
+    await engine.create('task', { Image: 'web', Labels, HostConfig: {} });
+    await engine.create('other', { Image: 'web', Labels: {}, HostConfig: {} });
+    await clock.advance(1_000);
+    assert.deepEqual(
+      volumes.report?.Volumes.map(({ Anonymous }) => Anonymous),
+      [{ TaskID: 'task', Target: '/cache', ReadOnly: false }, null],
+    );
+  });
+
+  it('is sent again only when it has changed', async () => {
+    await clock.advance(3_600_000);
+    assert.deepEqual([names(), changes], [['data'], 1]);
+  });
+
+  it('says that a volume was removed, until it is back, and lets a task create it again', async () => {
+    engine.volumes.remove('data');
+    await clock.advance(1_000);
+    assert.deepEqual([names(), volumes.report?.Removed], [[], ['data']]);
+    await volumes.require(['data']);
+    engine.volumes.create({ Name: 'data' });
+    await clock.advance(1_000);
+    assert.deepEqual([names(), volumes.report?.Removed], [['data'], []]);
+  });
+
+  it('says so also if the event was lost', async () => {
+    engine.volumes.all.delete('data');
+    await clock.advance(400_000);
+    assert.deepEqual(volumes.report?.Removed, ['data']);
+  });
+
+  it('does not say so of one that an engine lacks after its restart, and lets no task create that', async () => {
+    engine.crash();
+    engine.volumes.all.delete('data');
+    await clock.advance(1_000);
+    engine.restart();
+    await assert.rejects(volumes.require(['data']), /the volume data has disappeared from this node/);
+    await clock.advance(10_000);
+    assert.deepEqual([names(), volumes.report?.Removed], [[], []]);
+  });
+});
