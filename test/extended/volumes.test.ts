@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { dirname, join } from 'node:path';
 import type { Host } from '../../src/lab/hosts/host.js';
 import { docker, eventually, formCluster, shoal, useTestLab } from '../helpers/lab.js';
 import { converged, createService, nodesReady, tasksOf, webSpec } from '../helpers/service.js';
@@ -49,6 +50,28 @@ describe('a database with a local volume on three nodes', function () {
     assert.match(stdout, /shoal service update --start-empty shop_db/);
     await home().start();
     await nodesReady(first(), 3);
+    assert.equal(await inTask(home(), 'shop_db', 'cat /data/table'), 'orders');
+  });
+
+  it('waits when the engine starts without the volume, and goes on when that is back', async () => {
+    const inspect = () => docker(home(), 'engine', 'volume', 'inspect', '--format', '{{.Mountpoint}}', 'shop_data');
+    const folder = dirname((await inspect()).stdout.trim());
+    const elsewhere = join(folder, '../../unmounted');
+    const move = async (from: string, to: string) => {
+      const { code, stderr } = await home().exec(['mv', '--no-target-directory', from, to]);
+      assert.equal(code, 0, stderr);
+    };
+    await move(folder, elsewhere);
+    await home().crash();
+    await home().start();
+    await eventually(async () => {
+      const reasons = (await tasksOf(first(), 'shop_db')).map(({ Status }) => Status.Err ?? '');
+      const reason = `waits, because the volume shop_data has disappeared from ${home().name}`;
+      return reasons.some((one) => one.startsWith(reason)) ? undefined : reasons.join('\n');
+    });
+    assert.notEqual((await inspect()).code, 0);
+    await move(elsewhere, folder);
+    assert.equal((await docker(home(), 'engine', 'volume', 'create', 'shop_data')).code, 0); // the engine finds the folder
     assert.equal(await inTask(home(), 'shop_db', 'cat /data/table'), 'orders');
   });
 

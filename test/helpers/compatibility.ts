@@ -174,6 +174,10 @@ const differences: readonly (readonly [string, string])[] = [
     'gets its share of the running tasks, unless [rebalancing](../guide/services.md#even-out-nodes) is off; Docker leaves it empty',
   ],
   [
+    'a task on a node that lacks its `external` volume, or has one with other options',
+    '[runs elsewhere, or waits](../guide/volumes.md#shared-and-external-volumes); Docker creates an empty one, or uses the other',
+  ],
+  [
     'a task with a [local volume](../guide/volumes.md) whose node is lost, drained or full',
     'waits for that node; Docker starts it elsewhere with an empty volume',
   ],

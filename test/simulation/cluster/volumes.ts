@@ -22,8 +22,8 @@ class VolumesScenario extends ScriptedScenario {
     for (const { engine } of cluster.hosts) engine.volumes.ofImages.set('db', ['/scratch']);
     for (const { engine } of cluster.hosts.slice(1)) engine.volumes.create({ Name: 'files', Options: nfs });
     await this.pass(2_000);
-    await this.createMounting('db', 'data');
     await this.createMounting('web', 'files');
+    await this.createMounting('db', 'data');
     for (let step = 0; step < 20; step++) {
       const { volumes } = this.oneOf(cluster.hosts).engine;
       const Name = `spare${world.between(1, 3)}`;
