@@ -21,6 +21,7 @@ import { updateControlRoutes } from './services/update-control.js';
 import { stackRoutes } from './stacks/stacks.js';
 import { eventRoutes } from './system/events.js';
 import { systemRoutes } from './system/system.js';
+import { volumeRoutes } from './volumes/volumes.js';
 
 // The Docker Engine API. A request comes in at server.ts; the table below finds its handler, which reads it and responds with http/, and reads
 // or proposes to change the cluster's state through backend.ts. A request that matches no route is proxied to an engine by engine/.
@@ -45,6 +46,7 @@ export const routes: readonly Route[] = [
   ...secretOrConfigRoutes('Config'),
   ...networkRoutes,
   ...containerNetworkRoutes,
+  ...volumeRoutes,
   ...monitoringRoutes,
   ...sessionRoutes,
   ...uiRoutes,

@@ -327,6 +327,20 @@ export const tokenCommands: readonly CommandEntry[] = [
   },
 ];
 
+export const volumeCommands: readonly CommandEntry[] = [
+  {
+    name: 'inspect',
+    summary: 'Display detailed information on one or more volumes of the cluster',
+    load: () => import('./volume/volumes.js').then((m) => m.volumeInspect),
+  },
+  {
+    name: 'ls',
+    aliases: ['list'],
+    summary: 'List the volumes of all nodes, with their sizes and users',
+    load: () => import('./volume/volumes.js').then((m) => m.volumeLs),
+  },
+];
+
 export const configCommands: readonly CommandEntry[] = [
   {
     name: 'create',

@@ -21,6 +21,7 @@ import {
   swarmCommands,
   systemCommands,
   tokenCommands,
+  volumeCommands,
 } from './commands.js';
 
 const hostFlag = listFlag('host', 'Daemon to connect to: unix://, tcp:// or ssh://', (host) => host, {
@@ -129,6 +130,7 @@ export function createProgram(contextFor: ContextFactory): DockerCommand {
       load: () => import('./system/version.js').then((m) => m.version),
     }),
   );
+  root.addCommand(shoalOnly(group('volume', 'Show the volumes of the cluster', volumeCommands)));
   root.action(() => {
     if (root.values.get(versionFlag)) out.write(`Shoal version ${shoalVersion()}\n`);
     else root.help();

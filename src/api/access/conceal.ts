@@ -1,4 +1,4 @@
-import { concealArguments, concealPair, concealValue } from '../../model/access/secret-text.js';
+import { concealArguments, concealPair, concealValue, isSecretName } from '../../model/access/secret-text.js';
 import type {
   Config,
   ContainerSpec,
@@ -8,6 +8,7 @@ import type {
   ServiceSpec,
   Task,
   TaskSpec,
+  Volume,
 } from '../../model/types.js';
 import type { ObjectKind, ObjectTypes } from '../../store/view.js';
 
@@ -16,6 +17,13 @@ import type { ObjectKind, ObjectTypes } from '../../store/view.js';
 
 function concealMap(values: Readonly<Record<string, string>>): Record<string, string> {
   return Object.fromEntries(Object.entries(values).map(([name, value]) => [name, concealValue(name, value)]));
+}
+
+/** A volume's options: those of a plugin (`password`), and those of mount(8) (`o=username=web,password=…`). */
+export function concealMountOptions(options: Readonly<Record<string, string>>): Record<string, string> {
+  const conceal = (name: string, value: string) =>
+    isSecretName(name) ? concealValue(name, value) : value.split(',').map(concealPair).join(',');
+  return Object.fromEntries(Object.entries(options).map(([name, value]) => [name, conceal(name, value)]));
 }
 
 function concealContainer(container: ContainerSpec): ContainerSpec {
@@ -31,13 +39,10 @@ function concealContainer(container: ContainerSpec): ContainerSpec {
       Test: concealArguments(container.Healthcheck.Test),
     },
     Mounts: container.Mounts.map((mount) => {
-      const driver = mount.VolumeOptions?.DriverConfig;
-      if (!driver) return mount;
-      // As of mount(8): `o=username=web,password=…`.
-      const Options = Object.fromEntries(
-        Object.entries(driver.Options).map(([name, value]) => [name, value.split(',').map(concealPair).join(',')]),
-      );
-      return { ...mount, VolumeOptions: { ...mount.VolumeOptions!, DriverConfig: { ...driver, Options } } };
+      if (mount.VolumeOptions === null) return mount;
+      const { DriverConfig: driver, Labels } = mount.VolumeOptions;
+      const DriverConfig = driver && { ...driver, Options: concealMountOptions(driver.Options) };
+      return { ...mount, VolumeOptions: { ...mount.VolumeOptions, Labels: concealMap(Labels), DriverConfig } };
     }),
   };
 }
@@ -84,6 +89,11 @@ export function concealSecrets(kind: ObjectKind, object: ObjectTypes[ObjectKind]
   if (kind === 'Secret' || kind === 'Network') {
     const { Spec } = object as Secret | Network;
     return { ...object, Spec: Spec && { ...Spec, Labels: concealMap(Spec.Labels) } } as Secret | Network;
+  }
+  if (kind === 'Volume') {
+    const { Description: volume } = object as Volume;
+    const concealed = volume && { Labels: concealMap(volume.Labels), Options: concealMountOptions(volume.Options) };
+    return { ...object, Description: volume && { ...volume, ...concealed } } as Volume;
   }
   return object;
 }

@@ -52,6 +52,8 @@ export const routeAccess: Readonly<Record<string, RouteAccess>> = {
   'GET /configs/{id}': viewers,
   'GET /networks': viewers,
   'GET /networks/{id}': viewers,
+  'GET /shoal/volumes': viewers,
+  'GET /shoal/volumes/{id}': viewers,
   'GET /shoal/live': viewers,
   'GET /shoal/live/load': viewers,
 

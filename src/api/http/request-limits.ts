@@ -18,6 +18,8 @@ export interface ApiLimits {
   requests: number;
   /** Concurrent requests on one connection, from a client that does not wait for responses. */
   pipelined: number;
+  /** How long a listing of volumes waits for the nodes' engines to measure them. */
+  volumeUsage_ms: number;
 }
 
 export const defaultApiLimits: ApiLimits = {
@@ -30,6 +32,7 @@ export const defaultApiLimits: ApiLimits = {
   idleConnections: 1024,
   requests: 1024,
   pipelined: 32,
+  volumeUsage_ms: 10_000,
 };
 
 /** Limits concurrent requests: more are rejected before they use memory. */

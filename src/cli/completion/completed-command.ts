@@ -74,6 +74,7 @@ const sources: Readonly<Record<string, CompletedValue['source']>> = {
   SERVICE: 'service',
   STACK: 'stack',
   TOKEN: 'token',
+  VOLUME: 'volume',
   FILE: 'file',
   file: 'file',
   FOLDER: 'directory',

@@ -1,4 +1,5 @@
 import { stackLabel } from '../../model/service/stack-label.js';
+import type { VolumeList } from '../../model/types.js';
 import type { Network, Node, Service } from '../base/client/api-types.js';
 import type { Client } from '../base/client/client.js';
 import type { CommandSpec } from '../base/command-line/command.js';
@@ -19,6 +20,7 @@ const readers: Readonly<Record<NamedObject, (client: Client) => Promise<(string 
   stack: async (client) =>
     (await client.get<Service[]>('/services', limits)).map(({ Spec }) => Spec?.Labels?.[stackLabel]),
   token: specNames('/shoal/tokens'),
+  volume: async (client) => (await client.get<VolumeList>('/shoal/volumes', limits)).Volumes.map(({ Name }) => Name),
 };
 
 /** `shoal __names KIND`, for completion scripts: prints names, a line each. Prints nothing if the daemon does not answer soon. */

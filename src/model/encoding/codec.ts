@@ -21,6 +21,8 @@ export interface MessageTypes {
   TaskStatus: model.TaskStatus;
   Mount: model.Mount;
   VolumeDescription: model.VolumeDescription;
+  VolumeDetails: model.VolumeDetails;
+  VolumeList: model.VolumeList;
   Network: model.Network;
   NetworkSpec: model.NetworkSpec;
   NetworkCreateRequest: model.NetworkCreateRequest;
@@ -84,6 +86,7 @@ export function protobufRoot(): protobuf.Root {
         'raft',
         'preview',
         'import',
+        'volumes',
       ].map((name) => `${name}.proto`),
       { keepCase: true },
     );

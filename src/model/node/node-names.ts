@@ -21,3 +21,8 @@ export function abbreviatedList(names: readonly string[]): string {
   const shown = names.slice(0, shown_max).join(', ');
   return names.length <= shown_max ? shown : `${shown} and ${names.length - shown_max} more`;
 }
+
+/** The same of nodes, sorted and each name once. */
+export function abbreviatedNodeList(nodes: readonly Node[]): string {
+  return abbreviatedList([...new Set(nodes.map(nodeDisplayName))].sort());
+}

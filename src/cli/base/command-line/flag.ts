@@ -1,7 +1,7 @@
 import { CliError } from '../errors.js';
 
 /** The objects whose names shells complete. */
-export type NamedObject = 'config' | 'network' | 'node' | 'secret' | 'service' | 'stack' | 'token';
+export type NamedObject = 'config' | 'network' | 'node' | 'secret' | 'service' | 'stack' | 'token' | 'volume';
 
 /** What a value can be, for completion in shells: one of these words, a path, or the name of an object. */
 export type ValueSource = readonly string[] | 'file' | 'directory' | NamedObject;

@@ -1,0 +1,118 @@
+import type { ApiType } from '../../model/encoding/api-type.js';
+import { abbreviatedList } from '../../model/node/node-names.js';
+import type { VolumeDetails, VolumeList } from '../../model/types.js';
+import { objectPath } from '../base/client/client.js';
+import { encodeFilters, filterFlag } from '../base/client/filter.js';
+import type { CommandSpec } from '../base/command-line/command.js';
+import { booleanFlag, textFlag } from '../base/command-line/flag.js';
+import type { CommandContext } from '../base/context.js';
+import { CliError, DaemonError } from '../base/errors.js';
+import { inspectFormatFlag, inspectObjects } from '../base/output/inspect.js';
+import { labelColumns } from '../base/output/labels.js';
+import { formatList, type ListFormat, listFormatFlag, quietFlag } from '../base/output/list-format.js';
+import { compareNames } from '../base/output/name-order.js';
+import { oneLine } from '../base/output/table.js';
+import { formatBytes } from '../base/output/units.js';
+
+type Volume = ApiType<VolumeDetails>;
+type Filter = readonly [string, string];
+
+const noSizeFlag = booleanFlag(
+  'no-size',
+  "Do not ask the nodes' engines for sizes and for containers that are no tasks",
+);
+const nodeFlag = textFlag('node', 'Only the volume on this node', { values: 'node' });
+
+const states: Readonly<Record<string, string>> = {
+  'in-use': 'In use',
+  unused: 'Unused',
+  unknown: 'Unknown',
+  missing: 'Missing',
+  'given-up': 'Given up',
+};
+
+const usersOf = ({ Services = [], Containers = [] }: Volume) => [
+  ...Services,
+  ...Containers.map((name) => `${name} (container)`),
+];
+
+function describeState({ State = '', DiffersFor = [] }: Volume): string {
+  return `${states[State] ?? State}${DiffersFor.length > 0 ? ', options differ' : ''}`;
+}
+
+const listing: ListFormat<Volume> = {
+  table: ['ID', 'Name', 'Node', 'Driver', 'Storage', 'Size', 'State', 'Owner', 'Users'],
+  id: ({ ID = '' }) => ID,
+  columns: [
+    { name: 'ID', header: 'ID', value: ({ ID = '' }) => ID, cell: ({ ID = '' }) => ID.slice(0, 12) },
+    {
+      name: 'Name',
+      header: 'NAME',
+      value: ({ Name = '' }) => Name,
+      cell: ({ Name = '', Anonymous }) => (Anonymous ? `${Name.slice(0, 12)} (${Anonymous.Target})` : Name),
+    },
+    { name: 'Node', header: 'NODE', value: ({ Node = '' }) => Node },
+    { name: 'Driver', header: 'DRIVER', value: ({ Driver = '' }) => Driver },
+    { name: 'Storage', header: 'STORAGE', value: ({ Storage = '' }) => Storage },
+    { name: 'Size', header: 'SIZE', value: ({ Size = -1 }) => (Size < 0 ? 'N/A' : formatBytes(Number(Size))) },
+    { name: 'State', header: 'STATE', value: describeState },
+    { name: 'Owner', header: 'OWNER', value: ({ Owner }) => Owner?.Stack || Owner?.ServiceName || '' },
+    {
+      name: 'Users',
+      header: 'USED BY',
+      value: (volume) => usersOf(volume).join(', '),
+      cell: (volume) => abbreviatedList(usersOf(volume)),
+    },
+    { name: 'Tasks', header: 'TASKS', value: ({ Tasks = [] }) => Tasks.join(', ') },
+    { name: 'Mountpoint', header: 'MOUNTPOINT', value: ({ Mountpoint = '' }) => Mountpoint },
+    ...labelColumns<Volume>(({ Labels }) => Labels),
+  ],
+};
+
+/** By name, then by node. Prints what the daemon could not find out. */
+async function listVolumes(context: CommandContext, filters: readonly Filter[], usage: boolean): Promise<Volume[]> {
+  const query = { filters: encodeFilters(filters), usage: String(usage) };
+  const { Volumes = [], Warnings = [] } = await context.client
+    .get<ApiType<VolumeList>>('/shoal/volumes', { query })
+    .catch((thrown) => {
+      if (!(thrown instanceof DaemonError && /page not found/.test(thrown.message))) throw thrown;
+      throw new CliError(`${context.client.host} does not list the volumes of a cluster: that needs Shoal 0.3.0`);
+    });
+  for (const warning of Warnings) context.err.write(`Warning: ${oneLine(warning)}\n`);
+  return Volumes.sort((a, b) => compareNames(a.Name ?? '', b.Name ?? '') || compareNames(a.Node ?? '', b.Node ?? ''));
+}
+
+export const volumeLs: CommandSpec = {
+  usage: '[OPTIONS]',
+  operands: { min: 0, max: 0 },
+  flags: [filterFlag, listFormatFlag, noSizeFlag, quietFlag],
+  async run(context, values) {
+    const filters = values.get(filterFlag) ?? [];
+    const needsUsage =
+      !values.get(quietFlag) || values.has(listFormatFlag) || filters.some(([name]) => name === 'state');
+    const volumes = await listVolumes(context, filters, needsUsage && !values.get(noSizeFlag));
+    context.out.write(await formatList(listing, volumes, values));
+  },
+};
+
+export const volumeInspect: CommandSpec = {
+  usage: '[OPTIONS] VOLUME [VOLUME...]',
+  operands: { min: 1, max: Number.POSITIVE_INFINITY },
+  flags: [inspectFormatFlag, nodeFlag, noSizeFlag],
+  async run(context, values, references) {
+    const [node, usage] = [values.get(nodeFlag), !values.get(noSizeFlag)];
+    // A name stands for the volumes of all nodes that have one.
+    const filters = references.map((name): Filter => ['names', name]);
+    const named = await listVolumes(context, node ? [...filters, ['node', node]] : filters, usage);
+    const expanded = references.flatMap((reference) => {
+      const ids = named.filter(({ Name }) => Name === reference).map(({ ID = '' }) => ID);
+      return ids.length > 0 ? ids : [reference];
+    });
+    await inspectObjects<Volume>(context, values, expanded, {
+      message: 'VolumeDetails',
+      get: async (reference) =>
+        named.find(({ ID }) => ID === reference) ??
+        context.client.get<Volume>(objectPath('shoal/volumes', reference), { query: { node, usage: String(usage) } }),
+    });
+  },
+};
