@@ -13,6 +13,7 @@ import type { ObjectTypes, View } from '../../store/view.js';
 import type { Caller } from './caller.js';
 import { addedHostAccess } from './host-access.js';
 import { requireRole } from './permissions.js';
+import { authorizeMounts, authorizeVolumeChange, limitedError, whyNotOwnName } from './volume-rules.js';
 
 /** What operators may create, update and remove. */
 const stackKinds = ['Service', 'Secret', 'Config', 'Network'] as const;
@@ -41,6 +42,10 @@ function authorizeOperation(caller: Caller, view: View, operation: OperationInit
     if (owner !== undefined) requireStack(caller, 'Service', owner);
     return;
   }
+  if ((operation.Volume || operation.Kind === 'Volume') && operation.Action !== 'create') {
+    authorizeVolumeChange(caller, view, operation);
+    return;
+  }
   const kind = stackKinds.find((one) => operation[one] || operation.Kind === one);
   if (kind === undefined) {
     requireRole(caller, 'admin', 'this change');
@@ -59,12 +64,12 @@ function authorizeOperation(caller: Caller, view: View, operation: OperationInit
   if (operation.Service) authorizeService(caller, view, (before as Service | undefined)?.Spec, after as Service);
 }
 
-function requireStack({ name, stack }: Caller, kind: StackKind, object: ObjectTypes[StackKind]): void {
+function requireStack(caller: Caller, kind: StackKind, object: ObjectTypes[StackKind]): void {
   const actual = stackOf(object);
-  if (stack === '' || matchesStack(stack, actual)) return;
-  throw new ShoalError(
-    'forbidden',
-    `the access token ${name} is limited to the stacks ${stack}: a ${kind.toLowerCase()} needs the label ${stackLabel} with one of them, not ${JSON.stringify(actual)}`,
+  if (caller.stack === '' || matchesStack(caller.stack, actual)) return;
+  throw limitedError(
+    caller,
+    `a ${kind.toLowerCase()} needs the label ${stackLabel} with one of them, not ${JSON.stringify(actual)}`,
   );
 }
 
@@ -83,9 +88,7 @@ function authorizeService(caller: Caller, view: View, before: ServiceSpec | null
   if (caller.stack === '') return;
   if (priorityOf(Spec) > Math.max(0, priorityOf(before)))
     requireRole(caller, 'admin', `raising ${priorityLabel} above 0, which can stop tasks of other stacks,`);
-  const volumes = new Set(before ? foreignVolumesOf(before) : []);
-  const volume = foreignVolumesOf(Spec).find((one) => !volumes.has(one));
-  if (volume !== undefined) requireOwnName(Spec, `the volume ${volume}`, volume);
+  authorizeMounts(caller, view, before, Spec);
   requireOwnNamespaces(caller, view, before, Spec);
   if (!before) requireUnclaimedName(caller, view, Spec.Name);
 }
@@ -96,13 +99,6 @@ function addedLink(view: View, before: ServiceSpec | null | undefined, after: Se
   const networks = networkAttachmentsOf(after).flatMap(({ Target }) => view.get('Network', Target) ?? []);
   const added = networks.find((network) => !known.has(network.ID) && isOnNodesLink(network));
   return added && `the ${driverOf(added)} network ${added.Spec?.Name}`;
-}
-
-/** What does not exist yet belongs to the stack whose name it begins with. */
-function requireOwnName({ Labels }: ServiceSpec, what: string, name: string): void {
-  const prefix = `${Labels[stackLabel]}_`;
-  if (name.startsWith(prefix)) return;
-  throw new ShoalError('forbidden', `${what} is none of the stack: its name must begin with ${JSON.stringify(prefix)}`);
 }
 
 /** Tasks may share namespaces and volumes with services of the caller's stacks only, also with those that are created later. */
@@ -117,7 +113,8 @@ function requireOwnNamespaces(
     if (name === undefined || before?.Labels[label] === value) continue;
     const owner = view.byName('Service', name);
     if (owner !== undefined) requireStack(caller, 'Service', owner);
-    else requireOwnName(after, `the service ${name}`, name);
+    const reason = owner ? undefined : whyNotOwnName(caller, view, after.Labels[stackLabel] ?? '', name);
+    if (reason !== undefined) throw new ShoalError('forbidden', `the service ${name} is none of the stack: ${reason}`);
   }
 }
 
@@ -133,12 +130,4 @@ function requireUnclaimedName({ name: token, stack }: Caller, view: View, name: 
       `the access token ${token} is limited to the stacks ${stack}, and a service of another stack depends on the name ${name}`,
     );
   }
-}
-
-/** Volumes whose names are not those that the service's stack gives: they may have the data of others. */
-function foreignVolumesOf({ TaskTemplate, Labels }: ServiceSpec): string[] {
-  const volumes = (TaskTemplate?.ContainerSpec?.Mounts ?? []).filter(({ Type }) => Type === 'volume');
-  return volumes
-    .map(({ Source }) => Source)
-    .filter((source) => source !== '' && !source.startsWith(`${Labels[stackLabel]}_`));
 }

@@ -37,8 +37,9 @@ export async function sendDryRun(
   manager: ManagerBackend,
   operations: readonly OperationInit[],
   changes: readonly PreviewChange[] = [],
+  warnings: readonly string[] = [],
 ): Promise<void> {
-  authorizeChange(context.caller, manager.view, operations);
+  authorizeChange(context.caller, wholeView(manager.view), operations);
   const view = await manager.read();
   if (context.caller.stack !== '') {
     try {
@@ -48,7 +49,8 @@ export async function sendDryRun(
     }
   }
   const found = await previewChange(view, operations, api.clock.now(), api.random);
-  sendJSON(context, 200, toJSON('Preview', complete('Preview', { ...found, Changes: changes })));
+  const Warnings = [...warnings, ...found.Warnings];
+  sendJSON(context, 200, toJSON('Preview', complete('Preview', { ...found, Changes: changes, Warnings })));
 }
 
 /** The fields in which two specs of a kind differ, by their path; as JSON. */

@@ -1,0 +1,103 @@
+import { reportsVolumes } from '../../manager/volumes/task-volumes.js';
+import { matchesStack } from '../../model/access/roles.js';
+import { ShoalError } from '../../model/errors.js';
+import { nodeDisplayName } from '../../model/node/node-names.js';
+import { stackLabel } from '../../model/service/stack-label.js';
+import type { Mount, OperationInit, ServiceSpec } from '../../model/types.js';
+import { hasTemplate } from '../../model/validate/check.js';
+import { nameOfVolume } from '../../model/volume/storage.js';
+import type { View } from '../../store/view.js';
+import { type MountedNames, mountedNamesOf } from '../volumes/mounted-names.js';
+import {
+  existingStacks,
+  hasPrefixOf,
+  isKeptApart,
+  longerStacks,
+  stackOfVolume,
+  stacksThatMount,
+} from '../volumes/volume-stacks.js';
+import type { Caller } from './caller.js';
+
+// What a caller who is limited to stacks may do with volumes. In doubt a volume is somebody else's. No message names another stack.
+
+/** Throws `forbidden` if the service would get a volume, or more of one, that is not of the caller's stacks. It keeps what an admin has given it. */
+export function authorizeMounts(
+  caller: Caller,
+  view: View,
+  before: ServiceSpec | null | undefined,
+  after: ServiceSpec,
+): void {
+  const kept = mountedNamesOf(view, before);
+  for (const names of mountedNamesOf(view, after)) {
+    if (kept.some(({ key, mount }) => key === names.key && reachesNoFurther(names.mount, mount))) continue;
+    const reason = whyNotOwn(caller, view, names);
+    if (reason !== undefined)
+      throw new ShoalError('forbidden', `the volume ${names.mount.Source} is none of the stack: ${reason}`);
+  }
+  const labelled = labelledVolumesOf(before);
+  for (const [key, stack] of labelledVolumesOf(after)) {
+    if (labelled.has(key) || (matchesStack(caller.stack, stack) && !hasTemplate(stack))) continue;
+    throw limitedError(caller, `a volume's label ${stackLabel} must be one of them, not ${JSON.stringify(stack)}`);
+  }
+}
+
+/** Of giving data up: throws `forbidden` unless the volume is of the caller's stacks. */
+export function authorizeVolumeChange(caller: Caller, view: View, { ID, Volume }: OperationInit): void {
+  const volume = view.get('Volume', Volume?.ID || ID || '');
+  if (volume === undefined || caller.stack === '' || matchesStack(caller.stack, volume.Owner?.Stack ?? '')) return;
+  throw limitedError(caller, `the volume ${nameOfVolume(volume)} is of none of them`);
+}
+
+/** Why a name that nothing has yet is not one for `stack` to give; undefined if it is. */
+export function whyNotOwnName(caller: Caller, view: View, stack: string, name: string): string | undefined {
+  if (!hasPrefixOf(stack, name)) return `its name must begin with ${JSON.stringify(`${stack}_`)}`;
+  const rivals = longerStacks(stack, name).filter((other) => !matchesStack(caller.stack, other));
+  if (rivals.length === 0) return undefined;
+  const existing = existingStacks(view);
+  const isReserved = rivals.some((other) => existing.has(other) || isKeptApart(view, other, stack));
+  return isReserved ? 'its name begins as those of another stack do; choose another one' : undefined;
+}
+
+function whyNotOwn(caller: Caller, view: View, names: MountedNames): string | undefined {
+  if (!names.isPredictable) return 'its template may only have plain placeholders, such as {{.Task.Slot}}';
+  const isOwn = (stack: string) => matchesStack(caller.stack, stack);
+  const mounting = stacksThatMount(view, names);
+  const owners = names.volumes().map((volume) => stackOfVolume(volume, mounting));
+  if (!owners.every(isOwn))
+    return 'a node has one of that name that the stack did not create; choose another name, or ask an admin to add the mount';
+  const silentNode = [...view.list('Node')].find((node) => !reportsVolumes(view, node));
+  const isReported = owners.length > 0 && !names.isTemplate;
+  if (isReported && silentNode === undefined) return undefined;
+  if (!mounting.every(isOwn)) return 'a service of another stack, or of none, mounts it; choose another name';
+  const stack = names.spec.Labels[stackLabel] ?? '';
+  if (isReported || (mounting.length > 0 && !names.isTemplate && hasPrefixOf(stack, names.example))) return undefined;
+  const reason = whyNotOwnName(caller, view, stack, names.example);
+  if (reason !== undefined || silentNode === undefined || !mayBeLeftByOthers(caller, view, stack, names)) return reason;
+  return `another stack may have left it on ${nodeDisplayName(silentNode)}, which does not report its volumes; finish the upgrade of the cluster, or ask an admin to add the mount`;
+}
+
+/** On a node that reports nothing, all that is known of a removed stack's volume is its name, and which service ran with it. */
+function mayBeLeftByOthers(caller: Caller, view: View, stack: string, names: MountedNames): boolean {
+  const users = [...view.list('VolumeLocation')].filter(({ Volume }) => names.includes(Volume));
+  if (users.some(({ ServiceName }) => !hasPrefixOf(stack, ServiceName))) return true;
+  return longerStacks(stack, names.example).some((other) => !matchesStack(caller.stack, other));
+}
+
+function reachesNoFurther(mount: Mount, known: Mount): boolean {
+  const subpath = known.VolumeOptions?.Subpath ?? '';
+  return (mount.ReadOnly || !known.ReadOnly) && (subpath === '' || subpath === mount.VolumeOptions?.Subpath);
+}
+
+/** By source and label: the stacks that volumes, anonymous ones too, would be labelled with. */
+function labelledVolumesOf(spec: ServiceSpec | null | undefined): ReadonlyMap<string, string> {
+  const labelled = new Map<string, string>();
+  for (const { Source, VolumeOptions } of spec?.TaskTemplate?.ContainerSpec?.Mounts ?? []) {
+    const stack = VolumeOptions?.Labels[stackLabel];
+    if (stack !== undefined) labelled.set(JSON.stringify([Source, stack]), stack);
+  }
+  return labelled;
+}
+
+export function limitedError({ name, stack }: Caller, what: string): ShoalError {
+  return new ShoalError('forbidden', `the access token ${name} is limited to the stacks ${stack}: ${what}`);
+}
