@@ -100,5 +100,6 @@ function setVolume(
       }
     }
   }
-  if (Object.keys(options).length > 0) mount.VolumeOptions = options;
+  // As in Docker's client, options without the stack's label tell the daemon that a volume is external.
+  if (composeMount.source || Object.keys(options).length > 0) mount.VolumeOptions = options;
 }
