@@ -57,7 +57,7 @@ export class VolumeCluster extends ApiFixture {
   deploy(spec: { Name: string }, headers = {}, query = '') {
     const version = this.backend.view.byName('Service', spec.Name)?.Version?.Index;
     const path = version === undefined ? 'create?' : `${spec.Name}/update?version=${version}`;
-    return this.call('POST', `/v1.47/services/${path}&${query}`, spec, headers);
+    return this.call('POST', `/services/${path}&${query}`, spec, headers);
   }
 }
 

@@ -28,7 +28,7 @@ export function fileChanges(
 export function serviceChanges(view: View, before: Service, after: Service): PreviewChange[] {
   const [was, is] = [shownSpec(view, before), shownSpec(view, after)];
   const changes = specChanges('ServiceSpec', was, is).filter(
-    ({ Before, After }) => !(emptyValues.has(Before) && emptyValues.has(After)),
+    (change) => marksExternalVolume(change) || !(emptyValues.has(change.Before) && emptyValues.has(change.After)),
   );
   const earlierIDs = fileIDsOf(before);
   for (const [Field, id] of fileIDsOf(after)) {
@@ -42,6 +42,11 @@ export function serviceChanges(view: View, before: Service, after: Service): Pre
   const { State: state = '' } = before.UpdateStatus ?? {};
   if (state.endsWith('paused')) changes.push({ Field: 'UpdateStatus.State', Before: `"${state}"`, After: '' });
   return changes;
+}
+
+/** Empty options are all that tells an external volume, and the client of 0.2.0 left them out. */
+function marksExternalVolume({ Field, After }: PreviewChange): boolean {
+  return Field.endsWith('.VolumeOptions') && After === '{}';
 }
 
 /** With defaults, in one order and spelling, and with names for IDs: those of objects that a dry run creates mean nothing. */

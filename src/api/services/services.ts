@@ -32,6 +32,7 @@ import { keepTakeoverLimit } from '../import/takeover.js';
 import { isDryRun, sendDryRun, specChanges } from '../objects/dry-run.js';
 import { outOfSequenceError, propose } from '../objects/propose.js';
 import { resolveReference } from '../objects/resolve-reference.js';
+import { checkVolumes } from '../volumes/check-volumes.js';
 import { keptReplicasWarnings, withKeptReplicas } from './autoscaled-services.js';
 import { generateServiceName } from './name-generator.js';
 import { applyNetworkOptions } from './network-options.js';
@@ -109,7 +110,9 @@ async function create(api: Api, context: RequestContext): Promise<void> {
       RegistryAuth: receivedRegistryAuth(context),
     };
     const operation: OperationInit = { Action: 'create', ID: id, Service: service };
-    if (isDryRun(context)) return sendDryRun(api, context, manager, [operation]);
+    const volumeWarnings = checkVolumes(context.caller, view, service);
+    if (isDryRun(context)) return sendDryRun(api, context, manager, [operation], [], volumeWarnings);
+    if (volumeWarnings.length > 0) Warnings = [...(Warnings ?? []), ...volumeWarnings];
     try {
       await propose(api, manager, [operation, ...checks]);
       break;
@@ -118,7 +121,7 @@ async function create(api: Api, context: RequestContext): Promise<void> {
       if (attemptsLeft <= 1 || !(isGeneratedNameTaken || isReferenceRemoved(thrown, checks))) throw thrown;
     }
   }
-  sendJSON(context, 201, context.minor >= 44 ? { ID: id, Warnings } : { ID: id });
+  sendJSON(context, 201, context.minor >= 44 || Warnings !== null ? { ID: id, Warnings } : { ID: id });
 }
 
 async function update(api: Api, context: RequestContext): Promise<void> {
@@ -148,9 +151,11 @@ async function update(api: Api, context: RequestContext): Promise<void> {
       updateIfUnchanged('Service', { ...service, BackgroundWrites: null }),
       ...(startsEmpty ? giveUpVolumes(view, current) : []),
     ];
+    const volumeWarnings = checkVolumes(context.caller, view, service, rollback !== '');
     if (isDryRun(context)) {
-      return sendDryRun(api, context, manager, operations, specDiff(current.Spec, service.Spec));
+      return sendDryRun(api, context, manager, operations, specDiff(current.Spec, service.Spec), volumeWarnings);
     }
+    if (volumeWarnings.length > 0) Warnings = [...(Warnings ?? []), ...volumeWarnings];
     try {
       await propose(api, manager, [...operations, ...checks]);
       break;

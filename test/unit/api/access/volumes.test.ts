@@ -67,6 +67,25 @@ describe('the volumes that a token for the stack shop may mount', () => {
     );
   });
 
+  it('are not shared with such a stack that comes later', async () => {
+    await allowed({
+      ...reader('shop_prod_data'),
+      Labels: { ...stackLabels('shop'), 'shoal.volumes-from': 'service:shop_prod_web' },
+    } as { Name: string });
+    const db = (more: object) => mounting('shop_prod_db', 'shop_prod', { Source: 'shop_prod_data', ...more });
+    for (const more of [{ VolumeOptions: { Labels: stackLabels('shop_prod') } }, {}]) {
+      const { status, body } = await api.deploy(db(more));
+      assert.equal(status, 400);
+      assert.match(body.message, /^the volume shop_prod_data is one of the stack shop, and shop_prod_db would share/);
+    }
+    await allowed(db({ VolumeOptions: {} }), {});
+    const web = mounting('shop_prod_web', 'shop_prod', { Source: 'files' });
+    const warning = /^shop_reader of the stack shop would share the volumes or namespaces of shop_prod_web/;
+    assert.match((await api.deploy(web)).body.message, warning);
+    await api.call('DELETE', '/shoal/tokens/ci');
+    assert.match((await api.deploy(web)).body.Warnings[0], warning);
+  });
+
   it('are judged by all names that a template can give', async () => {
     api.addVolume('node2', 'shop_data_3', { Labels: stackLabels('shop_data') });
     api.addVolume('node2', 'shop_node2', { Labels: stackLabels('bank') });

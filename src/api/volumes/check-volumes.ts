@@ -1,0 +1,181 @@
+import { currentData, volumeOfData } from '../../manager/volumes/replica-data.js';
+import { namedVolumesOf, reportsVolumes } from '../../manager/volumes/task-volumes.js';
+import { complete } from '../../model/encoding/codec.js';
+import { ShoalError } from '../../model/errors.js';
+import { abbreviatedNodeList } from '../../model/node/node-names.js';
+import { takeoverLabel } from '../../model/service/import-hold.js';
+import { volumePlacementOf } from '../../model/service/local-volumes.js';
+import type { Node, Service, ServiceInit, Volume } from '../../model/types.js';
+import { differsFromRequest, isExternalVolume, isSameDriver } from '../../model/volume/requests.js';
+import {
+  isGeneratedName,
+  nameOfVolume,
+  requestedDriverOf,
+  requestedStorageOf,
+  storageOf,
+  type VolumeDriver,
+} from '../../model/volume/storage.js';
+import type { View } from '../../store/view.js';
+import type { Caller } from '../access/caller.js';
+import { authorizeChange } from '../access/change-rules.js';
+import { concealMountOptions } from '../access/conceal.js';
+import { wholeView } from '../access/visible-view.js';
+import { type MountedNames, mountedNamesOf } from './mounted-names.js';
+import { companionClashes, type Finding, volumeClash } from './stack-clashes.js';
+
+// An engine gives a container any volume of the name that it asks for, whatever its options, and an empty one if there is none. So a service's mounts are
+// compared with the volumes that the nodes have, before it is stored.
+
+/**
+ * Returns warnings about the volumes that a service would get. Throws `failed-precondition` if the change introduces a mount that would get other storage
+ * than it asks for; a rollback and a takeover only restore what was there, and are warned. Throws `forbidden` before it tells the caller anything of a
+ * volume that is not theirs to mount.
+ */
+export function checkVolumes(caller: Caller, visible: View, service: ServiceInit, isRollback = false): string[] {
+  const view = wholeView(visible);
+  const current = view.get('Service', service.ID ?? '');
+  authorizeChange(caller, view, [{ Action: current ? 'update' : 'create', Service: service }]);
+  const spec = complete('ServiceSpec', service.Spec ?? {});
+  const mayRefuse = !isRollback && [spec, current?.Spec].every((one) => one?.Labels[takeoverLabel] === undefined);
+  const known = mountedNamesOf(view, current?.Spec);
+  const warnings = new Set<string>();
+  const report = (findings: readonly (Finding | undefined)[], isIntroduced: boolean) => {
+    const grave = findings.flatMap((one) => (one?.isGrave && isIntroduced && mayRefuse ? one.text : []));
+    if (grave.length > 0) throw new ShoalError('failed-precondition', grave.join('; '));
+    for (const one of findings) if (one !== undefined) warnings.add(one.text);
+  };
+  if (current === undefined) report(companionClashes(view, spec), true);
+  for (const names of mountedNamesOf(view, spec)) {
+    const earlier = known.filter(({ key }) => key === names.key).map(({ mount }) => mount);
+    const hadOptions = earlier.some((one) => isSameDriver(requestedDriverOf(one), requestedDriverOf(names.mount)));
+    const check = new MountCheck(view, names);
+    report([volumeClash(view, names)], earlier.length === 0);
+    report(check.otherOptions(), !hadOptions);
+    const remarks = isExternalVolume(names.mount, spec.Labels)
+      ? [check.absentExternal()]
+      : [earlier.length === 0 ? check.unclearData() : undefined, hadOptions ? undefined : check.unreported(current)];
+    for (const remark of remarks) if (remark !== undefined) warnings.add(remark);
+  }
+  return [...warnings];
+}
+
+class MountCheck {
+  /** Those that the service's constraints allow, also if they are down or drained for now. */
+  readonly #nodes: ReadonlyMap<string, Node>;
+  /** On any node. */
+  readonly #volumes: readonly Volume[];
+  readonly #name: string;
+  readonly #service: string;
+  readonly #isGlobal: boolean;
+  readonly #followsVolumes: boolean;
+
+  constructor(
+    private readonly view: View,
+    private readonly names: MountedNames,
+  ) {
+    const { Name, Labels, Mode } = names.spec;
+    const nodes = [...view.list('Node')].filter((node) => names.mayBeOn(node));
+    this.#nodes = new Map(nodes.filter(({ SuccessorID }) => !SuccessorID).map((node) => [node.ID, node]));
+    this.#volumes = names.volumes().filter(({ IsMissing }) => !IsMissing);
+    this.#name = names.mount.Source;
+    this.#service = Name;
+    this.#isGlobal = Boolean(Mode?.Global || Mode?.GlobalJob);
+    this.#followsVolumes = volumePlacementOf(Labels) !== 'ignore';
+  }
+
+  /** A finding for each volume and each of its settings that is not as the mount asks. */
+  otherOptions(): Finding[] {
+    const groups = new Map<string, Volume[]>();
+    for (const volume of this.#volumes.filter(({ NodeID }) => this.#nodes.has(NodeID))) {
+      const mount = this.names.mountOf(volume);
+      if (!differsFromRequest(volume.Description!, mount)) continue;
+      const settings = `has ${describeDriver(volume.Description!)}, but ${this.#service} asks for ${describeDriver(requestedDriverOf(mount))}`;
+      const key = `${nameOfVolume(volume)}\n${settings}`;
+      groups.set(key, [...(groups.get(key) ?? []), volume]);
+    }
+    // Nobody can remove a volume from a node that is down; unless it has the data itself, that must not block the change.
+    const counts = ({ NodeID, Description, IsGivenUp }: Volume) =>
+      this.#nodes.get(NodeID)?.Status?.State === 'ready' || (storageOf(Description!) === 'local' && !IsGivenUp);
+    return [...groups].map(([key, volumes]) => {
+      const [name, settings] = key.split(/\n(.*)/s);
+      return {
+        text: `the volume ${name} on ${this.#placesOf(volumes)} ${settings}. An existing volume keeps its options: give the volume another name, or first remove the services that use it and then, on each such node, the volume (docker volume rm ${name})`,
+        isGrave: volumes.some(counts),
+      };
+    });
+  }
+
+  /** Of nodes where the service's tasks have had the volume with other options, and that have not said what they have. */
+  unreported(current: Service | undefined): string | undefined {
+    const requested = requestedDriverOf(this.names.mount);
+    const nodes = new Set<Node>();
+    for (const task of current === undefined ? [] : this.view.tasksOfService(current.ID)) {
+      const node = this.#nodes.get(task.NodeID);
+      if (node === undefined || (reportsVolumes(this.view, node) && task.Status?.State !== 'running')) continue;
+      const isChanged = task.Spec?.ContainerSpec?.Mounts.some(
+        (mount) => mount.Source === this.#name && !isSameDriver(requestedDriverOf(mount), requested),
+      );
+      const isUnknown = namedVolumesOf(this.view, task).some(({ source, volume }) => source === this.#name && !volume);
+      if (isChanged && isUnknown) nodes.add(node);
+    }
+    if (nodes.size === 0) return undefined;
+    return `the volume ${this.#name} has not been reported by ${abbreviatedNodeList([...nodes])}: where it exists already, it keeps its earlier options and does not get ${describeDriver(requested)}. Give it another name, or remove it there`;
+  }
+
+  absentExternal(): string | undefined {
+    if (isGeneratedName(this.#name)) return undefined; // reported only while a container has it
+    const places = new Set(this.#volumes.map(({ NodeID }) => NodeID));
+    const without = [...this.#nodes.values()].filter(({ ID }) => !places.has(ID));
+    const needsAll = this.#isGlobal || !this.#followsVolumes;
+    if (without.length === 0 || (!needsAll && without.length < this.#nodes.size)) return undefined;
+    const subject = `the external volume ${this.#name}`;
+    const lacking = without.filter((node) => reportsVolumes(this.view, node));
+    const silent = without.filter((node) => !lacking.includes(node));
+    const unknown = `${abbreviatedNodeList(silent)} cannot report volumes before the upgrade is finished: a task gets an empty one there if it does not exist`;
+    if (lacking.length === 0) return `${subject} was not checked, as ${unknown}`;
+    const others = this.#volumes.filter(({ NodeID }) => !this.#nodes.has(NodeID));
+    return [
+      `${subject} does not exist on ${abbreviatedNodeList(lacking)}`,
+      others.length > 0 ? ` (the constraints exclude ${this.#placesOf(others)}, where it does)` : '',
+      this.#followsVolumes
+        ? `: no task of ${this.#service} starts there until you create it (docker volume create ${this.#name})`
+        : `: tasks of ${this.#service} get an empty one there`,
+      silent.length > 0 ? `; ${unknown}` : '',
+    ].join('');
+  }
+
+  /** Of a mount that is new: whether the service may start with other data than its owner expects. */
+  unclearData(): string | undefined {
+    if (requestedStorageOf(this.names.mount) !== 'local' || !this.#followsVolumes) return undefined;
+    const copies = this.#volumes.filter(
+      ({ Description, IsGivenUp }) => !IsGivenUp && storageOf(Description!) === 'local',
+    );
+    const allowed = copies.filter(({ NodeID }) => this.#nodes.has(NodeID));
+    if (copies.length === 0 || (copies.length === 1 && allowed.length === 1)) return undefined;
+    const data = [...currentData(this.view).values()].filter(({ source }) => source === this.#name);
+    const recorded = copies.filter((volume) => data.some((one) => volumeOfData(this.view, one) === volume));
+    if (allowed.length === 0) {
+      const outcome =
+        recorded.length > 0 && !this.#isGlobal
+          ? `its tasks wait for that data; to start with an empty volume: shoal service update --start-empty ${this.#service}`
+          : 'its tasks start with an empty volume';
+      return `the volume ${this.#name} exists on ${this.#placesOf(copies)}, which the constraints of ${this.#service} exclude: ${outcome}`;
+    }
+    if (this.#isGlobal || recorded.length > 0) return undefined;
+    const twins = allowed.filter((one) =>
+      allowed.some((other) => other !== one && nameOfVolume(other) === nameOfVolume(one)),
+    );
+    if (twins.length === 0) return undefined;
+    return `${this.#placesOf(twins)} each have an unused volume ${this.#name}, and a task of ${this.#service} may get any of them: choose with a constraint, or remove those that are out of date`;
+  }
+
+  #placesOf(volumes: readonly Volume[]): string {
+    return abbreviatedNodeList(volumes.flatMap(({ NodeID }) => this.view.get('Node', NodeID) ?? []));
+  }
+}
+
+/** With secrets covered, for every caller: answers end up in the logs of pipelines. */
+function describeDriver({ Driver, Options }: VolumeDriver): string {
+  const options = Object.entries(concealMountOptions(Options)).map(([name, value]) => `${name}=${value}`);
+  return `the driver ${Driver} ${options.length === 0 ? 'without options' : `with ${options.sort().join(' ')}`}`;
+}
