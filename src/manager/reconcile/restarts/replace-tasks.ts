@@ -66,7 +66,9 @@ function moveTask(reconciler: ServiceReconciler, slot: Slot, task: Task): void {
 function relocateTask(reconciler: ServiceReconciler, slot: Slot, task: Task): void {
   const { nodes, restartPolicy, specMatch } = reconciler;
   const lost = !nodes.isReachable(task.NodeID);
-  const replaceable = restartPolicy.condition !== 'none' && !reconciler.isGlobal;
+  // Following the task whose namespaces it shares is part of that one's update, and no restart.
+  const follows = !lost && reconciler.jobIteration === undefined && hasLostNamespaces(reconciler.context.view, task);
+  const replaceable = (restartPolicy.condition !== 'none' || follows) && !reconciler.isGlobal;
   if (!lost && replaceable && isTaskRunning(task) && specMatch.mayKeepNode(task) && !isPreempted(task)) {
     // On a node that is drained, or has become too small, a task runs until its successor is prepared (start-first: until that runs).
     // It stops at once where constraints forbid it the node, as with Docker, when a successor has failed, and for a task with a higher priority.
