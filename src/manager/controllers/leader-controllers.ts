@@ -42,7 +42,8 @@ export function createControllers({
     tunnelSubnetController,
     featureLevelController(level),
     volumesController,
-    scheduledRunsController,
+    // A run that falls into the time that a dry run skips does not follow from its change.
+    ...(upToDate === undefined ? [scheduledRunsController] : []),
     new AutoscalingController(load),
     new RebalancingController(upToDate !== undefined),
   ];

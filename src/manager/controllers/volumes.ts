@@ -11,6 +11,7 @@ const operations_max = 1_000;
 /** Follows machines that join again, and forgets the volumes of removed nodes, and the data of services that were removed long ago. */
 export const volumesController: Controller = {
   name: 'volumes',
+  isPeriodic: true, // a dry run must not jump months ahead
   concerns,
   plan(view, now): ControllerPlan {
     const moves = followRejoinedNodes(view);

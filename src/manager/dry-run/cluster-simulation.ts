@@ -31,8 +31,8 @@ export class ClusterSimulation {
   truncated = false;
   /** Services that a plan was about. */
   readonly plannedServices = new Set<string>();
-  /** New tasks, in their latest state. */
-  readonly createdTasks = new Map<string, Task>();
+  /** Tasks that were created or changed, in their latest state: also those that are removed since. */
+  readonly changedTasks = new Map<string, Task>();
   /** The step at which a task was created or placed, and the one at which it was to stop. */
   readonly startedAt = new Map<string, number>();
   readonly stoppedAt = new Map<string, number>();
@@ -169,13 +169,13 @@ export class ClusterSimulation {
     const { ID: id } = (after ?? before)!;
     if (after !== undefined) {
       this.#activeTasks.add(id);
-      if (before === undefined || this.createdTasks.has(id)) this.createdTasks.set(id, after);
+      this.changedTasks.set(id, after);
       if (before === undefined && after.ReplacesTaskID !== '') this.#successors.set(after.ReplacesTaskID, id);
       if (before === undefined || before.NodeID !== after.NodeID) this.startedAt.set(id, this.steps);
     }
     const wasUp = before !== undefined && stateOrder(before.DesiredState) < stateOrder('shutdown');
     const isUp = after !== undefined && stateOrder(after.DesiredState) < stateOrder('shutdown');
-    if (!wasUp || isUp) return;
+    if (!wasUp || isUp || isFinal(before.Status?.State ?? '')) return;
     this.stoppedAt.set(id, this.steps);
     const successor = this.store.get('Task', this.#successors.get(id) ?? '');
     if (successor?.DesiredState === 'ready') this.stoppedFirst.add(id);

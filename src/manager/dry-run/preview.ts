@@ -85,54 +85,49 @@ function warningsOf({ store, truncated }: ClusterSimulation, serviceIDs: readonl
   );
 }
 
+/** A row for each task that stays, and for each time that one starts or stops: a slot may get several, as when it shares the network of another. */
 function rowsOfService(before: View, id: string, simulation: ClusterSimulation): PreviewTask[] {
-  const service = simulation.store.get('Service', id) ?? before.get('Service', id);
+  const { store, changedTasks } = simulation;
+  const service = store.get('Service', id) ?? before.get('Service', id);
   if (service === undefined) return [];
-  return rowsOf(service, [...before.tasksOfService(id)].filter(isDesiredUp), finalTasks(simulation, id), simulation);
+  const created = [...changedTasks.values()].filter(
+    (task) => task.ServiceID === id && before.get('Task', task.ID) === undefined,
+  );
+  const slots = new Map<string, Task[]>();
+  for (const task of [...[...before.tasksOfService(id)].filter(isDesiredUp), ...created]) {
+    slots.set(slotKey(task), [...(slots.get(slotKey(task)) ?? []), task]);
+  }
+  const sorted = [...slots].sort(([a, [x]], [b, [y]]) => x!.Slot - y!.Slot || (a < b ? -1 : 1));
+  return sorted.flatMap(([key, tasks]) =>
+    successions(before, tasks, simulation).map(([from, to]) =>
+      rowOf(service, `${service.Spec?.Name ?? ''}.${key}`, from, to, simulation),
+    ),
+  );
 }
 
-/** The tasks of a service at the end, with those of a job that have completed. */
-function finalTasks(simulation: ClusterSimulation, serviceID: string): Task[] {
-  const found = [...simulation.store.tasksOfService(serviceID)].filter(isDesiredUp);
-  for (const task of simulation.createdTasks.values()) {
-    if (task.ServiceID === serviceID && task.Status?.State === 'complete' && !found.some(({ ID }) => ID === task.ID)) {
-      found.push(task);
-    }
+/** Which of a slot's tasks, the oldest first, follows which. One that stays follows itself. */
+function successions(
+  before: View,
+  tasks: readonly Task[],
+  { changedTasks, stoppedAt }: ClusterSimulation,
+): [from: Task | undefined, to: Task | undefined][] {
+  const found: [Task | undefined, Task | undefined][] = [];
+  const stopped: Task[] = [];
+  for (const task of tasks) {
+    const [earlier, later] = [before.get('Task', task.ID), changedTasks.get(task.ID) ?? task];
+    const isStopped = stoppedAt.has(task.ID);
+    const hasRun = Boolean(later.Status?.RunningAt);
+    const wasWaiting = earlier === undefined || isWaiting(earlier);
+    if (wasWaiting && (hasRun || !isStopped)) found.push([stopped.shift(), later]);
+    else if (!isStopped) found.push([later, later]);
+    if (isStopped && (hasRun || earlier !== undefined))
+      stopped.push(wasWaiting && !hasRun ? { ...later, NodeID: '' } : later);
   }
-  return found;
+  return [...found, ...stopped.map((task): [Task, undefined] => [task, undefined])];
 }
 
-function rowsOf(
-  service: Service,
-  before: readonly Task[],
-  after: readonly Task[],
-  simulation: ClusterSimulation,
-): PreviewTask[] {
-  const slots = new Map<string, { number: number; removed: Task[]; added: Task[]; kept: Task[] }>();
-  const slotOf = (task: Task) => {
-    const key = slotKey(task);
-    const slot = slots.get(key) ?? { number: task.Slot, removed: [], added: [], kept: [] };
-    slots.set(key, slot);
-    return slot;
-  };
-  const tasksAfter = new Map(after.map((task) => [task.ID, task]));
-  const known = new Set(before.map((task) => task.ID));
-  for (const task of before) {
-    const later = tasksAfter.get(task.ID);
-    if (later === undefined) slotOf(task).removed.push(task);
-    else if (later.NodeID === task.NodeID) slotOf(task).kept.push(later);
-    else slotOf(task).added.push(later); // it waited for a node
-  }
-  for (const task of after) if (!known.has(task.ID)) slotOf(task).added.push(task);
-  const rows: PreviewTask[] = [];
-  for (const [key, slot] of [...slots].sort(([a, { number: x }], [b, { number: y }]) => x - y || (a < b ? -1 : 1))) {
-    const row = (from: Task | undefined, to: Task | undefined) =>
-      rowOf(service, `${service.Spec?.Name ?? ''}.${key}`, from, to, simulation);
-    for (const task of slot.kept) rows.push(row(task, task));
-    while (slot.removed.length > 0 || slot.added.length > 0) rows.push(row(slot.removed.shift(), slot.added.shift()));
-  }
-  return rows;
-}
+/** For a node, or on one for its turn. */
+const isWaiting = ({ NodeID, DesiredState }: Task) => NodeID === '' || DesiredState === 'ready';
 
 function rowOf(
   service: Service,
@@ -142,7 +137,7 @@ function rowOf(
   { store, startedAt, stoppedAt, stoppedFirst }: ClusterSimulation,
 ): PreviewTask {
   const nodeName = (id: string) => nameOf(store.get('Node', id));
-  const isPending = to !== undefined && to.NodeID === '';
+  const isPending = to !== undefined && isWaiting(to);
   const started = to === undefined ? 0 : (startedAt.get(to.ID) ?? 0);
   const stopped = from === undefined ? 0 : (stoppedAt.get(from.ID) ?? 0);
   const replaces = from !== undefined && from !== to && from.NodeID !== '';

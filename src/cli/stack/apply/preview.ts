@@ -51,10 +51,10 @@ export async function previewStack(
   for (const step of [...steps.filter((one) => !isRemoval(one)), ...steps.filter(isRemoval)]) {
     const { kind, name, action, changes = [], warnings = [], service } = step;
     if (kind === 'service') {
-      const { Warnings = [], ...tasks } = previews.get(name) ?? noTasks;
+      const isAffected = action === 'none' && Boolean(previews.get(name)?.Steps);
+      const { Warnings = [], ...tasks } = ((action !== 'none' || isAffected) && previews.get(name)) || noTasks;
       const preview = { ...tasks, Changes: changes, Warnings: [...warnings, ...Warnings] };
       previews.delete(name);
-      const isAffected = action === 'none' && preview.Steps !== 0;
       const waitsFor = action === 'create' && service ? awaited(service.spec, created) : [];
       const added = service ? usedObjects(service.spec).filter((one) => created.has(one)) : [];
       found.push({ kind, name, action: isAffected ? 'affect' : action, preview, added, waitsFor });
