@@ -8,6 +8,7 @@ import winston from 'winston';
 import type { ApiLimits } from '../../src/api/http/request-limits.js';
 import { type ApiServer, createApiServer } from '../../src/api/server.js';
 import { type Clock, systemClock } from '../../src/model/async/clock.js';
+import { type Random, systemRandom } from '../../src/model/random.js';
 import { MemoryBackend } from './memory-backend.js';
 
 export interface Answer {
@@ -74,7 +75,7 @@ export class ApiFixture {
   readonly logged: Record<string, unknown>[] = [];
   private readonly engines: FakeEngine[] = [];
 
-  constructor(limits: Partial<ApiLimits> = {}, clock: Clock = systemClock) {
+  constructor(limits: Partial<ApiLimits> = {}, clock: Clock = systemClock, random: Random = systemRandom) {
     const stream = new Writable({
       write: (line, _encoding, done) => {
         this.logged.push(JSON.parse(String(line)));
@@ -82,7 +83,7 @@ export class ApiFixture {
       },
     });
     const log = winston.createLogger({ transports: [new winston.transports.Stream({ stream })] });
-    this.server = createApiServer(this.backend, { log, limits, clock });
+    this.server = createApiServer(this.backend, { log, limits, clock, random });
   }
 
   async start(): Promise<this> {

@@ -1,0 +1,192 @@
+import assert from 'node:assert/strict';
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import type { ObjectPreview } from '../../../src/cli/stack/apply/preview.js';
+import { namespaceService } from '../../../src/model/service/container-options/shared-namespaces.js';
+import { slotKey } from '../../../src/model/task/task-names.js';
+import { isFinal, stateOrder } from '../../../src/model/task/task-states.js';
+import type { Task } from '../../../src/model/types.js';
+import type { Commit } from '../../../src/store/view.js';
+import { type CliResult, cli } from '../cli.js';
+import type { StackCluster } from './stack-cluster.js';
+
+const kinds = ['Network', 'Secret', 'Config', 'Service'] as const;
+
+/** What a deployment does, in sorted lines such as `update service shop_web` and `start shop_web.1`. */
+export interface Effects {
+  objects: string[];
+  tasks: string[];
+  /** With the reason for a refusal. */
+  warnings: string[];
+}
+
+/** Deploys the stack `shop`, and holds each deployment against its dry run. */
+export class CheckedDeployer {
+  readonly file: string;
+
+  constructor(readonly cluster: StackCluster) {
+    this.file = join(cluster.api.folder, 'compose.yml');
+  }
+
+  write(files: Readonly<Record<string, string>>): void {
+    for (const [name, text] of Object.entries(files)) writeFileSync(join(this.cluster.api.folder, name), text);
+  }
+
+  shoal(...args: string[]): Promise<CliResult> {
+    return cli(this.cluster, args, { folder: this.cluster.api.folder });
+  }
+
+  /** Throws unless what happens is what was announced. */
+  async deploy(...flags: string[]): Promise<Effects & { isRefused: boolean; previews: ObjectPreview[] }> {
+    const { store } = this.cluster;
+    const command = ['stack', 'deploy', '--detach', '-c', this.file, ...flags, 'shop'];
+    const { index } = store;
+    const dryRun = await this.shoal(...command, '--dry-run=json');
+    assert.equal(store.index, index, 'the dry run changed something');
+    const previews: ObjectPreview[] = dryRun.code === 0 ? JSON.parse(dryRun.out) : [];
+    const recorder = new Recorder(this.cluster);
+    const real = await this.shoal(...command);
+    assert.equal(real.code, dryRun.code, `${dryRun.err}\n${real.err}`);
+    if (real.code !== 0) assert.equal(store.index, index, `changed something before it was refused: ${real.err}`);
+    this.cluster.settle();
+    const happened = { ...recorder.finish(), warnings: linesOf(real.err).sort() };
+    const announced = announcedEffects(previews, dryRun.err);
+    const [said, done] = [announced, happened].map((one) => [
+      ...one.objects,
+      ...this.#withoutRaces(one),
+      ...one.warnings,
+    ]);
+    const [onlySaid, onlyDone] = [without(said!, done!), without(done!, said!)];
+    assert.ok(onlySaid.length + onlyDone.length === 0, `announced only: ${onlySaid}\nhappened only: ${onlyDone}`);
+    return { ...happened, isRefused: real.code !== 0, previews };
+  }
+
+  /**
+   * A new task that shares the namespaces of a service which is being updated joins the task that runs at that moment, and is replaced with it: time
+   * decides. Of a service that is changed together with that one, only the slots that are concerned are compared.
+   */
+  #withoutRaces({ objects, tasks }: Effects): string[] {
+    const slots = new Set<string>();
+    const certain = tasks.filter((line) => {
+      const [, slot, name = ''] = /^\w+ ((.*)\.\w+)$/.exec(line) ?? [];
+      const owner = namespaceService(this.cluster.store.byName('Service', name)?.Spec?.Labels ?? {});
+      const isRacing =
+        objects.some((one) => one.endsWith(` ${name}`)) && tasks.some((one) => one.startsWith(`stop ${owner}.`));
+      if (isRacing) slots.add(`change ${slot}`);
+      return !isRacing;
+    });
+    return [...certain, ...slots];
+  }
+
+  /** Throws if the deployment announces or writes anything. */
+  async deployUnchanged(...flags: string[]): Promise<void> {
+    const { index } = this.cluster.store;
+    const { previews, isRefused, warnings } = await this.deploy(...flags);
+    assert.ok(!isRefused, warnings.join('\n'));
+    assert.deepEqual(
+      previews.map(({ action, name, preview, changes = preview?.Changes }) => ({ action, name, changes })),
+      [],
+    );
+    assert.equal(this.cluster.store.index, index, 'something was written');
+  }
+}
+
+const linesOf = (text: string) => text.split('\n').filter((line) => line !== '');
+
+/** Each of `others` takes one line away. */
+function without(lines: readonly string[], others: readonly string[]): string[] {
+  const left = [...lines];
+  for (const line of others) if (left.includes(line)) left.splice(left.indexOf(line), 1);
+  return left;
+}
+
+function announcedEffects(previews: readonly ObjectPreview[], err: string): Effects {
+  const effects: Effects = { objects: [], tasks: [], warnings: linesOf(err) };
+  for (const { kind, name, action, preview, warnings = preview?.Warnings ?? [] } of previews) {
+    if (action !== 'affect') effects.objects.push(`${action} ${kind} ${name}`);
+    // Those about an update that would not end are no part of an answer.
+    for (const warning of warnings) {
+      if (/^the update of \S+ would /.test(warning)) effects.tasks.push(`unfinished ${name}`);
+      else effects.warnings.push(warning);
+    }
+    for (const { Name, Action, FromNodeID, ToNodeID, Step } of preview?.Tasks ?? []) {
+      if (Action === 'keep') continue;
+      if (FromNodeID) effects.tasks.push(`stop ${Name}`);
+      if (ToNodeID && Action !== 'wait') effects.tasks.push(`start ${Name}`);
+      if (Action === 'wait' && Step) effects.tasks.push(`wait ${Name}`);
+    }
+  }
+  for (const lines of Object.values(effects)) lines.sort();
+  return effects;
+}
+
+/** Finds out from the store alone what happens from now on. */
+class Recorder {
+  /** Kind and name of each object, by ID. */
+  readonly #before: ReadonlyMap<string, string>;
+  readonly #written = new Set<string>();
+  /** Services that were written, or whose tasks were. */
+  readonly #concerned = new Set<string | undefined>();
+  readonly #created = new Set<string>();
+  readonly #tasks: string[] = [];
+  readonly #stopWatching: () => void;
+
+  constructor(private readonly cluster: StackCluster) {
+    this.#before = this.#objects();
+    this.#stopWatching = cluster.store.watch((commit) => this.#record(commit));
+  }
+
+  #objects(): Map<string, string> {
+    const { store } = this.cluster;
+    return new Map(
+      kinds.flatMap((kind) =>
+        [...store.list(kind)].map(({ ID, Spec }) => [ID, `${kind.toLowerCase()} ${Spec?.Name}`] as const),
+      ),
+    );
+  }
+
+  #record({ changes, origin }: Commit): void {
+    for (const { kind, id, before, after } of changes) {
+      if (origin === 'api') for (const set of [this.#written, this.#concerned]) set.add(id);
+      if (kind !== 'Task') continue;
+      const [was, is] = [before, after] as (Task | undefined)[];
+      if (was === undefined) this.#created.add(id);
+      if (was?.DesiredState !== is?.DesiredState && (isWanted(was) || isWanted(is)))
+        this.#concerned.add((is ?? was)?.ServiceID);
+      if (is?.Status?.State === 'running' && was?.Status?.State !== 'running') this.#tasks.push(`start ${nameOf(is)}`);
+      if (was?.Status?.State === 'running' && isWanted(was) && !isWanted(is)) this.#tasks.push(`stop ${nameOf(was)}`);
+    }
+  }
+
+  finish(): Omit<Effects, 'warnings'> {
+    this.#stopWatching();
+    const { store } = this.cluster;
+    const after = this.#objects();
+    const [namesBefore, namesAfter] = [new Set(this.#before.values()), new Set(after.values())];
+    const objects: string[] = [];
+    for (const [id, name] of after) {
+      if (this.#before.has(id)) {
+        if (this.#written.has(id) && this.#before.get(id) === name) objects.push(`update ${name}`);
+      } else if (!namesBefore.has(name)) objects.push(`create ${name}`);
+      // New content of a secret or config is a new object with its name.
+      else objects.push(`${name.startsWith('service') ? 'replace' : 'update'} ${name}`);
+    }
+    for (const name of namesBefore) if (!namesAfter.has(name)) objects.push(`remove ${name}`);
+    const waiting = [...this.#created].flatMap((id) => store.get('Task', id) ?? []).filter(isWaiting);
+    const unfinished = this.cluster
+      .services()
+      .filter(({ ID, UpdateStatus }) => UpdateStatus?.State === 'updating' && this.#concerned.has(ID));
+    const tasks = [
+      ...this.#tasks,
+      ...waiting.map((task) => `wait ${nameOf(task)}`),
+      ...unfinished.map(({ Spec }) => `unfinished ${Spec?.Name}`),
+    ];
+    return { objects: objects.sort(), tasks: tasks.sort() };
+  }
+}
+
+const nameOf = (task: Task) => `${task.ServiceName}.${slotKey(task)}`;
+const isWanted = (task: Task | undefined) =>
+  task !== undefined && stateOrder(task.DesiredState) < stateOrder('shutdown');
+const isWaiting = (task: Task) =>
+  isWanted(task) && task.Status?.State !== 'running' && !isFinal(task.Status?.State ?? '');

@@ -1,0 +1,193 @@
+import { createHash } from 'node:crypto';
+import { createControllers } from '../../../src/manager/controllers/leader-controllers.js';
+import { ControllerSchedule } from '../../../src/manager/controllers/schedule.js';
+import { noLoad, type ServiceLoad } from '../../../src/manager/usage/service-load.js';
+import { applyVolumeReport } from '../../../src/manager/volumes/reported-volumes.js';
+import { namedVolumesOf } from '../../../src/manager/volumes/task-volumes.js';
+import { complete } from '../../../src/model/encoding/codec.js';
+import { levelLabel, newestLevel } from '../../../src/model/feature-level.js';
+import { newID } from '../../../src/model/ids.js';
+import { type Random, seededRandom } from '../../../src/model/random.js';
+import { allowPrivilegedLabel } from '../../../src/model/service/container-options/node-requirements.js';
+import { isScheduledJob } from '../../../src/model/service/schedule/schedule-labels.js';
+import { isFinal, stateOrder } from '../../../src/model/task/task-states.js';
+import type { OperationInit, Service, Task } from '../../../src/model/types.js';
+import { requestedDriverOf } from '../../../src/model/volume/storage.js';
+import { ApiFixture } from '../api-fixture.js';
+import { ManualClock } from '../manual-clock.js';
+import { localNodeID } from '../memory-backend.js';
+
+/** The image whose tasks fail. */
+export const brokenImage = 'broken:1';
+const states = ['assigned', 'preparing', 'ready', 'starting', 'running', 'complete'];
+const workerStep_ms = 100;
+const rounds_max = 5_000;
+
+/** The real API, store and controllers, with three nodes whose tasks do as they are told. Time passes only in `settle` and `live`. */
+export class StackCluster {
+  /** An hour after the generated schedules were due. */
+  readonly clock = new ManualClock(Date.parse('2030-01-01T04:00:00Z'));
+  readonly api: ApiFixture;
+  readonly store;
+  /** What every service is measured to have. Autoscaling looks at it only in `live`: no dry run can know the load to come. */
+  load: ServiceLoad = noLoad;
+  /** Raise it to have the registry's tags name other images. */
+  pushes = 0;
+  readonly #random: Random;
+  readonly #schedule: ControllerSchedule;
+
+  constructor(seed: number) {
+    this.#random = seededRandom(seed);
+    this.api = new ApiFixture({}, this.clock, seededRandom(-seed));
+    this.store = this.api.backend.proposer.store;
+    const load = {
+      of: (id: string): ServiceLoad => {
+        const usage = [...this.store.tasksOfService(id)].map(({ ID }) => [ID, { cpus: 0, memory_bytes: 0 }] as const);
+        return { ...this.load, usage: new Map(usage) };
+      },
+    };
+    this.#schedule = new ControllerSchedule(createControllers({ raftStatus: () => undefined, load }), true);
+  }
+
+  get host(): string {
+    return `unix://${this.api.socket}`;
+  }
+
+  async start(): Promise<this> {
+    const { backend } = await this.api.start();
+    backend.initCluster().commit({ Operations: [{ Action: 'remove', Kind: 'Node', ID: localNodeID }] });
+    for (const [at, ID] of [localNodeID, 'second', 'third'].entries()) {
+      const Description = {
+        Hostname: `node${at + 1}`,
+        Platform: { OS: 'linux', Architecture: 'x86_64' },
+        Resources: { NanoCPUs: 4e9, MemoryBytes: 8 * 2 ** 30 },
+        Engine: { EngineVersion: '28.5.0', Labels: { [levelLabel]: String(newestLevel) } },
+      };
+      const Labels = { zone: at === 0 ? 'a' : 'b', ...(at > 0 && { [allowPrivilegedLabel]: 'true' }) };
+      backend.addNode(
+        { ID, Description, Spec: { Role: at ? 'worker' : 'manager', Availability: 'active', Labels } },
+        '',
+      );
+    }
+    await this.#addEngine();
+    this.store.watch((commit) => this.#schedule.recordCommit(commit, this.store));
+    // As a leader does, it plans between two requests.
+    const { proposer } = backend;
+    proposer.propose = async (transaction) => {
+      const result = proposer.commit(transaction);
+      this.clock.skip(1);
+      this.#plan(false);
+      return result;
+    };
+    this.settle();
+    return this;
+  }
+
+  /** An engine without networks and images, whose registry has every image. */
+  async #addEngine(): Promise<void> {
+    const engine = await this.api.addEngine();
+    engine.responseHeaders['Api-Version'] = '1.47';
+    engine.handle = ({ url = '' }, response) => {
+      const digest = `sha256:${createHash('sha256')
+        .update(`${/[^/]*\/json/.exec(url)} ${this.pushes}`)
+        .digest('hex')}`;
+      const answers: [RegExp, unknown][] = [
+        [/\/networks(?:\?|$)/, []],
+        [/\/info$/, {}],
+        [/\/distribution\//, { Descriptor: { digest }, Platforms: [{ architecture: 'amd64', os: 'linux' }] }],
+      ];
+      const answer = answers.find(([path]) => path.test(url))?.[1];
+      response.writeHead(answer === undefined ? 404 : 200, { 'Content-Type': 'application/json' });
+      response.end(JSON.stringify(answer ?? { message: 'nothing here' }));
+    };
+  }
+
+  services(): Service[] {
+    return [...this.store.list('Service')];
+  }
+
+  /** Until nothing is left to do but what is due at planned times, or follows from the load. A scheduled run goes on meanwhile. */
+  settle(): void {
+    for (let round = 0; round < rounds_max; round++) {
+      const hasPlanned = this.#plan(false);
+      if (this.#work(false) || hasPlanned) continue;
+      const isObserving = this.services().some(({ CanaryStatus }) => CanaryStatus?.State === 'observing');
+      const wakeAt = this.#schedule.nextWakeAt({ withPeriodic: false }) ?? Number.POSITIVE_INFINITY;
+      const wait_ms = isObserving ? 1_000 : wakeAt - this.clock.now();
+      if (wait_ms > 600_000) return;
+      this.clock.skip(Math.max(0, wait_ms));
+    }
+    throw new Error('the cluster does not come to rest');
+  }
+
+  /** Lets some seconds pass, in which services are scaled and scheduled runs end. */
+  live(seconds: number): void {
+    for (const end = this.clock.now() + seconds * 1_000; this.clock.now() < end; ) {
+      this.#plan(true);
+      if (!this.#work(true)) this.clock.skip(1_000);
+    }
+    this.settle();
+  }
+
+  #plan(withLoad: boolean): boolean {
+    const planned = new Set<unknown>();
+    let hasChanged = false;
+    for (;;) {
+      const now = this.clock.now();
+      const controller = this.#schedule.next(now);
+      if (controller === undefined || planned.has(controller)) return hasChanged || controller !== undefined;
+      planned.add(controller);
+      const isHeld = controller.name === 'autoscaling' && !withLoad;
+      const plan = isHeld ? { transactions: [], wakeAt: now + 1_000 } : controller.plan(this.store, now, this.#random);
+      this.#schedule.recordPlan(controller, plan.wakeAt);
+      for (const transaction of plan.transactions) this.api.backend.commit(transaction);
+      hasChanged ||= plan.transactions.length > 0;
+    }
+  }
+
+  /** Takes each task one state further. Whether any moved. */
+  #work(endsRuns: boolean): boolean {
+    this.clock.skip(workerStep_ms);
+    const Time = new Date(this.clock.now()).toISOString();
+    const Operations = [...this.store.list('Task')].flatMap((task): OperationInit[] => {
+      const State = this.#nextState(task, endsRuns);
+      return State ? [{ Action: 'observe', Task: { ID: task.ID, Status: { State, Timestamp: Time } } }] : [];
+    });
+    if (Operations.length === 0) return false;
+    this.api.backend.commit({ Operations, Origin: 'dispatcher', Time });
+    this.#reportVolumes(Time);
+    return true;
+  }
+
+  /** An engine creates the volumes of a task with its container. */
+  #reportVolumes(Time: string): void {
+    for (const { ID } of this.store.list('Node')) {
+      const prepared = [...this.store.tasksOfNode(ID)].filter(({ Status }) => Status?.State === 'ready');
+      const requested = prepared
+        .flatMap((task) => namedVolumesOf(this.store, task))
+        .map(({ mount }) =>
+          complete('VolumeDescription', {
+            Name: mount.Source,
+            ...requestedDriverOf(mount),
+            Labels: mount.VolumeOptions?.Labels ?? {},
+          }),
+        );
+      const all = [...requested, ...[...this.store.volumesOfNode(ID)].map(({ Description }) => Description!)];
+      const Volumes = [...new Map(all.map((volume) => [volume.Name, volume])).values()];
+      const report = { Volumes, Removed: [], IsIncomplete: false };
+      const Operations = applyVolumeReport(this.store, ID, report, () => newID(this.#random));
+      if (Operations.length > 0) this.api.backend.commit({ Operations, Origin: 'dispatcher', Time });
+    }
+  }
+
+  #nextState({ NodeID, Status, DesiredState, Spec, ServiceID }: Task, endsRuns: boolean): string | undefined {
+    const state = Status?.State ?? '';
+    if (NodeID === '' || isFinal(state)) return undefined;
+    if (stateOrder(DesiredState) >= stateOrder('shutdown')) return 'shutdown';
+    const next = states.find((one) => stateOrder(one) > stateOrder(state));
+    if (next === undefined || stateOrder(next) > stateOrder(DesiredState)) return undefined;
+    if (next === 'running' && Spec?.ContainerSpec?.Image.startsWith(brokenImage)) return 'failed';
+    const isRun = isScheduledJob(this.store.get('Service', ServiceID)?.Spec?.Labels ?? {});
+    return next === 'complete' && isRun && !endsRuns ? undefined : next;
+  }
+}

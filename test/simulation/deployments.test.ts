@@ -1,0 +1,110 @@
+import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { messageOf } from '../../src/model/errors.js';
+import { packageRoot } from '../../src/model/package-root.js';
+import { seededRandom } from '../../src/model/random.js';
+import { canaryLabels } from '../../src/model/service/canaries/canary-labels.js';
+import { containerOptions } from '../../src/model/service/container-options/container-options.js';
+import { networkOptions } from '../../src/model/service/container-options/network-options.js';
+import { scaleLabels } from '../../src/model/service/scaling/scale-labels.js';
+import { scheduleLabels } from '../../src/model/service/schedule/schedule-labels.js';
+import { CheckedDeployer } from '../helpers/deployments/checked-deployer.js';
+import { commonFeatures, composeFeatures, droppedFeatures, labelFeatures } from '../helpers/deployments/features.js';
+import { GeneratedStack } from '../helpers/deployments/generated-stack.js';
+import { StackCluster } from '../helpers/deployments/stack-cluster.js';
+import { assertAsIfNew, driftIncidents, harmlessIncidents, letHappen } from '../helpers/deployments/stack-history.js';
+
+/** All features are dealt out among this many seeds. `DEPLOYMENT_SEEDS=500` runs more of them. */
+const round = 12;
+const seeds = Math.max(round, Number(process.env.DEPLOYMENT_SEEDS ?? 0));
+const versions = 4;
+const features = { ...labelFeatures, ...commonFeatures, ...droppedFeatures, ...composeFeatures };
+
+/** The labels of services in the reference, and those that it abbreviates; as patterns. */
+function documentedLabels(): string[] {
+  const page = readFileSync(join(packageRoot(), 'docs/reference/labels.md'), 'utf8');
+  const cells = /^## Services$[\s\S]*?^## /m.exec(page)![0].match(/^\| `[^|]*/gm)!;
+  return [
+    ...cells.join('').match(/(?<=`)shoal\.[^`]*/g)!,
+    ...[canaryLabels, scaleLabels, scheduleLabels].flatMap((group) => Object.values(group)),
+    ...containerOptions.map(({ label }) => label),
+    ...Object.keys(networkOptions).map((option) => `shoal.networks.….${option}`),
+  ].map((label) => `^${label.replaceAll('.', '\\.').replace('…', '.+').replace(/<.*>/, '\\d+')}$`);
+}
+
+describe('generated stacks', () => {
+  const storedLabels = new Set<string>();
+  /** Incidents, and the first words of effects. */
+  const seen = new Set<string>();
+
+  async function deployVersions(seed: number, deployer: CheckedDeployer, log: (line: string) => void): Promise<void> {
+    const random = seededRandom(seed);
+    const dealt = Object.keys(features).filter((_, at) => at % round === seed % round);
+    const stack = new GeneratedStack(random, features, dealt);
+    const resolve = `--resolve-image=${['always', 'never'][random.below(2)]}`;
+    const note = (what: readonly string[]) => {
+      for (const one of what) seen.add(one);
+      log(what.join(', '));
+    };
+    for (let version = 1; version <= versions; version++, stack.change()) {
+      const flags = [resolve, ...(random.below(2) === 0 ? ['--prune'] : [])];
+      log(
+        `version ${version}: ${flags.join(' ')} ${JSON.stringify(JSON.parse(stack.files()['compose.yml']!).services)}`,
+      );
+      deployer.write(stack.files());
+      const { isRefused, objects, tasks, warnings } = await deployer.deploy(...flags);
+      assert.equal(isRefused, stack.isFaulty, warnings.join('\n'));
+      note(isRefused ? ['refusal'] : objects.map((line) => line.replace(/ \S+$/, '')));
+      if (isRefused) continue;
+      note([...tasks.map((line) => line.split(' ')[0]!), ...(warnings.length > 0 ? ['warning'] : [])]);
+      for (const { Spec } of deployer.cluster.services()) for (const label in Spec!.Labels) storedLabels.add(label);
+      await assertAsIfNew(deployer, flags);
+      await deployer.deployUnchanged(...flags);
+      note(await letHappen(harmlessIncidents, deployer, random));
+      await deployer.deployUnchanged(...flags);
+      note(await letHappen(driftIncidents, deployer, random));
+    }
+  }
+
+  for (let seed = 1; seed <= seeds; seed++) {
+    it(`are deployed as their dry runs say, and not changed by a second deployment: seed ${seed}`, async () => {
+      const cluster = await new StackCluster(seed).start();
+      const story: string[] = [];
+      try {
+        await deployVersions(seed, new CheckedDeployer(cluster), (line) => story.push(line));
+      } catch (thrown) {
+        throw new Error(`${messageOf(thrown)}\n\n${story.join('\n')}`, { cause: thrown });
+      } finally {
+        await cluster.api.stop();
+      }
+    });
+  }
+
+  it('have every shoal.* label of services', () => {
+    const isMissing = (pattern: string) => ![...storedLabels].some((label) => new RegExp(pattern).test(label));
+    assert.deepEqual(documentedLabels().filter(isMissing), [], 'add them to test/helpers/deployments/features.ts');
+  });
+
+  it('meet every incident and every effect', () => {
+    const expected = [
+      ...Object.keys({ ...harmlessIncidents, ...driftIncidents }),
+      ...['create', 'update', 'replace', 'remove'].map((action) => `${action} service`),
+      ...[
+        'create network',
+        'update secret',
+        'update config',
+        'start',
+        'stop',
+        'wait',
+        'unfinished',
+        'refusal',
+        'warning',
+      ],
+    ];
+    assert.deepEqual(
+      expected.filter((one) => !seen.has(one)),
+      [],
+    );
+  });
+});
