@@ -1,3 +1,4 @@
+import { anonymousDataOfNode } from '../../manager/volumes/anonymous-data.js';
 import { dataOnlyOn } from '../../manager/volumes/rejoined-nodes.js';
 import { complete } from '../../model/encoding/codec.js';
 import { fromJSON, toJSON } from '../../model/encoding/message-json.js';
@@ -72,13 +73,15 @@ async function update(api: Api, context: RequestContext): Promise<void> {
   const spec = { ...given, Role: given.Role.toLowerCase(), Availability: given.Availability.toLowerCase() }; // Docker takes any case
   const version = versionParameter(context, 'node');
   validateNodeSpec(spec);
-  const node = resolveReference(await manager.read(), 'Node', context.params.id!);
+  const view = await manager.read();
+  const node = resolveReference(view, 'Node', context.params.id!);
   if (node.Version?.Index !== version) throw outOfSequenceError();
   manager.checkRoleChange(node, spec.Role);
   const after = complete('Node', { ...node, Spec: spec });
   const operation: OperationInit = { Action: 'update', ID: node.ID, ExpectedVersion: version, Node: after };
   if (isDryRun(context)) {
-    return sendDryRun(api, context, manager, [operation], specChanges('NodeSpec', node.Spec, spec));
+    const warnings = spec.Availability === 'drain' ? anonymousDataOfNode(view, node.ID) : [];
+    return sendDryRun(api, context, manager, [operation], specChanges('NodeSpec', node.Spec, spec), warnings);
   }
   await propose(api, manager, [operation]);
   sendEmpty(context, 200);
@@ -91,7 +94,7 @@ async function remove(api: Api, context: RequestContext): Promise<void> {
   const name = node.Description?.Hostname || node.ID;
   const Warnings = [...dataOnlyOn(view, node.ID)].map(
     ([volume, services]) =>
-      `the volume ${volume} of ${services.join(', ')} stays behind on ${name}: other nodes start with an empty one`,
+      `the volume ${volume} of ${services.join(', ')} stays behind on ${name}: other nodes start with an empty one, or with an older one that they have`,
   );
   await manager.removeNode(node, booleanParameter(context, 'force'));
   // Docker answers without a body.

@@ -1,4 +1,5 @@
 import { updateIfUnchanged } from '../../manager/replicated-store/optimistic-updates.js';
+import { anonymousDataOfUpdate } from '../../manager/volumes/anonymous-data.js';
 import { giveUpVolumes } from '../../manager/volumes/give-up.js';
 import { overlapWarnings } from '../../manager/volumes/overlap.js';
 import { timestamp } from '../../model/async/clock.js';
@@ -99,7 +100,7 @@ async function create(api: Api, context: RequestContext): Promise<void> {
     validateSpecAndTemplates(spec);
     const view = await manager.read();
     await rejectLocalNetworks(api, view, spec);
-    Warnings = warningsOf(view, spec);
+    const warnings = warningsOf(view, spec);
     const checks = resolveSpecReferences(view, spec);
     applyNetworkOptions(view, spec, id);
     const service: ServiceInit = {
@@ -110,9 +111,9 @@ async function create(api: Api, context: RequestContext): Promise<void> {
       RegistryAuth: receivedRegistryAuth(context),
     };
     const operation: OperationInit = { Action: 'create', ID: id, Service: service };
-    const volumeWarnings = checkVolumes(context.caller, view, service);
-    if (isDryRun(context)) return sendDryRun(api, context, manager, [operation], [], volumeWarnings);
-    if (volumeWarnings.length > 0) Warnings = [...(Warnings ?? []), ...volumeWarnings];
+    warnings.push(...checkVolumes(context.caller, view, service));
+    if (isDryRun(context)) return sendDryRun(api, context, manager, [operation], [], warnings);
+    Warnings = nullIfEmpty(warnings);
     try {
       await propose(api, manager, [operation, ...checks]);
       break;
@@ -144,18 +145,20 @@ async function update(api: Api, context: RequestContext): Promise<void> {
         : rolledBackService(api, view, current);
     keepTakeoverLimit(current.Spec!, service.Spec!);
     await rejectLocalNetworks(api, view, service.Spec!);
-    Warnings = warningsOf(view, service.Spec!, rollback === '' ? keptReplicasWarnings(service, current, body) : []);
+    const warnings = warningsOf(view, service.Spec!);
+    if (rollback === '') warnings.push(...keptReplicasWarnings(service, current, body));
     const checks = resolveSpecReferences(view, service.Spec!);
     if (rollback === '') applyNetworkOptions(view, service.Spec!, current.ID);
     const operations: OperationInit[] = [
       updateIfUnchanged('Service', { ...service, BackgroundWrites: null }),
       ...(startsEmpty ? giveUpVolumes(view, current) : []),
     ];
-    const volumeWarnings = checkVolumes(context.caller, view, service, rollback !== '');
+    warnings.push(...checkVolumes(context.caller, view, service, rollback !== ''));
+    warnings.push(...anonymousDataOfUpdate(view, current, service.Spec!));
     if (isDryRun(context)) {
-      return sendDryRun(api, context, manager, operations, specDiff(current.Spec, service.Spec), volumeWarnings);
+      return sendDryRun(api, context, manager, operations, specDiff(current.Spec, service.Spec), warnings);
     }
-    if (volumeWarnings.length > 0) Warnings = [...(Warnings ?? []), ...volumeWarnings];
+    Warnings = nullIfEmpty(warnings);
     try {
       await propose(api, manager, [...operations, ...checks]);
       break;
@@ -166,15 +169,17 @@ async function update(api: Api, context: RequestContext): Promise<void> {
   sendJSON(context, 200, { Warnings });
 }
 
-/** As in Docker, null if there are none. */
-function warningsOf(view: View, spec: ServiceSpec, others: readonly string[] = []): string[] | null {
+function warningsOf(view: View, spec: ServiceSpec): string[] {
   const { TaskTemplate } = spec;
-  const warnings = [
+  return [
     ...(TaskTemplate === null ? [] : ignoredOptionWarnings(TaskTemplate, view.list('Node'))),
     ...placementWarnings(spec),
     ...overlapWarnings(view, spec),
-    ...others,
   ];
+}
+
+/** As Docker answers. */
+function nullIfEmpty(warnings: string[]): string[] | null {
   return warnings.length === 0 ? null : warnings;
 }
 

@@ -41,20 +41,17 @@ export async function updateNodes(
       return context.client.post<Preview>(path, { query, body: spec });
     };
     if (dryRunFormat !== undefined) return printPreview(context, await preview(), dryRunFormat);
-    if (spec.Availability === 'drain' && node.Spec?.Availability !== 'drain') await printWaitingTasks(context, preview);
+    if (spec.Availability === 'drain' && node.Spec?.Availability !== 'drain') await printCostOfDrain(context, preview);
     await context.client.post(path, { query: { version: node.Version?.Index }, body: spec });
     context.out.write(`${successMessage(reference)}\n`);
   });
 }
 
-/** Says which tasks will not run while the node is drained, as other nodes lack their volumes. */
-async function printWaitingTasks(context: CommandContext, preview: () => Promise<Preview>): Promise<void> {
-  let tasks: Preview['Tasks'];
-  try {
-    tasks = (await preview()).Tasks;
-  } catch {
-    return; // the update itself says what is wrong
-  }
+/** Says which tasks will not run while the node is drained, as other nodes lack their volumes, and which lose data. */
+async function printCostOfDrain(context: CommandContext, preview: () => Promise<Preview>): Promise<void> {
+  // After an error the update itself says what is wrong.
+  const { Tasks: tasks, Warnings: warnings } = await preview().catch((): Preview => ({}));
+  for (const warning of warnings ?? []) context.err.write(`${oneLine(warning)}\n`);
   for (const { Name: name = '', Action: action, FromNodeID: from, Reason: reason = '' } of tasks ?? []) {
     if (action === 'wait' && from && reason.startsWith('waits')) context.err.write(`${name} ${oneLine(reason)}\n`);
   }

@@ -25,8 +25,10 @@ export const volumesController: Controller = {
 };
 
 function concerns({ kind, before, after }: Change): boolean {
-  if (kind === 'Node')
-    return (before as Node | undefined)?.Status?.State !== (after as Node | undefined)?.Status?.State;
+  if (kind === 'Node') {
+    const [was, is] = [before as Node | undefined, after as Node | undefined];
+    return was?.Status?.State !== is?.Status?.State || was?.SuccessorID !== is?.SuccessorID;
+  }
   if (kind === 'Volume') return after !== undefined && (after as Volume).Description?.Anonymous === null;
   return kind === 'VolumeLocation' || (kind === 'Service' && after === undefined);
 }

@@ -8,17 +8,24 @@ import { removeVolume, updateVolume } from './volume-operations.js';
 
 // A machine that joins again, after `swarm leave` or a restore, is another node, and has its volumes still.
 
-/** By id of a node that is down: the node as which its machine has joined again. */
+/** By id of a node that is down: the node as which its machine has joined again. Without proof of that, host name and address tell. */
 export function rejoinedNodes(view: View): ReadonlyMap<string, Node> {
   const machineOf = ({ Description, Status }: Node) => `${Description?.Hostname} ${Status?.Addr}`;
   const ready = new Map<string, Node>();
   for (const node of view.list('Node')) if (node.Status?.State === 'ready') ready.set(machineOf(node), node);
   const rejoined = new Map<string, Node>();
   for (const node of view.list('Node')) {
-    const successor = node.Status?.State === 'down' ? ready.get(machineOf(node)) : undefined;
+    const successor =
+      node.Status?.State === 'down' ? (provedSuccessor(view, node) ?? ready.get(machineOf(node))) : undefined;
     if (successor !== undefined) rejoined.set(node.ID, successor);
   }
   return rejoined;
+}
+
+function provedSuccessor(view: View, { SuccessorID }: Node): Node | undefined {
+  const successor = view.get('Node', SuccessorID ?? '');
+  if (!successor?.Description) return undefined; // the join may be given up yet
+  return provedSuccessor(view, successor) ?? successor;
 }
 
 /** The node that has the data now. A machine that was installed anew has the name and the address of the former one, but not its volumes. */

@@ -1,5 +1,4 @@
-import { nodeDisplayName } from '../../model/node/node-names.js';
-import { joinedNames } from '../../model/text.js';
+import { abbreviatedNodeList } from '../../model/node/node-names.js';
 import type { Mount, Node, Service, Volume } from '../../model/types.js';
 import { differsFromRequest, isExternalVolume, isSameDriver } from '../../model/volume/requests.js';
 import { isGeneratedName, nameOfVolume, requestedDriverOf, storageOf } from '../../model/volume/storage.js';
@@ -53,7 +52,7 @@ export function unfitNodes(view: View, request: VolumeRequest): NodeExclusion[] 
   }
   return [...unfit].map(([why, { name, nodes }]) => ({
     nodeIDs: new Set(nodes.map(({ ID }) => ID)),
-    reason: reasons[why](name, someNames(nodes), serviceName),
+    reason: reasons[why](name, abbreviatedNodeList(nodes), serviceName),
   }));
 }
 
@@ -100,12 +99,4 @@ class VolumeJudge {
       nameOfVolume(used) === nameOfVolume(volume) && isSameDriver(used.Description!, volume.Description!);
     return this.#used.some(isAlike) || hasCurrentData(volume);
   }
-}
-
-const names_max = 3;
-
-function someNames(nodes: readonly Node[]): string {
-  const names = nodes.map(nodeDisplayName).sort();
-  const more = names.length > names_max ? [`${names.length - names_max + 1} other nodes`] : [];
-  return joinedNames([...names.slice(0, names_max - more.length), ...more], 'and');
 }

@@ -16,6 +16,7 @@ describe('local volumes on the command line', () => {
       'POST /services/create': { ID: 'new' },
       'POST /services/id1/update': {},
       'POST /nodes/n1/update': {
+        Warnings: ['new tasks of api start without the data in /cache'],
         Tasks: [
           { Name: 'db.1', Action: 'wait', FromNodeID: 'n1', Reason: reason },
           { Name: 'web.1', Action: 'wait', FromNodeID: 'n1', Reason: 'no suitable node' },
@@ -57,9 +58,12 @@ describe('local volumes on the command line', () => {
     assert.deepEqual([code, out, err], [0, 'n1\nn2\n', 'the volume data of db stays behind on n1\n']);
   });
 
-  it('says which tasks wait for a node that is drained, and drains it', async () => {
+  it('says which tasks wait for a node that is drained and which lose data, and drains it', async () => {
     const { code, out, err } = await run('node update --availability drain n1');
-    assert.deepEqual([code, out, err], [0, 'n1\n', `db.1 ${reason}\n`]);
+    assert.deepEqual(
+      [code, out, err],
+      [0, 'n1\n', `new tasks of api start without the data in /cache\ndb.1 ${reason}\n`],
+    );
     const writes = daemon.requests.filter(({ method }) => method === 'POST');
     assert.deepEqual(
       writes.map(({ query }) => query),

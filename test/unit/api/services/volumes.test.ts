@@ -37,6 +37,37 @@ describe('a service with a local volume, through the API', () => {
     assert.equal((await update()).status, 400);
   });
 
+  it('warns of the anonymous volumes that an update or a drain loses, in the dry run too', async () => {
+    const spec = smallSpec('db');
+    const { body } = await api.call('POST', '/services/create', spec);
+    const Task = { ID: 'task', ServiceID: body.ID, NodeID: 'node', Slot: 1, Spec: spec.TaskTemplate };
+    const Description = { Name: 'a'.repeat(64), Driver: 'local', Anonymous: { TaskID: 'task', Target: '/data' } };
+    api.backend.commit({
+      Operations: [
+        { Action: 'create', Node: { ID: 'node', Spec: { Role: 'worker', Availability: 'active' } } },
+        { Action: 'create', Task: { ...Task, DesiredState: 'running', Status: { State: 'running' } } },
+        { Action: 'create', Volume: { ID: 'volume', NodeID: 'node', Description } },
+      ],
+    });
+    const warningsOf = async (path: string, changed: object, query = '') => {
+      const version = (await api.call('GET', path)).body.Version.Index;
+      const answer = await api.call('POST', `${path}/update?version=${version}${query}`, changed);
+      return (answer.body.Warnings ?? []).filter((one: string) => one.includes('start without the data in /data,'));
+    };
+    const forced = (ForceUpdate: number) => ({ ...spec, TaskTemplate: { ...spec.TaskTemplate, ForceUpdate } });
+    const warnings = [
+      await warningsOf('/services/db', { ...spec, Labels: { a: 'b' } }),
+      await warningsOf('/nodes/node', { Role: 'worker', Availability: 'drain' }, '&dryRun=true'),
+      await warningsOf('/services/db', forced(1), '&dryRun=true'),
+      await warningsOf('/services/db', forced(1)),
+      await warningsOf('/services/db', { ...forced(2), Labels: { 'shoal.volume.placement': 'ignore' } }),
+    ];
+    assert.deepEqual(
+      warnings.map(({ length }) => length),
+      [0, 1, 1, 1, 0],
+    );
+  });
+
   it('refuses an unknown placement', async () => {
     const Labels = { 'shoal.volume.placement': 'any' };
     const { status, body } = await api.call('POST', '/services/create', { ...smallSpec('db'), Labels });

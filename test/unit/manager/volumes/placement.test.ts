@@ -56,7 +56,7 @@ describe('placement by the volumes that nodes report', () => {
       assert.deepEqual(lose('node2'), []);
       assert.match(
         cluster.reasonsOf('db')[0]!,
-        /the volume data mounts other storage on some nodes, but not on node1 and node3/,
+        /the volume data mounts other storage on some nodes, but not on node1, node3/,
       );
       assert.deepEqual(
         nodesAfter(() => cluster.createVolume('node1', 'data', nfs)),
@@ -78,10 +78,7 @@ describe('placement by the volumes that nodes report', () => {
       cluster.createVolume('node2', 'data', { Options: { ...nfs.Options, device: ':/old' } });
       assert.equal(start(mounting([volumeMount('data', asksForNFS)])), 'node3');
       assert.deepEqual(lose('node3'), []);
-      assert.match(
-        cluster.reasonsOf('db')[0]!,
-        /the volume data on node1 and node2 has other options than the service/,
-      );
+      assert.match(cluster.reasonsOf('db')[0]!, /the volume data on node1, node2 has other options than the service/);
     });
 
     it('goes on being used by a service that runs with it, which stays with the data if that is local', () => {
@@ -107,7 +104,7 @@ describe('placement by the volumes that nodes report', () => {
 
     it('is waited for, and never created', () => {
       start(external(), 2);
-      const reason = 'the external volume data does not exist on node1, node2 and node3';
+      const reason = 'the external volume data does not exist on node1, node2, node3';
       assert.deepEqual(
         cluster.reasonsOf('db').map((text) => text.includes(reason)),
         [true, true],
@@ -267,6 +264,14 @@ describe('placement by the volumes that nodes report', () => {
       cluster.rejoin(home, 'again');
       start(undefined, 0);
       findsData();
+    });
+
+    it('has it under another name and address, if it has proved which machine it is', () => {
+      cluster.createVolume('again', 'data');
+      cluster.addNode('again', { Status: { Addr: '10.0.0.2' } });
+      assert.deepEqual(scale(1), []);
+      const prove = () => cluster.commit([{ Action: 'update', Node: { ...cluster.node(home), SuccessorID: 'again' } }]);
+      assert.deepEqual(nodesAfter(prove), ['again']);
     });
 
     it('does not have it if it was installed anew', () => {
