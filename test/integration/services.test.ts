@@ -312,6 +312,35 @@ describe('all that a service can ask for', function () {
   });
 
   describe('on its nodes', () => {
+    it('lists the volumes of all nodes with sizes and users, and is refused other options for one', async () => {
+      const [, second] = lab().hosts as [Host, Host];
+      const mount = 'type=volume,source=measured,target=/data';
+      const fill = ['--entrypoint', 'sh', 'shoal/web:1', '-c', 'head -c 2048 /dev/zero >/data/file'];
+      const filled = await docker(second, 'engine', 'run', '--name', 'filler', '--mount', mount, ...fill);
+      assert.equal(filled.code, 0, filled.stderr);
+      await must(
+        'service',
+        'create',
+        '--name',
+        'keeper',
+        '--constraint',
+        'node.hostname==node2',
+        '--mount',
+        mount,
+        ...briefly,
+        'shoal/web:1',
+      );
+      await eventually(async () => {
+        const listed = await must('volume', 'ls', '-f', 'name=measured', '--format', '{{.Node}} {{.Size}} {{.Users}}');
+        return listed.trim() === 'node2 2KiB keeper, filler (container)' ? undefined : `listed: ${listed}`;
+      });
+      const inMemory = `${mount},volume-opt=type=tmpfs,volume-opt=device=tmpfs`;
+      const refused = await docker(manager(), 'cluster', 'service', 'update', '--mount-add', inMemory, 'keeper');
+      assert.match(refused.stderr, /the volume measured on node2 has the driver local without options/);
+      await must('service', 'rm', 'keeper');
+      await docker(second, 'engine', 'rm', 'filler');
+    });
+
     it('has templates filled in for each task: environment, hostname, mounts and configs', async () => {
       const template = 'node={{.Node.Hostname}} os={{.Node.Platform.OS}} slot={{.Task.Slot}} env={{env "COLOUR"}}\n';
       const [program, ...rest] = shoalCommand('-H', `unix://${manager().apiSocket}`, 'config', 'create') as [string];

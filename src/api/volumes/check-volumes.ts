@@ -46,18 +46,20 @@ export function checkVolumes(caller: Caller, visible: View, service: ServiceInit
   };
   if (current === undefined) report(companionClashes(view, spec), true);
   for (const names of mountedNamesOf(view, spec)) {
-    const earlier = known.filter(({ key }) => key === names.key).map(({ mount }) => mount);
-    const hadOptions = earlier.some((one) => isSameDriver(requestedDriverOf(one), requestedDriverOf(names.mount)));
+    const earlier = known.filter(({ key }) => key === names.key);
     const check = new MountCheck(view, names);
     report([volumeClash(view, names)], earlier.length === 0);
-    report(check.otherOptions(), !hadOptions);
+    report(check.otherOptions(earlier), true);
     const remarks = isExternalVolume(names.mount, spec.Labels)
       ? [check.absentExternal()]
-      : [earlier.length === 0 ? check.unclearData() : undefined, hadOptions ? undefined : check.unreported(current)];
+      : [earlier.length === 0 ? check.unclearData() : undefined, check.unreported(current)];
     for (const remark of remarks) if (remark !== undefined) warnings.add(remark);
   }
   return [...warnings];
 }
+
+/** Of one mount: a template can give each of a thousand replicas a volume. */
+const findings_max = 3;
 
 class MountCheck {
   /** Those that the service's constraints allow, also if they are down or drained for now. */
@@ -83,26 +85,35 @@ class MountCheck {
     this.#followsVolumes = volumePlacementOf(Labels) !== 'ignore';
   }
 
-  /** A finding for each volume and each of its settings that is not as the mount asks. */
-  otherOptions(): Finding[] {
-    const groups = new Map<string, Volume[]>();
+  /** A finding for each volume and each of its settings that is not as the mount asks. `earlier`: the service's mounts of it so far. */
+  otherOptions(earlier: readonly MountedNames[]): Finding[] {
+    const groups = new Map<string, { name: string; settings: string; volumes: Volume[]; isGrave: boolean }>();
     for (const volume of this.#volumes.filter(({ NodeID }) => this.#nodes.has(NodeID))) {
-      const mount = this.names.mountOf(volume);
-      if (!differsFromRequest(volume.Description!, mount)) continue;
-      const settings = `has ${describeDriver(volume.Description!)}, but ${this.#service} asks for ${describeDriver(requestedDriverOf(mount))}`;
-      const key = `${nameOfVolume(volume)}\n${settings}`;
-      groups.set(key, [...(groups.get(key) ?? []), volume]);
+      const [name, actual, mount] = [nameOfVolume(volume), volume.Description!, this.names.mountOf(volume)];
+      const requested = requestedDriverOf(mount);
+      const before = earlier.map((names) => requestedDriverOf(names.mountOf(volume)));
+      const isNew = !before.some((one) => isSameDriver(one, requested));
+      const differs = differsFromRequest(actual, mount);
+      // A mount without options takes any volume; but who takes the options away may expect them to be gone.
+      const hasDroppedOptions = isNew && before.some((one) => isSameDriver(one, actual));
+      if (!differs && (!hasDroppedOptions || isExternalVolume(mount, this.names.spec.Labels))) continue;
+      const [has, wants] = [describeDriver(actual), describeDriver(requested)];
+      const settings = `has ${has}, but ${this.#service} asks for ${has === wants ? 'another secret in these options' : wants}`;
+      const group = groups.get(name + settings) ?? { name, settings, volumes: [], isGrave: false };
+      group.volumes.push(volume);
+      group.isGrave ||= differs && isNew && this.#isInTheWay(volume);
+      groups.set(name + settings, group);
     }
-    // Nobody can remove a volume from a node that is down; unless it has the data itself, that must not block the change.
-    const counts = ({ NodeID, Description, IsGivenUp }: Volume) =>
-      this.#nodes.get(NodeID)?.Status?.State === 'ready' || (storageOf(Description!) === 'local' && !IsGivenUp);
-    return [...groups].map(([key, volumes]) => {
-      const [name, settings] = key.split(/\n(.*)/s);
-      return {
-        text: `the volume ${name} on ${this.#placesOf(volumes)} ${settings}. An existing volume keeps its options: give the volume another name, or first remove the services that use it and then, on each such node, the volume (docker volume rm ${name})`,
-        isGrave: volumes.some(counts),
-      };
-    });
+    const gravestFirst = [...groups.values()].sort((a, b) => Number(b.isGrave) - Number(a.isGrave));
+    return gravestFirst.slice(0, findings_max).map(({ name, settings, volumes, isGrave }) => ({
+      text: `the volume ${name} on ${this.#placesOf(volumes)} ${settings}. An existing volume keeps its options: give the volume another name, or first remove the services that use it and then, on each such node, the volume (docker volume rm ${name})`,
+      isGrave,
+    }));
+  }
+
+  /** Nobody can remove a volume from a node that is down; unless it has the data itself, that must not block a change. */
+  #isInTheWay({ NodeID, Description, IsGivenUp }: Volume): boolean {
+    return this.#nodes.get(NodeID)?.Status?.State === 'ready' || (storageOf(Description!) === 'local' && !IsGivenUp);
   }
 
   /** Of nodes where the service's tasks have had the volume with other options, and that have not said what they have. */
@@ -157,7 +168,7 @@ class MountCheck {
     if (allowed.length === 0) {
       const outcome =
         recorded.length > 0 && !this.#isGlobal
-          ? `its tasks wait for that data; to start with an empty volume: shoal service update --start-empty ${this.#service}`
+          ? 'its tasks wait for that data'
           : 'its tasks start with an empty volume';
       return `the volume ${this.#name} exists on ${this.#placesOf(copies)}, which the constraints of ${this.#service} exclude: ${outcome}`;
     }

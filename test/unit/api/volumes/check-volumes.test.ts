@@ -76,6 +76,23 @@ describe('a service that is compared with the volumes of the nodes', () => {
       assert.match((await said(templated('//node2/1'))).refusal!, /^the volume shop_2 on node2 has [^;]*$/);
     });
 
+    it('is refused where a label changes what a template gives, or only a secret differs', async () => {
+      api.addVolume('node1', 'shop_data', { Labels, Options: share('//old') });
+      const spec = withOptions(share('//{{.Service.Labels.share}}'));
+      const labelled = (share: string) => ({ ...spec, Labels: { ...spec.Labels, share } });
+      assert.deepEqual(await said(labelled('old')), {});
+      assert.match((await said(labelled('new'))).refusal!, /asks for .*\/\/new/);
+      const rotated = withOptions({ ...share('//old'), o: 'username=web,password=other' });
+      assert.match((await said(rotated)).refusal!, /asks for another secret in these options/);
+    });
+
+    it('is warned if it drops the options that its volume was made with', async () => {
+      const VolumeOptions = { DriverConfig: { Options: share('//old') } };
+      await api.deploy(mounting('db', '', { Source: 'data', VolumeOptions }));
+      api.addVolume('node1', 'data', { Options: share('//old') });
+      await warns(mounting('db', '', { Source: 'data' }), /\/\/old.* asks for the driver local without options/);
+    });
+
     it('is warned where its task ran on a node that has reported nothing', async () => {
       api.setLevel('node2', 3);
       await api.deploy(withOptions(share('//old')));
