@@ -22,6 +22,7 @@ export class VisibleView implements View {
   constructor(
     readonly all: View,
     readonly caller: Pick<Caller, 'role' | 'stack'>,
+    private readonly showsAllVolumes = false,
   ) {}
 
   get index(): number {
@@ -100,7 +101,7 @@ export class VisibleView implements View {
     const { stack } = this.caller;
     if (stack === '' || kind === 'Node' || kind === 'Cluster' || kind === 'VolumeLocation') return true;
     if (kind === 'Task') return matchesStack(stack, this.stackOfTask(object as Task));
-    if (kind === 'Volume') return matchesStack(stack, (object as Volume).Owner?.Stack ?? '');
+    if (kind === 'Volume') return this.showsAllVolumes || matchesStack(stack, (object as Volume).Owner?.Stack ?? '');
     const actual = stackOf(object as ObjectTypes['Service']);
     return (kind === 'Network' && actual === '') || matchesStack(stack, actual);
   }
@@ -118,6 +119,11 @@ export class VisibleView implements View {
  */
 export function wholeView(view: View): View {
   return view instanceof VisibleView ? view.all : view;
+}
+
+/** A caller's view for deciding where their tasks go: an admin may have given those a volume of somebody else. */
+export function withAllVolumes(view: View): View {
+  return view instanceof VisibleView ? new VisibleView(view.all, view.caller, true) : view;
 }
 
 /** The store's error on a rejected change, without the names of services and networks that the caller does not see. */

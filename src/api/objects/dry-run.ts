@@ -8,7 +8,7 @@ import { toJSON } from '../../model/encoding/message-json.js';
 import { ShoalError } from '../../model/errors.js';
 import type { OperationInit, PreviewChange } from '../../model/types.js';
 import { authorizeChange } from '../access/change-rules.js';
-import { wholeView, withoutHiddenNames } from '../access/visible-view.js';
+import { wholeView, withAllVolumes, withoutHiddenNames } from '../access/visible-view.js';
 import type { ManagerBackend } from '../backend.js';
 import { type Api, booleanParameter, type RequestContext } from '../http/request-context.js';
 import { sendJSON } from '../http/response.js';
@@ -48,7 +48,7 @@ export async function sendDryRun(
       throw withoutHiddenNames(view, thrown);
     }
   }
-  const found = await previewChange(view, operations, api.clock.now(), api.random);
+  const found = await previewChange(withAllVolumes(view), operations, api.clock.now(), api.random);
   const Warnings = [...warnings, ...found.Warnings];
   sendJSON(context, 200, toJSON('Preview', complete('Preview', { ...found, Changes: changes, Warnings })));
 }

@@ -17,6 +17,7 @@ import type { OperationInit, Service, ServiceInit, ServiceSpec } from '../../mod
 import { validateServiceSpec } from '../../model/validate/service.js';
 import type { View } from '../../store/view.js';
 import { validateTemplates } from '../../template/index.js';
+import { withAllVolumes } from '../access/visible-view.js';
 import { supportedMinor } from '../http/api-version.js';
 import { parseFilters } from '../http/filters.js';
 import { readRequiredJSON } from '../http/request-body.js';
@@ -151,7 +152,7 @@ async function update(api: Api, context: RequestContext): Promise<void> {
     if (rollback === '') applyNetworkOptions(view, service.Spec!, current.ID);
     const operations: OperationInit[] = [
       updateIfUnchanged('Service', { ...service, BackgroundWrites: null }),
-      ...(startsEmpty ? giveUpVolumes(view, current) : []),
+      ...(startsEmpty ? giveUpVolumes(withAllVolumes(view), current) : []),
     ];
     warnings.push(...checkVolumes(context.caller, view, service, rollback !== ''));
     warnings.push(...anonymousDataOfUpdate(view, current, service.Spec!));

@@ -123,6 +123,26 @@ describe('the volumes that a token for the stack shop may mount', () => {
     await refused(reader('shop_data'), notCreated, 'rollback=previous');
   });
 
+  it('count in its dry runs if an admin has added them, and cannot be given up by it', async () => {
+    api.addVolume('node2', 'bank_data', { Labels: stackLabels('bank') });
+    const spec = reader('bank_data', { VolumeOptions: {} });
+    await allowed(spec, {});
+    const { body } = await api.deploy(spec, token, 'dryRun=true');
+    assert.deepEqual([body.Tasks[0].Action, body.Tasks[0].ToNode, body.Warnings], ['start', 'node2', []]);
+    const { ID: ServiceID, Spec } = api.backend.view.byName('Service', 'shop_reader')!;
+    const waiting = {
+      ServiceID,
+      ServiceName: 'shop_reader',
+      Slot: 1,
+      Spec: Spec!.TaskTemplate,
+      DesiredState: 'running',
+    };
+    api.backend.commit({
+      Operations: [{ Action: 'create', Task: { ID: 'waiting', ...waiting, Status: { State: 'pending' } } }],
+    });
+    await refused(spec, /the volume bank_data is of none of them/, 'startEmpty=true');
+  });
+
   it('have no name that another stack may have left on a node that does not report', async () => {
     api.setLevel('node3', 3);
     const VolumeLocation = { ID: 'shop_old/db.1', Volume: 'shop_old', ServiceName: 'db', Slot: 1, NodeID: 'n3' };
