@@ -337,6 +337,8 @@ describe('a compose file', () => {
     assert.deepEqual(names(), ['s_web', 's_wipe']);
     await run('deploy', files, { env: { COMPOSE_PROFILES: 'tools,debug' } });
     assert.deepEqual(names(), ['s_web', 's_wipe', 's_trace']);
+    await run('deploy', files, { env: { COMPOSE_PROFILES: 'debug' } }, '--profile', 'tools');
+    assert.deepEqual(names(), ['s_web', 's_wipe'], 'the flag replaces the variable');
   });
 
   it('overrides another file also with false and zero, but not with an empty image', async () => {

@@ -1,7 +1,8 @@
 import type { PortConfig } from '../../base/client/api-types.js';
 import { formatDuration } from '../../base/output/units.js';
 import { errorAt } from './document.js';
-import { noteDifference, type Project } from './project.js';
+import { noteDifference, type Project, resolveProjectPath } from './project.js';
+import type { Model } from './schema.js';
 import { type ComposeService, startedFirst, type WrittenService } from './schema-service.js';
 import { RefusedValue } from './validators.js';
 
@@ -29,6 +30,26 @@ export function completeService(project: Project, name: string, written: Written
     service.build = { ...build, no_cache: true };
   }
   return service;
+}
+
+/** A volume that is a folder of the node may name it by a relative path. */
+export function withAbsoluteDevices(
+  volumes: Model['volumes'],
+  directory: string,
+  onChange?: (name: string) => void,
+): Model['volumes'] {
+  const resolved = new Map(volumes);
+  for (const [name, volume] of volumes) {
+    const { driver, driver_opts: options } = volume;
+    const device = options?.get('device');
+    if (driver !== 'local' || options?.get('o') !== 'bind' || device === undefined || device.startsWith('/')) continue;
+    resolved.set(name, {
+      ...volume,
+      driver_opts: new Map(options).set('device', resolveProjectPath(device, directory)),
+    });
+    onChange?.(name);
+  }
+  return resolved;
 }
 
 /** Throws `CliError` with file, line and remedy for what a service that is deployed cannot have. */

@@ -21,6 +21,9 @@ export const differences = {
     'takes it as it is written, like format: raw',
   ),
   nestedVariable: unlike('a $ within a default value is interpreted', 'leaves it as it is written'),
+  projectName: unlike('COMPOSE_PROJECT_NAME is the name of the stack', 'takes the value that it has in your shell'),
+  laterDocument: unlike('a further document in a file is merged like a later file', 'reads only the first'),
+  relativeDevice: unlike('the device of a bind is relative to the project', 'passes it on as it is written'),
   commandEnds: unlike(
     'the command ends before the first of ; & | < > outside of quotes',
     "passes them on as arguments. No shell runs it: write sh -c '…' for one",

@@ -18,7 +18,7 @@ import { CliError } from '../../base/errors.js';
 import { decodeText } from '../../base/input-files.js';
 import { scalarTags } from './scalars.js';
 import { replacingTags, taggedParts, withoutPart } from './tags.js';
-import { toStandardYAML } from './yaml-dialect.js';
+import { acceptKeys, toStandardYAML } from './yaml-dialect.js';
 
 /** Far above real compose files; parsing this much takes seconds. */
 const size_max_bytes = 4 * 1024 * 1024;
@@ -165,12 +165,15 @@ export function errorAt(documents: readonly ComposeDocument[], keys: readonly st
 function parse(text: string, file: string): [Document[], LineCounter] {
   const lineCounter = new LineCounter();
   const documents = withDepthErrors(file, () => parseAllDocuments(text, { ...parseOptions, lineCounter }));
-  return [Array.isArray(documents) ? documents : [], lineCounter]; // an empty file has no document
+  const all: Document[] = Array.isArray(documents) ? documents : []; // an empty file has no document
+  for (const document of all) acceptKeys(document);
+  return [all, lineCounter];
 }
 
 const isNumber = /:(?:int|float)$/;
 const parseOptions: ParseOptions & DocumentOptions & SchemaOptions = {
   merge: true,
+  schema: 'core', // also behind `%YAML 1.1`
   strict: false, // a comment may follow a quote without a space
   stringKeys: true,
   customTags: (tags) => [...tags.filter((tag) => typeof tag === 'string' || !isNumber.test(tag.tag)), ...scalarTags],

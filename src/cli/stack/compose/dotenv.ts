@@ -1,3 +1,4 @@
+import { isUtf8 } from 'node:buffer';
 import { escapedCharacters } from '../../../template/quote.js';
 import type { CommandContext } from '../../base/context.js';
 import { CliError, fileErrorMessage } from '../../base/errors.js';
@@ -107,5 +108,18 @@ export async function readDotenv(
     throw new CliError(fileErrorMessage(path, thrown), { cause: thrown });
   }
   const missing = (variable: string) => context.missing(path, variable);
-  return parseDotenv(decodeText(content, path), path, environment, missing, options);
+  const found = parseDotenv(decodeText(withoutForeignComments(content), path), path, environment, missing, options);
+  // Within quotes such a line was no comment: this throws with its number.
+  if ([...found.values()].some((value) => value.includes(foreignComment))) decodeText(content, path);
+  return found;
+}
+
+const foreignComment = '#\x01';
+
+/** Comments may be in any encoding. */
+function withoutForeignComments(content: Buffer): Buffer {
+  if (isUtf8(content) || content.includes(0)) return content; // zeros are UTF-16
+  const isForeign = (line: string) => /^[ \t]*#/.test(line) && !isUtf8(Buffer.from(line, 'latin1'));
+  const lines = content.toString('latin1').split('\n');
+  return Buffer.from(lines.map((line) => (isForeign(line) ? foreignComment : line)).join('\n'), 'latin1');
 }

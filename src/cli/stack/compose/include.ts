@@ -1,3 +1,4 @@
+import { withAbsoluteDevices } from './complete.js';
 import { withInherited } from './environment.js';
 import { withAbsolutePaths } from './extends.js';
 import { type Environment, variableOf } from './interpolate.js';
@@ -40,6 +41,7 @@ export function withinScope(model: Model, own: Scope, outer: Scope): Model {
   return {
     ...model,
     services: each(model.services, service),
+    volumes: withAbsoluteDevices(model.volumes, directory),
     secrets: each(model.secrets, stored),
     configs: each(model.configs, stored),
   };

@@ -8,7 +8,7 @@ const operator = /:?[-?+]/y;
 
 export interface Variables {
   /** The value of a variable; undefined when it is unset. */
-  lookUp(variable: string): string | undefined;
+  lookUp(variable: string, keys: readonly string[]): string | undefined;
   /** Called for every variable that is unset and has no default; it is replaced by an empty string. `keys`: where the text stands; none in env files. */
   missing(variable: string, keys: readonly string[]): void;
   /** Called where a default value that is used has a `$` itself. */
@@ -67,7 +67,7 @@ class Template {
         from = end + 1;
       } else {
         const variable = match(name, text, at + 1);
-        result += variable === '' ? '$' : (this.variables.lookUp(variable) ?? this.#missing(variable));
+        result += variable === '' ? '$' : (this.variables.lookUp(variable, this.keys ?? []) ?? this.#missing(variable));
         from = at + 1 + variable.length;
       }
     }
@@ -80,7 +80,7 @@ class Template {
     const mark = match(operator, inner, variable.length);
     if (variable === '' || variable.length + mark.length < (mark === '' ? inner.length : 0))
       throw this.#refusal(this.text);
-    const value = this.variables.lookUp(variable);
+    const value = this.variables.lookUp(variable, this.keys ?? []);
     if (mark === '') return value ?? this.#missing(variable);
     const rest = inner.slice(variable.length + mark.length);
     const isSet = mark.startsWith(':') ? Boolean(value) : value !== undefined;

@@ -1,7 +1,7 @@
 import { basename, resolve } from 'node:path';
 import type { CommandContext } from '../../base/context.js';
 import { CliError } from '../../base/errors.js';
-import { checkDeployable, completeService } from './complete.js';
+import { checkDeployable, completeService, withAbsoluteDevices } from './complete.js';
 import { differences } from './differences.js';
 import { ComposeDocument, errorAt, locate, placeOf } from './document.js';
 import {
@@ -15,7 +15,7 @@ import { type Scope, withinScope } from './include.js';
 import { type Environment, interpolate, variableOf } from './interpolate.js';
 import { mergeModels, withUniqueEntries } from './merge.js';
 import { Notes } from './notes.js';
-import { isOfProfiles, type Project, requestedProfiles } from './project.js';
+import { isOfProfiles, noteDifference, type Project, requestedProfiles } from './project.js';
 import { TypedScalar } from './scalars.js';
 import { composeFile, type Include, type Model } from './schema.js';
 import { composeService } from './schema-service.js';
@@ -32,7 +32,7 @@ export interface LoadOptions {
   envFiles?: readonly string[] | undefined;
   /** The value of COMPOSE_PROJECT_NAME. Without it, that is found as Compose does. */
   projectName?: string;
-  /** Enabled besides those of COMPOSE_PROFILES. The files that other services name are not read. */
+  /** Enabled instead of those of COMPOSE_PROFILES. The files that other services name are not read. */
   profiles?: readonly string[] | undefined;
 }
 
@@ -67,6 +67,9 @@ export async function loadProject(
     extensions: Object.assign({}, ...loader.documents.map(({ root }) => plainExtensions(root))),
     notes: loader.notes,
   };
+  project.volumes = withAbsoluteDevices(project.volumes, directory, (key) =>
+    noteDifference(project, ['volumes', key, 'driver_opts', 'device'], differences.relativeDevice),
+  );
   for (const [key, written] of services) {
     const service = completeService(project, key, written);
     project.services.set(key, service);
@@ -127,7 +130,10 @@ class ProjectLoader implements ServiceFileContext {
     const documents: ComposeDocument[] = [];
     for (const file of files) {
       const content = await readComposeFile(this.context, file);
-      documents.push(...ComposeDocument.parse(content, file === '-' ? 'standard input' : file));
+      const parsed = ComposeDocument.parse(content, file === '-' ? 'standard input' : file);
+      for (const later of parsed.slice(1))
+        this.notes.add(differences.laterDocument, [], placeOf([later], Object.keys(later.root).slice(0, 1)));
+      documents.push(...parsed);
     }
     for (const { file, unknownTags } of documents) {
       for (const { tag, line } of unknownTags)
@@ -235,12 +241,17 @@ class ProjectLoader implements ServiceFileContext {
     environment: Environment,
   ): unknown {
     if (this.skipInterpolation) return value;
-    const lookUp = (name: string) => variableOf(environment, name);
+    const note = (text: string, at: readonly string[]) => this.notes.add(text, at, placeOf([document], at));
+    const lookUp = (name: string, at: readonly string[]) => {
+      const found = variableOf(environment, name);
+      if (name === 'COMPOSE_PROJECT_NAME' && (this.env[name] ?? found) !== found) note(differences.projectName, at);
+      return found;
+    };
     const missing = (name: string, at: readonly string[]) => {
       this.missing(document.file, name);
       document.addUnset(name, at);
     };
-    const nested = (at: readonly string[]) => this.notes.add(differences.nestedVariable, at, placeOf([document], at));
+    const nested = (at: readonly string[]) => note(differences.nestedVariable, at);
     return interpolate(value, { lookUp, missing, nested }, keys);
   }
 }

@@ -25,7 +25,7 @@ const entryKeys: Readonly<Record<string, (entry: never) => unknown>> = {
   configs: fileKey('/'),
   volumes: mountKey,
   tmpfs: mountKey,
-  env_file: ({ path }: { path: string }) => posix.normalize(path),
+  env_file: ({ path }: { path: string }) => path,
   devices: (device: string | { source?: string; target?: string }) => {
     const [source, target] = typeof device === 'string' ? device.split(':') : [device.source, device.target];
     return target?.startsWith('/') ? target : source;
@@ -55,7 +55,7 @@ export function extendService(base: WrittenService, own: WrittenService): Writte
 export function withUniqueEntries(service: WrittenService): WrittenService {
   const unique = Object.entries(service).map(([key, value]) => [
     key,
-    Array.isArray(value) && Object.hasOwn(entryKeys, key) ? uniqueBy(value, entryKeys[key]!) : value,
+    Array.isArray(value) && !replaced.test(key) ? uniqueBy(value, entryKeys[key] ?? ((entry) => entry)) : value,
   ]);
   return Object.fromEntries(unique);
 }

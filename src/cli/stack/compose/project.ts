@@ -33,10 +33,9 @@ export function resolveProjectPath(path: string, directory: string): string {
   return resolve(directory, path);
 }
 
-/** The profiles of --profile and COMPOSE_PROFILES. */
-export function requestedProfiles({ environment }: Project, flagged: readonly string[] = []): string[] {
-  const fromEnvironment = (environment.COMPOSE_PROFILES ?? '').split(',').map((name) => name.trim());
-  return [...flagged, ...fromEnvironment.filter((name) => name !== '')];
+/** The profiles of --profile, or else those of COMPOSE_PROFILES. Without either that is '', which services may have too. */
+export function requestedProfiles({ environment }: Project, flagged: readonly string[] = []): readonly string[] {
+  return flagged.length > 0 ? flagged : (environment.COMPOSE_PROFILES ?? '').split(',').map((name) => name.trim());
 }
 
 /** Whether a service has no profile, or a requested one. */

@@ -76,7 +76,7 @@ const longBuild = object(
     args: nullableKeyValues(),
     labels: keyValues(),
     target: string,
-    tags: array(string),
+    tags: transform(array(string), (tags) => [...new Set(tags)]),
     cache_from: array(string),
     cache_to: ignoredField('build.cache_to has no effect: the engine of this node keeps its own cache'),
     extra_hosts: hosts,

@@ -35,6 +35,14 @@ export const cpus = transform(stringOrNumber, (written) => {
   return processors;
 });
 
+/** Compose takes the words of `restart` here too. */
+const restartConditions = new Map([
+  ['no', 'none'],
+  ['always', 'any'],
+  ['unless-stopped', 'any'],
+]);
+const condition = transform(string, (word) => restartConditions.get(word) ?? word);
+
 const updateFields = {
   parallelism: integer,
   delay: duration,
@@ -60,7 +68,7 @@ export const deploy = object({
       devices: array(plainValue),
     }),
   }),
-  restart_policy: object({ condition: string, delay: duration, max_attempts: integer, window: duration }),
+  restart_policy: object({ condition, delay: duration, max_attempts: integer, window: duration }),
   placement: object({
     constraints: array(string),
     preferences: array(object({ spread: string })),

@@ -150,7 +150,7 @@ const hooks: Validator<unknown[]> = array((value, fieldPath) => {
   const hook = plainValue(value, fieldPath);
   if (typeof hook !== 'object' || hook === null) return hook;
   const { command: line, privileged } = hook as Record<string, unknown>;
-  const isSplit = typeof line === 'string' && /[\\;&|<>`(]/.test(line);
+  const isSplit = typeof line === 'string' && /[\\;&|<>`(]|[^\S \t\n]/.test(line);
   return {
     ...hook,
     ...(isSplit && { command: transform(string, splitCommand)(line, fieldPath.child('command')) }),
@@ -182,7 +182,11 @@ export const serviceFields = {
   entrypoint: command,
   env_file: (value: unknown, fieldPath: FieldPath): EnvFile[] =>
     Array.isArray(value) ? array(envFile)(value, fieldPath) : [envFile(value, fieldPath)],
-  environment: nullableKeyValues(),
+  // An empty entry is what `${DEBUG:+DEBUG=1}` leaves.
+  environment: transform(
+    nullableKeyValues(),
+    (variables) => new Map([...variables].filter(([key, value]) => key !== '' || value !== null)),
+  ),
   extends: extended,
   external_links: array(string),
   extra_hosts: hosts,
@@ -198,6 +202,7 @@ export const serviceFields = {
   logging: object({ driver: string, options: keyValues() }),
   mem_limit: bytes,
   mem_reservation: bytes,
+  mem_swappiness: transform(integer, (percent) => (percent === -1 ? undefined : percent)), // -1: that of the host
   network_mode: networkMode,
   networks: attachments,
   oom_kill_disable: boolean,

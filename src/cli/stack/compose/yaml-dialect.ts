@@ -1,16 +1,16 @@
-import { CST, Lexer } from 'yaml';
+import { CST, type Document, isAlias, isScalar, Lexer, Scalar, visit } from 'yaml';
 
 // Compose's YAML parser accepts more than YAML 1.2 does, and people's files rely on it.
 
 const quoted = String.raw`"(?:\\[\s\S]|[^"\\])*"|'(?:''|[^'])*'`;
-/** Within brackets: a text in quotes where a value begins, a comment, or a bracket. */
-const flowToken = new RegExp(String.raw`(?<![^\s[{,:])(?:${quoted})|(?<!\S)#.*|[[\]{}]`, 'g');
+/** Within brackets: a text in quotes where a value begins, a comment, a bracket, or a dash that is a whole value. */
+const flowToken = new RegExp(String.raw`(?<![^\s[{,:])(?:${quoted})|(?<!\S)#.*|[[\]{}]|(?<=[[,]\s*)-(?=\s*[,\]])`, 'g');
 const quotedToken = new RegExp(quoted, 'y');
 const marks: readonly string[] = [CST.DOCUMENT, CST.FLOW_END, CST.SCALAR];
 /** Each one reads the file again. */
 const repairs_max = 200;
 
-/** Rewrites to YAML 1.2, with the same line numbers: indents the further lines of texts in quotes and of brackets, and unescapes `\'`. */
+/** Rewrites to YAML 1.2, with the same line numbers: indents the further lines of texts in quotes and of brackets, quotes a dash in brackets, and unescapes `\'`. */
 export function toStandardYAML(text: string): string {
   let result = text;
   for (let [from, repairs] = [0, 0]; repairs < repairs_max; repairs++) {
@@ -18,16 +18,31 @@ export function toStandardYAML(text: string): string {
     const end = start === undefined ? undefined : endOf(result, start);
     if (start === undefined || end === undefined) break;
     const indentation = ' '.repeat(indentationAt(result, start) + 1);
-    const repaired = result
-      .slice(start, end)
-      .replace(flowToken, (token) =>
-        token[0] === '"' ? token.replace(/\\(.)/gs, (all, one) => (one === "'" ? one : all)) : token,
-      )
-      .replaceAll('\n', `\n${indentation}`);
+    const repaired = result.slice(start, end).replace(flowToken, standardToken).replaceAll('\n', `\n${indentation}`);
     result = result.slice(0, start) + repaired + result.slice(end);
     from = start + repaired.length;
   }
   return result;
+}
+
+function standardToken(token: string): string {
+  if (token === '-') return '"-"';
+  return token[0] === '"' ? token.replace(/\\(.)/gs, (all, one) => (one === "'" ? one : all)) : token;
+}
+
+/** Accepts keys that are no plain texts, if all of them stand for one: aliases, and `!!merge <<`, as yq writes it. */
+export function acceptKeys(document: Document): void {
+  if (!document.errors.some(({ code }) => code === 'NON_STRING_KEY')) return;
+  let areTexts = true;
+  visit(document, {
+    Pair(_, pair) {
+      const key = isAlias(pair.key) ? pair.key.resolve(document) : pair.key;
+      if (!isScalar(key)) areTexts = false;
+      else if (key !== pair.key)
+        pair.key = Object.assign(new Scalar(key.source), { source: key.source, range: (pair.key as Scalar).range });
+    },
+  });
+  if (areTexts) document.errors = document.errors.filter(({ code }) => code !== 'NON_STRING_KEY');
 }
 
 /** Deeper than every block that contains the place. */
@@ -41,7 +56,7 @@ function firstIrregular(text: string, from: number): number | undefined {
   for (const token of new Lexer().lex(text)) {
     const type = isPlain ? 'scalar' : CST.tokenType(token);
     if (depth === 0 && type !== 'flow-error-end') start = offset;
-    let isIrregular = type === 'flow-error-end';
+    let isIrregular = type === 'flow-error-end' || (type === 'seq-item-ind' && depth > 0);
     if (type === 'flow-map-start' || type === 'flow-seq-start') depth++;
     else if (type === 'flow-map-end' || type === 'flow-seq-end') depth = Math.max(0, depth - 1);
     else if (type === 'flow-error-end') depth = 0;
