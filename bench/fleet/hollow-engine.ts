@@ -1,6 +1,7 @@
 import type {
   Container,
   ContainerConfig,
+  ContainerEnd,
   ContainerEvent,
   ContainerSummary,
 } from '../../src/worker/engine/container.js';
@@ -35,6 +36,10 @@ export class HollowEngine implements Engine {
   }
 
   async pull(): Promise<void> {}
+
+  async endOf(): Promise<ContainerEnd> {
+    return { cause: 'request', exitCode: 0 };
+  }
 
   async imageTaggedAt(): Promise<number> {
     return 0;

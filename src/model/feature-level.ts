@@ -44,6 +44,8 @@ const features = {
   'per-node-networks': 4,
   /** Nodes know the label that chooses what Docker's socket leads to. */
   'docker-socket': 4,
+  /** Tasks carry the number of restarts before them, so that the task history need not keep those. */
+  'restart-counts': 4,
   /** Nodes report their volumes. */
   'reported-volumes': 4,
 } as const;

@@ -426,7 +426,41 @@ describe('worker on a real engine', () => {
     assert.equal(node.state(before), 'running');
   });
 
-  it('fails tasks whose containers died with the engine, and runs new ones when it is back', async () => {
+  it('takes neither a stop of the engine nor a prune for the end of a task, seen or not', async () => {
+    const [node, absent] = [worker.node(), worker.otherNode()];
+    const [server, unseen] = [worker.task(node), worker.task(absent)]; // they answer SIGTERM with exit code 0
+    const waiting = worker.task(node, {}, { DesiredState: 'ready' });
+    await Promise.all([
+      reaches(node, server, 'running'),
+      reaches(absent, unseen, 'running'),
+      reaches(node, waiting, 'ready'),
+    ]);
+    await absent.stop();
+    await worker.host().stopEngine();
+    await worker.host().startEngine();
+    absent.start();
+    absent.assignAll();
+    await Promise.all([reaches(node, server, 'shutdown'), reaches(absent, unseen, 'shutdown')]);
+
+    const [stopped, done] = [worker.task(node), worker.task(absent)];
+    await Promise.all([reaches(node, stopped, 'running'), reaches(absent, done, 'running')]);
+    await absent.stop();
+    const [stoppedID = '', doneID = ''] = [node.status(stopped), absent.status(done)].map(
+      (one) => one.ContainerStatus?.ContainerID,
+    );
+    await docker(worker.host(), 'engine', 'stop', stoppedID);
+    await reaches(node, stopped, 'failed');
+    await docker(worker.host(), 'engine', 'exec', doneID, 'kill', '1'); // from inside: its own doing
+    await docker(worker.host(), 'engine', 'wait', doneID);
+    const pruned = await docker(worker.host(), 'engine', 'container', 'prune', '-f');
+    assert.ok(pruned.stdout.includes(doneID), pruned.stdout);
+    absent.start();
+    absent.assignAll();
+    node.setDesiredState(waiting, 'running');
+    await Promise.all([reaches(absent, done, 'complete'), reaches(node, waiting, 'running')]);
+  });
+
+  it('interrupts tasks whose containers died with the engine, and runs new ones when it is back', async () => {
     const node = worker.node();
     const before = worker.task(node, sleeper);
     await reaches(node, before, 'running');
@@ -434,7 +468,7 @@ describe('worker on a real engine', () => {
     await eventually(async () => (node.agent?.engineError() === '' ? 'no error yet' : undefined));
     assert.equal(node.state(before), 'running', 'nothing is known while it is away');
     await worker.host().startEngine();
-    await reaches(node, before, 'failed');
+    await reaches(node, before, 'shutdown');
     const after = worker.task(node, sleeper);
     await reaches(node, after, 'running');
     assert.equal(node.agent?.engineError(), '');

@@ -208,7 +208,7 @@ export class NamespaceHost extends BaseHost implements Host {
   }
 
   /** Stops the engine as a service manager does. Containers stop too, unless it runs with `--live-restore`. */
-  private async stopEngine(): Promise<void> {
+  async stopEngine(): Promise<void> {
     const signal = (name: string) => this.exec(['sh', '-c', `kill -s ${name} "$(cat /run/docker.pid)"`]);
     await signal('TERM');
     const ended = await waitFor(async () => (await signal('0')).code !== 0 || undefined, engineStop_ms_max);

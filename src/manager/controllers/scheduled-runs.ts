@@ -5,7 +5,7 @@ import type { OperationInit, Service } from '../../model/types.js';
 import type { Change, View } from '../../store/view.js';
 import { updateIfUnchanged } from '../replicated-store/optimistic-updates.js';
 import { observedRun } from '../schedules/observed-run.js';
-import { newScheduleStatus, runs_max, withNextRun, withoutRun } from '../schedules/runs.js';
+import { newScheduleStatus, runs_max, withFailingRunsEnded, withNextRun, withoutRun } from '../schedules/runs.js';
 import type { Controller, ControllerPlan } from './controller.js';
 
 /** Services in one entry of Raft's log. */
@@ -75,7 +75,8 @@ function planService(
     const Message = 'the cluster could not start it within its deadline';
     return withoutRun(service, tasks, now, plannedAt, { State: 'missed', Message });
   }
-  const runs = (service.ScheduleStatus?.Runs ?? []).filter(
+  const cleared = withFailingRunsEnded(service, tasks, now);
+  const runs = (cleared.ScheduleStatus?.Runs ?? []).filter(
     (run) => observedRun(service, run, tasks).State === 'running',
   );
   if (runs.length >= (schedule.overlap === 'skip' ? 1 : runs_max)) {
@@ -84,7 +85,7 @@ function planService(
     const Message = `${which} still in progress`;
     return withoutRun(service, tasks, now, plannedAt, { State: 'skipped', Message });
   }
-  return withNextRun(service, tasks, now, { plannedAt, replicas: schedule.replicas });
+  return withNextRun(cleared, tasks, now, { plannedAt, replicas: schedule.replicas });
 }
 
 /**

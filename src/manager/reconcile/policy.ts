@@ -1,5 +1,6 @@
 import { monitor_ms_default, restartDelay_ms_default } from '../../model/service/policy-defaults.js';
-import type { Service, TaskSpec, UpdateConfig, UpdateStatus } from '../../model/types.js';
+import { isScheduledJob } from '../../model/service/schedule/schedule-labels.js';
+import type { Service, UpdateConfig, UpdateStatus } from '../../model/types.js';
 
 /** How a service restarts tasks that ended. */
 export interface RestartPolicy {
@@ -23,19 +24,23 @@ export interface UpdatePolicy {
 }
 
 const historyLimit = 5; // as in Docker
+/** Enough for a passing fault, and few enough that the task history has all tasks of the run. */
+const scheduledRestarts_default = 3;
 
 function milliseconds(nanoseconds: number): number {
   return nanoseconds / 1e6;
 }
 
-export function restartPolicyOf(spec: TaskSpec | null): RestartPolicy {
-  const policy = spec?.RestartPolicy;
+/** A run of a scheduled job must come to an end, or later ones would be left out for ever: its attempts are limited, and never expire. */
+export function restartPolicyOf({ Spec }: Pick<Service, 'Spec'>): RestartPolicy {
+  const policy = Spec?.TaskTemplate?.RestartPolicy;
+  const isScheduled = isScheduledJob(Spec?.Labels ?? {});
   const condition = policy?.Condition;
   return {
     condition: condition === 'none' || condition === 'on-failure' ? condition : 'any',
     delay_ms: policy?.Delay === undefined ? restartDelay_ms_default : milliseconds(policy.Delay),
-    maxAttempts: policy?.MaxAttempts ?? 0,
-    window_ms: milliseconds(policy?.Window ?? 0),
+    maxAttempts: policy?.MaxAttempts || (isScheduled ? scheduledRestarts_default : 0),
+    window_ms: isScheduled ? 0 : milliseconds(policy?.Window ?? 0),
   };
 }
 
@@ -65,9 +70,7 @@ function parallelismOf(config: UpdateConfig | null): number {
 }
 
 /** How many tasks are kept in each slot, the running one included. A negative setting of the cluster keeps all. */
-export function historyLimitOf(configured: number | undefined, restart: RestartPolicy): number {
+export function historyLimitOf(configured: number | undefined): number {
   const limit = configured ?? historyLimit;
-  if (limit < 0) return Number.POSITIVE_INFINITY;
-  // Restart attempts are counted from the history, so it has to be long enough for that.
-  return restart.maxAttempts > 0 ? Math.max(limit, restart.maxAttempts + 1) : limit;
+  return limit < 0 ? Number.POSITIVE_INFINITY : limit;
 }

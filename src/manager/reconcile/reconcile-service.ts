@@ -9,7 +9,7 @@ import { followNamespaceService } from './placement/shared-namespaces.js';
 import { isUpdating } from './policy.js';
 import { releaseReadyTasks } from './restarts/release-tasks.js';
 import { replaceTasks, stopRedundantTasks } from './restarts/replace-tasks.js';
-import { countsAsRestartAttempt } from './restarts/restart-attempts.js';
+import { isNeededForRestartCount } from './restarts/restart-counts.js';
 import { ServiceReconciler } from './service-reconciler.js';
 import { fillEligibleNodes } from './slots/global.js';
 import { startJobTasks, stopRedundantSuccessors } from './slots/job.js';
@@ -73,7 +73,7 @@ function reconcileTasks(reconciler: ServiceReconciler): ServiceReconciler | unde
     trimHistory(
       reconciler,
       slot,
-      (task) => (updating && isUpdateTask(reconciler, task)) || countsAsRestartAttempt(reconciler, slot, task),
+      (task) => (updating && isUpdateTask(reconciler, task)) || isNeededForRestartCount(reconciler, slot, task),
     );
   }
   return reconciler;

@@ -16,6 +16,7 @@ import {
   type UpdatePolicy,
   updatePolicyOf,
 } from './policy.js';
+import { restartsOfNewTask } from './restarts/restart-counts.js';
 import { groupBySlot, mayStillRun, Slot } from './slots/slot.js';
 import { isOlder } from './slots/task-state.js';
 import { canariesAwaitedBy } from './updates/canary-slots.js';
@@ -66,7 +67,7 @@ export class ServiceReconciler {
     );
     this.slots = slots;
     this.beingRemoved = removing;
-    this.restartPolicy = restartPolicyOf(this.taskTemplate);
+    this.restartPolicy = restartPolicyOf(service);
     this.specMatch = new SpecMatch(
       service,
       this.taskTemplate,
@@ -74,7 +75,7 @@ export class ServiceReconciler {
       (task) => canariesAwaitedBy(this.service, task.Slot) !== undefined,
     );
     this.matchesConstraints = constraintMatcher(this.taskTemplate.Placement?.Constraints ?? []);
-    this.historyLimit = historyLimitOf(cluster?.Orchestration?.TaskHistoryRetentionLimit, this.restartPolicy);
+    this.historyLimit = historyLimitOf(cluster?.Orchestration?.TaskHistoryRetentionLimit);
   }
 
   /** Of the update or rollback in progress, or of the next one. */
@@ -186,6 +187,7 @@ export class ServiceReconciler {
       CreatedIndex: this.context.view.index + 1, // higher than that of any existing task; the store sets the real one
       RegistryAuth: '',
       Failures: options.replaces === undefined ? [] : recentFailures(options.replaces, SpecVersion, now),
+      Restarts: restartsOfNewTask(this, slot, SpecVersion, options.startAfter !== undefined),
       StopFirstReason: '',
       NamespaceContainer: '',
       Rebalancing: '',

@@ -6,10 +6,7 @@ export function observedRun(service: Service, run: ScheduledRun, tasksOfService:
   if (run.State !== 'running') return run;
   const isReplicatedJob = Boolean(service.Spec?.Mode?.ReplicatedJob);
   if (isReplicatedJob && run.Completions === 0) return { ...run, State: 'complete', EndedAt: run.StartedAt };
-  const startedAt = Date.parse(run.StartedAt);
-  const tasks = [...tasksOfService].filter(({ JobIteration, CreatedAt }) =>
-    run.Iteration === 0 ? Date.parse(CreatedAt) >= startedAt : JobIteration?.Index === run.Iteration,
-  );
+  const tasks = tasksOfRun(run, tasksOfService);
   if (tasks.length === 0 || tasks.some(isInProgress)) return run;
   const completed = tasks.filter(({ Status }) => Status?.State === 'complete');
   const slots = new Set(tasks.map(({ Slot, NodeID }) => Slot || NodeID));
@@ -23,6 +20,26 @@ export function observedRun(service: Service, run: ScheduledRun, tasksOfService:
   if (failed === undefined) return run; // the others of its tasks are still to come
   return { ...run, State: 'failed', EndedAt, Message: failed.Status?.Err || failed.Status?.Message || '' };
 }
+
+/** Why the run has failed so far, if all that is left of it is to wait for restarts. */
+export function failureAwaitingRestart(run: ScheduledRun, tasksOfService: Iterable<Task>): string | undefined {
+  const tasks = tasksOfRun(run, tasksOfService);
+  const awaitsRestart = (task: Task) => hasFailed(task) || (task.StartAfter !== '' && task.DesiredState === 'ready');
+  const left = tasks.filter(isInProgress);
+  if (left.length === 0 || !left.every(awaitsRestart)) return undefined;
+  // With a short history the task that failed is gone.
+  const failed = tasks.findLast(hasFailed) ?? left.find(({ Failures }) => Failures.length > 0);
+  return failed && (failed.Status?.Err || 'a task failed');
+}
+
+function tasksOfRun(run: ScheduledRun, tasksOfService: Iterable<Task>): Task[] {
+  const startedAt = Date.parse(run.StartedAt);
+  return [...tasksOfService].filter(({ JobIteration, CreatedAt }) =>
+    run.Iteration === 0 ? Date.parse(CreatedAt) >= startedAt : JobIteration?.Index === run.Iteration,
+  );
+}
+
+const hasFailed = ({ Status }: Task): boolean => Status?.State === 'failed' || Status?.State === 'rejected';
 
 /** Also a task that failed, until it is decided whether another one follows it. */
 function isInProgress({ DesiredState, Status }: Task): boolean {

@@ -2,7 +2,7 @@ import { complete } from '../../model/encoding/codec.js';
 import { scheduleOf } from '../../model/service/schedule/schedule.js';
 import { isJob, totalCompletions } from '../../model/service/service-mode.js';
 import type { ScheduledRun, ScheduleStatus, Service, Task } from '../../model/types.js';
-import { observedRun } from './observed-run.js';
+import { failureAwaitingRestart, observedRun } from './observed-run.js';
 
 // A run of a scheduled service is the next iteration of its job. Which runs there were is part of the service, so that a planned time that one
 // leader has decided about is decided for all.
@@ -37,6 +37,21 @@ export function withNextRun(service: Service, tasks: Iterable<Task>, now: number
     return { ...service, JobStatus, ScheduleStatus: { ...status, Iteration } };
   }
   return { ...service, ScheduleStatus: status, UpdateStatus: null, Spec: restartedSpec(service, run.replicas) };
+}
+
+/**
+ * The service with those runs ended as failed that only wait for restarts. For when the next run is due, which is as good an attempt. Runs stay
+ * whose number of attempts the user has chosen.
+ */
+export function withFailingRunsEnded(service: Service, tasks: readonly Task[], now: number): Service {
+  const { ScheduleStatus: status, Spec } = service;
+  const policy = Spec?.TaskTemplate?.RestartPolicy;
+  if (status === null || (policy?.MaxAttempts && !policy.Window)) return service;
+  const Runs = status.Runs.map((run) => {
+    const Message = run.State === 'running' ? failureAwaitingRestart(run, tasks) : undefined;
+    return Message === undefined ? run : { ...run, State: 'failed', EndedAt: rfc3339(now), Message };
+  });
+  return { ...service, ScheduleStatus: { ...status, Runs } };
 }
 
 /** What swarm-cronjob does: the service gets its replicas, and all tasks are replaced. */

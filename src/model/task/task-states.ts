@@ -34,6 +34,11 @@ export function isFinal(state: string): boolean {
   return stateOrder(state) > running;
 }
 
+/** Whether a task with this desired state is to stop. Not with a job's `complete`, which means: run until it ends by itself. */
+export function isStopRequested(desiredState: string): boolean {
+  return stateOrder(desiredState) > stateOrder('complete');
+}
+
 export function isLaterState(next: string, state: string): boolean {
   return stateOrder(next) > stateOrder(state);
 }

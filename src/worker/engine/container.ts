@@ -195,5 +195,14 @@ export interface PortBinding {
 export type ContainerEvent = { id: string; labels: Readonly<Record<string, string>> } & (
   | { kind: 'die'; exitCode: number }
   | { kind: 'health'; health: 'healthy' | 'unhealthy' }
-  | { kind: 'start' | 'destroy' }
+  /** `kill`: the engine has sent it a signal, on request or because it stops itself. */
+  | { kind: 'start' | 'kill' | 'destroy' }
 );
+
+/** How a container that was started has ended. */
+export interface ContainerEnd {
+  /** `request`: somebody had it stopped, killed or removed. `engine`: it did not outlive a run of the engine, or the machine. */
+  cause: 'itself' | 'request' | 'engine';
+  /** Undefined if the container is gone, and the engine does not remember it. */
+  exitCode: number | undefined;
+}

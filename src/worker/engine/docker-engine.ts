@@ -13,10 +13,12 @@ import { usageFromStats } from '../usage/engine-stats.js';
 import {
   type Container,
   type ContainerConfig,
+  type ContainerEnd,
   type ContainerEvent,
   type ContainerSummary,
   endpointConfig,
 } from './container.js';
+import { judgeEnd, readEndEvidence } from './container-end.js';
 import { createContainer } from './create-container.js';
 import { DockerImages } from './docker-images.js';
 import { parseContainer, parseContainerEvent, parseContainerSummary, parseEngineInfo } from './docker-responses.js';
@@ -48,6 +50,8 @@ interface UntypedImage {
 /** The real engine, through dockerode. Shoal changes the engine only through this class. */
 export class DockerEngine implements Engine {
   private readonly docker: Omit<Docker, keyof UntypedCalls> & UntypedCalls;
+  /** Connects anew for each call. An engine that shuts down accepts no connections, but may go on answering on those it has. */
+  private readonly newcomer: Docker;
   private readonly requests: EngineRequests;
   private readonly httpAgent: EngineHTTPAgent;
   /** The images of this engine. */
@@ -65,6 +69,7 @@ export class DockerEngine implements Engine {
     this.httpAgent = new EngineHTTPAgent(currentPath);
     const docker = new Docker(connectionOptions(currentPath(), this.httpAgent));
     this.docker = docker;
+    this.newcomer = new Docker(connectionOptions(currentPath(), new EngineHTTPAgent(currentPath, false)));
     this.images = new DockerImages(docker, this.requests);
     this.volumes = new DockerVolumes(docker, this.requests);
   }
@@ -166,6 +171,12 @@ export class DockerEngine implements Engine {
       .catch(ignoreStatuses(404));
   }
 
+  endOf(id: string): Promise<ContainerEnd> {
+    return this.requests.run('a request for past events', readTimeout_ms, async (abortSignal) =>
+      judgeEnd(await readEndEvidence(this.newcomer, id, abortSignal)),
+    );
+  }
+
   /** Undefined for a container that has ended. Engines before 25 take up to a second. */
   usage(id: string): Promise<TaskUsage | undefined> {
     return this.requests.run('a request for statistics', readTimeout_ms, async (abortSignal) => {
@@ -184,7 +195,7 @@ export class DockerEngine implements Engine {
   async events(labels: Readonly<Record<string, string>>, call: (event: ContainerEvent) => void): Promise<EventStream> {
     const filters = JSON.stringify({
       type: ['container'],
-      event: ['start', 'die', 'destroy', 'health_status'],
+      event: ['start', 'kill', 'die', 'destroy', 'health_status'],
       label: labelFilter(labels),
     });
     return this.requests.stream('the event stream', readTimeout_ms, async (abortSignal) => {
@@ -298,8 +309,11 @@ function socketPathOf(host: string): string {
  * request for a debug line, and rendering an agent with its sockets and parsers cost twenty times the call itself.
  */
 class EngineHTTPAgent extends Agent {
-  constructor(private readonly currentPath: () => string) {
-    super({ keepAlive: true });
+  constructor(
+    private readonly currentPath: () => string,
+    keepAlive = true,
+  ) {
+    super({ keepAlive });
   }
 
   override createConnection(): Socket {

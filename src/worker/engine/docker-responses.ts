@@ -164,6 +164,7 @@ export function parseContainerEvent(line: unknown): ContainerEvent | undefined {
   const [action, detail] = event.Action.split(':', 2).map((part) => part.trim());
   switch (action) {
     case 'start':
+    case 'kill':
     case 'destroy':
       return { kind: action, id, labels };
     case 'die':

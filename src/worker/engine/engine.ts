@@ -3,7 +3,7 @@
 
 import type { ContainerHook } from '../../model/service/container-options/hooks.js';
 import type { GenericResource, VolumeDescription } from '../../model/types.js';
-import type { Container, ContainerConfig, ContainerEvent, ContainerSummary } from './container.js';
+import type { Container, ContainerConfig, ContainerEnd, ContainerEvent, ContainerSummary } from './container.js';
 import type { EngineNetworks } from './engine-networks.js';
 import type { HookResult } from './run-command.js';
 
@@ -47,6 +47,8 @@ export interface Engine extends EngineNetworks {
   remove(id: string): Promise<void>;
   /** By id or name; undefined if it does not exist. */
   inspect(id: string): Promise<Container | undefined>;
+  /** How a container has ended, also one that was removed since. Throws `unavailable` while the engine shuts down, as other calls may not. */
+  endOf(id: string): Promise<ContainerEnd>;
   /** Running and stopped containers that have all these labels. */
   list(labels: Readonly<Record<string, string>>): Promise<ContainerSummary[]>;
 

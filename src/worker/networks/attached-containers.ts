@@ -150,7 +150,7 @@ export class AttachedContainers {
   }
 
   private handleEvent({ id, kind, labels }: ContainerEvent): void {
-    if (kind !== 'health' && !isOfTask({ labels })) this.refreshLater(id);
+    if (kind !== 'health' && kind !== 'kill' && !isOfTask({ labels })) this.refreshLater(id);
   }
 
   private refreshLater(id: string): void {

@@ -3,6 +3,7 @@
 //   agent.ts            routes assignments and events to one controller per task
 //   task-controller.ts  drives a task to its goal; task-step.ts decides the next step
 //   task-container.ts   makes the engine calls; ../container/container-config.ts determines the container's options
+//   outside-changes.ts  tells what others did to a container from what its task did; task-end.ts says what that means for the task
 //   node-ports.ts       keeps the ports that lead to tasks out of the way of published ones
 
 import { Limiter } from '../../model/async/limiter.js';

@@ -17,6 +17,7 @@ import {
 } from '../container/ports.js';
 import type { Container, ContainerConfig } from '../engine/container.js';
 import type { TaskContext } from './task-context.js';
+import { interruption } from './task-end.js';
 
 /** A post-start hook may prepare a lot of data. */
 const hookTimeout_ms = 3_600_000;
@@ -25,7 +26,8 @@ const stopGraceAfterHooks_ms = 2_000;
 
 /** All engine calls for the container of one task. Throws what `Engine` throws. */
 export class TaskContainer {
-  private id: string;
+  /** Of the latest container; '' before there is one. */
+  id: string;
   private readonly specHash: string;
   /** What the engine said of options that it ignores. */
   readonly warnings: string[] = [];
@@ -54,9 +56,10 @@ export class TaskContainer {
   mismatch(container: Container): string {
     if (container.labels[labelNames.specHash] !== this.specHash)
       return 'task: its container was created from another spec';
-    if (this.context.node.sockets?.lostBy?.has(container.id)) return 'task: the API socket that it mounts was replaced';
+    if (this.context.node.sockets?.lostBy?.has(container.id))
+      return interruption('the API socket that it mounts was replaced');
     return hasLostIngressAddress(this.task, container, this.context.node)
-      ? 'task: its ports are bound to an address that this node no longer has'
+      ? interruption('its ports are bound to an address that this node no longer has')
       : '';
   }
 

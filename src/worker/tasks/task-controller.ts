@@ -6,8 +6,10 @@ import { stopGracePeriod_ms } from '../../model/task/stop-grace-period.js';
 import { isFinal, isLaterState, stateOrder } from '../../model/task/task-states.js';
 import type { Task, TaskStatus } from '../../model/types.js';
 import type { Container, ContainerEvent, ContainerSummary } from '../engine/container.js';
+import { OutsideChanges } from './outside-changes.js';
 import { TaskContainer } from './task-container.js';
 import type { TaskContext } from './task-context.js';
+import { endByError, type TaskEnd } from './task-end.js';
 import { buildTaskStatus, hasNewInformation, initialStatus } from './task-status.js';
 import {
   goalOf,
@@ -28,6 +30,7 @@ const retry_ms_max = 30_000;
  */
 export class TaskController {
   private readonly taskContainer: TaskContainer;
+  private readonly outside: OutsideChanges;
   private status: TaskStatus;
   private goal: TaskGoal;
   private known: KnownContainer;
@@ -52,6 +55,7 @@ export class TaskController {
     start: { known: KnownContainer; paused: boolean },
   ) {
     this.taskContainer = new TaskContainer(task, context);
+    this.outside = new OutsideChanges(task, context);
     this.status = task.Status ?? initialStatus;
     this.goal = goalOf(task);
     if (!shouldRun(this.goal)) this.startAborted.abort();
@@ -89,6 +93,8 @@ export class TaskController {
   }
 
   handleEvent(event: ContainerEvent): void {
+    this.outside.recordEvent(event);
+    if (event.kind === 'kill') return;
     if (this.isLooping) this.eventsDuringInspect.push((found) => isConsistentWith(found, event));
     const container = this.known;
     if (container === undefined || container === 'unknown' || container.id !== event.id) return;
@@ -179,7 +185,9 @@ export class TaskController {
   private checkHealth(): void {
     const { known } = this;
     if (known === undefined || known === 'unknown' || this.failure !== '') return;
-    this.failure = known.health === 'unhealthy' ? 'task: unhealthy container' : this.taskContainer.mismatch(known);
+    const isUnhealthy = known.health === 'unhealthy';
+    if (isUnhealthy && this.outside.mayBeStopping) return;
+    this.failure = isUnhealthy ? 'task: unhealthy container' : this.taskContainer.mismatch(known);
   }
 
   private chooseStep(): TaskStep {
@@ -189,7 +197,7 @@ export class TaskController {
       this.known = 'unknown';
     }
     if (this.awaitsPostStartHooks()) return 'post-start';
-    return nextTaskStep(this.status.State, this.goal, this.known, this.failure);
+    return this.outside.revise(nextTaskStep(this.status.State, this.goal, this.known, this.failure), this.known);
   }
 
   /** After a restart of the agent they run again, as nobody knows whether they had ended. */
@@ -215,20 +223,17 @@ export class TaskController {
       case 'report-shutdown':
         return this.reportState('shutdown');
       case 'report-failed':
-        return this.reportState(
-          stateOrder(this.status.State) < stateOrder('starting') ? 'rejected' : 'failed',
-          this.failure,
-        );
+        return this.reportEnd(endByError(this.failure, stateOrder(this.status.State) >= stateOrder('starting')));
       case 'report-lost':
-        return this.reportState('failed', 'task: its container was removed by another process');
       case 'report-exited':
-        return this.reportExit(this.existingContainer());
+        return this.reportContainerEnd(this.known === 'unknown' ? undefined : this.known);
       case 'inspect':
         return this.inspect();
       case 'create':
         this.known = await this.taskContainer.create(this.startAborted.signal, (text) => this.reportProgress(text));
-        return;
+        return this.outside.recordCreation();
       case 'start':
+        this.outside.recordStart();
         await this.taskContainer.start(this.existingContainer(), this.startAborted.signal);
         this.known = 'unknown';
         return;
@@ -260,8 +265,9 @@ export class TaskController {
     if (this.ended) return false;
     const refused = !(error instanceof ShoalError && error.code === 'unavailable');
     if (refused && (step === 'create' || step === 'start')) {
-      this.failure = step === 'start' ? `starting container failed: ${messageOf(error)}` : messageOf(error);
-      if (step === 'start') this.known = 'unknown';
+      if (!this.outside.forgives(step, error))
+        this.failure = step === 'start' ? `starting container failed: ${messageOf(error)}` : messageOf(error);
+      if (step === 'start' || this.failure === '') this.known = 'unknown';
       return true;
     }
     this.known = 'unknown'; // the call may have taken effect
@@ -334,9 +340,16 @@ export class TaskController {
     this.context.reportStatus(this.task.ID, this.status);
   }
 
-  private reportExit({ exitCode, error }: Container): void {
-    if (exitCode === 0) this.reportState('complete');
-    else this.reportState('failed', `task: non-zero exit (${exitCode})${error === '' ? '' : `: ${error}`}`);
+  private async reportContainerEnd(container: Container | undefined): Promise<void> {
+    const plain = this.outside.plainEnd(container);
+    if (plain !== undefined) return this.reportEnd(plain);
+    this.clearAddresses(); // the engine may take its time
+    const end = await this.outside.findEnd(this.taskContainer.id, container);
+    if (!this.ended && !isFinal(this.status.State)) this.reportEnd(end);
+  }
+
+  private reportEnd({ state, error }: TaskEnd): void {
+    this.reportState(state, error);
   }
 
   private statusAt(state: string, error: string): TaskStatus {

@@ -68,6 +68,7 @@ export function engineContract(under: () => EngineUnderTest): void {
     await under().engine.remove(id);
     await until(() => events.some((event) => event.kind === 'destroy'));
     assert.equal(await under().engine.inspect(id), undefined);
+    assert.deepEqual(await under().engine.endOf(id), { cause: 'itself', exitCode: 3 });
     assert.deepEqual(
       events.map((event) => [event.kind, event.id === id, event.labels.colour]),
       [

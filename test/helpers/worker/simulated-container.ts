@@ -1,6 +1,7 @@
 import type {
   Container,
   ContainerConfig,
+  ContainerEnd,
   ContainerPhase,
   ContainerSummary,
   PortBinding,
@@ -52,6 +53,8 @@ export class SimulatedContainer {
   /** Number of starts. */
   starts = 0;
   exitCode = 0;
+  /** Who has last sent it the stop or kill signal. */
+  endedBy: ContainerEnd['cause'] = 'itself';
   pid = 0;
   health: Container['health'] = '';
   bindings: PortBinding[] = [];

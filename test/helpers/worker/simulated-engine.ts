@@ -4,6 +4,7 @@ import type { ContainerHook } from '../../../src/model/service/container-options
 import type {
   Container,
   ContainerConfig,
+  ContainerEnd,
   ContainerEvent,
   ContainerSummary,
 } from '../../../src/worker/engine/container.js';
@@ -29,6 +30,7 @@ export type EngineCall =
   | 'stop'
   | 'remove'
   | 'inspect'
+  | 'endOf'
   | 'list'
   | 'events'
   | 'volumes'
@@ -93,6 +95,8 @@ export class SimulatedEngine implements Engine {
   readonly counts = new Map<EngineCall, number>();
 
   private alive = true;
+  /** Removed containers that it has events of. */
+  private readonly remembered = new Map<string, SimulatedContainer>();
   private hanging = false;
   private hung: (() => void)[] = [];
   private readonly givenUp = new Set<(reason: ShoalError) => void>();
@@ -127,10 +131,33 @@ export class SimulatedEngine implements Engine {
     this.hanging = false;
     this.hung = [];
     this.disconnect('the engine died');
-    if (containers === 'killed') {
-      for (const container of this.containers.values())
-        if (container.phase === 'running') this.exitContainer(container, 137);
+    this.remembered.clear();
+    if (containers === 'live') return;
+    for (const container of this.containers.values()) container.endedBy = 'engine'; // also of those that ended before: it cannot tell
+    for (const container of this.running()) this.exitContainer(container, 137);
+  }
+
+  /** The engine is stopped in good order: it takes no more calls, and stops its containers while its event streams still work. */
+  shutDown(): void {
+    const listeners = [...this.listeners];
+    this.alive = false;
+    for (const container of this.running()) {
+      const exitCode = programOf(container.config).handlesStopSignal ? 0 : 137;
+      this.exitContainer(container, exitCode);
+      const { id, labels } = container;
+      for (const listener of listeners.filter((one) => container.hasLabels(one.labels))) {
+        listener.call({ id, labels, kind: 'kill' });
+        listener.call({ id, labels, kind: 'die', exitCode });
+      }
     }
+    this.crash('killed');
+  }
+
+  /** `docker system prune`: removes the containers that do not run, or only those with this label. */
+  prune(label?: string): void {
+    for (const container of [...this.containers.values()])
+      if (container.phase !== 'running' && (label === undefined || label in container.labels))
+        this.removeContainer(container);
   }
 
   restart(): void {
@@ -228,6 +255,7 @@ export class SimulatedEngine implements Engine {
       container.bindings = this.bind(container);
       container.phase = 'running';
       container.starts += 1;
+      container.endedBy = 'itself';
       container.pid = 1000 + this.nextPort;
       container.health = container.hasHealthcheck ? 'starting' : '';
       this.volumes.containerStarted(container);
@@ -245,6 +273,7 @@ export class SimulatedEngine implements Engine {
     return this.answer('stop', async () => {
       const container = this.containers.get(id);
       if (container?.phase !== 'running') return;
+      this.signal(container);
       if (programOf(container.config).handlesStopSignal) return this.exitContainer(container, 0);
       const ended = new Promise<void>((resolve) => container.waiting.push(resolve));
       this.clock.after(grace_ms, () => {
@@ -287,6 +316,13 @@ export class SimulatedEngine implements Engine {
     return this.answer('inspect', () => {
       const found = this.containers.get(id) ?? [...this.containers.values()].find((one) => one.name === id);
       return found?.inspect();
+    });
+  }
+
+  endOf(id: string): Promise<ContainerEnd> {
+    return this.answer('endOf', () => {
+      const container = this.containers.get(id) ?? this.remembered.get(id);
+      return { cause: container?.endedBy ?? 'itself', exitCode: container?.starts ? container.exitCode : undefined };
     });
   }
 
@@ -469,14 +505,24 @@ export class SimulatedEngine implements Engine {
     this.sendEvent(container, { kind: 'die', exitCode });
   }
 
+  private signal(container: SimulatedContainer): void {
+    container.endedBy = 'request';
+    this.sendEvent(container, { kind: 'kill' });
+  }
+
   private removeContainer(container: SimulatedContainer): void {
+    if (container.phase === 'running') this.signal(container);
+    this.remembered.set(container.id, container);
     this.exitContainer(container, 137);
     this.containers.delete(container.id);
     this.volumes.containerRemoved(container);
     this.sendEvent(container, { kind: 'destroy' });
   }
 
-  private sendEvent(container: SimulatedContainer, what: { kind: 'start' | 'destroy' } | ContainerHappening): void {
+  private sendEvent(
+    container: SimulatedContainer,
+    what: { kind: 'start' | 'kill' | 'destroy' } | ContainerHappening,
+  ): void {
     if (this.losesEvents || !this.alive || this.hanging) return;
     const { id, labels } = container;
     const listeners = [...this.listeners].filter((listener) => container.hasLabels(listener.labels));

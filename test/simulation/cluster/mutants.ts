@@ -22,6 +22,19 @@ export const servicesMutants: readonly Mutant[] = [
     replace: 'completions - started + 1)',
   },
   {
+    name: 'a stop of the engine that counts as the end of its tasks',
+    file: 'worker/tasks/task-end.js',
+    find: "if (cause === 'engine')",
+    replace: 'if (false)',
+  },
+  {
+    name: 'restarts that are forgotten with the task history',
+    file: 'manager/reconcile/restarts/restart-counts.js',
+    find: 'if (isRestart)',
+    replace: 'if (isRestart && restarts.length === 0)',
+    unitTest: 'manager/reconcile/restarts/restart-counts.test.js',
+  },
+  {
     name: 'a job that exceeds its concurrent tasks',
     file: 'manager/reconcile/slots/job.js',
     find: 'maxConcurrent - inProgress',

@@ -1,5 +1,5 @@
 import { stopGracePeriod_ms } from '../../../model/task/stop-grace-period.js';
-import { isLaterState } from '../../../model/task/task-states.js';
+import { isStopRequested } from '../../../model/task/task-states.js';
 import type { Task } from '../../../model/types.js';
 import type { View } from '../../../store/view.js';
 import { discoveryTime_ms, hasTaskInRotation } from '../../reconcile/networking/discovering-proxies.js';
@@ -124,7 +124,5 @@ function drainTime_ms(task: Task): number {
 
 /** Whether the task runs, has an address that clients connect to, and is to stop. */
 export function mustDrain(task: Task): boolean {
-  return (
-    isLaterState(task.DesiredState, 'running') && task.Status?.State === 'running' && task.Status.Addresses.length > 0
-  );
+  return isStopRequested(task.DesiredState) && task.Status?.State === 'running' && task.Status.Addresses.length > 0;
 }

@@ -1,7 +1,7 @@
 import { isEncrypted } from '../../../model/network/encrypted-networks.js';
 import { openCanariesOf } from '../../../model/service/canaries/canary-status.js';
 import { registryOf } from '../../../model/service/image-name.js';
-import { isLaterState } from '../../../model/task/task-states.js';
+import { isStopRequested } from '../../../model/task/task-states.js';
 import type { AssignmentsInit, Config, NetworkAttachment, Secret, Task, TaskSpec } from '../../../model/types.js';
 import type { View } from '../../../store/view.js';
 
@@ -12,7 +12,7 @@ export function affectsNode(before: Task | undefined, after: Task | undefined): 
 
 /** Whether the change tells the task to stop. */
 export function isBeingStopped(before: Task | undefined, after: Task | undefined): boolean {
-  return after !== undefined && isLaterState(after.DesiredState, 'running') && affectsNode(before, after);
+  return after !== undefined && isStopRequested(after.DesiredState) && affectsNode(before, after);
 }
 
 /** What is remembered of a task that was sent: the fields that may change, and those that name other objects. Less than the task itself. */

@@ -4,8 +4,9 @@ import {
   describeDependency,
   type ServiceDependency,
 } from '../../../model/service/depends-on.js';
-import { isJob, totalCompletions } from '../../../model/service/service-mode.js';
+import { isGlobal, isJob, totalCompletions } from '../../../model/service/service-mode.js';
 import type { Service, Task } from '../../../model/types.js';
+import { constraintMatcher } from '../../../scheduler/filters.js';
 import { isDesiredUp } from '../../../scheduler/nodes.js';
 import type { View } from '../../../store/view.js';
 import { isUpdating } from '../policy.js';
@@ -68,7 +69,7 @@ function isReady(view: View, service: Service, condition: DependencyCondition): 
     ({ JobIteration, DesiredState }) =>
       DesiredState !== 'remove' && (iteration === undefined || (JobIteration?.Index ?? 0) === iteration),
   );
-  if (condition === 'completed') return hasCompleted(service, tasks);
+  if (condition === 'completed') return hasCompleted(view, service, tasks);
   if (service.Spec?.Mode?.Replicated?.Replicas === 0) return true; // switched off on purpose: it will never start
   if (tasks.some(isComplete)) return true; // a job, or a service that runs once
   return tasks.some(
@@ -78,8 +79,17 @@ function isReady(view: View, service: Service, condition: DependencyCondition): 
 
 const isComplete = ({ Status }: Task): boolean => Status?.State === 'complete';
 
-function hasCompleted({ Spec }: Service, tasks: readonly Task[]): boolean {
+function hasCompleted(view: View, { Spec }: Service, tasks: readonly Task[]): boolean {
   const complete = tasks.filter(isComplete).length;
   if (Spec?.Mode?.ReplicatedJob) return complete >= totalCompletions(Spec.Mode.ReplicatedJob);
-  return complete > 0 && tasks.every((task) => isTaskEnded(task) || !isDesiredUp(task));
+  // A slot whose task has failed, or was interrupted, still has its work to do, unless that is for a node that is to get no task any more.
+  const slotOf = ({ Slot, NodeID }: Task) => Slot || NodeID;
+  const done = new Set(tasks.filter(isComplete).map(slotOf));
+  const matches = constraintMatcher(Spec?.TaskTemplate?.Placement?.Constraints ?? []);
+  const isExcused = ({ NodeID }: Task) => {
+    const node = view.get('Node', NodeID);
+    return isGlobal(Spec?.Mode) && (node === undefined || node.Spec?.Availability === 'drain' || !matches(node));
+  };
+  const isOver = (task: Task) => isTaskEnded(task) || !isDesiredUp(task);
+  return complete > 0 && tasks.every((task) => isOver(task) && (done.has(slotOf(task)) || isExcused(task)));
 }

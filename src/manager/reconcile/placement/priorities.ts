@@ -46,7 +46,7 @@ function occupantOf({ view, plan }: ReconcileContext, task: Task): Occupant | un
   if (isTaskEnded(task) || isBeingMoved(task)) return undefined;
   if (plan.willBePreempted(task) || !plan.willBeDesiredUp(task)) return { task, priority: endsAnyway };
   const spec = view.get('Service', task.ServiceID)?.Spec;
-  if (!spec || isGlobal(spec.Mode) || restartPolicyOf(spec.TaskTemplate).condition === 'none') return undefined;
+  if (!spec || isGlobal(spec.Mode) || restartPolicyOf({ Spec: spec }).condition === 'none') return undefined;
   return { task, priority: priorityOf(spec) };
 }
 

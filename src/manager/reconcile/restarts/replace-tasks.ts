@@ -5,7 +5,7 @@ import type { ServiceReconciler } from '../service-reconciler.js';
 import type { Slot } from '../slots/slot.js';
 import { isPreempted, isTaskEnded, isTaskRunning } from '../slots/task-state.js';
 import { isBesideCanary } from '../updates/canary-slots.js';
-import { shouldRestart } from './restart-attempts.js';
+import { hasExited, shouldRestart } from './restart-attempts.js';
 import { restartDelayedUntil, restartTime } from './restart-delay.js';
 
 /**
@@ -33,10 +33,11 @@ function restartEndedTask(reconciler: ServiceReconciler, slot: Slot, task: Task)
   reconciler.stopTask(slot, task); // moves it into slot.ended, which restartTime counts
   if (slot.live.some((other) => isBeingMoved(other) && !isTaskEnded(other))) return; // see moveTask
   if (hasSuccessor(reconciler, slot, task) || !shouldRestart(reconciler, slot, task)) return;
-  if (reconciler.specMatch.isUpToDate(task)) {
+  if (reconciler.specMatch.isUpToDate(task) && hasExited(task)) {
     reconciler.createTask(slot, { replaces: task, startAfter: restartTime(reconciler, slot, task) });
-  } else if (!hasRunningTask(reconciler, slot)) {
-    reconciler.createTask(slot, { replaces: task }); // with another spec than the one that failed: no delay
+  } else if (reconciler.specMatch.isUpToDate(task) || !hasRunningTask(reconciler, slot)) {
+    // The task was interrupted, or its successor has another spec: no delay, and no attempt is used up.
+    reconciler.createTask(slot, { replaces: task });
   }
 }
 

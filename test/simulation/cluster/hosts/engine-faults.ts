@@ -37,10 +37,11 @@ export class EngineFaults {
 
   engineDies(): void {
     const host = this.someHost();
-    const containers = this.cluster.world.oneIn(2) ? 'live' : 'killed';
+    const containers = this.cluster.world.pick(['live', 'live', 'killed', 'stopped'] as const)!;
     this.note(`the engine of ${host.name} dies, its containers: ${containers}`);
     this.cluster.links.trouble(engineOf(host));
-    host.engine.crash(containers);
+    if (containers === 'stopped') host.engine.shutDown();
+    else host.engine.crash(containers);
     this.later(100, 15_000, () => {
       if (this.cluster.links.isOn(host.name)) this.engineBack(host);
     });

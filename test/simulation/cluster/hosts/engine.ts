@@ -20,6 +20,9 @@ export function taskOf(container: Pick<SimulatedContainer, 'labels'>): string {
 
 /** The engine of one host, which outlives its daemon. */
 export class WatchedEngine extends SimulatedEngine {
+  /** Tasks whose containers it has stopped on its way down. */
+  readonly interrupted = new Set<string>();
+
   constructor(
     world: World,
     private readonly witness: EngineWitness,
@@ -28,6 +31,11 @@ export class WatchedEngine extends SimulatedEngine {
       processClock(world, 1, () => true),
       ['web', 'db'],
     );
+  }
+
+  override shutDown(): void {
+    for (const container of this.running()) this.interrupted.add(taskOf(container));
+    super.shutDown();
   }
 
   override async create(name: string, config: ContainerConfig): Promise<string> {

@@ -132,6 +132,9 @@ export class ClusterInvariants {
       const [from, to] = [was?.Status?.State ?? '', is?.Status?.State ?? ''];
       if (was === undefined || is === undefined || from === to) continue;
       assert.ok(isLaterState(to, from) && !isFinal(from), `entry ${index}: task ${id} goes from ${from} to ${to}`);
+      const wasInterrupted = this.hosts.some(({ engine }) => engine.interrupted.has(id));
+      const isOwnEnd = to === 'complete' || is.Status?.Err.includes('non-zero exit');
+      assert.ok(!(wasInterrupted && isOwnEnd), `entry ${index}: task ${id} is ${to}, but its engine has stopped it`);
       const isHeldAsItIsPlaced = was.NodeID === '' && is.AwaitedTaskIDs.length > 0; // no node has heard of it before
       assert.ok(
         isHeldAsItIsPlaced || !isLaterState(was.DesiredState, is.DesiredState),

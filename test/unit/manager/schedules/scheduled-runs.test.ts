@@ -36,6 +36,49 @@ describe('a service with a schedule', () => {
     assert.deepEqual(cluster.history('report'), ['01:00 failed', '02:00 complete']);
   });
 
+  describe('whose runs fail', () => {
+    const restarting = (RestartPolicy: object) => ({
+      TaskTemplate: { ContainerSpec: { Image: 'job:1' }, RestartPolicy },
+    });
+    beforeEach(() => {
+      cluster.taskOutcome = () => 'failed';
+    });
+
+    it('gives each up after three restarts, unless the policy has another number', () => {
+      cluster.declare('plain', hourly);
+      cluster.declare('unlimited', hourly, restarting({ Condition: 'any', MaxAttempts: 0, Delay: 0 }));
+      cluster.declare('windowed', hourly, restarting({ MaxAttempts: 3, Window: 1e9 }));
+      cluster.pass(hour + minute);
+      for (const name of ['plain', 'unlimited', 'windowed'])
+        assert.deepEqual([cluster.history(name), cluster.tasks(name).length], [['01:00 failed'], 4], name);
+    });
+
+    it('starts the next run instead of a restart that is still to come, unless the policy has a number', () => {
+      const Delay = 50 * minute * 1e6;
+      cluster.declare('patient', hourly, restarting({ Delay }));
+      cluster.declare('counted', hourly, restarting({ Delay, MaxAttempts: 2 }));
+      const tool = { 'swarm.cronjob.enable': 'true', 'swarm.cronjob.schedule': '@hourly' };
+      const idle = { ...restarting({ Delay }), Mode: { Replicated: { Replicas: 0 } } };
+      cluster.declare('foreign', { ...tool, 'swarm.cronjob.skip-running': 'true' }, idle);
+      cluster.pass(2 * hour - minute);
+      cluster.taskOutcome = () => 'running';
+      cluster.pass(2 * minute);
+      for (const name of ['patient', 'foreign']) {
+        assert.deepEqual(cluster.history(name), ['01:00 failed', '02:00 running'], name);
+        assert.deepEqual([cluster.desiredUp(name).length, cluster.running(name).length], [1, 1], name);
+      }
+      assert.deepEqual(cluster.history('counted'), ['01:00 running', '02:00 skipped']);
+    });
+
+    it('lets a restart that is at work go on', () => {
+      cluster.declare('slow', hourly);
+      cluster.pass(hour + 1000);
+      cluster.taskOutcome = () => 'running';
+      cluster.pass(hour);
+      assert.deepEqual(cluster.history('slow'), ['01:00 running', '02:00 skipped']);
+    });
+  });
+
   it('keeps the tasks of as many runs as the history has', () => {
     cluster.taskOutcome = () => 'complete';
     cluster.declare('backup', hourly);

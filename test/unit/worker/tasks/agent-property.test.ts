@@ -46,6 +46,8 @@ class World {
       const container = this.containersOf(id);
       assert.ok(container.length <= 1, `${container.length} containers of ${id}`);
       for (const one of container) assert.ok(one.starts <= 1, `${one.name} was started ${one.starts} times`);
+      const command = this.node.tasks.get(id)?.Spec?.ContainerSpec?.Command ?? kinds.short.Command;
+      if (states.includes('complete')) assert.deepEqual(command, kinds.short.Command, `${id} cannot complete`);
       for (let at = 1; at < states.length; at++) {
         const [before, after] = [states[at - 1] as string, states[at] as string];
         assert.ok(isLaterState(after, before) || after === before, `${id} went from ${before} to ${after}`);
@@ -139,6 +141,8 @@ const acts: fc.Arbitrary<[name: string, act: Act]> = fc.oneof(
     arbitrary: fc.constantFrom<[string, Act]>(
       ['die', (world) => world.engine.crash('live')],
       ['die with containers', (world) => world.engine.crash('killed')],
+      ['shut down', (world) => world.engine.shutDown()],
+      ['prune', (world) => world.engine.prune(labelNames.taskID)],
       ['hang', (world) => world.engine.hang()],
       [
         'lose events',

@@ -171,7 +171,7 @@ describe('agent', () => {
           engine.crash('killed');
           await clock.advance(away_ms);
           engine.restart();
-          assert.deepEqual(await laterReports(), ['failed']);
+          assert.deepEqual(await laterReports(), ['shutdown']);
         });
       }
     });
@@ -468,7 +468,7 @@ describe('agent', () => {
       assert.equal(only().phase, 'running');
     });
 
-    it('and kills its containers fails their tasks when it is back', async () => {
+    it('and kills its containers interrupts their tasks when it is back', async () => {
       const id = assign(1);
       await clock.advance(10);
       engine.crash('killed');
@@ -476,7 +476,7 @@ describe('agent', () => {
       assert.equal(node.state(id), 'running', 'nothing is known while it is away');
       engine.restart();
       await clock.advance(6_000);
-      assert.deepEqual([node.state(id), node.status(id).Err], ['failed', 'task: non-zero exit (137)']);
+      assert.equal(node.state(id), 'shutdown');
     });
 
     it('during a create does not cause a second container', async () => {

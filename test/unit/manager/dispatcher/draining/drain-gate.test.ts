@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { DrainGate } from '../../../../../src/manager/dispatcher/draining/drain-gate.js';
+import { isBeingStopped } from '../../../../../src/manager/dispatcher/publishing/assignments.js';
 import { complete } from '../../../../../src/model/encoding/codec.js';
 import type { TaskInit } from '../../../../../src/model/types.js';
 import { Store } from '../../../../../src/store/store.js';
@@ -46,6 +47,12 @@ describe('the drain gate', () => {
     assert.ok(!gate.mustKeepRunning(task(), 0));
     gate.setProgress('n', { ...at(10), newestSession: 0 });
     assert.ok(!gate.mustKeepRunning(task(), 0));
+  });
+
+  it('does not take a job’s task, which is to complete, for one that is to stop', () => {
+    const job = task({ DesiredState: 'complete' });
+    assert.deepEqual([gateOf('m').mustKeepRunning(job, 0), isBeingStopped(undefined, job)], [false, false]);
+    assert.deepEqual([gateOf('m').mustKeepRunning(task(), 0), isBeingStopped(undefined, task())], [true, true]);
   });
 
   it('does not hold back tasks without traffic', () => {

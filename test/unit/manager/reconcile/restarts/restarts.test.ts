@@ -71,10 +71,14 @@ describe('restarts', () => {
   });
 
   it('end after the maximum number of attempts, even with a short task history', () => {
-    world.taskOutcome = () => 'failed';
+    const failed = new Set<string>();
+    world.taskOutcome = ({ ID }) => {
+      failed.add(ID);
+      return 'failed';
+    };
     world.create('web', 1, { TaskTemplate: { RestartPolicy: { MaxAttempts: 8, Delay: second } } });
     world.settle();
-    assert.equal(world.tasks('web').length, 9);
+    assert.deepEqual([failed.size, world.tasks('web').length], [9, 5]);
     assert.equal(world.desiredUp('web').length, 0);
     world.advanceClock(3_600_000);
     assert.deepEqual(world.reconcile().transactions, [], 'the decision stands');

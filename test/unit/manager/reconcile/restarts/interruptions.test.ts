@@ -1,0 +1,78 @@
+import assert from 'node:assert/strict';
+import type { RestartPolicyInit, Task } from '../../../../../src/model/types.js';
+import { ScheduledHarness } from '../../../../helpers/manager/scheduled-harness.js';
+
+describe('a task that was interrupted', () => {
+  let world: ScheduledHarness;
+  beforeEach(() => {
+    world = new ScheduledHarness();
+    world.addNodes(2);
+  });
+  const restarting = (RestartPolicy: RestartPolicyInit) => ({
+    TaskTemplate: { ContainerSpec: { Image: 'web:1' }, RestartPolicy },
+  });
+  function interrupt(task: Task | undefined): void {
+    world.advanceClock(1);
+    world.report(task!, 'shutdown', { Err: 'task: interrupted' });
+    world.settleNow();
+  }
+
+  for (const Condition of ['any', 'on-failure']) {
+    it(`is replaced at once with the condition ${Condition}, uses up no attempt, and counts against no node`, () => {
+      world.create('web', 1, restarting({ Condition, MaxAttempts: 1 }));
+      world.settle();
+      for (let time = 0; time < 7; time++) interrupt(world.running('web')[0]);
+      assert.deepEqual(world.running('web')[0]?.Failures, []);
+      for (const left of [1, 0]) {
+        world.report(world.running('web')[0]!, 'failed');
+        world.settle();
+        assert.equal(world.running('web').length, left);
+      }
+    });
+  }
+
+  it('is not started a second time with the condition none', () => {
+    world.create('web', 1, restarting({ Condition: 'none' }));
+    world.settle();
+    interrupt(world.running('web')[0]);
+    assert.deepEqual(world.desiredUp('web'), []);
+  });
+
+  for (const Labels of [{}, { 'shoal.canary.replicas': '1' }] as Record<string, string>[]) {
+    it(`fails no update${Object.keys(Labels).length > 0 ? ' with canaries' : ''}`, () => {
+      world.create('web', 2, { Labels, UpdateConfig: { Parallelism: 1, FailureAction: 'rollback' } });
+      world.settle();
+      world.setImage('web', 'web:2');
+      world.settleNow();
+      const isNew = ({ Spec }: Task) => Spec?.ContainerSpec?.Image === 'web:2';
+      interrupt(world.running('web').find(isNew));
+      const { UpdateStatus, CanaryStatus } = world.service('web');
+      assert.equal(UpdateStatus?.State, 'updating');
+      assert.equal(CanaryStatus?.State, Object.keys(Labels).length > 0 ? 'observing' : undefined);
+      assert.ok(world.running('web').some(isNew));
+    });
+  }
+
+  for (const Mode of [{ ReplicatedJob: { MaxConcurrent: 2 } }, { GlobalJob: {} }, { Replicated: { Replicas: 2 } }]) {
+    it(`of a ${Object.keys(Mode)} service is no completion for those that depend on it`, () => {
+      world.declare('migrate', {}, { Mode, ...restarting({ Condition: 'on-failure' }) });
+      world.create('web', 1, { Labels: { 'shoal.depends-on': 'migrate:completed' } });
+      world.settle();
+      world.finish(world.running('migrate')[0]!);
+      interrupt(world.running('migrate')[0]);
+      assert.deepEqual([world.running('migrate').length, world.running('web').length], [1, 0]);
+      world.finish(world.running('migrate')[0]!);
+      world.settle();
+      assert.equal(world.running('web').length, 1);
+    });
+  }
+
+  it('leaves its scheduled run in progress', () => {
+    world.declare('backup', { 'shoal.schedule': '@hourly' });
+    world.pass(3_660_000);
+    for (let time = 0; time < 5; time++) interrupt(world.running('backup')[0]);
+    assert.deepEqual(world.history('backup'), ['01:00 running']);
+    world.finish(world.running('backup')[0]!);
+    assert.deepEqual(world.history('backup'), ['01:00 complete']);
+  });
+});
