@@ -46,6 +46,10 @@ const features = {
   'docker-socket': 4,
   /** Tasks carry the number of restarts before them, so that the task history need not keep those. */
   'restart-counts': 4,
+  /** Nodes know the label with the options of a tmpfs. */
+  'tmpfs-options': 4,
+  /** Tasks mount images. */
+  'image-mounts': 4,
   /** Nodes report their volumes. */
   'reported-volumes': 4,
 } as const;

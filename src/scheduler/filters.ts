@@ -9,6 +9,7 @@ import {
   allowsPrivileged,
   requirementsOfOptions,
 } from '../model/service/container-options/node-requirements.js';
+import { tmpfsLabel } from '../model/service/container-options/tmpfs.js';
 import { engineMajor, requiredEngineMajor } from '../model/service/engine-requirements.js';
 import type { Node, TaskSpec } from '../model/types.js';
 import { demandOf } from './demand.js';
@@ -102,6 +103,8 @@ export function requiredLevel(spec: TaskSpec, perNodeNetworks: ReadonlySet<strin
   return Math.max(
     requiredLevelOfSpec(spec),
     choosesSocket ? levelOf('docker-socket') : 0,
+    spec.ContainerSpec?.OptionLabels[tmpfsLabel] === undefined ? 0 : levelOf('tmpfs-options'),
+    spec.ContainerSpec?.Mounts.some(({ Type }) => Type === 'image') ? levelOf('image-mounts') : 0,
     isOnPerNodeNetwork ? levelOf('per-node-networks') : 0,
   );
 }

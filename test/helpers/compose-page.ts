@@ -25,11 +25,12 @@ const meanings: Readonly<Record<string, string>> = {
   dns: 'as on one machine',
   dns_opt: 'as on one machine',
   dns_search: 'as on one machine',
-  entrypoint: 'as on one machine',
+  entrypoint: 'as on one machine. An empty one takes the image’s away',
   env_file: 'read when the stack is deployed; see above',
   environment: 'as on one machine',
   extends: 'resolved when the stack is deployed',
-  external_links: 'accepted',
+  external_links:
+    'the name is found on an external network that both have. An alias gets a warning: add it to the other service',
   extra_hosts: 'as on one machine',
   group_add: 'as on one machine',
   healthcheck:
@@ -53,7 +54,7 @@ const meanings: Readonly<Record<string, string>> = {
   platform: 'only nodes of this platform run it',
   ports:
     'published on every node; with an address, [at that address](networking.md#publish-at-one-address) of each node that has it',
-  pre_start: 'accepted',
+  pre_start: 'each step is [a job that the service waits for](#steps-before-the-start)',
   profiles: 'deployed only when the profile is enabled',
   pull_refresh_after: 'how often `pull_policy: refresh` pulls',
   read_only: 'as on one machine',
@@ -65,12 +66,13 @@ const meanings: Readonly<Record<string, string>> = {
   stop_grace_period: 'as on one machine',
   stop_signal: 'as on one machine',
   sysctls: 'as on one machine',
-  tmpfs: 'as on one machine, with the options `size`, `mode` and `ro`',
+  tmpfs: 'as on one machine, with all options; those beyond `size`, `mode` and `ro` through the label `shoal.tmpfs`',
   tty: 'as on one machine',
   ulimits: 'as on one machine',
   user: 'as on one machine',
   volume_driver: 'of volumes that declare none',
-  volumes: 'a task runs where the data of its [named volumes](volumes.md) is. Missing folders are created',
+  volumes:
+    'a task runs where the data of its [named volumes](volumes.md) is. Missing folders are created. `type: image` needs Engine 28',
   working_dir: 'as on one machine',
 };
 

@@ -2,7 +2,7 @@ import { stackLabel } from '../../model/service/stack-label.js';
 import { CliError } from '../base/errors.js';
 
 /** The name in the cluster of a stack's object: `STACK_NAME`. */
-export function scopedName(stack: string, name: string): string {
+function scopedName(stack: string, name: string): string {
   return `${stack}_${name}`;
 }
 

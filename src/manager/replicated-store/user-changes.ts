@@ -6,6 +6,7 @@ import { ShoalError } from '../../model/errors.js';
 import { featureLevelOf, levelOf, newestLevel, versionOfLevel } from '../../model/feature-level.js';
 import { canaryLabels } from '../../model/service/canaries/canary-labels.js';
 import { containerOptionLabels } from '../../model/service/container-options/container-options.js';
+import { tmpfsLabel } from '../../model/service/container-options/tmpfs.js';
 import { priorityLabel } from '../../model/service/placement-labels.js';
 import { scaleLabels } from '../../model/service/scaling/scale-labels.js';
 import { scheduleLabels } from '../../model/service/schedule/schedule-labels.js';
@@ -54,6 +55,7 @@ const featureLabels = [
   ['autoscaling', scaleLabels.max],
   ['canaries', canaryLabels.replicas],
   ['preemption', priorityLabel],
+  ['tmpfs-options', tmpfsLabel],
 ] as const;
 
 /** A label whose effect older managers do not know. */

@@ -4,9 +4,11 @@ import type { Network, NetworkSpec, Node } from '../types.js';
 /** Docker's option of `network create` for encryption between nodes. */
 export const encryptedOption = 'encrypted';
 
-/** Its values, as Go reads a boolean; alone (`--opt encrypted`) it is ''. */
+/** Its values, as Go reads a boolean, and the words of YAML for true; alone (`--opt encrypted`) it is ''. */
 export const encryptedValues: ReadonlyMap<string, boolean> = new Map([
-  ...['', '1', 't', 'T', 'true', 'TRUE', 'True'].map((text): [string, boolean] => [text, true]),
+  ...['', '1', 't', 'T', 'true', 'TRUE', 'True', 'y', 'Y', 'yes', 'Yes', 'YES', 'on', 'On', 'ON'].map(
+    (text): [string, boolean] => [text, true],
+  ),
   ...['0', 'f', 'F', 'false', 'FALSE', 'False'].map((text): [string, boolean] => [text, false]),
 ]);
 

@@ -20,7 +20,8 @@ export function requiredEngineMajor(spec: TaskSpec): number {
   return Math.max(requirementsOfOptions(spec).engineMajor, ...mounts);
 }
 
-function requiredByMount({ BindOptions, VolumeOptions }: Mount): number {
+function requiredByMount({ Type, BindOptions, VolumeOptions }: Mount): number {
+  if (Type === 'image') return 28; // older ones refuse it
   if (VolumeOptions?.Subpath) return 26; // older ones mount the whole volume
   return BindOptions?.ReadOnlyForceRecursive ? 25 : 0; // older ones leave mounts below the folder writable
 }

@@ -11,12 +11,14 @@ import {
   hasTemplate,
   quotedValue,
 } from './check.js';
+import { checkImage } from './image.js';
 
 const volumeName = /^[a-zA-Z0-9][a-zA-Z0-9_.-]+$/;
-const optionsOf: Readonly<Record<string, 'BindOptions' | 'VolumeOptions' | 'TmpfsOptions'>> = {
+const optionsOf: Readonly<Record<string, 'BindOptions' | 'VolumeOptions' | 'TmpfsOptions' | 'ImageOptions'>> = {
   bind: 'BindOptions',
   volume: 'VolumeOptions',
   tmpfs: 'TmpfsOptions',
+  image: 'ImageOptions',
 };
 
 export function checkMounts(where: string, mounts: readonly Mount[]): void {
@@ -35,7 +37,7 @@ function checkMount(where: string, mount: Mount): void {
   const { Type: type, Source: source, Target: target } = mount;
   if (type === 'cluster')
     throw new ShoalError('not-supported', `${where}.Type: cluster volumes are not supported; use volume or bind`);
-  checkOneOf(`${where}.Type`, type, ['', 'bind', 'volume', 'tmpfs']);
+  checkOneOf(`${where}.Type`, type, ['', 'bind', 'volume', 'tmpfs', 'image']);
   checkNoControlCharacters(`${where}.Source`, source);
   checkNoControlCharacters(`${where}.Target`, target);
   if (!target.startsWith('/') && !hasTemplate(target)) {
@@ -49,6 +51,7 @@ function checkMount(where: string, mount: Mount): void {
   if ((type === 'bind' || type === '') && !source.startsWith('/') && !hasTemplate(source)) {
     failWith(`invalid bind mount source, must be an absolute path: ${quotedValue(source)}`, `${where}.Source`);
   }
+  if (type === 'image') checkImage(`${where}.Source`, source);
   checkOneOf(`${where}.Consistency`, mount.Consistency, ['', 'default', 'consistent', 'cached', 'delegated']);
   for (const options of Object.values(optionsOf)) {
     if (mount[options] && options !== optionsOf[type || 'bind']) {
@@ -62,11 +65,15 @@ function checkMount(where: string, mount: Mount): void {
   if (mount.VolumeOptions) {
     checkLabels(`${where}.VolumeOptions.Labels`, mount.VolumeOptions.Labels);
     checkLabels(`${where}.VolumeOptions.DriverConfig.Options`, mount.VolumeOptions.DriverConfig?.Options ?? {});
-    const subpath = mount.VolumeOptions.Subpath;
-    checkNoControlCharacters(`${where}.VolumeOptions.Subpath`, subpath);
-    if (subpath.startsWith('/') || subpath.split('/').includes('..')) {
-      fail(`${where}.VolumeOptions.Subpath`, 'must be a relative path within the volume');
-    }
+    checkSubpath(`${where}.VolumeOptions.Subpath`, mount.VolumeOptions.Subpath, 'volume');
   }
+  if (mount.ImageOptions) checkSubpath(`${where}.ImageOptions.Subpath`, mount.ImageOptions.Subpath, 'image');
   if (mount.TmpfsOptions) checkNotNegative(`${where}.TmpfsOptions.SizeBytes`, mount.TmpfsOptions.SizeBytes);
+}
+
+function checkSubpath(where: string, subpath: string, within: string): void {
+  checkNoControlCharacters(where, subpath);
+  if (subpath.startsWith('/') || subpath.split('/').includes('..')) {
+    fail(where, `must be a relative path within the ${within}`);
+  }
 }

@@ -1,13 +1,22 @@
 // The options of a task's container. In: the task, and the node's addresses, files and networks for it. Out: the request that the engine creates
 // the container from. Pure functions.
 
+import { posix } from 'node:path';
 import { ShoalError } from '../../model/errors.js';
 import { engineNetworks } from '../../model/network/engine-networks.js';
 import { type EngineOptions, mergeOptions } from '../../model/service/container-options/engine-options.js';
 import { relabelledMounts } from '../../model/service/container-options/selinux-mounts.js';
 import { engineMajor } from '../../model/service/engine-requirements.js';
 import { stopGracePeriod_ms } from '../../model/task/stop-grace-period.js';
-import type { GenericResource, HealthConfig, Mount, NodeDescription, Task, TaskSpec } from '../../model/types.js';
+import type {
+  ContainerSpec,
+  GenericResource,
+  HealthConfig,
+  Mount,
+  NodeDescription,
+  Task,
+  TaskSpec,
+} from '../../model/types.js';
 import { expandContainer, type TemplateNode } from '../../template/index.js';
 import { type ContainerConfig, type EndpointConfig, endpointConfig, type HostConfig } from '../engine/container.js';
 import type { AttachedNetwork } from '../networks/node-networks.js';
@@ -48,14 +57,16 @@ export function containerConfig(
   const major = engineMajor({ Description: node.description });
   const { network, endpoint } = firstNetwork(task, primaryNetwork, options, major);
   const relabelled = relabelledMounts(spec.ContainerSpec.OptionLabels);
-  const mounts = redirectDockerSocket(task, container.Mounts, node.sockets);
+  const mounts = redirectDockerSocket(task, container.Mounts, node.sockets).filter(
+    ({ Target }) => options.HostConfig?.Tmpfs?.[posix.resolve('/', Target)] === undefined,
+  );
   const bindOf = (mount: Mount) => bindString(mount, major, relabelled.get(mount.Target));
   const config: ContainerConfig = {
     Image: container.Image,
     Hostname: container.Hostname || undefined,
     User: container.User || undefined,
     Env: [...container.Env, ...resourceEnv(task.AssignedGenericResources)],
-    Entrypoint: nonEmpty(container.Command),
+    Entrypoint: entrypoint(container),
     Cmd: nonEmpty(container.Args),
     WorkingDir: container.Dir || undefined,
     Labels: { ...containerLabels(task), ...primaryNetwork?.resolver?.Labels },
@@ -99,6 +110,11 @@ export function containerConfig(
 /** Empty lists are omitted, so that the image's or the engine's defaults apply. */
 function nonEmpty<T>(list: readonly T[] | undefined): T[] | undefined {
   return list === undefined || list.length === 0 ? undefined : [...list];
+}
+
+/** `[""]` takes the image's entry point away. Engines drop the image's command with it, and keep that for an empty list. */
+function entrypoint({ Command, Args }: Pick<ContainerSpec, 'Command' | 'Args'>): string[] | undefined {
+  return Command.length === 1 && Command[0] === '' && Args.length === 0 ? [] : nonEmpty(Command);
 }
 
 function healthcheck(config: HealthConfig): ContainerConfig['Healthcheck'] {

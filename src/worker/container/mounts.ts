@@ -55,5 +55,6 @@ export function mountConfig(mount: Mount): MountConfig {
         }
       : undefined,
     TmpfsOptions: tmpfs ? { SizeBytes: tmpfs.SizeBytes || undefined, Mode: tmpfs.Mode || undefined } : undefined,
+    ...(mount.ImageOptions?.Subpath && { ImageOptions: { Subpath: mount.ImageOptions.Subpath } }),
   };
 }

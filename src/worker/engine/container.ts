@@ -127,6 +127,7 @@ export interface MountConfig {
     Subpath?: string;
   };
   TmpfsOptions?: { SizeBytes?: number; Mode?: number };
+  ImageOptions?: { Subpath: string };
 }
 
 /** Paused containers count as running, partly removed ones as exited. */

@@ -16,6 +16,7 @@ import {
   targetOf,
 } from '../container/ports.js';
 import type { Container, ContainerConfig } from '../engine/container.js';
+import { withMountedImages } from './mounted-images.js';
 import type { TaskContext } from './task-context.js';
 import { interruption } from './task-end.js';
 
@@ -79,6 +80,9 @@ export class TaskContainer {
     const admitsBoundOnly = attached.length === 0 && this.context.filtersByNftables();
     const reach = { ...this.context.node, freeRange, admitsBoundOnly };
     const config = containerConfig(this.task, { ...reach, description: node }, files, attached);
+    const { Mounts = [] } = config.HostConfig;
+    if (Mounts.some(({ Type }) => Type === 'image'))
+      config.HostConfig.Mounts = await withMountedImages(this.task, Mounts, this.context, signal, onProgress);
     const attempt = (Image: string) =>
       this.context.changeLimiter.run(async () => {
         if (this.task.ExpectedVolumes.length > 0) await this.context.volumes?.require(this.task.ExpectedVolumes);

@@ -4,10 +4,10 @@ import type { Mount } from '../../base/client/api-types.js';
 import { parseBoolean } from '../../base/command-line/flag.js';
 import { parseBytes } from '../../base/output/units.js';
 
-const types = ['bind', 'volume', 'tmpfs', 'npipe', 'cluster'];
+const types = ['bind', 'volume', 'tmpfs', 'image', 'npipe', 'cluster'];
 const switches = ['readonly', 'ro', 'volume-nocopy', 'bind-create-src', 'bind-nonrecursive'];
 
-type Group = 'volume' | 'bind' | 'tmpfs';
+type Group = 'volume' | 'bind' | 'tmpfs' | 'image';
 
 /** Parses `--mount`: `type=volume,source=data,target=/data,readonly`. Throws with the field that is wrong. */
 export function parseMount(text: string): Mount {
@@ -16,7 +16,7 @@ export function parseMount(text: string): Mount {
   for (const { key, value, field } of splitKeyValues(text)) {
     if (value === undefined && !switches.includes(key))
       throw new Error(`invalid field '${field}' must be a key=value pair`);
-    const group = /^(volume|bind|tmpfs)-/.exec(key)?.[1] as Group | undefined;
+    const group = /^(volume|bind|tmpfs|image)-/.exec(key)?.[1] as Group | undefined;
     if (group !== undefined) used.add(group);
     if (!setField(mount, key, value ?? 'true', field)) throw new Error(`unexpected key '${key}' in '${field}'`);
   }
@@ -81,6 +81,9 @@ function setField(mount: Mount, key: string, value: string, field: string): bool
       return true;
     case 'volume-subpath':
       volume().Subpath = value;
+      return true;
+    case 'image-subpath':
+      mount.ImageOptions = { Subpath: value };
       return true;
     case 'tmpfs-size':
       mount.TmpfsOptions = { ...mount.TmpfsOptions, SizeBytes: parseBytes(value) };

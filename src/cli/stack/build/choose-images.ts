@@ -2,6 +2,7 @@ import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { isPlatform } from '../../../model/node/platforms.js';
 import { normaliseImageName } from '../../../model/service/image-name.js';
+import { stackServiceName } from '../../../model/service/stack-service-name.js';
 import type { Node, Task } from '../../base/client/api-types.js';
 import { encodeFilters } from '../../base/client/filter.js';
 import type { CommandContext } from '../../base/context.js';
@@ -10,7 +11,7 @@ import { registryAuthFor } from '../../service/pin-image.js';
 import type { Project } from '../compose/project.js';
 import { type ComposeBuild, isRemoteContext } from '../compose/schema-build.js';
 import type { ComposeService } from '../compose/schema-service.js';
-import { builtImageName, scopedName, stackFilter } from '../names.js';
+import { builtImageName, stackFilter } from '../names.js';
 import { type BuiltImage, defaultDockerfile } from './build-images.js';
 
 /** Which services with `build` are built: all, none, or those whose image is not to be had otherwise. */
@@ -40,7 +41,7 @@ export async function chooseImages(
     const image = service.image || builtImageName(stack, name);
     const found = await findImage(context, stack, normaliseImageName(image), service);
     if (found === undefined && mode === 'missing' && hasSources(project, build)) continue;
-    if (typeof found === 'object') present.set(scopedName(stack, name), found);
+    if (typeof found === 'object') present.set(stackServiceName(stack, name), found);
     // No registry has a build, and without `build` nothing can be built.
     if (typeof found === 'object' || others.pull_policy === 'build') delete others.pull_policy;
     services.set(name, { ...others, image });

@@ -80,7 +80,8 @@ export interface ComposeMount {
   };
   volume?: { nocopy?: boolean | undefined; subpath?: string | undefined; labels?: Map<string, string> | undefined };
   image?: { subpath?: string | undefined };
-  tmpfs?: { size?: number | undefined; mode?: number | undefined } | undefined;
+  /** `options`: the others of mount(8). */
+  tmpfs?: { size?: number | undefined; mode?: number | undefined; options?: string[] } | undefined;
 }
 
 const propagations = ['rprivate', 'private', 'rshared', 'shared', 'rslave', 'slave'];
@@ -161,25 +162,19 @@ export const mounts: Validator<ComposeMount[]> = array(
   transform(shortOrLong(transform(string, shortMount), longMount), withOwnOptions),
 );
 
-/** Options that the engine sets anyway, or that have no effect. */
-const tmpfsDefaults = ['rw', 'noexec', 'nosuid', 'nodev'];
-
 /** One or more paths with options of mount(8): `/run:size=64m,mode=1777`. */
-export const tmpfsMounts: Validator<ComposeMount[]> = transform(stringOrList, (lines, fieldPath) =>
+export const tmpfsMounts: Validator<ComposeMount[]> = transform(stringOrList, (lines) =>
   lines.map((line): ComposeMount => {
     const colon = line.indexOf(':');
     const mount: ComposeMount = { type: 'tmpfs', target: colon < 0 ? line : line.slice(0, colon) };
     for (const option of colon < 0 ? [] : line.slice(colon + 1).split(',')) {
       const [name = '', value = ''] = option.split('=');
-      if (name === 'size') mount.tmpfs = { ...mount.tmpfs, size: parseBytes(value) };
+      if (name === 'size' && !value.endsWith('%')) mount.tmpfs = { ...mount.tmpfs, size: parseBytes(value) };
       else if (name === 'mode' && /^[0-7]{1,5}$/.test(value))
         mount.tmpfs = { ...mount.tmpfs, mode: Number.parseInt(value, 8) };
       else if (name === 'ro') mount.read_only = true;
-      else if (name !== '' && !tmpfsDefaults.includes(name))
-        fieldPath.diagnostics.note(
-          `the tmpfs option ${name} has no effect: a service has size, mode and ro`,
-          fieldPath,
-        );
+      else if (name === 'rw') delete mount.read_only;
+      else if (name !== '') mount.tmpfs = { ...mount.tmpfs, options: [...(mount.tmpfs?.options ?? []), option] };
     }
     return mount;
   }),

@@ -100,9 +100,17 @@ export const integer: Validator<number> = (value, fieldPath) => {
   return parsed;
 };
 
+/** Digits that are usual permissions in octal, except those that are such in decimal: 416 is 0640. */
+const lacksOctalZero = /^(?!(?:416|457|504|511)$)[1-7]?[4-7][014-7][014-7]$/;
+
 /** Permissions: octal in quotes (`"0440"`), else what YAML makes of the number. */
 export const fileMode: Validator<number> = (value, fieldPath) => {
   const text = unwrap(value);
+  if (value instanceof TypedScalar && lacksOctalZero.test(value.source)) {
+    const { source, value: mode = 0 } = value;
+    const meaning = `mode ${source} is a decimal number, and means the permissions 0${mode.toString(8)}`;
+    fieldPath.diagnostics.note(`${meaning}; write 0${source} if that is meant`, fieldPath);
+  }
   if (typeof text !== 'string') return integer(value, fieldPath);
   if (!/^(?:0o)?[0-7]{1,5}$/.test(text)) throw invalid(fieldPath, 'must be octal permissions, such as 0440');
   return Number.parseInt(text.replace('0o', ''), 8);

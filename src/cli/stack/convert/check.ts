@@ -3,6 +3,7 @@ import { withExactIntegers } from '../../../model/encoding/int64.js';
 import { fromJSON } from '../../../model/encoding/message-json.js';
 import { ShoalError } from '../../../model/errors.js';
 import { normaliseImageName } from '../../../model/service/image-name.js';
+import { stackServiceName } from '../../../model/service/stack-service-name.js';
 import { checkImage } from '../../../model/validate/image.js';
 import { validateNetworkSpec } from '../../../model/validate/network.js';
 import { validateConfigSpec, validateSecretSpec } from '../../../model/validate/secrets-and-configs.js';
@@ -79,6 +80,17 @@ export function checkService(project: Project, name: string, spec: ServiceSpec):
     const ContainerSpec = withForeignTemplates(TaskTemplate!.ContainerSpec!); // as the daemon does
     validateTemplates({ ...sent, TaskTemplate: { ...TaskTemplate!, ContainerSpec } });
   });
+}
+
+/** Throws for two keys that give the same name in the cluster: `a.b` and `a--b`. */
+export function checkServiceNames(stack: string, { services, documents }: Project): void {
+  const keys = new Map<string, string>();
+  for (const key of services.keys()) {
+    const name = stackServiceName(stack, key);
+    const text = `the services ${keys.get(name)} and ${key} would both be named ${name}; rename one of them`;
+    if (keys.has(name)) throw errorAt(documents, ['services', key], text);
+    keys.set(name, key);
+  }
 }
 
 export function checkFile(project: Project, kind: FileKind, key: string, spec: FileSpec): void {

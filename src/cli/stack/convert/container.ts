@@ -8,7 +8,8 @@ import { convertSecurityOptions } from '../compose/security-options.js';
 export function convertContainer(service: ComposeService, refuse: (what: string) => Error): ContainerSpec {
   const capabilities = mergeCapabilities({ add: service.cap_add ?? [], drop: service.cap_drop ?? [] }, [], []);
   const spec: ContainerSpec = {
-    Command: service.entrypoint ?? [],
+    // An empty list would mean the image's entry point.
+    Command: service.entrypoint?.length === 0 ? [''] : (service.entrypoint ?? []),
     Args: service.command ?? [],
     Hostname: service.hostname ?? '',
     Dir: service.working_dir ?? '',

@@ -1,8 +1,8 @@
 import type { DependencyCondition, ServiceDependency } from '../../../model/service/depends-on.js';
+import { stackServiceName } from '../../../model/service/stack-service-name.js';
 import { errorAt } from '../compose/document.js';
 import { noteDifference, type Project } from '../compose/project.js';
 import type { ComposeService, Dependency } from '../compose/schema-service.js';
-import { scopedName } from '../names.js';
 import { namespaceServices } from './shared-namespaces.js';
 
 const conditionNames: Readonly<Record<Dependency['condition'], DependencyCondition>> = {
@@ -21,7 +21,7 @@ export function convertDependencies(
   const found: ServiceDependency[] = [];
   for (const [key, { condition, required, restart }] of service.depends_on ?? []) {
     if (project.services.has(key)) {
-      const dependency = { service: scopedName(stack, key), condition: conditionNames[condition] };
+      const dependency = { service: stackServiceName(stack, key), condition: conditionNames[condition] };
       found.push({ ...dependency, ...(restart && { restart }) });
     } else if (required) {
       const place = ['services', name, 'depends_on', key];

@@ -1,3 +1,4 @@
+import { normaliseImageName } from '../../../model/service/image-name.js';
 import type { Mount } from '../../base/client/api-types.js';
 import { CliError } from '../../base/errors.js';
 import { bindRecursions } from '../../service/flags/mounts.js';
@@ -9,11 +10,31 @@ import { isExternal, objectName, stackLabels } from '../names.js';
 
 const sharedMemory = '/dev/shm';
 
+/** What the engine sets for every tmpfs. */
+const tmpfsDefaults = ['noexec', 'nosuid', 'nodev'];
+
+/** A tmpfs in short syntax: `/run:ro,size=1024,exec`. */
+export function formatTmpfs({ target = '', read_only: isReadOnly, tmpfs = {} }: ComposeMount): string {
+  const { size, mode, options = [] } = tmpfs;
+  const all = [
+    ...(isReadOnly ? ['ro'] : []),
+    ...(size === undefined ? [] : [`size=${size}`]),
+    ...(mode === undefined ? [] : [`mode=${mode.toString(8)}`]),
+    ...options,
+  ];
+  return all.length === 0 ? target : `${target}:${all.join(',')}`;
+}
+
+/** Whether a tmpfs has options that a mount has no field for. To a mount 0 is the default; to the kernel it is no limit, or no access. */
+export function hasMountOptions({ tmpfs: { size, mode, options = [] } = {} }: ComposeMount): boolean {
+  return size === 0 || mode === 0 || options.some((option) => !tmpfsDefaults.includes(option));
+}
+
 /** Throws for undeclared volumes, and for options that do not fit the mount's type. */
 export function convertMounts(stack: string, project: Project, name: string, service: ComposeService): Mount[] {
   const mounts = [...(service.volumes ?? []), ...(service.tmpfs ?? [])];
   // Replaces the engine's default /dev/shm of 64 MB.
-  if (service.shm_size !== undefined && !mounts.some(({ target }) => target === sharedMemory)) {
+  if (service.shm_size && !mounts.some(({ target }) => target === sharedMemory)) {
     mounts.push({ type: 'tmpfs', target: sharedMemory, tmpfs: { size: service.shm_size, mode: 0o1777 } });
   }
   return mounts.map((mount) => {
@@ -31,13 +52,13 @@ export function convertMounts(stack: string, project: Project, name: string, ser
 
 function convertMount(stack: string, project: Project, composeMount: ComposeMount, volumeDriver?: string): Mount {
   const { type = 'volume' } = composeMount;
-  for (const options of ['bind', 'volume', 'tmpfs'] as const) {
+  for (const options of ['bind', 'volume', 'tmpfs', 'image'] as const) {
     if (composeMount[options] !== undefined && options !== type) {
       throw new CliError(`${options} options are incompatible with type ${type}`);
     }
   }
-  if (!['bind', 'volume', 'tmpfs', 'npipe'].includes(type)) {
-    throw new CliError(`volume type must be volume, bind, tmpfs or npipe, not ${type}`);
+  if (!['bind', 'volume', 'tmpfs', 'image', 'npipe'].includes(type)) {
+    throw new CliError(`volume type must be volume, bind, tmpfs, image or npipe, not ${type}`);
   }
   const mount: Mount = { Type: type, Target: composeMount.target ?? '' };
   if (composeMount.read_only) mount.ReadOnly = true;
@@ -53,6 +74,11 @@ function convertMount(stack: string, project: Project, composeMount: ComposeMoun
     }
   } else if (type === 'volume') {
     setVolume(mount, stack, project, composeMount, volumeDriver);
+  } else if (type === 'image') {
+    if (!composeMount.source) throw new CliError('invalid image source, source cannot be empty');
+    mount.Source = normaliseImageName(composeMount.source);
+    // Also when it is empty: by this field a cluster with older managers refuses the mount.
+    mount.ImageOptions = { Subpath: composeMount.image?.subpath ?? '' };
   } else {
     if (!composeMount.source) throw new CliError(`invalid ${type} source, source cannot be empty`);
     mount.Source = type === 'bind' ? resolveProjectPath(composeMount.source, project.directory) : composeMount.source;
@@ -80,17 +106,18 @@ function setVolume(
   composeMount: ComposeMount,
   volumeDriver: string | undefined,
 ): void {
-  const { nocopy = false, subpath } = composeMount.volume ?? {};
+  const { nocopy = false, subpath, labels } = composeMount.volume ?? {};
   const options: NonNullable<Mount['VolumeOptions']> = {
     ...(nocopy ? { NoCopy: true } : {}),
     ...(subpath ? { Subpath: subpath } : {}),
+    ...(labels?.size ? { Labels: Object.fromEntries(labels) } : {}),
   };
   if (composeMount.source) {
     const declared = project.volumes.get(composeMount.source);
     if (declared === undefined) throw new CliError(`undefined volume ${JSON.stringify(composeMount.source)}`);
     mount.Source = objectName(stack, composeMount.source, declared);
     if (!isExternal(declared)) {
-      options.Labels = stackLabels(stack, declared.labels);
+      options.Labels = { ...options.Labels, ...stackLabels(stack, declared.labels) };
       const driver = declared.driver || volumeDriver;
       if (driver || declared.driver_opts) {
         options.DriverConfig = {
@@ -99,7 +126,7 @@ function setVolume(
         };
       }
     }
-  }
+  } else if (volumeDriver) options.DriverConfig = { Name: volumeDriver };
   // As in Docker's client, options without the stack's label tell the daemon that a volume is external.
   if (composeMount.source || Object.keys(options).length > 0) mount.VolumeOptions = options;
 }

@@ -1,3 +1,4 @@
+import { encryptedOption } from '../../../model/network/encrypted-networks.js';
 import type { NetworkAttachmentConfig } from '../../base/client/api-types.js';
 import { errorAt } from '../compose/document.js';
 import { noteDifference, type Project } from '../compose/project.js';
@@ -56,9 +57,24 @@ export function convertNetworks(stack: string, project: Project): { own: Network
     const network = project.networks.get(key) ?? {};
     if (isExternal(network)) external.push(objectName(stack, key, network));
     else
-      own.push(createNetworkRequest(objectName(stack, key, network), stack, withClusterDriver(project, key, network)));
+      own.push(
+        createNetworkRequest(
+          objectName(stack, key, network),
+          stack,
+          withClusterDriver(project, key, withEncryption(project, key, network)),
+        ),
+      );
   }
   return { own, external };
+}
+
+/** The cluster knows `false`, but not the other words that YAML has for it. */
+function withEncryption(project: Project, key: string, network: ComposeNetwork): ComposeNetwork {
+  const value = network.driver_opts?.get(encryptedOption) ?? '';
+  if (!/^(?:n|no|off)$/i.test(value)) return network;
+  const text = `encrypted: ${value} leaves the network unencrypted; write "false", which Docker's client can send too`;
+  noteDifference(project, ['networks', key, 'driver_opts', encryptedOption], text);
+  return { ...network, driver_opts: new Map(network.driver_opts).set(encryptedOption, 'false') };
 }
 
 /** A bridge reaches the containers of one node only. Its options are about the node's interface. */
@@ -119,9 +135,12 @@ function furtherAliases(
   name: string,
   { container_name: containerName }: ComposeService,
 ): string[] {
-  const linked = [...services.values()].flatMap(({ links = [] }) =>
-    links.map((link) => link.split(':')).flatMap(([target, alias]) => (target === name && alias ? [alias] : [])),
-  );
+  const aliasesIn = (links: readonly string[] = [], meant: string | undefined) =>
+    links.map((link) => link.split(':')).flatMap(([target, alias]) => (target === meant && alias ? [alias] : []));
+  const linked = [...services.values()].flatMap(({ links, external_links: external }) => [
+    ...aliasesIn(links, name),
+    ...aliasesIn(external, containerName),
+  ]);
   return [...(containerName ? [containerName] : []), ...linked].filter((alias) => !services.has(alias));
 }
 

@@ -5,6 +5,7 @@ import { noteDifference, type Project } from '../compose/project.js';
 import type { ComposeService } from '../compose/schema-service.js';
 import { isPrivilege } from '../compose/security-options.js';
 import { objectName } from '../names.js';
+import { formatTmpfs, hasMountOptions } from './mounts.js';
 import { convertSharedNamespaces } from './shared-namespaces.js';
 
 /** Labels for what a service specification has no field for: devices, namespaces, fixed addresses … Throws `CliError` with key and line. */
@@ -40,6 +41,7 @@ function optionsOf(project: Project, name: string, service: ComposeService): Rec
     cgroupns_mode: cgroup,
     security_opt: securityOptions = [],
     volumes = [],
+    tmpfs = [],
     shm_size: _,
     network_mode: __, // a network of the service, or shared
     ...rest
@@ -66,6 +68,7 @@ function optionsOf(project: Project, name: string, service: ComposeService): Rec
     ...options,
     ...(others.length > 0 && { security_opt: others }),
     ...(devices.length > 0 && { gpus: devices }),
+    ...(tmpfs.some(hasMountOptions) && { tmpfs: tmpfs.filter(hasMountOptions).map(formatTmpfs) }),
     ...(relabelled.length > 0 && { 'volumes.selinux': relabelled }),
   };
 }

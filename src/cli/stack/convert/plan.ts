@@ -3,10 +3,11 @@ import type { CommandContext } from '../../base/context.js';
 import type { Project } from '../compose/project.js';
 import type { ComposeService } from '../compose/schema-service.js';
 import { objectName } from '../names.js';
-import { checkFile, checkNetwork, checkService } from './check.js';
+import { checkFile, checkNetwork, checkService, checkServiceNames } from './check.js';
 import { checkDependencyCircles, inOrderOfStart } from './dependencies.js';
 import { convertFileReferences, convertFiles, type FileKind, type FileSpec } from './files.js';
 import { convertNetworks, type NetworkRequest } from './networks.js';
+import { noteRemarks } from './remarks.js';
 import { convertService } from './service.js';
 
 /** Everything to create for a stack, already validated. */
@@ -27,6 +28,7 @@ export async function planStack(context: CommandContext, stack: string, project:
       files[kind].push(spec);
     }
   }
+  checkServiceNames(stack, project);
   checkDependencyCircles(project);
   const services = inOrderOfStart(project).map((entry): StackPlan['services'][number] => {
     const [name, service] = entry;
@@ -34,6 +36,7 @@ export async function planStack(context: CommandContext, stack: string, project:
     convertFileReferences(stack, project, name, 'config', service.configs);
     const spec = convertService(stack, project, entry);
     checkService(project, name, spec);
+    noteRemarks(project, name, service);
     return [spec, entry];
   });
   const networks = convertNetworks(stack, project);

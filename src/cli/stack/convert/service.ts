@@ -1,6 +1,7 @@
 import { canaryLabels } from '../../../model/service/canaries/canary-labels.js';
 import { dependsOnLabel, formatDependencies } from '../../../model/service/depends-on.js';
 import { imageLabel } from '../../../model/service/stack-label.js';
+import { stackServiceName } from '../../../model/service/stack-service-name.js';
 import type { PortConfig, ServiceSpec, TaskSpec, UpdateConfig } from '../../base/client/api-types.js';
 import type { CliError } from '../../base/errors.js';
 import { parseCpus } from '../../base/output/units.js';
@@ -9,7 +10,7 @@ import { moveHostIPsToLabels } from '../../service/flags/ports.js';
 import { errorAt } from '../compose/document.js';
 import type { Project } from '../compose/project.js';
 import type { ComposeService } from '../compose/schema-service.js';
-import { builtImageName, scopedName, stackLabels } from '../names.js';
+import { builtImageName, stackLabels } from '../names.js';
 import { convertContainer } from './container.js';
 import { convertDependencies, mustComplete } from './dependencies.js';
 import { convertMounts } from './mounts.js';
@@ -69,7 +70,7 @@ export function convertService(
   };
   const published = convertPorts(service, labels, refuse);
   const spec: ServiceSpec = {
-    Name: scopedName(stack, name),
+    Name: stackServiceName(stack, name),
     Labels: { ...published.labels, [imageLabel]: image },
     TaskTemplate: template,
     Mode: convertMode(deploy, service.scale, refuse),

@@ -1,7 +1,7 @@
+import { stackServiceName } from '../../../model/service/stack-service-name.js';
 import { errorAt } from '../compose/document.js';
 import type { Project } from '../compose/project.js';
 import type { ComposeService } from '../compose/schema-service.js';
-import { scopedName } from '../names.js';
 
 // `network_mode`, `ipc` and `pid` may name another service of the file, as `service:KEY` or by its container's name. Its tasks then share that namespace.
 // With `volumes_from` they share its volumes.
@@ -69,7 +69,7 @@ export function convertSharedNamespaces(
     const conflict =
       key === 'network_mode' && networkKeys.find((one) => isSet((service as Record<string, unknown>)[one]));
     if (conflict) throw refuse(conflict, `belongs to ${owner}, whose network the service shares; set it there`);
-    modes[key] = `service:${scopedName(stack, owner)}${mode[3] ?? ''}`;
+    modes[key] = `service:${stackServiceName(stack, owner)}${mode[3] ?? ''}`;
   }
   return modes;
 }

@@ -17,6 +17,7 @@ import { parsePullPolicy } from './pull-policy.js';
 import { opensSystemPaths, parseSecurityOptions } from './security-options.js';
 import { parseRelabelledMounts } from './selinux-mounts.js';
 import { parseVolumesFrom, sharedOr } from './shared-namespaces.js';
+import { parseTmpfs } from './tmpfs.js';
 
 // Options of containers that Docker's service specification has no field for. Each travels as a label of its service, `shoal.` and the key of a
 // compose file with hyphens: `shm_size` is `shoal.shm-size`. This table is what the command line, the conversion of compose files (compose-labels.ts),
@@ -130,6 +131,11 @@ export const containerOptions: readonly ContainerOption[] = [
   }),
   hostOption('runtime', 'Runtime', name, { flag: 'runtime', usage: "Runtime of the nodes' engines to use" }),
   hostOption('shm_size', 'ShmSize', parseSize, { flag: 'shm-size', kind: 'bytes', usage: 'Size of /dev/shm' }),
+  hostOption('tmpfs', 'Tmpfs', parseTmpfs, {
+    flag: 'tmpfs',
+    usage: 'Mount a tmpfs with options of mount(8) (/run:exec,uid=1000)',
+    isList: true,
+  }),
   hostOption('network_mode', 'NetworkMode', sharedOr(ownNetwork), {
     flag: 'network-mode',
     usage: 'Share the network of a task of another service, on its node ("service:NAME")',

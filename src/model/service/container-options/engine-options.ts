@@ -13,6 +13,8 @@ export interface EngineHostOptions {
   DeviceRequests?: DeviceRequest[];
   Runtime?: string;
   ShmSize?: number;
+  /** Options of mount(8) by target. */
+  Tmpfs?: Record<string, string>;
   NetworkMode?: string;
   PidMode?: string;
   IpcMode?: string;

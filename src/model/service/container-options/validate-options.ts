@@ -10,6 +10,7 @@ import {
 } from './network-options.js';
 import { validateRelabelledMounts } from './selinux-mounts.js';
 import { validateSharedNamespaces } from './shared-namespaces.js';
+import { validateTmpfs } from './tmpfs.js';
 
 /** Throws `invalid-argument`, with the name of the label, for an option of containers that is wrong or contradicts the rest of the spec. */
 export function validateContainerOptions(where: string, spec: ServiceSpec): void {
@@ -23,6 +24,7 @@ export function validateContainerOptions(where: string, spec: ServiceSpec): void
   checkConflicts(where, spec);
   validateRelabelledMounts(where, spec);
   validateSharedNamespaces(where, spec);
+  validateTmpfs(where, spec);
 }
 
 function checkOption(path: string, label: string, value: string): void {

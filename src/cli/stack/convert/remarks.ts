@@ -1,0 +1,51 @@
+import { noteDifference, type Project } from '../compose/project.js';
+import type { ComposeService } from '../compose/schema-service.js';
+import { isExternal } from '../names.js';
+import { hasMountOptions } from './mounts.js';
+
+/** Less than a page of memory: nobody means that many bytes. */
+const plausibleSize_bytes = 4096;
+
+/** Notes what `docker stack deploy` makes something else of without a word, what a cluster does in another way, and probable mistakes. */
+export function noteRemarks(project: Project, name: string, service: ComposeService): void {
+  const note = (path: string, text: string) => noteDifference(project, ['services', name, ...path.split('.')], text);
+  const { entrypoint, tmpfs = [], volumes = [], deploy } = service;
+  if (entrypoint?.length === 0)
+    note('entrypoint', "an empty entrypoint takes the image's away, as in Compose; docker stack keeps the image's");
+  if (tmpfs.some(hasMountOptions)) note('tmpfs', 'the options of tmpfs apply, as in Compose; docker stack drops tmpfs');
+  if (volumes.some(({ type, source = '' }) => type === 'image' && !source.includes('@')))
+    note(
+      'volumes',
+      'each node mounts its own copy of an image; add the digest (NAME@sha256:…) to have the same on all',
+    );
+  for (const [at, link] of (service.external_links ?? []).entries()) {
+    const text = externalLinkRemark(project, service, link);
+    if (text !== undefined) note(`external_links.${at}`, text);
+  }
+  const sizes: (readonly [string, number | undefined])[] = [
+    ['shm_size', service.shm_size],
+    ['mem_limit', service.mem_limit],
+    ['mem_reservation', service.mem_reservation],
+    ['deploy.resources.limits.memory', deploy?.resources?.limits?.memory],
+    ['deploy.resources.reservations.memory', deploy?.resources?.reservations?.memory],
+    ...tmpfs.map((mount) => ['tmpfs', mount.tmpfs?.size] as const),
+    ...volumes.map((mount) => ['volumes', mount.tmpfs?.size] as const),
+  ];
+  for (const [path, size = 0] of sizes) {
+    if (size > 0 && size < plausibleSize_bytes && size % 1024 !== 0)
+      note(path, `a size without a unit is in bytes; write ${size}m for megabytes`);
+  }
+}
+
+/** What is outside the stack is found by its name on an external network, as in Compose. Undefined if that is all that the link says. */
+function externalLinkRemark(project: Project, service: ComposeService, link: string): string | undefined {
+  const [target = '', alias = target] = link.split(':');
+  if ([...project.services.values()].some(({ container_name: name }) => name === target)) return undefined;
+  if (alias !== target) {
+    const remedy = `shoal service update --network-rm NETWORK --network-add name=NETWORK,alias=${alias} ${target}`;
+    return `a stack cannot give ${target} the name ${alias}; use ${target}, or add the alias there: ${remedy}`;
+  }
+  const networks = service.networks?.size ? [...service.networks.keys()] : ['default'];
+  if (networks.some((key) => isExternal(project.networks.get(key) ?? {}))) return undefined;
+  return `${target} is found only on a network that both have; add its network as an external one`;
+}

@@ -1,0 +1,42 @@
+import { posix } from 'node:path';
+import type { ServiceSpec } from '../../types.js';
+import { fail, quotedValue } from '../../validate/check.js';
+import { parseList } from './option-values.js';
+
+/** Mounts of type tmpfs with options that a service's own mounts have no field for. Each replaces the service's tmpfs at its target. */
+export const tmpfsLabel = 'shoal.tmpfs';
+
+const flag = /^(?:defaults|r[ow]|a?sync|dirsync|(?:no)?(?:exec|suid|dev|mand|(?:dir|rel|strict)?atime))$/;
+const setting = /^(?:(?:size|nr_inodes|nr_blocks)=\d+[kmgtKMGT%]?|mode=[0-7]{1,5}|[ug]id=\d+|mpol=[\w=:|-]+)$/;
+
+/** Throws an Error for an option of mount(8) that engines refuse. */
+export function checkTmpfsOption(option: string): void {
+  if (flag.test(option) || setting.test(option)) return;
+  const known = 'size=64m, mode=1777, uid=1000, gid=1000, nr_inodes=1k, ro, exec, suid, dev or noatime';
+  throw new Error(`${JSON.stringify(option)} is no option of a tmpfs; expected one such as ${known}`);
+}
+
+/** Parses a list of `TARGET[:OPTION,…]`. Returns the options by target. Commas also stand between options: a target begins with a slash. */
+export function parseTmpfs(text: string): Record<string, string> {
+  const entries = parseList(text)
+    .join(',')
+    .split(/,(?=\/)/);
+  return Object.fromEntries(
+    entries.map((entry) => {
+      const [, target, options = ''] = /^(\/[^:]+)(?::(.*))?$/s.exec(entry) ?? [];
+      if (target === undefined) throw new Error(`${JSON.stringify(entry)}: expected a path and options, as /run:exec`);
+      if (options !== '') options.split(',').forEach(checkTmpfsOption);
+      return [posix.resolve(target), options];
+    }),
+  );
+}
+
+/** Throws `invalid-argument` for a target that has a mount of another type. */
+export function validateTmpfs(where: string, { Labels, TaskTemplate }: ServiceSpec): void {
+  if (Labels[tmpfsLabel] === undefined) return;
+  const targets = parseTmpfs(Labels[tmpfsLabel]);
+  for (const { Type, Target } of TaskTemplate?.ContainerSpec?.Mounts ?? []) {
+    if (Type === 'tmpfs' || targets[posix.resolve('/', Target)] === undefined) continue;
+    fail(`${where}.Labels[${quotedValue(tmpfsLabel)}]`, `there is another mount at ${Target}`);
+  }
+}

@@ -1,0 +1,29 @@
+import { registryOf } from '../../model/service/image-name.js';
+import type { Task } from '../../model/types.js';
+import type { MountConfig } from '../engine/container.js';
+import type { TaskContext } from './task-context.js';
+
+/**
+ * Gets the images of mounts that the node lacks, and returns the mounts with the node's names for them. The task's login is used only for
+ * the registry that it is for. Throws what `ImagePulls.obtain` throws.
+ */
+export async function withMountedImages(
+  { Spec, RegistryAuth }: Task,
+  mounts: readonly MountConfig[],
+  { engine, images }: Pick<TaskContext, 'engine' | 'images'>,
+  signal: AbortSignal,
+  onProgress: (text: string) => void,
+): Promise<MountConfig[]> {
+  const found: MountConfig[] = [];
+  for (const mount of mounts) {
+    const { Type, Source: image = '' } = mount;
+    if (Type !== 'image' || (await engine.imageTaggedAt(image)) !== undefined) {
+      found.push(mount);
+      continue;
+    }
+    const auth = registryOf(image) === registryOf(Spec?.ContainerSpec?.Image ?? '') ? RegistryAuth : '';
+    const Source = (await images.findCopy(image)) ?? (await images.obtain(image, auth, signal, onProgress));
+    found.push({ ...mount, Source });
+  }
+  return found;
+}
