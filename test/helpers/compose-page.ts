@@ -29,8 +29,7 @@ const meanings: Readonly<Record<string, string>> = {
   env_file: 'read when the stack is deployed; see above',
   environment: 'as on one machine',
   extends: 'resolved when the stack is deployed',
-  external_links:
-    'the name is found on an external network that both have. An alias gets a warning: add it to the other service',
+  external_links: 'found on a network that both have; an alias through the label `shoal.external-links`',
   extra_hosts: 'as on one machine',
   group_add: 'as on one machine',
   healthcheck:

@@ -1,5 +1,8 @@
+import { exactFieldValue } from '../../model/encoding/int64.js';
+import { normaliseImageName } from '../../model/service/image-name.js';
 import { isAutoscaled } from '../../model/service/scaling/scale-labels.js';
 import { imageLabel, stackLabel } from '../../model/service/stack-label.js';
+import { stackServiceName } from '../../model/service/stack-service-name.js';
 import type {
   ContainerSpec,
   HealthConfig,
@@ -12,7 +15,7 @@ import type {
   UpdateConfig,
 } from '../../model/types.js';
 import type { View } from '../../store/view.js';
-import loadYAML from './load-yaml.cjs';
+import { composeText, durationText, pairs, size, withoutEmpty } from './compose-text.js';
 
 // What a stack consists of now, as a compose file that deploys the same again. Options that compose files have keys for but services do not are in the
 // labels that stand for them, and work as such.
@@ -38,16 +41,14 @@ export function composeFileOf(view: View, stack: string): string | undefined {
     services: Object.fromEntries(
       services
         .map((service): [string, Fields] => [
-          keyOf(stack, service.Spec!.Name),
+          serviceKey(stack, service.Spec!),
           describe(view, stack, service, sections),
         ])
         .sort(([a], [b]) => (a < b ? -1 : 1)),
     ),
     ...Object.fromEntries(Object.entries(sections).map(([name, objects]) => [name, Object.fromEntries(objects)])),
   };
-  // Quoted as YAML 1.1 needs it: some tools read "on" as true and "1:30" as a number.
-  const { stringify } = loadYAML();
-  return stringify(escapeVariables(withoutEmpty(file)), { version: '1.1', lineWidth: 0, aliasDuplicateObjects: false });
+  return composeText(file);
 }
 
 /** The name within the compose file. */
@@ -55,21 +56,49 @@ function keyOf(stack: string, name: string): string {
   return name.startsWith(`${stack}_`) ? name.slice(stack.length + 1) : name;
 }
 
+/** A key that is no part of the service's name, as one with a dot, is among its aliases. */
+function serviceKey(stack: string, { Name, TaskTemplate }: ServiceSpec): string {
+  const aliases = (TaskTemplate?.Networks ?? []).flatMap(({ Aliases }) => Aliases);
+  return aliases.find((alias) => stackServiceName(stack, alias) === Name) ?? keyOf(stack, Name);
+}
+
+/** Adds an object to its section, and returns its key: `data` and `shop_data` need different ones. */
+function declare(section: Map<string, Fields>, stack: string, fields: Fields & { name: string }): string {
+  let key = keyOf(stack, fields.name);
+  while (section.has(key) && section.get(key)!.name !== fields.name) key += '_';
+  section.set(key, fields);
+  return key;
+}
+
+/** As the file named it, without the digest that it was pinned to, unless the service has got another image since. */
+function imageOf(labels: ServiceSpec['Labels'], { Image }: ContainerSpec): string {
+  const written = labels[imageLabel];
+  const isCurrent =
+    written && [written, normaliseImageName(written)].some((name) => `${Image}@`.startsWith(`${name}@`));
+  return isCurrent ? written : Image;
+}
+
 function describe(view: View, stack: string, { Spec: spec }: Service, sections: Sections): Fields {
   const { TaskTemplate: template, Labels: labels, EndpointSpec: endpoint } = spec!;
   const container = template?.ContainerSpec;
   if (!template || !container) return {};
+  const [platform, ...others] = template.Placement?.Platforms ?? [];
+  const { File: file, Registry: registry } = container.Privileges?.CredentialSpec ?? {};
   return {
-    image: labels[imageLabel] ?? container.Image,
+    image: imageOf(labels, container),
+    platform: others.length === 0 && platform ? [platform.OS, platform.Architecture].filter(Boolean).join('/') : '',
+    credential_spec: { file, registry },
+    volume_driver: container.Mounts.find(({ Source, VolumeOptions }) => Source === '' && VolumeOptions?.DriverConfig)
+      ?.VolumeOptions?.DriverConfig?.Name,
     ...describeContainer(container),
     environment: container.Env,
-    labels: without(container.Labels, stackLabel),
+    labels: pairs(container.Labels, stackLabel),
     healthcheck: describeHealth(container.Healthcheck),
     security_opt: describePrivileges(container.Privileges),
     volumes: container.Mounts.map((mount) => describeMount(stack, mount, sections)),
     ...describeFiles(stack, container, sections),
     ...describeNetworks(view, stack, spec!, sections),
-    logging: { driver: template.LogDriver?.Name, options: template.LogDriver?.Options },
+    logging: { driver: template.LogDriver?.Name, options: pairs(template.LogDriver?.Options) },
     ports: endpoint?.Ports.map((port) => ({
       target: port.TargetPort,
       published: port.PublishedPort || undefined,
@@ -78,7 +107,7 @@ function describe(view: View, stack: string, { Spec: spec }: Service, sections: 
     })),
     deploy: {
       ...describeMode(spec!),
-      labels: without(labels, stackLabel, imageLabel),
+      labels: pairs(labels, stackLabel, imageLabel),
       endpoint_mode: endpoint?.Mode === 'dnsrr' ? 'dnsrr' : undefined,
       update_config: describeUpdate(spec!.UpdateConfig),
       rollback_config: describeUpdate(spec!.RollbackConfig),
@@ -96,7 +125,7 @@ function describeContainer(container: ContainerSpec): Fields {
     group_add: container.Groups,
     working_dir: container.Dir,
     stop_signal: container.StopSignal,
-    stop_grace_period: duration(container.StopGracePeriod),
+    stop_grace_period: container.StopGracePeriod === 0 ? '0s' : durationText(container.StopGracePeriod),
     tty: container.TTY || undefined,
     stdin_open: container.OpenStdin || undefined,
     read_only: container.ReadOnly || undefined,
@@ -109,23 +138,27 @@ function describeContainer(container: ContainerSpec): Fields {
     dns: container.DNSConfig?.Nameservers,
     dns_search: container.DNSConfig?.Search,
     dns_opt: container.DNSConfig?.Options,
-    sysctls: container.Sysctls,
+    sysctls: pairs(container.Sysctls),
     cap_add: container.CapabilityAdd,
     cap_drop: container.CapabilityDrop,
-    ulimits: Object.fromEntries(container.Ulimits.map(({ Name, Soft, Hard }) => [Name, { soft: Soft, hard: Hard }])),
+    ulimits: Object.fromEntries(
+      container.Ulimits.map((one) => [
+        one.Name,
+        { soft: exactFieldValue(one, 'Soft', one.Soft), hard: exactFieldValue(one, 'Hard', one.Hard) },
+      ]),
+    ),
     oom_score_adj: container.OomScoreAdj || undefined,
   };
 }
 
 function describeHealth(health: HealthConfig | null): Fields | undefined {
   if (health === null) return undefined;
-  if (health.Test[0] === 'NONE') return { disable: true };
   return {
     test: health.Test,
-    interval: duration(health.Interval),
-    timeout: duration(health.Timeout),
-    start_period: duration(health.StartPeriod),
-    start_interval: duration(health.StartInterval),
+    interval: durationText(health.Interval),
+    timeout: durationText(health.Timeout),
+    start_period: durationText(health.StartPeriod),
+    start_interval: durationText(health.StartInterval),
     retries: health.Retries || undefined,
   };
 }
@@ -148,23 +181,18 @@ function describePrivileges(privileges: Privileges | null): string[] {
 function describeMount(stack: string, mount: Mount, { volumes }: Sections): Fields {
   const { Type: type, Source: source, VolumeOptions: options, BindOptions: bind, TmpfsOptions: tmpfs } = mount;
   const isNamed = type === 'volume' && source !== '';
-  if (isNamed) {
-    const isOwn = options?.Labels[stackLabel] === stack;
-    const driver = options?.DriverConfig;
-    volumes.set(keyOf(stack, source), {
-      name: source,
-      ...(isOwn
-        ? { driver: driver?.Name, driver_opts: driver?.Options, labels: without(options!.Labels, stackLabel) }
-        : { external: true }),
-    });
-  }
+  const { Name: driver, Options } = options?.DriverConfig ?? {};
+  const labels = pairs(options?.Labels, stackLabel);
+  const declared =
+    options?.Labels[stackLabel] === stack ? { driver, driver_opts: pairs(Options), labels } : { external: true };
   return {
     type,
-    source: isNamed ? keyOf(stack, source) : source,
+    source: isNamed ? declare(volumes, stack, { name: source, ...declared }) : source,
     target: mount.Target,
     read_only: mount.ReadOnly || undefined,
     consistency: mount.Consistency === 'default' ? '' : mount.Consistency,
-    volume: { nocopy: options?.NoCopy || undefined, subpath: options?.Subpath },
+    volume: { nocopy: options?.NoCopy || undefined, subpath: options?.Subpath, labels: isNamed ? undefined : labels },
+    image: { subpath: mount.ImageOptions?.Subpath },
     bind: {
       propagation: bind?.Propagation,
       create_host_path: bind?.CreateMountpoint,
@@ -183,8 +211,8 @@ function describeMount(stack: string, mount: Mount, { volumes }: Sections): Fiel
 /** The content of secrets is not known outside of their tasks, so both stay what is in the cluster. */
 function describeFiles(stack: string, { Secrets, Configs }: ContainerSpec, { secrets, configs }: Sections): Fields {
   const describeFile = (name: string, file: ContainerSpec['Secrets'][number]['File'], section: Map<string, Fields>) => {
-    section.set(keyOf(stack, name), { name, external: true });
-    return { source: keyOf(stack, name), target: file?.Name, uid: file?.UID, gid: file?.GID, mode: file?.Mode };
+    const source = declare(section, stack, { name, external: true });
+    return { source, target: file?.Name, uid: file?.UID, gid: file?.GID, mode: file?.Mode };
   };
   return {
     secrets: Secrets.map(({ SecretName, File }) => describeFile(SecretName, File, secrets)),
@@ -197,38 +225,48 @@ function describeFiles(stack: string, { Secrets, Configs }: ContainerSpec, { sec
 function describeNetworks(view: View, stack: string, spec: ServiceSpec, { networks }: Sections): Fields {
   const attachments = spec.TaskTemplate?.Networks ?? [];
   const nodeNetwork = attachments.find(({ Target }) => nodeNetworks.has(Target));
+  // `network_mode: bridge` would be the stack's default network.
+  if (nodeNetwork?.Target === 'bridge')
+    return { networks: [declare(networks, stack, { name: 'bridge', external: true })] };
   if (nodeNetwork !== undefined) return { network_mode: nodeNetwork.Target };
-  const service = keyOf(stack, spec.Name);
+  const [, owner] = /^service:(.*)$/.exec(spec.Labels['shoal.network-mode'] ?? '') ?? [];
+  const shared = owner === undefined ? undefined : view.byName('Service', owner)?.Spec;
+  if (shared) return { network_mode: `service:${serviceKey(stack, shared)}` };
+  const service = serviceKey(stack, spec);
   const used = attachments.flatMap(({ Target, Aliases, DriverOpts }): [string, Fields][] => {
     const network = view.get('Network', Target);
     if (!network?.Spec) return [];
-    const key = keyOf(stack, network.Spec.Name);
-    networks.set(key, describeNetwork(stack, network));
-    return [[key, { aliases: Aliases.filter((alias) => alias !== service), driver_opts: DriverOpts }]];
+    const key = declare(networks, stack, describeNetwork(stack, network));
+    // The key is added as the last alias; in another order the tasks would be replaced.
+    const aliases = Aliases.at(-1) === service ? Aliases.slice(0, -1) : Aliases;
+    return [[key, { aliases, driver_opts: pairs(DriverOpts) }]];
   });
   const withOptions = used.map(([key, options]) => [key, withoutEmpty(options) ?? null] as const);
   const areBare = withOptions.every(([, options]) => options === null);
   return { networks: areBare ? withOptions.map(([key]) => key) : Object.fromEntries(withOptions) };
 }
 
-function describeNetwork(stack: string, { Spec }: Network): Fields {
+function describeNetwork(stack: string, { Spec }: Network): Fields & { name: string } {
   const { Name: name, Labels: labels, DriverConfiguration: driver, IPAMOptions: addresses } = Spec!;
   if (labels[stackLabel] !== stack) return { name, external: true };
   return {
     name,
     driver: driver?.Name,
-    driver_opts: driver?.Options,
+    driver_opts: pairs(driver?.Options),
     internal: Spec!.Internal || undefined,
     attachable: Spec!.Attachable || undefined,
     enable_ipv6: Spec!.IPv6Enabled || undefined,
     ipam: {
-      config: addresses?.Configs.map(({ Subnet, Range, Gateway }) => ({
+      driver: addresses?.Driver?.Name,
+      options: pairs(addresses?.Driver?.Options),
+      config: addresses?.Configs.map(({ Subnet, Range, Gateway, AuxiliaryAddresses }) => ({
         subnet: Subnet,
         ip_range: Range,
         gateway: Gateway,
+        aux_addresses: pairs(AuxiliaryAddresses),
       })),
     },
-    labels: without(labels, stackLabel),
+    labels: pairs(labels, stackLabel),
   };
 }
 
@@ -243,9 +281,9 @@ function describeUpdate(config: UpdateConfig | null): Fields | undefined {
   if (config === null) return undefined;
   return {
     parallelism: config.Parallelism,
-    delay: duration(config.Delay),
+    delay: durationText(config.Delay),
     failure_action: config.FailureAction,
-    monitor: duration(config.Monitor),
+    monitor: durationText(config.Monitor),
     max_failure_ratio: config.MaxFailureRatio || undefined,
     order: config.Order,
   };
@@ -269,9 +307,9 @@ function describeTemplate({ Resources, RestartPolicy: restart, Placement: placem
     },
     restart_policy: {
       condition: restart?.Condition,
-      delay: duration(restart?.Delay),
+      delay: restart?.Delay === 0 ? '0s' : durationText(restart?.Delay),
       max_attempts: restart?.MaxAttempts || undefined,
-      window: duration(restart?.Window),
+      window: durationText(restart?.Window),
     },
     placement: {
       constraints: placement?.Constraints,
@@ -279,52 +317,4 @@ function describeTemplate({ Resources, RestartPolicy: restart, Placement: placem
       max_replicas_per_node: placement?.MaxReplicas || undefined,
     },
   };
-}
-
-/** In the largest unit that needs no fraction; undefined for 0, which means the default. */
-function duration(time_ns: number | undefined): string | undefined {
-  if (!time_ns) return undefined;
-  const [unit, size_ns] = (
-    [
-      ['h', 3600e9],
-      ['m', 60e9],
-      ['s', 1e9],
-      ['ms', 1e6],
-      ['us', 1e3],
-    ] as const
-  ).find(([, one]) => time_ns % one === 0) ?? ['ns', 1];
-  return `${time_ns / size_ns}${unit}`;
-}
-
-function size(bytes: number): string {
-  const [unit, one] = (
-    [
-      ['g', 2 ** 30],
-      ['m', 2 ** 20],
-      ['k', 2 ** 10],
-    ] as const
-  ).find(([, of]) => bytes % of === 0) ?? ['b', 1];
-  return `${bytes / one}${unit}`;
-}
-
-function without(labels: Readonly<Record<string, string>>, ...names: readonly string[]): Record<string, string> {
-  return Object.fromEntries(Object.entries(labels).filter(([name]) => !names.includes(name)));
-}
-
-/** Without what says nothing: compose files leave it out. Undefined if nothing is left. Null stays, for a network without options. */
-function withoutEmpty(value: unknown): unknown {
-  if (Array.isArray(value)) return value.length === 0 ? undefined : value.map((one) => withoutEmpty(one) ?? one);
-  if (typeof value !== 'object' || value === null) return value === '' ? undefined : value;
-  const entries = Object.entries(value)
-    .map(([key, part]) => [key, part === null ? null : withoutEmpty(part)] as const)
-    .filter(([, part]) => part !== undefined);
-  return entries.length === 0 ? undefined : Object.fromEntries(entries);
-}
-
-/** A dollar sign would begin a variable. */
-function escapeVariables(value: unknown): unknown {
-  if (typeof value === 'string') return value.replaceAll('$', '$$$$');
-  if (Array.isArray(value)) return value.map(escapeVariables);
-  if (typeof value !== 'object' || value === null) return value;
-  return Object.fromEntries(Object.entries(value).map(([key, part]) => [key, escapeVariables(part)]));
 }

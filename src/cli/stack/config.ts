@@ -5,6 +5,7 @@ import { printProject } from './compose/print.js';
 import { requestedProfiles } from './compose/project.js';
 import { withoutBuildSecrets } from './convert/files.js';
 import { planStack } from './convert/plan.js';
+import { withPreStartJobs } from './convert/pre-start.js';
 import { composeFilesOf, envFileFlag, profileFlag, projectFlags, selectProfiles } from './project-flags.js';
 
 const skipInterpolationFlag = booleanFlag('skip-interpolation', 'Skip interpolation and output only merged config');
@@ -25,8 +26,8 @@ export const stackConfig: CommandSpec = {
     const profiles = requestedProfiles(loaded, values.get(profileFlag));
     const { project } = selectProfiles(loaded, profiles);
     // Unreplaced variables cannot be validated.
-    if (!skipInterpolation) await planStack(context, anyName, withoutBuildSecrets(project, project));
+    if (!skipInterpolation) await planStack(context, anyName, withPreStartJobs(withoutBuildSecrets(project, project)));
     project.notes.print(context, project.services);
-    context.out.write(printProject(project));
+    context.out.write(printProject(project, !skipInterpolation));
   },
 };

@@ -1,3 +1,4 @@
+import { stackServiceName } from '../../model/service/stack-service-name.js';
 import type { CommandSpec } from '../base/command-line/command.js';
 import { booleanFlag, type FlagValues, valueFlag } from '../base/command-line/flag.js';
 import { CliError } from '../base/errors.js';
@@ -14,8 +15,9 @@ import { withoutBuildSecrets } from './convert/files.js';
 import { planStack } from './convert/plan.js';
 import { printObjects } from './diff.js';
 import { imageOptionsOf, resolveImageFlag, stackAuthFlag } from './image-flags.js';
-import { checkStackName, scopedName } from './names.js';
+import { checkStackName } from './names.js';
 import { loadSelectedProject, projectFlags } from './project-flags.js';
+import { checkReading, newReadingFlag } from './readings/guard.js';
 
 // A stack is deployed in steps: compose/ reads, validates and merges the compose files into a `Project`; convert/ turns that into requests of the
 // Docker Engine API; build/ builds images; apply/ decides which requests are needed, sends them, and waits until the services run.
@@ -56,6 +58,7 @@ export const stackDeploy: CommandSpec = {
     buildFlag,
     detachFlag,
     dryRunFlag,
+    newReadingFlag,
     noBuildFlag,
     pruneFlag,
     quietFlag,
@@ -66,20 +69,21 @@ export const stackDeploy: CommandSpec = {
     checkStackName(stack);
     const imageOptions = imageOptionsOf(values);
     const buildMode = buildModeOf(values);
-    const { project: selected, names } = await loadSelectedProject(context, values, stack);
+    const { project: selected, names, readings } = await loadSelectedProject(context, values, stack);
     const { project, present } = await chooseImages(context, stack, selected, buildMode);
     // Everything is read and validated before the first change.
     const plan = await planStack(context, stack, withoutBuildSecrets(project, selected));
     project.notes.print(context, project.services);
+    if (!values.get(newReadingFlag)) await checkReading(context, stack, plan, readings);
     for (const name of plan.networks.external) await checkExternalNetwork(context, name);
-    const kept = values.get(pruneFlag) ? names.map((name) => scopedName(stack, name)) : undefined;
+    const kept = values.get(pruneFlag) ? names.map((name) => stackServiceName(stack, name)) : undefined;
     const options = { ...imageOptions, kept, built: present };
     const dryRun = values.get(dryRunFlag);
     if (dryRun !== undefined)
       return printObjects(context, await previewStack(context, stack, plan, options), dryRun, true);
     const images = await buildImages(context, stack, project, values.get(quietFlag) ?? false);
     const built = new Map(present);
-    for (const [name, image] of images) built.set(scopedName(stack, name), image);
+    for (const [name, image] of images) built.set(stackServiceName(stack, name), image);
     const steps = await decideSteps(context, stack, plan, { ...options, built });
     const ids = await carryOut(context, stack, plan.project, steps);
     if (values.get(detachFlag)) return;

@@ -1,4 +1,5 @@
 import { PassThrough } from 'node:stream';
+import { stackServiceName } from '../../model/service/stack-service-name.js';
 import type { CommandSpec } from '../base/command-line/command.js';
 import { booleanFlag, textFlag } from '../base/command-line/flag.js';
 import type { CommandContext } from '../base/context.js';
@@ -11,7 +12,7 @@ import { chooseImages } from './build/choose-images.js';
 import { withoutBuildSecrets } from './convert/files.js';
 import { planStack } from './convert/plan.js';
 import { imageOptionsOf, resolveImageFlag, stackAuthFlag } from './image-flags.js';
-import { checkStackName, scopedName } from './names.js';
+import { checkStackName } from './names.js';
 import { loadSelectedProject, projectFlags } from './project-flags.js';
 
 const formatFlag = textFlag('format', 'Format the output ("text", "json")', { defaultText: '"text"' });
@@ -31,7 +32,7 @@ export const stackDiff: CommandSpec = {
     const { project, present } = await chooseImages(context, stack, selected, 'missing');
     const plan = await planStack(context, stack, withoutBuildSecrets(project, selected));
     for (const name of plan.networks.external) await checkExternalNetwork(context, name);
-    const kept = values.get(pruneFlag) ? names.map((name) => scopedName(stack, name)) : undefined;
+    const kept = values.get(pruneFlag) ? names.map((name) => stackServiceName(stack, name)) : undefined;
     const options = { ...imageOptionsOf(values), built: present, kept };
     // Remarks on the file and its images are no differences.
     const previews = await previewStack({ ...context, err: new PassThrough().resume() }, stack, plan, options);

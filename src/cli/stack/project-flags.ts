@@ -2,6 +2,8 @@ import { type FlagValues, listFlag } from '../base/command-line/flag.js';
 import type { CommandContext } from '../base/context.js';
 import { loadProject } from './compose/load.js';
 import { isOfProfiles, type Project, requestedProfiles } from './compose/project.js';
+import { withPreStartJobs } from './convert/pre-start.js';
+import { type FormerReading, formerReadings, type Reload, withRepeatableInput } from './readings/former-readings.js';
 
 export const composeFileFlag = {
   ...listFlag('compose-file', 'Path to a Compose file, or "-" to read from stdin', (path) => path, {
@@ -38,15 +40,18 @@ export function composeFilesOf({ env }: CommandContext, values: FlagValues): rea
 
 /**
  * Loads the project that the flags select for a stack, and says what was left out. `names` are the keys of all services, with those of profiles that are
- * not enabled.
+ * not enabled; `readings` gives what other tools make of the same files.
  */
 export async function loadSelectedProject(
   context: CommandContext,
   values: FlagValues,
   stack: string,
-): Promise<{ project: Project; names: string[] }> {
+): Promise<{ project: Project; names: string[]; readings: () => Promise<FormerReading[]> }> {
   const options = { envFiles: values.get(envFileFlag), profiles: values.get(profileFlag), projectName: stack };
-  const loaded = await loadProject(context, composeFilesOf(context, values), options);
+  const repeatable = withRepeatableInput(context);
+  const reload: Reload = (within, others) =>
+    loadProject(within, composeFilesOf(context, values), { ...options, ...others });
+  const loaded = await reload(repeatable, {});
   const { project, skipped } = selectProfiles(loaded, requestedProfiles(loaded, values.get(profileFlag)));
   if (skipped.length > 0) {
     context.err.write(`Skipping services of profiles that are not enabled (--profile): ${skipped.join(', ')}\n`);
@@ -54,7 +59,12 @@ export async function loadSelectedProject(
   if (loaded.name !== undefined && loaded.name !== stack) {
     context.err.write(`Ignoring the project name ${loaded.name} of the file: the stack is named ${stack}\n`);
   }
-  return { project, names: [...loaded.services.keys()] };
+  const deployed = withPreStartJobs(project);
+  return {
+    project: deployed,
+    names: [...deployed.services.keys(), ...skipped],
+    readings: () => formerReadings(repeatable, loaded, options.envFiles ?? [], reload),
+  };
 }
 
 /** Keeps the services without a profile and those with a requested one; `skipped` are the others. */

@@ -4,6 +4,7 @@ import { validateRebalancing } from '../rebalancing-labels.js';
 import { validateCanaries } from '../service/canaries/canary-policy.js';
 import { validateContainerOptions } from '../service/container-options/validate-options.js';
 import { validateDependsOn } from '../service/depends-on.js';
+import { validateExternalLinks } from '../service/external-links.js';
 import { validateVolumePlacement } from '../service/local-volumes.js';
 import { validatePlacementLabels } from '../service/placement-labels.js';
 import { validateDiscoveryLabel } from '../service/proxy-discovery.js';
@@ -37,6 +38,7 @@ export function validateServiceSpec(spec: ServiceSpec, where = 'Spec'): void {
   checkObjectLabels(where, spec.Labels);
   validateShoalLabels(`${where}.Labels`, spec.Labels);
   validateDiscoveryLabel(`${where}.Labels`, spec.Labels);
+  validateExternalLinks(`${where}.Labels`, spec.Labels);
   validateDependsOn(`${where}.Labels`, spec.Labels, spec.Name);
   validatePlacementLabels(`${where}.Labels`, spec.Labels);
   validateVolumePlacement(`${where}.Labels`, spec.Labels);

@@ -54,7 +54,8 @@ export class DnsRecords {
     const desired = isInClusterDomain(whole) ? whole.slice(0, -clusterDomain.length - 1) : whole;
     const client = this.ownerOf(asker);
     const networkIDs = this.networksOf(asker);
-    const found = this.find(desired, client, networkIDs);
+    const links = client?.service.Links?.Names ?? {};
+    const found = this.find(Object.hasOwn(links, desired) ? links[desired]! : desired, client, networkIDs);
     if (found !== undefined) return found;
     for (const id of networkIDs) {
       const suffix = `.${this.topology.networks.get(id)?.Spec?.Name.toLowerCase()}`;

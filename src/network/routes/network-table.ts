@@ -1,6 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { addressPart, looksLikeIPv6, parseIPv4 } from '../../model/network/ip.js';
 import { knownTunnelSubnets, legacyTunnelSubnet } from '../../model/network/tunnel-subnet.js';
+import { externalLinksOf } from '../../model/service/external-links.js';
 import { trafficOptions } from '../../model/service/scaling/scale-labels.js';
 import { networkAttachmentsOf } from '../../model/service/service-networks.js';
 import { isSticky, keepsHttpUntouched } from '../../model/service/shoal-labels.js';
@@ -212,6 +213,7 @@ function serviceWithoutEndpoints(NetworkID: string, ServiceID: string, { service
   const virtual = (service?.Endpoint?.VirtualIPs ?? []).filter((one) => one.NetworkID === NetworkID);
   const traffic = trafficOptions(service?.Spec?.Labels ?? {});
   const attachment = networkAttachmentsOf(service?.Spec ?? null).find(({ Target }) => Target === NetworkID);
+  const links = externalLinksOf(service?.Spec?.Labels ?? {});
   const Stack = service?.Spec?.Labels[stackLabel];
   return {
     ID: `${NetworkID}/${ServiceID}`,
@@ -227,6 +229,7 @@ function serviceWithoutEndpoints(NetworkID: string, ServiceID: string, { service
     ...traffic,
     ...(attachment !== undefined && attachment.Aliases.length > 0 && { Aliases: { Names: attachment.Aliases } }),
     ...(Stack && { Stack }),
+    ...(Object.keys(links).length > 0 && { Links: { Names: links } }),
   };
 }
 

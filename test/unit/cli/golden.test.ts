@@ -112,7 +112,9 @@ describe(`stack deploy, held against ${recording.replace('.jsonl', '')}`, () => 
     it(`stack config ${line}`, async () => {
       const files = withPaths(line).filter((word) => word === '-c' || word.endsWith('.yml'));
       const { code, out, err } = await cli(daemon, ['stack', 'config', ...files], world);
-      assert.deepEqual([code, out.replace(/^ +host_ip: .*\n/gm, '')], [0, config], err);
+      // As Compose prints it, so that it can be read again: without the env files, which are applied, and with `$$` for a dollar sign.
+      const readable = config.replace(/^ +env_file:\n(?: +- .*\n)+/gm, '').replaceAll('$', '$$$$');
+      assert.deepEqual([code, out.replace(/^ +host_ip: .*\n/gm, '')], [0, readable], err);
     });
   }
 

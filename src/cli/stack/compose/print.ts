@@ -1,11 +1,14 @@
 import { isDeepStrictEqual } from 'node:util';
-import { Document, Scalar, visit } from 'yaml';
+import { Document, isPair, Scalar, visit } from 'yaml';
+import { labelledComposeKeys } from '../../../model/service/container-options/compose-labels.js';
 import type { PortConfig } from '../../base/client/api-types.js';
 import { formatDuration } from '../../base/output/units.js';
 import type { Project } from './project.js';
 import { resolveProjectPath } from './project.js';
 import { resolveScalar, TypedScalar } from './scalars.js';
+import { type ComposeBuild, isRemoteContext } from './schema-build.js';
 import { startedFirst } from './schema-service.js';
+import type { ComposeMount } from './short-syntax.js';
 import { InterpolatedText } from './validators.js';
 
 // Prints a project as one compose file, in the key order and the formats of Docker's client.
@@ -33,13 +36,25 @@ const kinds: Readonly<Record<string, string>> = { configs: 'file', secrets: 'fil
 const durations: ReadonlySet<string> = new Set(
   'delay monitor window interval timeout start_period start_interval stop_grace_period'.split(' '),
 );
-/** Keys that are printed even when zero or false. */
+/** Keys that are printed even when zero, false or empty: left out they mean something else. */
 const keptWhenEmpty: ReadonlySet<string> = new Set(
-  'replicas parallelism retries max_attempts init stop_grace_period required'.split(' '),
+  'replicas scale parallelism canaries retries max_attempts delay init stop_grace_period required entrypoint create_host_path enable_ipv4 priority gw_priority soft hard'.split(
+    ' ',
+  ),
 );
 
-/** The project as YAML. */
-export function printProject(project: Project): string {
+/** A value that becomes a label as it is written, with its order and its empty parts. */
+class Verbatim {
+  constructor(readonly value: unknown) {}
+}
+
+const isNested = (value: unknown) => typeof value === 'object' && value !== null && !isEmpty(value);
+
+/**
+ * The project as YAML that means the same wherever it is read. `isInterpolated`: its variables are replaced already, so that no dollar sign may begin
+ * one again.
+ */
+export function printProject(project: Project, isInterpolated = true): string {
   const sections = {
     networks: toComposeSection(project.networks, project),
     volumes: toComposeSection(project.volumes, project),
@@ -55,8 +70,12 @@ export function printProject(project: Project): string {
   };
   const document = new Document(composeFile, { aliasDuplicateObjects: false });
   visit(document, {
-    Scalar: (_, node) => {
-      if (typeof node.value === 'string' && isAmbiguous(node.value)) node.type = Scalar.QUOTE_DOUBLE;
+    Scalar: (role, node, [, , section]) => {
+      if (typeof node.value !== 'string') return;
+      if (isAmbiguous(node.value)) node.type = Scalar.QUOTE_DOUBLE;
+      // The variables in keys and in the sections `x-…` are not replaced.
+      const isExtension = isPair(section) && String(section.key).startsWith('x-');
+      if (isInterpolated && role !== 'key' && !isExtension) node.value = node.value.replaceAll('$', '$$$$');
     },
   });
   return document.toString({ lineWidth: 0, singleQuote: true, nullStr: 'null' });
@@ -79,26 +98,26 @@ function toComposeService(service: Service, project: Project): unknown {
     volumes,
     tmpfs,
     extra_hosts: hosts,
-    env_file: files,
+    build,
+    // What these say is in the other keys now, or in the choice of services.
+    env_file: _,
+    label_file: __,
+    profiles: ___,
     ulimits,
     depends_on: dependencies,
     ...rest
   } = service;
+  const verbatim = Object.entries(rest).filter(([key, value]) => labelledComposeKeys.includes(key) && isNested(value));
   return toComposeValue('service', {
     ...rest,
     ...(ports && { ports: (project.documents.length > 1 ? byPublished(ports) : ports).map(toComposePort) }),
     ...(hosts && { extra_hosts: hosts.map(([host, address]) => `${host}:${address}`) }),
-    ...(files && {
-      env_file: files.map(({ path, isRequired, isRaw }) =>
-        isRequired && !isRaw
-          ? path
-          : { path, ...(!isRequired && { required: false }), ...(isRaw && { format: 'raw' }) },
-      ),
-    }),
+    ...(build && { build: withAbsoluteContext(build, project) }),
+    ...Object.fromEntries(verbatim.map(([key, value]) => [key, new Verbatim(value)])),
     ...(dependencies && {
       depends_on: [...dependencies.values()].every((one) => isDeepStrictEqual(one, startedFirst))
         ? [...dependencies.keys()]
-        : dependencies,
+        : Object.fromEntries(dependencies),
     }),
     ...(ulimits && {
       ulimits: new Map([...ulimits].map(([name, limit]) => [name, limit.soft === limit.hard ? limit.soft : limit])),
@@ -108,15 +127,25 @@ function toComposeService(service: Service, project: Project): unknown {
         mount.type === 'bind' ? { ...mount, source: resolveProjectPath(mount.source ?? '', project.directory) } : mount,
       ),
     }),
-    ...(tmpfs && {
-      tmpfs: tmpfs.map(({ target, read_only: isReadOnly, tmpfs: { size, mode } = {} }) => {
-        const options = [isReadOnly && 'ro', size && `size=${size}`, mode && `mode=${mode.toString(8)}`].filter(
-          Boolean,
-        );
-        return options.length === 0 ? target : `${target}:${options.join(',')}`;
-      }),
-    }),
+    ...(tmpfs && { tmpfs: tmpfs.map(formatTmpfs) }),
   });
+}
+
+/** A tmpfs in short syntax: `/run:ro,size=1024,exec`. */
+export function formatTmpfs({ target = '', read_only: isReadOnly, tmpfs = {} }: ComposeMount): string {
+  const { size, mode, options = [] } = tmpfs;
+  const all = [
+    ...(isReadOnly ? ['ro'] : []),
+    ...(size === undefined ? [] : [`size=${size}`]),
+    ...(mode === undefined ? [] : [`mode=${mode.toString(8)}`]),
+    ...options,
+  ];
+  return all.length === 0 ? target : `${target}:${all.join(',')}`;
+}
+
+function withAbsoluteContext(build: ComposeBuild, { directory }: Project): ComposeBuild {
+  const { context = '.' } = build;
+  return isRemoteContext(context) ? build : { ...build, context: resolveProjectPath(context, directory) };
 }
 
 /** The order that Docker's client produces when it merges files. */
@@ -157,6 +186,7 @@ function toComposeSection(objects: ReadonlyMap<string, object>, { directory }: P
 
 /** Converts a value to its YAML form and leaves out empty fields. */
 function toComposeValue(key: string, value: unknown): unknown {
+  if (value instanceof Verbatim) return value.value;
   if (value instanceof InterpolatedText) return value.text;
   if (value instanceof TypedScalar) return value.value ?? value.text;
   if (typeof value === 'number' && durations.has(key)) return formatDuration(value);
@@ -178,8 +208,9 @@ function toComposeValue(key: string, value: unknown): unknown {
   }
   const order = keyOrders[key] ?? [];
   const rank = (name: string) => (order.includes(name) ? order.indexOf(name) : order.length);
+  const isKept = (name: string, part: unknown) => keptWhenEmpty.has(name) || (name === 'mode' && part === 0);
   const entries = Object.entries(value)
-    .filter(([name, part]) => (keptWhenEmpty.has(name) ? part !== undefined : name.startsWith('x-') || !isEmpty(part)))
+    .filter(([name, part]) => (isKept(name, part) ? part !== undefined : name.startsWith('x-') || !isEmpty(part)))
     .map(([name, part]): [string, unknown] => [name, toComposeValue(name, part)]);
   if (order.length > 0) entries.sort(([a], [b]) => rank(a) - rank(b) || (a < b ? -1 : 1));
   return Object.fromEntries(entries);

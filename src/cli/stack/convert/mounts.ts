@@ -13,18 +13,6 @@ const sharedMemory = '/dev/shm';
 /** What the engine sets for every tmpfs. */
 const tmpfsDefaults = ['noexec', 'nosuid', 'nodev'];
 
-/** A tmpfs in short syntax: `/run:ro,size=1024,exec`. */
-export function formatTmpfs({ target = '', read_only: isReadOnly, tmpfs = {} }: ComposeMount): string {
-  const { size, mode, options = [] } = tmpfs;
-  const all = [
-    ...(isReadOnly ? ['ro'] : []),
-    ...(size === undefined ? [] : [`size=${size}`]),
-    ...(mode === undefined ? [] : [`mode=${mode.toString(8)}`]),
-    ...options,
-  ];
-  return all.length === 0 ? target : `${target}:${all.join(',')}`;
-}
-
 /** Whether a tmpfs has options that a mount has no field for. To a mount 0 is the default; to the kernel it is no limit, or no access. */
 export function hasMountOptions({ tmpfs: { size, mode, options = [] } = {} }: ComposeMount): boolean {
   return size === 0 || mode === 0 || options.some((option) => !tmpfsDefaults.includes(option));
@@ -110,14 +98,15 @@ function setVolume(
   const options: NonNullable<Mount['VolumeOptions']> = {
     ...(nocopy ? { NoCopy: true } : {}),
     ...(subpath ? { Subpath: subpath } : {}),
-    ...(labels?.size ? { Labels: Object.fromEntries(labels) } : {}),
+    // A named volume has the labels of its declaration.
+    ...(labels?.size && !composeMount.source ? { Labels: Object.fromEntries(labels) } : {}),
   };
   if (composeMount.source) {
     const declared = project.volumes.get(composeMount.source);
     if (declared === undefined) throw new CliError(`undefined volume ${JSON.stringify(composeMount.source)}`);
     mount.Source = objectName(stack, composeMount.source, declared);
     if (!isExternal(declared)) {
-      options.Labels = { ...options.Labels, ...stackLabels(stack, declared.labels) };
+      options.Labels = stackLabels(stack, declared.labels);
       const driver = declared.driver || volumeDriver;
       if (driver || declared.driver_opts) {
         options.DriverConfig = {

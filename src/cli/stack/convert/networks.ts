@@ -135,13 +135,11 @@ function furtherAliases(
   name: string,
   { container_name: containerName }: ComposeService,
 ): string[] {
-  const aliasesIn = (links: readonly string[] = [], meant: string | undefined) =>
-    links.map((link) => link.split(':')).flatMap(([target, alias]) => (target === meant && alias ? [alias] : []));
-  const linked = [...services.values()].flatMap(({ links, external_links: external }) => [
-    ...aliasesIn(links, name),
-    ...aliasesIn(external, containerName),
-  ]);
-  return [...(containerName ? [containerName] : []), ...linked].filter((alias) => !services.has(alias));
+  const linked = [...services.values()].flatMap(({ links = [] }) =>
+    links.map((link) => link.split(':')).flatMap(([target, alias]) => (target === name && alias ? [alias] : [])),
+  );
+  // Sorted: the order of the services in the file means nothing.
+  return [...(containerName ? [containerName] : []), ...linked.sort()].filter((alias) => !services.has(alias));
 }
 
 /** The service's networks sorted by name. On each of them the service's key is an alias. */

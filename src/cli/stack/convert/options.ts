@@ -1,11 +1,12 @@
 import { composeOptionLabels, labelledComposeKeys } from '../../../model/service/container-options/compose-labels.js';
 import { composeNetworkLabels } from '../../../model/service/container-options/network-options.js';
 import { errorAt } from '../compose/document.js';
+import { formatTmpfs } from '../compose/print.js';
 import { noteDifference, type Project } from '../compose/project.js';
 import type { ComposeService } from '../compose/schema-service.js';
 import { isPrivilege } from '../compose/security-options.js';
 import { objectName } from '../names.js';
-import { formatTmpfs, hasMountOptions } from './mounts.js';
+import { hasMountOptions } from './mounts.js';
 import { convertSharedNamespaces } from './shared-namespaces.js';
 
 /** Labels for what a service specification has no field for: devices, namespaces, fixed addresses … Throws `CliError` with key and line. */

@@ -7,6 +7,7 @@ import { checkFile, checkNetwork, checkService, checkServiceNames } from './chec
 import { checkDependencyCircles, inOrderOfStart } from './dependencies.js';
 import { convertFileReferences, convertFiles, type FileKind, type FileSpec } from './files.js';
 import { convertNetworks, type NetworkRequest } from './networks.js';
+import { isPreStartJob } from './pre-start.js';
 import { noteRemarks } from './remarks.js';
 import { convertService } from './service.js';
 
@@ -30,15 +31,18 @@ export async function planStack(context: CommandContext, stack: string, project:
   }
   checkServiceNames(stack, project);
   checkDependencyCircles(project);
-  const services = inOrderOfStart(project).map((entry): StackPlan['services'][number] => {
-    const [name, service] = entry;
+  const specs = new Map<string, ServiceSpec>();
+  // The jobs of `pre_start` come last: they have no lines of their own, and a mistake is reported for their service.
+  const isJob = (name: string) => Number(isPreStartJob(project, name));
+  for (const [name, service] of [...project.services].sort(([a], [b]) => isJob(a) - isJob(b))) {
     convertFileReferences(stack, project, name, 'secret', service.secrets);
     convertFileReferences(stack, project, name, 'config', service.configs);
-    const spec = convertService(stack, project, entry);
+    const spec = convertService(stack, project, [name, service]);
     checkService(project, name, spec);
-    noteRemarks(project, name, service);
-    return [spec, entry];
-  });
+    if (!isJob(name)) noteRemarks(project, name, service);
+    specs.set(name, spec);
+  }
+  const services = inOrderOfStart(project).map((entry): StackPlan['services'][number] => [specs.get(entry[0])!, entry]);
   const networks = convertNetworks(stack, project);
   for (const request of networks.own) {
     const declared = [...project.networks].find(([key, network]) => objectName(stack, key, network) === request.Name);

@@ -23,6 +23,11 @@ export function withPreStartJobs(project: Project): Project {
   return { ...project, services };
 }
 
+/** Whether `withPreStartJobs` has made the service. */
+export function isPreStartJob({ documents }: Project, key: string): boolean {
+  return /-pre-start-\d+$/.test(key) && documents.every((document) => document.find(['services', key]).depth < 2);
+}
+
 function checkStep(project: Project, name: string, at: number, key: string, service: ComposeService): void {
   const keys = ['services', name, 'pre_start', String(at)];
   const refuse = (what: string) => errorAt(project.documents, keys, `${keys.join('.')}: ${what}`);

@@ -18,10 +18,8 @@ export function noteRemarks(project: Project, name: string, service: ComposeServ
       'volumes',
       'each node mounts its own copy of an image; add the digest (NAME@sha256:…) to have the same on all',
     );
-  for (const [at, link] of (service.external_links ?? []).entries()) {
-    const text = externalLinkRemark(project, service, link);
-    if (text !== undefined) note(`external_links.${at}`, text);
-  }
+  if (!(service.external_links ?? []).every((link) => canReach(project, service, link)))
+    note('external_links', 'external_links finds only what is on a network of the service; add the external network');
   const sizes: (readonly [string, number | undefined])[] = [
     ['shm_size', service.shm_size],
     ['mem_limit', service.mem_limit],
@@ -37,15 +35,10 @@ export function noteRemarks(project: Project, name: string, service: ComposeServ
   }
 }
 
-/** What is outside the stack is found by its name on an external network, as in Compose. Undefined if that is all that the link says. */
-function externalLinkRemark(project: Project, service: ComposeService, link: string): string | undefined {
-  const [target = '', alias = target] = link.split(':');
-  if ([...project.services.values()].some(({ container_name: name }) => name === target)) return undefined;
-  if (alias !== target) {
-    const remedy = `shoal service update --network-rm NETWORK --network-add name=NETWORK,alias=${alias} ${target}`;
-    return `a stack cannot give ${target} the name ${alias}; use ${target}, or add the alias there: ${remedy}`;
-  }
-  const networks = service.networks?.size ? [...service.networks.keys()] : ['default'];
-  if (networks.some((key) => isExternal(project.networks.get(key) ?? {}))) return undefined;
-  return `${target} is found only on a network that both have; add its network as an external one`;
+/** Whether what a link names can be on a network of the service. */
+function canReach({ services, networks }: Project, service: ComposeService, link: string): boolean {
+  const [target] = link.split(':');
+  if ([...services].some(([key, { container_name: name }]) => target === key || target === name)) return true;
+  const keys = service.networks?.size ? [...service.networks.keys()] : ['default'];
+  return keys.map((key) => networks.get(key) ?? {}).some((network) => isExternal(network) || network.attachable);
 }

@@ -1,5 +1,6 @@
 import { canaryLabels } from '../../../model/service/canaries/canary-labels.js';
 import { dependsOnLabel, formatDependencies } from '../../../model/service/depends-on.js';
+import { externalLinksLabel } from '../../../model/service/external-links.js';
 import { imageLabel } from '../../../model/service/stack-label.js';
 import { stackServiceName } from '../../../model/service/stack-service-name.js';
 import type { PortConfig, ServiceSpec, TaskSpec, UpdateConfig } from '../../base/client/api-types.js';
@@ -62,7 +63,9 @@ export function convertService(
   }
   const dependencies = convertDependencies(stack, project, name, service);
   const canaries = deploy.update_config?.canaries;
+  const links = (service.external_links ?? []).filter((link) => link.includes(':'));
   const labels = {
+    ...(links.length > 0 && { [externalLinksLabel]: links.join(',') }),
     ...(canaries !== undefined && { [canaryLabels.replicas]: String(canaries) }),
     ...(dependencies.length > 0 && { [dependsOnLabel]: formatDependencies(dependencies) }),
     ...convertOptions(stack, project, name, service),
