@@ -182,6 +182,10 @@ const differences: readonly (readonly [string, string])[] = [
     'waits for that node; Docker starts it elsewhere with an empty volume',
   ],
   [
+    'a task that a restart of the engine, or `docker stop`, ends with exit code 0',
+    '[has not completed](../guide/services.md#changes-from-outside), so `on-failure` restarts it and a job runs again',
+  ],
+  [
     '`--restart-max-attempts`',
     'counts restarts after a task ended by itself, whichever manager leads; Docker counts moves off a drained or lost node too, and starts again with each leader',
   ],

@@ -42,9 +42,10 @@ async function waitForTasks(
   const interrupt = new AbortController();
   const stopListening = context.onInterrupt(() => interrupt.abort());
   const start_ms = context.clock.monotonic();
+  const seenDrained = new Set<string>();
   try {
     for (;;) {
-      const left = await Promise.all(references.map((reference) => runningTasks(context, reference)));
+      const left = await Promise.all(references.map((reference) => runningTasks(context, reference, seenDrained)));
       for (const [at, tasks] of left.entries()) {
         const text =
           tasks.length === 0
@@ -69,8 +70,12 @@ async function waitForTasks(
   }
 }
 
-async function runningTasks(context: CommandContext, reference: string): Promise<Task[]> {
-  const { ID = '', Status } = await getNode(context, reference);
+/** Throws if the node is in `seenDrained`, and is drained no longer. */
+async function runningTasks(context: CommandContext, reference: string, seenDrained: Set<string>): Promise<Task[]> {
+  const { ID = '', Spec, Status } = await getNode(context, reference);
+  if (Spec?.Availability === 'drain') seenDrained.add(ID);
+  else if (seenDrained.has(ID))
+    throw new CliError(`the availability of ${reference} was set to ${Spec?.Availability} before its tasks had left`);
   if (Status?.State === 'down') return []; // nobody knows what runs there; the cluster has replaced it
   const tasks = await context.client.get<Task[]>('/tasks', { query: { filters: encodeFilters([['node', ID]]) } });
   return tasks.filter((task) => task.ServiceID && task.NodeID === ID && !isFinal(task.Status?.State ?? ''));

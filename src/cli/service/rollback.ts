@@ -17,6 +17,7 @@ export const serviceRollback: CommandSpec = {
     }
     await postUpdate(context, service, service.Spec ?? {}, { rollback: 'previous' });
     context.out.write(`${reference}\n`);
-    if (!values.get(detach)) await waitForService(context, service.ID ?? reference, values.get(quiet) ?? false);
+    if (!values.get(detach))
+      await waitForService(context, service.ID ?? reference, values.get(quiet) ?? false, { isRollback: true });
   },
 };

@@ -62,7 +62,11 @@ export const serviceUpdate: CommandSpec = {
     await postUpdate(context, service, spec, query, auth);
     context.out.write(`${reference}\n`);
     const quiet = values.get(scalars.quiet) ?? false;
-    if (!values.get(scalars.detach)) await waitForService(context, service.ID ?? reference, quiet);
+    if (!values.get(scalars.detach))
+      await waitForService(context, service.ID ?? reference, quiet, {
+        before: service,
+        isRollback: values.get(rollbackFlag) === true,
+      });
   },
 };
 

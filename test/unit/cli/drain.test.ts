@@ -46,6 +46,14 @@ describe('shoal node drain', () => {
     assert.match(err, /after 1ms these tasks still run: web\.1, web\.10, .*, and \d+ more\. The nodes stay drained\./);
   });
 
+  it('fails when the node is made active again meanwhile', async () => {
+    left = 100;
+    const Spec = () => ({ Availability: left > 97 ? 'drain' : 'active' });
+    daemon.routes['GET /nodes/node-1'] = () => ({ ID: 'n1', Version: { Index: 5 }, Spec: Spec() });
+    const { code, err } = await cli(daemon, ['node', 'drain', 'node-1']);
+    assert.deepEqual([code, err], [1, 'the availability of node-1 was set to active before its tasks had left\n']);
+  });
+
   it('does not wait with --detach', async () => {
     assert.deepEqual((await cli(daemon, ['node', 'drain', '-d', 'node-1'])).out, 'node-1\n');
     assert.ok(daemon.requests.every(({ path }) => path !== '/tasks'));

@@ -96,6 +96,15 @@ describe('stack deploy waits', () => {
     assert.equal((await deploy()).code, 1);
   });
 
+  it('no longer once a service was removed', async () => {
+    tasksAt = (look) => {
+      if (look === 2) daemon.routes['GET /services'] = [];
+      return [{ ID: 't', State: 'starting' }];
+    };
+    const { code, err } = await deploy();
+    assert.deepEqual([code, err], [1, 'service s_web was removed during the deployment\n']);
+  });
+
   it('no longer once the update was rolled back', async () => {
     tasksAt = () => [{ ID: 't', State: 'running' }];
     update = { State: 'rollback_completed', Message: 'rollback completed' };

@@ -103,7 +103,7 @@ function globalProgress(tasks: readonly Task[], activeNodes: ReadonlySet<string>
 }
 
 /** The tasks of the job's current iteration. */
-function tasksOfIteration(service: Service, tasks: readonly Task[]): Task[] {
+export function tasksOfIteration(service: Service, tasks: readonly Task[]): Task[] {
   const iteration = service.JobStatus?.JobIteration?.Index ?? 0;
   return tasks.filter((task) => (task.JobIteration?.Index ?? 0) === iteration);
 }

@@ -1,24 +1,38 @@
 import { isJob } from '../../../model/service/service-mode.js';
 import type { Node, Service, Task } from '../../base/client/api-types.js';
 import { objectPath } from '../../base/client/client.js';
-import { encodeFilters } from '../../base/client/filter.js';
 import type { CommandContext } from '../../base/context.js';
 import { CliError, DaemonError } from '../../base/errors.js';
 import { createProgressLines, type ProgressLines, silentLines } from '../../base/output/progress-lines.js';
 import { isBetweenRuns, measureProgress, monitorPeriod_ms, type SlotPositions } from './convergence.js';
+import { findFinalFailure, getTasks, hasRunToItsEnd } from './outcome.js';
 
 const poll_ms = 200;
 
+/** The change that a command waits for. */
+export interface AwaitedChange {
+  /** The service before it. A scheduled run that began since is the command's own. */
+  before?: Service;
+  /** Any other change has failed if it ends in a rollback. */
+  isRollback?: boolean;
+}
+
 /**
  * Shows the progress of a service until it has converged and its tasks were stable for the update's monitoring period.
- * Ctrl-C stops the display only. Throws `CliError` when an update or rollback is paused.
+ * Ctrl-C stops the display only. Throws `CliError` once it is known that it will not: the update is paused or rolled back, a scheduled run
+ * has failed, or a task that it needs is not restarted.
  */
-export async function waitForService(context: CommandContext, id: string, quiet: boolean): Promise<void> {
+export async function waitForService(
+  context: CommandContext,
+  id: string,
+  quiet: boolean,
+  change: AwaitedChange = {},
+): Promise<void> {
   const lines = quiet ? silentLines : createProgressLines(context.out);
   const interrupt = new AbortController();
   const stopListening = context.onInterrupt(() => interrupt.abort());
   try {
-    await new ConvergenceWatcher(context, id, lines, interrupt.signal).run();
+    await new ConvergenceWatcher(context, id, change, lines, interrupt.signal).run();
   } finally {
     stopListening();
   }
@@ -32,10 +46,12 @@ class ConvergenceWatcher {
   /** Of a service with a schedule. */
   #sawRun = false;
   #message = '';
+  #rollbackCause = '';
 
   constructor(
     private readonly context: CommandContext,
     private readonly id: string,
+    private readonly change: AwaitedChange,
     private readonly lines: ProgressLines,
     private readonly interrupted: AbortSignal,
   ) {}
@@ -45,31 +61,30 @@ class ConvergenceWatcher {
       const [service, tasks, activeNodes] = await this.fetchState().catch((thrown: unknown) =>
         this.failWithHint(thrown),
       );
-      if (this.isUpdateFinished(service)) return;
+      const isUpdated = this.isUpdateFinished(service);
+      const failure = await findFinalFailure(this.context.client, service, tasks, activeNodes).catch(
+        (thrown: unknown) => this.failWithHint(thrown),
+      );
+      if (failure !== undefined)
+        throw new CliError(`${isJob(service.Spec?.Mode) ? 'job' : 'service'} failed: ${failure.reason}`);
+      if (isUpdated) return;
       const monitor_ms = monitorPeriod_ms(service);
       const now_ms = this.context.clock.monotonic();
-      if (this.#convergedAt_ms !== undefined && now_ms - this.#convergedAt_ms >= monitor_ms) {
+      // Of a global service only the tasks that are updated already are counted.
+      const isHalfway = Boolean(service.Spec?.Mode?.Global) && service.UpdateStatus?.State === 'updating';
+      if (this.#convergedAt_ms !== undefined && now_ms - this.#convergedAt_ms >= monitor_ms && !isHalfway) {
+        this.failIfRolledBack();
         this.lines.show({ id: 'verify', text: `Service ${this.id} converged` });
         if (this.#message !== '') this.lines.show({ id: 'rollback', text: this.#message });
         return;
       }
       this.#sawRun ||= service.ScheduleStatus != null && !isBetweenRuns(service);
-      const { lines, converged, awaitsUser } = measureProgress(
-        service,
-        tasks,
-        activeNodes,
-        this.#slots,
-        this.#rollback,
-      );
-      for (const line of lines) this.lines.show(line);
-      if (awaitsUser) return;
-      if (converged && isJob(service.Spec?.Mode)) {
-        const last = service.ScheduleStatus?.Runs?.findLast(({ StartedAt }) => StartedAt);
-        if (this.#sawRun && last?.State === 'failed') throw new CliError(`the run failed: ${last.Message ?? ''}`);
-        if (this.#sawRun || !service.ScheduleStatus) this.lines.message('job complete');
-        return;
-      }
-      this.verify(converged, monitor_ms, now_ms);
+      const progress = measureProgress(service, tasks, activeNodes, this.#slots, this.#rollback);
+      for (const line of progress.lines) this.lines.show(line);
+      if (progress.awaitsUser) return;
+      const converged = progress.converged || hasRunToItsEnd(service, tasks, activeNodes);
+      if (!isJob(service.Spec?.Mode)) this.verify(converged, monitor_ms, now_ms);
+      else if (this.isJobFinished(service, converged)) return;
       await this.context.sleep(poll_ms, this.interrupted);
       if (this.interrupted.aborted) {
         if (!converged) this.reportBackground();
@@ -80,17 +95,31 @@ class ConvergenceWatcher {
 
   private fetchState(): Promise<[Service, Task[], Set<string>]> {
     const { client } = this.context;
-    const filters = encodeFilters([
-      ['service', this.id],
-      ['_up-to-date', 'true'],
-    ]);
     return Promise.all([
       client.get<Service>(objectPath('services', this.id)),
-      client.get<Task[]>('/tasks', { query: { filters } }),
+      getTasks(client, this.id, true),
       client
         .get<Node[]>('/nodes')
         .then((nodes) => new Set(nodes.filter((node) => node.Status?.State !== 'down').map((node) => node.ID ?? ''))),
     ]);
+  }
+
+  /** Throws if its scheduled run did not complete. */
+  private isJobFinished({ ScheduleStatus: schedule }: Service, converged: boolean): boolean {
+    const started = schedule?.Runs?.filter(({ StartedAt }) => StartedAt) ?? [];
+    const iteration = this.change.before?.JobStatus?.JobIteration?.Index ?? Number.POSITIVE_INFINITY;
+    const own = started.find(({ Iteration = 0 }) => Iteration > iteration);
+    if (own ? own.State === 'running' : !converged) return false;
+    const run = own ?? (this.#sawRun ? started.at(-1) : undefined);
+    if (run?.State === 'failed') throw new CliError(`the run failed: ${run.Message ?? ''}`);
+    if (run?.State === 'replaced') throw new CliError('the run was replaced by a later one before it was complete');
+    if (run !== undefined || !schedule) this.lines.message('job complete');
+    return true;
+  }
+
+  private failIfRolledBack(): void {
+    if (!this.#rollback || this.change.isRollback) return;
+    throw new CliError(`service rolled back: ${this.#rollbackCause || this.#message}`);
   }
 
   /** Whether the current update is finished. */
@@ -108,12 +137,14 @@ class ConvergenceWatcher {
       case 'rollback_started':
         if (!this.#rollback && status.Message) this.lines.show({ id: 'rollback', text: status.Message });
         this.#rollback = true;
+        this.#rollbackCause = status.Message ?? '';
         return false;
       case 'rollback_paused':
         throw new CliError(`service rollback paused: ${status.Message ?? ''}`);
       case 'rollback_completed':
         if (this.#convergedAt_ms === undefined) this.#message = status.Message ?? '';
         this.#rollback = true;
+        this.failIfRolledBack();
         return false;
     }
     return false;

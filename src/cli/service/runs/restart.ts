@@ -17,6 +17,7 @@ export const serviceRestart: CommandSpec = {
       spec.TaskTemplate!.ForceUpdate = (spec.TaskTemplate!.ForceUpdate ?? 0) + 1;
       await postUpdate(context, service, spec, { registryAuthFrom: 'spec' });
       context.out.write(`${reference}\n`);
-      if (!values.get(detach)) await waitForService(context, service.ID ?? reference, values.get(quiet) ?? false);
+      if (!values.get(detach))
+        await waitForService(context, service.ID ?? reference, values.get(quiet) ?? false, { before: service });
     }),
 };

@@ -40,7 +40,8 @@ export const serviceRun: CommandSpec = {
     const TaskTemplate = { ...spec.TaskTemplate, ForceUpdate: (spec.TaskTemplate?.ForceUpdate ?? 0) + 1 };
     await postUpdate(context, service, { ...spec, TaskTemplate }, { registryAuthFrom: 'spec' });
     context.out.write(`${reference}\n`);
-    if (!values.get(detach)) await waitForService(context, service.ID ?? reference, values.get(quiet) ?? false);
+    if (!values.get(detach))
+      await waitForService(context, service.ID ?? reference, values.get(quiet) ?? false, { before: service });
   },
 };
 

@@ -1,4 +1,3 @@
-import { isFinal } from '../../../model/task/task-states.js';
 import type { Node, Service, Task } from '../../base/client/api-types.js';
 import { objectPath } from '../../base/client/client.js';
 import { encodeFilters } from '../../base/client/filter.js';
@@ -7,6 +6,7 @@ import { CliError } from '../../base/errors.js';
 import { createProgressLines, silentLines } from '../../base/output/progress-lines.js';
 import { measureProgress, monitorPeriod_ms, type SlotPositions } from '../../service/output/convergence.js';
 import { readLogFrames } from '../../service/output/log-frames.js';
+import { byAge, findFinalFailure, hasRunToItsEnd, slotOf } from '../../service/output/outcome.js';
 import { stackFilter } from '../names.js';
 import { getStackServices } from './stack-objects.js';
 
@@ -20,8 +20,6 @@ const firstTask_ms = 3_000;
 const firstTaskLooks = 10;
 /** A task that no node can take may wait for a node that is added later. */
 const unplaced_ms = 30_000;
-/** Without a successor after this time, a task that has ended is not restarted. */
-const successor_ms = 3_000;
 const logLines = 10;
 
 export interface WaitOptions {
@@ -34,7 +32,7 @@ export interface WaitOptions {
 
 /**
  * Shows the progress of a stack until its services have run for the monitoring period of their updates, and jobs have completed. Ctrl-C stops the display
- * only. Throws `CliError` when an update was rolled back or paused, a task keeps failing, or the time is over, after printing the last lines of the logs.
+ * only. Throws `CliError` when an update was rolled back or paused, a task keeps failing or is not restarted, a service was removed, or the time is over, after printing the last lines of the logs.
  */
 export async function waitForStack(
   context: CommandContext,
@@ -54,6 +52,7 @@ export async function waitForStack(
 
 /** What is remembered of a service between two looks at it. */
 class WatchedService {
+  name = '';
   readonly slots: SlotPositions = new Map();
   /** Tasks that had failed before. */
   earlierFailures: ReadonlySet<string> | undefined;
@@ -62,12 +61,11 @@ class WatchedService {
   /** The slots of the tasks that had started when last seen, by task. */
   started: ReadonlyMap<string, string> = new Map();
   isRollingBack = false;
-  /** Since when (milliseconds of the monotonic clock) it runs as it should, waits for a node, or has a task that ended without a successor. */
+  /** Since when (milliseconds of the monotonic clock) it runs as it should, or waits for a node. */
   runningSince: number | undefined;
   unplacedSince: number | undefined;
   /** The last reason why a task did not run. */
   reason = '';
-  abandonedSince: number | undefined;
 }
 
 interface Verdict {
@@ -99,10 +97,15 @@ class StackWatcher {
     for (;;) {
       const { services, tasks, nodes } = await this.#fetchState();
       const now = context.clock.monotonic();
-      const verdicts = services.map((service): [Service, Verdict] => {
+      this.#checkNoneRemoved(services);
+      const verdicts: [Service, Verdict][] = [];
+      for (const service of services) {
         const own = tasks.filter(({ ServiceID }) => ServiceID === service.ID);
-        return [service, this.#judge(service, own, nodes, now)];
-      });
+        const verdict = this.#judge(service, own, nodes, now);
+        const final =
+          verdict.state === 'failed' ? undefined : await findFinalFailure(context.client, service, own, nodes);
+        verdicts.push([service, final ? { state: 'failed', text: final.reason, failedTask: final.task } : verdict]);
+      }
       for (const [service, { text }] of verdicts) lines.show({ id: nameOf(service), text });
       const failed = verdicts.filter(([, { state }]) => state === 'failed');
       if (failed.length > 0) return await this.#fail(failed);
@@ -139,6 +142,14 @@ class StackWatcher {
     return { services: services.filter(({ ID = '' }) => this.#services.has(ID)), tasks, nodes: new Set(up) };
   }
 
+  #checkNoneRemoved(services: readonly Service[]): void {
+    for (const [id, watched] of this.#services) {
+      const service = services.find(({ ID }) => ID === id);
+      if (service === undefined) throw new CliError(`service ${watched.name || id} was removed during the deployment`);
+      watched.name = nameOf(service);
+    }
+  }
+
   #judge(service: Service, tasks: readonly Task[], nodes: ReadonlySet<string>, now: number): Verdict {
     const watched = this.#services.get(service.ID ?? '')!;
     const { State: state = '', Message: message = '' } = service.UpdateStatus ?? {};
@@ -156,7 +167,7 @@ class StackWatcher {
     const progress = measureProgress(service, tasks, nodes, watched.slots, watched.isRollingBack);
     const text = progress.lines[0]?.text ?? '';
     if (progress.awaitsUser) return { state: 'done', text };
-    if (progress.converged || hasCompleted(service, tasks)) {
+    if (progress.converged || hasRunToItsEnd(service, tasks, nodes)) {
       if (service.Spec?.Mode?.ReplicatedJob || service.Spec?.Mode?.GlobalJob) return { state: 'done', text };
       watched.runningSince ??= now;
       const monitor_ms = monitorPeriod_ms(service);
@@ -165,9 +176,7 @@ class StackWatcher {
     }
     watched.runningSince = undefined;
     const most = Math.max(0, ...countEach(watched.failures.values()).values());
-    watched.abandonedSince = isAbandoned(tasks) ? (watched.abandonedSince ?? now) : undefined;
-    const isAbandonedNow = watched.abandonedSince !== undefined && now - watched.abandonedSince >= successor_ms;
-    if (most >= failures_max || isAbandonedNow) {
+    if (most >= failures_max) {
       const reason = failedTask?.Status?.Err || watched.reason || unknownReason;
       return { state: 'failed', text: `${text}: ${reason}`, failedTask: failedTask ?? tasks.find(isFailed) };
     }
@@ -191,7 +200,7 @@ class StackWatcher {
   /** Prints the last lines that the failed tasks logged. */
   async #fail(failed: readonly (readonly [Service, Verdict])[]): Promise<never> {
     for (const [service, { failedTask }] of failed) {
-      if (failedTask === undefined) continue;
+      if (failedTask === undefined || failedTask.ServiceID !== service.ID) continue; // else of one that it waits for
       const log = await this.#lastLines(failedTask).catch((thrown: unknown) => {
         if (!(thrown instanceof CliError)) throw thrown;
         return ''; // a task without a container has no log
@@ -238,35 +247,11 @@ const unknownReason =
   'a task keeps failing, and the cluster keeps no failed tasks: to see why, shoal swarm update --task-history-limit 5';
 
 const nameOf = ({ Spec, ID }: Service): string => Spec?.Name ?? ID ?? '';
-const slotOf = ({ Slot, NodeID }: Task): string => String(Slot || NodeID || 0);
 const isFailed = ({ Status }: Task): boolean => ['failed', 'rejected'].includes(Status?.State ?? '');
 const withoutNumbers = (text: string): string => text.replace(/\d+/g, '0');
-const byAge = (a: Task, b: Task): number => ((a.CreatedAt ?? '') < (b.CreatedAt ?? '') ? -1 : 1);
 
 function countEach(items: Iterable<string>): Map<string, number> {
   const counts = new Map<string, number>();
   for (const item of items) counts.set(item, (counts.get(item) ?? 0) + 1);
   return counts;
-}
-
-/** Whether a service without restarts (`restart: "no"`) has run to its end: its tasks completed, and nothing else is to run. */
-function hasCompleted({ Spec }: Service, tasks: readonly Task[]): boolean {
-  const condition = Spec?.TaskTemplate?.RestartPolicy?.Condition;
-  if (condition !== 'none' && condition !== 'on-failure') return false;
-  const newest = newestOfSlots(tasks);
-  return (
-    newest.length >= (Spec?.Mode?.Replicated?.Replicas ?? 1) &&
-    newest.every(({ Status }) => ['complete', 'running'].includes(Status?.State ?? ''))
-  );
-}
-
-/** Whether a slot has only tasks that failed, and none to replace them. */
-function isAbandoned(tasks: readonly Task[]): boolean {
-  return newestOfSlots(tasks).some((task) => isFailed(task) && isFinal(task.DesiredState ?? ''));
-}
-
-function newestOfSlots(tasks: readonly Task[]): Task[] {
-  const newest = new Map<string, Task>();
-  for (const task of [...tasks].sort(byAge)) newest.set(slotOf(task), task);
-  return [...newest.values()];
 }
