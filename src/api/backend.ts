@@ -1,5 +1,6 @@
 import type { Duplex } from 'node:stream';
 import type { SwarmUpdate } from '../manager/ca/update-swarm.js';
+import type { NodeImageNames } from '../manager/images/image-offers.js';
 import type { NodeUsageSource } from '../manager/usage/node-usage-client.js';
 import type { NetworkCheckResult } from '../model/network/network-check.js';
 import type { Actor, Node } from '../model/types.js';
@@ -116,6 +117,8 @@ export interface ManagerBackend extends Proposer {
   connectEngineOf(node: Node): Promise<Duplex>;
   /** How busy a node of the cluster is. Throws `unavailable` if its address is not known. */
   openUsageOf(node: Node): NodeUsageSource;
+  /** Undefined: nodes are not asked about images, and services are not pinned to them. */
+  readonly images?: NodeImageNames | undefined;
   /** Throws when giving the node this role must be refused (the last manager, quorum). Called before a node's spec is written. */
   checkRoleChange(node: Node, role: string): void;
   /** Removes a node for good: its membership, its certificate's rights, its object. Refused as Docker refuses unless `force`. */

@@ -35,6 +35,7 @@ import { Monitoring } from './metrics/monitoring.js';
 import { createMonitoringServer } from './metrics/monitoring-server.js';
 import { rejectUnsupportedDryRun } from './objects/dry-run.js';
 import { routes } from './routes.js';
+import { protectLocalImage } from './services/image-lookup.js';
 import { EventLog } from './system/event-log.js';
 
 export interface ApiServerOptions {
@@ -228,8 +229,9 @@ async function handleRequest(
   try {
     const match = resolveRoute(context, router);
     const admitted = await admit(api, context, match, access, context.response);
-    if (match === undefined) await proxyRequest(admitted, context, await api.engines.engineFor(context.path));
-    else await match.handle(admitted, context);
+    if (match !== undefined) return await match.handle(admitted, context);
+    await protectLocalImage(admitted, context);
+    await proxyRequest(admitted, context, await api.engines.engineFor(context.path));
   } catch (thrown) {
     sendError(api, context, thrown);
   }

@@ -42,6 +42,8 @@ const features = {
   autoscaling: 3,
   /** Networks have other drivers than overlay. */
   'per-node-networks': 4,
+  /** Services are pinned to the image that its name stood for when they were deployed. */
+  'image-pins': 4,
   /** Nodes know the label that chooses what Docker's socket leads to. */
   'docker-socket': 4,
   /** Tasks carry the number of restarts before them, so that the task history need not keep those. */

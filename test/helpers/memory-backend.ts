@@ -46,6 +46,11 @@ export class MemoryBackend implements Backend {
   /** Runs before a proposal is applied: where a test lets something else come first. */
   beforePropose: (() => void) | undefined;
 
+  /** What the nodes say about images. */
+  set images(images: ManagerBackend['images']) {
+    Object.assign(this.asManager, { images });
+  }
+
   readiness = async () => ({ pendingReason: '', tasks: { assigned: 2, adopted: 2 } });
 
   /** Makes this node the manager of a cluster of its own. */

@@ -109,7 +109,7 @@ async function emptyEngine(host: Host): Promise<void> {
     if (!['bridge', 'host', 'none'].includes(Name)) await engine.getNetwork(Id).remove();
   for (const { RepoTags, RepoDigests } of await engine.listImages()) {
     const names = [...(RepoTags ?? []), ...(RepoDigests ?? [])];
-    for (const name of names.filter((one) => !/^(shoal\/web|<none>)[:@]/.test(one)))
+    for (const name of names.filter((one) => !/^(shoal\/web|<none>)[:@](?!shoal-)/.test(one)))
       await engine.getImage(name).remove({ force: true }).catch(ignoreRemoved);
   }
 }

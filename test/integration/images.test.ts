@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import type { Host } from '../../src/lab/hosts/host.js';
 import { buildImageArchive, importImage } from '../../src/lab/image.js';
 import { docker, eventually, formCluster, shoal, useTestLab } from '../helpers/lab.js';
-import { converged, nodesReady, tasksOf } from '../helpers/service.js';
+import { converged, nodesReady, runningOf, tasksOf } from '../helpers/service.js';
 
 describe('images that no registry has', function () {
   this.timeout(120_000);
@@ -42,6 +42,38 @@ describe('images that no registry has', function () {
     assert.equal(new Set(tasks.map(({ NodeID }) => NodeID)).size, 3);
     for (const at of [0, 1, 2]) assert.equal(await pageOf(at, 'app'), 'first');
     await must(docker(host(0), 'cluster', 'service', 'rm', 'app'));
+  });
+
+  it('are the same for all replicas after a name has moved on any node, until the next update or a rollback', async () => {
+    const cluster = (...args: string[]) => must(docker(host(0), 'cluster', 'service', ...args));
+    const allRun = (version: string) =>
+      eventually(async () => {
+        const state = await cluster('inspect', '-f', '{{if .UpdateStatus}}{{.UpdateStatus.State}}{{end}}', 'moved');
+        if (!/^$|completed$/.test(state)) return state;
+        const pages = await Promise.all([0, 1, 2].map((at) => pageOf(at, 'moved').catch(String)));
+        return pages.every((page) => page === version) ? undefined : pages.join();
+      });
+    const atOnce = ['update', 'rollback'].flatMap((kind) => [`--${kind}-parallelism=0`, `--${kind}-monitor=100ms`]);
+    await load(1, 'moved', 'stale');
+    await load(0, 'moved', 'one');
+    await cluster('create', '-d', '--name=moved', '--mode=global', '--restart-delay=0s', ...atOnce, 'moved');
+    await allRun('one');
+
+    await load(2, 'moved', 'two');
+    const before = await converged(host(0), 'moved', 3);
+    const killed = await must(docker(host(2), 'engine', 'ps', '-q', '--filter=name=moved'));
+    await must(docker(host(2), 'engine', 'kill', killed));
+    await eventually(async () => {
+      const restarted = (await runningOf(host(0), 'moved')).some(({ ID }) => before.every((task) => task.ID !== ID));
+      return restarted ? undefined : 'not restarted';
+    });
+    assert.equal(await pageOf(2, 'moved'), 'one');
+
+    await cluster('update', '-d', '--image', 'moved', 'moved');
+    await allRun('two');
+    await cluster('rollback', '-d', 'moved');
+    await allRun('one');
+    await cluster('rm', 'moved');
   });
 
   it('are missed with a reason when no node has them', async () => {

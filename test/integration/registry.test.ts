@@ -133,6 +133,32 @@ describe('images of a registry that wants a login (Debian’s docker-registry)',
     await converged(host(0), 'mistaken', 1, (task) => /:3@sha256:/.test(task.Spec.ContainerSpec.Image));
   });
 
+  it('are the same for all replicas when their tag moves, and do not take the place of a worker’s image of that name', async () => {
+    const name = `${image}:moving`;
+    const atEngine = (at: number, ...args: string[]) => must(docker(host(at), 'engine', ...args));
+    const update = (...flags: string[]) => must(as('right', 'service', 'update', '-d', ...flags, 'moving'));
+    /** The only replica moves there, and runs this version. */
+    const runsOn = (at: number, version: string) =>
+      eventually(async () => {
+        const [container = 'none'] = (await atEngine(at, 'ps', '-q', '--filter=name=moving')).split('\n');
+        const { stdout, stderr } = await docker(host(at), 'engine', 'exec', container, 'sh', '-c', 'echo $VERSION');
+        return stdout.trim() === version ? undefined : `${stdout}${stderr}.`;
+      });
+    const on = (at: number) => `node.hostname==${host(at).name}`;
+    await publish('shoal/web:1', 'moving');
+    await must(as('right', ...create('moving'), '--no-resolve-image', `--constraint=${on(0)}`, name));
+    await runsOn(0, 'v1');
+    await publish('shoal/web:2', 'moving');
+    await update(`--constraint-rm=${on(0)}`, `--constraint-add=${on(1)}`);
+    await runsOn(1, 'v1');
+    await update('--force');
+    await runsOn(1, 'v2');
+    await atEngine(2, 'commit', '--change=ENV VERSION=own', await atEngine(2, 'create', 'shoal/web:1'), name);
+    await update('--with-registry-auth', '--image', name);
+    await runsOn(1, 'own');
+    await must(as('right', 'service', 'rm', 'moving'));
+  });
+
   it('leave no trace of the login where it can be read', async () => {
     const seen = await must(as('right', 'service', 'inspect', 'web', 'mistaken'));
     assert.ok(!seen.includes(password) && !seen.includes('RegistryAuth'));

@@ -59,6 +59,7 @@ function restrictManager(manager: ManagerBackend, caller: Caller, log: Logger, n
     },
     managers: () => manager.managers(),
     connectEngineOf: (node) => manager.connectEngineOf(node),
+    images: manager.images,
     openUsageOf: (node) => manager.openUsageOf(node),
     checkRoleChange: (node, role) => manager.checkRoleChange(node, role),
     async removeNode(node, force) {

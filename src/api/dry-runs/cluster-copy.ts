@@ -16,8 +16,10 @@ const silentLog = winston.createLogger({ silent: true });
 /** The API over the simulation's store, with the rights of the context's caller. */
 export function apiOfCopy(api: Api, { caller }: RequestContext, simulation: ClusterSimulation): Api {
   const { store } = simulation;
+  const { images } = requireManager(api);
   const manager: ManagerBackend = {
     ...requireManager(api),
+    images: images && { lookUp: (image) => images.lookUp(image), keep: async () => {} },
     view: store,
     read: async () => store,
     watch: (call) => store.watch(call),

@@ -5,6 +5,7 @@ import { withEffectiveDefaults } from '../../model/service/spec-defaults.js';
 import type { Config, NetworkAttachmentConfig, PreviewChange, Secret, Service } from '../../model/types.js';
 import type { View } from '../../store/view.js';
 import { specChanges } from '../objects/dry-run.js';
+import { imagePinChanges } from '../services/image-pins.js';
 
 // What an update has changed. Where that is nothing, it need not be made.
 
@@ -30,6 +31,7 @@ export function serviceChanges(view: View, before: Service, after: Service): Pre
   const changes = specChanges('ServiceSpec', was, is).filter(
     (change) => marksExternalVolume(change) || !(emptyValues.has(change.Before) && emptyValues.has(change.After)),
   );
+  changes.push(...imagePinChanges(before.Spec, after.Spec));
   const earlierIDs = fileIDsOf(before);
   for (const [Field, id] of fileIDsOf(after)) {
     if ((earlierIDs.get(Field) ?? id) !== id) changes.push({ Field, ...newContent });

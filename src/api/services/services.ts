@@ -36,6 +36,7 @@ import { outOfSequenceError, propose } from '../objects/propose.js';
 import { resolveReference } from '../objects/resolve-reference.js';
 import { checkVolumes } from '../volumes/check-volumes.js';
 import { keptReplicasWarnings, withKeptReplicas } from './autoscaled-services.js';
+import { imagePinChanges, keepImagePin, pinServiceImage } from './image-pins.js';
 import { generateServiceName } from './name-generator.js';
 import { applyNetworkOptions } from './network-options.js';
 import { receivedRegistryAuth, updatedRegistryAuth } from './registry-auth.js';
@@ -104,12 +105,14 @@ async function create(api: Api, context: RequestContext): Promise<void> {
     const warnings = warningsOf(view, spec);
     const checks = resolveSpecReferences(view, spec);
     applyNetworkOptions(view, spec, id);
+    const RegistryAuth = receivedRegistryAuth(context);
+    warnings.push(...(await pinServiceImage(api, context, view, { Spec: spec, RegistryAuth })));
     const service: ServiceInit = {
       ID: id,
       Spec: scaledTo(spec, replicasOf(spec)),
       Endpoint: {},
       ...statusOfNewJob(spec, api.clock.now()),
-      RegistryAuth: receivedRegistryAuth(context),
+      RegistryAuth,
     };
     const operation: OperationInit = { Action: 'create', ID: id, Service: service };
     warnings.push(...checkVolumes(context.caller, view, service));
@@ -149,7 +152,10 @@ async function update(api: Api, context: RequestContext): Promise<void> {
     const warnings = warningsOf(view, service.Spec!);
     if (rollback === '') warnings.push(...keptReplicasWarnings(service, current, body));
     const checks = resolveSpecReferences(view, service.Spec!);
-    if (rollback === '') applyNetworkOptions(view, service.Spec!, current.ID);
+    if (rollback === '') {
+      applyNetworkOptions(view, service.Spec!, current.ID);
+      warnings.push(...(await pinServiceImage(api, context, view, service, current)));
+    }
     const operations: OperationInit[] = [
       updateIfUnchanged('Service', { ...service, BackgroundWrites: null }),
       ...(startsEmpty ? giveUpVolumes(withAllVolumes(view), current) : []),
@@ -201,6 +207,7 @@ export function updatedService(api: Api, view: View, current: Service, body: Ser
       'rpc error: code = Unimplemented desc = service mode change is not allowed (Spec.Mode)',
     );
   }
+  keepImagePin(before, spec);
   const updated = complete('Service', {
     ...current,
     Spec: spec,
@@ -258,7 +265,7 @@ async function remove(api: Api, context: RequestContext): Promise<void> {
 /** Compares with defaults filled in on both sides, so that an explicit default is not shown as a change. */
 function specDiff(before: ServiceSpec | null, after: ServiceSpec | null) {
   const withDefaults = (spec: ServiceSpec | null) => spec && withEffectiveDefaults(spec);
-  return specChanges('ServiceSpec', withDefaults(before), withDefaults(after));
+  return [...specChanges('ServiceSpec', withDefaults(before), withDefaults(after)), ...imagePinChanges(before, after)];
 }
 
 /** The request's spec, without fields that the client's API version does not have. */

@@ -1,8 +1,11 @@
 import { buildLabel } from '../../model/service/image-name.js';
+import { type OriginFields, originOf } from '../../model/service/image-origin.js';
 import type { CommandContext } from '../base/context.js';
-import { CliError, DaemonUnreachableError } from '../base/errors.js';
+import { CliError, DaemonError, DaemonUnreachableError } from '../base/errors.js';
 
-const timeout_ms = 5_000; // an unreachable registry must not delay the service
+const timeout_ms = 5_000;
+/** The daemon asks the nodes first. It gives up on each of them, and on the registry, after a few seconds. */
+const registryTimeout_ms = 20_000;
 
 /** Whether it can be part of an API path. The daemon says what is wrong with others. */
 export function isImageName(image: string): boolean {
@@ -19,26 +22,28 @@ export interface RegistryImage {
   Platforms?: { architecture?: string; os?: string }[] | null;
 }
 
-/** Asks the image's registry, through the daemon. Undefined if it does not have the image, or does not answer. */
+/**
+ * Asks the image's registry, through the daemon. Undefined if it does not have the image, or does not answer; `local` if the name stands for an image that was
+ * built or loaded on a node, unless `alsoIfLocal`.
+ */
 export async function findInRegistry(
   context: CommandContext,
   image: string,
   auth: string | undefined,
-): Promise<RegistryImage | undefined> {
+  alsoIfLocal = false,
+): Promise<RegistryImage | 'local' | undefined> {
   const headers = auth === undefined ? undefined : { 'X-Registry-Auth': auth };
-  return context.client.get<RegistryImage>(`/distribution/${image}/json`, { headers, timeout_ms }).catch(ignoreFailure);
+  const query = { registry: alsoIfLocal || undefined };
+  return context.client
+    .get<RegistryImage>(`/distribution/${image}/json`, { headers, query, timeout_ms: registryTimeout_ms })
+    .catch((thrown) => (thrown instanceof DaemonError && thrown.status === 409 ? 'local' : ignoreFailure(thrown)));
 }
 
-interface Inspected {
+interface Inspected extends OriginFields {
   Id?: string;
   Os?: string;
   Architecture?: string;
   Config?: { Labels?: Record<string, string> | null } | null;
-  RepoDigests?: string[] | null;
-  /** Set by engines with the containerd image store. */
-  Descriptor?: object | null;
-  /** Where the image came from; since API 1.53. */
-  Identity?: { Pull?: unknown[] | null } | null;
 }
 
 /** An image on the engine of the daemon's node. */
@@ -57,20 +62,20 @@ export interface EngineImage {
 export async function findOnEngine(context: CommandContext, image: string): Promise<EngineImage | undefined> {
   const call = { version: 'v1.55', timeout_ms };
   const found = await context.client.get<Inspected | undefined>(`/images/${image}/json`, call).catch(ignoreFailure);
-  return (
-    found && {
-      id: found.Id ?? '',
-      platform: requiredPlatform(found.Os ?? '', found.Architecture ?? ''),
-      origin: originOf(found),
-      isStackBuild: found.Config?.Labels?.[buildLabel] !== undefined,
-    }
-  );
+  if (found === undefined) return undefined;
+  const origin = await originOf(image, found, () => apiVersionOf(context));
+  return {
+    id: found.Id ?? '',
+    platform: requiredPlatform(found.Os ?? '', found.Architecture ?? ''),
+    origin: origin === 'local' ? 'built' : origin === 'unknown' ? origin : 'elsewhere',
+    isStackBuild: found.Config?.Labels?.[buildLabel] !== undefined,
+  };
 }
 
-function originOf({ Identity, Descriptor, RepoDigests }: Inspected): EngineImage['origin'] {
-  if (Identity) return (Identity.Pull ?? []).length === 0 ? 'built' : 'elsewhere';
-  if (Descriptor) return 'unknown';
-  return Array.isArray(RepoDigests) && RepoDigests.length === 0 ? 'built' : 'elsewhere';
+/** The daemon offers no newer one than its engine. */
+async function apiVersionOf({ client }: CommandContext): Promise<string> {
+  const response = await client.stream('/_ping', { timeout_ms }).catch(ignoreFailure);
+  return String(response?.resume().headers['api-version'] ?? '');
 }
 
 function ignoreFailure(thrown: unknown): undefined {

@@ -1,3 +1,4 @@
+import { optionLabel } from '../../model/service/container-options/container-options.js';
 import { registryOf } from '../../model/service/image-name.js';
 import type { ServiceSpec } from '../base/client/api-types.js';
 import { storedRegistryAuth } from '../base/client/registry-auth.js';
@@ -5,18 +6,23 @@ import type { CommandContext } from '../base/context.js';
 import { findInRegistry, findOnEngine, isImageName, requiredPlatform } from './find-image.js';
 
 /**
- * Pins the image of `spec` to its current digest in the registry, so that every node runs the same one. Images that were built
- * locally stay as they are. When the registry does not answer, the user is warned and each node resolves the image itself.
+ * Pins the image of `spec` to its current digest in the registry, so that every node runs the same one. An image that was built or loaded on a node keeps
+ * its plain name, and the result is `local`: the daemon pins it. When the registry does not answer, the user is warned.
  */
-export async function pinImage(context: CommandContext, spec: ServiceSpec, auth: string | undefined): Promise<void> {
+export async function pinImage(
+  context: CommandContext,
+  spec: ServiceSpec,
+  auth: string | undefined,
+): Promise<'local' | undefined> {
   const container = spec.TaskTemplate?.ContainerSpec;
   const image = container?.Image ?? '';
   if (container === undefined || !isImageName(image)) return;
   const origin = (await findOnEngine(context, image))?.origin;
-  if (origin === 'built') return;
-  const found = await findInRegistry(context, image, auth);
+  const alwaysPulls = spec.Labels?.[optionLabel('pull_policy')] === 'always';
+  const found = origin === 'built' ? 'local' : await findInRegistry(context, image, auth, alwaysPulls);
+  if (found === 'local') return found;
   if (found === undefined) {
-    if (origin === 'unknown') return; // most likely built locally: nodes that have it use it
+    if (origin === 'unknown') return; // most likely built locally
     context.err.write(
       `image ${image} could not be accessed on a registry to record\n` +
         `its digest. Each node will access ${image} independently,\n` +

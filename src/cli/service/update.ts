@@ -1,5 +1,5 @@
 import { cloneExact } from '../../model/encoding/int64.js';
-import { normaliseImageName } from '../../model/service/image-name.js';
+import { isMovableName, normaliseImageName } from '../../model/service/image-name.js';
 import type { Service, ServiceSpec } from '../base/client/api-types.js';
 import type { Query } from '../base/client/client.js';
 import type { CommandSpec } from '../base/command-line/command.js';
@@ -99,7 +99,9 @@ export async function buildUpdate(
   const image = values.get(imageFlag);
   if (image !== undefined) container.Image = normaliseImageName(image);
   const auth = values.get(scalars.withRegistryAuth) ? await registryAuthFor(context, container.Image ?? '') : undefined;
-  if (image !== undefined && !values.get(scalars.noResolveImage)) await pinImage(context, spec, auth);
-  const query: Query = { startEmpty: values.get(startEmptyFlag) || undefined };
+  const isResolved = image !== undefined && !values.get(scalars.noResolveImage);
+  if (isResolved) await pinImage(context, spec, auth);
+  const resolveImage = (isResolved && isMovableName(container.Image ?? '')) || undefined;
+  const query: Query = { startEmpty: values.get(startEmptyFlag) || undefined, resolveImage };
   return { spec, query: auth === undefined ? { ...query, registryAuthFrom: 'spec' } : query, auth };
 }

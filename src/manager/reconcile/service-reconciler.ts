@@ -237,4 +237,5 @@ const emptyTaskSpec: TaskSpec = {
   ForceUpdate: 0,
   Runtime: '',
   EndpointPorts: [],
+  ImagePin: null,
 };

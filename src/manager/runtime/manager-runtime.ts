@@ -17,6 +17,7 @@ import { ControllerRunner } from '../controllers/runner.js';
 import { Dispatcher, type ManagerAddress } from '../dispatcher/dispatcher.js';
 import { openEngineTunnel } from '../engine-tunnel/client.js';
 import { ImageDirectory } from '../images/image-directory.js';
+import { ImageOffers, type ImageOffersOptions, type NodeImageNames } from '../images/image-offers.js';
 import { ManagerAnnouncer } from '../membership/announce-managers.js';
 import { authorizeByState } from '../membership/authorization.js';
 import { demoteLostManagers } from '../membership/demote-lost-managers.js';
@@ -144,15 +145,7 @@ export class ManagerRuntime {
     const ofMembership = runtimeOf(this.#options, 'membership');
     this.#serve('Membership', membershipHandlers({ raft, store, dialer, identityOf, ...ofMembership }));
 
-    const images = new ImageDirectory({
-      raft,
-      view: this.#store,
-      store,
-      dialer,
-      dialAddress: (address) => this.#dialAddress(address),
-      identityOf,
-      ...runtimeOf(this.#options, 'images'),
-    });
+    const images = new ImageDirectory({ ...this.#imageOptions(), raft, store, identityOf });
     this.#serve('ImageDirectory', images.handlers());
 
     const clusterClock = new ClusterClock(this.#options.clock);
@@ -303,6 +296,15 @@ export class ManagerRuntime {
 
   openUsageOf(node: Node): NodeUsageSource & NodeLoadSource {
     return openNodeUsage(this.#options.dialer, node.ID, this.#dialAddress(clusterAddressOf(node)));
+  }
+
+  get images(): NodeImageNames {
+    return new ImageOffers(this.#imageOptions());
+  }
+
+  #imageOptions(): ImageOffersOptions {
+    const dialAddress = (address: string) => this.#dialAddress(address);
+    return { view: this.#store, dialer: this.#options.dialer, dialAddress, ...runtimeOf(this.#options, 'images') };
   }
 
   #dialAddress(address: string): string {

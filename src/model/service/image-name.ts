@@ -27,3 +27,13 @@ export function copyName(image: string): string {
   const repository = name.replace(/:[^/:]*$/, '');
   return `${repository}:shoal-${digest.replace(/^.*:/, '').slice(0, 12)}`;
 }
+
+/** The familiar name of an image without tag and digest. */
+export function repositoryOf(image: string): string {
+  return normaliseImageName(image.split('@')[0] ?? '').replace(/:[^/:]*$/, '');
+}
+
+/** Whether it is a name that can stand for different images over time: no ID, and without a digest. Such a name can be part of an API path. */
+export function isMovableName(image: string): boolean {
+  return /^[\w[][\w.:/[\]-]*$/.test(image) && !image.includes('..') && !/^(?:sha256:)?[0-9a-f]{64}$/.test(image);
+}

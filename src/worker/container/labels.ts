@@ -11,6 +11,8 @@ export const labelNames = {
   taskName: 'com.docker.swarm.task.name',
   nodeID: 'com.docker.swarm.node.id',
   specHash: 'shoal.spec.hash',
+  /** See TaskStatus.Image. */
+  image: 'shoal.image',
 } as const;
 
 /** The user's container labels, overridden by the reserved ones. */

@@ -1,10 +1,13 @@
+import type { IncomingMessage } from 'node:http';
 import { Readable } from 'node:stream';
 import type Docker from 'dockerode';
 import { Limiter } from '../../model/async/limiter.js';
 import { ShoalError } from '../../model/errors.js';
 import { buildLabel } from '../../model/service/image-name.js';
+import { digestOf, type OriginFields, originOf, taggedAt_ms } from '../../model/service/image-origin.js';
 import type { ImageStore, StoredImage } from '../images/image-store.js';
 import { type EngineRequests, ignoreStatuses } from './engine-requests.js';
+import { type ImageContent, imageKey } from './image-key.js';
 import { jsonLines, pullErrorIn } from './json-lines.js';
 
 const readTimeout_ms = 30_000;
@@ -14,21 +17,23 @@ const silenceTimeout_ms = 600_000;
 const concurrentInspects_max = 8;
 
 /** What dockerode's types do not have, or newer engines add. */
-interface Inspected {
+interface Inspected extends OriginFields, ImageContent {
   Id?: string;
-  Metadata?: { LastTagTime?: string };
-  RepoDigests?: string[] | null;
-  RootFS?: { Layers?: string[] | null } | null;
+  Created?: string;
   Config?: { Labels?: Record<string, string> | null } | null;
-  /** Of the containerd image store; the second since API 1.48. */
-  Descriptor?: object | null;
+  /** Of the containerd image store, since API 1.48. */
   Manifests?: { Kind?: string; Available?: boolean }[] | null;
-  /** Since API 1.53. */
-  Identity?: { Pull?: unknown[] | null } | null;
+}
+
+interface ImageEvent {
+  Action?: string;
+  Actor?: { ID?: string; Attributes?: { name?: string } };
+  timeNano?: number;
 }
 
 interface UntypedImage {
   inspect(options: { abortSignal: AbortSignal }): Promise<Inspected>;
+  tag(options: { repo: string; tag: string; abortSignal: AbortSignal }): Promise<unknown>;
   remove(options: { abortSignal: AbortSignal }): Promise<unknown>;
 }
 
@@ -42,15 +47,40 @@ export class DockerImages implements ImageStore {
   async find(reference: string): Promise<StoredImage | undefined> {
     const inspected = await this.inspect(reference);
     if (typeof inspected?.Id !== 'string') return undefined;
-    const { Id, Metadata, RepoDigests, RootFS, Config, Identity } = inspected;
+    const { Id, Os, Architecture, Created, RootFS, Config } = inspected;
+    const origin = await originOf(reference, inspected, () => this.apiVersion());
     return {
       id: Id,
-      taggedAt_ms: Math.max(0, Date.parse(Metadata?.LastTagTime ?? '') || 0),
-      isLocal:
-        Config?.Labels?.[buildLabel] !== undefined ||
-        (Identity ? (Identity.Pull ?? []).length === 0 : (RepoDigests ?? []).length === 0),
+      key: imageKey(inspected),
+      platform: `${Os}/${Architecture}`,
+      createdAt_ms: Math.max(0, Date.parse(Created ?? '') || 0),
+      taggedAt_ms: taggedAt_ms(inspected),
+      origin,
+      digest: digestOf(reference, inspected),
+      isLocal: origin === 'local' || Config?.Labels?.[buildLabel] !== undefined,
       layers: RootFS?.Layers ?? [],
     };
+  }
+
+  listNamings(id: string): Promise<{ name: string; at_ms: number }[]> {
+    const filters = JSON.stringify({ type: ['image'], event: ['tag', 'load'] });
+    const query = new URLSearchParams({ since: '1', until: (Date.now() / 1000).toFixed(3), filters });
+    return this.requests.run('the events of images', readTimeout_ms, async (abortSignal) => {
+      const namings = [];
+      for await (const line of jsonLines(await this.get<IncomingMessage>(`/events?${query}&`, abortSignal, true))) {
+        const { Action, Actor, timeNano = 0 } = line as ImageEvent;
+        const name = Action === 'tag' ? (Actor?.Attributes?.name ?? '') : '';
+        if (Actor?.ID === id) namings.push({ name, at_ms: Math.floor(timeNano / 1e6) });
+      }
+      return namings;
+    });
+  }
+
+  async tag(id: string, name: string): Promise<void> {
+    const [repo = '', tag = ''] = name.split(/:(?=[^:]*$)/);
+    await this.requests.run('a new name of an image', changeTimeout_ms, (abortSignal) =>
+      (this.docker.getImage(id) as unknown as UntypedImage).tag({ repo, tag, abortSignal }),
+    );
   }
 
   async export(id: string, signal: AbortSignal, read: (archive: Readable) => Promise<void>): Promise<void> {
@@ -104,6 +134,14 @@ export class DockerImages implements ImageStore {
     );
     const limiter = new Limiter(concurrentInspects_max);
     return Promise.all(images.map(({ Id }) => limiter.run(async () => (await this.inspect(Id))?.RootFS?.Layers ?? [])));
+  }
+
+  /** The newest one, in which the engine answers calls that name none. */
+  private async apiVersion(): Promise<string> {
+    const response = await this.requests.run('a ping', readTimeout_ms, (abortSignal) =>
+      this.get<IncomingMessage>('/_ping', abortSignal, true),
+    );
+    return String(response.resume().headers['api-version'] ?? '');
   }
 
   private async inspect(reference: string): Promise<Inspected | undefined> {

@@ -13,6 +13,8 @@ export interface ImageCopy {
   localID: string;
   /** See StoredImage. */
   isLocal: boolean;
+  /** Named after its key, which no registry knows. */
+  isPinned?: boolean | undefined;
 }
 
 /** Remembers which of the node's images are copies, across restarts: the others belong to the node's users. */

@@ -39,6 +39,8 @@ const progressInterval_ms = 5_000;
 export interface FetchOptions {
   /** No registry gave the image: the copy that a node has of a registry's image will do. */
   registryFailed: boolean;
+  /** The image is named by a `keyReference`. */
+  isPinned?: boolean;
   signal: AbortSignal;
   /** For the status of tasks that wait. */
   onProgress: (text: string) => void;
@@ -55,7 +57,7 @@ export class ImageReceiver {
    * read to its end, and StorageError.
    *
    * While no manager can say where the image is, this waits, because a registry may have another one under the same name. That cannot be if the name has a
-   * digest. After a registry failed, it throws the error of the managers before long.
+   * digest. After a registry failed, it throws the error of the managers before long, unless the image is pinned.
    */
   async fetch(image: string, options: FetchOptions): Promise<string | undefined> {
     const transfer = await this.start(image, options);
@@ -63,11 +65,11 @@ export class ImageReceiver {
   }
 
   private async start(image: string, options: FetchOptions): Promise<Transfer | undefined> {
-    const { registryFailed, signal, onProgress } = options;
+    const { registryFailed, isPinned, signal, onProgress } = options;
     const { clock, find, log } = this.options;
     for (let failures = 1; ; failures += 1) {
       if (signal.aborted) throw cancelled(image);
-      const started = find({ Image: image, RegistryFailed: registryFailed }).then((found) =>
+      const started = find({ Image: image, RegistryFailed: registryFailed, IsPinned: isPinned }).then((found) =>
         found.ImageID === '' ? undefined : new Transfer(this.options, image, found, options),
       );
       this.searches.add(started);
@@ -78,7 +80,7 @@ export class ImageReceiver {
       } catch (error) {
         const reason = messageOf(error);
         const isTemporary = temporaryErrors.includes(codeOf(error));
-        if (registryFailed && (!isTemporary || failures === searches_max)) throw error;
+        if (registryFailed && (!isTemporary || (failures === searches_max && !isPinned))) throw error;
         if (!registryFailed && (!isTemporary || image.includes('@'))) {
           log.info('managers do not say which nodes have an image; asking its registry', { image, reason });
           return undefined;
@@ -148,7 +150,7 @@ class Transfer {
       }
       const stored = await store.find(name);
       if (stored === undefined) throw new ShoalError('internal', `the engine did not keep image ${name}`);
-      await copies.add({ name, originID, localID: stored.id, isLocal });
+      await copies.add({ name, originID, localID: stored.id, isLocal, isPinned: this.request.isPinned });
       const duration_ms = Math.round(this.options.clock.monotonic() - this.started_ms);
       log.info('image received from other nodes', { image, bytes: this.received_bytes, duration_ms });
       return name;

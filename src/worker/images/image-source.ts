@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import type * as grpc from '@grpc/grpc-js';
 import type { Clock } from '../../model/async/clock.js';
 import { ShoalError } from '../../model/errors.js';
-import { copyName } from '../../model/service/image-name.js';
+import { copyName, normaliseImageName } from '../../model/service/image-name.js';
 import type {
   DescribeImageRequest,
   ImageDataInit,
@@ -17,7 +17,9 @@ import type { IdentityOf } from '../../security/identity.js';
 import { ImageArchive } from './archive.js';
 import type { ArchiveLease, ImageArchives } from './image-archives.js';
 import type { ImageCopies } from './image-copies.js';
+import type { ImageNames } from './image-names.js';
 import type { ImageStore, StoredImage } from './image-store.js';
+import type { PinnedImages } from './pinned-images.js';
 
 /** Longer than an image travels; managers renew it with each answer to the reading node. */
 const permission_ms = 6 * 3_600_000;
@@ -26,6 +28,8 @@ export interface ImageSourceOptions {
   store: ImageStore;
   archives: ImageArchives;
   copies: ImageCopies;
+  names: ImageNames;
+  pinned: PinnedImages;
   identityOf: IdentityOf;
   clock: Clock;
   /** Resolves once this node knows which images it is about to receive. */
@@ -63,21 +67,34 @@ export class ImageSource {
 
   /** Under the ID that it has on the node that it is from. */
   private async findOriginal(image: string): Promise<OfferImageResponseInit> {
-    const { store, copies } = this.options;
+    const { copies, clock } = this.options;
+    const [name, found] = await this.findNamed(image);
+    if (found === undefined) return {};
+    const copy = (await copies.all()).find((one) => normaliseImageName(one.name) === name && one.localID === found.id);
+    return {
+      ImageID: copy?.originID ?? found.id,
+      IsLocal: copy?.isLocal ?? found.isLocal,
+      IsCopy: copy !== undefined,
+      TaggedAt: found.namedAt_ms ?? found.taggedAt_ms,
+      Key: found.key,
+      Platform: found.platform,
+      Origin: copy === undefined ? found.origin : copy.isLocal ? 'local' : 'pulled',
+      Digest: copy === undefined ? found.digest : '',
+      Now: clock.now(),
+    };
+  }
+
+  /** The image, and the familiar name by which the engine knows it. */
+  private async findNamed(image: string): Promise<[string, (StoredImage & { namedAt_ms?: number }) | undefined]> {
+    const { store, names, pinned } = this.options;
     const digest = image.split('@')[1];
-    const names = new Set([image, copyName(image), ...(digest === undefined ? [] : [digest])]);
-    for (const name of names) {
+    if (digest === undefined) return [normaliseImageName(image), await names.find(image)];
+    await pinned.keep(image);
+    for (const name of [image, copyName(image), digest]) {
       const found = await store.find(name);
-      if (found === undefined) continue;
-      const copy = (await copies.all()).find((one) => one.name === name && one.localID === found.id);
-      return {
-        ImageID: copy?.originID ?? found.id,
-        IsLocal: copy?.isLocal ?? found.isLocal,
-        IsCopy: copy !== undefined,
-        TaggedAt: found.taggedAt_ms,
-      };
+      if (found !== undefined) return [normaliseImageName(name), found];
     }
-    return {};
+    return [image, undefined];
   }
 
   private allow(nodeID: string, imageID: string): void {

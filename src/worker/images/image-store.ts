@@ -1,11 +1,20 @@
 import type { Readable } from 'node:stream';
+import type { ImageOrigin } from '../../model/service/image-origin.js';
 
 /** An image on this node's engine. */
 export interface StoredImage {
   /** `sha256:…`. Engines with the containerd image store number the same image differently from others. */
   id: string;
-  /** When it got its name here, in milliseconds since 1970. */
+  /** The same on every engine: see `imageKey`. */
+  key: string;
+  /** Such as `linux/amd64`. */
+  platform: string;
+  /** In milliseconds since 1970; 0 if the engine does not say. See ImageNames for what the second is worth. */
+  createdAt_ms: number;
   taggedAt_ms: number;
+  /** Both for the name that it was found by; the digest is '' if it has none in that repository. */
+  origin: ImageOrigin;
+  digest: string;
   /** Built or loaded: as far as the engine knows, no registry has it. */
   isLocal: boolean;
   /** The digests of the unpacked layers, from the lowest on. */
@@ -16,6 +25,10 @@ export interface StoredImage {
 export interface ImageStore {
   /** By name, digest or ID; undefined if the node does not have it. */
   find(reference: string): Promise<StoredImage | undefined>;
+  /** When the image was lately given a name, oldest first. The name is '' for a load, which does not tell it. */
+  listNamings(id: string): Promise<{ name: string; at_ms: number }[]>;
+  /** Gives the image a further name. */
+  tag(id: string, name: string): Promise<void>;
   /** Passes the image's archive to `read`, in the format of `docker save`. */
   export(id: string, signal: AbortSignal, read: (archive: Readable) => Promise<void>): Promise<void>;
   /** Loads an archive in the format of `docker save`. */

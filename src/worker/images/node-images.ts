@@ -5,6 +5,7 @@
 //   image-source.ts    sends images, also those that are still arriving
 //   image-archives.ts  the archives on disk that both use: archive.ts, growing-file.ts
 //   image-copies.ts    remembers which images the cluster brought; unused-images.ts removes them
+//   pinned-images.ts   finds and keeps the images that services are pinned to; image-names.ts tells when an image got its name
 //
 // A manager decides who reads from whom: src/manager/images/.
 
@@ -15,9 +16,11 @@ import type { FindImageRequestInit, FindImageResponse, ImageSourceHandlers } fro
 import type { Dialer, IdentityOf } from '../../security/identity.js';
 import { ImageArchives } from './image-archives.js';
 import { ImageCopies } from './image-copies.js';
+import { ImageNames } from './image-names.js';
 import { type FetchOptions, ImageReceiver } from './image-receiver.js';
 import { ImageSource } from './image-source.js';
 import type { ImageStore } from './image-store.js';
+import { PinnedImages } from './pinned-images.js';
 import { UnusedImages } from './unused-images.js';
 
 export interface NodeImagesOptions extends Runtime {
@@ -40,6 +43,10 @@ export interface ClusterImages {
   fetch(image: string, options: FetchOptions): Promise<string | undefined>;
   /** The node's own name of an image that is named by a digest which its engine does not know. */
   findCopy(image: string): Promise<string | undefined>;
+  /** See PinnedImages. */
+  keep(reference: string): Promise<string | undefined>;
+  /** The platform and the key of the image with this name; undefined if the node does not have it. */
+  identify(image: string): Promise<{ platform: string; key: string } | undefined>;
 }
 
 /** This node's part in the distribution of images. */
@@ -47,17 +54,23 @@ export class NodeImages implements ClusterImages {
   private readonly archives: ImageArchives;
   private readonly receiver: ImageReceiver;
   private readonly source: ImageSource;
+  private readonly names: ImageNames;
+  private readonly pinned: PinnedImages;
   private readonly unused: UnusedImages;
 
   constructor(private readonly options: NodeImagesOptions) {
     const { directory, log, clock } = options;
     this.archives = new ImageArchives(join(directory, 'archives'), clock);
     const copies = new ImageCopies(join(directory, 'copies.json'), log);
+    this.names = new ImageNames(join(directory, 'names.json'), options);
+    this.pinned = new PinnedImages({ store: options.store, copies, names: this.names });
     this.receiver = new ImageReceiver({ ...options, archives: this.archives, copies });
     this.source = new ImageSource({
       ...options,
       archives: this.archives,
       copies,
+      names: this.names,
+      pinned: this.pinned,
       whenRequested: () => this.receiver.whenRequested(),
     });
     this.unused = new UnusedImages({ ...options, copies });
@@ -79,9 +92,17 @@ export class NodeImages implements ClusterImages {
     return undefined;
   }
 
+  keep(reference: string): Promise<string | undefined> {
+    return this.pinned.keep(reference);
+  }
+
+  identify(image: string): Promise<{ platform: string; key: string } | undefined> {
+    return this.options.store.find(image);
+  }
+
   /** Ends transfers to other nodes, and deletes the archives. */
-  close(): Promise<void> {
+  async close(): Promise<void> {
     this.unused.stop();
-    return this.archives.close();
+    await Promise.all([this.archives.close(), this.names.close()]);
   }
 }

@@ -62,10 +62,10 @@ export class UnusedImages {
   private async copiedNames(): Promise<string[]> {
     const { store, copies } = this.options;
     const names: string[] = [];
-    for (const { name, localID } of await copies.all()) {
+    for (const { name, localID, isPinned } of await copies.all()) {
       const found = await store.find(name);
       if (found?.id !== localID) await copies.remove(name);
-      else if (found.isLocal) names.push(name);
+      else if (found.isLocal || isPinned) names.push(name);
     }
     return names;
   }

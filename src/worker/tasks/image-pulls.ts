@@ -72,6 +72,28 @@ export class ImagePulls {
     });
   }
 
+  /**
+   * Gets the image of a `keyReference` from this node or another, never from a registry, and resolves with its name on the node. Throws `not-found` if no
+   * node has it, and `unavailable`.
+   */
+  obtainPinned(reference: string, signal: AbortSignal, onProgress: (text: string) => void): Promise<string> {
+    const [image = ''] = reference.split('@');
+    return this.share(`pinned ${reference}`, image, signal, onProgress, async (aborted, report) => {
+      const options = { signal: aborted, onProgress: report, registryFailed: true, isPinned: true };
+      const name = (await this.cluster?.keep(reference)) ?? (await this.cluster?.fetch(reference, options));
+      if (name !== undefined) return name;
+      throw new ShoalError(
+        'not-found',
+        `No such image: ${image} as the service was deployed with it: no node that is up has it. Start such a node, or build or load the image again and update the service with --force`,
+      );
+    });
+  }
+
+  /** See ClusterImages. */
+  async identify(image: string): Promise<{ platform: string; key: string } | undefined> {
+    return this.cluster?.identify(image);
+  }
+
   private async pullNow(image: string, auth: string, signal: AbortSignal): Promise<string> {
     await this.engine.pull(image, { ...(auth === '' ? {} : { auth }), signal });
     this.pulledAt_ms.set(image, this.clock.now());

@@ -1,7 +1,6 @@
 import { messageOf, ShoalError } from '../../model/errors.js';
 import { optionLabel } from '../../model/service/container-options/container-options.js';
 import { type ContainerHook, parseHooks } from '../../model/service/container-options/hooks.js';
-import { type PullPolicy, parsePullPolicy } from '../../model/service/container-options/pull-policy.js';
 import { stopGracePeriod_ms } from '../../model/task/stop-grace-period.js';
 import { containerName } from '../../model/task/task-names.js';
 import type { Task } from '../../model/types.js';
@@ -19,6 +18,7 @@ import type { Container, ContainerConfig } from '../engine/container.js';
 import { withMountedImages } from './mounted-images.js';
 import type { TaskContext } from './task-context.js';
 import { interruption } from './task-end.js';
+import { TaskImage } from './task-image.js';
 
 /** A post-start hook may prepare a lot of data. */
 const hookTimeout_ms = 3_600_000;
@@ -83,30 +83,18 @@ export class TaskContainer {
     const { Mounts = [] } = config.HostConfig;
     if (Mounts.some(({ Type }) => Type === 'image'))
       config.HostConfig.Mounts = await withMountedImages(this.task, Mounts, this.context, signal, onProgress);
-    const attempt = (Image: string) =>
+    const create = (Image: string, labels?: Record<string, string>) =>
       this.context.changeLimiter.run(async () => {
         if (this.task.ExpectedVolumes.length > 0) await this.context.volumes?.require(this.task.ExpectedVolumes);
         if (signal.aborted) return undefined;
-        const container = await this.createOrAdopt({ ...config, Image });
+        const container = await this.createOrAdopt({ ...config, Image, Labels: { ...config.Labels, ...labels } });
         for (const endpoint of attached.slice(1)) {
           await this.context.engine.connectNetwork(endpoint.network, container.id, endpoint);
         }
         return container;
       });
-    const policy = this.pullPolicy();
-    if (policy.refreshAfter_ms !== undefined) await this.refreshImage(config.Image, policy.refreshAfter_ms, signal);
-    try {
-      return await attempt(config.Image);
-    } catch (error) {
-      if (!isMissingImage(error)) throw error;
-      const copy = await this.context.images.findCopy(config.Image);
-      if (copy === undefined && !policy.pullsMissing) throw error;
-      return attempt(copy ?? (await this.obtainImage(config.Image, error, signal, onProgress)));
-    }
-  }
-
-  private pullPolicy(): PullPolicy {
-    return parsePullPolicy(this.option('pull_policy') ?? 'missing');
+    const image = new TaskImage(this.task, this.context, signal, onProgress);
+    return image.createContainer({ create, remove: (container) => this.remove(container) });
   }
 
   private option(composeKey: string): string | undefined {
@@ -116,17 +104,6 @@ export class TaskContainer {
   private hooks(composeKey: 'post_start' | 'pre_stop'): ContainerHook[] {
     const text = this.option(composeKey);
     return text === undefined ? [] : parseHooks(text);
-  }
-
-  /** Pulls the image if the node's copy is too old. Only `always` (0) insists on it: an old copy is better than no task. */
-  private async refreshImage(image: string, age_ms: number, signal: AbortSignal): Promise<void> {
-    if (!(await this.context.images.isOlderThan(image, age_ms))) return;
-    try {
-      await this.context.images.pull(image, this.task.RegistryAuth, signal);
-    } catch (error) {
-      if (age_ms === 0 || signal.aborted) throw error;
-      this.context.log.warn('image not refreshed; using the present one', { image, reason: messageOf(error) });
-    }
   }
 
   /**
@@ -229,24 +206,6 @@ export class TaskContainer {
     }
   }
 
-  private async obtainImage(
-    image: string,
-    missing: ShoalError,
-    signal: AbortSignal,
-    onProgress: (text: string) => void,
-  ): Promise<string> {
-    this.context.log.info('pulling image', { task: this.task.ID, image });
-    try {
-      return await this.context.images.obtain(image, this.task.RegistryAuth, signal, onProgress);
-    } catch (error) {
-      if (isUnavailable(error)) {
-        if (!signal.aborted) onProgress(messageOf(error)); // the task tries again, maybe for long
-        throw error;
-      }
-      throw new ShoalError(missing.code, `${missing.message} (pull failed: ${messageOf(error)})`, { cause: error });
-    }
-  }
-
   private adopt(found: Container | undefined): Container | undefined {
     if (found?.labels[labelNames.taskID] !== this.task.ID) return undefined;
     this.id = found.id;
@@ -255,10 +214,6 @@ export class TaskContainer {
 }
 
 const isUnavailable = (error: unknown) => error instanceof ShoalError && error.code === 'unavailable';
-
-function isMissingImage(error: unknown): error is ShoalError {
-  return error instanceof ShoalError && error.code === 'not-found' && /no such image/i.test(error.message);
-}
 
 /** A container that was just created, described without asking the engine. */
 function createdContainer(id: string, name: string, config: ContainerConfig): Container {

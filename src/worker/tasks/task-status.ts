@@ -1,5 +1,6 @@
 import { complete } from '../../model/encoding/codec.js';
 import type { Task, TaskStatus } from '../../model/types.js';
+import { labelNames } from '../container/labels.js';
 import { type ForwardedPorts, type NodeReachability, reportedPorts } from '../container/ports.js';
 import type { Container } from '../engine/container.js';
 
@@ -31,6 +32,7 @@ export function buildTaskStatus(
   node: { id: string } & NodeReachability,
 ): TaskStatus {
   const { container } = now;
+  const Image = container?.labels[labelNames.image];
   const isRunning = now.state === 'running' && container !== undefined;
   const ports = isRunning ? reportedPorts(task, container, node, now.forwarded) : { addresses: [], published: [] };
   return {
@@ -45,6 +47,7 @@ export function buildTaskStatus(
     PortStatus: ports.published.length > 0 ? { Ports: ports.published } : null,
     Addresses: ports.addresses,
     AppliedBy: node.id,
+    ...(Image && { Image }),
   };
 }
 

@@ -30,6 +30,11 @@ interface MemoryImage {
 /** The images of an engine, in memory. It keeps layers once, and loads archives that lack those that it has. */
 export class MemoryImageStore implements ImageStore {
   readonly images = new Map<string, MemoryImage>();
+  /** The events that the engine still has. */
+  namings: { id: string; name: string; at_ms: number }[] = [];
+  now = () => Date.now();
+  /** By ID, as in the classic store. */
+  private readonly taggedAt_ms = new Map<string, number>();
   exports = 0;
   /** The names of files in the last archive that was loaded. */
   loadedFiles: string[] = [];
@@ -43,7 +48,32 @@ export class MemoryImageStore implements ImageStore {
   async find(reference: string): Promise<StoredImage | undefined> {
     const image = this.get(reference);
     if (image === undefined) return undefined;
-    return { id: sha256(image.config), taggedAt_ms: 0, isLocal: true, layers: image.layers.map(sha256) };
+    const id = sha256(image.config);
+    const layers = image.layers.map(sha256);
+    const [key, taggedAt_ms] = [sha256(layers.join()), this.taggedAt_ms.get(id) ?? 0];
+    const origin = 'local';
+    return {
+      id,
+      key,
+      platform: 'linux/amd64',
+      createdAt_ms: 0,
+      taggedAt_ms,
+      origin,
+      digest: '',
+      isLocal: true,
+      layers,
+    };
+  }
+
+  async listNamings(id: string): Promise<{ name: string; at_ms: number }[]> {
+    return this.namings.filter((naming) => naming.id === id);
+  }
+
+  async tag(id: string, name: string): Promise<void> {
+    const at_ms = this.now();
+    this.images.set(name, this.get(id)!);
+    this.taggedAt_ms.set(id, at_ms);
+    this.namings.push({ id, name, at_ms });
   }
 
   async export(id: string, _signal: AbortSignal, read: (archive: Readable) => Promise<void>): Promise<void> {

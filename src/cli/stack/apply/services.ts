@@ -1,4 +1,4 @@
-import { normaliseImageName } from '../../../model/service/image-name.js';
+import { isMovableName, normaliseImageName } from '../../../model/service/image-name.js';
 import { isScheduledJob } from '../../../model/service/schedule/schedule-labels.js';
 import { isJob } from '../../../model/service/service-mode.js';
 import { imageLabel } from '../../../model/service/stack-label.js';
@@ -38,10 +38,10 @@ async function completeSpec(
   const previousTemplate = before?.Spec?.Labels?.[imageLabel] === image ? before.Spec.TaskTemplate : undefined;
   container.Image = normaliseImageName(image);
   const isResolved = options.resolve === 'always' || (options.resolve === 'changed' && previousTemplate === undefined);
-  if (isResolved) await pinImage(context, spec, auth);
+  const isLocal = isResolved && (await pinImage(context, spec, auth)) === 'local';
   // Keep the known digest of an unchanged image unless the registry returned another: a changed name would restart every task.
   const known = previousTemplate?.ContainerSpec?.Image || container.Image;
-  const keepsDigest = !isResolved || known.startsWith(`${container.Image}@`);
+  const keepsDigest = !isResolved || (!isLocal && known.startsWith(`${container.Image}@`));
   if (previousTemplate !== undefined && keepsDigest) {
     container.Image = known;
     spec.TaskTemplate!.Placement = { ...placement, Platforms: previousTemplate.Placement?.Platforms };
@@ -86,6 +86,7 @@ export async function serviceStep(
   const before = action === 'update' ? existing : undefined;
   await addFileReferences(context, stack, project, entry, spec, { namesAsIDs: true });
   const auth = await completeSpec(context, spec, before, options);
-  const service = { spec, entry, before, auth, keepsAuth: !options.withAuth };
+  const resolvesImage = options.resolve === 'always' && isMovableName(spec.TaskTemplate?.ContainerSpec?.Image ?? '');
+  const service = { spec, entry, before, auth, keepsAuth: !options.withAuth, resolvesImage };
   return { kind: 'service', name: spec.Name ?? '', action, existing, body: spec, service };
 }

@@ -30,6 +30,8 @@ export interface ServiceStep {
   auth: string | undefined;
   /** Whether the stored credentials stay. */
   keepsAuth: boolean;
+  /** Whether the daemon is to look up anew which image the name stands for. */
+  resolvesImage: boolean;
 }
 
 export interface StepRequest {
@@ -41,14 +43,18 @@ export interface StepRequest {
 }
 
 export function requestsOf({ kind, action, existing, body, service }: Step): StepRequest[] {
-  const { auth, keepsAuth } = service ?? {};
+  const { auth, keepsAuth, resolvesImage } = service ?? {};
   const path = (part?: string) => objectPath(`${kind}s`, existing?.ID ?? '', part);
   const requests: StepRequest[] = [];
   if (action === 'remove' || action === 'replace') requests.push({ method: 'DELETE', path: path() });
   if (action === 'create' || action === 'replace')
     requests.push({ method: 'POST', path: `/${kind}s/create`, body, auth });
   if (action === 'update') {
-    const query = { version: existing?.Version?.Index, ...(keepsAuth && { registryAuthFrom: 'spec' }) };
+    const query = {
+      version: existing?.Version?.Index,
+      ...(keepsAuth && { registryAuthFrom: 'spec' }),
+      ...(resolvesImage && { resolveImage: true }),
+    };
     requests.push({ method: 'POST', path: path('update'), query, body, auth });
   }
   return requests;

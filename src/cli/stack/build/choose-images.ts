@@ -58,8 +58,8 @@ async function findImage(
 ): Promise<BuiltImage | 'elsewhere' | undefined> {
   if (!isImageName(image)) return 'elsewhere'; // the daemon says what is wrong with it
   const isInRegistry = async () => {
-    const found = await findInRegistry(context, image, await registryAuthFor(context, image));
-    return found !== undefined && (await canRun(context, found, platform));
+    const found = await findInRegistry(context, image, await registryAuthFor(context, image), policy === 'always');
+    return found === 'local' || (found !== undefined && (await canRun(context, found, platform)));
   };
   if (policy === 'always' && (await isInRegistry())) return 'elsewhere';
   const { id, origin, isStackBuild, platform: built } = (await findOnEngine(context, image)) ?? {};

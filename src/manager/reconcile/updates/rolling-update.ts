@@ -9,6 +9,7 @@ import type { Slot } from '../slots/slot.js';
 import { isTaskRunning } from '../slots/task-state.js';
 import { isInTheFuture, parseTime } from '../time.js';
 import { canariesAwaitedBy } from './canary-slots.js';
+import { mixedImages } from './mixed-images.js';
 
 /**
  * Rolling updates and rollbacks. `advanceUpdate` replaces outdated slots, as many at a time as the policy's parallelism allows;
@@ -50,11 +51,16 @@ export function stopUpdate(reconciler: ServiceReconciler, cause: string): boolea
     rollBack(reconciler, `update rolled back due to ${cause}`);
     return true;
   }
+  pauseUpdate(reconciler, cause);
+  return false;
+}
+
+function pauseUpdate(reconciler: ServiceReconciler, cause: string): void {
+  const rollingBack = reconciler.service.UpdateStatus?.State === 'rollback_started';
   writeUpdateStatus(reconciler, {
     State: rollingBack ? 'rollback_paused' : 'paused',
     Message: `${rollingBack ? 'rollback' : 'update'} paused due to ${cause}`,
   });
-  return false;
 }
 
 /** `attempted`: all slots that the update has replaced or will replace. `failed`: the tasks that failed, one a slot. */
@@ -197,6 +203,11 @@ function startUpdate(reconciler: ServiceReconciler): void {
 }
 
 function completeUpdate(reconciler: ServiceReconciler): void {
+  const mixed = mixedImages(reconciler);
+  if (mixed !== undefined) {
+    pauseUpdate(reconciler, mixed);
+    return;
+  }
   const rollingBack = reconciler.service.UpdateStatus?.State === 'rollback_started';
   const [, reason] = (reconciler.service.UpdateStatus?.Message ?? '').split(stopFirstNote);
   const message = rollingBack ? 'rollback completed' : 'update completed';

@@ -4,6 +4,9 @@ import { ImagePulls } from '../../../../src/worker/tasks/image-pulls.js';
 import { ManualClock, settled } from '../../../helpers/manual-clock.js';
 import { SimulatedEngine } from '../../../helpers/worker/simulated-engine.js';
 
+const nothing = async () => undefined;
+const nothingHere = { findCopy: nothing, keep: nothing, identify: nothing };
+
 describe('image pulls', () => {
   const signal = () => new AbortController();
 
@@ -76,7 +79,7 @@ describe('images that a node lacks', () => {
     const cluster = {
       fetch: async (name: string, { registryFailed }: { registryFailed: boolean }) =>
         built.includes(name) || (registryFailed && pulled.includes(name)) ? `copy of ${name}` : undefined,
-      findCopy: async () => undefined,
+      ...nothingHere,
     };
     const name = await new ImagePulls(engine, clock, cluster).obtain(image, '', none, () => {});
     return [name, engine.counts.get('pull') ?? 0];
@@ -99,7 +102,7 @@ describe('images that a node lacks', () => {
       if (registryFailed) throw new ShoalError('unavailable', 'host-a cannot export it');
       return undefined;
     };
-    const pulls = new ImagePulls(engine, new ManualClock(), { fetch, findCopy: async () => undefined });
+    const pulls = new ImagePulls(engine, new ManualClock(), { fetch, ...nothingHere });
     const alone = await pulls.pull('db:2', '', none).catch((error) => error);
     const error = await pulls.obtain('db:2', '', none, () => {}).catch((thrown) => thrown);
     assert.equal(error.message, `${alone.message}; host-a cannot export it`);

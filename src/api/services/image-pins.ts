@@ -1,0 +1,100 @@
+import { isDeepStrictEqual } from 'node:util';
+import { chooseAmongNodes, chooseImage, type ImageQuestion } from '../../manager/images/choose-image.js';
+import { taskTemplateOf } from '../../manager/reconcile/service-reconciler.js';
+import { differenceBetween } from '../../manager/reconcile/updates/spec-match.js';
+import { complete } from '../../model/encoding/codec.js';
+import { isMovableName, normaliseImageName } from '../../model/service/image-name.js';
+import { describePin, keyReference, pullPolicyOf } from '../../model/service/image-pin.js';
+import type { ImagePin, PreviewChange, Service, ServiceSpec, TaskSpec } from '../../model/types.js';
+import type { View } from '../../store/view.js';
+import type { Api, RequestContext } from '../http/request-context.js';
+import { isDryRun } from '../objects/dry-run.js';
+import { askAboutImage, nameOfHolder, nodeImageNames, wantsNewestImage } from './image-lookup.js';
+
+const imageOf = (spec: ServiceSpec | null | undefined) =>
+  normaliseImageName(spec?.TaskTemplate?.ContainerSpec?.Image ?? '');
+
+/**
+ * Sets the image pin (src/model/service/image-pin.ts) in the spec of a service that is to be stored, and returns warnings. `current`: the service before
+ * an update, whose pin the spec has so far. The name is looked up when all tasks are new anyway, or the client asks for it.
+ */
+export async function pinServiceImage(
+  api: Api,
+  context: RequestContext,
+  view: View,
+  { Spec: spec, RegistryAuth: auth }: Pick<Service, 'Spec' | 'RegistryAuth'>,
+  current?: Service,
+): Promise<string[]> {
+  const [nodes, template, image] = [nodeImageNames(api), spec?.TaskTemplate, imageOf(spec)];
+  if (nodes === undefined || !spec || !template || !isMovableName(image)) return [];
+  const own = template.ImagePin;
+  const isWanted = wantsNewestImage(context, image) && own !== null;
+  const isPinnedAnew = isWanted || current === undefined || replacesTasks(current, spec);
+  const mayBeRebuilt = own?.Digest === '' && isDeepStrictEqual(spec.Mode, current?.Spec?.Mode);
+  if (!isPinnedAnew && !mayBeRebuilt) return [];
+  const question = await askAboutImage(api, nodes, view, { image, own, auth });
+  const pin = await choosePin(template, isPinnedAnew ? question : { ...question, askRegistry: async () => undefined });
+  const isSame = describePin(pin) === describePin(own);
+  if (!isPinnedAnew) {
+    const nodeID = isSame ? undefined : pin?.Images[0]?.NodeID;
+    if (nodeID === undefined) return [];
+    return [
+      `node ${nameOfHolder(view, nodeID)} has a newer image ${image} than the service runs: update it with --force to run that one`,
+    ];
+  }
+  if (!isSame) template.ImagePin = pin;
+  if (!isDryRun(context))
+    await Promise.all((pin?.Images ?? []).map(({ NodeID, Key }) => nodes.keep(NodeID, keyReference(image, Key))));
+  return warningsAbout(view, image, pin, question);
+}
+
+/** Clients do not know the pin, so a spec that names the same image keeps it. */
+export function keepImagePin(before: ServiceSpec | null, after: ServiceSpec): void {
+  if (after.TaskTemplate && imageOf(before) === imageOf(after))
+    after.TaskTemplate.ImagePin = before?.TaskTemplate?.ImagePin ?? null;
+}
+
+/** For a dry run: that the same name now stands for another image. */
+export function imagePinChanges(before: ServiceSpec | null, after: ServiceSpec | null): PreviewChange[] {
+  const [was, is] = [before, after].map((spec) => describePin(spec?.TaskTemplate?.ImagePin));
+  if (imageOf(before) !== imageOf(after) || !was || !is || was === is) return [];
+  const [Before, After] = [was, is].map((pin) => JSON.stringify(`${imageOf(after)} (${pin})`)) as [string, string];
+  return [{ Field: 'TaskTemplate.ContainerSpec.Image', Before, After }];
+}
+
+function replacesTasks(current: Service, Spec: ServiceSpec): boolean {
+  const [before, after] = [current.Spec, Spec].map((spec) => {
+    const template = taskTemplateOf({ ...current, Spec: spec }, null);
+    return complete('TaskSpec', { ...template, EndpointPorts: spec?.EndpointSpec?.Ports ?? [] });
+  }) as [TaskSpec, TaskSpec];
+  return differenceBetween(before, after, after.LogDriver === null) === 'other';
+}
+
+/** A policy that pulls again and again asks for whatever the registry has at the time: `always` even in place of a local image. */
+async function choosePin(template: TaskSpec, question: ImageQuestion): Promise<ImagePin | null> {
+  const { refreshAfter_ms, pullsMissing } = pullPolicyOf(template);
+  if (refreshAfter_ms === 0) return null;
+  const pin = pullsMissing ? await chooseImage(question) : chooseAmongNodes(question);
+  return refreshAfter_ms !== undefined && pin?.Digest ? null : pin;
+}
+
+async function warningsAbout(
+  view: View,
+  image: string,
+  pin: ImagePin | null,
+  { found, silent, askRegistry }: ImageQuestion & { silent: string[] },
+): Promise<string[]> {
+  const name = (nodeID: string) => `node ${nameOfHolder(view, nodeID)}`;
+  const warnings = silent.map((id) => `${name(id)} did not answer: if it has a newer image ${image}, that is not used`);
+  for (const { nodeID, key } of found)
+    if (key === '') warnings.push(`${name(nodeID)} runs its own image ${image} until Shoal is upgraded there`);
+  for (const { Platform, IsOutdated } of pin?.Images ?? [])
+    if (IsOutdated) warnings.push(`image ${image} is new, but not for ${Platform}: tasks on such nodes will fail`);
+  const chosen = found.find(({ nodeID }) => nodeID === pin?.Images[0]?.NodeID);
+  if (chosen?.origin === 'unknown' && ![undefined, chosen.digest].includes(await askRegistry())) {
+    warnings.push(
+      `image ${image} is that of ${name(chosen.nodeID)}, not the registry's: to run the registry's, pull it there first`,
+    );
+  }
+  return warnings;
+}

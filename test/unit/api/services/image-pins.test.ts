@@ -1,0 +1,181 @@
+import assert from 'node:assert/strict';
+import type { NamedImage } from '../../../../src/manager/images/choose-image.js';
+import { describePin } from '../../../../src/model/service/image-pin.js';
+import { ApiFixture, type FakeEngine } from '../../../helpers/api-fixture.js';
+
+const digestOf = (letter: string) => `sha256:${letter.repeat(64)}`;
+
+describe('the image that a service is pinned to', () => {
+  let api: ApiFixture;
+  let engine: FakeEngine;
+  let found: NamedImage[];
+  let silent: string[];
+  let kept: string[];
+  /** The letter of the image that the registry has. */
+  let inRegistry: string | undefined;
+
+  beforeEach(async () => {
+    api = await new ApiFixture().start();
+    api.backend.initCluster();
+    [found, silent, kept, inRegistry] = [[], [], [], undefined];
+    api.backend.images = {
+      lookUp: async () => ({ found, silent }),
+      keep: async (_node, reference) => void kept.push(reference),
+    };
+    engine = await api.addEngine();
+    engine.handle = (_request, response) => {
+      response.writeHead(inRegistry ? 200 : 404, { 'Content-Type': 'application/json' });
+      response.end(JSON.stringify(inRegistry ? { Descriptor: { digest: digestOf(inRegistry) } } : {}));
+    };
+  });
+  afterEach(() => api.stop());
+
+  const build = (letter: string) => {
+    const [key, namedAt_ms] = [digestOf(letter), Date.now()];
+    found = [{ nodeID: 'n1', key, platform: 'linux/amd64', origin: 'local', digest: '', namedAt_ms, isCopy: false }];
+  };
+  const spec = (template: object = {}, more: object = {}) => ({
+    Name: 'app',
+    TaskTemplate: { ContainerSpec: { Image: 'app' }, ...template },
+    ...more,
+  });
+  const stored = () => api.backend.view.byName('Service', 'app')!;
+  const pin = () => describePin(stored().Spec?.TaskTemplate?.ImagePin).slice(0, 1);
+  const post = async (path: string, body: object, headers = {}) => {
+    const answer = await api.call('POST', `/v1.47${path}`, body, headers);
+    assert.ok(answer.status < 300, answer.text);
+    return answer.body;
+  };
+  const create = (body = spec(), headers = {}) => post('/services/create', body, headers);
+  const update = (body: object, query = '') =>
+    post(`/services/app/update?version=${stored().Version?.Index}${query}`, body);
+
+  it('is hidden from clients, and kept on its node', async () => {
+    build('a');
+    await create();
+    assert.equal(pin(), 'a');
+    assert.deepEqual(kept, [`app:latest@${digestOf('a')}`]);
+    assert.doesNotMatch((await api.call('GET', '/services/app')).text, /aaaaaaaaaaaa|ImagePin/);
+  });
+
+  const updates: [what: string, body: object, query: string, isNew: boolean][] = [
+    ['a forced update', spec({ ForceUpdate: 1 }), '', true],
+    ['another variable', spec({ ContainerSpec: { Image: 'app', Env: ['A=1'] } }), '', true],
+    ['a new port', spec({}, { EndpointSpec: { Ports: [{ TargetPort: 80 }] } }), '', true],
+    ['the same spec with resolveImage', spec(), '&resolveImage=true', true],
+    ['the same spec', spec(), '', false],
+    ['the same name in full', spec({ ContainerSpec: { Image: 'docker.io/library/app:latest' } }), '', false],
+    ['scaling', spec({}, { Mode: { Replicated: { Replicas: 5 } } }), '', false],
+    ['a constraint', spec({ Placement: { Constraints: ['node.role==manager'] } }), '', false],
+  ];
+  for (const [what, body, query, isNew] of updates) {
+    it(`${isNew ? 'follows' : 'does not follow'} a new build with ${what}`, async () => {
+      build('a');
+      await create();
+      build('b');
+      await update(body, query);
+      assert.equal(pin(), isNew ? 'b' : 'a');
+    });
+  }
+
+  it('stays through a second deployment, which says if it leaves a new build out', async () => {
+    build('a');
+    await create();
+    const { SpecVersion } = stored();
+    build('a');
+    assert.equal((await update(spec(), '&resolveImage=true')).Warnings, null);
+    build('b');
+    assert.match((await update(spec())).Warnings[0], /node n1 has a newer image app:latest .* --force/);
+    assert.equal(stored().SpecVersion, SpecVersion);
+  });
+
+  it('is not added to a service of an earlier version until its tasks are replaced anyway', async () => {
+    await create();
+    build('a');
+    await update(spec(), '&resolveImage=true');
+    assert.equal(pin(), '');
+    await update(spec({ ForceUpdate: 1 }));
+    assert.equal(pin(), 'a');
+  });
+
+  it('comes back with a rollback', async () => {
+    build('a');
+    await create();
+    build('b');
+    await update(spec({ ForceUpdate: 1 }));
+    await update(spec(), '&rollback=previous');
+    assert.equal(pin(), 'a');
+  });
+
+  it('is shown by dry runs as a change, which keep nothing', async () => {
+    build('a');
+    await create();
+    build('b');
+    const Changes = [
+      {
+        Field: 'TaskTemplate.ContainerSpec.Image',
+        Before: '"app:latest (aaaaaaaaaaaa)"',
+        After: '"app:latest (bbbbbbbbbbbb)"',
+      },
+    ];
+    assert.deepEqual((await update(spec(), '&resolveImage=true&dryRun=true')).Changes, Changes);
+    const Requests = [{ Method: 'POST', Path: '/services/app/update?resolveImage=true', Body: spec() }];
+    assert.deepEqual((await post('/shoal/dry-run', { Requests })).Outcomes[0].Changes, Changes);
+    assert.deepEqual([pin(), kept.length], ['a', 1]);
+  });
+
+  it('is the registry’s digest, asked for with the service’s login, and stays while that does not answer', async () => {
+    const login = Buffer.from('{"username":"me"}').toString('base64');
+    inRegistry = 'c';
+    await create(spec(), { 'X-Registry-Auth': login });
+    inRegistry = 'd';
+    await update(spec());
+    assert.equal(pin(), 'c');
+    await update(spec({ ForceUpdate: 1 }));
+    assert.equal(pin(), 'd');
+    assert.equal(engine.requestsWithoutPings.at(-1)?.headers['x-registry-auth'], login);
+    inRegistry = undefined;
+    await update(spec({ ForceUpdate: 2 }));
+    assert.equal(pin(), 'd');
+  });
+
+  for (const [policy, local, pulled] of [
+    ['always', '', ''],
+    ['daily', 'a', ''],
+    ['never', 'a', ''],
+  ]) {
+    it(`leaves the registry to the nodes, or alone, with the pull policy ${policy}`, async () => {
+      const labelled = (ForceUpdate: number) => spec({ ForceUpdate }, { Labels: { 'shoal.pull-policy': policy } });
+      inRegistry = 'c';
+      await create(labelled(0));
+      assert.equal(pin(), pulled);
+      build('a');
+      await update(labelled(1));
+      assert.equal(pin(), local);
+    });
+  }
+
+  it('is chosen with a warning about nodes that do not answer, or cannot follow it', async () => {
+    build('a');
+    found.push({ ...found[0]!, nodeID: 'n3', key: '', namedAt_ms: 0 });
+    silent = ['n2'];
+    assert.deepEqual((await create()).Warnings, [
+      'node n2 did not answer: if it has a newer image app:latest, that is not used',
+      'node n3 runs its own image app:latest until Shoal is upgraded there',
+    ]);
+  });
+
+  it('is not displaced by the digest that a client would get from a registry', async () => {
+    inRegistry = 'c';
+    const statusOf = async (path: string) => (await api.call('GET', `/v1.41/distribution/${path}`)).status;
+    assert.equal(await statusOf('app/json'), 200);
+    build('a');
+    assert.equal(await statusOf('docker.io/library/app:latest/json'), 409);
+    assert.equal(await statusOf('app%2Fget%3F/json'), 200, 'what is no name does not reach the nodes');
+    assert.equal(await statusOf('app/json?registry=true'), 200);
+    assert.equal(await statusOf(`app@${digestOf('c')}/json`), 200);
+    await create();
+    found = [];
+    assert.equal(await statusOf('app/json'), 409, 'while a service runs it');
+  });
+});
