@@ -21,6 +21,7 @@ import type { NodeNetworks } from '../networks/node-networks.js';
 import { UnmanagedContainers } from '../networks/unmanaged-containers.js';
 import { nodeDescription } from '../node-description.js';
 import { defaultFileAccess, TaskFiles } from '../secrets/task-files.js';
+import { OverlapGuard } from '../volumes/overlap-guard.js';
 import { AdaptiveConcurrency } from './adaptive-concurrency.js';
 import { ImagePulls } from './image-pulls.js';
 import { listeningPorts } from './listening-ports.js';
@@ -134,6 +135,7 @@ class NodeAgent implements Agent {
       files: new TaskFiles(options.tmpfsDirectory, log),
       networks: options.networks,
       volumes: options.volumes,
+      overlaps: new OverlapGuard(engine, options),
       ports: this.ports,
       reportStatus: (taskID, status, isAwaited) => this.reports.add(taskID, status, isAwaited),
       onReleased: (taskID) => this.removeTask(taskID),
@@ -254,12 +256,14 @@ class NodeAgent implements Agent {
     const mayExist =
       !this.isEngineReady || container !== undefined || (task.Status?.ContainerStatus?.ContainerID ?? '') !== '';
     const start = { known: mayExist ? ('unknown' as const) : undefined, paused: !this.isEngineReady };
+    this.context.overlaps.add(task);
     this.controllers.set(task.ID, new TaskController(task, this.context, start));
   }
 
   private removeTask(taskID: string): void {
     this.controllers.delete(taskID);
     this.ports.release(taskID);
+    this.context.overlaps.remove(taskID);
     this.context.files.removeFiles(taskID);
     this.context.networks.releaseTask(taskID);
   }

@@ -7,6 +7,7 @@ import type { Engine } from '../engine/engine.js';
 import type { NodeNetworks } from '../networks/node-networks.js';
 import type { FileAccess, TaskFiles } from '../secrets/task-files.js';
 import type { NodeVolumes } from '../volumes/node-volumes.js';
+import type { OverlapGuard } from '../volumes/overlap-guard.js';
 import type { ImagePulls } from './image-pulls.js';
 import type { NodePorts } from './node-ports.js';
 
@@ -28,6 +29,7 @@ export interface TaskContext extends Runtime {
   files: TaskFiles;
   networks: NodeNetworks;
   volumes?: Pick<NodeVolumes, 'require'> | undefined;
+  overlaps: OverlapGuard;
   ports: NodePorts;
   /** `isAwaited`: see StatusReportBatcher.add. */
   reportStatus(taskID: string, status: TaskStatus, isAwaited?: boolean): void;

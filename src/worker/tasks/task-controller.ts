@@ -233,10 +233,7 @@ export class TaskController {
         this.known = await this.taskContainer.create(this.startAborted.signal, (text) => this.reportProgress(text));
         return this.outside.recordCreation();
       case 'start':
-        this.outside.recordStart();
-        await this.taskContainer.start(this.existingContainer(), this.startAborted.signal);
-        this.known = 'unknown';
-        return;
+        return this.start(this.existingContainer());
       case 'post-start':
         await this.taskContainer.runPostStartHooks(this.existingContainer(), this.startAborted.signal);
         this.hasRunHooks = true;
@@ -258,6 +255,16 @@ export class TaskController {
       case 'wait':
         return;
     }
+  }
+
+  /** After a wait for the task before it nothing is started: the next step looks at the container again. */
+  private async start(container: Container): Promise<void> {
+    const { signal } = this.startAborted;
+    if (await this.context.overlaps.admits(this.task, signal, (text) => this.reportProgress(text))) {
+      this.outside.recordStart();
+      await this.taskContainer.start(container, signal);
+    }
+    this.known = 'unknown';
   }
 
   /** Returns whether to continue immediately; otherwise the step is retried after a delay. */
@@ -285,6 +292,7 @@ export class TaskController {
     const found = await this.taskContainer.inspect(() => {
       this.eventsDuringInspect = [];
     });
+    this.context.overlaps.recordInspected(this.task.ID);
     this.known = this.eventsDuringInspect.every((agree) => agree(found)) ? found : 'unknown';
     this.checkHealth();
     if (this.known === 'unknown' || this.known?.phase !== 'running' || this.failure !== '') return;
@@ -333,10 +341,10 @@ export class TaskController {
     this.context.reportStatus(this.task.ID, this.status, state === 'ready' && this.goal === 'ready');
   }
 
-  /** What a task that is being prepared waits for: shown where its error would be. */
+  /** What a task that is being prepared or started waits for: shown where its error would be. */
   private reportProgress(text: string): void {
-    if (this.status.State !== 'preparing' || this.status.Err === text) return;
-    this.status = { ...this.status, Err: text }; // with the time at which the preparation began
+    if (!['preparing', 'starting'].includes(this.status.State) || this.status.Err === text) return;
+    this.status = { ...this.status, Err: text }; // with the time at which the state began
     this.context.reportStatus(this.task.ID, this.status);
   }
 

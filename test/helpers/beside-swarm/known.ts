@@ -51,6 +51,12 @@ export const knownDifferences: readonly KnownDifference[] = [
     place: /^(code|stdout|stderr)/,
   },
   {
+    what: '`start-first` with a writable local volume',
+    why: 'becomes `stop-first`, with a warning ([volumes](../guide/volumes.md#one-task-at-a-time)); Docker runs both tasks on the same data',
+    line: /^service update .*--mount-add type=volume.*--update-order start-first/s,
+    place: /^stderr: \[\] ≠ \["updates and rollbacks of s use stop-first[^"]*"\]$/,
+  },
+  {
     what: 'a negative task history limit',
     why: 'is refused; Docker then keeps every task for ever',
     line: /^swarm update --task-history-limit -/,

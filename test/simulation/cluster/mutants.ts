@@ -205,6 +205,19 @@ export const servicesMutants: readonly Mutant[] = [
     replace: '',
   },
   {
+    name: 'a container that starts beside the one before it on their volume',
+    file: 'worker/volumes/overlap-guard.js',
+    find: 'if (found === undefined)',
+    replace: 'if (true)',
+  },
+  {
+    name: 'start-first on a local volume',
+    file: 'manager/volumes/overlap.js',
+    find: "common === undefined ? ''",
+    replace: "true ? ''",
+    unitTest: 'manager/reconcile/updates/volume-overlap.test.js',
+  },
+  {
     name: 'replicas that share a slot',
     file: 'manager/reconcile/slots/replicated.js',
     find: 'if (occupied.has(number))',

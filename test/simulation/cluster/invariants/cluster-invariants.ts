@@ -11,7 +11,7 @@ import { DisplacementInvariants } from './displacements.js';
 import { checkPlacement } from './placement.js';
 import { RollingUpdateInvariants, slotOf } from './rolling-updates.js';
 import { checkScaling } from './scaling.js';
-import { VolumeInvariants } from './volumes.js';
+import { checkAloneOnVolumes, VolumeInvariants } from './volumes.js';
 
 /** A manager of which nothing is heard no longer counts at the gate after 3 s, and sessions end after that: with room to spare. */
 const calmForDrain_ms = 10_000;
@@ -54,7 +54,11 @@ export class ClusterInvariants {
     };
     return {
       created: (taskID) => guarded(() => this.checkOnlyContainer(taskID)),
-      started: (taskID) => guarded(() => this.checkOneASlot(taskID)),
+      started: (taskID) =>
+        guarded(() => {
+          this.checkOneASlot(taskID);
+          checkAloneOnVolumes(host.engine.running(), this.latest()?.get('Task', taskID));
+        }),
       ending: (taskID) => guarded(() => this.checkDrained(host, taskID)),
     };
   }

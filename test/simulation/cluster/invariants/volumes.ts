@@ -3,6 +3,8 @@ import { isEnabled } from '../../../../src/model/feature-level.js';
 import { isFinal } from '../../../../src/model/task/task-states.js';
 import type { Node, Task } from '../../../../src/model/types.js';
 import type { Commit, View } from '../../../../src/store/view.js';
+import { labelNames } from '../../../../src/worker/container/labels.js';
+import type { SimulatedContainer } from '../../../helpers/worker/simulated-container.js';
 
 /** Entries that may come between what a plan is made from and the plan. */
 const plansUnderWay_max = 10;
@@ -68,6 +70,20 @@ export class VolumeInvariants {
     );
     const isThere = isUsed || others.some(({ nodeID }) => nodeID === task.NodeID);
     assert.ok(isThere || !others.some(isKnown), `${what}, others have its volume ${volume}`);
+  }
+}
+
+/** The task's container has started among those of its host: none of its slot has one of its volumes, whatever trouble there was. */
+export function checkAloneOnVolumes(running: readonly SimulatedContainer[], task: Task | undefined): void {
+  if (task === undefined || task.ServiceLabels['shoal.volume.overlap'] === 'allow') return;
+  const own = running.find(({ labels }) => labels[labelNames.taskID] === task.ID);
+  const slotOf = ({ name }: SimulatedContainer) => name.slice(0, name.lastIndexOf('.'));
+  const namesOf = ({ config }: SimulatedContainer) =>
+    (config.HostConfig.Mounts ?? []).flatMap(({ Type, Source }) => (Type === 'volume' && Source) || []);
+  for (const other of running) {
+    if (own === undefined || other === own || slotOf(other) !== slotOf(own)) continue;
+    const common = namesOf(own).filter((name) => namesOf(other).includes(name));
+    assert.ok(common.length === 0, `${own.name} starts while ${other.name} runs on the volume ${common}`);
   }
 }
 

@@ -32,6 +32,11 @@ export class ServiceFeatures {
     return this.hasVolumes && name.endsWith('1') ? [{ Type: 'volume', Source: 'data', Target: '/data' }] : [];
   }
 
+  /** The label comes and goes, also in the middle of updates. */
+  overlapLabels(change: number): Record<string, string> {
+    return this.hasVolumes && change % 4 === 0 ? { 'shoal.volume.overlap': 'allow' } : {};
+  }
+
   mode(): ServiceModeInit {
     const { world } = this;
     if (world.oneIn(5)) return { GlobalJob: {} };

@@ -76,7 +76,7 @@ export class ServiceSpecs {
   /** The spec another time; `isRepair`: as one that does not fail by itself. */
   changed(before: ServiceSpec, change: number, isRepair: boolean): ServiceSpec {
     const { world, wishes } = this;
-    const Labels = { change: String(change), ...wishes?.placementLabels() };
+    const Labels = { change: String(change), ...wishes?.placementLabels(), ...wishes?.overlapLabels(change) };
     if (wishes !== undefined) {
       const Mode = world.oneIn(2) ? wishes.changed(before.Mode) : (before.Mode as ServiceModeInit);
       const isScaled = !isRepair && !isJob(before) && world.oneIn(3);

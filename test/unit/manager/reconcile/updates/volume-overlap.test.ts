@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { ReconcileQueue } from '../../../../../src/manager/controllers/services/reconcile-queue.js';
 import { previewChange } from '../../../../../src/manager/dry-run/preview.js';
 import { oldestLevel } from '../../../../../src/model/feature-level.js';
 import { containerName } from '../../../../../src/model/task/task-names.js';
@@ -193,7 +194,13 @@ describe('start-first with a volume', () => {
     cluster.report(successor, 'starting', { Err: waitingText('db.1.stranger', 'data') });
     cluster.planAll();
     assert.equal(cluster.running('db').length, 1);
+    const before = cluster.store.get('Task', successor.ID);
     cluster.report(successor, 'starting', { Err: waitingText(containerName(old!), 'data') });
+    const change = { kind: 'Task' as const, id: successor.ID, before, after: cluster.store.get('Task', successor.ID) };
+    assert.ok(
+      ReconcileQueue.upToDate(cluster.store).recordChange(change, cluster.store),
+      'the report makes no plan due',
+    );
     cluster.planAll();
     assert.equal(cluster.running('db').length, 0);
     cluster.settle();

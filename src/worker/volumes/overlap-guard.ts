@@ -1,0 +1,101 @@
+import { Backoff } from '../../model/async/backoff.js';
+import { pause } from '../../model/async/pause.js';
+import type { Runtime } from '../../model/runtime.js';
+import { optionLabel } from '../../model/service/container-options/container-options.js';
+import type { Task } from '../../model/types.js';
+import { allowsOverlap, waitingText } from '../../model/volume/overlap.js';
+import { isNamedVolume, storageOf } from '../../model/volume/storage.js';
+import { labelNames } from '../container/labels.js';
+import type { ContainerSummary } from '../engine/container.js';
+import type { Engine } from '../engine/engine.js';
+
+const pollRange_ms = { least: 100, most: 1_000 };
+
+/**
+ * Holds a task back while one before it still runs on its volumes. It asks the engine, and so also sees what the leader does not plan with: tasks
+ * of a removed service or replica, those that ran on while the node was down, and containers of a former membership or of Docker's Swarm mode.
+ */
+export class OverlapGuard {
+  /** The assigned tasks. */
+  readonly #tasks = new Map<string, Task>();
+  /** Tasks that were let start, of which the engine may not show that yet. */
+  readonly #starting = new Set<string>();
+
+  constructor(
+    private readonly engine: Engine,
+    private readonly runtime: Pick<Runtime, 'clock' | 'random'>,
+  ) {}
+
+  add(task: Task): void {
+    this.#tasks.set(task.ID, task);
+  }
+
+  remove(taskID: string): void {
+    this.#tasks.delete(taskID);
+    this.#starting.delete(taskID);
+  }
+
+  /** The task's container was inspected: lists show from now on whether it has started. */
+  recordInspected(taskID: string): void {
+    this.#starting.delete(taskID);
+  }
+
+  /**
+   * Whether the task's container may start now. If not, `onWait` is told why, and it resolves once it is worth asking again. Throws what `Engine`
+   * throws.
+   */
+  async admits(task: Task, signal: AbortSignal, onWait: (text: string) => void): Promise<boolean> {
+    if (!mayShareVolumes(task) || allowsOverlap(task.ServiceLabels)) return true;
+    const starting = new Set(this.#starting); // of two that ask at once, the second sees the first
+    this.#starting.add(task.ID);
+    const found = await this.#findUser(task, starting);
+    if (found === undefined) return true;
+    this.#starting.delete(task.ID);
+    onWait(waitingText(found.container.name, found.volume));
+    const backoff = new Backoff(pollRange_ms.least, pollRange_ms.most, this.runtime.random);
+    do await pause(this.runtime.clock, backoff.next_ms(), signal);
+    while (!signal.aborted && (await this.engine.inspect(found.container.id))?.phase === 'running');
+    return false;
+  }
+
+  async #findUser(
+    task: Task,
+    starting: ReadonlySet<string>,
+  ): Promise<{ container: ContainerSummary; volume: string } | undefined> {
+    const ofService = { [labelNames.serviceName]: task.ServiceName };
+    const earlier = (await this.engine.list(ofService)).filter(
+      (one) => (one.phase === 'running' || starting.has(taskOf(one))) && this.#isReplacedBy(task, one),
+    );
+    if (earlier.length === 0) return undefined;
+    const mounts = await this.engine.volumes.mounts(ofService);
+    const mountsOf = (taskID: string) => mounts.filter((mount) => taskOf(mount) === taskID);
+    const own = mountsOf(task.ID);
+    const users = earlier.flatMap((container) =>
+      mountsOf(taskOf(container))
+        .filter((other) => own.some(({ name, isReadOnly }) => name === other.name && !(isReadOnly && other.isReadOnly)))
+        .map(({ name }) => ({ container, volume: name })),
+    );
+    if (users.length === 0) return undefined;
+    const local = (await this.engine.volumes.list()).filter((volume) => storageOf(volume) !== 'shared');
+    return users.find(({ volume }) => local.some(({ Name }) => Name === volume));
+  }
+
+  /** Whether the container is another one of the task's slot. Slots of a former service of the name, or of a former run, have no counterpart: all count. */
+  #isReplacedBy(task: Task, container: ContainerSummary): boolean {
+    if (taskOf(container) === task.ID) return false;
+    if (container.labels[labelNames.serviceID] !== task.ServiceID) return true;
+    const other = this.#tasks.get(taskOf(container));
+    if (other !== undefined && other.JobIteration?.Index !== task.JobIteration?.Index) return true;
+    const slot = container.labels[labelNames.taskName]?.split('.').at(-2) ?? '';
+    return (/^\d+$/.test(slot) ? Number(slot) : 0) === task.Slot; // slot 0 is named by the node
+  }
+}
+
+function taskOf({ labels }: Pick<ContainerSummary, 'labels'>): string {
+  return labels[labelNames.taskID] ?? '';
+}
+
+function mayShareVolumes({ Spec }: Task): boolean {
+  const container = Spec?.ContainerSpec;
+  return Boolean(container?.Mounts.some(isNamedVolume) || container?.OptionLabels[optionLabel('volumes_from')]);
+}

@@ -1,0 +1,136 @@
+import assert from 'node:assert/strict';
+import type { MountInit, TaskInit } from '../../../../src/model/types.js';
+import { ManualClock } from '../../../helpers/manual-clock.js';
+import { SimulatedEngine } from '../../../helpers/worker/simulated-engine.js';
+import { assignedTask, WorkerNode } from '../../../helpers/worker/worker-node.js';
+
+const data: MountInit = { Type: 'volume', Source: 'data', Target: '/data' };
+const readOnly = { ...data, ReadOnly: true };
+const grace_ms = 600_000;
+
+describe('a task whose volume another container has', () => {
+  let clock: ManualClock;
+  let engine: SimulatedEngine;
+  let node: WorkerNode;
+
+  beforeEach(async () => {
+    clock = new ManualClock();
+    engine = new SimulatedEngine(clock, ['web']);
+    node = new WorkerNode(engine, clock);
+    node.start();
+    node.assignAll();
+    await clock.advance(10);
+  });
+  afterEach(() => node.stop());
+
+  /** Its program takes the whole grace period to stop. */
+  const taskOf = (number: number, mount = data, init: TaskInit = {}) => {
+    const container = { Command: ['sleep', '100000'], Mounts: [mount], StopGracePeriod: grace_ms * 1e6 };
+    return assignedTask(number, node.id, container, { Slot: 1, ...init });
+  };
+  const run = async (...args: Parameters<typeof taskOf>) => {
+    const id = node.assign(taskOf(...args));
+    await clock.advance(5_000);
+    return id;
+  };
+
+  it('says what it waits for, and starts once that has stopped', async () => {
+    const old = await run(1);
+    node.setDesiredState(old, 'remove');
+    const id = await run(2);
+    await clock.advance(grace_ms - 10_000);
+    const { State, Err } = node.status(id);
+    assert.deepEqual(
+      [State, Err],
+      ['starting', `waits for the container web.1.${old} to stop, which has the volume data`],
+    );
+    assert.equal(engine.running().length, 1);
+    await clock.advance(10_000);
+    assert.deepEqual([node.state(id), node.status(id).Err, engine.running().length], ['running', '', 1]);
+  });
+
+  const job = (Index: number, Slot: number): TaskInit => ({ JobIteration: { Index }, Slot, DesiredState: 'complete' });
+  const cases: [string, 'waits' | 'starts', [MountInit, TaskInit?], [MountInit, TaskInit?]][] = [
+    ['it only reads what the other writes', 'waits', [data], [readOnly]],
+    ['it writes what the other reads', 'waits', [readOnly], [data]],
+    ['a former service of its name has it', 'waits', [data, { ServiceID: 'former', Slot: 2 }], [data]],
+    ['its service is global', 'waits', [data, { Slot: 0 }], [data, { Slot: 0 }]],
+    ['its service has become a job', 'waits', [data], [data, job(1, 0)]],
+    ['an earlier run of its job has it', 'waits', [data, job(1, 2)], [data, job(2, 0)]],
+    ['both only read', 'starts', [readOnly], [readOnly]],
+    ['the other has another volume', 'starts', [{ ...data, Source: 'other' }], [data]],
+    ['both are anonymous', 'starts', [{ ...data, Source: '' }], [{ ...data, Source: '' }]],
+    ['another replica has it', 'starts', [data, { Slot: 2 }], [data]],
+    ['another task of the same run has it', 'starts', [data, job(1, 0)], [data, job(1, 1)]],
+    ['another service has it', 'starts', [data, { ServiceID: 'backup', ServiceName: 'backup' }], [data]],
+    ['its label allows that', 'starts', [data], [data, { ServiceLabels: { 'shoal.volume.overlap': 'allow' } }]],
+    [
+      'its schedule lets runs overlap',
+      'starts',
+      [data, job(1, 0)],
+      [data, { ...job(2, 0), ServiceLabels: { 'shoal.schedule.overlap': 'allow' } }],
+    ],
+  ];
+  for (const [what, outcome, before, after] of cases) {
+    it(`${outcome} where ${what}`, async () => {
+      await run(1, ...before);
+      const id = await run(2, ...after);
+      assert.deepEqual(
+        [node.state(id), engine.running().length],
+        outcome === 'waits' ? ['starting', 1] : ['running', 2],
+      );
+    });
+  }
+
+  it('starts where the volume is on a file server', async () => {
+    engine.volumes.create({ Name: 'data', Options: { type: 'nfs', device: ':/data' } });
+    await run(1);
+    assert.equal(node.state(await run(2)), 'running');
+  });
+
+  it('waits for one whose start is under way', async () => {
+    engine.latency_ms = () => 100;
+    node.assign(taskOf(1));
+    await run(2);
+    assert.equal(engine.running().length, 1);
+  });
+
+  it('waits for a container that ran on while the daemon was away', async () => {
+    node.tasks.delete(await run(1));
+    await node.stop();
+    const task = taskOf(2);
+    node.tasks.set(task.ID, task);
+    node.start();
+    node.assignAll();
+    await clock.advance(grace_ms - 10_000);
+    assert.deepEqual([node.state(task.ID), engine.running().length], ['starting', 1]);
+    await clock.advance(20_000);
+    assert.deepEqual([node.state(task.ID), engine.running().length], ['running', 1]);
+  });
+
+  it('waits for a container of a former membership of its node', async () => {
+    await run(1, data, { Slot: 0 });
+    await node.stop();
+    node = new WorkerNode(engine, clock, 'node0000000000000000000002');
+    node.start();
+    node.assignAll();
+    assert.equal(node.state(await run(2, data, { Slot: 0 })), 'starting');
+  });
+
+  it('gets another container if a prune takes its own while it waits', async () => {
+    const old = await run(1);
+    const id = await run(2);
+    void engine.remove(node.status(id).ContainerStatus!.ContainerID);
+    node.setDesiredState(old, 'shutdown');
+    await clock.advance(grace_ms + 5_000);
+    assert.deepEqual([node.state(id), engine.running().length], ['running', 1]);
+  });
+
+  it('can be stopped while it waits', async () => {
+    await run(1);
+    const id = await run(2);
+    node.setDesiredState(id, 'shutdown');
+    await clock.advance(1_000);
+    assert.deepEqual([node.state(id), node.status(id).Err, engine.counts.get('start')], ['shutdown', '', 1]);
+  });
+});
