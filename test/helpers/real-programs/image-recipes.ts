@@ -44,7 +44,10 @@ export const recipes = {
   'postgres:18': async () => {
     const folder = await installProgram('postgresql');
     return {
-      programs: ['postgres', 'initdb', 'psql', 'pg_isready'].map((name) => join(folder, 'bin', name)),
+      programs: [
+        ...['postgres', 'initdb', 'psql', 'pg_isready'].map((name) => join(folder, 'bin', name)),
+        '/usr/bin/flock',
+      ],
       folders: ['share', 'lib/plpgsql.so', 'lib/dict_snowball.so'].map((path) => join(folder, path)),
       files: {
         '/entrypoint.sh': `#!/bin/sh -e
