@@ -51,6 +51,8 @@ export interface VolumeRestriction {
 export class VolumeLocations {
   /** By volume, service and slot. */
   readonly #copies = new Map<string, Map<string, Map<number, VolumeCopy>>>();
+  /** By volume and service: the slots that were sent to its unused copies. */
+  readonly #claims = new Map<string, Set<number>>();
 
   /** Tasks of the replica have run with the volume. */
   recordData(replica: Replica, volume: string, data: VolumeData): void {
@@ -67,11 +69,12 @@ export class VolumeLocations {
   restrictionOf(requirements: VolumeRequirements, slot: number, nodePool: NodePool): VolumeRestriction | undefined {
     const { serviceName, volumes, sharesVolumes } = requirements;
     const byVolume = new Map<string, readonly Candidate[]>();
+    const homeOf = (volume: string) => this.#homeOf({ serviceName, slot }, volume, nodePool);
+    const hasHome = volumes.some(homeOf); // then a volume that is added is created there, whatever lies unused elsewhere
     let isInUse = false;
     for (const volume of volumes) {
       const nodes = new Set<Candidate>();
-      const own = this.#copies.get(volume)?.get(serviceName)?.get(slot);
-      const ownNode = own && nodeOf(own, nodePool);
+      const ownNode = homeOf(volume);
       if (ownNode !== undefined) nodes.add(ownNode);
       else {
         for (const copy of this.#otherCopies(volume, serviceName, sharesVolumes, nodePool)) {
@@ -79,7 +82,7 @@ export class VolumeLocations {
           isInUse ||= copy.data?.isInUse ?? true;
         }
       }
-      if (nodes.size === 0)
+      if (nodes.size === 0 && !hasHome)
         for (const node of this.#unusedCopies(volume, requirements, slot, nodePool)) nodes.add(node);
       if (nodes.size > 0) byVolume.set(volume, [...nodes]);
     }
@@ -119,7 +122,18 @@ export class VolumeLocations {
       if (name !== requirements.serviceName && volume.includes('.Service.')) continue;
       for (const copy of copies.values()) nodes.delete(nodeOf(copy, nodePool)!);
     }
-    return [...nodes];
+    if (requirements.sharesVolumes) return [...nodes];
+    // Each copy is for one replica: the others do not wait with it for a node that is down.
+    const { serviceName } = requirements;
+    const claims = getOrAdd(this.#claims, `${volume}/${serviceName}`, () => new Set<number>());
+    for (const other of claims) if (this.#homeOf({ serviceName, slot: other }, volume, nodePool)) claims.delete(other);
+    if (claims.size < nodes.size) claims.add(slot);
+    return claims.has(slot) ? [...nodes] : [];
+  }
+
+  #homeOf({ serviceName, slot }: Replica, volume: string, nodePool: NodePool): Candidate | undefined {
+    const own = this.#copies.get(volume)?.get(serviceName)?.get(slot);
+    return own && nodeOf(own, nodePool);
   }
 
   #copyOf({ serviceName, slot }: Replica, volume: string): VolumeCopy {

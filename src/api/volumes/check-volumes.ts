@@ -1,5 +1,5 @@
-import { currentData, volumeOfData } from '../../manager/volumes/replica-data.js';
-import { namedVolumesOf, reportsVolumes } from '../../manager/volumes/task-volumes.js';
+import { currentData, type ReplicaData, volumeOfData } from '../../manager/volumes/replica-data.js';
+import { namedMountsOf, namedVolumesOf, reportsVolumes } from '../../manager/volumes/task-volumes.js';
 import { complete } from '../../model/encoding/codec.js';
 import { ShoalError } from '../../model/errors.js';
 import { abbreviatedNodeList } from '../../model/node/node-names.js';
@@ -162,8 +162,9 @@ class MountCheck {
       ({ Description, IsGivenUp }) => !IsGivenUp && storageOf(Description!) === 'local',
     );
     const allowed = copies.filter(({ NodeID }) => this.#nodes.has(NodeID));
-    if (copies.length === 0 || (copies.length === 1 && allowed.length === 1)) return undefined;
-    const data = [...currentData(this.view).values()].filter(({ source }) => source === this.#name);
+    if (copies.length === 0) return undefined;
+    const allData = [...currentData(this.view).values()];
+    const data = allData.filter(({ source }) => source === this.#name);
     const recorded = copies.filter((volume) => data.some((one) => volumeOfData(this.view, one) === volume));
     if (allowed.length === 0) {
       const outcome =
@@ -172,12 +173,28 @@ class MountCheck {
           : 'its tasks start with an empty volume';
       return `the volume ${this.#name} exists on ${this.#placesOf(copies)}, which the constraints of ${this.#service} exclude: ${outcome}`;
     }
-    if (this.#isGlobal || recorded.length > 0) return undefined;
+    if (this.#isGlobal) return undefined;
+    const homes = this.#homesIn(allData);
+    if (homes.length > 0) {
+      if (copies.some(({ NodeID }) => homes.some(({ ID }) => ID === NodeID))) return undefined;
+      const waits = recorded.length > 0;
+      return `the volume ${this.#name} exists on ${this.#placesOf(copies)}, but ${this.#service} has its other data on ${abbreviatedNodeList(homes)}: its tasks ${waits ? 'wait, as no node has both' : 'stay there, and start with an empty one'}`;
+    }
+    if (recorded.length > 0) return undefined;
     const twins = allowed.filter((one) =>
       allowed.some((other) => other !== one && nameOfVolume(other) === nameOfVolume(one)),
     );
     if (twins.length === 0) return undefined;
     return `${this.#placesOf(twins)} each have an unused volume ${this.#name}, and a task of ${this.#service} may get any of them: choose with a constraint, or remove those that are out of date`;
+  }
+
+  /** The nodes on which the service's replicas have data in volumes that they keep. */
+  #homesIn(data: readonly ReplicaData[]): Node[] {
+    const sources = new Set(namedMountsOf(this.names.spec.TaskTemplate).map(({ Source }) => Source));
+    const own = data.filter(
+      (one) => one.isLocal && one.replica.serviceName === this.#service && sources.has(one.source),
+    );
+    return [...new Set(own.flatMap(({ nodeID }) => this.#nodes.get(nodeID) ?? []))];
   }
 
   #placesOf(volumes: readonly Volume[]): string {

@@ -1,11 +1,11 @@
 import { volumePlacementLabel, volumePlacementOf } from '../../model/service/local-volumes.js';
 import { joinedNames } from '../../model/text.js';
-import type { Service, ServiceSpec, Task } from '../../model/types.js';
+import type { Service, ServiceSpec, Task, TaskMount } from '../../model/types.js';
 import { isGeneratedName } from '../../model/volume/storage.js';
 import { isDesiredUp } from '../../scheduler/nodes.js';
 import type { View } from '../../store/view.js';
 import { differenceBetween } from '../reconcile/updates/spec-match.js';
-import { anonymousVolumesOf, namedMountsOf } from './task-volumes.js';
+import { anonymousMountsOf, namedMountsOf } from './task-volumes.js';
 
 // `docker compose up` hands a container's anonymous volumes to its successor. A task's successor gets empty ones, as in Docker's Swarm mode.
 
@@ -29,7 +29,8 @@ export function anonymousDataOfNode(view: View, nodeID: string): string[] {
 function warningOf(view: View, { Name, Labels }: ServiceSpec, tasks: readonly Task[]): string[] {
   if (volumePlacementOf(Labels) === 'ignore') return [];
   const running = tasks.filter((task) => task.Status?.State === 'running' && isDesiredUp(task));
-  const paths = new Set(running.flatMap((task) => writablePathsOf(view, task)));
+  const mounts = anonymousMountsOf(view, running);
+  const paths = new Set(running.flatMap((task) => writablePathsOf(task, mounts.get(task.ID) ?? [])));
   if (paths.size === 0) return [];
   return [
     `new tasks of ${Name} start without the data in ${joinedNames([...paths].sort(), 'and')}, where the present ones have anonymous volumes: ` +
@@ -37,11 +38,8 @@ function warningOf(view: View, { Name, Labels }: ServiceSpec, tasks: readonly Ta
   ];
 }
 
-function writablePathsOf(view: View, task: Task): string[] {
+function writablePathsOf(task: Task, anonymous: readonly TaskMount[]): string[] {
   // An anonymous volume of an earlier container can be mounted by its name.
   const kept = namedMountsOf(task.Spec).flatMap(({ Source, Target }) => (isGeneratedName(Source) ? Target : []));
-  return anonymousVolumesOf(view, task).flatMap(({ Description }) => {
-    const { Target, ReadOnly } = Description!.Anonymous!;
-    return ReadOnly || kept.includes(Target) ? [] : Target;
-  });
+  return anonymous.flatMap(({ Target, ReadOnly }) => (ReadOnly || kept.includes(Target) ? [] : Target));
 }

@@ -1,14 +1,8 @@
 import { complete } from '../../model/encoding/codec.js';
 import { isEnabled, levelOf, supportedLevelOf } from '../../model/feature-level.js';
-import type { Mount, Node, Task, TaskSpec, Volume } from '../../model/types.js';
+import type { Mount, Node, Task, TaskMount, TaskSpec, Volume } from '../../model/types.js';
 import { hasTemplate } from '../../model/validate/check.js';
-import {
-  isNamedVolume,
-  nameOfVolume,
-  requestedStorageOf,
-  type Storage,
-  storageOf,
-} from '../../model/volume/storage.js';
+import { isNamedVolume, requestedStorageOf, type Storage, storageOf } from '../../model/volume/storage.js';
 import type { Replica } from '../../scheduler/volume-locations.js';
 import type { View } from '../../store/view.js';
 import { expandTaskMount } from '../../template/task-templates.js';
@@ -44,18 +38,18 @@ export function namedVolumesOf(view: View, task: Task): NamedVolume[] {
   });
 }
 
-/** The volumes that the engine has made for the task alone: for its mounts without a source, and for the VOLUMEs of its image. */
-export function anonymousVolumesOf(view: View, task: Task): Volume[] {
-  return [...view.volumesOfNode(task.NodeID)].filter(({ Description }) => Description?.Anonymous?.TaskID === task.ID);
-}
-
-/** The tasks on the volume's node that mount it, also those that have ended. */
-export function tasksOfVolume(view: View, volume: Volume): Task[] {
-  const anonymous = volume.Description?.Anonymous;
-  const name = nameOfVolume(volume);
-  return [...view.tasksOfNode(volume.NodeID)].filter((task) =>
-    anonymous ? task.ID === anonymous.TaskID : namedVolumesOf(view, task).some(({ mount }) => mount.Source === name),
-  );
+/** By id of a task: where it has volumes that the engine has made for it alone, for its mounts without a source and for the VOLUMEs of its image. */
+export function anonymousMountsOf(view: View, tasks: readonly Task[]): ReadonlyMap<string, readonly TaskMount[]> {
+  const nodeOf = new Map(tasks.map(({ ID, NodeID }) => [ID, NodeID]));
+  const mounts = new Map<string, TaskMount[]>();
+  for (const nodeID of new Set(nodeOf.values())) {
+    for (const { Description } of view.volumesOfNode(nodeID)) {
+      const mount = Description?.Anonymous;
+      if (mount && nodeOf.get(mount.TaskID) === nodeID)
+        mounts.set(mount.TaskID, [...(mounts.get(mount.TaskID) ?? []), mount]);
+    }
+  }
+  return mounts;
 }
 
 /** By id of a node: the mount as a task of the replica would get it there. */

@@ -1,10 +1,11 @@
 import { abbreviatedNodeList } from '../../model/node/node-names.js';
+import { takeoverLabel } from '../../model/service/import-hold.js';
 import type { Mount, Node, Service, Volume } from '../../model/types.js';
 import { differsFromRequest, isExternalVolume, isSameDriver } from '../../model/volume/requests.js';
 import { isGeneratedName, nameOfVolume, requestedDriverOf, storageOf } from '../../model/volume/storage.js';
 import type { NodeExclusion } from '../../scheduler/placement.js';
 import type { View } from '../../store/view.js';
-import { hasRun } from './replica-data.js';
+import { hasRun, type ReplicaData } from './replica-data.js';
 import { isTemplatedMount, mountsByNode, namedVolumesOf, reportsVolumes } from './task-volumes.js';
 
 /** Why a task must not run on a node: the engine would give it another volume than the one that it asks for, without a word. */
@@ -15,6 +16,8 @@ const reasons = {
     `the external volume ${name} does not exist on ${nodes}: create it there with docker volume create`,
   unshared: (name: string, nodes: string) =>
     `the volume ${name} mounts other storage on some nodes, but not on ${nodes}: create it there with the same options`,
+  unreported: (name: string, nodes: string) =>
+    `the volume ${name} mounts other storage, and ${nodes} cannot tell whether it does so there: finish the upgrade`,
   different: (name: string, nodes: string) =>
     `the volume ${name} on ${nodes} has other options than the service asks for: remove it there, or use another name`,
 };
@@ -27,6 +30,8 @@ export interface VolumeRequest {
   mount: Mount;
   /** Whether the volume has the current data of a replica. */
   hasCurrentData(volume: Volume): boolean;
+  /** The current data of the service's replicas in it. */
+  ownData(): readonly ReplicaData[];
 }
 
 /** The nodes that cannot give a task of the service this volume, by reason. */
@@ -41,9 +46,10 @@ export function unfitNodes(view: View, request: VolumeRequest): NodeExclusion[] 
   const mountOn = mountsByNode(view, written, { serviceName, slot });
   const unfit = new Map<Unfitness, { name: string; nodes: Node[] }>();
   for (const node of view.list('Node')) {
-    if (!reportsVolumes(view, node)) continue;
     const mount = mountOn(node.ID);
-    const why = judge.unfitness(mount, view.volumeOn(node.ID, mount.Source));
+    const why = reportsVolumes(view, node)
+      ? judge.unfitness(mount, view.volumeOn(node.ID, mount.Source))
+      : judge.unfitnessUnreported(mount, node);
     if (why === undefined) continue;
     const group = unfit.get(why) ?? { name: mount.Source, nodes: [] };
     if (group.name !== mount.Source) group.name = written.Source;
@@ -60,7 +66,7 @@ export function unfitNodes(view: View, request: VolumeRequest): NodeExclusion[] 
 export function isSharedByHand(view: View, mount: Mount): boolean {
   if (!isSameDriver(requestedDriverOf(mount), { Driver: 'local', Options: {} })) return false;
   return [...view.volumesNamed(mount.Source)].some(
-    ({ Description }) => Description && storageOf(Description) !== 'local' && !differsFromRequest(Description, mount),
+    ({ Description: one }) => one && ['shared', 'folder'].includes(storageOf(one)) && !differsFromRequest(one, mount),
   );
 }
 
@@ -77,9 +83,32 @@ class VolumeJudge {
   unfitness(mount: Mount, volume: Volume | undefined): Unfitness | undefined {
     if (!volume?.Description) return this.isExternal ? 'external' : this.#isShared(mount) ? 'unshared' : undefined;
     if (volume.IsMissing) return 'missing';
-    if (differsFromRequest(volume.Description, mount)) return this.#isLikeOneInUse(volume) ? undefined : 'different';
+    if (differsFromRequest(volume.Description, mount))
+      return this.#isTakenOver() || this.#isLikeOneInUse(volume) ? undefined : 'different';
     const isApart = storageOf(volume.Description) === 'local' && this.#isShared(mount);
-    return isApart && !this.request.hasCurrentData(volume) ? 'unshared' : undefined;
+    return isApart && !this.#hasDataIn(volume) ? 'unshared' : undefined;
+  }
+
+  /** A node with an older build would create a local volume, so a service that has run with the shared one does not fail over to it. */
+  unfitnessUnreported(mount: Mount, { ID }: Node): Unfitness | undefined {
+    const data = this.#isShared(mount) ? this.request.ownData() : [];
+    const isElsewhere = data.some(({ isLocal }) => !isLocal) && !data.some(({ nodeID }) => nodeID === ID);
+    return isElsewhere ? 'unreported' : undefined;
+  }
+
+  /** Its tasks have run with these volumes in Docker's Swarm mode, of which the store has no trace. */
+  #isTakenOver(): boolean {
+    return this.request.service.Spec?.Labels[takeoverLabel] !== undefined;
+  }
+
+  /** Where a global service has data is not recorded: on each node that it has run on. */
+  #hasDataIn(volume: Volume): boolean {
+    const { service, hasCurrentData } = this.request;
+    const { Name, Mode } = service.Spec ?? {};
+    if (hasCurrentData(volume)) return true;
+    if (!Mode?.Global && !Mode?.GlobalJob) return false;
+    const isOwn = volume.Owner?.ServiceName === Name && !volume.IsUnwritten;
+    return isOwn || this.#isTakenOver() || this.#usedVolumes().includes(volume);
   }
 
   #isShared(mount: Mount): boolean {
@@ -90,13 +119,17 @@ class VolumeJudge {
 
   /** A service whose options differed before anybody checked them goes on with the storage that it has. Its deployments warn of that. */
   #isLikeOneInUse(volume: Volume): boolean {
-    const { service, mount, hasCurrentData } = this.request;
+    const isAlike = (used: Volume) =>
+      nameOfVolume(used) === nameOfVolume(volume) && isSameDriver(used.Description!, volume.Description!);
+    return this.#usedVolumes().some(isAlike) || this.request.hasCurrentData(volume);
+  }
+
+  #usedVolumes(): readonly Volume[] {
+    const { service, mount } = this.request;
     this.#used ??= [...this.view.tasksOfService(service.ID)]
       .filter(hasRun)
       .flatMap((task) => namedVolumesOf(this.view, task))
       .flatMap((one) => (one.source === mount.Source ? (one.volume ?? []) : []));
-    const isAlike = (used: Volume) =>
-      nameOfVolume(used) === nameOfVolume(volume) && isSameDriver(used.Description!, volume.Description!);
-    return this.#used.some(isAlike) || hasCurrentData(volume);
+    return this.#used;
   }
 }

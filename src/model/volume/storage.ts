@@ -35,8 +35,9 @@ export function requestedStorageOf(mount: Mount): Storage {
   return storageOf(requestedDriverOf(mount));
 }
 
-export function isNamedVolume({ Type, Source }: Mount): boolean {
-  return Type === 'volume' && Source !== '';
+/** Also for a mount as Docker's API gives it, without its empty fields. */
+export function isNamedVolume({ Type, Source }: Partial<Pick<Mount, 'Type' | 'Source'>>): boolean {
+  return Type === 'volume' && Boolean(Source);
 }
 
 /** Whether the engine chose the name, for a volume that was given none. */

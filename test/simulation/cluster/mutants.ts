@@ -374,8 +374,8 @@ export const rebalancingMutants: readonly Mutant[] = [
   {
     name: 'a volume of the image that stays behind',
     file: 'manager/reconcile/placement/choose-moves.js',
-    find: 'anonymousVolumesOf(view, task).length > 0',
-    replace: 'false',
+    find: '!anonymous.has(ID)',
+    replace: 'true',
   },
   {
     name: 'tasks that move back and forth',

@@ -186,6 +186,10 @@ function remarksOn({ Spec, UpdateStatus }: Service, names: Names): { changes: st
   if (update !== undefined) notes.push(`it ${update} in the Docker Swarm; its latest specification is taken`);
   if (Spec?.Mode?.ReplicatedJob || Spec?.Mode?.GlobalJob)
     notes.push('a job: it runs once more here as soon as it may start');
+  for (const { Type, Source, Target, ReadOnly } of Spec?.TaskTemplate?.ContainerSpec?.Mounts ?? []) {
+    if (Type === 'volume' && !Source && !ReadOnly)
+      notes.push(`its tasks start here without the data in ${Target}, which is a volume without a name`);
+  }
   return { changes, notes };
 }
 

@@ -13,8 +13,17 @@ export interface Shortage {
   failed?: string;
 }
 
-/** By how the error of a pending task names what it lacks (src/scheduler/filters.ts). */
+const missingVolumeAdvice = "The node's engine no longer has the volume. Check that its disk is mounted.";
+
+/** By how the error of a pending task names what it lacks (src/scheduler/filters.ts). Volumes come first: another node would not help. */
 const placementAdvice: readonly (readonly [RegExp, string])[] = [
+  [/^waits for .*, which ha(?:s|ve) the volume/, 'The task runs only where its data is. Let that node take it again.'],
+  [/no node has all of its volumes/, 'Its volumes are on different nodes. Copy the data to one, or remove a mount.'],
+  [/has disappeared from/, missingVolumeAdvice],
+  [
+    /the (?:external )?volume \S+ (?:does not exist|mounts other storage|on .* has other options)/,
+    'The task needs the volume as the service describes it. The command shoal volume ls shows what the nodes have.',
+  ],
   [
     /insufficient resources/,
     'Each task reserves more CPU or memory than a node has left. Reserve less, remove other tasks, or add a node.',
@@ -35,6 +44,11 @@ const placementAdvice: readonly (readonly [RegExp, string])[] = [
 
 const imageProblem =
   /no such image|pull access denied|manifest|not found|repository does not exist|unauthorized|registry/i;
+
+const rejectionAdvice: readonly (readonly [RegExp, string])[] = [
+  [/has disappeared from/, missingVolumeAdvice],
+  [imageProblem, 'Check the name of the image, and that the nodes may pull it.'],
+];
 
 /** What keeps a service from having all of its replicas, grouped by reason, failures first. Empty when none is missing. */
 export function findShortages(cluster: ClusterState, service: ServiceRow): Shortage[] {
@@ -92,6 +106,11 @@ function explainSlot(cluster: ClusterState, slot: readonly TaskRow[]): Omit<Shor
     const advice = placementAdvice.find(([pattern]) => pattern.test(error.split(';', 1)[0]!))?.[1] ?? '';
     return { reason: `waiting for a node: ${error}`, advice };
   }
+  if (current.state === 'starting' && current.error?.startsWith('waits for the container '))
+    return {
+      reason: `not started: it ${current.error}`,
+      advice: 'Two containers must not write to one volume at once.',
+    };
   if (lastFailure !== undefined) return explainFailure(lastFailure, failures.length, cluster.isHistoryFull(current));
   const node = cluster.get('nodes', current.node);
   const lost = earlier.find((task) => cluster.get('nodes', task.node)?.state === 'down');
@@ -119,9 +138,8 @@ export function explainFailure(task: TaskRow, count: number, mayBeMore = false):
   const times = count > 1 ? `failed ${mayBeMore ? 'at least ' : ''}${count} times, last` : 'failed';
   const error = task.error ?? '';
   if (task.state === 'rejected' || imageProblem.test(error)) {
-    const advice = imageProblem.test(error)
-      ? 'Check the name of the image, and that the nodes may pull it.'
-      : 'The engine could not make its container.';
+    const advice =
+      rejectionAdvice.find(([pattern]) => pattern.test(error))?.[1] ?? 'The engine could not make its container.';
     return { reason: `${times}: ${error || 'rejected by its node'}`, advice, failed: task.id };
   }
   const hint = exitHints[task.exitCode ?? 0] ?? 'Its last lines may say why.';

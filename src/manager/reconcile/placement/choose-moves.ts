@@ -9,7 +9,7 @@ import type { Candidate, NodePool } from '../../../scheduler/nodes.js';
 import type { PlacementGroup } from '../../../scheduler/placement.js';
 import { spreadOf } from '../../../scheduler/spread.js';
 import type { View } from '../../../store/view.js';
-import { anonymousVolumesOf, namedVolumesOf, reportsVolumes } from '../../volumes/task-volumes.js';
+import { anonymousMountsOf, namedVolumesOf, reportsVolumes } from '../../volumes/task-volumes.js';
 import type { ReconcileContext } from '../context.js';
 import { ServiceReconciler } from '../service-reconciler.js';
 import { isOlder } from '../slots/task-state.js';
@@ -93,14 +93,13 @@ function mayMove({ Spec, UpdateStatus }: Service): boolean {
   return !template.ContainerSpec.Mounts.some(({ Type, ReadOnly }) => Type === 'bind' && !ReadOnly);
 }
 
-/** Whether the task has a volume that its successor on another node would not have. */
+/** Whether the task has, or may have, a volume that its successor on another node would not have. */
 function hasVolumeOfNode(view: View, task: Task): boolean {
   if (namedVolumesOf(view, task).some(({ storage }) => storage !== 'shared')) return true;
   if (task.Spec?.ContainerSpec?.Mounts.some(({ Type, Source }) => Type === 'volume' && Source === '')) return true;
   // Only the node knows the volumes of the image.
   const node = view.get('Node', task.NodeID);
-  const isUnknown = isEnabled('reported-volumes', view.cluster()) && node !== undefined && !reportsVolumes(view, node);
-  return isUnknown || anonymousVolumesOf(view, task).length > 0;
+  return isEnabled('reported-volumes', view.cluster()) && node !== undefined && !reportsVolumes(view, node);
 }
 
 /** Whether the task's successor did not start elsewhere. A later change of the nodes may have mended that. */
@@ -133,6 +132,8 @@ class ServiceMoves {
         ? [runningTask]
         : [];
     });
+    const anonymous = anonymousMountsOf(context.view, movable);
+    movable = movable.filter(({ ID }) => !anonymous.has(ID));
     const chosen: Task[] = [];
     while (chosen.length < count && movable.length > 0) {
       // The youngest first: those came while a node was away, and have the least in caches and connections.

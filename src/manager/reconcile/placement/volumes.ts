@@ -21,6 +21,7 @@ type VolumeGroup = Pick<PlacementGroup, 'requests' | 'volumes' | 'exclusions'>;
 export class VolumePlacement {
   #companions: ReadonlyMap<string, readonly Mount[]> | undefined;
   #data: readonly ReplicaData[] | undefined;
+  #dataByUse: Map<string, ReplicaData[]> | undefined;
   #withData: ReadonlySet<Volume | undefined> | undefined;
 
   constructor(private readonly context: ReconcileContext) {}
@@ -50,9 +51,10 @@ export class VolumePlacement {
       return this.#withData.has(volume);
     };
     const { service } = reconciler;
-    return this.#mountsOf(reconciler, spec).flatMap((mount) =>
-      unfitNodes(view, { service, slot, mount, hasCurrentData }),
-    );
+    return this.#mountsOf(reconciler, spec).flatMap((mount) => {
+      const ownData = () => this.#dataOf(service.Spec?.Name ?? '', mount.Source);
+      return unfitNodes(view, { service, slot, mount, hasCurrentData, ownData });
+    });
   }
 
   /** The volumes of the task that its node is known to have. The node checks that they are still there. */
@@ -89,6 +91,18 @@ export class VolumePlacement {
     return this.#data;
   }
 
+  #dataOf(serviceName: string, source: string): readonly ReplicaData[] {
+    if (this.#dataByUse === undefined) {
+      this.#dataByUse = new Map();
+      for (const data of this.#currentData()) {
+        const key = `${data.source}/${data.replica.serviceName}`;
+        if (!this.#dataByUse.has(key)) this.#dataByUse.set(key, []);
+        this.#dataByUse.get(key)!.push(data);
+      }
+    }
+    return this.#dataByUse.get(`${source}/${serviceName}`) ?? [];
+  }
+
   /** The named volumes that have a say in where tasks of the service go. */
   #mountsOf({ service }: ServiceReconciler, spec: TaskSpec): Mount[] {
     const { Name = '', Labels = {} } = service.Spec ?? {};
@@ -109,10 +123,7 @@ export class VolumePlacement {
     const asksForLocal = (mount: Mount) => requestedStorageOf(mount) === 'local' && !isSharedByHand(view, mount);
     const local = new Set(mounts.filter(asksForLocal).map(({ Source }) => Source));
     // Whatever the service asks for, its tasks have written to what their nodes had.
-    const hasLocalData = (source: string) =>
-      this.#currentData().some(
-        (data) => data.isLocal && data.source === source && data.replica.serviceName === serviceName,
-      );
+    const hasLocalData = (source: string) => this.#dataOf(serviceName, source).some(({ isLocal }) => isLocal);
     const volumes = [...new Set(mounts.map(({ Source }) => Source))].filter(
       (one) => local.has(one) || hasLocalData(one),
     );

@@ -156,6 +156,15 @@ describe('a service that is compared with the volumes of the nodes', () => {
       assert.deepEqual(await said(spec), {});
     });
 
+    it('is warned if a volume that it adds is on another node than its data', async () => {
+      const spec = withOptions(undefined);
+      await api.deploy(spec);
+      api.addTask('shop_db', 'node1');
+      api.addVolume('node2', 'logs');
+      spec.TaskTemplate.ContainerSpec.Mounts.push({ Type: 'volume', Target: '/logs', ...{ Source: 'logs' } });
+      await warns(spec, /^the volume logs exists on node2, but shop_db has its other data on node1: .* an empty one$/);
+    });
+
     it('is warned if several nodes have an unused volume, unless it is known which has its data', async () => {
       for (const node of ['node1', 'node2']) api.addVolume(node, 'shop_data', { Labels });
       api.addVolume('node3', 'shop_data', { Labels }, { IsGivenUp: true });

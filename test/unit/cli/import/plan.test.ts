@@ -38,6 +38,13 @@ describe('the plan of an import', () => {
     ]);
   });
 
+  it('says that the data of a volume without a name stays behind', () => {
+    const { report } = planOf((answers) => {
+      serviceIn(answers, 'rr').Spec.TaskTemplate.ContainerSpec.Mounts = [{ Type: 'volume', Target: '/data' }];
+    });
+    assert.match(find(report, 'service', 'rr')!.Remarks.join(), /start here without the data in \/data/);
+  });
+
   it('takes specifications as they are, with names in place of ids', () => {
     const answers = recordedSwarm();
     const { request } = planImport(swarmOf(answers));

@@ -68,6 +68,23 @@ function shortagesOf(tasks: readonly TaskRow[], service: Partial<ServiceRow> = {
 describe('the page of a service says in words', () => {
   const running = [1, 2].map((slot) => task(slot, 'running', { node: 'node-1' }));
 
+  it('which volume a replica waits for, and does not advise another node or image', () => {
+    for (const [state, error, text] of [
+      [
+        'pending',
+        'waits for node2, which has the volume data (insufficient resources); to start',
+        /only where its data/,
+      ],
+      ['pending', 'waits, because no node has all of its volumes: a is on node1', /on different nodes/],
+      ['pending', 'waits, because the volume data has disappeared from node2: bring it back', /disk is mounted/],
+      ['pending', 'no suitable node (the external volume data does not exist on node1: create it)', /volume ls/],
+      ['pending', 'no suitable node (the volume data on node1, node2 has other options than the service', /volume ls/],
+      ['starting', 'waits for the container web.3.x to stop, which has the volume data', /web\.3\.x to stop/],
+      ['rejected', 'the volume registry has disappeared from this node', /disk is mounted/],
+    ] as const)
+      assert.match(shortagesOf([...running, task(3, state, { error })])[0]!, text);
+  });
+
   it('why replicas are missing, and what helps', () => {
     const lacking = { error: 'no suitable node (insufficient resources on 2 nodes)' };
     assert.match(

@@ -3,6 +3,7 @@ import { createReconcileContext } from '../../../../src/manager/reconcile/create
 import { chooseMoves } from '../../../../src/manager/reconcile/placement/choose-moves.js';
 import { dataOnlyOn } from '../../../../src/manager/volumes/rejoined-nodes.js';
 import { buildLabels } from '../../../../src/model/feature-level.js';
+import { takeoverLabel } from '../../../../src/model/service/import-hold.js';
 import { imageLabel, stackLabel } from '../../../../src/model/service/stack-label.js';
 import type { ServiceSpecInit } from '../../../../src/model/types.js';
 import { mounting, VolumeHarness, volumeMount } from '../../../helpers/manager/volume-harness.js';
@@ -30,6 +31,8 @@ describe('placement by the volumes that nodes report', () => {
     return cluster.nodesOf('db');
   };
   const lose = (node: string) => nodesAfter(() => cluster.setNodeState(node, 'down'));
+  const addOldNode = () =>
+    cluster.addNode('old', { Description: { Engine: { EngineVersion: '28.0.0', Labels: buildLabels(3) } } });
   const scale = (replicas: number) => nodesAfter(() => cluster.scale('db', replicas));
 
   describe('shared storage', () => {
@@ -64,6 +67,28 @@ describe('placement by the volumes that nodes report', () => {
       );
     });
 
+    it('does not fail over to a node that cannot tell whether it has it', () => {
+      cluster.createVolume('node2', 'data', nfs);
+      assert.equal(start(), 'node2');
+      addOldNode();
+      assert.deepEqual(lose('node2'), []);
+      assert.match(cluster.reasonsOf('db')[0]!, /old cannot tell whether it does so there: finish the upgrade/);
+    });
+
+    it('is not a tmpfs that one node has under the name', () => {
+      cluster.createVolume('node1', 'data', { Options: { type: 'tmpfs', device: 'tmpfs' } });
+      start(mounting([volumeMount('data')], { Mode: { Global: {} } }));
+      assert.deepEqual(cluster.nodesOf('db').sort(), nodes);
+    });
+
+    it('leaves a global service with the local data that it has', () => {
+      start(mounting([volumeMount('data')], { Mode: { Global: {} } }));
+      cluster.createVolume('node4', 'data', nfs);
+      cluster.addNode('node4');
+      lose('node1');
+      assert.deepEqual(nodesAfter(() => cluster.setNodeState('node1', 'ready')).sort(), [...nodes, 'node4']);
+    });
+
     it('leaves a replica with the local data that it has', () => {
       const home = start();
       scale(0);
@@ -89,6 +114,12 @@ describe('placement by the volumes that nodes report', () => {
         });
       assert.deepEqual(nodesAfter(asksForMore), [home]);
       assert.deepEqual(lose(home), []);
+    });
+
+    it('goes on being used by a service that is taken over from a Docker Swarm', () => {
+      for (const node of nodes) cluster.createVolume(node, 'data', { Options: { ...nfs.Options, device: ':/old' } });
+      start(mounting([volumeMount('data', asksForNFS)], { Labels: { [takeoverLabel]: '{}' } }));
+      assert.deepEqual([cluster.nodesOf('db').length, cluster.reasonsOf('db')], [1, []]);
     });
 
     it('is not one of a stack that somebody created by hand', () => {
@@ -133,7 +164,7 @@ describe('placement by the volumes that nodes report', () => {
     it('is created as by Docker where the service ignores its volumes, and on a node that cannot tell', () => {
       const Labels = { ...ofStack.Labels, 'shoal.volume.placement': 'ignore' };
       assert.notEqual(start(external({ Labels }, 'cache'), 1, 'other'), undefined);
-      cluster.addNode('old', { Description: { Engine: { EngineVersion: '28.0.0', Labels: buildLabels(3) } } });
+      addOldNode();
       assert.equal(start(external()), 'old');
     });
   });
@@ -154,6 +185,29 @@ describe('placement by the volumes that nodes report', () => {
       start();
       assert.match(cluster.reasonsOf('db')[0]!, /^waits for node2, which has the volume data \(down\)/);
       assert.equal(nodesAfter(() => cluster.startEmpty('db')).length, 1);
+    });
+
+    it('holds back one replica for its node, or all if they share it', () => {
+      cluster.createVolume('node2', 'data');
+      cluster.createVolume('node2', 'files');
+      cluster.setNode('node2', { Availability: 'drain' });
+      start(undefined, 5);
+      assert.deepEqual([cluster.nodesOf('db').length, cluster.reasonsOf('db').length], [4, 1]);
+      assert.ok(nodesAfter(() => cluster.setNode('node2', { Availability: 'active' })).includes('node2'));
+      cluster.setNode('node2', { Availability: 'pause' });
+      start(mounting([volumeMount('files')], { Labels: { 'shoal.volume.placement': 'shared' } }), 3, 'web');
+      assert.equal(cluster.reasonsOf('web').length, 3);
+    });
+
+    it('does not stop a replica that has its other data elsewhere', () => {
+      const home = start();
+      cluster.createVolume(nodes.find((node) => node !== home)!, 'logs');
+      const addMount = () =>
+        cluster.update('db', (spec) => {
+          spec.TaskTemplate!.ContainerSpec!.Mounts = [volumeMount('data'), volumeMount('logs')];
+        });
+      assert.deepEqual(nodesAfter(addMount), [home]);
+      assert.ok(cluster.engine(home).has('logs'));
     });
 
     it('does not overrule a constraint', () => {

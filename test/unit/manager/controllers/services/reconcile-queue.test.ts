@@ -59,6 +59,19 @@ describe('the queue of services to plan', () => {
     number: fc.integer({ min: 0, max: 5 }),
   });
 
+  it('plans waiting tasks again for a named volume, and not for each anonymous one', () => {
+    const world = new ReconcileHarness();
+    world.addNodes(1);
+    const queue = queueFor(world);
+    world.create('web', 1, { TaskTemplate: { Placement: { Constraints: ['node.id==other'] } } });
+    planUntilNothingIsDue(queue, world);
+    const plansAfter = (Name: string, Anonymous: { TaskID: string } | null) => {
+      world.commit([{ Action: 'create', Volume: { ID: Name, NodeID: 'node1', Description: { Name, Anonymous } } }]);
+      return planUntilNothingIsDue(queue, world);
+    };
+    assert.deepEqual([plansAfter('a', { TaskID: 'task' }), plansAfter('b', null)], [0, 1]);
+  });
+
   it('leaves out services whose tasks only report that they start', () => {
     const world = new ReconcileHarness();
     world.addNodes(3);
