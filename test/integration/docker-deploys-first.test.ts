@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
 import { run } from '../../src/lab/run.js';
 import { seededRandom } from '../../src/model/random.js';
 import { CheckedDeployer } from '../helpers/deployments/checked-deployer.js';
@@ -9,8 +10,10 @@ import { StackCluster } from '../helpers/deployments/stack-cluster.js';
 /** All features are dealt out among this many seeds. `DEPLOYMENT_SEEDS=500` runs more of them. */
 const round = 10;
 const seeds = Math.max(round, Number(process.env.DEPLOYMENT_SEEDS ?? 0));
+/** Stacks have jobs since version 23. */
+const knowsJobs = Number(/\d+/.exec(execFileSync('docker', ['--version'], { encoding: 'utf8' }))) >= 23;
 /** Docker's client drops `network_mode`, and has no key for the IPv6 of a network. */
-const kinds = allKinds.filter((kind) => kind !== 'sidecar');
+const kinds = allKinds.filter((kind) => kind !== 'sidecar' && (knowsJobs || !/job/i.test(kind)));
 const features = Object.fromEntries(
   Object.entries({ ...labelFeatures, ...commonFeatures }).filter(([name]) => !/network-mode|ipv6/.test(name)),
 );

@@ -3,9 +3,10 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { ObjectPreview } from '../../../src/cli/stack/apply/preview.js';
 import { namespaceService } from '../../../src/model/service/container-options/shared-namespaces.js';
+import { dependenciesOf } from '../../../src/model/service/depends-on.js';
 import { slotKey } from '../../../src/model/task/task-names.js';
 import { isFinal, stateOrder } from '../../../src/model/task/task-states.js';
-import type { Task } from '../../../src/model/types.js';
+import type { Service, Task } from '../../../src/model/types.js';
 import type { Commit } from '../../../src/store/view.js';
 import { type CliResult, cli } from '../cli.js';
 import type { StackCluster } from './stack-cluster.js';
@@ -16,6 +17,10 @@ const kinds = ['Network', 'Secret', 'Config', 'Service'] as const;
 export interface Effects {
   objects: string[];
   tasks: string[];
+  /** Tasks that start while the one before them still runs. */
+  overlaps: string[];
+  /** Where tasks start: `shop_web.1 on second`. */
+  places: string[];
   /** With the reason for a refusal. */
   warnings: string[];
 }
@@ -63,11 +68,12 @@ export class CheckedDeployer {
 
   /**
    * A new task that shares the namespaces of a service which is being updated joins the task that runs at that moment, and is replaced with it: time
-   * decides. Of a service that is changed together with that one, only the slots that are concerned are compared.
+   * decides. Of a service that is changed together with that one, only the slots that are concerned are compared. Nodes are compared where all
+   * tasks are placed at once: else a choice depends on which other tasks have ended.
    */
-  #withoutRaces({ objects, tasks }: Effects): string[] {
+  #withoutRaces({ objects, tasks, overlaps, places }: Effects): string[] {
     const slots = new Set<string>();
-    const certain = tasks.filter((line) => {
+    const certain = [...tasks, ...overlaps].filter((line) => {
       const [, slot, name = ''] = /^\w+ ((.*)\.\w+)$/.exec(line) ?? [];
       const owner = namespaceService(this.cluster.store.byName('Service', name)?.Spec?.Labels ?? {});
       const isRacing =
@@ -75,7 +81,10 @@ export class CheckedDeployer {
       if (isRacing) slots.add(`change ${slot}`);
       return !isRacing;
     });
-    return [...certain, ...slots];
+    const waitsForOthers = ({ Spec }: Service) =>
+      dependenciesOf(Spec!.Labels).length > 0 || namespaceService(Spec!.Labels) !== undefined;
+    const isAtOnce = !tasks.some((line) => line.startsWith('stop ')) && !this.cluster.services().some(waitsForOthers);
+    return [...certain, ...slots, ...(isAtOnce ? places : [])];
   }
 
   /** Throws if the deployment announces or writes anything. */
@@ -101,7 +110,7 @@ function without(lines: readonly string[], others: readonly string[]): string[] 
 }
 
 function announcedEffects(previews: readonly ObjectPreview[], err: string): Effects {
-  const effects: Effects = { objects: [], tasks: [], warnings: linesOf(err) };
+  const effects: Effects = { objects: [], tasks: [], overlaps: [], places: [], warnings: linesOf(err) };
   for (const { kind, name, action, preview, warnings = preview?.Warnings ?? [] } of previews) {
     if (action !== 'affect') effects.objects.push(`${action} ${kind} ${name}`);
     // Those about an update that would not end are no part of an answer.
@@ -109,10 +118,12 @@ function announcedEffects(previews: readonly ObjectPreview[], err: string): Effe
       if (/^the update of \S+ would /.test(warning)) effects.tasks.push(`unfinished ${name}`);
       else effects.warnings.push(warning);
     }
-    for (const { Name, Action, FromNodeID, ToNodeID, Step } of preview?.Tasks ?? []) {
+    for (const { Name, Action, FromNodeID, ToNodeID, Step, Order } of preview?.Tasks ?? []) {
       if (Action === 'keep') continue;
       if (FromNodeID) effects.tasks.push(`stop ${Name}`);
       if (ToNodeID && Action !== 'wait') effects.tasks.push(`start ${Name}`);
+      if (ToNodeID && Action !== 'wait') effects.places.push(`${Name} on ${ToNodeID}`);
+      if (Order === 'start-first') effects.overlaps.push(`overlap ${Name}`);
       if (Action === 'wait' && Step) effects.tasks.push(`wait ${Name}`);
     }
   }
@@ -129,6 +140,8 @@ class Recorder {
   readonly #concerned = new Set<string | undefined>();
   readonly #created = new Set<string>();
   readonly #tasks: string[] = [];
+  readonly #overlaps: string[] = [];
+  readonly #places: string[] = [];
   readonly #stopWatching: () => void;
 
   constructor(private readonly cluster: StackCluster) {
@@ -153,9 +166,18 @@ class Recorder {
       if (was === undefined) this.#created.add(id);
       if (was?.DesiredState !== is?.DesiredState && (isWanted(was) || isWanted(is)))
         this.#concerned.add((is ?? was)?.ServiceID);
-      if (is?.Status?.State === 'running' && was?.Status?.State !== 'running') this.#tasks.push(`start ${nameOf(is)}`);
+      if (is?.Status?.State === 'running' && was?.Status?.State !== 'running') this.#recordStart(is);
       if (was?.Status?.State === 'running' && isWanted(was) && !isWanted(is)) this.#tasks.push(`stop ${nameOf(was)}`);
     }
+  }
+
+  #recordStart(task: Task): void {
+    const name = nameOf(task);
+    this.#tasks.push(`start ${name}`);
+    this.#places.push(`${name} on ${task.NodeID}`);
+    const isBeside = (other: Task) =>
+      other.ID !== task.ID && nameOf(other) === name && other.Status?.State === 'running';
+    if ([...this.cluster.store.tasksOfService(task.ServiceID)].some(isBeside)) this.#overlaps.push(`overlap ${name}`);
   }
 
   finish(): Omit<Effects, 'warnings'> {
@@ -181,7 +203,7 @@ class Recorder {
       ...waiting.map((task) => `wait ${nameOf(task)}`),
       ...unfinished.map(({ Spec }) => `unfinished ${Spec?.Name}`),
     ];
-    return { objects: objects.sort(), tasks: tasks.sort() };
+    return { objects: objects.sort(), tasks: tasks.sort(), overlaps: this.#overlaps, places: this.#places };
   }
 }
 

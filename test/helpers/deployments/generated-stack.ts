@@ -148,6 +148,7 @@ export class GeneratedStack {
       volumes: {
         data: {},
         both: {},
+        outer: { external: true },
         kept: { labels: { backup: 'daily' } },
         named: { name: 'own-name', driver: 'local' },
         shared: { driver_opts: { type: 'nfs', o: 'addr=10.0.0.9', device: ':/shared' } },

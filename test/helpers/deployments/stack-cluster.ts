@@ -69,6 +69,8 @@ export class StackCluster {
         '',
       );
     }
+    const Description = { Name: 'outer', Driver: 'local' };
+    backend.commit({ Operations: [{ Action: 'create', Volume: { ID: 'external', NodeID: 'second', Description } }] });
     await this.#addEngine();
     this.store.watch((commit) => this.#schedule.recordCommit(commit, this.store));
     // As a leader does, it plans between two requests.
