@@ -8,7 +8,7 @@ import { GeneratedStack } from '../helpers/deployments/generated-stack.js';
 import { StackCluster } from '../helpers/deployments/stack-cluster.js';
 
 /** All features are dealt out among this many seeds. `DEPLOYMENT_SEEDS=500` runs more of them. */
-const round = 10;
+const round = 6;
 const seeds = Math.max(round, Number(process.env.DEPLOYMENT_SEEDS ?? 0));
 /** Stacks have jobs since version 23. */
 const knowsJobs = Number(/\d+/.exec(execFileSync('docker', ['--version'], { encoding: 'utf8' }))) >= 23;

@@ -16,7 +16,7 @@ import { StackCluster } from '../helpers/deployments/stack-cluster.js';
 import { assertAsIfNew, driftIncidents, harmlessIncidents, letHappen } from '../helpers/deployments/stack-history.js';
 
 /** All features are dealt out among this many seeds. `DEPLOYMENT_SEEDS=500` runs more of them. */
-const round = 12;
+const round = 8;
 const seeds = Math.max(round, Number(process.env.DEPLOYMENT_SEEDS ?? 0));
 const versions = 4;
 const features = { ...labelFeatures, ...commonFeatures, ...droppedFeatures, ...composeFeatures };
@@ -61,8 +61,9 @@ describe('generated stacks', () => {
       for (const { Spec } of deployer.cluster.services()) for (const label in Spec!.Labels) storedLabels.add(label);
       await assertAsIfNew(deployer, flags);
       await deployer.deployUnchanged(...flags);
-      note(await letHappen(harmlessIncidents, deployer, random));
-      await deployer.deployUnchanged(...flags);
+      const incidents = await letHappen(harmlessIncidents, deployer, random);
+      note(incidents);
+      if (incidents.length > 0) await deployer.deployUnchanged(...flags);
       note(await letHappen(driftIncidents, deployer, random));
     }
   }

@@ -54,6 +54,7 @@ export const routeAccess: Readonly<Record<string, RouteAccess>> = {
   'GET /networks/{id}': viewers,
   'GET /shoal/volumes': viewers,
   'GET /shoal/volumes/{id}': viewers,
+  'GET /shoal/dry-run': viewers,
   'GET /shoal/live': viewers,
   'GET /shoal/live/load': viewers,
 
@@ -66,7 +67,6 @@ export const routeAccess: Readonly<Record<string, RouteAccess>> = {
   'GET /shoal/readyz': viewersOfAll,
   'HEAD /shoal/readyz': viewersOfAll,
 
-  'GET /shoal/dry-run': operators,
   'POST /shoal/dry-run': operators,
   'POST /services/create': operators,
   'POST /services/{id}/update': operators,

@@ -51,7 +51,7 @@ async function bodyLimit(context: CommandContext): Promise<number | undefined> {
   try {
     return (await context.client.get<{ MaxBytes?: number } | undefined>(path))?.MaxBytes;
   } catch (thrown) {
-    if (thrown instanceof DaemonError) return undefined;
+    if (thrown instanceof DaemonError && [400, 403, 404].includes(thrown.status)) return undefined;
     throw thrown;
   }
 }

@@ -60,8 +60,10 @@ describe('a dry run of several requests', () => {
     assert.deepEqual(engine.requestsWithoutPings, []);
   });
 
-  it('is not for viewers', async () => {
-    assert.equal((await dryRun([], await token({ Role: 'view' }))).status, 403);
+  it('is not for viewers, who may ask whether the daemon has it', async () => {
+    const headers = await token({ Role: 'view' });
+    assert.equal((await dryRun([], headers)).status, 403);
+    assert.deepEqual((await api.call('GET', '/shoal/dry-run', undefined, headers)).body, { MaxBytes: 32 * 2 ** 20 });
   });
 
   it('counts the room that other stacks take for a limited token, and neither shows nor changes them', async () => {
