@@ -38,7 +38,7 @@ describe('a generated stack that Docker’s client has deployed', () => {
       const resolve = seed % 3 === 0 ? 'never' : 'always';
       await deployWithDocker(seed, stack, resolve);
       for (const mode of [resolve, 'changed', 'never']) await deployer.deployUnchanged(`--resolve-image=${mode}`);
-      stack.change();
+      stack.change(seed);
       deployer.write(stack.files());
       await deployer.deploy(`--resolve-image=${resolve}`);
     });

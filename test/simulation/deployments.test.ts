@@ -47,7 +47,7 @@ describe('generated stacks', () => {
       for (const one of what) seen.add(one);
       log(what.join(', '));
     };
-    for (let version = 1; version <= versions; version++, stack.change()) {
+    for (let version = 1; version <= versions; stack.change(seed * (versions - 1) + version++)) {
       const flags = [resolve, ...(random.below(2) === 0 ? ['--prune'] : [])];
       log(
         `version ${version}: ${flags.join(' ')} ${JSON.stringify(JSON.parse(stack.files()['compose.yml']!).services)}`,

@@ -55,39 +55,44 @@ export class GeneratedStack {
     return this.#fault !== undefined;
   }
 
-  /** Makes the next version. */
-  change(): void {
+  /** Makes the next version. Each kind of change and each fault has its `turn`, so that none is left to chance. */
+  change(turn: number): void {
     this.#version++;
-    this.#fault = this.random.below(10) === 0 ? this.#pick(faults) : undefined;
-    for (let left = 1 + this.random.below(3); left > 0; left--) this.#changeOne();
+    this.#fault = turn % 7 === 0 ? faults[(turn / 7) % faults.length] : undefined;
+    this.#changeOne(turn);
+    for (let left = this.random.below(3); left > 0; left--) this.#changeOne(this.random.below(1_000));
   }
 
-  #changeOne(): void {
+  #changeOne(turn: number): void {
     const [name, service] = this.#pick([...this.#services]);
-    const addFeature = () => this.#addFeature(service);
-    const raiseVersion = () =>
-      this.#versions[this.#pick(['base', 'base', 'files', 'files', 'env', 'label', 'network'] as const)]++;
     const ownFeature = () => this.#pick([...service.features.keys(), 'image']);
-    this.#pick<() => unknown>([
-      addFeature,
-      addFeature,
-      raiseVersion,
-      raiseVersion,
-      () => this.#setFeature(service, 'image'),
+    const isJob = (kind: Kind) => /job/i.test(kind);
+    const changes: (() => unknown)[] = [
+      () => this.#addFeature(service),
+      () => this.#versions.base++,
+      () => this.#versions.files++,
+      () => this.#versions[this.#pick(['env', 'label', 'network'] as const)]++,
       () => this.#setFeature(service, ownFeature()),
       () => service.features.delete(ownFeature()),
       () => this.#addService(this.#pick(this.kinds)),
       () => this.#services.size > 1 && this.#services.delete(name),
-      () => this.#changeKind(service),
-    ])();
+      () => this.#changeKind(service, this.kinds),
+      () =>
+        this.#changeKind(
+          service,
+          this.kinds.filter((kind) => isJob(kind) !== isJob(service.kind) && kind !== 'scheduled'),
+        ),
+    ];
+    changes[turn % changes.length]!();
   }
 
   /** Never between replicated and global, which the daemon refuses. */
-  #changeKind(service: GeneratedService): void {
+  #changeKind(service: GeneratedService, kinds: readonly Kind[]): void {
     const isGlobal = (kind: Kind) => kind.startsWith('global');
-    service.kind = this.#pick(this.kinds.filter((kind) => isGlobal(kind) === isGlobal(service.kind)));
-    for (const name of service.features.keys())
+    service.kind = this.#pick(kinds.filter((kind) => isGlobal(kind) === isGlobal(service.kind))) ?? service.kind;
+    for (const name of service.features.keys()) {
       if (!fits(this.features[name]!, service.kind)) service.features.delete(name);
+    }
   }
 
   #addService(kind: Kind): GeneratedService {
