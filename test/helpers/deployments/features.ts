@@ -46,6 +46,7 @@ const labelUses: Readonly<Record<string, LabelUse>> = {
   'shoal.lb.busy-port': [['leave', 'take'], ['web']],
   'shoal.ports.target.81': [['127.0.0.1', '0.0.0.0,::'], ['web']],
   'shoal.depends-on': [['shop_base:started', 'shop_base:healthy:restart']],
+  'shoal.external-links': [['shop_base:db', 'shop_base:db,other:cache'], networked],
   'shoal.placement': [['spread', 'binpack']],
   'shoal.priority': [['10', '-5']],
   'shoal.rebalance': [['off']],
@@ -75,6 +76,7 @@ const labelUses: Readonly<Record<string, LabelUse>> = {
   'shoal.device-cgroup-rules': [['c 189:* rmw']],
   'shoal.gpus': [['all', '1']],
   'shoal.runtime': [['runc', 'runsc']],
+  'shoal.tmpfs': [['/fast:exec', '/fast:noexec']],
   'shoal.shm-size': [['256m', '1g']],
   'shoal.network-mode': [[base], ['sidecar']],
   'shoal.pid': [['host', base]],
@@ -151,7 +153,7 @@ const key = (name: string, values: readonly unknown[], kinds?: readonly Kind[]):
 
 /** Keys that Docker's client reads as Compose does. Lists are out of order on purpose. */
 export const commonFeatures: Readonly<Record<string, Feature>> = {
-  image: key('image', ['app:2', 'app', 'docker.io/library/app:3', 'registry.example/team/app:1']),
+  image: key('image', ['local:1', 'app:2', 'app', 'docker.io/library/app:3', 'registry.example/team/app:1']),
   environment: key('environment', [['Z=1', 'A=2', 'A1=3'], { MODE: 'x', LEVEL: 3 }]),
   envFile: key('env_file', ['app.env', ['app.env']]),
   labels: key('labels', [{ tier: 'front' }, ['b=1', 'a']]),
@@ -269,6 +271,11 @@ export const composeFeatures: Readonly<Record<string, Feature>> = {
     { base: { condition: 'service_healthy', restart: true } },
     { setup: { condition: 'service_completed_successfully' } },
   ]),
+  preStart: key(
+    'pre_start',
+    [[{ command: 'migrate' }], [{ command: 'a' }, { command: 'b', image: 'tool:1' }]],
+    ['global'],
+  ),
   canaries: key('deploy.update_config.canaries', [1, 2], ['web']),
   content: key('configs', [[{ source: 'inline', target: '/inline' }]]),
 };

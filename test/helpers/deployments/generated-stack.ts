@@ -130,7 +130,7 @@ export class GeneratedStack {
     const services = {
       ...Object.fromEntries([...this.#services].map(([name, service]) => [name, this.#serviceOf(service)])),
       base: { image: `base:${versions.base}`, ports: ['3000:80'], deploy: { replicas: 2 } },
-      setup: { image: 'setup:1' },
+      setup: { image: 'local:1' },
       ...(this.#hasTrial && {
         trial: { image: `trial:${this.#version}`, deploy: { replicas: 2, labels: manualCanaries } },
       }),

@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto';
 import { createControllers } from '../../../src/manager/controllers/leader-controllers.js';
 import { ControllerSchedule } from '../../../src/manager/controllers/schedule.js';
+import type { NamedImage } from '../../../src/manager/images/choose-image.js';
 import { noLoad, type ServiceLoad } from '../../../src/manager/usage/service-load.js';
 import { applyVolumeReport } from '../../../src/manager/volumes/reported-volumes.js';
 import { namedVolumesOf } from '../../../src/manager/volumes/task-volumes.js';
@@ -31,7 +32,7 @@ export class StackCluster {
   readonly store;
   /** What every service is measured to have. Autoscaling looks at it only in `live`: no dry run can know the load to come. */
   load: ServiceLoad = noLoad;
-  /** Raise it to have the registry's tags name other images. */
+  /** Raise it to have the registry's tags, and the local one, name other images. */
   pushes = 0;
   readonly #random: Random;
   readonly #schedule: ControllerSchedule;
@@ -71,6 +72,10 @@ export class StackCluster {
     }
     const Description = { Name: 'outer', Driver: 'local' };
     backend.commit({ Operations: [{ Action: 'create', Volume: { ID: 'external', NodeID: 'second', Description } }] });
+    backend.images = {
+      lookUp: async (image) => ({ found: this.#localImages(image), silent: [] }),
+      keep: async () => {},
+    };
     await this.#addEngine();
     this.store.watch((commit) => this.#schedule.recordCommit(commit, this.store));
     // As a leader does, it plans between two requests.
@@ -83,6 +88,13 @@ export class StackCluster {
     };
     this.settle();
     return this;
+  }
+
+  /** `local:1` was built on a worker. */
+  #localImages(image: string): NamedImage[] {
+    const [key, namedAt_ms] = [`sha256:${String(this.pushes).padStart(64, 'a')}`, this.pushes + 1];
+    const built = { nodeID: 'second', key, platform: 'linux/amd64', digest: '', namedAt_ms, isCopy: false };
+    return image === 'local:1' ? [{ ...built, origin: 'local' }] : [];
   }
 
   /** An engine without networks and images, whose registry has every image. */

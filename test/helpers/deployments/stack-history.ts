@@ -55,7 +55,11 @@ export const harmlessIncidents: Readonly<Record<string, Incident>> = {
   },
   async 'rollback of a failed update'(deployer, pick) {
     const name = pick(running(deployer).filter(({ Spec }) => !Spec?.Labels['shoal.depends-on']));
-    return change(deployer, `update --no-resolve-image --update-failure-action rollback --image ${brokenImage}`, name);
+    const update = `update --no-resolve-image --update-failure-action rollback --image ${brokenImage}`;
+    if (!(await change(deployer, update, name))) return false;
+    // An update whose tasks get no node does not fail.
+    const isStuck = deployer.cluster.store.byName('Service', name!)?.UpdateStatus?.State === 'updating';
+    return !isStuck || change(deployer, 'rollback', name);
   },
 };
 
