@@ -30,7 +30,7 @@ export async function pinServiceImage(
   const own = template.ImagePin;
   const isWanted = wantsNewestImage(context, image) && own !== null;
   const isPinnedAnew = isWanted || current === undefined || replacesTasks(current, spec);
-  const mayBeRebuilt = own?.Digest === '' && isDeepStrictEqual(spec.Mode, current?.Spec?.Mode);
+  const mayBeRebuilt = !own?.Digest && isDeepStrictEqual(spec.Mode, current?.Spec?.Mode);
   if (!isPinnedAnew && !mayBeRebuilt) return [];
   const question = await askAboutImage(api, nodes, view, { image, own, auth });
   const pin = await choosePin(template, isPinnedAnew ? question : { ...question, askRegistry: async () => undefined });
@@ -38,6 +38,8 @@ export async function pinServiceImage(
   if (!isPinnedAnew) {
     const nodeID = isSame ? undefined : pin?.Images[0]?.NodeID;
     if (nodeID === undefined) return [];
+    const namedAt_ms = question.found.find((one) => one.nodeID === nodeID)?.namedAt_ms ?? 0;
+    if (own === null && !hasTaskFromBefore(view, current, namedAt_ms)) return [];
     return [
       `node ${nameOfHolder(view, nodeID)} has a newer image ${image} than the service runs: update it with --force to run that one`,
     ];
@@ -60,6 +62,13 @@ export function imagePinChanges(before: ServiceSpec | null, after: ServiceSpec |
   if (imageOf(before) !== imageOf(after) || !was || !is || was === is) return [];
   const [Before, After] = [was, is].map((pin) => JSON.stringify(`${imageOf(after)} (${pin})`)) as [string, string];
   return [{ Field: 'TaskTemplate.ContainerSpec.Image', Before, After }];
+}
+
+/** Without a pin, only its age tells that a task may run an earlier image. */
+function hasTaskFromBefore(view: View, service: Service | undefined, time_ms: number): boolean {
+  return [...view.tasksOfService(service?.ID ?? '')].some(
+    ({ Status }) => Status?.State === 'running' && Date.parse(Status.RunningAt) < time_ms,
+  );
 }
 
 function replacesTasks(current: Service, Spec: ServiceSpec): boolean {

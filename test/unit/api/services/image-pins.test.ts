@@ -89,10 +89,18 @@ describe('the image that a service is pinned to', () => {
     assert.equal(stored().SpecVersion, SpecVersion);
   });
 
-  it('is not added to a service of an earlier version until its tasks are replaced anyway', async () => {
+  it('is not added to a service of an earlier version until its tasks are replaced anyway; a deployment tells of a later build', async () => {
     await create();
     build('a');
-    await update(spec(), '&resolveImage=true');
+    const task = { ID: 't1', ServiceID: stored().ID, Status: { State: 'running' } };
+    for (const [age_ms, warnings] of [
+      [-60_000, undefined],
+      [60_000, 1],
+    ] as const) {
+      const Status = { ...task.Status, RunningAt: new Date(Date.now() - age_ms).toISOString() };
+      api.backend.commit({ Operations: [{ Action: 'create', Task: { ...task, ID: `t${age_ms}`, Status } }] });
+      assert.equal((await update(spec(), '&resolveImage=true')).Warnings?.length, warnings);
+    }
     assert.equal(pin(), '');
     await update(spec({ ForceUpdate: 1 }));
     assert.equal(pin(), 'a');
