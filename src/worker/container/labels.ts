@@ -11,9 +11,10 @@ export const labelNames = {
   taskName: 'com.docker.swarm.task.name',
   nodeID: 'com.docker.swarm.node.id',
   specHash: 'shoal.spec.hash',
-  /** See TaskStatus.Image. */
-  image: 'shoal.image',
 } as const;
+
+/** Only on containers of tasks without an image pin: see TaskStatus.Image. */
+export const foundImageLabel = 'shoal.image';
 
 /** The user's container labels, overridden by the reserved ones. */
 export function containerLabels(task: Task): Record<string, string> {

@@ -3,7 +3,7 @@ import { isPlatform } from '../../model/node/platforms.js';
 import { copyName, isMovableName } from '../../model/service/image-name.js';
 import { digestReference, keyReference, pullPolicyOf } from '../../model/service/image-pin.js';
 import type { PinnedImage, Task } from '../../model/types.js';
-import { labelNames } from '../container/labels.js';
+import { foundImageLabel } from '../container/labels.js';
 import type { Container } from '../engine/container.js';
 import type { TaskContext } from './task-context.js';
 
@@ -62,7 +62,7 @@ export class TaskImage {
     const { images, log } = this.context;
     const create = async (name: string) => {
       const found = isMovableName(image) ? await images.identify(name) : undefined;
-      return calls.create(name, found && { [labelNames.image]: `${found.platform} ${found.key}` });
+      return calls.create(name, found && { [foundImageLabel]: `${found.platform} ${found.key}` });
     };
     const policy = pullPolicyOf(this.task.Spec);
     if (policy.refreshAfter_ms !== undefined) await this.refresh(image, policy.refreshAfter_ms);

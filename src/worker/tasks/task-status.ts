@@ -1,6 +1,6 @@
 import { complete } from '../../model/encoding/codec.js';
 import type { Task, TaskStatus } from '../../model/types.js';
-import { labelNames } from '../container/labels.js';
+import { foundImageLabel } from '../container/labels.js';
 import { type ForwardedPorts, type NodeReachability, reportedPorts } from '../container/ports.js';
 import type { Container } from '../engine/container.js';
 
@@ -32,7 +32,7 @@ export function buildTaskStatus(
   node: { id: string } & NodeReachability,
 ): TaskStatus {
   const { container } = now;
-  const Image = container?.labels[labelNames.image];
+  const Image = container?.labels[foundImageLabel];
   const isRunning = now.state === 'running' && container !== undefined;
   const ports = isRunning ? reportedPorts(task, container, node, now.forwarded) : { addresses: [], published: [] };
   return {
