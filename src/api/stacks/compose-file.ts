@@ -1,6 +1,5 @@
 import { exactFieldValue } from '../../model/encoding/int64.js';
 import { normaliseImageName } from '../../model/service/image-name.js';
-import { isAutoscaled } from '../../model/service/scaling/scale-labels.js';
 import { imageLabel, stackLabel } from '../../model/service/stack-label.js';
 import { stackServiceName } from '../../model/service/stack-service-name.js';
 import type {
@@ -11,18 +10,15 @@ import type {
   Privileges,
   Service,
   ServiceSpec,
-  TaskSpec,
-  UpdateConfig,
 } from '../../model/types.js';
 import type { View } from '../../store/view.js';
-import { composeText, durationText, pairs, size, withoutEmpty } from './compose-text.js';
+import { describeDeploy } from './compose-deploy.js';
+import { composeText, durationText, type Fields, pairs, withoutEmpty } from './compose-text.js';
 
 // What a stack consists of now, as a compose file that deploys the same again. Options that compose files have keys for but services do not are in the
 // labels that stand for them, and work as such.
 
 const nodeNetworks: ReadonlySet<string> = new Set(['host', 'none', 'bridge']);
-
-type Fields = Record<string, unknown>;
 
 /** Collects what services use of the stack. */
 interface Sections {
@@ -105,14 +101,7 @@ function describe(view: View, stack: string, { Spec: spec }: Service, sections: 
       protocol: port.Protocol,
       mode: port.PublishMode,
     })),
-    deploy: {
-      ...describeMode(spec!),
-      labels: pairs(labels, stackLabel, imageLabel),
-      endpoint_mode: endpoint?.Mode === 'dnsrr' ? 'dnsrr' : undefined,
-      update_config: describeUpdate(spec!.UpdateConfig),
-      rollback_config: describeUpdate(spec!.RollbackConfig),
-      ...describeTemplate(template),
-    },
+    deploy: describeDeploy(spec!),
   };
 }
 
@@ -267,54 +256,5 @@ function describeNetwork(stack: string, { Spec }: Network): Fields & { name: str
       })),
     },
     labels: pairs(labels, stackLabel),
-  };
-}
-
-function describeMode({ Mode: mode, Labels }: ServiceSpec): Fields {
-  if (mode?.Global) return { mode: 'global' };
-  if (mode?.GlobalJob) return { mode: 'global-job' };
-  if (mode?.ReplicatedJob) return { mode: 'replicated-job', replicas: mode.ReplicatedJob.TotalCompletions };
-  return isAutoscaled(Labels) ? {} : { replicas: mode?.Replicated?.Replicas };
-}
-
-function describeUpdate(config: UpdateConfig | null): Fields | undefined {
-  if (config === null) return undefined;
-  return {
-    parallelism: config.Parallelism,
-    delay: durationText(config.Delay),
-    failure_action: config.FailureAction,
-    monitor: durationText(config.Monitor),
-    max_failure_ratio: config.MaxFailureRatio || undefined,
-    order: config.Order,
-  };
-}
-
-function describeTemplate({ Resources, RestartPolicy: restart, Placement: placement }: TaskSpec): Fields {
-  const { Limits: limits, Reservations: reservations } = Resources ?? {};
-  const amounts = (of: { NanoCPUs: number; MemoryBytes: number } | null | undefined) => ({
-    cpus: of?.NanoCPUs ? String(of.NanoCPUs / 1e9) : undefined,
-    memory: of?.MemoryBytes ? size(of.MemoryBytes) : undefined,
-  });
-  return {
-    resources: {
-      limits: { ...amounts(limits), pids: limits?.Pids || undefined },
-      reservations: {
-        ...amounts(reservations),
-        generic_resources: reservations?.GenericResources.flatMap(({ DiscreteResourceSpec: one }) =>
-          one ? [{ discrete_resource_spec: { kind: one.Kind, value: one.Value } }] : [],
-        ),
-      },
-    },
-    restart_policy: {
-      condition: restart?.Condition,
-      delay: restart?.Delay === 0 ? '0s' : durationText(restart?.Delay),
-      max_attempts: restart?.MaxAttempts || undefined,
-      window: durationText(restart?.Window),
-    },
-    placement: {
-      constraints: placement?.Constraints,
-      preferences: placement?.Preferences.map(({ Spread }) => ({ spread: Spread?.SpreadDescriptor })),
-      max_replicas_per_node: placement?.MaxReplicas || undefined,
-    },
   };
 }

@@ -2,6 +2,8 @@ import loadYAML from './load-yaml.cjs';
 
 // Values as a compose file has them.
 
+export type Fields = Record<string, unknown>;
+
 /** The file as YAML. What says nothing is left out of objects; a `Map` has the user's own keys, and stays whole. */
 export function composeText(file: object): string {
   const { Document, visit } = loadYAML();

@@ -2,7 +2,7 @@ import { type FlagValues, listFlag } from '../base/command-line/flag.js';
 import type { CommandContext } from '../base/context.js';
 import { loadProject } from './compose/load.js';
 import { isOfProfiles, type Project, requestedProfiles } from './compose/project.js';
-import { withPreStartJobs } from './convert/pre-start.js';
+import { keysWithPreStartJobs, withPreStartJobs } from './convert/pre-start.js';
 import { type FormerReading, formerReadings, type Reload, withRepeatableInput } from './readings/former-readings.js';
 
 export const composeFileFlag = {
@@ -59,10 +59,9 @@ export async function loadSelectedProject(
   if (loaded.name !== undefined && loaded.name !== stack) {
     context.err.write(`Ignoring the project name ${loaded.name} of the file: the stack is named ${stack}\n`);
   }
-  const deployed = withPreStartJobs(project);
   return {
-    project: deployed,
-    names: [...deployed.services.keys(), ...skipped],
+    project: withPreStartJobs(project),
+    names: keysWithPreStartJobs(loaded),
     readings: () => formerReadings(repeatable, loaded, options.envFiles ?? [], reload),
   };
 }

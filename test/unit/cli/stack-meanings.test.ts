@@ -133,6 +133,19 @@ describe('what becomes of a compose file', () => {
     );
   });
 
+  it('prunes a step that was removed, and not those of a profile that is not enabled', async () => {
+    const text = (steps: string) =>
+      `services: {web: {image: web, profiles: [p], pre_start: [${steps}]}, db: {image: db}}`;
+    await deployFile(text('{command: a}, {command: b}'), '--profile=p');
+    await deployFile(text('{command: a}'), '--prune');
+    assert.deepEqual(names(), ['s_db', 's_web', 's_web-pre-start-1']);
+  });
+
+  it('names what has no effect', async () => {
+    const { err } = await deploy('network_mode: host, ports: ["80:80"], platform: linux/arm/v7');
+    assert.match(err, /c.yml:2: ports have no effect.*\n.*c.yml:2: the variant of a platform has no effect/);
+  });
+
   it('refuses steps that cannot be jobs, with line and remedy', async () => {
     assert.match((await deploy('pre_start: [{per_replica: true}]')).err, /per_replica .*remove it.*c.yml:2/);
     assert.match((await deploy('pre_start: [{}], volumes: [/a]')).err, /anonymous volume \/a; name it.*c.yml:2/);

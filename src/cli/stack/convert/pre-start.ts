@@ -4,6 +4,16 @@ import type { ComposePreStartHook, ComposeService, Dependency } from '../compose
 
 const completed: Dependency = { condition: 'service_completed_successfully', required: true, restart: false };
 
+const jobKey = (name: string, at: number) => `${name}-pre-start-${at + 1}`;
+
+/** The keys of the services, and of the jobs for their steps. */
+export function keysWithPreStartJobs({ services }: Project): string[] {
+  return [...services].flatMap(([name, { pre_start: steps = [] }]) => [
+    name,
+    ...steps.map((_, at) => jobKey(name, at)),
+  ]);
+}
+
 /**
  * Makes a job `KEY-pre-start-N` of each step of `pre_start`: as in Compose it runs once for all replicas, after the step before it and before the service.
  * Throws `CliError` with file and line.
@@ -13,7 +23,7 @@ export function withPreStartJobs(project: Project): Project {
   for (const [name, { pre_start: steps = [], ...service }] of project.services) {
     let before = service.depends_on;
     for (const [at, step] of steps.entries()) {
-      const key = `${name}-pre-start-${at + 1}`;
+      const key = jobKey(name, at);
       checkStep(project, name, at, key, service);
       services.set(key, { ...jobOf(project, service, step), depends_on: before });
       before = new Map([...(service.depends_on ?? []), [key, completed]]);

@@ -20,6 +20,10 @@ export function noteRemarks(project: Project, name: string, service: ComposeServ
     );
   if (!(service.external_links ?? []).every((link) => canReach(project, service, link)))
     note('external_links', 'external_links finds only what is on a network of the service; add the external network');
+  if (service.network_mode === 'host' && service.ports?.length)
+    note('ports', 'ports have no effect with network_mode: host: the program listens on its node itself');
+  if (/^linux\/(?:arm\/|amd64\/v[2-9])/.test(service.platform ?? ''))
+    note('platform', 'the variant of a platform has no effect: nodes do not report theirs; use a constraint');
   const sizes: (readonly [string, number | undefined])[] = [
     ['shm_size', service.shm_size],
     ['mem_limit', service.mem_limit],

@@ -218,7 +218,7 @@ describe('networks', () => {
     await refused(create(''), 400, /^network name cannot be empty/);
     await refused(create('a b'), 400, /only 64 \[a-zA-Z0-9_.-\] characters/);
     await refused(create('bridge'), 403, /not permitted on predefined bridge network/);
-    await refused(create('x', { Options: { encrypted: 'yes' } }), 400, /^Options.encrypted: "yes" is not known/);
+    await refused(create('x', { Options: { encrypted: 'maybe' } }), 400, /^Options.encrypted: "maybe" is not known/);
     await refused(create('x', { EnableIPv4: false }), 501, /^EnableIPv4: .*always have IPv4/);
     await refused(create('x', { Ingress: true }), 501, /Ingress/);
     await refused(create('x', { IPAM: 7 }), 400, /IPAM/);
