@@ -11,11 +11,17 @@ export function keyReference(image: string, key: string): string {
   return `${normaliseImageName(image)}@${key}`;
 }
 
-/** All names by which the nodes of tasks with this spec may ask for their image. */
+/** All names by which the nodes of tasks with this spec may ask for their image, and for those that they mount. */
 export function imageReferences(spec: TaskSpec | null | undefined): string[] {
   if (!spec?.ContainerSpec) return [];
-  const { Image } = spec.ContainerSpec;
-  return [Image, digestReference(spec), ...(spec.ImagePin?.Images ?? []).map(({ Key }) => keyReference(Image, Key))];
+  const { Image, Mounts } = spec.ContainerSpec;
+  const mounted = Mounts.flatMap(({ Type, Source }) => (Type === 'image' ? Source : []));
+  return [
+    Image,
+    digestReference(spec),
+    ...mounted,
+    ...(spec.ImagePin?.Images ?? []).map(({ Key }) => keyReference(Image, Key)),
+  ];
 }
 
 /** The spec's image, with the digest that it is pinned to, if any. */

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { complete } from '../../../src/model/encoding/codec.js';
 import { isEncrypted } from '../../../src/model/network/encrypted-networks.js';
 import { requiredEngineMajor } from '../../../src/model/service/engine-requirements.js';
+import { imageReferences } from '../../../src/model/service/image-pin.js';
 import { validateNetworkSpec } from '../../../src/model/validate/network.js';
 import { DnsRecords } from '../../../src/network/dns/dns-records.js';
 import { NetworkTable } from '../../../src/network/routes/network-table.js';
@@ -77,6 +78,7 @@ describe('what becomes of a compose file', () => {
       `volumes: [${mount('tools', '/a')}, ${mount('other.example/tools:1', '/b')}, ${mount('present', '/c')}]`,
     );
     assert.equal(requiredEngineMajor(specOf().TaskTemplate!), 28);
+    assert.ok(imageReferences(specOf().TaskTemplate).includes('tools:latest'), 'its node may get it from another');
     const pulled: string[] = [];
     const context = {
       engine: { imageTaggedAt: async (image: string) => (image === 'present:latest' ? 1 : undefined) },
