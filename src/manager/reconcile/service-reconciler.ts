@@ -150,12 +150,12 @@ export class ServiceReconciler {
 
   /**
    * Creates a task in the slot. It starts at once, except
-   *  - after the restart delay where it restarts another (`startAfter`, milliseconds since 1970);
+   *  - after the restart delay where it restarts another (`startAfter`, milliseconds since 1970; `isCounted`: as an attempt, already);
    *  - after tasks of the slot that are still stopping: at most two run at once, and two only with the update order start-first;
    *  - while another task runs and the order is stop-first: then its node only prepares image and container, and releaseReadyTasks
    *    stops the other one once that is done.
    */
-  createTask(slot: Slot, options: { replaces?: Task; startAfter?: number } = {}): Task {
+  createTask(slot: Slot, options: { replaces?: Task; startAfter?: number; isCounted?: boolean } = {}): Task {
     const { now, service } = this;
     const isPreparedFirst = slot.runningTask !== undefined && !this.startsFirst(slot.runningTask);
     const waits = options.startAfter !== undefined || slot.stopping.length > 0 || isPreparedFirst;
@@ -187,7 +187,7 @@ export class ServiceReconciler {
       CreatedIndex: this.context.view.index + 1, // higher than that of any existing task; the store sets the real one
       RegistryAuth: '',
       Failures: options.replaces === undefined ? [] : recentFailures(options.replaces, SpecVersion, now),
-      Restarts: restartsOfNewTask(this, slot, SpecVersion, options.startAfter !== undefined),
+      Restarts: restartsOfNewTask(this, slot, SpecVersion, options.startAfter !== undefined && !options.isCounted),
       StopFirstReason: '',
       NamespaceContainer: '',
       Rebalancing: '',

@@ -80,8 +80,16 @@ function relocateTask(reconciler: ServiceReconciler, slot: Slot, task: Task): vo
   if (nodes.condition(task.NodeID) === 'gone') reconciler.plan.orphanTask(task, reconciler.now);
   reconciler.stopTask(slot, task);
   if (replaceable && !hasSuccessor(reconciler, slot, task) && !hasRunningTask(reconciler, slot)) {
-    reconciler.createTask(slot, { replaces: task });
+    const startAfter = lost ? inheritedDelay(reconciler, task) : undefined;
+    reconciler.createTask(slot, { replaces: task, ...(startAfter !== undefined && { startAfter, isCounted: true }) });
   }
+}
+
+/** Until when the successor of a lost task waits in its place: a service that runs daily by its restart delay gets no extra run from a reboot. */
+function inheritedDelay(reconciler: ServiceReconciler, task: Task): number | undefined {
+  // Where attempts are counted from the history, the successor would be taken for another one.
+  const wouldCountTwice = reconciler.restartPolicy.maxAttempts > 0 && task.Restarts.length === 0;
+  return wouldCountTwice || !reconciler.specMatch.isUpToDate(task) ? undefined : restartDelayedUntil(reconciler, task);
 }
 
 /**

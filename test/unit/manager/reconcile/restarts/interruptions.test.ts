@@ -31,6 +31,21 @@ describe('a task that was interrupted', () => {
     });
   }
 
+  it('while it waited for its restart delay hands the rest of that on, as the same attempt', () => {
+    world.create('web', 1, restarting({ Delay: 3600e9, MaxAttempts: 2 }));
+    world.settle();
+    world.report(world.running('web')[0]!, 'complete');
+    world.settleNow();
+    const [waiting] = world.desiredUp('web');
+    world.advanceClock(60_000);
+    world.setNodeState(waiting!.NodeID, 'down');
+    world.settleNow();
+    const [successor] = world.desiredUp('web');
+    assert.notEqual(successor?.NodeID, waiting?.NodeID);
+    assert.deepEqual([successor?.DesiredState, successor?.StartAfter], ['ready', waiting?.StartAfter]);
+    assert.deepEqual(successor?.Restarts, waiting?.Restarts);
+  });
+
   it('is not started a second time with the condition none', () => {
     world.create('web', 1, restarting({ Condition: 'none' }));
     world.settle();
