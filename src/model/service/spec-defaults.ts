@@ -25,6 +25,9 @@ export function withStoredDefaults(given: ServiceSpec): ServiceSpec {
   }
   if (template?.RestartPolicy) {
     template.RestartPolicy.Condition ||= isJob(spec.Mode) ? 'on-failure' : 'any';
+    // With any restart flag, such as --restart-max-attempts, clients spell out their default condition and delay, also for a job.
+    if (isJob(spec.Mode) && template.RestartPolicy.Condition === 'any' && template.RestartPolicy.Delay !== undefined)
+      template.RestartPolicy.Condition = 'on-failure';
     template.RestartPolicy.MaxAttempts ??= 0;
   }
   for (const config of [spec.UpdateConfig, spec.RollbackConfig]) {

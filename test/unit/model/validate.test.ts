@@ -454,6 +454,14 @@ describe('validation of services', () => {
 });
 
 describe('defaults of services', () => {
+  it('let a job have a limit of attempts, beside which clients send the condition any', () => {
+    const RestartPolicy = { Condition: 'any', Delay: 5e9, MaxAttempts: 2 };
+    const body = service({ task: { RestartPolicy }, spec: { Mode: { ReplicatedJob: {} } } });
+    validate(body);
+    const stored = withStoredDefaults(fromJSON('ServiceSpec', body));
+    assert.equal(stored.TaskTemplate?.RestartPolicy?.Condition, 'on-failure');
+  });
+
   it('are stored as Docker stores them', () => {
     const stored = toJSON('ServiceSpec', withStoredDefaults(fromJSON('ServiceSpec', service())));
     assert.deepEqual(stored, {
