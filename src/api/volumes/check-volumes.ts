@@ -184,7 +184,10 @@ class MountCheck {
     const twins = allowed.filter((one) =>
       allowed.some((other) => other !== one && nameOfVolume(other) === nameOfVolume(one)),
     );
-    if (twins.length === 0) return undefined;
+    const hasLostData = data.some(({ replica, nodeID }) => replica.serviceName === this.#service && nodeID === '');
+    if (twins.length === 0 && !hasLostData) return undefined;
+    if (twins.length === 0)
+      return `the volume ${this.#name} that ${this.#service} had was removed or given up: it gets the one on ${this.#placesOf(allowed)}. Remove that one too if it is out of date`;
     return `${this.#placesOf(twins)} each have an unused volume ${this.#name}, and a task of ${this.#service} may get any of them: choose with a constraint, or remove those that are out of date`;
   }
 

@@ -42,8 +42,13 @@ export function giveUpVolumes(view: View, service: Service): OperationInit[] {
     const volume = givenUp.has(data) ? undefined : volumeOfData(view, data);
     if (volume !== undefined) copies.delete(volume); // it is the data of another replica
   }
-  if (givenUp.size + copies.size === 0 || !isEnabled('volume-locations', view.cluster()))
-    throw new ShoalError('failed-precondition', `no task of ${serviceName} waits for a volume`);
+  if (givenUp.size + copies.size === 0 || !isEnabled('volume-locations', view.cluster())) {
+    const reason = waiting.map(({ Status }) => Status?.Err ?? '').find((text) => text.startsWith('no suitable node'));
+    const text = reason
+      ? `${serviceName} has no data to give up, and its tasks wait for something else: ${reason}`
+      : `no task of ${serviceName} waits for a volume`;
+    throw new ShoalError('failed-precondition', text);
+  }
   return [
     ...[...givenUp].map((data) => writeLocation(view, { ...data, nodeID: '' })),
     ...[...copies].map((one) => (one.IsMissing ? removeVolume(one) : updateVolume({ ...one, IsGivenUp: true }))),

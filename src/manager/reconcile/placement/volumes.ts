@@ -1,7 +1,8 @@
 import { isEnabled } from '../../../model/feature-level.js';
 import { volumePlacementOf } from '../../../model/service/local-volumes.js';
 import type { Mount, Task, TaskSpec, Volume } from '../../../model/types.js';
-import { requestedStorageOf } from '../../../model/volume/storage.js';
+import { isSameDriver } from '../../../model/volume/requests.js';
+import { requestedDriverOf, requestedStorageOf } from '../../../model/volume/storage.js';
 import type { NodeExclusion, PlacementGroup, PlacementRequest } from '../../../scheduler/placement.js';
 import { VolumeLocations, type VolumeRequirements } from '../../../scheduler/volume-locations.js';
 import { mountsOfCompanions } from '../../volumes/companions.js';
@@ -57,11 +58,14 @@ export class VolumePlacement {
     });
   }
 
-  /** The volumes of the task that its node is known to have. The node checks that they are still there. */
+  /** The volumes of the task that its node is known to have, and that its mounts would not bring back. The node checks that they are still there. */
   expectedVolumes({ service }: ServiceReconciler, task: Task, NodeID: string): string[] {
     if (namedMountsOf(task.Spec).length === 0 || volumePlacementOf(service.Spec?.Labels ?? {}) === 'ignore') return [];
     return namedVolumesOf(this.context.view, { ...task, NodeID })
-      .filter(({ volume, storage }) => volume !== undefined && !volume.IsUnwritten && storage === 'local')
+      .filter(({ volume, mount, storage }) => {
+        if (!volume?.Description) return false;
+        return storage === 'local' ? !volume.IsUnwritten : !isSameDriver(volume.Description, requestedDriverOf(mount));
+      })
       .map(({ mount }) => mount.Source);
   }
 

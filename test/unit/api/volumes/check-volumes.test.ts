@@ -165,6 +165,13 @@ describe('a service that is compared with the volumes of the nodes', () => {
       await warns(spec, /^the volume logs exists on node2, but shop_db has its other data on node1: .* an empty one$/);
     });
 
+    it('is warned if its volume was removed, and another node has one of the name', async () => {
+      const VolumeLocation = { ID: 'shop_data/shop_db.1', Volume: 'shop_data', ServiceName: 'shop_db', Slot: 1 };
+      api.backend.commit({ Operations: [{ Action: 'create', VolumeLocation }] });
+      api.addVolume('node2', 'shop_data', { Labels });
+      await warns(withOptions(undefined), /that shop_db had was removed or given up: it gets the one on node2/);
+    });
+
     it('is warned if several nodes have an unused volume, unless it is known which has its data', async () => {
       for (const node of ['node1', 'node2']) api.addVolume(node, 'shop_data', { Labels });
       api.addVolume('node3', 'shop_data', { Labels }, { IsGivenUp: true });

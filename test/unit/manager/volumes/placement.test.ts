@@ -75,6 +75,12 @@ describe('placement by the volumes that nodes report', () => {
       assert.match(cluster.reasonsOf('db')[0]!, /old cannot tell whether it does so there: finish the upgrade/);
     });
 
+    it('is checked by the node, unless the mount would create it alike', () => {
+      for (const name of ['data', 'files']) cluster.createVolume('node2', name, nfs);
+      start(mounting([volumeMount('data'), volumeMount('files', asksForNFS)]));
+      assert.deepEqual(cluster.running('db')[0]!.ExpectedVolumes, ['data']);
+    });
+
     it('is not a tmpfs that one node has under the name', () => {
       cluster.createVolume('node1', 'data', { Options: { type: 'tmpfs', device: 'tmpfs' } });
       start(mounting([volumeMount('data')], { Mode: { Global: {} } }));
@@ -144,6 +150,11 @@ describe('placement by the volumes that nodes report', () => {
         nodesAfter(() => cluster.createVolume('node2', 'data')),
         ['node2', 'node2'],
       );
+    });
+
+    it('is not given up, and the refusal says what tasks wait for', () => {
+      start(external());
+      assert.throws(() => cluster.startEmpty('db'), /db has no data to give up, .*the external volume data does not/);
     });
 
     it('lets a global service run on the nodes that have it', () => {
