@@ -83,7 +83,7 @@ const differences: readonly (readonly [string, string])[] = [
   ],
   [
     'several compose files',
-    'as in Docker an empty field of a later file leaves what the first one says. But a later `read_only: false`, `tty: false`, `init: false` or `hostname: ""` counts; ports merge by port and protocol, aliases add up, a later health check replaces the test of the earlier one, and a network, volume, secret or config that is only named again stays as it was declared',
+    'are [merged as by Compose](../guide/compose.md#several-files). Where Docker’s client merges in another way, that is said with file and line',
   ],
   [
     'compose and env files in UTF-16 (PowerShell’s `>`)',

@@ -51,6 +51,18 @@ const port = (PublishedPort: number, TargetPort: number) => ({
 });
 
 const variables = [
+  reads(
+    'the message of a variable may have a hyphen',
+    ['user: ${SET:?a-b}'],
+    { user: 'set' },
+    { note: ['hyphenInMessage', 'a.yml:4'] },
+  ),
+  reads(
+    'an unused default value may have braces',
+    ['user: ${SET:-${NO}}'],
+    { user: 'set' },
+    { note: ['nestedVariable', 'a.yml:4'] },
+  ),
   envFile('a value of an env file may begin with #', 'A=#x1\nB=a\t#b\n', { A: '#x1', B: 'a\t#b' }),
   envFile('a comment needs a value and a space before it', 'A=1\nB= #x\nC=c #x\n', { A: '1', B: '#x', C: 'c' }, 2),
   envFile(
@@ -240,6 +252,32 @@ const yaml = [
 ];
 
 const merging = [
+  reads(
+    'the env file of an included service has the variables of the outer project',
+    ['include: [d/i.yml]'],
+    { environment: { B: 'b' } },
+    {
+      files: {
+        'd/i.yml': 'services: {web: {image: i, env_file: e.env}}',
+        'd/e.env': 'A\nB\n',
+        'd/.env': 'A=a\n',
+        '.env': 'B=b\n',
+      },
+    },
+  ),
+  reads(
+    'false replaces',
+    ['read_only: true', 'read_only: false'],
+    { read_only: false },
+    { note: ['emptyOverrides', 'b.yml:3'] },
+  ),
+  reads('no replicas need no note', ['deploy: {replicas: 2}', 'deploy: {replicas: 0}'], { 'deploy/replicas': 0 }),
+  reads(
+    'the test of a health check replaces',
+    ['healthcheck: {test: a}', 'healthcheck: {test: [NONE]}'],
+    { 'healthcheck/test': ['NONE'] },
+    { note: ['testReplaced', 'b.yml:3'] },
+  ),
   reads(
     'a later file adds to a volume',
     [`${volume}{name: kept}`, '§volumes:\n  data: {labels: {a: b}}'],

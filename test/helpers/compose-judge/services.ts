@@ -107,43 +107,44 @@ export function grammar(dice: Dice) {
   };
   const longPort = fields(
     {
-      published: oneOf(scalar('80', '0'), '""'),
       protocol: text('tcp', 'udp'),
       mode: text('host', 'ingress'),
       name: text('web'),
       app_protocol: text('http'),
     },
-    { target: scalar('80') },
+    dice.one<Record<string, Maker>>(
+      { target: scalar('80') },
+      ...[scalar('80'), scalar('80'), scalar('0'), text('')].map((published) => ({ target: scalar('80'), published })),
+    ),
   );
-  const target = text('/data', '/etc/a', '/b c');
   const folder = ['.', './a', '../b', '/c/', '~/d', '~', '${PWD}/e', '.f'];
-  const shortMount = () => {
+  const shortMount = (place: string) => {
     const source = dice.one('data', 'more', ...folder);
     const flags = dice.some(['ro', 'rw', 'z', 'nocopy', 'cached', 'rslave', 'shared', 'U'], 2).join(',');
-    const place = dice.one('/data', '/etc/a', '/b c', '/g/', '/g//h/../');
     return quoted(dice.one(place, `${source}:${place}`, `${source}:${place}:${flags}`));
   };
-  const longMount = oneOf(
-    fields(
-      { read_only: flag, source: text('data', 'more'), volume: fields({ nocopy: flag, subpath: text('a'), labels }) },
-      { type: text('volume'), target },
-    ),
-    fields(
-      {
-        read_only: flag,
-        consistency: text('cached'),
-        bind: fields({
-          propagation: text('rshared'),
-          create_host_path: flag,
-          selinux: text('z', 'Z'),
-          recursive: text('disabled'),
-        }),
-      },
-      { type: text('bind'), source: text(...folder, 'g'), target },
-    ),
-    fields({ tmpfs: fields({ size, mode: oneOf('01777', '0o700', '448') }) }, { type: text('tmpfs'), target }),
-    fields({ image: fields({ subpath: text('a') }) }, { type: text('image'), source: text('tools:1'), target }),
-  );
+  const longMount = (target: Maker) =>
+    oneOf(
+      fields(
+        { read_only: flag, source: text('data', 'more'), volume: fields({ nocopy: flag, subpath: text('a'), labels }) },
+        { type: text('volume'), target },
+      ),
+      fields(
+        {
+          read_only: flag,
+          consistency: text('cached'),
+          bind: fields({
+            propagation: text('rshared'),
+            create_host_path: flag,
+            selinux: text('z', 'Z'),
+            recursive: text('disabled'),
+          }),
+        },
+        { type: text('bind'), source: text(...folder, 'g'), target },
+      ),
+      fields({ tmpfs: fields({ size, mode: oneOf('01777', '0o700', '448') }) }, { type: text('tmpfs'), target }),
+      fields({ image: fields({ subpath: text('a') }) }, { type: text('image'), source: text('tools:1'), target }),
+    );
   const source = text('one', 'two');
   const permissions = { uid: text('1'), gid: text('2'), mode: oneOf('0440', '"0400"', '"440"', '0o444', '288') };
   const places = [
@@ -291,7 +292,11 @@ export function grammar(dice: Dice) {
     tty: flag,
     ulimits,
     user: oneOf(free, '""'),
-    volumes: list(oneOf(shortMount, shortMount, longMount)),
+    volumes: () => {
+      const mountAt = (place: string) =>
+        dice.chance(35) && !place.endsWith('/') ? longMount(text(place))() : shortMount(place);
+      return `[${dice.some(['/data', '/etc/a', '/b c', '/g//h/../']).map(mountAt).join(', ')}]`;
+    },
     working_dir: text('/a', ''),
   };
   const name = text('n1', 'n2', '${COMPOSE_PROJECT_NAME}-n');

@@ -242,6 +242,28 @@ configs: {conf: {content: x}}`,
     assert.match(err, /^\/s\/c\.yml:4: of a range of published ports the first one is taken/);
   });
 
+  it('leaves out a secret without content if no service uses it', async () => {
+    const files = {
+      '/s/c.yml':
+        'services: {web: {image: a}, tool: {image: a, profiles: [p], secrets: [x]}}\nsecrets: {x: {file: no}}',
+    };
+    const { code, err } = await deploy(files);
+    assert.equal(code, 0, err);
+    assert.match(err, /^\/s\/c\.yml:2: this secret is left out, as no service uses it: open/m);
+    assert.match((await deploy(files, ['--profile', 'p'])).err, /open \/s\/no: no such file/);
+  });
+
+  it('takes equal limits in two spellings for one, and 0 for none', async () => {
+    const { services, err } = await deploy({
+      '/s/c.yml':
+        'services: {web: {image: a, cpus: 0.5, mem_limit: 0, deploy: {resources: {limits: {cpus: "0.50", memory: 8m}}}}}',
+    });
+    assert.deepEqual(
+      [err, services.web.TaskTemplate.Resources.Limits],
+      ['', { NanoCPUs: 5e8, MemoryBytes: 8 * 2 ** 20, Pids: 0 }],
+    );
+  });
+
   it('creates secrets and configs from the file itself and from variables', async () => {
     const files = (source: string) => ({ '/s/c.yml': `services: {}\nconfigs:\n  conf: {${source}}` });
     const sent = () => Buffer.from((daemon.sent('POST /configs/create') as { Data: string }).Data, 'base64').toString();

@@ -3,7 +3,7 @@
 const unlike = (compose: string, stack: string) => `${compose}, as in Docker Compose; docker stack ${stack}`;
 
 export const differences = {
-  emptyOverrides: unlike('an empty value replaces that of an earlier file', 'keeps the earlier one'),
+  emptyOverrides: unlike('an empty value, false or 0 replaces that of an earlier file', 'keeps the earlier one'),
   declarationMerged: unlike('this is merged with its declaration in an earlier file', 'forgets the earlier one'),
   filesByTarget: unlike(
     'a secret or config replaces the one that an earlier file has at the same target',
@@ -13,6 +13,7 @@ export const differences = {
     'ports are added to those of an earlier file',
     'replaces those with the same published port; write ports: !override for that',
   ),
+  testReplaced: unlike('the test of a health check replaces that of an earlier file', 'appends it to that one'),
   aliasesAdded: unlike('aliases are added to those of an earlier file', 'replaces them'),
   environmentWins: unlike('environment wins over the env_file of a later file', 'takes the value of the env file'),
   emptyVariable: unlike('an empty variable stays empty', 'gives it the value that it has in your shell'),
@@ -20,7 +21,11 @@ export const differences = {
     'quotes, comments, spaces and variables in this value are interpreted',
     'takes it as it is written, like format: raw',
   ),
-  nestedVariable: unlike('a $ within a default value is interpreted', 'leaves it as it is written'),
+  nestedVariable: unlike(
+    'a $ or } within a default value is interpreted',
+    'ends at the first } and replaces nothing in it',
+  ),
+  hyphenInMessage: unlike('the variable has its value', 'takes what follows the - in its message for a default value'),
   projectName: unlike('COMPOSE_PROJECT_NAME is the name of the stack', 'takes the value that it has in your shell'),
   laterDocument: unlike('a further document in a file is merged like a later file', 'reads only the first'),
   relativeDevice: unlike('the device of a bind is relative to the project', 'passes it on as it is written'),

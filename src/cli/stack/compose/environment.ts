@@ -68,10 +68,10 @@ async function resolveEnvironment(
   const keys = ['services', name, 'env_file'];
   const own = withInherited(service.environment ?? new Map(), project.environment);
   const known = Object.fromEntries([...own].filter(([, value]) => value !== null)) as Environment;
+  const env = { ...known, ...project.environment };
   let found = new Map<string, string>();
-  for (const { path, isRequired, isRaw, scope } of service.env_file ?? []) {
+  for (const { path, isRequired, isRaw } of service.env_file ?? []) {
     const file = resolveProjectPath(path, project.directory);
-    const env = { ...known, ...scope, ...project.environment };
     const note = (text: string) => (line: number) => project.notes.add(text, keys, { file, line });
     if (isRaw) {
       for (const line of await readEnvFile({ env, readFile: (one) => context.readFile(one) }, file, isRequired)) {

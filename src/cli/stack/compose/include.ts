@@ -12,19 +12,16 @@ export interface Scope {
   environment: Environment;
 }
 
-/** An included project, so that it means the same within the scope of the one that includes it. */
+/** An included project, so that it means the same within the scope of the one that includes it. Compose fills in env files of services, and arguments of builds, in that scope only. */
 export function withinScope(model: Model, own: Scope, outer: Scope): Model {
   const { directory, environment } = own;
   const isElsewhere = directory !== outer.directory;
   const service = (written: WrittenService): WrittenService => {
-    const { build, env_file: files, environment: variables } = written;
+    const { build, environment: variables } = written;
     const scoped: WrittenService = {
       ...written,
-      ...(files && { env_file: files.map((file) => ({ scope: environment, ...file })) }),
       ...(variables && { environment: withInherited(variables, environment) }),
-      ...(build && {
-        build: { context: '.', ...build, ...(build.args && { args: withInherited(build.args, environment) }) },
-      }),
+      ...(build && { build: { context: '.', ...build } }),
     };
     return isElsewhere ? withAbsolutePaths(scoped, directory) : scoped;
   };

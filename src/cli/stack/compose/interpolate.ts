@@ -1,4 +1,5 @@
 import { CliError } from '../../base/errors.js';
+import { differences } from './differences.js';
 import { FieldError, InterpolatedText } from './validators.js';
 
 export type Environment = Readonly<Record<string, string | undefined>>;
@@ -11,8 +12,8 @@ export interface Variables {
   lookUp(variable: string, keys: readonly string[]): string | undefined;
   /** Called for every variable that is unset and has no default; it is replaced by an empty string. `keys`: where the text stands; none in env files. */
   missing(variable: string, keys: readonly string[]): void;
-  /** Called where a default value that is used has a `$` itself. */
-  nested?(keys: readonly string[]): void;
+  /** Called where `docker stack` makes another text of it. */
+  differs?(text: string, keys: readonly string[]): void;
 }
 
 /** Looks up variables in `environment`, whatever their names are. */
@@ -85,11 +86,11 @@ class Template {
     const rest = inner.slice(variable.length + mark.length);
     const isSet = mark.startsWith(':') ? Boolean(value) : value !== undefined;
     if (mark.endsWith('+')) return isSet ? this.replaced(rest) : '';
+    if (mark.endsWith('?') && rest.includes('-'))
+      this.variables.differs?.(differences.hyphenInMessage, this.keys ?? []);
+    else if (rest.includes(isSet ? '}' : '$')) this.variables.differs?.(differences.nestedVariable, this.keys ?? []);
     if (isSet) return value!;
-    if (mark.endsWith('-')) {
-      if (rest.includes('$')) this.variables.nested?.(this.keys ?? []);
-      return this.replaced(rest);
-    }
+    if (mark.endsWith('-')) return this.replaced(rest);
     const reason = this.replaced(rest);
     const text = `required variable ${variable} is missing a value${reason === '' ? '' : `: ${reason}`}`;
     if (this.keys === undefined) throw new CliError(`${text}; set it in the environment`);

@@ -17,7 +17,7 @@ import { mergeModels, withUniqueEntries } from './merge.js';
 import { Notes } from './notes.js';
 import { isOfProfiles, noteDifference, type Project, requestedProfiles } from './project.js';
 import { TypedScalar } from './scalars.js';
-import { composeFile, type Include, type Model } from './schema.js';
+import { composeFile, type Include, type Model, modelOf } from './schema.js';
 import { composeService } from './schema-service.js';
 import { type Diagnostics, FieldError, FieldPath, plainValue } from './validators.js';
 
@@ -251,8 +251,7 @@ class ProjectLoader implements ServiceFileContext {
       this.missing(document.file, name);
       document.addUnset(name, at);
     };
-    const nested = (at: readonly string[]) => note(differences.nestedVariable, at);
-    return interpolate(value, { lookUp, missing, nested }, keys);
+    return interpolate(value, { lookUp, missing, differs: note }, keys);
   }
 }
 
@@ -288,17 +287,6 @@ const normalizedName = (name: string) =>
     .toLowerCase()
     .replace(/[^a-z0-9_-]/g, '')
     .replace(/^[_-]+/, '');
-
-function modelOf(read: ReturnType<typeof composeFile>): Model {
-  const {
-    services = new Map(),
-    networks = new Map(),
-    volumes = new Map(),
-    secrets = new Map(),
-    configs = new Map(),
-  } = read;
-  return { services, networks, volumes, secrets, configs };
-}
 
 function plainExtensions(root: object): Record<string, unknown> {
   return Object.fromEntries(Object.entries(root).filter(([key]) => key.startsWith('x-')));

@@ -33,6 +33,9 @@ const entryKeys: Readonly<Record<string, (entry: never) => unknown>> = {
 };
 /** Parts of a service that are replaced as a whole. */
 const replaced = /^(?:command|entrypoint|healthcheck\.test)$/;
+/** Where an empty value overrides for `docker stack` too. */
+const emptyForBoth =
+  /^(?:(?:deploy\.)?labels|sysctls|logging\.options|ulimits|depends_on)\.|\.(?:replicas|parallelism|retries|max_attempts)$/;
 /** Where the content of a secret or config comes from: it has one source. */
 const sources = ['file', 'content', 'environment'];
 
@@ -81,11 +84,11 @@ class Merger {
     if (Array.isArray(base) && Array.isArray(over) && !replaced.test(field))
       return this.#lists(base, over, keys, field);
     if (isObject(base) && isObject(over)) return this.#objects(base, over, keys, field);
+    if (field === 'healthcheck.test' && !isEmpty(over)) this.onDifference(differences.testReplaced, keys);
     if (!isEmpty(over) || isEmpty(base)) return over;
     // Compose refuses these, so they keep the meaning that `docker stack` gives them.
     if (/^(?:deploy\.resources\.\w+\.)?cpus$/.test(field)) return base;
-    if (section === 'services' && !/^(?:(?:deploy\.)?labels|sysctls|logging\.options)\./.test(field))
-      this.onDifference(differences.emptyOverrides, keys);
+    if (section === 'services' && !emptyForBoth.test(field)) this.onDifference(differences.emptyOverrides, keys);
     return over;
   }
 
@@ -146,5 +149,5 @@ function isObject(value: unknown): value is Fields {
 }
 
 function isEmpty(value: unknown): boolean {
-  return value === '' || value === null || (Array.isArray(value) && value.length === 0);
+  return !value || (Array.isArray(value) && value.length === 0);
 }

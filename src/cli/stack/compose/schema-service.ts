@@ -1,6 +1,5 @@
 import { labelledComposeKeys } from '../../../model/service/container-options/compose-labels.js';
 import { command, splitCommand } from './command-words.js';
-import type { Environment } from './interpolate.js';
 import { build, hosts, ignoredField, resourceLimit } from './schema-build.js';
 import { bytes, cpus, deploy, duration, healthcheck } from './schema-deploy.js';
 import { mounts, ports, tmpfsMounts } from './short-syntax.js';
@@ -95,8 +94,6 @@ export interface EnvFile {
   isRequired: boolean;
   /** Values are taken as they are written, with quotes and all. */
   isRaw: boolean;
-  /** The variables of the included project that names it. */
-  scope?: Environment;
 }
 const envFile: Validator<EnvFile> = shortOrLong(
   transform(string, (path) => ({ path, isRequired: true, isRaw: false })),

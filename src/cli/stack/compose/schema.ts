@@ -111,3 +111,15 @@ export const composeFile = object({
   configs: named(storedFile),
   models: anything, // refused where a service uses one
 });
+
+/** With the sections that the file lacks. */
+export function modelOf(read: ReturnType<typeof composeFile>): Model {
+  const {
+    services = new Map(),
+    networks = new Map(),
+    volumes = new Map(),
+    secrets = new Map(),
+    configs = new Map(),
+  } = read;
+  return { services, networks, volumes, secrets, configs };
+}

@@ -1,5 +1,6 @@
 import type { ServiceSpec } from '../../base/client/api-types.js';
 import type { CommandContext } from '../../base/context.js';
+import { CliError } from '../../base/errors.js';
 import {
   type ReferenceOptions,
   resolveConfigs,
@@ -9,7 +10,7 @@ import {
 import { errorAt, unsetHint } from '../compose/document.js';
 import { readReferencedFile } from '../compose/environment.js';
 import { variableOf } from '../compose/interpolate.js';
-import { type Project, resolveProjectPath } from '../compose/project.js';
+import { noteDifference, type Project, resolveProjectPath } from '../compose/project.js';
 import type { ComposeFileReference, ComposeService } from '../compose/schema-service.js';
 import { isExternal, objectName, stackLabels } from '../names.js';
 
@@ -50,12 +51,28 @@ export async function convertFiles(
     if (driver) {
       spec.Driver = { Name: driver, ...(driver_opts ? { Options: Object.fromEntries(driver_opts) } : {}) };
     } else {
-      spec.Data = (await readDeclaredContent(context, project, `${kind}s`, key)).toString('base64');
+      const content = await readDeclaredContent(context, project, `${kind}s`, key).catch((thrown) => {
+        // Compose does not look at what no service uses, such as the secrets of other profiles.
+        if (!(thrown instanceof CliError) || isUsed(project, kind, key)) throw thrown;
+        noteDifference(
+          project,
+          [`${kind}s`, key],
+          `this ${kind} is left out, as no service uses it: ${thrown.message}`,
+        );
+      });
+      if (content === undefined) continue;
+      spec.Data = content.toString('base64');
     }
     if (template_driver) spec.Templating = { Name: template_driver };
     found.push([key, spec]);
   }
   return found;
+}
+
+function isUsed({ services }: Project, kind: FileKind, key: string): boolean {
+  return [...services.values()].some(
+    (service) => service[`${kind}s`]?.some(({ source }) => source === key) || service.credential_spec?.config === key,
+  );
 }
 
 /** The content is in a file, in the compose file, or in a variable. */

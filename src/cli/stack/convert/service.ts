@@ -126,7 +126,7 @@ function convertResources(
 ): NonNullable<TaskSpec['Resources']> {
   const { limits, reservations } = service.deploy?.resources ?? {};
   const either = <T>(older: string, value: T | undefined, newer: string, deployed: T | undefined): T | undefined => {
-    if (value !== undefined && deployed !== undefined && String(value) !== String(deployed))
+    if (Number(value) && deployed !== undefined && Number(value) !== Number(deployed))
       throw refuse(`${older} and deploy.resources.${newer} differ; set one of them`);
     return deployed ?? value;
   };
