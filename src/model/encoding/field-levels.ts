@@ -34,11 +34,11 @@ function isSet(field: protobuf.Field, value: unknown): boolean {
 
 const levels = new WeakMap<TaskSpec, number>();
 
-/** The feature level that a node's build must support to run tasks of the spec. */
+/** The feature level that a node's build must support to run tasks of the spec. An older one ignores the image pin, which nobody asked for, and goes by the name. */
 export function requiredLevelOfSpec(spec: TaskSpec): number {
   let level = levels.get(spec);
   if (level === undefined) {
-    level = newestField(messageType('TaskSpec'), spec, '')?.level ?? 0;
+    level = newestField(messageType('TaskSpec'), { ...spec, ImagePin: null }, '')?.level ?? 0;
     levels.set(spec, level);
   }
   return level;

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import type { NamedImage } from '../../../../src/manager/images/choose-image.js';
+import { requiredLevelOfSpec } from '../../../../src/model/encoding/field-levels.js';
 import { describePin } from '../../../../src/model/service/image-pin.js';
 import { ApiFixture, type FakeEngine } from '../../../helpers/api-fixture.js';
 
@@ -56,6 +57,12 @@ describe('the image that a service is pinned to', () => {
     assert.equal(pin(), 'a');
     assert.deepEqual(kept, [`app:latest@${digestOf('a')}`]);
     assert.doesNotMatch((await api.call('GET', '/services/app')).text, /aaaaaaaaaaaa|ImagePin/);
+  });
+
+  it('keeps no task from nodes of an older version', async () => {
+    build('a');
+    await create();
+    assert.equal(requiredLevelOfSpec(stored().Spec!.TaskTemplate!), 0);
   });
 
   const updates: [what: string, body: object, query: string, isNew: boolean][] = [
