@@ -75,11 +75,12 @@ function planService(
     const Message = 'the cluster could not start it within its deadline';
     return withoutRun(service, tasks, now, plannedAt, { State: 'missed', Message });
   }
-  const cleared = withFailingRunsEnded(service, tasks, now);
-  const runs = (cleared.ScheduleStatus?.Runs ?? []).filter(
-    (run) => observedRun(service, run, tasks).State === 'running',
-  );
-  if (runs.length >= (schedule.overlap === 'skip' ? 1 : runs_max)) {
+  const room = schedule.overlap === 'skip' ? 1 : runs_max;
+  const runsInProgress = ({ ScheduleStatus }: Service) =>
+    (ScheduleStatus?.Runs ?? []).filter((run) => observedRun(service, run, tasks).State === 'running');
+  const cleared = runsInProgress(service).length < room ? service : withFailingRunsEnded(service, tasks, now);
+  const runs = runsInProgress(cleared);
+  if (runs.length >= room) {
     const first = runs[0]!.PlannedAt || runs[0]!.StartedAt;
     const which = runs.length === 1 ? `the run of ${first} was` : `${runs.length} runs, since ${first}, were`;
     const Message = `${which} still in progress`;

@@ -40,7 +40,7 @@ export function withNextRun(service: Service, tasks: Iterable<Task>, now: number
 }
 
 /**
- * The service with those runs ended as failed that only wait for restarts. For when the next run is due, which is as good an attempt. Runs stay
+ * The service with those runs ended as failed that only wait for restarts. For when they are in the way of the next run, which is as good an attempt. Runs stay
  * whose number of attempts the user has chosen.
  */
 export function withFailingRunsEnded(service: Service, tasks: readonly Task[], now: number): Service {
