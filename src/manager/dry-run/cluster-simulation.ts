@@ -40,6 +40,8 @@ export class ClusterSimulation {
   readonly stoppedFirst = new Set<string>();
   /** By the task it replaces. */
   readonly #successors = new Map<string, string>();
+  /** Tasks of jobs that ran before the change. They end only when nothing else is left to happen, so that it shows when the change stops one. */
+  readonly #longRuns = new Map<string, 'running' | 'ending'>();
   readonly #schedule: ControllerSchedule;
   readonly #random: Random;
   #now: number;
@@ -69,8 +71,8 @@ export class ClusterSimulation {
       const hasMoved = this.#advanceTasks();
       if (!hasPlanned && !hasMoved) {
         const wake = this.#schedule.nextWakeAt({ withPeriodic: false });
-        if (wake === undefined) return;
-        this.#now = Math.max(this.#now, wake);
+        if (wake !== undefined) this.#now = Math.max(this.#now, wake);
+        else if (!this.#endLongRuns()) return;
       }
       const steps = this.batchedFromStep === 0 ? plans : plans - steps_max;
       if (this.batchedFromStep === 0 && (steps >= steps_max || this.#scannedTasks > scannedTasks_max))
@@ -141,7 +143,22 @@ export class ClusterSimulation {
     if (stateOrder(task.DesiredState) >= stateOrder('shutdown')) return 'shutdown';
     if (task.DesiredState === 'ready') return stateOrder(state) < stateOrder('ready') ? 'ready' : undefined;
     if (state !== 'running') return 'running';
-    return task.DesiredState === 'complete' ? 'complete' : undefined;
+    if (task.DesiredState !== 'complete') return undefined;
+    if (this.changedTasks.has(task.ID) || this.#longRuns.has(task.ID)) {
+      return this.#longRuns.get(task.ID) === 'running' ? undefined : 'complete';
+    }
+    this.#longRuns.set(task.ID, 'running');
+    return undefined;
+  }
+
+  /** Whether there were any. */
+  #endLongRuns(): boolean {
+    const running = [...this.#longRuns].filter(([, state]) => state === 'running');
+    for (const [id] of running) {
+      this.#longRuns.set(id, 'ending');
+      this.#activeTasks.add(id);
+    }
+    return running.length > 0;
   }
 
   /** From now on updates and jobs have no limit of tasks at a time. */

@@ -86,6 +86,14 @@ describe('a deployment and its dry run', () => {
     assert.deepEqual([objects, tasks], [['update service shop_backup'], []]);
   });
 
+  it('say that a run is interrupted by the update of a service whose volumes it has', async () => {
+    const services = (tag: number) =>
+      `db: {image: "db:${tag}"}, ${scheduled.replace('deploy', 'volumes_from: [db], deploy')}`;
+    await deploy(services(1));
+    assert.ok(await startRun());
+    assert.ok((await deploy(services(2))).tasks.includes('stop shop_backup.0'));
+  });
+
   it('let the run of a service with the labels of swarm-cronjob go on', async () => {
     const labels = '{swarm.cronjob.enable: "true", swarm.cronjob.schedule: "0 3 * * *", swarm.cronjob.replicas: "1"}';
     await deploy(`backup: {image: backup, restart: "no", deploy: {replicas: 0, labels: ${labels}}}`);
