@@ -18,6 +18,8 @@ import { assertAsIfNew, driftIncidents, harmlessIncidents, letHappen } from '../
 /** All features are dealt out among this many seeds. `DEPLOYMENT_SEEDS=500` runs more of them. */
 const round = 8;
 const seeds = Math.max(round, Number(process.env.DEPLOYMENT_SEEDS ?? 0));
+/** Each has found a bug once. */
+const notable = [10];
 const versions = 4;
 const features = { ...labelFeatures, ...commonFeatures, ...droppedFeatures, ...composeFeatures };
 
@@ -68,7 +70,7 @@ describe('generated stacks', () => {
     }
   }
 
-  for (let seed = 1; seed <= seeds; seed++) {
+  for (const seed of new Set([...Array.from({ length: seeds }, (_, at) => at + 1), ...notable])) {
     it(`are deployed as their dry runs say, and not changed by a second deployment: seed ${seed}`, async () => {
       const cluster = await new StackCluster(seed).start();
       const story: string[] = [];

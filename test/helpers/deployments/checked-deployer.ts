@@ -68,17 +68,16 @@ export class CheckedDeployer {
 
   /**
    * A new task that shares the namespaces of a service which is being updated joins the task that runs at that moment, and is replaced with it: time
-   * decides. Of a service that is changed together with that one, only the slots that are concerned are compared. Nodes are compared where all
-   * tasks are placed at once: else a choice depends on which other tasks have ended.
+   * decides how often. Of a service that is changed together with that one, only the slots that are concerned are compared. Nodes are compared
+   * where all tasks are placed at once: else a choice depends on which other tasks have ended.
    */
   #withoutRaces({ objects, tasks, overlaps, places }: Effects): string[] {
     const slots = new Set<string>();
     const certain = [...tasks, ...overlaps].filter((line) => {
       const [, slot, name = ''] = /^\w+ ((.*)\.\w+)$/.exec(line) ?? [];
       const owner = namespaceService(this.cluster.store.byName('Service', name)?.Spec?.Labels ?? {});
-      const isRacing =
-        objects.some((one) => one.endsWith(` ${name}`)) && tasks.some((one) => one.startsWith(`stop ${owner}.`));
-      if (isRacing) slots.add(`change ${slot}`);
+      const isRacing = tasks.some((one) => one.startsWith(`stop ${owner}.`));
+      if (isRacing) slots.add(objects.some((one) => one.endsWith(` ${name}`)) ? `change ${slot}` : line);
       return !isRacing;
     });
     const waitsForOthers = ({ Spec }: Service) =>
