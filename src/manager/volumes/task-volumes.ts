@@ -52,7 +52,7 @@ export function anonymousMountsOf(view: View, tasks: readonly Task[]): ReadonlyM
   return mounts;
 }
 
-/** By id of a node: the mount as a task of the replica would get it there. */
+/** By id of a node: the mount as a task of the replica would get it there, but for its target. */
 export function mountsByNode(view: View, mount: Mount, { serviceName, slot }: Replica): (nodeID: string) => Mount {
   if (!isTemplatedMount(mount)) return () => mount;
   const service = view.byName('Service', serviceName);
@@ -63,9 +63,16 @@ export function mountsByNode(view: View, mount: Mount, { serviceName, slot }: Re
     Slot: slot,
   });
   const expand = (NodeID: string) => expandedMount(view, { ...task, NodeID }, mount);
-  if (slot === 0 || JSON.stringify(mount).includes('Node')) return expand; // the slot 0 is named after the node
-  const expanded = expand('');
-  return () => expanded;
+  // Expanding is slow, and a plan asks for each slot on each node. So the usual placeholders of a node pass through one expansion, as marks.
+  const marked = { ...mount, Target: '', Source: mount.Source.replace(/\{\{\s*\.Node\.(ID|Hostname)\s*\}\}/g, '<$1>') };
+  if (slot === 0 || JSON.stringify(marked).includes('Node')) return expand; // the slot 0 is named after the node
+  const expanded = { ...expandedMount(view, task, marked), Target: mount.Target };
+  if (marked.Source === mount.Source) return () => expanded;
+  return (nodeID) => {
+    const hostname = view.get('Node', nodeID)?.Description?.Hostname ?? '';
+    const Source = expanded.Source.replace(/<(ID|Hostname)>/g, (_, field) => (field === 'ID' ? nodeID : hostname));
+    return { ...expanded, Source };
+  };
 }
 
 /** The same for the source of a mount alone. */

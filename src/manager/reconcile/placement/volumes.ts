@@ -35,9 +35,12 @@ export class VolumePlacement {
     if (!mounts.some(isTemplatedMount))
       return [{ requests, volumes, exclusions: this.exclusionsOf(reconciler, spec, 0) }];
     const groups = new Map<string, VolumeGroup & { requests: PlacementRequest[] }>();
+    const exclusionsOf = oncePerSlot(JSON.stringify(mounts), (slot) => {
+      const exclusions = this.exclusionsOf(reconciler, spec, slot);
+      return { exclusions, key: JSON.stringify(exclusions.map(({ nodeIDs, reason }) => [reason, ...nodeIDs])) };
+    });
     for (const request of requests) {
-      const exclusions = this.exclusionsOf(reconciler, spec, request.slot ?? 0);
-      const key = JSON.stringify(exclusions.map(({ nodeIDs, reason }) => [reason, ...nodeIDs]));
+      const { exclusions, key } = exclusionsOf(request.slot ?? 0);
       const group = groups.get(key) ?? { requests: [], volumes, exclusions };
       group.requests.push(request);
       groups.set(key, group);
@@ -132,12 +135,25 @@ export class VolumePlacement {
       (one) => local.has(one) || hasLocalData(one),
     );
     if (volumes.length === 0) return undefined;
+    const finderOf = (source: string) =>
+      oncePerSlot(source, (slot) => copiesFor(view, source, { serviceName, slot }, spec).map(({ NodeID }) => NodeID));
+    const finders = new Map([...local].map((source) => [source, finderOf(source)]));
     return {
       serviceName,
       volumes: volumes.sort(),
       sharesVolumes: volumePlacementOf(Labels) === 'shared',
-      nodesWithCopy: (source, slot) =>
-        local.has(source) ? copiesFor(view, source, { serviceName, slot }, spec).map(({ NodeID }) => NodeID) : [],
+      nodesWithCopy: (source, slot) => finders.get(source)?.(slot) ?? [],
     };
   }
+}
+
+/** Computes once for each slot, or once for all if the template does not tell them apart: each answer takes a look at every node. */
+function oncePerSlot<T>(template: string, compute: (slot: number) => T): (slot: number) => T {
+  const known = new Map<number, T>();
+  const namesSlot = template.includes('Task');
+  return (slot) => {
+    const key = namesSlot ? slot : 0;
+    if (!known.has(key)) known.set(key, compute(slot));
+    return known.get(key)!;
+  };
 }

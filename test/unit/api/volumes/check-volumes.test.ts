@@ -165,6 +165,17 @@ describe('a service that is compared with the volumes of the nodes', () => {
       await warns(spec, /^the volume logs exists on node2, but shop_db has its other data on node1: .* an empty one$/);
     });
 
+    it('is warned when it is scaled up after its volume was removed, until it has run again', async () => {
+      const scaled = (Replicas: number) => ({ ...withOptions(undefined), Mode: { Replicated: { Replicas } } });
+      await api.deploy(scaled(0));
+      const VolumeLocation = { ID: 'shop_data/shop_db.1', Volume: 'shop_data', ServiceName: 'shop_db', Slot: 1 };
+      api.backend.commit({ Operations: [{ Action: 'create', VolumeLocation }] });
+      assert.deepEqual(await said(scaled(0)), {});
+      await warns(scaled(1), /^the volume shop_data of shop_db.1 was removed or given up: new tasks get an empty one/);
+      api.addTask('shop_db', 'node1');
+      assert.deepEqual(await said(scaled(1)), {});
+    });
+
     it('is warned if its volume was removed, and another node has one of the name', async () => {
       const VolumeLocation = { ID: 'shop_data/shop_db.1', Volume: 'shop_data', ServiceName: 'shop_db', Slot: 1 };
       api.backend.commit({ Operations: [{ Action: 'create', VolumeLocation }] });

@@ -172,6 +172,17 @@ describe('placement by the volumes that nodes report', () => {
       assert.match(cluster.reasonsOf('db')[0]!, /the external volume data-3 does not exist/);
     });
 
+    it('is found by a name with the slot and the node', () => {
+      cluster.addNode('node4', { Description: { Hostname: 'four' } });
+      cluster.createVolume('node4', 'four-2-node4');
+      cluster.createVolume('node1', 'four-1-node4');
+      start(external({}, '{{ .Node.Hostname }}-{{.Task.Slot}}-{{.Node.ID}}'), 2);
+      assert.deepEqual(
+        cluster.running('db').map(({ Slot, NodeID }) => [Slot, NodeID]),
+        [[2, 'node4']],
+      );
+    });
+
     it('is created as by Docker where the service ignores its volumes, and on a node that cannot tell', () => {
       const Labels = { ...ofStack.Labels, 'shoal.volume.placement': 'ignore' };
       assert.notEqual(start(external({ Labels }, 'cache'), 1, 'other'), undefined);
