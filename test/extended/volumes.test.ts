@@ -101,4 +101,19 @@ describe('a database with a local volume on three nodes', function () {
     const host = hosts().find(({ name }) => name === stdout.trim()) as Host;
     assert.equal(await inTask(host, 'shop_db', 'ls /data'), '');
   });
+
+  it('learns at once of a volume that a prune has removed', async () => {
+    const listed = (expected: string) =>
+      eventually(async () => {
+        const flags = ['--no-size', '--filter', 'name=pruned', '--format', '{{.Name}}'];
+        const { code, stdout, stderr } = await shoal(first(), 'volume', 'ls', ...flags);
+        return code === 0 && stdout.trim() === expected ? undefined : stdout + stderr;
+      });
+    await docker(home(), 'engine', 'volume', 'create', '--label', 'pruned', 'pruned');
+    await listed('pruned');
+    const version = await docker(home(), 'engine', 'version', '--format', '{{.Server.APIVersion}}');
+    const all = Number(version.stdout) >= 1.42 ? ['--all'] : [];
+    await docker(home(), 'engine', 'volume', 'prune', '--force', '--filter', 'label=pruned', ...all);
+    await listed('');
+  });
 });

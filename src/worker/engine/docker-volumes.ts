@@ -7,7 +7,7 @@ import { jsonLines } from './json-lines.js';
 // The engine asks every plugin for its volumes, and waits for one that does not answer.
 const timeout_ms = 90_000;
 
-const eventKinds: readonly VolumeEvent['kind'][] = ['create', 'mount', 'destroy'];
+const eventKinds: readonly VolumeEvent['kind'][] = ['create', 'mount', 'destroy', 'prune'];
 
 export class DockerVolumes implements EngineVolumes {
   constructor(
@@ -63,7 +63,7 @@ export class DockerVolumes implements EngineVolumes {
         for await (const line of jsonLines(stream)) {
           const { Action, Actor } = (line ?? {}) as { Action?: string; Actor?: { ID?: string } };
           const kind = eventKinds.find((one) => one === Action);
-          if (kind !== undefined && Actor?.ID !== undefined) call({ kind, name: Actor.ID });
+          if (kind !== undefined) call({ kind, name: Actor?.ID ?? '' });
         }
       };
     });

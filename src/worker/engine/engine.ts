@@ -82,7 +82,8 @@ export interface MountedVolume {
 }
 
 export interface VolumeEvent {
-  kind: 'create' | 'mount' | 'destroy';
+  /** `prune` names no volume, and is all that older engines say of those that it removed. */
+  kind: 'create' | 'mount' | 'destroy' | 'prune';
   name: string;
 }
 
