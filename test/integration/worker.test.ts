@@ -450,7 +450,8 @@ describe('worker on a real engine', () => {
     );
     await docker(worker.host(), 'engine', 'stop', stoppedID);
     await reaches(node, stopped, 'failed');
-    await docker(worker.host(), 'engine', 'exec', doneID, 'kill', '1'); // from inside: its own doing
+    // From inside: its own doing. A first process ignores signals until it has set its handler.
+    await docker(worker.host(), 'engine', 'exec', doneID, 'sh', '-c', 'while kill 1; do sleep 1; done');
     await docker(worker.host(), 'engine', 'wait', doneID);
     const pruned = await docker(worker.host(), 'engine', 'container', 'prune', '-f');
     assert.ok(pruned.stdout.includes(doneID), pruned.stdout);

@@ -354,6 +354,7 @@ export class TaskController {
     this.clearAddresses(); // the engine may take its time
     const end = await this.outside.findEnd(this.taskContainer.id, container);
     if (!this.ended && !isFinal(this.status.State)) this.reportEnd(end);
+    this.known = 'unknown'; // `docker restart` may have started it again meanwhile
   }
 
   private reportEnd({ state, error }: TaskEnd): void {

@@ -69,6 +69,19 @@ describe('what is done to a task from outside', () => {
     assert.deepEqual(await endOf(id), ['failed', 'task: its container was stopped by another process']);
   });
 
+  it('`docker restart` fails it, and its container does not run on beside its successor', async () => {
+    const id = await assign();
+    const findEnd = engine.endOf.bind(engine);
+    engine.endOf = async (container) => {
+      const end = await findEnd(container);
+      await engine.start(container); // while the answer is under way
+      return end;
+    };
+    await engine.stop(containerOf(id), 1_000);
+    assert.equal((await endOf(id))[0], 'failed');
+    assert.equal(engine.containers.get(containerOf(id))?.phase, 'exited');
+  });
+
   it('a prune before its end was seen does not change that end', async () => {
     const [done, failed] = [await assign(), await assign()];
     await node.stop();
