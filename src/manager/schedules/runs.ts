@@ -2,7 +2,7 @@ import { complete } from '../../model/encoding/codec.js';
 import { scheduleOf } from '../../model/service/schedule/schedule.js';
 import { isJob, totalCompletions } from '../../model/service/service-mode.js';
 import type { ScheduledRun, ScheduleStatus, Service, Task } from '../../model/types.js';
-import { failureAwaitingRestart, observedRun } from './observed-run.js';
+import { failureAwaitingNodes, failureAwaitingRestart, observedRun } from './observed-run.js';
 
 // A run of a scheduled service is the next iteration of its job. Which runs there were is part of the service, so that a planned time that one
 // leader has decided about is decided for all.
@@ -40,15 +40,18 @@ export function withNextRun(service: Service, tasks: Iterable<Task>, now: number
 }
 
 /**
- * The service with those runs ended as failed that only wait for restarts. For when they are in the way of the next run, which is as good an attempt. Runs stay
- * whose number of attempts the user has chosen.
+ * The service with those runs ended as failed that only wait for restarts or nodes. For when they are in the way of the next run, which is as good an
+ * attempt. Restarts are waited for if the user has chosen their number.
  */
 export function withFailingRunsEnded(service: Service, tasks: readonly Task[], now: number): Service {
   const { ScheduleStatus: status, Spec } = service;
   const policy = Spec?.TaskTemplate?.RestartPolicy;
-  if (status === null || (policy?.MaxAttempts && !policy.Window)) return service;
+  if (status === null) return service;
+  const keepsAttempts = policy?.MaxAttempts && !policy.Window;
+  const failureOf = (run: ScheduledRun) =>
+    failureAwaitingNodes(service, run, tasks) ?? (keepsAttempts ? undefined : failureAwaitingRestart(run, tasks));
   const Runs = status.Runs.map((run) => {
-    const Message = run.State === 'running' ? failureAwaitingRestart(run, tasks) : undefined;
+    const Message = run.State === 'running' ? failureOf(run) : undefined;
     return Message === undefined ? run : { ...run, State: 'failed', EndedAt: rfc3339(now), Message };
   });
   return { ...service, ScheduleStatus: { ...status, Runs } };

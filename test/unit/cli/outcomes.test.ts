@@ -99,6 +99,52 @@ describe('a command that waits', () => {
     assert.match(err, /^job failed: its node is down;/);
   });
 
+  /** Does something to the node of the first task; the other tasks complete. */
+  function disturb(action: (nodeID: string) => void, later = (_nodeID: string): unknown => undefined): void {
+    meanwhile = () => {
+      const { ID, NodeID } = world.running('web')[0]!;
+      action(NodeID);
+      world.taskOutcome = (task) => (task.ID === ID ? 'running' : 'complete');
+      for (const task of world.running('web')) if (task.ID !== ID) world.finish(task);
+      meanwhile = () => later(NodeID);
+    };
+  }
+  const lose = (nodeID: string) => world.setNodeState(nodeID, 'down');
+  const drain = (nodeID: string) => world.setNode(nodeID, { Availability: 'drain' });
+
+  it('succeeds when a job has completed elsewhere after its node was lost', async () => {
+    disturb(lose);
+    assert.deepEqual(await create(specOf(job, {})), [0, '']);
+  });
+
+  for (const [what, action] of Object.entries({ lost: lose, drained: drain })) {
+    it(`fails after a while for a global job whose node is ${what}`, async () => {
+      disturb(action);
+      const [code, err] = await create(specOf({ GlobalJob: {} }, {}));
+      assert.equal(code, 1);
+      assert.match(err, /^job not complete: it waits for node \w+, which is down or takes no tasks/);
+    });
+
+    for (const Condition of ['any', 'on-failure']) {
+      it(`leaves out a ${what} node of a global service with the condition ${Condition}`, async () => {
+        meanwhile = () => {
+          const [first, second] = world.running('web');
+          action(first!.NodeID);
+          if (Condition === 'on-failure') world.finish(second!);
+          meanwhile = () => {};
+        };
+        assert.deepEqual(await create(specOf({ Global: {} }, { Condition })), [0, '']);
+      });
+    }
+  }
+
+  it('succeeds for a global job whose node is back soon', async () => {
+    const start = world.now;
+    disturb(lose, (nodeID) => world.now - start > 10_000 && world.setNodeState(nodeID, 'ready'));
+    assert.deepEqual(await create(specOf({ GlobalJob: {} }, {})), [0, '']);
+    assert.equal(world.tasks('web').filter(({ Status }) => Status?.State === 'complete').length, 2);
+  });
+
   it('fails when a job has failed for good that the service waits for through another', async () => {
     failures(100);
     world.declare('migrate', {}, specOf(job, { MaxAttempts: 1 }));

@@ -121,6 +121,15 @@ describe('stack deploy waits', () => {
     assert.ok(waited_ms >= 30_000);
   });
 
+  it('for the node of a global job only a while', async () => {
+    spec = { Mode: { GlobalJob: {} } };
+    tasksAt = () => [{ ID: 't', State: 'shutdown', DesiredState: 'shutdown' }];
+    const { code, out, err } = await deploy();
+    assert.equal(code, 0);
+    assert.match(out, /waits for node node, which is down or takes no tasks/);
+    assert.match(err, /^No node can run s_web now\./);
+  });
+
   it('at most for the given time', async () => {
     tasksAt = () => [{ ID: 't', State: 'preparing' }];
     const { code, err, waited_ms } = await deploy('--wait-timeout', '20s');

@@ -1,6 +1,7 @@
 import { canaryProgress } from '../../../model/service/canaries/canary-status.js';
 import { monitor_ms_default } from '../../../model/service/policy-defaults.js';
-import { isFinal, stateOrder } from '../../../model/task/task-states.js';
+import { newestTasks, slotKeyOf } from '../../../model/task/slot-tasks.js';
+import { isFinal, isStopRequested, stateOrder } from '../../../model/task/task-states.js';
 import type { ReplicatedJob, Service, Task } from '../../base/client/api-types.js';
 import type { ProgressLine } from '../../base/output/progress-lines.js';
 import { shortID } from '../../base/output/short-id.js';
@@ -91,7 +92,7 @@ function replicatedProgress(
 }
 
 function globalProgress(tasks: readonly Task[], activeNodes: ReadonlySet<string>, rollback: boolean): ServiceProgress {
-  const placed = tasks.filter((task) => task.NodeID && !isUnreachable(task, activeNodes));
+  const placed = onServingNodes(tasks, activeNodes).filter((task) => task.NodeID);
   const current = currentTasks(placed, (task) => task.NodeID ?? '');
   // The number of eligible nodes is only known from the tasks, which are created together.
   if (current.size === 0)
@@ -100,6 +101,16 @@ function globalProgress(tasks: readonly Task[], activeNodes: ReadonlySet<string>
   const lines =
     current.size > bars_max ? [] : [...current].flatMap(([node, task]) => taskLine(shortID(node), task, rollback));
   return { lines: [overallLine(running, current.size, rollback), ...lines], converged: running === current.size };
+}
+
+/** The tasks of a global service without those of nodes that are down, or were told to stop theirs and get no other, as after a drain. */
+export function onServingNodes(tasks: readonly Task[], activeNodes: ReadonlySet<string>): Task[] {
+  const newest = newestTasks(tasks, true);
+  const isUnplaced = newest.some(({ NodeID, DesiredState = '' }) => !NodeID && !isStopRequested(DesiredState)); // it may be the successor
+  const wasStopped = ({ DesiredState = '', Status }: Task) =>
+    isStopRequested(DesiredState) && Status?.State === 'shutdown' && !Status.Err;
+  const vacated = new Set(isUnplaced ? [] : newest.filter(wasStopped).map(({ NodeID }) => NodeID));
+  return tasks.filter((task) => !isUnreachable(task, activeNodes) && !vacated.has(task.NodeID));
 }
 
 /** The tasks of the job's current iteration. */
@@ -111,7 +122,7 @@ export function tasksOfIteration(service: Service, tasks: readonly Task[]): Task
 function replicatedJobProgress(tasks: readonly Task[], mode: ReplicatedJob): ServiceProgress {
   const total = mode.TotalCompletions ?? 1;
   const maxConcurrent = mode.MaxConcurrent ?? total;
-  const runs = latestRuns(tasks, (task) => task.Slot ?? 0);
+  const runs = latestRuns(tasks, false);
   const complete = runs.filter(([, task]) => task.Status?.State === 'complete').length;
   const active = runs.filter(([, task]) => !isFinal(task.Status?.State ?? '')).length;
   const padded = (count: number) => String(count).padStart(String(maxConcurrent).length);
@@ -122,14 +133,14 @@ function replicatedJobProgress(tasks: readonly Task[], mode: ReplicatedJob): Ser
         id: 'active tasks',
         text: `${padded(active)} out of ${padded(Math.min(total - complete, maxConcurrent))} tasks`,
       },
-      ...(total > bars_max ? [] : runs.map(([slot, task]) => runLine(`${slot + 1}/${total}`, task))),
+      ...(total > bars_max ? [] : runs.map(([slot, task]) => runLine(`${Number(slot) + 1}/${total}`, task))),
     ],
     converged: complete >= total,
   };
 }
 
 function globalJobProgress(tasks: readonly Task[]): ServiceProgress {
-  const runs = latestRuns(tasks, (task) => task.NodeID ?? '');
+  const runs = latestRuns(tasks, true);
   if (runs.length === 0) return { lines: [{ id: 'job progress', text: 'waiting for tasks' }], converged: false };
   const complete = runs.filter(([, task]) => task.Status?.State === 'complete').length;
   const bars = runs.length > bars_max ? [] : runs.map(([node, task]) => runLine(node, task));
@@ -141,15 +152,13 @@ function jobLine(complete: number, total: number): ProgressLine {
   return { id: 'job progress', text };
 }
 
-/** The latest task of each slot or node, in order. It is the one with the earliest state, as it retries a failed one. */
-function latestRuns<K extends string | number>(tasks: readonly Task[], keyOf: (task: Task) => K): [K, Task][] {
-  const byKey = new Map<K, Task>();
-  for (const task of tasks) {
-    const other = byKey.get(keyOf(task));
-    if (other === undefined || stateOrder(task.Status?.State ?? '') < stateOrder(other.Status?.State ?? ''))
-      byKey.set(keyOf(task), task);
-  }
-  return [...byKey].sort(([left], [right]) => (left < right ? -1 : 1));
+/** Of each slot or node, in order, the task that has completed, or else the latest. */
+function latestRuns(tasks: readonly Task[], isGlobal: boolean): [string, Task][] {
+  const complete = tasks.filter(({ Status }) => Status?.State === 'complete');
+  const byKey = new Map(
+    [...newestTasks(tasks, isGlobal), ...complete].map((task) => [slotKeyOf(task, isGlobal), task]),
+  );
+  return [...byKey].sort(([left, a], [right, b]) => (a.Slot ?? 0) - (b.Slot ?? 0) || (left < right ? -1 : 1));
 }
 
 function runLine(id: string, task: Task): ProgressLine {

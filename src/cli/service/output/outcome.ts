@@ -3,12 +3,13 @@
 
 import { dependenciesOf } from '../../../model/service/depends-on.js';
 import { isGlobal, isJob } from '../../../model/service/service-mode.js';
-import { isFinal, isStopRequested } from '../../../model/task/task-states.js';
+import { newestTasks, nodesLeftOfRun } from '../../../model/task/slot-tasks.js';
+import { isFinal } from '../../../model/task/task-states.js';
 import type { Service, Task } from '../../base/client/api-types.js';
 import { type Client, objectPath } from '../../base/client/client.js';
 import { encodeFilters } from '../../base/client/filter.js';
 import { DaemonError } from '../../base/errors.js';
-import { tasksOfIteration } from './convergence.js';
+import { isBetweenRuns, onServingNodes, tasksOfIteration } from './convergence.js';
 
 /** Why a service will not get to where it should be, and the task whose log tells more. */
 export interface FinalFailure {
@@ -16,8 +17,8 @@ export interface FinalFailure {
   task: Task;
 }
 
-export const slotOf = ({ Slot, NodeID }: Task): string => String(Slot || NodeID || 0);
-export const byAge = (a: Task, b: Task): number => ((a.CreatedAt ?? '') < (b.CreatedAt ?? '') ? -1 : 1);
+/** How long a command waits for a node: one that is restarted, or added. */
+export const nodeWait_ms = 30_000;
 
 /** The tasks of a service; with `isCurrent`, only those of its present spec. */
 export function getTasks(client: Client, serviceID: string, isCurrent: boolean): Promise<Task[]> {
@@ -28,10 +29,18 @@ export function getTasks(client: Client, serviceID: string, isCurrent: boolean):
 /** Whether a service that is not always restarted has run to its end: each of its tasks has completed, or still runs. */
 export function hasRunToItsEnd(service: Service, tasks: readonly Task[], activeNodes: ReadonlySet<string>): boolean {
   if (isJob(service.Spec?.Mode) || !mayComplete(service)) return false;
-  const newest = newestOfSlots(service, tasks);
+  const newest = newestOfSlots(service, service.Spec?.Mode?.Global ? onServingNodes(tasks, activeNodes) : tasks);
   const isFine = ({ Status, NodeID = '' }: Task) =>
     Status?.State === 'complete' || (Status?.State === 'running' && activeNodes.has(NodeID));
   return newest.length >= (service.Spec?.Mode?.Replicated?.Replicas ?? 1) && newest.every(isFine);
+}
+
+/** Says so if all that is left of a global job is for nodes that cannot run it now. */
+export function describeAwaitedNodes(service: Service, tasks: readonly Task[]): string | undefined {
+  if (!service.Spec?.Mode?.GlobalJob || isBetweenRuns(service)) return undefined;
+  const nodes = nodesLeftOfRun(tasksOfIteration(service, tasks));
+  if (nodes.length > 1) return `waits for nodes ${nodes.join(', ')}, which are down or take no tasks`;
+  return nodes[0] && `waits for node ${nodes[0]}, which is down or takes no tasks`;
 }
 
 /**
@@ -116,14 +125,9 @@ async function failedDependency(
   return failure && { ...failure, reason: `waits for ${awaited.service} in vain: ${failure.reason}` };
 }
 
-/** Of each slot the task that is wanted, or else the newest. */
 function newestOfSlots(service: Service, tasks: readonly Task[]): Task[] {
-  const isWanted = ({ DesiredState = '' }: Task) => Number(!isStopRequested(DesiredState));
-  const current = isJob(service.Spec?.Mode) ? tasksOfIteration(service, tasks) : [...tasks];
-  // The first slot of a replicated job is 0.
-  const keyOf = (task: Task) => (isGlobal(service.Spec?.Mode) ? task.NodeID : (task.Slot ?? 0));
-  const inOrder = current.sort((a, b) => isWanted(a) - isWanted(b) || byAge(a, b));
-  return [...new Map(inOrder.map((task) => [keyOf(task), task])).values()];
+  const mode = service.Spec?.Mode;
+  return newestTasks(isJob(mode) ? tasksOfIteration(service, tasks) : tasks, isGlobal(mode));
 }
 
 const conditionOf = ({ Spec }: Service) => Spec?.TaskTemplate?.RestartPolicy?.Condition;

@@ -5,7 +5,7 @@ import type { CommandContext } from '../../base/context.js';
 import { CliError, DaemonError } from '../../base/errors.js';
 import { createProgressLines, type ProgressLines, silentLines } from '../../base/output/progress-lines.js';
 import { isBetweenRuns, measureProgress, monitorPeriod_ms, type SlotPositions } from './convergence.js';
-import { findFinalFailure, getTasks, hasRunToItsEnd } from './outcome.js';
+import { describeAwaitedNodes, findFinalFailure, getTasks, hasRunToItsEnd, nodeWait_ms } from './outcome.js';
 
 const poll_ms = 200;
 
@@ -20,7 +20,7 @@ export interface AwaitedChange {
 /**
  * Shows the progress of a service until it has converged and its tasks were stable for the update's monitoring period.
  * Ctrl-C stops the display only. Throws `CliError` once it is known that it will not: the update is paused or rolled back, a scheduled run
- * has failed, or a task that it needs is not restarted.
+ * has failed, or a task that it needs is not restarted; and when a node of a global job stays away.
  */
 export async function waitForService(
   context: CommandContext,
@@ -41,6 +41,7 @@ export async function waitForService(
 class ConvergenceWatcher {
   readonly #slots: SlotPositions = new Map();
   #convergedAt_ms: number | undefined;
+  #awaitsNodesSince_ms: number | undefined;
   #rollback = false;
   #sawUpdate = false;
   /** Of a service with a schedule. */
@@ -85,6 +86,7 @@ class ConvergenceWatcher {
       const converged = progress.converged || hasRunToItsEnd(service, tasks, activeNodes);
       if (!isJob(service.Spec?.Mode)) this.verify(converged, monitor_ms, now_ms);
       else if (this.isJobFinished(service, converged)) return;
+      this.failIfNodesStayAway(describeAwaitedNodes(service, tasks), now_ms);
       await this.context.sleep(poll_ms, this.interrupted);
       if (this.interrupted.aborted) {
         if (!converged) this.reportBackground();
@@ -115,6 +117,14 @@ class ConvergenceWatcher {
     if (run?.State === 'replaced') throw new CliError('the run was replaced by a later one before it was complete');
     if (run !== undefined || !schedule) this.lines.message('job complete');
     return true;
+  }
+
+  private failIfNodesStayAway(awaited: string | undefined, now_ms: number): void {
+    this.#awaitsNodesSince_ms = awaited === undefined ? undefined : (this.#awaitsNodesSince_ms ?? now_ms);
+    if (now_ms - (this.#awaitsNodesSince_ms ?? now_ms) < nodeWait_ms) return;
+    throw new CliError(
+      `job not complete: it ${awaited}\nIt goes on there later. To check it: shoal service ps ${this.id}`,
+    );
   }
 
   private failIfRolledBack(): void {

@@ -1,3 +1,4 @@
+import { byAge } from '../../../model/task/slot-tasks.js';
 import type { Node, Service, Task } from '../../base/client/api-types.js';
 import { objectPath } from '../../base/client/client.js';
 import { encodeFilters } from '../../base/client/filter.js';
@@ -6,7 +7,7 @@ import { CliError } from '../../base/errors.js';
 import { createProgressLines, silentLines } from '../../base/output/progress-lines.js';
 import { measureProgress, monitorPeriod_ms, type SlotPositions } from '../../service/output/convergence.js';
 import { readLogFrames } from '../../service/output/log-frames.js';
-import { byAge, findFinalFailure, hasRunToItsEnd, slotOf } from '../../service/output/outcome.js';
+import { describeAwaitedNodes, findFinalFailure, hasRunToItsEnd, nodeWait_ms } from '../../service/output/outcome.js';
 import { stackFilter } from '../names.js';
 import { getStackServices } from './stack-objects.js';
 
@@ -18,8 +19,6 @@ const failures_max = 5;
 const firstTask_ms = 3_000;
 /** And this often: on a busy machine the leader is late, as the answers are. */
 const firstTaskLooks = 10;
-/** A task that no node can take may wait for a node that is added later. */
-const unplaced_ms = 30_000;
 const logLines = 10;
 
 export interface WaitOptions {
@@ -181,18 +180,18 @@ class StackWatcher {
       return { state: 'failed', text: `${text}: ${reason}`, failedTask: failedTask ?? tasks.find(isFailed) };
     }
     const pending = tasks.find(({ Status }) => Status?.State === 'pending' && Status.Err);
-    if (pending === undefined) {
+    const reason = pending?.Status?.Err ?? describeAwaitedNodes(service, tasks);
+    if (reason === undefined) {
       watched.unplacedSince = undefined;
-      const reason = failedTask?.Status?.Err ?? '';
+      const error = failedTask?.Status?.Err ?? '';
       // Errors with port numbers or times differ each time, and are shown once.
-      if (reason !== '' && withoutNumbers(reason) !== withoutNumbers(watched.reason)) watched.reason = reason;
-      return { state: 'progressing', text: reason === '' ? text : `${text}: ${watched.reason}` };
+      if (error !== '' && withoutNumbers(error) !== withoutNumbers(watched.reason)) watched.reason = error;
+      return { state: 'progressing', text: error === '' ? text : `${text}: ${watched.reason}` };
     }
-    const reason = pending.Status?.Err ?? '';
-    if (/^waits for /.test(reason)) return { state: 'progressing', text: `${text}: ${reason}` };
+    if (pending && /^waits for /.test(reason)) return { state: 'progressing', text: `${text}: ${reason}` };
     watched.unplacedSince ??= now;
     return {
-      state: now - watched.unplacedSince >= unplaced_ms ? 'unplaced' : 'progressing',
+      state: now - watched.unplacedSince >= nodeWait_ms ? 'unplaced' : 'progressing',
       text: `${text}: ${reason}`,
     };
   }
@@ -247,6 +246,7 @@ const unknownReason =
   'a task keeps failing, and the cluster keeps no failed tasks: to see why, shoal swarm update --task-history-limit 5';
 
 const nameOf = ({ Spec, ID }: Service): string => Spec?.Name ?? ID ?? '';
+const slotOf = ({ Slot, NodeID }: Task): string => String(Slot || NodeID || 0);
 const isFailed = ({ Status }: Task): boolean => ['failed', 'rejected'].includes(Status?.State ?? '');
 const withoutNumbers = (text: string): string => text.replace(/\d+/g, '0');
 

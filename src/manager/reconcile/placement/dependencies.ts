@@ -5,6 +5,7 @@ import {
   type ServiceDependency,
 } from '../../../model/service/depends-on.js';
 import { isGlobal, isJob, totalCompletions } from '../../../model/service/service-mode.js';
+import { completedSlots, slotKeyOf } from '../../../model/task/slot-tasks.js';
 import type { Service, Task } from '../../../model/types.js';
 import { constraintMatcher } from '../../../scheduler/filters.js';
 import { isDesiredUp } from '../../../scheduler/nodes.js';
@@ -80,16 +81,15 @@ function isReady(view: View, service: Service, condition: DependencyCondition): 
 const isComplete = ({ Status }: Task): boolean => Status?.State === 'complete';
 
 function hasCompleted(view: View, { Spec }: Service, tasks: readonly Task[]): boolean {
-  const complete = tasks.filter(isComplete).length;
-  if (Spec?.Mode?.ReplicatedJob) return complete >= totalCompletions(Spec.Mode.ReplicatedJob);
+  const global = isGlobal(Spec?.Mode);
+  const done = completedSlots(tasks, global);
+  if (Spec?.Mode?.ReplicatedJob) return done.size >= totalCompletions(Spec.Mode.ReplicatedJob);
   // A slot whose task has failed, or was interrupted, still has its work to do, unless that is for a node that is to get no task any more.
-  const slotOf = ({ Slot, NodeID }: Task) => Slot || NodeID;
-  const done = new Set(tasks.filter(isComplete).map(slotOf));
   const matches = constraintMatcher(Spec?.TaskTemplate?.Placement?.Constraints ?? []);
   const isExcused = ({ NodeID }: Task) => {
     const node = view.get('Node', NodeID);
-    return isGlobal(Spec?.Mode) && (node === undefined || node.Spec?.Availability === 'drain' || !matches(node));
+    return global && (node === undefined || node.Spec?.Availability === 'drain' || !matches(node));
   };
   const isOver = (task: Task) => isTaskEnded(task) || !isDesiredUp(task);
-  return complete > 0 && tasks.every((task) => isOver(task) && (done.has(slotOf(task)) || isExcused(task)));
+  return done.size > 0 && tasks.every((task) => isOver(task) && (done.has(slotKeyOf(task, global)) || isExcused(task)));
 }

@@ -82,6 +82,59 @@ describe('a task that was interrupted', () => {
     });
   }
 
+  it('completes its slot only once, if it reports its end after its successor', () => {
+    const Mode = { ReplicatedJob: { MaxConcurrent: 2 } };
+    world.declare('migrate', { 'shoal.schedule': '@hourly' }, { Mode, ...restarting({ MaxAttempts: 1 }) });
+    world.create('web', 1, { Labels: { 'shoal.depends-on': 'migrate:completed' } });
+    world.pass(3_660_000);
+    const lost = world.running('migrate').find(({ Slot }) => Slot === 0)!;
+    const current = (slot: number) => world.desiredUp('migrate').find(({ Slot }) => Slot === slot)!;
+    world.setNodeState(lost.NodeID, 'down');
+    world.settleNow();
+    world.finish(current(0));
+    world.finish(lost);
+    world.settleNow();
+    assert.deepEqual(world.running('web'), []);
+    for (let time = 0; time < 2; time++) {
+      world.finish(current(1), 'failed');
+      world.pass(60_000);
+    }
+    assert.deepEqual(world.history('migrate'), ['01:00 failed']);
+  });
+
+  describe('with its node, in a scheduled run on all nodes,', () => {
+    function loseNode(policy: RestartPolicyInit): string {
+      world.declare('prune', { 'shoal.schedule': '@hourly' }, { Mode: { GlobalJob: {} }, ...restarting(policy) });
+      world.pass(3_660_000);
+      const [done, lost] = world.running('prune');
+      world.finish(done!);
+      world.setNodeState(lost!.NodeID, 'down');
+      world.pass(60_000);
+      return lost!.NodeID;
+    }
+
+    it('runs again when the node is back', () => {
+      const nodeID = loseNode({});
+      assert.deepEqual(world.history('prune'), ['01:00 running']);
+      world.setNodeState(nodeID, 'ready');
+      world.pass(60_000);
+      world.finish(world.desiredUp('prune')[0]!);
+      assert.deepEqual(world.history('prune'), ['01:00 complete']);
+    });
+
+    it('does not hold back the next run', () => {
+      const nodeID = loseNode({ MaxAttempts: 2 });
+      world.pass(3_600_000);
+      assert.deepEqual(world.history('prune'), ['01:00 failed', '02:00 running']);
+      assert.equal(world.runs('prune')[0]?.Message, `node ${nodeID} was down or took no tasks until the next run`);
+    });
+
+    it('fails the run with the condition none', () => {
+      loseNode({ Condition: 'none' });
+      assert.deepEqual(world.history('prune'), ['01:00 failed']);
+    });
+  });
+
   it('leaves its scheduled run in progress', () => {
     world.declare('backup', { 'shoal.schedule': '@hourly' });
     world.pass(3_660_000);
