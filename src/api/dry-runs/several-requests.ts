@@ -1,5 +1,6 @@
 import { ClusterSimulation } from '../../manager/dry-run/cluster-simulation.js';
 import { previewsByService } from '../../manager/dry-run/preview.js';
+import { yieldToEventLoop } from '../../model/async/yield-to-event-loop.js';
 import { toJSON } from '../../model/encoding/message-json.js';
 import { ShoalError } from '../../model/errors.js';
 import type { Config, RequestOutcome, RequestsPreview, Secret, Service } from '../../model/types.js';
@@ -54,6 +55,8 @@ async function tryRequests(api: Api, context: RequestContext): Promise<void> {
     for (const [route, request] of requests) {
       answer.Outcomes.push(await tryRequest(copy, context, route, request));
       if (withTasks) simulation.plan(); // the leader does not wait for the next request either
+      await yieldToEventLoop(); // nothing in the copy waits for anything, and Raft's heartbeats must go on
+      if (context.closed.aborted) return;
     }
   } catch (thrown) {
     if (!(thrown instanceof ShoalError)) throw thrown;

@@ -1,4 +1,7 @@
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { request } from 'node:http';
+import { yieldToEventLoop } from '../../../../src/model/async/yield-to-event-loop.js';
 import { ApiFixture, type FakeEngine, smallSpec } from '../../../helpers/api-fixture.js';
 
 const ofStack = (name: string) => ({ Labels: { 'com.docker.stack.namespace': name } });
@@ -44,6 +47,41 @@ describe('a dry run of several requests', () => {
     await api.call('POST', '/services/create', smallSpec('web'));
     const real = await api.call('POST', '/services/create', smallSpec('web'));
     assert.deepEqual([body.Outcomes.length, body.Refusal], [1, { Status: real.status, Message: real.body.message }]);
+  });
+
+  describe('of many services', () => {
+    /** Each service's image is looked up once. */
+    const onEachRequest = (call: () => void) => {
+      const lookUp = async () => {
+        call();
+        return { found: [], silent: [] };
+      };
+      api.backend.images = { lookUp, keep: async () => {} };
+    };
+    /** So that no registry is waited for. */
+    const Labels = { 'shoal.pull-policy': 'never' };
+    const Requests = Array.from({ length: 200 }, (_, at) => create('service', { ...smallSpec(`web${at}`), Labels }));
+
+    it('lets the manager do its other work between two requests', async () => {
+      let [tried, triedInOneTurn] = [0, 0];
+      onEachRequest(() => {
+        if (tried++ === 0) setImmediate(() => (triedInOneTurn = tried));
+      });
+      await dryRun(Requests.slice(0, 5), {}, '?tasks=false');
+      assert.deepEqual([tried, triedInOneTurn], [5, 1]);
+    });
+
+    it('ends when its client has gone', async () => {
+      let tried = 0;
+      const headers = { 'Content-Type': 'application/json' };
+      const call = request({ socketPath: api.socket, method: 'POST', path: '/shoal/dry-run?tasks=false', headers });
+      onEachRequest(() => {
+        if (tried++ === 0) call.destroy();
+      });
+      await once(call.end(JSON.stringify({ Requests })), 'error');
+      for (const _ of Requests) await yieldToEventLoop();
+      assert.ok(tried < Requests.length / 2, `${tried} requests were tried`);
+    });
   });
 
   it('takes no request that would reach further than the copy', async () => {
