@@ -1,6 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { chooseAmongNodes, chooseImage, type ImageQuestion } from '../../manager/images/choose-image.js';
 import { taskTemplateOf } from '../../manager/reconcile/service-reconciler.js';
+import { isPausedForMixedImages } from '../../manager/reconcile/updates/mixed-images.js';
 import { differenceBetween } from '../../manager/reconcile/updates/spec-match.js';
 import { complete } from '../../model/encoding/codec.js';
 import { isMovableName, normaliseImageName } from '../../model/service/image-name.js';
@@ -56,12 +57,17 @@ export function keepImagePin(before: ServiceSpec | null, after: ServiceSpec): vo
     after.TaskTemplate.ImagePin = before?.TaskTemplate?.ImagePin ?? null;
 }
 
-/** For a dry run: that the same name now stands for another image. */
+/** For a dry run: that the same name now stands for another image, or is no longer pinned. */
 export function imagePinChanges(before: ServiceSpec | null, after: ServiceSpec | null): PreviewChange[] {
   const [was, is] = [before, after].map((spec) => describePin(spec?.TaskTemplate?.ImagePin));
-  if (imageOf(before) !== imageOf(after) || !was || !is || was === is) return [];
-  const [Before, After] = [was, is].map((pin) => JSON.stringify(`${imageOf(after)} (${pin})`)) as [string, string];
-  return [{ Field: 'TaskTemplate.ContainerSpec.Image', Before, After }];
+  if (imageOf(before) !== imageOf(after) || !was || was === is) return [];
+  const show = (pin = '') => JSON.stringify(`${imageOf(after)} (${pin || 'as each node finds it'})`);
+  return [{ Field: 'TaskTemplate.ContainerSpec.Image', Before: show(was), After: show(is) }];
+}
+
+/** Whether an update leaves the tasks for whose different images the last one was paused. They have to be compared again before it is complete. */
+export function keepsMixedImages(current: Service, spec: ServiceSpec): boolean {
+  return isPausedForMixedImages(current) && !replacesTasks(current, spec);
 }
 
 /** Without a pin, only its age tells that a task may run an earlier image. */

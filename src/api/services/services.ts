@@ -36,7 +36,7 @@ import { outOfSequenceError, propose } from '../objects/propose.js';
 import { resolveReference } from '../objects/resolve-reference.js';
 import { checkVolumes } from '../volumes/check-volumes.js';
 import { keptReplicasWarnings, withKeptReplicas } from './autoscaled-services.js';
-import { imagePinChanges, keepImagePin, pinServiceImage } from './image-pins.js';
+import { imagePinChanges, keepImagePin, keepsMixedImages, pinServiceImage } from './image-pins.js';
 import { generateServiceName } from './name-generator.js';
 import { applyNetworkOptions } from './network-options.js';
 import { receivedRegistryAuth, updatedRegistryAuth } from './registry-auth.js';
@@ -45,7 +45,7 @@ import { countServiceTasks, placementStatusOf } from './service-status.js';
 import { specForVersion } from './spec-for-version.js';
 import { rejectLocalNetworks, resolveSpecReferences } from './spec-references.js';
 import { withStackDefaults } from './stack-defaults.js';
-import { mayHaveMetBackgroundWrite, rollbackTarget } from './update-control.js';
+import { continuedAt, mayHaveMetBackgroundWrite, rollbackTarget } from './update-control.js';
 
 /** Attempts when a referenced secret or config is removed concurrently, or a generated name is taken. */
 const attemptsMax = 5;
@@ -155,6 +155,7 @@ async function update(api: Api, context: RequestContext): Promise<void> {
     if (rollback === '') {
       applyNetworkOptions(view, service.Spec!, current.ID);
       warnings.push(...(await pinServiceImage(api, context, view, service, current)));
+      if (keepsMixedImages(current, service.Spec!)) service.UpdateStatus = continuedAt(timestamp(api.clock));
     }
     const operations: OperationInit[] = [
       updateIfUnchanged('Service', { ...service, BackgroundWrites: null }),

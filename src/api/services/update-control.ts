@@ -74,7 +74,7 @@ function pausedUpdate({ UpdateStatus: status, Spec }: Service): Partial<Service>
 }
 
 /** Tasks that failed before `StartedAt` no longer count as failures of the update. */
-function continuedAt(StartedAt: string): UpdateStatus {
+export function continuedAt(StartedAt: string): UpdateStatus {
   return { State: 'updating', StartedAt, CompletedAt: '', Message: 'update in progress' };
 }
 

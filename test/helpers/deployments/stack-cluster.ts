@@ -34,6 +34,8 @@ export class StackCluster {
   load: ServiceLoad = noLoad;
   /** Raise it to have the registry's tags, and the local one, name other images. */
   pushes = 0;
+  /** What a task's node has found under the name of its image, where that is not pinned. */
+  imageOf: (task: Task) => string = () => '';
   readonly #random: Random;
   readonly #schedule: ControllerSchedule;
 
@@ -164,8 +166,9 @@ export class StackCluster {
     this.clock.skip(workerStep_ms);
     const Time = new Date(this.clock.now()).toISOString();
     const Operations = [...this.store.list('Task')].flatMap((task): OperationInit[] => {
-      const State = this.#nextState(task, endsRuns);
-      return State ? [{ Action: 'observe', Task: { ID: task.ID, Status: { State, Timestamp: Time } } }] : [];
+      const State = this.#nextState(task, endsRuns) ?? '';
+      const Status = { State, Timestamp: Time, Image: this.imageOf(task) };
+      return State ? [{ Action: 'observe', Task: { ID: task.ID, Status } }] : [];
     });
     if (Operations.length === 0) return false;
     this.api.backend.commit({ Operations, Origin: 'dispatcher', Time });

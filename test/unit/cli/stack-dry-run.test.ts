@@ -3,7 +3,7 @@ import { cli } from '../../helpers/cli.js';
 import { CheckedDeployer } from '../../helpers/deployments/checked-deployer.js';
 import { brokenImage, StackCluster } from '../../helpers/deployments/stack-cluster.js';
 import { harmlessIncidents } from '../../helpers/deployments/stack-history.js';
-import { startFakeDaemon } from '../../helpers/fake-daemon.js';
+import { ErrorResponse, startFakeDaemon } from '../../helpers/fake-daemon.js';
 
 // Small inputs of the kinds that simulation/deployments.test.ts generates. Each deployment is held against its dry run.
 
@@ -224,6 +224,59 @@ describe('a deployment and its dry run', () => {
     assert.equal((await stack('deploy', '-d')).code, 0);
     const { ForceUpdate, ContainerSpec } = service('b').Spec!.TaskTemplate!;
     assert.deepEqual([ForceUpdate, ContainerSpec!.Image.split('@')[0]], [7, 'web:2']);
+  });
+
+  it('fail for as long as replicas run different images', async () => {
+    const web = (tag: number) => `web: {image: "web:${tag}", pull_policy: always, deploy: {replicas: 2}}`;
+    const deployAndSettle = async (services: string) => {
+      write(services);
+      await stack('deploy', '-d', '--resolve-image=never');
+      cluster.settle();
+      return service('web').UpdateStatus?.State;
+    };
+    await deployAndSettle(web(1));
+    cluster.imageOf = ({ Slot }) => `linux/amd64 ${Slot}`;
+    assert.equal(await deployAndSettle(web(2)), 'paused');
+    assert.equal(await deployAndSettle(web(2)), 'paused');
+    const { code, err } = await stack('deploy', '--resolve-image=never');
+    assert.equal(code, 1);
+    assert.match(err, /different images named web:2/);
+    cluster.imageOf = () => 'linux/amd64 1';
+    assert.equal(await deployAndSettle(web(3)), 'completed');
+  });
+
+  it('tell the daemon not to look an image up again, which it would after a look-up for another service', async () => {
+    const Spec = { Name: 'shop_web', TaskTemplate: {} };
+    const daemon = await startFakeDaemon({
+      'GET /services': [{ ID: 'web', Spec }],
+      'GET /networks': [],
+      'POST /networks/create': {},
+      'POST /services/web/update': {},
+    });
+    write('web: {image: web}');
+    const flags = ['-d', '--resolve-image=changed', '-c', deployer.file];
+    const { err } = await deployer.shoal('-H', daemon.host, 'stack', 'deploy', ...flags, 'shop');
+    await daemon.close();
+    assert.equal(daemon.requests.at(-1)?.query.resolveImage, '0', err);
+  });
+
+  it('deploy untried what a proxy refuses as one request', async () => {
+    const daemon = await startFakeDaemon({
+      'GET /services': [],
+      'GET /networks': [],
+      'GET /shoal/dry-run': { MaxBytes: 2 ** 25 },
+      'POST /shoal/dry-run': new ErrorResponse(413, 'Request Entity Too Large'),
+      'POST /networks/create': {},
+      'POST /services/create': { ID: 'web' },
+    });
+    write('web: {image: web}');
+    const run = (...words: string[]) =>
+      deployer.shoal('-H', daemon.host, 'stack', ...words, '--resolve-image=never', '-c', deployer.file, 'shop');
+    const [deployed, compared] = [await run('deploy', '-d'), await run('diff')];
+    await daemon.close();
+    assert.deepEqual([deployed.code, compared.code], [0, 1]);
+    assert.match(deployed.out, /Creating service shop_web/);
+    assert.match(compared.err, /no dry run of stack shop: .* too large for a proxy/);
   });
 
   it('do not guess what an older daemon would do', async () => {

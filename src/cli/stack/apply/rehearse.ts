@@ -36,7 +36,11 @@ export async function rehearse(
     return `its services, secrets and configs are above the limit of ${limit} bytes`;
   }
   const call = { query: { tasks: withTasks }, body: { Requests } };
-  const { Outcomes = [], Refusal, Services = [] } = await context.client.post<RequestsPreview>(path, call);
+  const answer = await context.client.post<RequestsPreview>(path, call).catch((thrown: unknown) => {
+    if (!(thrown instanceof DaemonError && thrown.status === 413)) throw thrown;
+  });
+  if (answer === undefined) return 'its services, secrets and configs are too large for a proxy before the daemon';
+  const { Outcomes = [], Refusal, Services = [] } = answer;
   if (Refusal) {
     throw refusalOf(requests[Outcomes.length]!.step, new DaemonError(Refusal.Status ?? 500, Refusal.Message ?? ''));
   }

@@ -86,7 +86,8 @@ export async function serviceStep(
   const before = action === 'update' ? existing : undefined;
   await addFileReferences(context, stack, project, entry, spec, { namesAsIDs: true });
   const auth = await completeSpec(context, spec, before, options);
-  const resolvesImage = options.resolve === 'always' && isMovableName(spec.TaskTemplate?.ContainerSpec?.Image ?? '');
+  const isMovable = isMovableName(spec.TaskTemplate?.ContainerSpec?.Image ?? '');
+  const resolvesImage = isMovable ? options.resolve === 'always' : undefined;
   const service = { spec, entry, before, auth, keepsAuth: !options.withAuth, resolvesImage };
   return { kind: 'service', name: spec.Name ?? '', action, existing, body: spec, service };
 }

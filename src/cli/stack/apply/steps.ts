@@ -30,8 +30,11 @@ export interface ServiceStep {
   auth: string | undefined;
   /** Whether the stored credentials stay. */
   keepsAuth: boolean;
-  /** Whether the daemon is to look up anew which image the name stands for. */
-  resolvesImage: boolean;
+  /**
+   * Whether the daemon is to look up anew which image the name stands for; undefined if it stands for one image only. Without an answer it would go by
+   * what was looked up last on the connection, maybe for another service.
+   */
+  resolvesImage: boolean | undefined;
 }
 
 export interface StepRequest {
@@ -53,7 +56,7 @@ export function requestsOf({ kind, action, existing, body, service }: Step): Ste
     const query = {
       version: existing?.Version?.Index,
       ...(keepsAuth && { registryAuthFrom: 'spec' }),
-      ...(resolvesImage && { resolveImage: true }),
+      resolveImage: resolvesImage,
     };
     requests.push({ method: 'POST', path: path('update'), query, body, auth });
   }

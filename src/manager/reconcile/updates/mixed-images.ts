@@ -1,6 +1,12 @@
-import type { Task } from '../../../model/types.js';
+import type { Service, Task } from '../../../model/types.js';
 import type { ServiceReconciler } from '../service-reconciler.js';
 import { isTaskRunning } from '../slots/task-state.js';
+
+const differentImages = 'different images named';
+
+export function isPausedForMixedImages({ UpdateStatus }: Service): boolean {
+  return UpdateStatus?.Message.includes(`paused due to ${differentImages}`) ?? false;
+}
 
 /**
  * Why an update is not complete although all tasks are replaced; undefined if it is. Where the service's image is not pinned, each node has looked its
@@ -17,7 +23,7 @@ export function mixedImages({ slots, nodes, specMatch }: ServiceReconciler): str
       const first = firstOfPlatform.get(platform) ?? task;
       firstOfPlatform.set(platform, first);
       if (first.Status?.Image !== image)
-        return `different images named ${task.Spec?.ContainerSpec?.Image} on ${hostname(first)} and ${hostname(task)}: update the service with --force`;
+        return `${differentImages} ${task.Spec?.ContainerSpec?.Image} on ${hostname(first)} and ${hostname(task)}: update the service with --force`;
     }
   }
   return undefined;

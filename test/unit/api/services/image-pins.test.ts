@@ -139,6 +139,17 @@ describe('the image that a service is pinned to', () => {
     assert.deepEqual([pin(), kept.length], ['a', 1]);
   });
 
+  it('is given up for a newer build on a node of an older version, which a dry run shows', async () => {
+    build('a');
+    await create();
+    found = [{ ...found[0]!, key: '', namedAt_ms: Date.now() + 1 }];
+    const Requests = [{ Method: 'POST', Path: '/services/app/update?resolveImage=true', Body: spec() }];
+    const [change] = (await post('/shoal/dry-run', { Requests })).Outcomes[0].Changes;
+    assert.equal(change?.After, '"app:latest (as each node finds it)"');
+    await update(spec(), '&resolveImage=true');
+    assert.equal(pin(), '');
+  });
+
   it('is the registry’s digest, asked for with the service’s login, and stays while that does not answer', async () => {
     const login = Buffer.from('{"username":"me"}').toString('base64');
     inRegistry = 'c';
