@@ -179,7 +179,7 @@ describe('a compose file', () => {
     [
       'a subnet that is none',
       'services: {web: {image: a}}\nnetworks: {default: {ipam: {config: [{subnet: x}]}}}',
-      /^networks\.default: .*\(\/s\/c\.yml:2\)/,
+      /^networks\.default\.ipam\.config\.0\.subnet: .*\(\/s\/c\.yml:2\)/,
     ],
     [
       'a name that no service can have',

@@ -2,6 +2,7 @@ import { parseJSON, stringifyJSON } from '../../../model/encoding/exact-json.js'
 import { withExactIntegers } from '../../../model/encoding/int64.js';
 import { fromJSON } from '../../../model/encoding/message-json.js';
 import { ShoalError } from '../../../model/errors.js';
+import { containerOptions } from '../../../model/service/container-options/container-options.js';
 import { normaliseImageName } from '../../../model/service/image-name.js';
 import { stackServiceName } from '../../../model/service/stack-service-name.js';
 import { checkImage } from '../../../model/validate/image.js';
@@ -58,6 +59,12 @@ const composeKeys: readonly (readonly [string, string])[] = [
   }).map(([field, key]) => [`TaskTemplate.ContainerSpec.${field}`, key] as const),
 ];
 
+/** The keys that reach the daemon as labels. */
+const labelledKeys: typeof composeKeys = [
+  ...containerOptions.map(({ label, composeKey }) => [`Labels["${label}"]`, composeKey] as const),
+  ['Labels["shoal.networks.', 'networks'],
+];
+
 /** Throws `CliError` with file and line for a service that the daemon would reject. */
 export function checkService(project: Project, name: string, spec: ServiceSpec): void {
   const image = spec.TaskTemplate?.ContainerSpec?.Image ?? '';
@@ -73,7 +80,8 @@ export function checkService(project: Project, name: string, spec: ServiceSpec):
   }
   const pinned = parseJSON(stringifyJSON(withExactIntegers(spec))) as ServiceSpec; // as it is sent
   pinned.TaskTemplate!.ContainerSpec!.Image = normaliseImageName(image);
-  withComposeLocation(project, ['services', name], composeKeys, () => {
+  const written = labelledKeys.filter(([, key]) => key.split('.')[0]! in project.services.get(name)!);
+  withComposeLocation(project, ['services', name], [...written, ...composeKeys], () => {
     const sent = fromJSON('ServiceSpec', pinned, 'Spec');
     validateServiceSpec(sent);
     const { TaskTemplate } = sent;
@@ -111,7 +119,10 @@ export function checkNetwork(project: Project, key: string, request: NetworkRequ
     IPv6Enabled: request.EnableIPv6 ?? false,
     ...(IPAM && { IPAMOptions: { Driver: { Name: IPAM.Driver ?? '' }, Configs: IPAM.Config ?? [] } }),
   };
-  withComposeLocation(project, ['networks', key], [], () =>
+  const subnets = (IPAM?.Config ?? []).map(
+    (_, at) => [`IPAM.Config[${at}].Subnet`, `ipam.config.${at}.subnet`] as const,
+  );
+  withComposeLocation(project, ['networks', key], subnets, () =>
     validateNetworkSpec(fromJSON('NetworkSpec', spec, 'Spec'), 'Spec'),
   );
 }

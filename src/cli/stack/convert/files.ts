@@ -51,7 +51,7 @@ export async function convertFiles(
     if (driver) {
       spec.Driver = { Name: driver, ...(driver_opts ? { Options: Object.fromEntries(driver_opts) } : {}) };
     } else {
-      const content = await readDeclaredContent(context, project, `${kind}s`, key).catch((thrown) => {
+      const content = await readStorableContent(context, project, kind, key).catch((thrown) => {
         // Compose does not look at what no service uses, such as the secrets of other profiles.
         if (!(thrown instanceof CliError) || isUsed(project, kind, key)) throw thrown;
         noteDifference(
@@ -67,6 +67,18 @@ export async function convertFiles(
     found.push([key, spec]);
   }
   return found;
+}
+
+async function readStorableContent(
+  context: CommandContext,
+  project: Project,
+  kind: FileKind,
+  key: string,
+): Promise<Buffer> {
+  const content = await readDeclaredContent(context, project, `${kind}s`, key);
+  if (content.length > 0) return content;
+  const text = `is empty, and a cluster stores no empty ${kind}: give it content, or take it from the services`;
+  throw errorAt(project.documents, [`${kind}s`, key], `${kind}s.${key} ${text}`);
 }
 
 function isUsed({ services }: Project, kind: FileKind, key: string): boolean {
@@ -86,7 +98,12 @@ export async function readDeclaredContent(
   const refuse = (what: string) => errorAt(project.documents, [section, key], `${section}.${key} ${what}`);
   if ([file, content, variable].filter((source) => source !== undefined).length > 1)
     throw refuse('must have only one of file, content and environment');
-  if (file) return readReferencedFile(context, resolveProjectPath(file, project.directory));
+  if (file) {
+    return readReferencedFile(context, resolveProjectPath(file, project.directory)).catch(({ message, cause }) => {
+      const remedy = cause?.code === 'EISDIR' ? '; declare each of its files, or mount it by volumes' : '';
+      throw errorAt(project.documents, [section, key, 'file'], `${message}${remedy}`);
+    });
+  }
   if (content !== undefined) return Buffer.from(content);
   if (!variable) throw refuse('must have a file, content or environment, or be external');
   const value = variableOf(project.environment, variable);

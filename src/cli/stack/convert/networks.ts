@@ -91,10 +91,19 @@ function withClusterDriver(project: Project, key: string, network: ComposeNetwor
     noteDifference(project, place, `options ${bridgeOptions}… have no effect on an overlay network`);
   }
   return {
-    ...network,
+    ...withUsedSubnets(project, key, network),
     driver: 'overlay',
     driver_opts: kept.length > 0 || options?.size === 0 ? new Map(kept) : undefined,
   };
+}
+
+/** An engine ignores the IPv6 subnets of a bridge without IPv6. */
+function withUsedSubnets(project: Project, key: string, network: ComposeNetwork): ComposeNetwork {
+  const { config = [] } = network.ipam ?? {};
+  const used = config.filter(({ subnet }) => network.enable_ipv6 || !subnet?.includes(':'));
+  if (used.length === config.length) return network;
+  noteDifference(project, ['networks', key, 'ipam'], 'an IPv6 subnet has no effect without enable_ipv6: true');
+  return { ...network, ipam: { ...network.ipam, config: used } };
 }
 
 const bridgeOptions = 'com.docker.network.bridge.';

@@ -19,6 +19,8 @@ import { convertAttachments } from './networks.js';
 import { convertOptions } from './options.js';
 
 type Deploy = NonNullable<ComposeService['deploy']>;
+/** The error for a service; `keys` lead to its line. */
+type Refuse = (what: string, ...keys: string[]) => CliError;
 
 /**
  * Converts a service of the compose file to a ServiceSpec, without secrets and configs: they have no IDs until they are created.
@@ -32,7 +34,8 @@ export function convertService(
   const image = imageNameOf(stack, project, name, service);
   const becomesJob = mustComplete(project, name) && !service.deploy?.mode?.endsWith('-job');
   const deploy: Deploy = becomesJob ? withJobMode(service) : (service.deploy ?? {});
-  const refuse = (what: string) => errorAt(project.documents, ['services', name], `service ${name}: ${what}`);
+  const refuse: Refuse = (what, ...keys) =>
+    errorAt(project.documents, ['services', name, ...keys], `service ${name}: ${what}`);
   const template: TaskSpec = {
     ContainerSpec: {
       ...convertContainer(service, refuse),
@@ -120,14 +123,11 @@ export function convertPlatform({ platform }: ComposeService): NonNullable<TaskS
 }
 
 /** Limits and reservations of `deploy`, or the older keys beside it. Throws where both differ, as Compose does. */
-function convertResources(
-  service: ComposeService,
-  refuse: (what: string) => CliError,
-): NonNullable<TaskSpec['Resources']> {
+function convertResources(service: ComposeService, refuse: Refuse): NonNullable<TaskSpec['Resources']> {
   const { limits, reservations } = service.deploy?.resources ?? {};
   const either = <T>(older: string, value: T | undefined, newer: string, deployed: T | undefined): T | undefined => {
     if (Number(value) && deployed !== undefined && Number(value) !== Number(deployed))
-      throw refuse(`${older} and deploy.resources.${newer} differ; set one of them`);
+      throw refuse(`${older} and deploy.resources.${newer} differ; set one of them`, older);
     return deployed ?? value;
   };
   const cpus = either('cpus', service.cpus, 'limits.cpus', limits?.cpus);
@@ -156,7 +156,7 @@ function convertResources(
 function convertRestartPolicy(
   { restart_policy: policy }: Deploy,
   restart: string | undefined,
-  refuse: (what: string) => CliError,
+  refuse: Refuse,
 ): TaskSpec['RestartPolicy'] {
   if (policy !== undefined) {
     return {
@@ -170,24 +170,25 @@ function convertRestartPolicy(
   if (restart === undefined || restart === '') return undefined;
   if (restart === 'no') return { Condition: 'none' };
   if (restart === 'always' || restart === 'unless-stopped') return { Condition: 'any' };
-  if (word !== 'on-failure') throw refuse(`unknown restart policy: ${restart}`);
+  if (word !== 'on-failure')
+    throw refuse(`unknown restart policy: ${restart}; use no, always, unless-stopped or on-failure`, 'restart');
   return { Condition: 'on-failure', ...(attempts === undefined ? {} : { MaxAttempts: Number(attempts) }) };
 }
 
 function convertMode(
   { mode = 'replicated', replicas: deployed }: Deploy,
   scale: number | undefined,
-  refuse: (what: string) => CliError,
+  refuse: Refuse,
 ): NonNullable<ServiceSpec['Mode']> {
   const replicas = deployed ?? scale;
   const isGlobal = mode === 'global' || mode === 'global-job';
   if (isGlobal && replicas !== undefined)
-    throw refuse('replicas can only be used with replicated or replicated-job mode');
+    throw refuse('replicas can only be used with replicated or replicated-job mode', 'deploy', 'mode');
   if (mode === 'global') return { Global: {} };
   if (mode === 'global-job') return { GlobalJob: {} };
   const count = replicas === undefined ? {} : { Replicas: replicas };
   if (mode === '' || mode === 'replicated') return { Replicated: count };
-  if (mode !== 'replicated-job') throw refuse(`Unknown mode: ${mode}`);
+  if (mode !== 'replicated-job') throw refuse(`Unknown mode: ${mode}`, 'deploy', 'mode');
   return { ReplicatedJob: replicas === undefined ? {} : { MaxConcurrent: replicas, TotalCompletions: replicas } };
 }
 
@@ -210,13 +211,13 @@ function convertUpdateConfig(config: Deploy['rollback_config']): UpdateConfig | 
 function convertPorts(
   { ports = [], network_mode: network }: ComposeService,
   labels: Record<string, string>,
-  refuse: (what: string) => CliError,
+  refuse: Refuse,
 ): ReturnType<typeof moveHostIPsToLabels> {
   if (network === 'host') return { ports: [], labels };
   try {
     return moveHostIPsToLabels(ports, labels);
   } catch (thrown) {
-    throw refuse(thrown instanceof Error ? thrown.message : String(thrown));
+    throw refuse(thrown instanceof Error ? thrown.message : String(thrown), 'ports');
   }
 }
 
