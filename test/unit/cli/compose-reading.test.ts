@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { CommandContext } from '../../../src/cli/base/context.js';
-import { differences } from '../../../src/cli/stack/compose/differences.js';
+import { differences, formerDifferences } from '../../../src/cli/stack/compose/differences.js';
 import { type LoadOptions, loadProject } from '../../../src/cli/stack/compose/load.js';
 import { readingCases } from '../../helpers/compose-judge/cases.js';
 import { stackName, withFiles } from '../../helpers/compose-judge/judge.js';
@@ -77,6 +77,29 @@ describe('compose files are read as by Docker Compose', () => {
     };
     await assert.rejects(read(files, ['a.yml', 'b.yml']), /80\/tcp is published twice: .*!override.*b\.yml:4\)/);
     assert.equal((await read(files, ['a.yml', 'b.yml', 'c.yml'])).model.services.web.ports.length, 1);
+  });
+
+  const inheriting = (own: string, inherited: string) =>
+    web(`extends: base\n    ${own}\n  base: {image: i, ${inherited}}`);
+
+  it('refuses an inherited port that is published again, with the remedy', async () => {
+    const files = { 'a.yml': inheriting('ports: ["80:8080"]', 'ports: ["80:80"]') };
+    await assert.rejects(read(files, ['a.yml']), /80\/tcp is published twice: .*!override.*a\.yml:5\)/);
+  });
+
+  it('says what shoal 0.2.0 read in another way, and nothing where it read the same', async () => {
+    const cases: [Record<string, string>, string?, (keyof typeof formerDifferences)?][] = [
+      [{ 'a.yml': inheriting('user: ""', 'user: a') }, 'a.yml:5', 'emptyOverrides'],
+      [{ 'a.yml': inheriting('secrets: [{source: k, target: y}]', 'secrets: [k]') }, 'a.yml:5', 'filesByTarget'],
+      [{ 'a.yml': web('command: grep "a\\.b"') }, 'a.yml:4', 'backslashInQuotes'],
+      [{ 'a.yml': web('user: $A'), '.env': '\nA=   # optional\n' }, '.env:2', 'hashInValue'],
+      [{ 'a.yml': web('env_file: e.env'), 'e.env': 'A=a\t# one\n' }, 'e.env:1', 'hashInValue'],
+      [{ 'a.yml': inheriting('tty: false\n    environment: {A: ""}', 'tty: true, environment: {A: a}') }],
+      [{ 'a.yml': inheriting('ports: ["80"]', 'ports: ["81"]') }],
+      [{ 'a.yml': web('command: grep "\\"a\\\\.b" \'\\.\''), '.env': 'A="#a"\nB=b#b # c\n' }],
+    ];
+    for (const [files, place, note] of cases)
+      assert.deepEqual((await read(files, ['a.yml'])).said, note ? [`${place}: ${formerDifferences[note]}`] : []);
   });
 
   it('refuses a path of Windows, and a quote or bracket that is never closed', async () => {

@@ -75,6 +75,13 @@ const cases: Record<string, { deployed: string; files: Files; env?: Files; says:
     files: { 'a.yml': `${db('secrets: [key]')}secrets: {key: {content: "password=\${P-x}"}}`, '.env': 'P=#x1' },
     says: /secret s_key would have other content than it has \(as read by shoal 0.2.0\)/,
   },
+  'extends moved a secret': {
+    deployed: `${db('secrets: [{source: k, target: y}]')}secrets: {k: {content: k}}`,
+    files: {
+      'a.yml': `${db('extends: base, secrets: [{source: k, target: y}]').replace('{db', '{base: {image: db, secrets: [k]}, db')}secrets: {k: {content: k}}`,
+    },
+    says: /service s_db: the secret at \/run\/secrets\/k is none, and would be s_k \(as read by shoal 0.2.0\)/,
+  },
   'a later file moved a config': {
     deployed: `${db('configs: [{source: c, target: /y}]')}configs: {c: {content: c}}`,
     files: {

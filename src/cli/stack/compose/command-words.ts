@@ -1,5 +1,5 @@
 import { CliError } from '../../base/errors.js';
-import { differences } from './differences.js';
+import { differences, formerDifferences } from './differences.js';
 import { array, type FieldPath, shortOrLong, string, transform, type Validator } from './validators.js';
 
 /** One piece of a word: an escape, a text in quotes, a substitution, which no shell runs, or a letter. */
@@ -37,6 +37,7 @@ export function splitCommand(line: string, fieldPath: FieldPath): string[] {
     const hasControls = single === undefined && /\\[nt]/.test(whole.replaceAll('\\\\', ''));
     if (hasControls || /[\s'"]/.test(substitution) || (letter === '#' && word === undefined))
       note(differences.commandWords);
+    else if (double?.replace(/\\["\\$`]/g, '').includes('\\')) note(formerDifferences.backslashInQuotes);
     word = (word ?? '') + (single ?? unescaped(double ?? whole));
   }
   return word === undefined ? words : [...words, word];

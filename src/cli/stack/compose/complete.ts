@@ -64,16 +64,18 @@ export function checkDeployable(project: Project, name: string, service: Compose
   checkMergedPorts(project, name, service);
 }
 
-/** One who changes a port in a later file, as `docker stack` allows, has it twice. */
+/** One who changes a port in a later file, as `docker stack` allows, or with `extends`, has it twice. */
 function checkMergedPorts({ documents }: Project, name: string, { ports = [] }: ComposeService): void {
   const keys = ['services', name, 'ports'];
-  if (documents.filter((document) => document.find(keys).depth === keys.length).length < 2) return;
+  const filesWith = (key: string) => documents.filter((one) => one.find(['services', name, key]).depth === 3).length;
+  if (filesWith('ports') + filesWith('extends') < 2) return;
   const seen = new Map<string, PortConfig>();
   for (const port of ports.filter(({ PublishedPort }) => PublishedPort)) {
     const published = `${port.PublishedPort}/${port.Protocol || 'tcp'}`;
     const other = seen.get(published);
     if (other !== undefined && !(other.HostIPs && port.HostIPs && other.TargetPort === port.TargetPort)) {
-      const remedy = 'a later file adds its ports, as in Docker Compose; write ports: !override to replace them';
+      const remedy =
+        'ports are added to earlier or inherited ones, as in Docker Compose; write ports: !override to replace them';
       throw errorAt(documents, keys, `${keys.join('.')}: ${published} is published twice: ${remedy}`);
     }
     seen.set(published, port);

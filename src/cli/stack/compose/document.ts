@@ -18,6 +18,7 @@ import { CliError } from '../../base/errors.js';
 import { decodeText } from '../../base/input-files.js';
 import { scalarTags } from './scalars.js';
 import { replacingTags, taggedParts, withoutPart } from './tags.js';
+import { FieldError } from './validators.js';
 import { acceptKeys, toStandardYAML } from './yaml-dialect.js';
 
 /** Far above real compose files; parsing this much takes seconds. */
@@ -160,6 +161,20 @@ export function errorAt(documents: readonly ComposeDocument[], keys: readonly st
   const unset = new Set(documents.flatMap((document) => document.unsetAt(keys)));
   const hint = documents.find((document) => document.hint !== '')?.hint ?? '';
   return new CliError(`${message}${unsetHint([...unset])}${hint} (${locate(documents, keys)})`);
+}
+
+/** Adds file and line to the errors of `read`. */
+export function withPlace<T>(document: ComposeDocument, read: () => T): T {
+  try {
+    return read();
+  } catch (thrown) {
+    return failAt(document, thrown);
+  }
+}
+
+export function failAt(document: ComposeDocument, thrown: unknown): never {
+  if (thrown instanceof FieldError) throw errorAt([document], thrown.keys, thrown.message);
+  throw thrown;
 }
 
 function parse(text: string, file: string): [Document[], LineCounter] {

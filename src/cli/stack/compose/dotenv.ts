@@ -3,12 +3,15 @@ import { escapedCharacters } from '../../../template/quote.js';
 import type { CommandContext } from '../../base/context.js';
 import { CliError, fileErrorMessage } from '../../base/errors.js';
 import { decodeText } from '../../base/input-files.js';
+import { formerDifferences } from './differences.js';
 import { type Environment, substitute, variableOf } from './interpolate.js';
+import type { Notes } from './notes.js';
 
 /** What reading files of variables needs. */
 export interface EnvFileContext extends Pick<CommandContext, 'readFile'> {
   /** Called for every variable that a file uses and nothing sets; it is replaced by an empty string. */
   missing(file: string, variable: string): void;
+  readonly notes: Notes;
 }
 
 export interface DotenvOptions {
@@ -18,6 +21,8 @@ export interface DotenvOptions {
   interpreted?(line: number): void;
   /** Called for a value that is followed by a word, which Compose drops. */
   cut?(line: number): void;
+  /** Called for a value without quotes that has what looks like a comment. */
+  hashed?(line: number): void;
 }
 
 const blank = /(?:\s|#[^\n]*)*/y;
@@ -39,7 +44,7 @@ export function parseDotenv(
   file: string,
   environment: Environment,
   missing: (variable: string) => void,
-  { earlier, interpreted, cut }: DotenvOptions = {},
+  { earlier, interpreted, cut, hashed }: DotenvOptions = {},
 ): Map<string, string> {
   const found = new Map(earlier);
   const lookUp = (variable: string) => variableOf(environment, variable) ?? found.get(variable);
@@ -57,8 +62,11 @@ export function parseDotenv(
   };
   const takeValue = (key: string): string => {
     const quote = source[at];
-    if (quote !== '"' && quote !== "'")
-      return substitute(take(restOfLine)![0].split(' #', 1)[0]!.trimEnd(), { lookUp, missing });
+    if (quote !== '"' && quote !== "'") {
+      const plain = take(restOfLine)![0].split(' #', 1)[0]!.trimEnd();
+      if (/^#|\t#/.test(plain)) hashed?.(line);
+      return substitute(plain, { lookUp, missing });
+    }
     const [, inner] = take(quote === '"' ? doubleQuoted : singleQuoted) ?? [];
     if (inner === undefined) throw new CliError(`the value of ${key} has no closing quote`);
     if (quote === "'") return inner.replace(/\\([\s\S])/g, (all, one) => (one === "'" ? one : all));
@@ -108,7 +116,9 @@ export async function readDotenv(
     throw new CliError(fileErrorMessage(path, thrown), { cause: thrown });
   }
   const missing = (variable: string) => context.missing(path, variable);
-  const found = parseDotenv(decodeText(withoutForeignComments(content), path), path, environment, missing, options);
+  const hashed = (line: number) => context.notes.add(formerDifferences.hashInValue, [], { file: path, line });
+  const text = decodeText(withoutForeignComments(content), path);
+  const found = parseDotenv(text, path, environment, missing, { ...options, hashed });
   // Within quotes such a line was no comment: this throws with its number.
   if ([...found.values()].some((value) => value.includes(foreignComment))) decodeText(content, path);
   return found;

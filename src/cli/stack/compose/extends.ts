@@ -1,6 +1,6 @@
 import { dirname, resolve } from 'node:path';
-import type { ComposeDocument } from './document.js';
-import { extendService } from './merge.js';
+import { type ComposeDocument, type Place, placeOf } from './document.js';
+import type { extendService } from './merge.js';
 import { resolveProjectPath } from './project.js';
 import { isRemoteContext } from './schema-build.js';
 import type { WrittenService } from './schema-service.js';
@@ -16,14 +16,21 @@ export interface ServiceSource {
   read(name: string): WrittenService | undefined;
 }
 
+export interface Extender {
+  /** Reads another file. */
+  open(path: string): Promise<ServiceSource>;
+  extend: typeof extendService;
+  note(text: string, place: Place): void;
+}
+
 /**
  * Merges a service with those that it extends, across files. Relative paths become absolute where they are relative to another directory than
- * `source.directory`. `open` reads another file.
+ * `source.directory`.
  */
 export async function resolveExtends(
   source: ServiceSource,
   name: string,
-  open: (path: string) => Promise<ServiceSource>,
+  extender: Extender,
   chain: readonly string[] = [],
 ): Promise<WrittenService> {
   const { extends: extended, ...own } = source.read(name)!;
@@ -32,17 +39,18 @@ export async function resolveExtends(
   const link = `${source.document.file} ${name}`;
   if (chain.includes(link)) throw new FieldError(keys, `services.${name}.extends: the service extends itself`);
   const path = extended.file === undefined ? undefined : resolve(source.directory, extended.file);
-  const other = path === undefined ? source : await open(path);
+  const other = path === undefined ? source : await extender.open(path);
   if (other.read(extended.service) === undefined) {
     const where = path === undefined ? 'this file' : path;
     throw new FieldError(keys, `services.${name}.extends: there is no service ${extended.service} in ${where}`);
   }
-  const inherited = await resolveExtends(other, extended.service, open, [...chain, link]);
+  const inherited = await resolveExtends(other, extended.service, extender, [...chain, link]);
   const base = other.directory === source.directory ? inherited : withAbsolutePaths(inherited, other.directory);
   const replaced = source.document.replaced.filter(([section, service]) => section === 'services' && service === name);
-  return extendService(
+  return extender.extend(
     replaced.map((part) => part.slice(2)).reduce((service, part) => withoutPart(service, part), base),
     own,
+    (text, below) => extender.note(text, placeOf([source.document], ['services', name, ...below])),
   );
 }
 

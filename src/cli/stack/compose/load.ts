@@ -3,17 +3,17 @@ import type { CommandContext } from '../../base/context.js';
 import { CliError } from '../../base/errors.js';
 import { checkDeployable, completeService, withAbsoluteDevices } from './complete.js';
 import { differences } from './differences.js';
-import { ComposeDocument, errorAt, locate, placeOf } from './document.js';
+import { ComposeDocument, errorAt, failAt, locate, placeOf, withPlace } from './document.js';
 import {
   readProjectEnvironment,
   readReferencedFile,
   readServiceFiles,
   type ServiceFileContext,
 } from './environment.js';
-import { directoryOf, resolveExtends, type ServiceSource } from './extends.js';
+import { directoryOf, type Extender, resolveExtends, type ServiceSource } from './extends.js';
 import { type Scope, withinScope } from './include.js';
 import { type Environment, interpolate, variableOf } from './interpolate.js';
-import { mergeModels, withUniqueEntries } from './merge.js';
+import { extendService, mergeModels, withUniqueEntries } from './merge.js';
 import { Notes } from './notes.js';
 import { isOfProfiles, noteDifference, type Project, requestedProfiles } from './project.js';
 import { TypedScalar } from './scalars.js';
@@ -34,6 +34,8 @@ export interface LoadOptions {
   projectName?: string;
   /** Enabled instead of those of COMPOSE_PROFILES. The files that other services name are not read. */
   profiles?: readonly string[] | undefined;
+  /** Used instead of Compose's rules for `extends`. */
+  extend?: typeof extendService;
 }
 
 /**
@@ -43,11 +45,11 @@ export interface LoadOptions {
 export async function loadProject(
   context: CommandContext,
   files: readonly string[],
-  { skipInterpolation = false, envFiles, projectName, profiles }: LoadOptions = {},
+  { skipInterpolation = false, envFiles, projectName, profiles, extend = extendService }: LoadOptions = {},
 ): Promise<Project> {
   if (files.length === 0) throw new CliError('Specify a Compose file (with --compose-file)');
   const directory = directoryOf(files[0]!);
-  const loader = new ProjectLoader(context, skipInterpolation);
+  const loader = new ProjectLoader(context, skipInterpolation, extend);
   const variables = await readProjectEnvironment(loader, directory, context.env, envFiles);
   const documents = await loader.parse(files);
   const [first] = documents;
@@ -99,6 +101,7 @@ class ProjectLoader implements ServiceFileContext {
   constructor(
     private readonly context: CommandContext,
     private readonly skipInterpolation: boolean,
+    private readonly extend: typeof extendService,
   ) {}
 
   get env(): CommandContext['env'] {
@@ -178,7 +181,12 @@ class ProjectLoader implements ServiceFileContext {
     const source: ServiceSource = { document, directory, read: (name) => model.services.get(name) };
     const services: Model['services'] = new Map();
     for (const name of model.services.keys()) {
-      const extended = resolveExtends(source, name, (path) => this.#open(path, environment));
+      const extender: Extender = {
+        open: (path) => this.#open(path, environment),
+        extend: this.extend,
+        note: (text, place) => this.notes.add(text, ['services', name], place),
+      };
+      const extended = resolveExtends(source, name, extender);
       services.set(name, withUniqueEntries(await extended.catch((thrown) => failAt(document, thrown))));
     }
     return { ...model, services };
@@ -253,20 +261,6 @@ class ProjectLoader implements ServiceFileContext {
     };
     return interpolate(value, { lookUp, missing, differs: note }, keys);
   }
-}
-
-/** Adds file and line to the errors of `read`. */
-function withPlace<T>(document: ComposeDocument, read: () => T): T {
-  try {
-    return read();
-  } catch (thrown) {
-    return failAt(document, thrown);
-  }
-}
-
-function failAt(document: ComposeDocument, thrown: unknown): never {
-  if (thrown instanceof FieldError) throw errorAt([document], thrown.keys, thrown.message);
-  throw thrown;
 }
 
 async function readComposeFile(context: CommandContext, file: string): Promise<Buffer> {

@@ -1,13 +1,16 @@
 import { isDeepStrictEqual } from 'node:util';
 import { interpolate, variableOf } from '../compose/interpolate.js';
+import { extendService } from '../compose/merge.js';
 import type { Project } from '../compose/project.js';
 import { composeFile } from '../compose/schema.js';
-import type { ComposeFileReference, ComposeService } from '../compose/schema-service.js';
+import type { ComposeFileReference, ComposeService, WrittenService } from '../compose/schema-service.js';
 import { FieldPath } from '../compose/validators.js';
 
 // How `docker stack` and shoal 0.2.0 merge several files, where that decides which objects a service has.
 
 export const sections = ['networks', 'volumes', 'secrets', 'configs'] as const;
+const scalarKeys = ['network_mode', 'volume_driver'] as const;
+const fileKeys = ['secrets', 'configs'] as const;
 
 /** A declaration is that of the last file that has it; with `countsEmpty` also one without any key. */
 export function withFormerMerges(project: Project, countsEmpty: boolean): Project {
@@ -27,12 +30,19 @@ function formerService(project: Project, name: string, merged: ComposeService): 
   const service = { ...merged };
   const written = <Key extends 'secrets' | 'configs' | 'network_mode' | 'volume_driver'>(key: Key) =>
     versionsOf(project, ['services', name, key]).map(({ services }) => services!.get(name)![key]);
-  for (const key of ['network_mode', 'volume_driver'] as const)
-    service[key] = written(key).findLast(Boolean) ?? merged[key];
-  for (const key of ['secrets', 'configs'] as const) {
+  for (const key of scalarKeys) service[key] = written(key).findLast(Boolean) ?? merged[key];
+  for (const key of fileKeys) {
     const lists = written(key).map((list) => list ?? []);
     if (lists.length > 0) service[key] = lists.reduce(mergeBySource);
   }
+  return service;
+}
+
+/** `extends` of shoal 0.2.0, which had the rules of a later file. */
+export function formerlyExtended(base: WrittenService, own: WrittenService): WrittenService {
+  const service = extendService(base, own);
+  for (const key of scalarKeys) service[key] ||= base[key];
+  for (const key of fileKeys) service[key] &&= mergeBySource(base[key] ?? [], own[key] ?? []);
   return service;
 }
 

@@ -6,7 +6,7 @@ import { CliError } from '../../base/errors.js';
 import { decodeText } from '../../base/input-files.js';
 import type { LoadOptions } from '../compose/load.js';
 import type { Project } from '../compose/project.js';
-import { sections, withFormerMerges } from './former-merges.js';
+import { formerlyExtended, sections, withFormerMerges } from './former-merges.js';
 
 // What the tools that may have deployed a stack before make of its files, as far as volumes, networks, secrets and configs depend on it. The files are
 // read again as Compose reads them, with the input and the result changed where those tools differ.
@@ -46,7 +46,10 @@ export async function formerReadings(
     async 'shoal 0.2.0'() {
       const edit = (text: string, path: string) => (isComposeFile(path) ? text : withoutHashValues(text));
       const env = { COMPOSE_PROJECT_NAME: project.environment.COMPOSE_PROJECT_NAME, ...context.env };
-      const read = await reload(quietContext(context, env, edit), { projectName: env.COMPOSE_PROJECT_NAME });
+      const read = await reload(quietContext(context, env, edit), {
+        projectName: env.COMPOSE_PROJECT_NAME,
+        extend: formerlyExtended,
+      });
       return withFormerMerges(read, false);
     },
     async 'docker stack'() {
