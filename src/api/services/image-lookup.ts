@@ -1,5 +1,6 @@
 import { findLocalImages, type ImageQuestion } from '../../manager/images/choose-image.js';
 import type { NodeImageNames } from '../../manager/images/image-offers.js';
+import { startDeadline } from '../../model/async/stall-tolerant-clock.js';
 import { ShoalError } from '../../model/errors.js';
 import { isEnabled } from '../../model/feature-level.js';
 import { isMovableName, normaliseImageName, repositoryOf } from '../../model/service/image-name.js';
@@ -88,7 +89,7 @@ function pinOfOthers(view: View, image: string): ImagePin | null {
 /** Asks through this node's engine. Undefined if the registry does not have the image, or does not answer. */
 async function registryDigest(api: Api, image: string, auth: string): Promise<string | undefined> {
   const call = new AbortController();
-  const cancel = api.clock.after(registryTimeout_ms, () => call.abort());
+  const cancel = startDeadline(api.clock, registryTimeout_ms, () => call.abort());
   try {
     const response = await sendSafeRequest(api.engines.local.connect, {
       method: 'GET',
