@@ -6,6 +6,7 @@ import { stopGracePeriod_ms } from '../../model/task/stop-grace-period.js';
 import { isFinal, isLaterState, stateOrder } from '../../model/task/task-states.js';
 import type { Task, TaskStatus } from '../../model/types.js';
 import type { Container, ContainerEvent, ContainerSummary } from '../engine/container.js';
+import { isConsistentWith, matchesSummary } from './container-agreement.js';
 import { OutsideChanges } from './outside-changes.js';
 import { TaskContainer } from './task-container.js';
 import type { TaskContext } from './task-context.js';
@@ -373,20 +374,4 @@ export class TaskController {
     if (this.known === undefined || this.known === 'unknown') throw new ShoalError('internal', 'there is no container');
     return this.known;
   }
-}
-
-/** Whether an inspected container agrees with an event. Usually the event of our own start arrives during the inspect. */
-function isConsistentWith(found: Container | undefined, event: ContainerEvent): boolean {
-  if (found === undefined) return event.kind === 'destroy';
-  if (found.id !== event.id) return true;
-  if (event.kind === 'start') return found.started;
-  if (event.kind === 'die') return found.phase === 'exited';
-  return event.kind === 'health' && found.health === event.health;
-}
-
-function matchesSummary(known: KnownContainer, summary: ContainerSummary | undefined): boolean {
-  if (known === 'unknown') return false;
-  return (
-    known?.id === summary?.id && known?.phase === summary?.phase && (known?.health ?? '') === (summary?.health ?? '')
-  );
 }
