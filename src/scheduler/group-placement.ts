@@ -26,7 +26,7 @@ import {
   type PlacementGroup,
   type PlacementRequest,
 } from './placement.js';
-import { type Occupants, Preemption } from './preemption.js';
+import { endsAnyway, type Occupant, type Occupants, Preemption } from './preemption.js';
 import { spreadOf } from './spread.js';
 import { SpreadPicker } from './spread-picker.js';
 import { explainRestriction, type VolumeLocations, type VolumeRestriction } from './volume-locations.js';
@@ -39,6 +39,9 @@ interface BatchState {
   volumes: VolumeLocations;
   occupants: Occupants | undefined;
 }
+
+/** Resources that were taken for a task. */
+type Room = { chosen: Candidate } & Pick<PlacedTask, 'generic' | 'displaces'>;
 
 /** Places the tasks of one group, and explains those that get no node. */
 export class GroupPlacement implements GroupState {
@@ -204,8 +207,12 @@ export class GroupPlacement implements GroupState {
     }
     const awaits = this.#expectsRoomFor(request);
     if (awaits) placement.awaitingRoom.add(request.id);
-    if (awaits || !(this.#placeAfterPredecessor(request, placement) || this.#preempt(request, placement)))
-      this.#unplaced.push(request);
+    const isPlaced =
+      !awaits &&
+      (this.#placeAfterPredecessor(request, placement) ||
+        this.#preempt(request, placement) ||
+        this.#placeAfterPredecessor(request, placement, (home) => this.#preemptBeside(request, home)));
+    if (!isPlaced) this.#unplaced.push(request);
   }
 
   /** With binpack a successor takes over the room of its predecessor, so that an update does not put another node to use. */
@@ -227,6 +234,17 @@ export class GroupPlacement implements GroupState {
     if (room !== undefined) this.#recordPlaced(request, { ...room, stopFirstReason: '' }, placement);
     else if (only === undefined) this.#isPreemptionExhausted = true;
     return room !== undefined;
+  }
+
+  /** For a task that needs both its predecessor's room and that of tasks with a lower priority. */
+  #preemptBeside({ replaces }: PlacementRequest, home: Candidate): Room | undefined {
+    const preemption = this.#preemption;
+    const isEnding = ({ task, priority }: Occupant) => task.ID === replaces?.ID && priority === endsAnyway;
+    if (preemption === undefined || this.#occupants?.on(home).some(isEnding)) return undefined; // that was counted already
+    preemption.roomChanged(home);
+    const room = preemption.takeRoom([home], this.#demand);
+    preemption.roomChanged(home);
+    return room;
   }
 
   /** Whether a start-first task will fit beside its predecessor once some task has ended or some node is up again. */
@@ -259,7 +277,12 @@ export class GroupPlacement implements GroupState {
   }
 
   /** Places the task on its predecessor's node, with that one's resources; it starts once the predecessor has stopped. */
-  #placeAfterPredecessor(request: PlacementRequest, placement: Placement): boolean {
+  #placeAfterPredecessor(
+    request: PlacementRequest,
+    placement: Placement,
+    takeRoom = (chosen: Candidate): Room | undefined =>
+      this.fits(chosen) ? { chosen, generic: chosen.allocate(this.#demand) } : undefined,
+  ): boolean {
     const predecessor = request.replaces;
     const candidate = predecessor === undefined ? undefined : this.#nodePool.get(predecessor.NodeID);
     if (predecessor === undefined || candidate === undefined || !this.#nodeClass.has(candidate)) return false;
@@ -268,12 +291,11 @@ export class GroupPlacement implements GroupState {
     const leaving = this.#leaving.get(candidate) ?? 0;
     candidate.unreserve(predecessor);
     this.#leaving.set(candidate, leaving - 1);
-    const fits = this.fits(candidate);
-    const generic = fits ? candidate.allocate(this.#demand) : [];
+    const room = takeRoom(candidate);
     this.#leaving.set(candidate, leaving);
     candidate.reserve(predecessor);
-    if (fits) this.#recordPlaced(request, { chosen: candidate, generic, stopFirstReason }, placement);
-    return fits;
+    if (room !== undefined) this.#recordPlaced(request, { ...room, stopFirstReason }, placement);
+    return room !== undefined;
   }
 
   #reasonToStopFirst(request: PlacementRequest): string {
@@ -288,7 +310,7 @@ export class GroupPlacement implements GroupState {
     { chosen, ...assignment }: { chosen: Candidate } & Omit<PlacedTask, 'nodeID'>,
     placement: Placement,
   ): void {
-    this.#preemption?.placedOn(chosen);
+    this.#preemption?.roomChanged(chosen);
     this.#running.set(chosen, this.runningOn(chosen) + 1);
     placement.placed.set(request.id, { nodeID: chosen.node.ID, ...assignment });
     if (this.#group.volumes === undefined) return;

@@ -60,8 +60,8 @@ export class Preemption {
     return { chosen: candidate, generic, displaces: occupants.map(({ task }) => task) };
   }
 
-  /** Call whenever the group has placed a task on the node. */
-  placedOn(candidate: Candidate): void {
+  /** Call whenever the group has placed a task on the node, or changed its free resources otherwise. */
+  roomChanged(candidate: Candidate): void {
     this.#offers.delete(candidate);
   }
 

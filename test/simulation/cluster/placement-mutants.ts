@@ -38,7 +38,7 @@ export const placementMutants: readonly Mutant[] = [
   {
     name: 'an important task that waits beside unimportant ones',
     file: 'scheduler/group-placement.js',
-    find: '|| this.#preempt(request, placement)',
+    find: 'this.#preempt(request, placement) ||',
     replace: '',
   },
   {

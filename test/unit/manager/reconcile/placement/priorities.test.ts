@@ -43,6 +43,17 @@ describe('priorities of services', () => {
     assert.equal(placementStatusOf(cluster.store, batch), null);
   });
 
+  it('let an update take the room of its predecessor and of a less important task at once', () => {
+    start('db', 10, 1, 2);
+    start('batch', 0, 2, 1);
+    cluster.update('db', (spec) => {
+      spec.TaskTemplate!.Resources = { Reservations: { NanoCPUs: 3e9 } };
+    });
+    cluster.settle();
+    assert.equal(cluster.service('db').UpdateStatus?.State, 'completed');
+    assert.deepEqual([running('db', 'batch'), preempted().length], [[1, 1], 1]);
+  });
+
   it('are named as the reason without a task history, too', () => {
     cluster = new ReconcileHarness(1, { Orchestration: { TaskHistoryRetentionLimit: 0 } });
     cluster.addNode('node1');
