@@ -44,7 +44,9 @@ export class CanaryObservation {
     const isOver = now - since >= policy.duration_ms;
     const isMeasured = now - (this.#measuredSince ?? now) >= counted_ms_min;
     const isDue = status.State === 'observing' && isOver && isMeasured && status.Requests >= policy.minRequests;
-    if (failMoreOften(status, policy.tolerance, isDue ? 'final' : 'early'))
+    // The only other task may have moved between two counts. Its successor has requests in the next one.
+    const mayLackOthers = status.OtherRequests === 0 && !isMeasured;
+    if (!mayLackOthers && failMoreOften(status, policy.tolerance, isDue ? 'final' : 'early'))
       return failedCanaries(status, describeCanaryRequests(status));
     if (isDue || status.State === 'passed') return passedCanaries(status, policy);
     if (!isOver) return status;

@@ -20,15 +20,15 @@ class CanaryScenario extends ScriptedScenario {
   private readonly canaries = this.world.between(1, 2);
   private readonly isManual = this.world.oneIn(3);
   private readonly rollsBack = this.world.oneIn(2);
+  private readonly usualFailures = this.oneOf([0, 0.2]);
   private readonly invariants = new CanaryInvariants(this.canaries, this.isManual);
   private versions = 0;
   private latest = '';
 
   async run() {
     const { cluster, world } = this;
-    const usualFailures = this.oneOf([0, 0.2]);
     cluster.traffic.demand = () => ({ requestsPerSecond: 200 });
-    cluster.traffic.failureRatio = ({ Spec }) => usualFailures + (versionOf(Spec).endsWith('errors') ? 0.2 : 0);
+    cluster.traffic.failureRatio = ({ Spec }) => this.usualFailures + (versionOf(Spec).endsWith('errors') ? 0.2 : 0);
     await cluster.found();
     const Service = { ID: 'web'.padEnd(25, '0'), Spec: this.firstSpec() };
     await this.propose(() => [{ Action: 'create', Service }]);
@@ -104,6 +104,12 @@ class CanaryScenario extends ScriptedScenario {
       )
       .filter(({ task }) => versionOf(task?.Spec) === this.invariants.approved.at(-1));
     const { engine, container } = this.oneOf(stable);
+    // Without another task to compare with, the usual failures rightly count against the canaries.
+    const serving = [...view.list('Task')].filter(
+      ({ ID, DesiredState, Status }) =>
+        ID !== taskOf(container) && DesiredState === 'running' && Status?.State === 'running',
+    );
+    if (this.usualFailures > 0 && new Set(serving.map(({ Slot }) => Slot)).size <= this.canaries) return;
     engine.exit(container.id, 1);
   }
 
