@@ -61,7 +61,7 @@ interface PastEvent {
 
 /** Calls that accept more than dockerode's types say. */
 interface UntypedCalls {
-  info(options: object): Promise<{ LiveRestoreEnabled?: boolean }>;
+  info(options: object): Promise<{ LiveRestoreEnabled?: boolean; SystemTime?: string }>;
   getEvents(options: object): Promise<NodeJS.ReadableStream>;
 }
 
@@ -74,7 +74,8 @@ export async function readEndEvidence(docker: Docker, id: string, abortSignal: A
     .catch((error: { statusCode?: number }) => {
       if (error.statusCode !== 404) throw error;
     });
-  const now = Date.now();
+  const { LiveRestoreEnabled = false, SystemTime = '' } = await untyped.info({ abortSignal });
+  const now = Date.parse(SystemTime) || Date.now(); // the engine sends events until its own clock shows the time
   const all: PastEvent[] = [];
   const stream = await untyped.getEvents({ since: 1, until: ((now + 1) / 1000).toFixed(3), abortSignal });
   for await (const line of jsonLines(stream)) all.push(line as PastEvent);
@@ -88,7 +89,6 @@ export async function readEndEvidence(docker: Docker, id: string, abortSignal: A
         ...(exitCode && { exitCode: Number(exitCode) }),
       };
     });
-  const { LiveRestoreEnabled = false } = await untyped.info({ abortSignal });
   // The default network is created anew at each start, after containers of the run before were stopped. Some engines have none.
   const networks = await docker.listNetworks({ filters: '{"type":["builtin"]}', abortSignal });
   const createdAt = Date.parse(networks.find(({ Name }) => Name === 'bridge')?.Created ?? '');
