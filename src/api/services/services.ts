@@ -106,7 +106,8 @@ async function create(api: Api, context: RequestContext): Promise<void> {
     const checks = resolveSpecReferences(view, spec);
     applyNetworkOptions(view, spec, id);
     const RegistryAuth = receivedRegistryAuth(context);
-    warnings.push(...(await pinServiceImage(api, context, view, { Spec: spec, RegistryAuth })));
+    if (booleanParameter(context, 'pinImage', true))
+      warnings.push(...(await pinServiceImage(api, context, view, { Spec: spec, RegistryAuth })));
     const service: ServiceInit = {
       ID: id,
       Spec: scaledTo(spec, replicasOf(spec)),

@@ -48,7 +48,9 @@ export function accessClusters(context: CommandContext, engine: Client, sendsReg
       if (step.kind === 'create') {
         if (side === 'shoal' && step.spec.TaskTemplate?.ContainerSpec?.Image === placeholderImage)
           await loadHelperImage(engine, docker.apiVersion, docker.architecture, placeholderImage);
-        return api.post('/services/create', { ...call, body: step.spec });
+        // Docker's tasks know the image by its plain name. A pinned one arrives under another.
+        const query = side === 'shoal' ? { pinImage: '0' } : {};
+        return api.post('/services/create', { ...call, query, body: step.spec });
       }
       if (step.kind === 'stop-task') {
         const { Stopped } = await api.post<{ Stopped: boolean }>(`/shoal/tasks/${step.taskID}/stop`, call);

@@ -59,6 +59,12 @@ describe('the image that a service is pinned to', () => {
     assert.doesNotMatch((await api.call('GET', '/services/app')).text, /aaaaaaaaaaaa|ImagePin/);
   });
 
+  it('is left out on request', async () => {
+    build('a');
+    await post('/services/create?pinImage=0', spec());
+    assert.deepEqual([stored().Spec?.TaskTemplate?.ImagePin, kept], [null, []]);
+  });
+
   it('keeps no task from nodes of an older version', async () => {
     build('a');
     await create();
