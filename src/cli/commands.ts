@@ -229,7 +229,7 @@ export const serviceCommands: readonly CommandEntry[] = [
     name: 'promote',
     summary: 'Let an update that waits for its canaries replace all tasks',
     isShoalOnly: true,
-    load: () => import('./service/promote.js').then((m) => m.servicePromote),
+    load: () => import('../features/canaries/promote-command.js').then((m) => m.servicePromote),
   },
   {
     name: 'ps',
@@ -240,7 +240,7 @@ export const serviceCommands: readonly CommandEntry[] = [
     name: 'restart',
     summary: 'Restart the tasks of one or more services, one after the other',
     isShoalOnly: true,
-    load: () => import('./service/runs/restart.js').then((m) => m.serviceRestart),
+    load: () => import('./service/restart.js').then((m) => m.serviceRestart),
   },
   {
     name: 'rm',
@@ -257,13 +257,13 @@ export const serviceCommands: readonly CommandEntry[] = [
     name: 'run',
     summary: 'Run a job, or a service with a schedule, now',
     isShoalOnly: true,
-    load: () => import('./service/runs/run.js').then((m) => m.serviceRun),
+    load: () => import('../features/schedules/run-command.js').then((m) => m.serviceRun),
   },
   {
     name: 'runs',
     summary: 'List the runs of a service with a schedule',
     isShoalOnly: true,
-    load: () => import('./service/runs/runs.js').then((m) => m.serviceRuns),
+    load: () => import('../features/schedules/runs-command.js').then((m) => m.serviceRuns),
   },
   {
     name: 'scale',

@@ -1,14 +1,14 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { scaleLabels } from '../../src/features/autoscaling/labels.js';
+import { canaryLabels } from '../../src/features/canaries/labels.js';
+import { scheduleLabels } from '../../src/features/schedules/labels.js';
 import { messageOf } from '../../src/model/errors.js';
 import { packageRoot } from '../../src/model/package-root.js';
 import { seededRandom } from '../../src/model/random.js';
-import { canaryLabels } from '../../src/model/service/canaries/canary-labels.js';
 import { containerOptions } from '../../src/model/service/container-options/container-options.js';
 import { networkOptions } from '../../src/model/service/container-options/network-options.js';
-import { scaleLabels } from '../../src/model/service/scaling/scale-labels.js';
-import { scheduleLabels } from '../../src/model/service/schedule/schedule-labels.js';
 import { CheckedDeployer } from '../helpers/deployments/checked-deployer.js';
 import { commonFeatures, composeFeatures, droppedFeatures, labelFeatures } from '../helpers/deployments/features.js';
 import { GeneratedStack } from '../helpers/deployments/generated-stack.js';

@@ -1,10 +1,10 @@
+import { scheduleOf } from '../../features/schedules/schedule.js';
 import { isBeingMoved } from '../../manager/reconcile/placement/rebalancing.js';
 import { awaitsFirstRun } from '../../manager/reconcile/slots/scheduled-runs.js';
 import { shoalVersionOf } from '../../model/feature-level.js';
 import { isEncrypted } from '../../model/network/encrypted-networks.js';
 import { nodeDisplayName } from '../../model/node/node-names.js';
-import { describeCanaryRequests, openCanariesOf } from '../../model/service/canaries/canary-status.js';
-import { scheduleOf } from '../../model/service/schedule/schedule.js';
+import { describeCanaryRequests, openCanariesOf } from '../../model/service/canary-status.js';
 import { isJob, serviceMode } from '../../model/service/service-mode.js';
 import { stackLabel } from '../../model/service/stack-label.js';
 import { isFinal } from '../../model/task/task-states.js';

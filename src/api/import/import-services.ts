@@ -1,4 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
+import { statusOfNewJob } from '../../features/schedules/service-writes.js';
 import { toJSON } from '../../model/encoding/message-json.js';
 import { ShoalError } from '../../model/errors.js';
 import { newID } from '../../model/ids.js';
@@ -9,7 +10,6 @@ import type { ImportedService, ServiceSpec } from '../../model/types.js';
 import type { View } from '../../store/view.js';
 import type { Api } from '../http/request-context.js';
 import { applyNetworkOptions } from '../services/network-options.js';
-import { statusOfNewJob } from '../services/scheduled-jobs.js';
 import { updatedService, validateSpecAndTemplates } from '../services/services.js';
 import { resolveSpecReferences } from '../services/spec-references.js';
 import { withStackDefaults } from '../services/stack-defaults.js';

@@ -1,12 +1,12 @@
 import { X509Certificate } from 'node:crypto';
-import { observedRun } from '../../manager/schedules/observed-run.js';
+import { scalePolicyOf } from '../../features/autoscaling/scale-policy.js';
+import { observedRun } from '../../manager/reconcile/slots/observed-run.js';
 import { yieldToEventLoop } from '../../model/async/yield-to-event-loop.js';
 import { featureLevelOf, shoalVersionOf } from '../../model/feature-level.js';
 import { contains, familyOf, lastAddress, looksLikeIPv6 } from '../../model/network/ip.js';
 import { isPerNode } from '../../model/network/per-node-networks.js';
 import { subnetsOf } from '../../model/network/subnets.js';
 import { nodeDisplayName } from '../../model/node/node-names.js';
-import { scalePolicyOf } from '../../model/service/scaling/scale-policy.js';
 import { isFinal, taskStates } from '../../model/task/task-states.js';
 import type { Network, Service, Task } from '../../model/types.js';
 import type { View } from '../../store/view.js';

@@ -1,5 +1,5 @@
 import { ShoalError } from '../../model/errors.js';
-import { openCanariesOf } from '../../model/service/canaries/canary-status.js';
+import { openCanariesOf } from '../../model/service/canary-status.js';
 import { registryOf } from '../../model/service/image-name.js';
 import type { Service, ServiceSpec } from '../../model/types.js';
 import type { RequestContext } from '../http/request-context.js';

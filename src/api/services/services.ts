@@ -1,3 +1,11 @@
+import { replicasOf, scaledTo } from '../../features/autoscaling/scale-policy.js';
+import { keptReplicasWarnings, withKeptReplicas } from '../../features/autoscaling/service-writes.js';
+import {
+  changesSchedule,
+  statusOfNewJob,
+  withNextIteration,
+  withScheduleStatus,
+} from '../../features/schedules/service-writes.js';
 import { updateIfUnchanged } from '../../manager/replicated-store/optimistic-updates.js';
 import { anonymousDataOfUpdate } from '../../manager/volumes/anonymous-data.js';
 import { giveUpVolumes } from '../../manager/volumes/give-up.js';
@@ -10,7 +18,6 @@ import { newID } from '../../model/ids.js';
 import { isUpToDate } from '../../model/service/background-writes.js';
 import { ignoredOptionWarnings } from '../../model/service/engine-requirements.js';
 import { placementWarnings } from '../../model/service/placement-labels.js';
-import { replicasOf, scaledTo } from '../../model/service/scaling/scale-policy.js';
 import { isJob, serviceMode } from '../../model/service/service-mode.js';
 import { withEffectiveDefaults, withStoredDefaults } from '../../model/service/spec-defaults.js';
 import type { OperationInit, Service, ServiceInit, ServiceSpec } from '../../model/types.js';
@@ -35,12 +42,10 @@ import { isDryRun, sendDryRun, specChanges } from '../objects/dry-run.js';
 import { outOfSequenceError, propose } from '../objects/propose.js';
 import { resolveReference } from '../objects/resolve-reference.js';
 import { checkVolumes } from '../volumes/check-volumes.js';
-import { keptReplicasWarnings, withKeptReplicas } from './autoscaled-services.js';
 import { imagePinChanges, keepImagePin, keepsMixedImages, pinServiceImage } from './image-pins.js';
 import { generateServiceName } from './name-generator.js';
 import { applyNetworkOptions } from './network-options.js';
 import { receivedRegistryAuth, updatedRegistryAuth } from './registry-auth.js';
-import { changesSchedule, statusOfNewJob, withNextIteration, withScheduleStatus } from './scheduled-jobs.js';
 import { countServiceTasks, placementStatusOf } from './service-status.js';
 import { specForVersion } from './spec-for-version.js';
 import { rejectLocalNetworks, resolveSpecReferences } from './spec-references.js';

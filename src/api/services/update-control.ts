@@ -3,7 +3,7 @@ import { timestamp } from '../../model/async/clock.js';
 import { complete } from '../../model/encoding/codec.js';
 import { ShoalError } from '../../model/errors.js';
 import { isUpToDate } from '../../model/service/background-writes.js';
-import { openCanariesOf, promoted, untriedCanaries } from '../../model/service/canaries/canary-status.js';
+import { openCanariesOf, promoted, untriedCanaries } from '../../model/service/canary-status.js';
 import type { Service, ServiceSpec, UpdateStatus } from '../../model/types.js';
 import { type Handler, requireManager, versionParameter } from '../http/request-context.js';
 import { sendEmpty } from '../http/response.js';

@@ -1,4 +1,4 @@
-import { isAutoscaled } from '../../model/service/scaling/scale-labels.js';
+import { isAutoscaled } from '../../features/autoscaling/labels.js';
 import { imageLabel, stackLabel } from '../../model/service/stack-label.js';
 import type { ServiceSpec, TaskSpec, UpdateConfig } from '../../model/types.js';
 import { durationText, type Fields, pairs, size } from './compose-text.js';

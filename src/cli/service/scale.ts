@@ -1,5 +1,5 @@
+import { isAutoscaled, replicasFollowLoad } from '../../features/autoscaling/labels.js';
 import { cloneExact } from '../../model/encoding/int64.js';
-import { isAutoscaled, replicasFollowLoad } from '../../model/service/scaling/scale-labels.js';
 import type { Service, ServiceSpec } from '../base/client/api-types.js';
 import type { CommandSpec } from '../base/command-line/command.js';
 import type { CommandContext } from '../base/context.js';

@@ -1,5 +1,6 @@
 import { useEffect, useState } from 'preact/hooks';
 import type { ServiceRow } from '../../api/dashboard/live-data.js';
+import { Schedule } from '../../features/schedules/panel.js';
 import { Empty, Facts, Page } from '../components/page.js';
 import { Replicas } from '../components/status.js';
 import { Ago } from '../components/time.js';
@@ -10,14 +11,13 @@ import { ServiceActions } from './changes/service-actions.js';
 import { LogPage } from './logs/log-page.js';
 import { Configuration } from './overview/configuration.js';
 import { ReplicaChart } from './overview/replica-chart.js';
-import { Schedule } from './overview/schedule.js';
 import { shortImage } from './overview/short-image.js';
 import { Shortages } from './overview/shortages.js';
 import { Slots } from './overview/slots.js';
 import { describeSpecChange } from './overview/spec-change.js';
 import { UpdateProgress } from './overview/update-progress.js';
 import './service.css';
-import { Autoscaling } from './overview/autoscaling.js';
+import { Autoscaling } from '../../features/autoscaling/panel.js';
 import { ShellDialog } from './shell/shell-dialog.js';
 
 const tabs = [

@@ -1,5 +1,5 @@
+import { isScheduledJob } from '../../features/schedules/labels.js';
 import { monitor_ms_default, restartDelay_ms_default } from '../../model/service/policy-defaults.js';
-import { isScheduledJob } from '../../model/service/schedule/schedule-labels.js';
 import type { Service, UpdateConfig, UpdateStatus } from '../../model/types.js';
 
 /** How a service restarts tasks that ended. */

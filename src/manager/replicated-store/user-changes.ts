@@ -1,15 +1,15 @@
 import type protobuf from 'protobufjs';
+import { scaleLabels } from '../../features/autoscaling/labels.js';
+import { canaryLabels } from '../../features/canaries/labels.js';
+import { scheduleLabels } from '../../features/schedules/labels.js';
 import { type MessageName, messageType } from '../../model/encoding/codec.js';
 import { newestField } from '../../model/encoding/field-levels.js';
 import { copyUnknownFields } from '../../model/encoding/unknown-fields.js';
 import { ShoalError } from '../../model/errors.js';
 import { featureLevelOf, levelOf, newestLevel, versionOfLevel } from '../../model/feature-level.js';
-import { canaryLabels } from '../../model/service/canaries/canary-labels.js';
 import { containerOptionLabels } from '../../model/service/container-options/container-options.js';
 import { tmpfsLabel } from '../../model/service/container-options/tmpfs.js';
 import { priorityLabel } from '../../model/service/placement-labels.js';
-import { scaleLabels } from '../../model/service/scaling/scale-labels.js';
-import { scheduleLabels } from '../../model/service/schedule/schedule-labels.js';
 import type { Operation, ServiceSpec, TransactionInit } from '../../model/types.js';
 import { carriedObject } from '../../store/transaction.js';
 import type { View } from '../../store/view.js';

@@ -1,5 +1,5 @@
+import { validateRebalancing } from '../../features/rebalancing/labels.js';
 import { validateTunnelSubnetLabel } from '../network/tunnel-subnet.js';
-import { validateRebalancing } from '../rebalancing-labels.js';
 import type { CAConfig, SwarmSpec } from '../types.js';
 import { checkLabels, checkNoControlCharacters, checkNotNegative, checkOneOf, fail, failWith } from './check.js';
 import { checkObjectLabels } from './names.js';

@@ -1,4 +1,4 @@
-import { scheduleLabels } from '../service/schedule/schedule-labels.js';
+import { scheduleLabels } from '../../features/schedules/labels.js';
 import type { Task } from '../types.js';
 import { checkOneOf } from '../validate/check.js';
 

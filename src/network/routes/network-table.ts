@@ -1,8 +1,8 @@
 import { isDeepStrictEqual } from 'node:util';
+import { trafficOptions } from '../../features/autoscaling/labels.js';
 import { addressPart, looksLikeIPv6, parseIPv4 } from '../../model/network/ip.js';
 import { knownTunnelSubnets, legacyTunnelSubnet } from '../../model/network/tunnel-subnet.js';
 import { externalLinksOf } from '../../model/service/external-links.js';
-import { trafficOptions } from '../../model/service/scaling/scale-labels.js';
 import { networkAttachmentsOf } from '../../model/service/service-networks.js';
 import { isSticky, keepsHttpUntouched } from '../../model/service/shoal-labels.js';
 import { stackLabel } from '../../model/service/stack-label.js';

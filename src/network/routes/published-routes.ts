@@ -1,5 +1,5 @@
+import { trafficOptions } from '../../features/autoscaling/labels.js';
 import { isPublishedInIngress, publishedPortKey } from '../../model/service/published-ports.js';
-import { trafficOptions } from '../../model/service/scaling/scale-labels.js';
 import { isSticky, keepsHttpUntouched, takesBusyPorts, usesSourceNat } from '../../model/service/shoal-labels.js';
 import type { PortConfig, Route, RouteEndpoint, Service, Task, TaskAddress } from '../../model/types.js';
 import type { View } from '../../store/view.js';

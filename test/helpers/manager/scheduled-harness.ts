@@ -1,6 +1,6 @@
-import { statusOfNewJob, withNextIteration } from '../../../src/api/services/scheduled-jobs.js';
-import { scheduledRunsController } from '../../../src/manager/controllers/scheduled-runs.js';
-import { observedRun } from '../../../src/manager/schedules/observed-run.js';
+import { scheduledRunsController } from '../../../src/features/schedules/controller.js';
+import { statusOfNewJob, withNextIteration } from '../../../src/features/schedules/service-writes.js';
+import { observedRun } from '../../../src/manager/reconcile/slots/observed-run.js';
 import { complete } from '../../../src/model/encoding/codec.js';
 import { newID } from '../../../src/model/ids.js';
 import { withStoredDefaults } from '../../../src/model/service/spec-defaults.js';

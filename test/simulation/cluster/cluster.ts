@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
 import type { Logger } from 'winston';
+import { rebalancingLabel } from '../../../src/features/rebalancing/labels.js';
 import type { LeveledStateMachine } from '../../../src/manager/runtime/manager-runtime.js';
 import { timestamp } from '../../../src/model/async/clock.js';
 import { newestLevel, oldestLevel } from '../../../src/model/feature-level.js';
-import { rebalancingLabel } from '../../../src/model/rebalancing-labels.js';
 import type { NodeInit } from '../../../src/model/types.js';
 import type { RaftCore } from '../../../src/raft/core/core.js';
 import type { Member } from '../../../src/raft/node.js';

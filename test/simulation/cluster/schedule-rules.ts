@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
-import { statusOfNewJob } from '../../../src/api/services/scheduled-jobs.js';
-import { observedRun } from '../../../src/manager/schedules/observed-run.js';
+import { statusOfNewJob } from '../../../src/features/schedules/service-writes.js';
+import { observedRun } from '../../../src/manager/reconcile/slots/observed-run.js';
 import { complete } from '../../../src/model/encoding/codec.js';
 import { withStoredDefaults } from '../../../src/model/service/spec-defaults.js';
 import type { OperationInit, ServiceSpecInit } from '../../../src/model/types.js';

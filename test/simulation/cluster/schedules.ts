@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { statusOfNewJob } from '../../../src/api/services/scheduled-jobs.js';
+import { statusOfNewJob } from '../../../src/features/schedules/service-writes.js';
 import { complete } from '../../../src/model/encoding/codec.js';
 import { seededRandom } from '../../../src/model/random.js';
 import { withStoredDefaults } from '../../../src/model/service/spec-defaults.js';

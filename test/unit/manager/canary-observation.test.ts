@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
-import { CanaryObservation } from '../../../src/manager/canaries/observation.js';
+import type { CanaryPolicy } from '../../../src/features/canaries/canary-policy.js';
+import { CanaryObservation } from '../../../src/features/canaries/observation.js';
 import type { ServiceLoad } from '../../../src/manager/usage/service-load.js';
 import { complete } from '../../../src/model/encoding/codec.js';
-import type { CanaryPolicy } from '../../../src/model/service/canaries/canary-policy.js';
 
 describe('canaries that fail requests while no other task has had any', () => {
   it('are judged only once another task has had the time to be counted', () => {

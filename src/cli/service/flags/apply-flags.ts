@@ -1,4 +1,7 @@
-import { canaryLabels } from '../../../model/service/canaries/canary-labels.js';
+import { applyAutoscaling } from '../../../features/autoscaling/flags.js';
+import { canaryFlags } from '../../../features/canaries/flags.js';
+import { canaryLabels } from '../../../features/canaries/labels.js';
+import { applySchedule } from '../../../features/schedules/flags.js';
 import { monitor_ms_default, restartDelay_ms_default } from '../../../model/service/policy-defaults.js';
 import { isJob } from '../../../model/service/service-mode.js';
 import { publishedAddresses } from '../../../model/service/shoal-labels.js';
@@ -7,8 +10,6 @@ import type { Flag, FlagValues } from '../../base/command-line/flag.js';
 import type { CommandContext } from '../../base/context.js';
 import { CliError } from '../../base/errors.js';
 import { applyContainerFlags, setList } from './apply-container-flags.js';
-import { applyAutoscaling } from './autoscaling.js';
-import { canaryFlags } from './canaries.js';
 import { applyContainerOptions } from './container-options.js';
 import { applyDependencies } from './depends-on.js';
 import { applyLabelFlags } from './label-flags.js';
@@ -19,7 +20,6 @@ import { getNetworkID, moveNetworkOptionsToLabels, removeNetworkOptions, resolve
 import { applyPlacement } from './placement.js';
 import { matcherOf, mergePorts, moveHostIPsToLabels, portKey, removeHostIPLabels } from './ports.js';
 import * as scalars from './scalar-flags.js';
-import { applySchedule } from './schedule.js';
 import { applyVolumeFlags } from './volumes.js';
 
 const defaultUpdate: UpdateConfig = {

@@ -1,4 +1,4 @@
-import { canaryProgress } from '../../../model/service/canaries/canary-status.js';
+import { canaryProgress } from '../../../model/service/canary-status.js';
 import { monitor_ms_default } from '../../../model/service/policy-defaults.js';
 import { newestTasks, slotKeyOf } from '../../../model/task/slot-tasks.js';
 import { isFinal, isStopRequested, stateOrder } from '../../../model/task/task-states.js';

@@ -1,7 +1,7 @@
-import { describeCanaryRequests } from '../../../model/service/canaries/canary-status.js';
+import { describeScaleLabels, isAutoscaled } from '../../../features/autoscaling/labels.js';
+import { describeCanaryRequests } from '../../../model/service/canary-status.js';
 import { containerOptionOf } from '../../../model/service/container-options/container-options.js';
 import { priorityLabel, strategyLabel } from '../../../model/service/placement-labels.js';
-import { describeScaleLabels, isAutoscaled } from '../../../model/service/scaling/scale-labels.js';
 import type {
   ContainerSpec,
   PortConfig,

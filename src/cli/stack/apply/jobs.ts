@@ -1,4 +1,4 @@
-import { isScheduledJob } from '../../../model/service/schedule/schedule-labels.js';
+import { isScheduledJob } from '../../../features/schedules/labels.js';
 import { isJob } from '../../../model/service/service-mode.js';
 import type { Service, Task } from '../../base/client/api-types.js';
 import { encodeFilters } from '../../base/client/filter.js';

@@ -1,5 +1,5 @@
+import { isScheduledJob } from '../../../features/schedules/labels.js';
 import { isMovableName, normaliseImageName } from '../../../model/service/image-name.js';
-import { isScheduledJob } from '../../../model/service/schedule/schedule-labels.js';
 import { isJob } from '../../../model/service/service-mode.js';
 import { imageLabel } from '../../../model/service/stack-label.js';
 import type { Service, ServiceSpec } from '../../base/client/api-types.js';

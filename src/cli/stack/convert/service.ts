@@ -1,4 +1,4 @@
-import { canaryLabels } from '../../../model/service/canaries/canary-labels.js';
+import { canaryLabels } from '../../../features/canaries/labels.js';
 import { dependsOnLabel, formatDependencies } from '../../../model/service/depends-on.js';
 import { externalLinksLabel } from '../../../model/service/external-links.js';
 import { imageLabel } from '../../../model/service/stack-label.js';

@@ -1,5 +1,5 @@
 import { isEncrypted } from '../../../model/network/encrypted-networks.js';
-import { openCanariesOf } from '../../../model/service/canaries/canary-status.js';
+import { openCanariesOf } from '../../../model/service/canary-status.js';
 import { registryOf } from '../../../model/service/image-name.js';
 import { isStopRequested } from '../../../model/task/task-states.js';
 import type { AssignmentsInit, Config, NetworkAttachment, Secret, Task, TaskSpec } from '../../../model/types.js';

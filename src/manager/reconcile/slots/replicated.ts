@@ -1,4 +1,4 @@
-import { openCanariesOf } from '../../../model/service/canaries/canary-status.js';
+import { openCanariesOf } from '../../../model/service/canary-status.js';
 import { isBinpacked } from '../../../model/service/placement-labels.js';
 import { removeSlot } from '../cleanup/task-history.js';
 import { shouldRestart } from '../restarts/restart-attempts.js';

@@ -1,9 +1,9 @@
-import { scheduleOf } from '../../../model/service/schedule/schedule.js';
-import { isScheduledJob } from '../../../model/service/schedule/schedule-labels.js';
+import { isScheduledJob } from '../../../features/schedules/labels.js';
+import { scheduleOf } from '../../../features/schedules/schedule.js';
 import type { ScheduledRun, Service, Task } from '../../../model/types.js';
 import type { View } from '../../../store/view.js';
-import { observedRun } from '../../schedules/observed-run.js';
 import type { ServiceReconciler } from '../service-reconciler.js';
+import { observedRun } from './observed-run.js';
 import { isTaskEnded } from './task-state.js';
 
 // A run of a scheduled job is an iteration of it (src/manager/schedules/). Where runs may overlap, an earlier one goes on until it ends. The tasks

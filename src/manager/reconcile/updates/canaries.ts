@@ -1,13 +1,13 @@
 import { isDeepStrictEqual } from 'node:util';
+import { type CanaryPolicy, canaryPolicyOf } from '../../../features/canaries/canary-policy.js';
 import { isEnabled } from '../../../model/feature-level.js';
-import { type CanaryPolicy, canaryPolicyOf } from '../../../model/service/canaries/canary-policy.js';
 import {
   failedCanaries,
   type OpenCanaries,
   openCanariesOf,
   promoted,
   untriedCanaries,
-} from '../../../model/service/canaries/canary-status.js';
+} from '../../../model/service/canary-status.js';
 import type { CanaryStatus, Task } from '../../../model/types.js';
 import { isDesiredUp } from '../../../scheduler/nodes.js';
 import { exclusiveVolumeOf } from '../../volumes/overlap.js';

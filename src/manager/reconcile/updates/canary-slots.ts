@@ -1,4 +1,4 @@
-import { type OpenCanaries, openCanariesOf } from '../../../model/service/canaries/canary-status.js';
+import { type OpenCanaries, openCanariesOf } from '../../../model/service/canary-status.js';
 import type { Service, Task } from '../../../model/types.js';
 
 /** The canaries that the slot waits for. Until they are promoted its tasks count as up to date, and new ones get the stable spec. */

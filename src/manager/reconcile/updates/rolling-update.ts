@@ -1,5 +1,5 @@
 import { isSchedulable } from '../../../model/node/availability.js';
-import { openCanariesOf } from '../../../model/service/canaries/canary-status.js';
+import { openCanariesOf } from '../../../model/service/canary-status.js';
 import type { Task, UpdateStatus } from '../../../model/types.js';
 import { isUpdating, type UpdatePolicy } from '../policy.js';
 import { hasExited, shouldRestart } from '../restarts/restart-attempts.js';

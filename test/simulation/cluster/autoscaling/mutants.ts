@@ -1,8 +1,8 @@
 import type { Mutant } from '../../mutants.js';
 
-const assess = 'manager/autoscaling/assess-load.js';
-const scale = 'manager/autoscaling/scale-service.js';
-const policy = 'model/service/scaling/scale-policy.js';
+const assess = 'features/autoscaling/assess-load.js';
+const scale = 'features/autoscaling/scale-service.js';
+const policy = 'features/autoscaling/scale-policy.js';
 const measurement = 'manager/usage/service-measurement.js';
 
 // `npm run simulate:mutants -- autoscaling`: of what measures the load and sets the number of replicas.
@@ -52,7 +52,7 @@ export const autoscalingMutants: readonly Mutant[] = [
   { name: 'fewer replicas than the minimum', file: policy, find: 'Math.max(min, replicas)', replace: 'replicas' },
   {
     name: 'a peak that is never forgotten',
-    file: 'manager/autoscaling/scale-history.js',
+    file: 'features/autoscaling/scale-history.js',
     find: 'now - peak.at < window_ms',
     replace: 'true',
   },

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
+import { scaleMetrics } from '../../../../src/features/autoscaling/labels.js';
 import { updateIfUnchanged } from '../../../../src/manager/replicated-store/optimistic-updates.js';
 import { complete } from '../../../../src/model/encoding/codec.js';
 import { seededRandom } from '../../../../src/model/random.js';
-import { scaleMetrics } from '../../../../src/model/service/scaling/scale-labels.js';
 import { withStoredDefaults } from '../../../../src/model/service/spec-defaults.js';
 import type { OperationInit } from '../../../../src/model/types.js';
 import type { View } from '../../../../src/store/view.js';

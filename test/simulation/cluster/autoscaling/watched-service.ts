@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
-import type { ScaleMetric } from '../../../../src/model/service/scaling/scale-labels.js';
-import { replicasOf } from '../../../../src/model/service/scaling/scale-policy.js';
+import type { ScaleMetric } from '../../../../src/features/autoscaling/labels.js';
+import { replicasOf } from '../../../../src/features/autoscaling/scale-policy.js';
 import type { Service } from '../../../../src/model/types.js';
 import type { World } from '../../world.js';
 import type { Demand } from '../workload/traffic.js';

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { AutoscalingController } from '../../../../src/manager/controllers/autoscaling.js';
+import { AutoscalingController } from '../../../../src/features/autoscaling/controller.js';
 import { noLoad } from '../../../../src/manager/usage/service-load.js';
 import { ApiFixture, smallSpec } from '../../../helpers/api-fixture.js';
 

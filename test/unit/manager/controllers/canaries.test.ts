@@ -1,13 +1,13 @@
 import assert from 'node:assert/strict';
-import { failMoreOften } from '../../../../src/manager/canaries/failure-rates.js';
-import { CanaryController } from '../../../../src/manager/controllers/canaries.js';
+import { validateCanaries } from '../../../../src/features/canaries/canary-policy.js';
+import { CanaryController } from '../../../../src/features/canaries/controller.js';
+import { failMoreOften } from '../../../../src/features/canaries/failure-rates.js';
 import { AssignmentLedger } from '../../../../src/manager/dispatcher/publishing/assignments.js';
 import { previewChange } from '../../../../src/manager/dry-run/preview.js';
 import { noLoad, type RequestCounts } from '../../../../src/manager/usage/service-load.js';
 import { complete } from '../../../../src/model/encoding/codec.js';
 import { seededRandom } from '../../../../src/model/random.js';
 import { isUpToDate } from '../../../../src/model/service/background-writes.js';
-import { validateCanaries } from '../../../../src/model/service/canaries/canary-policy.js';
 import type { ServiceSpecInit } from '../../../../src/model/types.js';
 import { ReconcileHarness } from '../../../helpers/manager/reconcile-harness.js';
 

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { RebalancingController } from '../../../../src/manager/controllers/rebalancing.js';
+import { RebalancingController } from '../../../../src/features/rebalancing/controller.js';
 import type { ServiceSpecInit, Task } from '../../../../src/model/types.js';
 import { ReconcileHarness } from '../../../helpers/manager/reconcile-harness.js';
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
+import { chooseMoves } from '../../../../src/features/rebalancing/choose-moves.js';
 import { createReconcileContext } from '../../../../src/manager/reconcile/create-context.js';
-import { chooseMoves } from '../../../../src/manager/reconcile/placement/choose-moves.js';
 import { dataOnlyOn } from '../../../../src/manager/volumes/rejoined-nodes.js';
 import { buildLabels } from '../../../../src/model/feature-level.js';
 import { takeoverLabel } from '../../../../src/model/service/import-hold.js';

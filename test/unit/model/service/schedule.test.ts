@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
+import { parseSchedule } from '../../../../src/features/schedules/planned-times.js';
+import { scheduleOf, validateSchedule } from '../../../../src/features/schedules/schedule.js';
 import { complete } from '../../../../src/model/encoding/codec.js';
-import { parseSchedule } from '../../../../src/model/service/schedule/planned-times.js';
-import { scheduleOf, validateSchedule } from '../../../../src/model/service/schedule/schedule.js';
 
 const at = (text: string) => Date.parse(text);
 const iso = (time: number | undefined) => time && new Date(time).toISOString();

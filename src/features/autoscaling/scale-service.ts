@@ -1,0 +1,84 @@
+import { isUpdating } from '../../manager/reconcile/policy.js';
+import type { ServiceLoad } from '../../manager/usage/service-load.js';
+import { nodeDisplayName } from '../../model/node/node-names.js';
+import { asBackgroundWrite } from '../../model/service/background-writes.js';
+import type { ScaleStatus, Service } from '../../model/types.js';
+import type { View } from '../../store/view.js';
+import { type Assessment, assessLoad } from './assess-load.js';
+import { scaleLabels } from './labels.js';
+import type { ScaleHistory } from './scale-history.js';
+import { replicasOf, type ScalePolicy, scaledTo, withinRange } from './scale-policy.js';
+
+/** Between two steps down, unless the policy's delay is shorter: the load of the remaining replicas is measured in between. */
+const stepDown_ms = 30_000;
+const changes_max = 10;
+const namedNodes_max = 3;
+
+export interface AutoscaledService {
+  service: Service;
+  policy: ScalePolicy;
+  history: ScaleHistory;
+}
+
+/** The service with the replicas and the status that it should have; undefined if it has them. */
+export function scaleService(
+  view: View,
+  autoscaled: AutoscaledService,
+  load: ServiceLoad,
+  now: number,
+): Service | undefined {
+  const { service, policy, history } = autoscaled;
+  const { Spec, PreviousSpec, ScaleStatus: before } = service;
+  const From = replicasOf(Spec);
+  const running = [...view.tasksOfService(service.ID)].filter(
+    ({ DesiredState, Status }) => DesiredState === 'running' && Status?.State === 'running',
+  );
+  const assessment = assessLoad({ policy, replicas: From, running, load }, now);
+  const To = withinRange(policy, nextReplicas(autoscaled, assessment.replicas, now));
+  const state = stateOf(view, policy, assessment, To);
+  const isStateDue =
+    history.hasLasted(state.State, now) && (state.State !== before?.State || state.Message !== before.Message);
+  if (To === From && !isStateDue) return undefined;
+  const At = new Date(now).toISOString();
+  const Reason = From === withinRange(policy, From) ? assessment.reason : 'outside the allowed range';
+  const Changes = [...(before?.Changes ?? []), ...(To === From ? [] : [{ At, From, To, Reason }])].slice(-changes_max);
+  return {
+    ...asBackgroundWrite(service, At),
+    Spec: Spec && scaledTo(Spec, To),
+    // So that a rollback keeps the number.
+    PreviousSpec: PreviousSpec && scaledTo(PreviousSpec, To),
+    ScaleStatus: { ...state, Changes },
+  };
+}
+
+/** Up at once. Down to the most that was needed within the delay, by half at a time, and not during an update. */
+function nextReplicas({ service, policy, history }: AutoscaledService, needed: number, now: number): number {
+  const current = replicasOf(service.Spec);
+  const peak = history.peak(needed, current, now, policy.downDelay_ms);
+  if (needed > current) return needed;
+  if (peak >= current || isUpdating(service.UpdateStatus)) return current;
+  const sinceChange_ms = Math.abs(now - Date.parse(service.ScaleStatus?.Changes.at(-1)?.At ?? ''));
+  if (sinceChange_ms < Math.min(stepDown_ms, policy.downDelay_ms)) return current;
+  return peak === 0 ? 0 : Math.max(peak, Math.ceil(current / 2));
+}
+
+function stateOf(
+  view: View,
+  { max }: ScalePolicy,
+  assessment: Assessment,
+  replicas: number,
+): Pick<ScaleStatus, 'State' | 'Message'> {
+  if (assessment.replicas > max)
+    return { State: 'at-maximum', Message: `the load needs more replicas than ${scaleLabels.max} allows` };
+  const silent = assessment.silentNodes
+    .flatMap((id) => view.get('Node', id) ?? [])
+    .map(nodeDisplayName)
+    .sort();
+  if (silent.length > 0) {
+    const names = `${silent.slice(0, namedNodes_max).join(', ')}${silent.length > namedNodes_max ? ' and others' : ''}`;
+    return { State: 'unmeasured', Message: `no figures from ${names}; no replicas are removed meanwhile` };
+  }
+  return replicas === 0
+    ? { State: 'idle', Message: 'the next connection starts it' }
+    : { State: 'active', Message: '' };
+}

@@ -1,0 +1,22 @@
+import type { Service, ServiceSpec } from '../../model/types.js';
+import { replicasFollowLoad } from './labels.js';
+import { replicasOf, scaledTo, scalePolicyOf } from './scale-policy.js';
+
+// Docker's client sends the whole spec with every update, with the replicas of the compose file or of the moment at which it read the service.
+
+/** `after`, which an update with the spec `given` or a rollback has made of `before`, with the replicas that autoscaling had chosen. */
+export function withKeptReplicas(after: Service, before: Service, given?: ServiceSpec): Service {
+  if (scalePolicyOf(after.Spec) === undefined) return { ...after, ScaleStatus: null };
+  const initial = scalePolicyOf(before.Spec) === undefined ? given?.Mode?.Replicated?.Replicas : undefined;
+  const Spec = scaledTo(after.Spec!, initial ?? replicasOf(before.Spec));
+  // A rollback after a failure takes the previous spec as it is.
+  return { ...after, Spec, PreviousSpec: after.PreviousSpec && scaledTo(after.PreviousSpec, replicasOf(Spec)) };
+}
+
+/** A warning if the update asked for another number of replicas, and did not get it. */
+export function keptReplicasWarnings({ Spec }: Service, before: Service, given: ServiceSpec): string[] {
+  const asked = given.Mode?.Replicated?.Replicas;
+  const isIgnored = asked !== undefined && asked !== replicasOf(Spec) && asked !== replicasOf(before.Spec);
+  if (!isIgnored || scalePolicyOf(Spec) === undefined) return [];
+  return [`service ${Spec?.Name} is scaled to ${replicasOf(Spec)}, not ${asked}: ${replicasFollowLoad}`];
+}

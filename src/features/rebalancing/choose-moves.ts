@@ -1,0 +1,189 @@
+import type { ReconcileContext } from '../../manager/reconcile/context.js';
+import { nodePoolOf, occupancyOf } from '../../manager/reconcile/placement/placement.js';
+import { isBeingMoved } from '../../manager/reconcile/placement/rebalancing.js';
+import { VolumePlacement } from '../../manager/reconcile/placement/volumes.js';
+import { ServiceReconciler } from '../../manager/reconcile/service-reconciler.js';
+import { isOlder } from '../../manager/reconcile/slots/task-state.js';
+import { parseTime } from '../../manager/reconcile/time.js';
+import { anonymousMountsOf, namedVolumesOf, reportsVolumes } from '../../manager/volumes/task-volumes.js';
+import { isEnabled } from '../../model/feature-level.js';
+import { namespaceService } from '../../model/service/container-options/shared-namespaces.js';
+import { isBinpacked } from '../../model/service/placement-labels.js';
+import { networkAttachmentsOf } from '../../model/service/service-networks.js';
+import type { Service, Task } from '../../model/types.js';
+import { computePlacement } from '../../scheduler/compute-placement.js';
+import type { Candidate, NodePool } from '../../scheduler/nodes.js';
+import type { PlacementGroup } from '../../scheduler/placement.js';
+import { spreadOf } from '../../scheduler/spread.js';
+import type { View } from '../../store/view.js';
+import { rebalancingLabel } from './labels.js';
+
+/** A task that has run for less may be one of many that just came back. */
+const settled_ms = 3_000;
+
+/** After a task did not start elsewhere, its service stays as it is for so long. */
+const retry_ms = 600_000;
+
+export interface Moves {
+  tasks: readonly Task[];
+  /** Services that need no further move until a node changes. */
+  settled: readonly string[];
+}
+
+/**
+ * Chooses up to `count` tasks that would be placed on another node if they were placed now: the placement that new tasks get decides, so that both
+ * always agree. Each move makes the cluster more even, so that they come to an end.
+ */
+export function chooseMoves(context: ReconcileContext, services: Iterable<Service>, count: number): Moves {
+  const { view } = context;
+  const nodePool = nodePoolOf(context);
+  for (const task of view.list('Task')) {
+    const candidate = isBeingMoved(task) && context.plan.willBeDesiredUp(task) ? nodePool.get(task.NodeID) : undefined;
+    if (candidate !== undefined) candidate.tasks--;
+  }
+  const shared = sharedServices(view);
+  const volumes = new VolumePlacement(context);
+  const tasks: Task[] = [];
+  const settled: string[] = [];
+  for (const service of services) {
+    if (tasks.length >= count) break;
+    if (!mayMove(service) || shared.has(service.Spec?.Name ?? '')) {
+      settled.push(service.ID);
+      continue;
+    }
+    const reconciler = new ServiceReconciler(context, service);
+    const { updatePolicy } = reconciler;
+    const slots = [...reconciler.slots.values()];
+    if (slots.some(({ live }) => live.length > 1)) continue; // something is in progress
+    if (slots.some(({ live }) => live.some((task) => hasFailedLately(task, context.now)))) {
+      settled.push(service.ID);
+      continue;
+    }
+    const limit = Math.min(count - tasks.length, updatePolicy.parallelism);
+    const moved = new ServiceMoves(reconciler, nodePool, volumes).choose(limit);
+    if (moved === 'settled') settled.push(service.ID);
+    else tasks.push(...moved);
+  }
+  return { tasks, settled };
+}
+
+/** Services whose namespaces others share: all would have to move at once. */
+function sharedServices(view: View): ReadonlySet<string> {
+  const names = new Set<string>();
+  for (const { Spec } of view.list('Service')) {
+    const name = namespaceService(Spec?.Labels ?? {});
+    if (name !== undefined) names.add(name);
+  }
+  return names;
+}
+
+/** Whether the service's tasks can be replaced elsewhere without anything being lost or interrupted. */
+function mayMove({ Spec, UpdateStatus }: Service): boolean {
+  const replicas = Spec?.Mode?.Replicated?.Replicas ?? 0;
+  const template = Spec?.TaskTemplate;
+  if (!Spec || replicas === 0 || !template?.ContainerSpec || Spec.Labels[rebalancingLabel] === 'off') return false;
+  if (isBinpacked({ Spec })) return false;
+  // With one replica, two would run for a moment: only where updates do that, too.
+  if (replicas === 1 && Spec.UpdateConfig?.Order !== 'start-first') return false;
+  if (template.RestartPolicy?.Condition === 'none') return false;
+  if (['updating', 'paused', 'rollback_started', 'rollback_paused'].includes(UpdateStatus?.State ?? '')) return false;
+  if (Spec.EndpointSpec?.Ports.some(({ PublishMode }) => PublishMode === 'host')) return false;
+  if (networkAttachmentsOf(Spec).some(({ Target }) => Target === 'host')) return false;
+  if (namespaceService(Spec.Labels) !== undefined) return false;
+  return !template.ContainerSpec.Mounts.some(({ Type, ReadOnly }) => Type === 'bind' && !ReadOnly);
+}
+
+/** Whether the task has, or may have, a volume that its successor on another node would not have. */
+function hasVolumeOfNode(view: View, task: Task): boolean {
+  if (namedVolumesOf(view, task).some(({ storage }) => storage !== 'shared')) return true;
+  if (task.Spec?.ContainerSpec?.Mounts.some(({ Type, Source }) => Type === 'volume' && Source === '')) return true;
+  // Only the node knows the volumes of the image.
+  const node = view.get('Node', task.NodeID);
+  return isEnabled('reported-volumes', view.cluster()) && node !== undefined && !reportsVolumes(view, node);
+}
+
+/** Whether the task's successor did not start elsewhere. A later change of the nodes may have mended that. */
+function hasFailedLately({ Rebalancing, UpdatedAt }: Task, now: number): boolean {
+  return Rebalancing === 'failed' && now - (parseTime(UpdatedAt) ?? 0) < retry_ms;
+}
+
+class ServiceMoves {
+  readonly #running: Map<string, number>;
+  readonly #group: Omit<PlacementGroup, 'running' | 'requests'>;
+  readonly #hasSpread: boolean;
+
+  constructor(
+    private readonly reconciler: ServiceReconciler,
+    private readonly nodePool: NodePool,
+    private readonly volumes: VolumePlacement,
+  ) {
+    const { running, leaving, failures } = occupancyOf(reconciler);
+    this.#running = new Map(running);
+    this.#group = { serviceID: reconciler.service.ID, spec: reconciler.taskTemplate, leaving, failures };
+    this.#hasSpread = spreadOf(reconciler.taskTemplate) !== undefined;
+  }
+
+  /** `settled`: none is better off elsewhere. */
+  choose(count: number): Task[] | 'settled' {
+    const { now, nodes, context } = this.reconciler;
+    let movable = [...this.reconciler.slots.values()].flatMap(({ runningTask }) => {
+      const isMovable = runningTask !== undefined && nodes.condition(runningTask.NodeID) === 'usable';
+      return isMovable && runningTask.Rebalancing === '' && !hasVolumeOfNode(context.view, runningTask)
+        ? [runningTask]
+        : [];
+    });
+    const anonymous = anonymousMountsOf(context.view, movable);
+    movable = movable.filter(({ ID }) => !anonymous.has(ID));
+    const chosen: Task[] = [];
+    while (chosen.length < count && movable.length > 0) {
+      // The youngest first: those came while a node was away, and have the least in caches and connections.
+      movable.sort((a, b) => this.#loadOf(b) - this.#loadOf(a) || (isOlder(a, b) ? 1 : -1));
+      const task = movable.shift()!;
+      if (now - (parseTime(task.Status?.RunningAt) ?? 0) < settled_ms) return chosen;
+      if (this.#move(task)) chosen.push(task);
+      // All tasks have the same choice of nodes. So if one stays, those on its node do, and without preferences all on less loaded nodes.
+      else if (this.#hasSpread) movable = movable.filter(({ NodeID }) => NodeID !== task.NodeID);
+      else break;
+    }
+    return chosen.length === 0 ? 'settled' : chosen;
+  }
+
+  /** Tasks of the service on its node, then all tasks there. */
+  #loadOf({ NodeID }: Task): number {
+    return (this.#running.get(NodeID) ?? 0) * 2 ** 21 + (this.nodePool.get(NodeID)?.tasks ?? 0);
+  }
+
+  /** Places the task as if it were new. Whether it gets a better node than its own; then it counts there. */
+  #move(task: Task): boolean {
+    const home = this.nodePool.get(task.NodeID)!;
+    const others = (this.#running.get(task.NodeID) ?? 1) - 1;
+    home.unreserve(task);
+    home.tasks--;
+    this.#running.set(task.NodeID, others);
+    const request = { id: task.ID, slot: task.Slot, ...(this.#hasSpread && { preferredNodeID: task.NodeID }) };
+    const exclusions = this.volumes.exclusionsOf(this.reconciler, this.#group.spec, task.Slot);
+    const { placed } = computePlacement(this.nodePool, [
+      { ...this.#group, running: this.#running, requests: [request], exclusions },
+    ]);
+    const place = placed.get(task.ID);
+    const target = place && this.nodePool.get(place.nodeID);
+    home.reserve(task); // until it has stopped
+    if (target !== undefined && target !== home && (this.#hasSpread || this.#isBetter(target, home))) {
+      this.#running.set(target.node.ID, (this.#running.get(target.node.ID) ?? 0) + 1);
+      return true;
+    }
+    if (target !== undefined) {
+      target.unreserve({ ...task, AssignedGenericResources: place!.generic });
+      target.tasks--;
+    }
+    home.tasks++;
+    this.#running.set(task.NodeID, others + 1);
+    return false;
+  }
+
+  /** Whether the task, which is counted at the target already, makes the cluster more even there than at its former node. */
+  #isBetter(target: Candidate, home: Candidate): boolean {
+    const ofService = (this.#running.get(target.node.ID) ?? 0) - (this.#running.get(home.node.ID) ?? 0);
+    return ofService < 0 || (ofService === 0 && target.tasks - 1 < home.tasks);
+  }
+}

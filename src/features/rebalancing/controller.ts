@@ -1,0 +1,82 @@
+import { isDeepStrictEqual } from 'node:util';
+import type { Controller, ControllerPlan } from '../../manager/controllers/controller.js';
+import { createReconcileContext } from '../../manager/reconcile/create-context.js';
+import { isBeingMoved } from '../../manager/reconcile/placement/rebalancing.js';
+import { isEnabled } from '../../model/feature-level.js';
+import type { Random } from '../../model/random.js';
+import type { Cluster, Node, Task } from '../../model/types.js';
+import { isDesiredUp } from '../../scheduler/nodes.js';
+import type { Change, View } from '../../store/view.js';
+import { chooseMoves } from './choose-moves.js';
+import { rebalancingLabel } from './labels.js';
+
+/** Tasks of the whole cluster that move at a time. */
+const moves_max = 5;
+/** Time between two looks while tasks move, or have just started. */
+const pause_ms = 1_000;
+
+/** Moves tasks to nodes that have fewer, after a node has joined or is back. */
+export class RebalancingController implements Controller {
+  readonly name = 'rebalancing';
+  /** Whether a node has changed since all was even. */
+  #isDue: boolean;
+  readonly #settled = new Set<string>();
+
+  /** `isUpToDate`: see ControllerInputs. */
+  constructor(isUpToDate: boolean) {
+    this.#isDue = !isUpToDate;
+  }
+
+  concerns({ kind, before, after }: Change): boolean {
+    const isCause =
+      (kind === 'Node' && changesRoom(before as Node | undefined, after as Node | undefined)) ||
+      (kind === 'Cluster' && isOn(before as Cluster | undefined) !== isOn(after as Cluster | undefined));
+    if (!isCause) return false;
+    this.#settled.clear();
+    this.#isDue = true;
+    return true;
+  }
+
+  plan(view: View, now: number, random: Random): ControllerPlan {
+    const cluster = view.cluster();
+    if (!this.#isDue || !isOn(cluster) || !isEnabled('rebalancing', cluster)) return { transactions: [] };
+    const moving = [...view.list('Task')].filter((task: Task) => isBeingMoved(task) && isDesiredUp(task)).length;
+    if (moving >= moves_max || awaitsNodes(view)) return { transactions: [], wakeAt: now + pause_ms };
+    const services = [...view.list('Service')].filter(({ ID }) => !this.#settled.has(ID));
+    const context = createReconcileContext(view, now, random);
+    const { tasks, settled } = chooseMoves(context, services, moves_max - moving);
+    for (const id of settled) this.#settled.add(id);
+    for (const task of tasks) context.plan.changeTask(task, { Rebalancing: 'moving' });
+    this.#isDue = services.length > settled.length || moving > 0;
+    return {
+      transactions: context.plan.transactions(now),
+      ...(this.#isDue && { wakeAt: now + pause_ms }),
+      ...(tasks.length > 0 && {
+        outcome: { message: 'tasks move to nodes with fewer', details: { tasks: tasks.map(({ Name }) => Name) } },
+      }),
+    };
+  }
+
+  planFailed(): boolean {
+    this.#isDue = true;
+    return false;
+  }
+}
+
+/** After a restore or a forced new cluster, lost nodes count as ready for a while. Their tasks will fill the emptier nodes. */
+function awaitsNodes(view: View): boolean {
+  return [...view.list('Node')].some(
+    ({ Status }) => Status?.State === 'ready' && view.get('Node', Status.SessionManager)?.Spec?.Role === 'worker',
+  );
+}
+
+function isOn(cluster: Cluster | undefined): boolean {
+  const setting = cluster?.Spec?.Labels[rebalancingLabel];
+  return setting === undefined ? cluster?.RebalancesByDefault === true : setting === 'on';
+}
+
+/** Whether a node may have become able to take tasks. */
+function changesRoom(before: Node | undefined, after: Node | undefined): boolean {
+  const roomOf = (node: Node | undefined) => [node?.Status?.State, node?.Spec, node?.Description?.Resources];
+  return after !== undefined && !isDeepStrictEqual(roomOf(before), roomOf(after));
+}

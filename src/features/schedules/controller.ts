@@ -1,0 +1,109 @@
+import type { Controller, ControllerPlan } from '../../manager/controllers/controller.js';
+import { observedRun } from '../../manager/reconcile/slots/observed-run.js';
+import { updateIfUnchanged } from '../../manager/replicated-store/optimistic-updates.js';
+import { isEnabled } from '../../model/feature-level.js';
+import { isFinal } from '../../model/task/task-states.js';
+import type { OperationInit, Service } from '../../model/types.js';
+import type { Change, View } from '../../store/view.js';
+import { newScheduleStatus, runs_max, withFailingRunsEnded, withNextRun, withoutRun } from './runs.js';
+import { type ServiceSchedule, scheduleOf } from './schedule.js';
+
+/** Services in one entry of Raft's log. */
+const operations_max = 500;
+/** A decision about a time further ahead was made with a wrong clock, and does not count. */
+const clockError_ms_max = 24 * 3_600_000;
+
+/** Starts the runs of services with a schedule. */
+export const scheduledRunsController: Controller = {
+  name: 'scheduled-runs',
+  isPeriodic: true,
+  concerns,
+  plan(view, now): ControllerPlan {
+    if (!isEnabled('schedules', view.cluster())) return { transactions: [] };
+    const Operations: OperationInit[] = [];
+    let wakeAt: number | undefined;
+    let isToolRunning: boolean | undefined;
+    for (const service of view.list('Service')) {
+      const schedule = scheduleOf(service);
+      if (schedule === undefined || schedule.isSuspended) continue;
+      if (schedule.isOfTool) {
+        isToolRunning ??= runsCronjobTool(view);
+        if (isToolRunning) {
+          // It does this work itself, and each run would be made twice: now, or once the tool is gone.
+          if (service.ScheduleStatus !== null)
+            Operations.push(updateIfUnchanged('Service', { ...service, ScheduleStatus: null }));
+          continue;
+        }
+      }
+      const next = Operations.length < operations_max ? planService(view, service, schedule, now) : now;
+      if (typeof next === 'object')
+        Operations.push(updateIfUnchanged('Service', next), ...emptySlots(view, service, schedule));
+      else if (next !== undefined) wakeAt = Math.min(wakeAt ?? next, next);
+    }
+    if (Operations.length === 0) return { transactions: [], wakeAt };
+    return { transactions: [{ Origin: 'reconcile', Time: new Date(now).toISOString(), Operations }], wakeAt: now };
+  },
+};
+
+function concerns({ kind, before, after }: Change): boolean {
+  if (kind === 'Cluster') return true;
+  if (kind !== 'Service') return false;
+  const [was, is] = [before, after] as (Service | undefined)[];
+  return was?.Spec !== is?.Spec || was?.ScheduleStatus !== is?.ScheduleStatus;
+}
+
+/** The service with what is due decided, or else when it is due next. */
+function planService(
+  view: View,
+  service: Service,
+  schedule: ServiceSchedule,
+  now: number,
+): Service | number | undefined {
+  const decided = Date.parse(service.ScheduleStatus?.DecidedUntil ?? '');
+  if (!(decided <= now + clockError_ms_max)) {
+    const iteration = service.ScheduleStatus?.Iteration ?? service.JobStatus?.JobIteration?.Index ?? 0;
+    return {
+      ...service,
+      ScheduleStatus: { ...newScheduleStatus(now, iteration), Runs: service.ScheduleStatus?.Runs ?? [] },
+    };
+  }
+  // After a pause of the cluster several may have been due: the last one stands for all.
+  const plannedAt = schedule.times.latest(decided, now);
+  if (plannedAt === undefined) return schedule.times.next(Math.max(decided, now));
+  const tasks = [...view.tasksOfService(service.ID)];
+  if (now - plannedAt > schedule.deadline_ms) {
+    const Message = 'the cluster could not start it within its deadline';
+    return withoutRun(service, tasks, now, plannedAt, { State: 'missed', Message });
+  }
+  const room = schedule.overlap === 'skip' ? 1 : runs_max;
+  const runsInProgress = ({ ScheduleStatus }: Service) =>
+    (ScheduleStatus?.Runs ?? []).filter((run) => observedRun(service, run, tasks).State === 'running');
+  const cleared = runsInProgress(service).length < room ? service : withFailingRunsEnded(service, tasks, now);
+  const runs = runsInProgress(cleared);
+  if (runs.length >= room) {
+    const first = runs[0]!.PlannedAt || runs[0]!.StartedAt;
+    const which = runs.length === 1 ? `the run of ${first} was` : `${runs.length} runs, since ${first}, were`;
+    const Message = `${which} still in progress`;
+    return withoutRun(service, tasks, now, plannedAt, { State: 'skipped', Message });
+  }
+  return withNextRun(cleared, tasks, now, { plannedAt, replicas: schedule.replicas });
+}
+
+/**
+ * A service of several replicas that is no job would begin a rolling update with its next run, which pauses as soon as a task ends. Without the
+ * tasks that have ended, all replicas start at once.
+ */
+function emptySlots(view: View, { ID, ScheduleStatus }: Service, { replicas = 1 }: ServiceSchedule): OperationInit[] {
+  if (replicas === 1 || ScheduleStatus?.Runs.at(-1)?.State !== 'running') return [];
+  const ended = [...view.tasksOfService(ID)].filter(({ Status }) => isFinal(Status?.State ?? ''));
+  return ended.map((task) => ({ Action: 'remove', Kind: 'Task', ID: task.ID }));
+}
+
+/** Whether the tool swarm-cronjob is one of the cluster's services. */
+function runsCronjobTool(view: View): boolean {
+  for (const { Spec } of view.list('Service')) {
+    const image = Spec?.TaskTemplate?.ContainerSpec?.Image ?? '';
+    if (/(?:^|\/)swarm-cronjob(?:[:@]|$)/.test(image) && Spec?.Mode?.Replicated?.Replicas !== 0) return true;
+  }
+  return false;
+}

@@ -1,0 +1,105 @@
+import {
+  failureAwaitingNodes,
+  failureAwaitingRestart,
+  observedRun,
+} from '../../manager/reconcile/slots/observed-run.js';
+import { complete } from '../../model/encoding/codec.js';
+import { isJob, totalCompletions } from '../../model/service/service-mode.js';
+import type { ScheduledRun, ScheduleStatus, Service, Task } from '../../model/types.js';
+import { scheduleOf } from './schedule.js';
+
+// A run of a scheduled service is the next iteration of its job. Which runs there were is part of the service, so that a planned time that one
+// leader has decided about is decided for all.
+
+/** Runs that are remembered, and those that may be in progress at once. */
+export const runs_max = 10;
+
+const rfc3339 = (time: number) => new Date(time).toISOString();
+
+/** The status of a service that has had no run. Times up to `now` (milliseconds since 1970) will have none. */
+export function newScheduleStatus(now: number, iteration: number): ScheduleStatus {
+  return complete('Service', { ScheduleStatus: { DecidedUntil: rfc3339(now), Iteration: iteration } }).ScheduleStatus!;
+}
+
+export interface NewRun {
+  /** Milliseconds since 1970; undefined: started by hand. */
+  plannedAt?: number;
+  /** How many replicas it has, of a service that is no job. */
+  replicas?: number | undefined;
+}
+
+/** The service with its next run started: what runs of the last one is replaced, unless the schedule lets runs overlap. */
+export function withNextRun(service: Service, tasks: Iterable<Task>, now: number, run: NewRun = {}): Service {
+  const isJobMode = isJob(service.Spec?.Mode);
+  const Iteration = isJobMode ? (service.JobStatus?.JobIteration?.Index ?? 0) + 1 : 0;
+  const job = service.Spec?.Mode?.ReplicatedJob;
+  const Completions = job ? totalCompletions(job) : 0;
+  const started = { StartedAt: rfc3339(now), State: 'running', Iteration, Completions };
+  const status = withRun(service, tasks, now, run.plannedAt, started);
+  if (isJobMode) {
+    const JobStatus = { JobIteration: { Index: Iteration }, LastExecution: rfc3339(now) };
+    return { ...service, JobStatus, ScheduleStatus: { ...status, Iteration } };
+  }
+  return { ...service, ScheduleStatus: status, UpdateStatus: null, Spec: restartedSpec(service, run.replicas) };
+}
+
+/**
+ * The service with those runs ended as failed that only wait for restarts or nodes. For when they are in the way of the next run, which is as good an
+ * attempt. Restarts are waited for if the user has chosen their number.
+ */
+export function withFailingRunsEnded(service: Service, tasks: readonly Task[], now: number): Service {
+  const { ScheduleStatus: status, Spec } = service;
+  const policy = Spec?.TaskTemplate?.RestartPolicy;
+  if (status === null) return service;
+  const keepsAttempts = policy?.MaxAttempts && !policy.Window;
+  const failureOf = (run: ScheduledRun) =>
+    failureAwaitingNodes(service, run, tasks) ?? (keepsAttempts ? undefined : failureAwaitingRestart(run, tasks));
+  const Runs = status.Runs.map((run) => {
+    const Message = run.State === 'running' ? failureOf(run) : undefined;
+    return Message === undefined ? run : { ...run, State: 'failed', EndedAt: rfc3339(now), Message };
+  });
+  return { ...service, ScheduleStatus: { ...status, Runs } };
+}
+
+/** What swarm-cronjob does: the service gets its replicas, and all tasks are replaced. */
+function restartedSpec({ Spec }: Service, replicas: number | undefined): Service['Spec'] {
+  if (!Spec?.TaskTemplate) return Spec;
+  const Replicated = Spec.Mode?.Replicated && replicas !== undefined ? { Replicas: replicas } : Spec.Mode?.Replicated;
+  return {
+    ...Spec,
+    Mode: Spec.Mode && { ...Spec.Mode, Replicated: Replicated ?? null },
+    TaskTemplate: { ...Spec.TaskTemplate, ForceUpdate: Spec.TaskTemplate.ForceUpdate + 1 },
+  };
+}
+
+/** The service with a run left out that was due at `plannedAt`. */
+export function withoutRun(
+  service: Service,
+  tasks: Iterable<Task>,
+  now: number,
+  plannedAt: number,
+  reason: Pick<ScheduledRun, 'State' | 'Message'>,
+): Service {
+  return { ...service, ScheduleStatus: withRun(service, tasks, now, plannedAt, reason) };
+}
+
+function withRun(
+  service: Service,
+  tasks: Iterable<Task>,
+  now: number,
+  plannedAt: number | undefined,
+  run: Partial<ScheduledRun>,
+): ScheduleStatus {
+  const before = service.ScheduleStatus ?? newScheduleStatus(now, 0);
+  const PlannedAt = plannedAt === undefined ? '' : rfc3339(plannedAt);
+  const { ScheduleStatus: added } = complete('Service', { ScheduleStatus: { Runs: [{ ...run, PlannedAt }] } });
+  const all = [...tasks];
+  const Runs = before.Runs.map((earlier) => {
+    const seen = observedRun(service, earlier, all);
+    const isReplaced = seen.State === 'running' && run.State === 'running' && scheduleOf(service)?.overlap !== 'allow';
+    return isReplaced ? { ...seen, State: 'replaced', EndedAt: rfc3339(now) } : seen;
+  });
+  const oldest = Runs.findIndex(({ State }) => State !== 'running');
+  if (Runs.length >= runs_max && oldest >= 0) Runs.splice(oldest, 1);
+  return { ...before, DecidedUntil: PlannedAt || before.DecidedUntil, Runs: [...Runs, ...added!.Runs] };
+}

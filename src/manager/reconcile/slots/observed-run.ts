@@ -1,0 +1,61 @@
+import { isGlobal } from '../../../model/service/service-mode.js';
+import { completedSlots, nodesLeftOfRun, slotKeyOf } from '../../../model/task/slot-tasks.js';
+import { stateOrder } from '../../../model/task/task-states.js';
+import type { ScheduledRun, Service, Task } from '../../../model/types.js';
+
+/** The run with what its tasks tell of it now. */
+export function observedRun(service: Service, run: ScheduledRun, tasksOfService: Iterable<Task>): ScheduledRun {
+  if (run.State !== 'running') return run;
+  const isReplicatedJob = Boolean(service.Spec?.Mode?.ReplicatedJob);
+  if (isReplicatedJob && run.Completions === 0) return { ...run, State: 'complete', EndedAt: run.StartedAt };
+  const tasks = tasksOfRun(run, tasksOfService);
+  if (tasks.length === 0 || tasks.some(isInProgress)) return run;
+  const global = isGlobal(service.Spec?.Mode);
+  const completed = completedSlots(tasks, global);
+  const left = tasks.filter((task) => !completed.has(slotKeyOf(task, global)));
+  const EndedAt = tasks
+    .map(({ Status }) => Status?.AppliedAt || Status?.Timestamp || '')
+    .sort()
+    .at(-1)!;
+  if (isReplicatedJob ? completed.size >= run.Completions : left.length === 0)
+    return { ...run, State: 'complete', EndedAt };
+  if (nodesAwaitedBy(service, tasks).length > 0) return run;
+  const failed = left.findLast(hasFailed) ?? left.at(-1);
+  if (failed === undefined) return run; // the others of its tasks are still to come
+  return { ...run, State: 'failed', EndedAt, Message: failed.Status?.Err || failed.Status?.Message || '' };
+}
+
+/** Why the run has failed so far, if all that is left of it is to wait for restarts. */
+export function failureAwaitingRestart(run: ScheduledRun, tasksOfService: Iterable<Task>): string | undefined {
+  const tasks = tasksOfRun(run, tasksOfService);
+  const awaitsRestart = (task: Task) => hasFailed(task) || (task.StartAfter !== '' && task.DesiredState === 'ready');
+  const left = tasks.filter(isInProgress);
+  if (left.length === 0 || !left.every(awaitsRestart)) return undefined;
+  // With a short history the task that failed is gone.
+  const failed = tasks.findLast(hasFailed) ?? left.find(({ Failures }) => Failures.length > 0);
+  return failed && (failed.Status?.Err || 'a task failed');
+}
+
+/** Why the run is not complete, if all that is left of it is to wait for nodes. */
+export function failureAwaitingNodes(service: Service, run: ScheduledRun, tasks: Iterable<Task>): string | undefined {
+  const [nodeID] = nodesAwaitedBy(service, tasksOfRun(run, tasks));
+  return nodeID && `node ${nodeID} was down or took no tasks until the next run`;
+}
+
+function nodesAwaitedBy({ Spec }: Service, tasks: readonly Task[]): string[] {
+  return Spec?.Mode?.GlobalJob && Spec.TaskTemplate?.RestartPolicy?.Condition !== 'none' ? nodesLeftOfRun(tasks) : [];
+}
+
+function tasksOfRun(run: ScheduledRun, tasksOfService: Iterable<Task>): Task[] {
+  const startedAt = Date.parse(run.StartedAt);
+  return [...tasksOfService].filter(({ JobIteration, CreatedAt }) =>
+    run.Iteration === 0 ? Date.parse(CreatedAt) >= startedAt : JobIteration?.Index === run.Iteration,
+  );
+}
+
+const hasFailed = ({ Status }: Task): boolean => Status?.State === 'failed' || Status?.State === 'rejected';
+
+/** Also a task that failed, until it is decided whether another one follows it. */
+function isInProgress({ DesiredState, Status }: Task): boolean {
+  return stateOrder(DesiredState) <= stateOrder('complete') && Status?.State !== 'complete';
+}

@@ -1,0 +1,65 @@
+import type { ApiType } from '../encoding/api-type.js';
+import type { CanaryStatus, Service, TaskSpec } from '../types.js';
+
+/** The status of canaries that hold up an update: they are neither promoted nor taken back. */
+export type OpenCanaries = CanaryStatus & { StableSpec: TaskSpec };
+
+export function openCanariesOf({ CanaryStatus: status }: Pick<Service, 'CanaryStatus'>): OpenCanaries | undefined {
+  return status?.StableSpec ? (status as OpenCanaries) : undefined;
+}
+
+/** The fields of canaries that have proved nothing yet. */
+export const untriedCanaries = {
+  State: 'starting',
+  Message: '',
+  Share: 0,
+  ObservedSince: '',
+  Requests: 0,
+  FailedRequests: 0,
+  OtherRequests: 0,
+  OtherFailedRequests: 0,
+} as const;
+
+/** From now on they are tasks like any other, and the update goes on. */
+export function promoted(status: CanaryStatus, Message: string): CanaryStatus {
+  return { ...status, State: 'promoted', Message, Share: 0, TaskIDs: [], Slots: [], StableSpec: null };
+}
+
+export function failedCanaries(status: CanaryStatus, Message: string): CanaryStatus {
+  return { ...status, State: 'failed', Message, Share: 0 };
+}
+
+/** `3 of 120 requests to canaries failed, 0 of 1080 to the others` */
+export function describeCanaryRequests(status: ApiType<Omit<CanaryStatus, 'StableSpec'>>): string {
+  const { Requests = 0, FailedRequests = 0, OtherRequests = 0, OtherFailedRequests = 0 } = status;
+  if (Requests === 0) return 'no request to canaries was counted';
+  return `${FailedRequests} of ${Requests} requests to canaries failed, ${OtherFailedRequests} of ${OtherRequests} to the others`;
+}
+
+/** What the running update of a service waits for; undefined if that is not its canaries. */
+export function canaryProgress({
+  CanaryStatus: status,
+  UpdateStatus,
+  Spec,
+}: ApiType<Service>): { text: string; awaitsUser: boolean } | undefined {
+  if (!status || UpdateStatus?.State !== 'updating' || Spec?.Mode?.Replicated?.Replicas === 0) return undefined;
+  const counts = describeCanaryRequests(status);
+  switch (status.State) {
+    case 'starting':
+      return { text: 'canaries are starting', awaitsUser: false };
+    case 'observing':
+      return {
+        text: `canaries get ${status.Share ?? 0}% of new connections; ${status.Message || counts}`,
+        awaitsUser: false,
+      };
+    case 'passed':
+      return {
+        text: `canaries have passed (${counts}); to go on: shoal service promote ${Spec?.Name}`,
+        awaitsUser: true,
+      };
+    case 'failed':
+      return { text: status.Message ?? '', awaitsUser: false };
+    default:
+      return undefined;
+  }
+}
