@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { serviceFields } from '../../src/cli/stack/compose/schema-service.js';
-import { serviceReplacements, silentKeys } from '../../src/cli/stack/compose/unsupported.js';
+import { serviceFields } from '../../src/compose/schema-service.js';
+import { serviceReplacements, silentKeys } from '../../src/compose/unsupported.js';
 import { packageRoot } from '../../src/model/package-root.js';
 import { containerOptions, refusedOptions } from '../../src/model/service/container-options/container-options.js';
 

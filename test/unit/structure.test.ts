@@ -22,6 +22,7 @@ const src = join(root, 'src');
 const mayImport: Record<string, readonly string[]> = {
   model: [],
   template: ['model'],
+  compose: ['model', 'template', 'cli'],
   raft: ['model'],
   store: ['model', 'raft'], // the store is the state machine that Raft's interface asks for
   scheduler: ['model'],
@@ -29,11 +30,11 @@ const mayImport: Record<string, readonly string[]> = {
   security: ['model'],
   manager: ['model', 'template', 'raft', 'store', 'scheduler', 'network', 'security'],
   worker: ['model', 'template', 'network', 'security'],
-  api: ['model', 'template', 'store', 'manager', 'worker'],
+  api: ['model', 'template', 'compose', 'store', 'manager', 'worker'],
   daemon: ['model', 'template', 'raft', 'store', 'scheduler', 'network', 'security', 'manager', 'worker', 'api'],
   lab: ['model'],
   features: [],
-  cli: ['model', 'template', 'daemon', 'lab'],
+  cli: ['model', 'template', 'compose', 'daemon', 'lab'],
   dashboard: ['model', 'manager', 'api'], // in the browser: their types, and what uses nothing of Node.js
 };
 

@@ -1,6 +1,6 @@
+import type { Network, Node, Service } from '../../model/api-types.js';
 import { stackLabel } from '../../model/service/stack-label.js';
 import type { VolumeList } from '../../model/types.js';
-import type { Network, Node, Service } from '../base/client/api-types.js';
 import type { Client } from '../base/client/client.js';
 import type { CommandSpec } from '../base/command-line/command.js';
 import type { NamedObject } from '../base/command-line/flag.js';

@@ -1,5 +1,5 @@
 import { hostname, userInfo } from 'node:os';
-import type { Node } from '../base/client/api-types.js';
+import type { Node } from '../../model/api-types.js';
 import { type Client, createClient } from '../base/client/client.js';
 import { defaultPorts, parseHost } from '../base/client/host-address.js';
 import type { CommandSpec } from '../base/command-line/command.js';

@@ -1,4 +1,4 @@
-import type { Network } from '../base/client/api-types.js';
+import type { Network } from '../../model/api-types.js';
 import { encodeFilters, filterFlag } from '../base/client/filter.js';
 import type { CommandSpec } from '../base/command-line/command.js';
 import { booleanFlag } from '../base/command-line/flag.js';

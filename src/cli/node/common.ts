@@ -1,4 +1,4 @@
-import type { Node, Preview } from '../base/client/api-types.js';
+import type { Node, Preview } from '../../model/api-types.js';
 import { objectPath } from '../base/client/client.js';
 import type { CommandContext } from '../base/context.js';
 import { CliError, forEachReference } from '../base/errors.js';

@@ -1,5 +1,5 @@
+import type { Node, Task } from '../../model/api-types.js';
 import { isFinal } from '../../model/task/task-states.js';
-import type { Node, Task } from '../base/client/api-types.js';
 import { encodeFilters } from '../base/client/filter.js';
 import type { CommandSpec } from '../base/command-line/command.js';
 import { booleanFlag, valueFlag } from '../base/command-line/flag.js';

@@ -1,4 +1,4 @@
-import type { Node } from '../base/client/api-types.js';
+import type { Node } from '../../model/api-types.js';
 import type { CommandSpec } from '../base/command-line/command.js';
 import { inspectFormatFlag, inspectObjects, prettyFlag } from '../base/output/inspect.js';
 import { getNode, resolveSelf } from './common.js';

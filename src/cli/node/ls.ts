@@ -1,5 +1,5 @@
+import type { Node } from '../../model/api-types.js';
 import { shoalVersionOf } from '../../model/feature-level.js';
-import type { Node } from '../base/client/api-types.js';
 import { encodeFilters, filterFlag } from '../base/client/filter.js';
 import type { CommandSpec } from '../base/command-line/command.js';
 import { formatList, type ListFormat, listFormatFlag, quietFlag } from '../base/output/list-format.js';

@@ -1,4 +1,4 @@
-import type { Node } from '../base/client/api-types.js';
+import type { Node } from '../../model/api-types.js';
 import { formatBytes, formatCpus, formatTime } from '../base/output/units.js';
 
 const capital = (word: string | undefined) => (word ? word.charAt(0).toUpperCase() + word.slice(1) : '');

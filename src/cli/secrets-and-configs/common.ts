@@ -1,5 +1,5 @@
+import type { Config, Secret } from '../../model/api-types.js';
 import type { MessageName } from '../../model/encoding/codec.js';
-import type { Config, Secret } from '../base/client/api-types.js';
 import { objectPath } from '../base/client/client.js';
 import { encodeFilters, filterFlag } from '../base/client/filter.js';
 import type { CommandSpec } from '../base/command-line/command.js';

@@ -1,8 +1,8 @@
 import { scaleFlags } from '../../features/autoscaling/flags.js';
 import { canaryFlags } from '../../features/canaries/flags.js';
 import { scheduleFlags } from '../../features/schedules/flags.js';
+import type { Preview, ServiceSpec } from '../../model/api-types.js';
 import { normaliseImageName } from '../../model/service/image-name.js';
-import type { Preview, ServiceSpec } from '../base/client/api-types.js';
 import type { CommandSpec } from '../base/command-line/command.js';
 import { textFlag } from '../base/command-line/flag.js';
 import { CliError } from '../base/errors.js';

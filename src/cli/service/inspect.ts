@@ -1,4 +1,4 @@
-import type { Service } from '../base/client/api-types.js';
+import type { Service } from '../../model/api-types.js';
 import { objectPath } from '../base/client/client.js';
 import type { CommandSpec } from '../base/command-line/command.js';
 import type { CommandContext } from '../base/context.js';

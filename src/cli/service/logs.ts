@@ -1,6 +1,6 @@
+import type { Node, Service, Task } from '../../model/api-types.js';
 import { stderrStream } from '../../model/encoding/log-frames.js';
 import { parseUnsignedInteger } from '../../model/unsigned-integer.js';
-import type { Node, Service, Task } from '../base/client/api-types.js';
 import { objectPath } from '../base/client/client.js';
 import { encodeFilters } from '../base/client/filter.js';
 import type { CommandSpec } from '../base/command-line/command.js';

@@ -1,4 +1,5 @@
-import type { PortConfig, Service } from '../base/client/api-types.js';
+import type { PortConfig, Service } from '../../model/api-types.js';
+import { formatHostIPs } from '../../model/service/port-syntax.js';
 import { encodeFilters, filterFlag } from '../base/client/filter.js';
 import type { CommandSpec } from '../base/command-line/command.js';
 import type { FlagValues } from '../base/command-line/flag.js';
@@ -6,7 +7,6 @@ import type { CommandContext } from '../base/context.js';
 import { formatList, type ListFormat, listFormatFlag, quietFlag } from '../base/output/list-format.js';
 import { compareNames } from '../base/output/name-order.js';
 import { shortID } from '../base/output/short-id.js';
-import { formatHostIPs } from './flags/ports.js';
 
 export const serviceListing: ListFormat<Service> = {
   table: ['ID', 'Name', 'Mode', 'Replicas', 'Image', 'Ports'],

@@ -1,6 +1,6 @@
+import type { ServiceSpec } from '../../model/api-types.js';
 import { optionLabel } from '../../model/service/container-options/container-options.js';
 import { registryOf } from '../../model/service/image-name.js';
-import type { ServiceSpec } from '../base/client/api-types.js';
 import { storedRegistryAuth } from '../base/client/registry-auth.js';
 import type { CommandContext } from '../base/context.js';
 import { findInRegistry, findOnEngine, isImageName, requiredPlatform } from './find-image.js';

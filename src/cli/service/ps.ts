@@ -1,4 +1,4 @@
-import type { Service, Task } from '../base/client/api-types.js';
+import type { Service, Task } from '../../model/api-types.js';
 import { encodeFilters, filterFlag } from '../base/client/filter.js';
 import type { CommandSpec } from '../base/command-line/command.js';
 import type { CommandContext } from '../base/context.js';

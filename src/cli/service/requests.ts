@@ -1,4 +1,4 @@
-import type { Preview, Service, ServiceSpec } from '../base/client/api-types.js';
+import type { Preview, Service, ServiceSpec } from '../../model/api-types.js';
 import type { Query } from '../base/client/client.js';
 import { objectPath } from '../base/client/client.js';
 import type { CommandContext } from '../base/context.js';

@@ -1,4 +1,4 @@
-import type { Preview } from '../base/client/api-types.js';
+import type { Preview } from '../../model/api-types.js';
 import { objectPath } from '../base/client/client.js';
 import type { CommandSpec } from '../base/command-line/command.js';
 import { forEachReference } from '../base/errors.js';

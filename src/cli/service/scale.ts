@@ -1,6 +1,6 @@
 import { isAutoscaled, replicasFollowLoad } from '../../features/autoscaling/labels.js';
+import type { Service, ServiceSpec } from '../../model/api-types.js';
 import { cloneExact } from '../../model/encoding/int64.js';
-import type { Service, ServiceSpec } from '../base/client/api-types.js';
 import type { CommandSpec } from '../base/command-line/command.js';
 import type { CommandContext } from '../base/context.js';
 import { CliError } from '../base/errors.js';

@@ -1,9 +1,9 @@
 import { scaleFlags } from '../../features/autoscaling/flags.js';
 import { canaryFlags } from '../../features/canaries/flags.js';
 import { scheduleFlags } from '../../features/schedules/flags.js';
+import type { Service, ServiceSpec } from '../../model/api-types.js';
 import { cloneExact } from '../../model/encoding/int64.js';
 import { isMovableName, normaliseImageName } from '../../model/service/image-name.js';
-import type { Service, ServiceSpec } from '../base/client/api-types.js';
 import type { Query } from '../base/client/client.js';
 import type { CommandSpec } from '../base/command-line/command.js';
 import { booleanFlag, type Flag, type FlagValues, textFlag } from '../base/command-line/flag.js';

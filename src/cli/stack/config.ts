@@ -1,11 +1,11 @@
+import { withoutBuildSecrets } from '../../compose/convert/files.js';
+import { planStack } from '../../compose/convert/plan.js';
+import { withPreStartJobs } from '../../compose/convert/pre-start.js';
+import { loadProject } from '../../compose/load.js';
+import { printProject } from '../../compose/print.js';
+import { requestedProfiles } from '../../compose/project.js';
 import type { CommandSpec } from '../base/command-line/command.js';
 import { booleanFlag } from '../base/command-line/flag.js';
-import { loadProject } from './compose/load.js';
-import { printProject } from './compose/print.js';
-import { requestedProfiles } from './compose/project.js';
-import { withoutBuildSecrets } from './convert/files.js';
-import { planStack } from './convert/plan.js';
-import { withPreStartJobs } from './convert/pre-start.js';
 import { composeFilesOf, envFileFlag, profileFlag, projectFlags, selectProfiles } from './project-flags.js';
 
 const skipInterpolationFlag = booleanFlag('skip-interpolation', 'Skip interpolation and output only merged config');

@@ -1,3 +1,6 @@
+import { withoutBuildSecrets } from '../../compose/convert/files.js';
+import { planStack } from '../../compose/convert/plan.js';
+import { checkStackName } from '../../compose/names.js';
 import { stackServiceName } from '../../model/service/stack-service-name.js';
 import type { CommandSpec } from '../base/command-line/command.js';
 import { booleanFlag, type FlagValues, valueFlag } from '../base/command-line/flag.js';
@@ -11,11 +14,8 @@ import { previewStack } from './apply/preview.js';
 import { waitForStack } from './apply/wait.js';
 import { buildImages } from './build/build-images.js';
 import { type BuildMode, chooseImages } from './build/choose-images.js';
-import { withoutBuildSecrets } from './convert/files.js';
-import { planStack } from './convert/plan.js';
 import { printObjects } from './diff.js';
 import { imageOptionsOf, resolveImageFlag, stackAuthFlag } from './image-flags.js';
-import { checkStackName } from './names.js';
 import { loadSelectedProject, projectFlags } from './project-flags.js';
 import { checkReading, newReadingFlag } from './readings/guard.js';
 

@@ -1,4 +1,7 @@
 import { PassThrough } from 'node:stream';
+import { withoutBuildSecrets } from '../../compose/convert/files.js';
+import { planStack } from '../../compose/convert/plan.js';
+import { checkStackName } from '../../compose/names.js';
 import { stackServiceName } from '../../model/service/stack-service-name.js';
 import type { CommandSpec } from '../base/command-line/command.js';
 import { booleanFlag, textFlag } from '../base/command-line/flag.js';
@@ -9,10 +12,7 @@ import { oneLine } from '../base/output/table.js';
 import { checkExternalNetwork } from './apply/networks.js';
 import { type ObjectPreview, previewStack } from './apply/preview.js';
 import { chooseImages } from './build/choose-images.js';
-import { withoutBuildSecrets } from './convert/files.js';
-import { planStack } from './convert/plan.js';
 import { imageOptionsOf, resolveImageFlag, stackAuthFlag } from './image-flags.js';
-import { checkStackName } from './names.js';
 import { loadSelectedProject, projectFlags } from './project-flags.js';
 
 const formatFlag = textFlag('format', 'Format the output ("text", "json")', { defaultText: '"text"' });

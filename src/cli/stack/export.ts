@@ -1,6 +1,6 @@
+import { checkStackName } from '../../compose/names.js';
 import { objectPath } from '../base/client/client.js';
 import type { CommandSpec } from '../base/command-line/command.js';
-import { checkStackName } from './names.js';
 
 export const stackExport: CommandSpec = {
   usage: 'STACK',

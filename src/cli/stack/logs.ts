@@ -1,8 +1,8 @@
+import { checkStackName } from '../../compose/names.js';
 import type { CommandSpec } from '../base/command-line/command.js';
 import { CliError } from '../base/errors.js';
 import { followFlag, printLogs, serviceLogs } from '../service/logs.js';
 import { getStackServices } from './apply/stack-objects.js';
-import { checkStackName } from './names.js';
 
 /** Takes the flags of `service logs`. */
 export const stackLogs: CommandSpec = {

@@ -1,5 +1,5 @@
+import type { Service } from '../../model/api-types.js';
 import { stackLabel } from '../../model/service/stack-label.js';
-import type { Service } from '../base/client/api-types.js';
 import { encodeFilters } from '../base/client/filter.js';
 import type { CommandSpec } from '../base/command-line/command.js';
 import { formatList, type ListFormat, listFormatFlag } from '../base/output/list-format.js';

@@ -1,8 +1,8 @@
+import { keysWithPreStartJobs, withPreStartJobs } from '../../compose/convert/pre-start.js';
+import { loadProject } from '../../compose/load.js';
+import { isOfProfiles, type Project, requestedProfiles } from '../../compose/project.js';
 import { type FlagValues, listFlag } from '../base/command-line/flag.js';
 import type { CommandContext } from '../base/context.js';
-import { loadProject } from './compose/load.js';
-import { isOfProfiles, type Project, requestedProfiles } from './compose/project.js';
-import { keysWithPreStartJobs, withPreStartJobs } from './convert/pre-start.js';
 import { type FormerReading, formerReadings, type Reload, withRepeatableInput } from './readings/former-readings.js';
 
 export const composeFileFlag = {

@@ -1,10 +1,10 @@
-import type { Task } from '../base/client/api-types.js';
+import { checkStackName, stackFilter } from '../../compose/names.js';
+import type { Task } from '../../model/api-types.js';
 import { encodeFilters, filterFlag } from '../base/client/filter.js';
 import type { CommandSpec } from '../base/command-line/command.js';
 import { CliError } from '../base/errors.js';
 import { listFormatFlag } from '../base/output/list-format.js';
 import { noResolveFlag, noTruncFlag, printTasks, taskQuietFlag } from '../service/output/task-list.js';
-import { checkStackName, stackFilter } from './names.js';
 
 export const stackPs: CommandSpec = {
   usage: '[OPTIONS] STACK',

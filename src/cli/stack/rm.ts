@@ -1,4 +1,5 @@
-import type { Service, Task } from '../base/client/api-types.js';
+import { checkStackName, stackFilter } from '../../compose/names.js';
+import type { Service, Task } from '../../model/api-types.js';
 import { objectPath } from '../base/client/client.js';
 import { encodeFilters } from '../base/client/filter.js';
 import type { CommandSpec } from '../base/command-line/command.js';
@@ -6,7 +7,6 @@ import { booleanFlag } from '../base/command-line/flag.js';
 import type { CommandContext } from '../base/context.js';
 import { CliError } from '../base/errors.js';
 import { getStackConfigs, getStackNetworks, getStackSecrets, getStackServices } from './apply/stack-objects.js';
-import { checkStackName, stackFilter } from './names.js';
 
 const detachFlag = booleanFlag('detach', 'Do not wait for stack removal', { short: 'd', defaultText: 'true' });
 const poll_ms = 200;

@@ -1,8 +1,8 @@
+import { checkStackName, stackFilter } from '../../compose/names.js';
 import { encodeFilters, filterFlag } from '../base/client/filter.js';
 import type { CommandSpec } from '../base/command-line/command.js';
 import { listFormatFlag, quietFlag } from '../base/output/list-format.js';
 import { printServices } from '../service/ls.js';
-import { checkStackName, stackFilter } from './names.js';
 
 export const stackServices: CommandSpec = {
   usage: '[OPTIONS] STACK',

@@ -1,5 +1,5 @@
+import type { ExternalCA } from '../../model/api-types.js';
 import { splitCSV } from '../../model/shell-words.js';
-import type { ExternalCA } from '../base/client/api-types.js';
 import { type FlagValues, listFlag } from '../base/command-line/flag.js';
 import type { CommandContext } from '../base/context.js';
 import { readPemFile } from '../base/input-files.js';

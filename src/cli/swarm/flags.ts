@@ -1,7 +1,7 @@
 import { rebalancingLabel, rebalancingValues } from '../../features/rebalancing/labels.js';
+import type { SwarmSpec } from '../../model/api-types.js';
 import { tunnelSubnetLabel } from '../../model/network/tunnel-subnet.js';
 import { defaultClusterPort } from '../../model/node/cluster-port.js';
-import type { SwarmSpec } from '../base/client/api-types.js';
 import { booleanFlag, type FlagValues, textFlag, valueFlag } from '../base/command-line/flag.js';
 import type { CommandContext } from '../base/context.js';
 import { parseDuration, parseInteger } from '../base/output/units.js';

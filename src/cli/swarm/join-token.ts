@@ -1,4 +1,4 @@
-import type { Node, Swarm } from '../base/client/api-types.js';
+import type { Node, Swarm } from '../../model/api-types.js';
 import { objectPath } from '../base/client/client.js';
 import type { CommandSpec } from '../base/command-line/command.js';
 import { booleanFlag } from '../base/command-line/flag.js';

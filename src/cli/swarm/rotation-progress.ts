@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import type { Node, Swarm } from '../base/client/api-types.js';
+import type { Node, Swarm } from '../../model/api-types.js';
 import type { CommandContext } from '../base/context.js';
 import { createProgressLines, type ProgressLines, silentLines } from '../base/output/progress-lines.js';
 

@@ -1,4 +1,4 @@
-import type { Swarm } from '../base/client/api-types.js';
+import type { Swarm } from '../../model/api-types.js';
 import type { CommandSpec } from '../base/command-line/command.js';
 import { booleanFlag } from '../base/command-line/flag.js';
 import type { CommandContext } from '../base/context.js';

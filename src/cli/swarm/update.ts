@@ -1,4 +1,4 @@
-import type { Preview, Swarm } from '../base/client/api-types.js';
+import type { Preview, Swarm } from '../../model/api-types.js';
 import type { CommandSpec } from '../base/command-line/command.js';
 import { dryRunFlag, dryRunQuery, printPreview } from '../base/output/dry-run.js';
 import { autolockFlag, mergeSpec, specFlags } from './flags.js';

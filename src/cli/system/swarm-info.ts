@@ -1,4 +1,4 @@
-import type { Swarm } from '../base/client/api-types.js';
+import type { Swarm } from '../../model/api-types.js';
 import { humanDuration } from '../base/output/units.js';
 
 /** The `Swarm` of GET /info. */

@@ -1,5 +1,5 @@
+import type { Node } from '../../model/api-types.js';
 import { messageOf, ShoalError } from '../../model/errors.js';
-import type { Node } from '../base/client/api-types.js';
 import type { CommandContext } from '../base/context.js';
 import { DaemonError } from '../base/errors.js';
 import type { SwarmInfo } from '../system/swarm-info.js';

@@ -1,4 +1,3 @@
-import type { Preview } from '../../cli/base/client/api-types.js';
 import { objectPath } from '../../cli/base/client/client.js';
 import type { CommandSpec } from '../../cli/base/command-line/command.js';
 import { booleanFlag } from '../../cli/base/command-line/flag.js';
@@ -7,6 +6,7 @@ import { dryRunFlag, dryRunQuery, printPreview } from '../../cli/base/output/dry
 import { detach, quiet } from '../../cli/service/flags/scalar-flags.js';
 import { waitForService } from '../../cli/service/output/progress.js';
 import { getService } from '../../cli/service/requests.js';
+import type { Preview } from '../../model/api-types.js';
 
 const forceFlag = booleanFlag('force', 'Promote canaries that have failed, or do not run yet');
 

@@ -1,6 +1,6 @@
-import type { ServiceSpec } from '../../cli/base/client/api-types.js';
 import type { Flag, FlagValues } from '../../cli/base/command-line/flag.js';
 import { applyLabelFlags, shoalLabelFlag } from '../../cli/service/flags/label-flags.js';
+import type { ServiceSpec } from '../../model/api-types.js';
 import { overlapRules, scheduleLabels } from './labels.js';
 
 /** One for each label of a schedule. An empty value removes it. */

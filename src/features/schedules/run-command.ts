@@ -1,4 +1,3 @@
-import type { Service, Task } from '../../cli/base/client/api-types.js';
 import { encodeFilters } from '../../cli/base/client/filter.js';
 import type { CommandSpec } from '../../cli/base/command-line/command.js';
 import { booleanFlag } from '../../cli/base/command-line/flag.js';
@@ -8,6 +7,7 @@ import { detach, quiet } from '../../cli/service/flags/scalar-flags.js';
 import { shortTime } from '../../cli/service/output/convergence.js';
 import { waitForService } from '../../cli/service/output/progress.js';
 import { getService, postUpdate } from '../../cli/service/requests.js';
+import type { Service, Task } from '../../model/api-types.js';
 import { isJob } from '../../model/service/service-mode.js';
 import { isFinal } from '../../model/task/task-states.js';
 

@@ -1,10 +1,10 @@
-import type { ScheduledRun } from '../../cli/base/client/api-types.js';
 import type { CommandSpec } from '../../cli/base/command-line/command.js';
 import { CliError } from '../../cli/base/errors.js';
 import { formatList, type ListFormat, listFormatFlag } from '../../cli/base/output/list-format.js';
 import { formatDuration } from '../../cli/base/output/units.js';
 import { describeNextRun, shortTime } from '../../cli/service/output/convergence.js';
 import { getService } from '../../cli/service/requests.js';
+import type { ScheduledRun } from '../../model/api-types.js';
 
 const listing: ListFormat<ScheduledRun> = {
   table: ['Planned', 'Started', 'Duration', 'State', 'Message'],

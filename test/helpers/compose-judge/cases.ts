@@ -1,5 +1,5 @@
 // biome-ignore-all lint/suspicious/noTemplateCurlyInString: variables of compose files look like those of templates
-import type { differences } from '../../../src/cli/stack/compose/differences.js';
+import type { differences } from '../../../src/compose/differences.js';
 
 // Small inputs that Shoal once read in another way than Docker Compose. Unit tests hold Shoal to `expected`; the real programs confirm it.
 

@@ -4,9 +4,9 @@ import { Readable } from 'node:stream';
 import { isDeepStrictEqual } from 'node:util';
 import { parse } from 'yaml';
 import type { CommandContext } from '../../../src/cli/base/context.js';
-import { loadProject } from '../../../src/cli/stack/compose/load.js';
-import { printProject } from '../../../src/cli/stack/compose/print.js';
-import type { Project } from '../../../src/cli/stack/compose/project.js';
+import { loadProject } from '../../../src/compose/load.js';
+import { printProject } from '../../../src/compose/print.js';
+import type { Project } from '../../../src/compose/project.js';
 import { tryRun } from '../../../src/lab/run.js';
 import type { Reading } from './judge.js';
 

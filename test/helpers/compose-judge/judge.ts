@@ -6,10 +6,10 @@ import { dirname, join } from 'node:path';
 import { promisify } from 'node:util';
 import type { CommandContext } from '../../../src/cli/base/context.js';
 import { CliError } from '../../../src/cli/base/errors.js';
-import { loadProject } from '../../../src/cli/stack/compose/load.js';
-import type { Project } from '../../../src/cli/stack/compose/project.js';
-import { requestedProfiles } from '../../../src/cli/stack/compose/project.js';
 import { selectProfiles } from '../../../src/cli/stack/project-flags.js';
+import { loadProject } from '../../../src/compose/load.js';
+import type { Project } from '../../../src/compose/project.js';
+import { requestedProfiles } from '../../../src/compose/project.js';
 import { differencesOf } from './models.js';
 
 /** A command line's worth of compose files. */

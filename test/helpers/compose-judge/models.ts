@@ -2,9 +2,9 @@
 import { posix } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { parseBytes, parseDuration } from '../../../src/cli/base/output/units.js';
-import { type Project, resolveProjectPath } from '../../../src/cli/stack/compose/project.js';
-import { isRemoteContext } from '../../../src/cli/stack/compose/schema-build.js';
-import { objectName } from '../../../src/cli/stack/names.js';
+import { objectName } from '../../../src/compose/names.js';
+import { type Project, resolveProjectPath } from '../../../src/compose/project.js';
+import { isRemoteContext } from '../../../src/compose/schema-build.js';
 import { splitWords } from '../../../src/model/shell-words.js';
 
 // Compares Shoal's model of a project with the output of `docker compose config`. Everything is compared, except as the three parts below say:

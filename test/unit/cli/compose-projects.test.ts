@@ -1,6 +1,6 @@
 // biome-ignore-all lint/suspicious/noTemplateCurlyInString: variables of compose files look like those of templates
 import assert from 'node:assert/strict';
-import { parseDotenv } from '../../../src/cli/stack/compose/dotenv.js';
+import { parseDotenv } from '../../../src/compose/dotenv.js';
 import { type CliEnvironment, cli } from '../../helpers/cli.js';
 import { type FakeDaemon, startFakeDaemon } from '../../helpers/fake-daemon.js';
 import { stackRoutes } from './golden/stacks.js';

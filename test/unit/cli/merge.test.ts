@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
 import fc from 'fast-check';
-import { mergeCapabilities, parseCapability } from '../../../src/cli/service/flags/capabilities.js';
 import { mergeByKey, mergeEnv, mergeHosts, mergeMap, mergeSorted } from '../../../src/cli/service/flags/merge.js';
 import { mergeMounts } from '../../../src/cli/service/flags/mounts.js';
-import { mergePorts, parsePublish, portKey } from '../../../src/cli/service/flags/ports.js';
 import { formatPorts, imageWithoutDigest } from '../../../src/cli/service/ls.js';
 import { measureProgress } from '../../../src/cli/service/output/convergence.js';
+import { mergeCapabilities, parseCapability } from '../../../src/model/service/capabilities.js';
 import { normaliseImageName } from '../../../src/model/service/image-name.js';
+import { mergePorts, parsePublish, portKey } from '../../../src/model/service/port-syntax.js';
 
 const name = fc.constantFrom('A', 'B', 'C', 'D');
 const names = fc.array(name);

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { groupBySubnet } from '../../../src/cli/network/ipam.js';
-import type { Project } from '../../../src/cli/stack/compose/project.js';
-import type { ComposeNetwork } from '../../../src/cli/stack/compose/schema.js';
-import { convertNetworks, type NetworkRequest } from '../../../src/cli/stack/convert/networks.js';
+import { convertNetworks, type NetworkRequest } from '../../../src/compose/convert/networks.js';
+import type { Project } from '../../../src/compose/project.js';
+import type { ComposeNetwork } from '../../../src/compose/schema.js';
 import { cli } from '../../helpers/cli.js';
 import { startFakeDaemon } from '../../helpers/fake-daemon.js';
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
-import type { PortConfig } from '../../../src/cli/base/client/api-types.js';
-import { formatHostIPs } from '../../../src/cli/service/flags/ports.js';
+import type { PortConfig } from '../../../src/model/api-types.js';
+import { formatHostIPs } from '../../../src/model/service/port-syntax.js';
 import { publishedAddresses } from '../../../src/model/service/shoal-labels.js';
 import { ApiFixture } from '../../helpers/api-fixture.js';
 import { cli } from '../../helpers/cli.js';

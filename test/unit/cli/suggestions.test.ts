@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { suggest } from '../../../src/cli/base/command-line/suggestions.js';
+import { suggest } from '../../../src/model/suggestions.js';
 
 describe('suggestions for mistyped names', () => {
   const names = ['config', 'network', 'node', 'secret', 'service', 'stack', 'swarm', 'update', 'version'];

@@ -1,10 +1,10 @@
 import { Command, type ParseOptionsResult } from 'commander';
+import { suggest } from '../../../model/suggestions.js';
 import type { CommandContext } from '../context.js';
 import { CliError } from '../errors.js';
 import { type Flag, FlagValues } from './flag.js';
 import { formatHelp } from './help.js';
 import { parseArguments } from './parser.js';
-import { suggest } from './suggestions.js';
 
 /** A command's entry in the help of its group. */
 export interface CommandTitle {

@@ -1,6 +1,6 @@
+import { suggest } from '../../../model/suggestions.js';
 import { CliError } from '../errors.js';
 import { type Flag, FlagValues } from './flag.js';
-import { suggest } from './suggestions.js';
 
 export interface ParsedArguments {
   values: FlagValues;

@@ -1,4 +1,4 @@
-import type { Preview } from '../client/api-types.js';
+import type { Preview } from '../../../model/api-types.js';
 import type { Flag } from '../command-line/flag.js';
 import type { CommandContext } from '../context.js';
 import { alignTable, oneLine } from './table.js';

@@ -1,9 +1,9 @@
+import type { ContainerSpec } from '../../../model/api-types.js';
+import { mergeCapabilities } from '../../../model/service/capabilities.js';
 import { splitWords } from '../../../model/shell-words.js';
-import type { ContainerSpec } from '../../base/client/api-types.js';
 import type { FlagValues } from '../../base/command-line/flag.js';
 import type { CommandContext } from '../../base/context.js';
 import { CliError } from '../../base/errors.js';
-import { mergeCapabilities } from './capabilities.js';
 import { fillFromEnvironment, readEnvFiles } from './env-file.js';
 import { getConfigID, resolveConfigs, resolveSecrets } from './file-references.js';
 import * as lists from './list-flags.js';

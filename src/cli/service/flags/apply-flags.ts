@@ -2,10 +2,17 @@ import { applyAutoscaling } from '../../../features/autoscaling/flags.js';
 import { canaryFlags } from '../../../features/canaries/flags.js';
 import { canaryLabels } from '../../../features/canaries/labels.js';
 import { applySchedule } from '../../../features/schedules/flags.js';
+import type { GenericResource, PortConfig, ServiceSpec, TaskSpec, UpdateConfig } from '../../../model/api-types.js';
 import { monitor_ms_default, restartDelay_ms_default } from '../../../model/service/policy-defaults.js';
+import {
+  matcherOf,
+  mergePorts,
+  moveHostIPsToLabels,
+  portKey,
+  removeHostIPLabels,
+} from '../../../model/service/port-syntax.js';
 import { isJob } from '../../../model/service/service-mode.js';
 import { publishedAddresses } from '../../../model/service/shoal-labels.js';
-import type { GenericResource, PortConfig, ServiceSpec, TaskSpec, UpdateConfig } from '../../base/client/api-types.js';
 import type { Flag, FlagValues } from '../../base/command-line/flag.js';
 import type { CommandContext } from '../../base/context.js';
 import { CliError } from '../../base/errors.js';
@@ -18,7 +25,6 @@ import { addedItems, removedItems } from './list-flags.js';
 import { mergeByKey, mergeMap } from './merge.js';
 import { getNetworkID, moveNetworkOptionsToLabels, removeNetworkOptions, resolveNetworks } from './networks.js';
 import { applyPlacement } from './placement.js';
-import { matcherOf, mergePorts, moveHostIPsToLabels, portKey, removeHostIPLabels } from './ports.js';
 import * as scalars from './scalar-flags.js';
 import { applyVolumeFlags } from './volumes.js';
 

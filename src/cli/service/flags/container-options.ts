@@ -1,3 +1,4 @@
+import type { ServiceSpec } from '../../../model/api-types.js';
 import { messageOf } from '../../../model/errors.js';
 import {
   type ContainerOption,
@@ -5,7 +6,6 @@ import {
   optionLabel,
 } from '../../../model/service/container-options/container-options.js';
 import { formatItems, parseList, splitPair } from '../../../model/service/container-options/option-values.js';
-import type { ServiceSpec } from '../../base/client/api-types.js';
 import { booleanFlag, type Flag, type FlagValues, listFlag, valueFlag } from '../../base/command-line/flag.js';
 import type { CommandContext } from '../../base/context.js';
 import { CliError, fileErrorMessage } from '../../base/errors.js';

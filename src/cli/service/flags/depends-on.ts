@@ -1,5 +1,5 @@
+import type { ServiceSpec } from '../../../model/api-types.js';
 import { dependsOnLabel, parseDependencies } from '../../../model/service/depends-on.js';
-import type { ServiceSpec } from '../../base/client/api-types.js';
 import { type Flag, type FlagValues, valueFlag } from '../../base/command-line/flag.js';
 
 /** `--depends-on db:healthy`, also repeated, or with commas. An empty value removes all. */

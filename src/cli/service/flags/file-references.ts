@@ -1,5 +1,5 @@
+import type { Config, ConfigReference, Secret, SecretReference } from '../../../model/api-types.js';
 import { splitKeyValues } from '../../../model/shell-words.js';
-import type { Config, ConfigReference, Secret, SecretReference } from '../../base/client/api-types.js';
 import { encodeFilters } from '../../base/client/filter.js';
 import type { CommandContext } from '../../base/context.js';
 import { CliError } from '../../base/errors.js';

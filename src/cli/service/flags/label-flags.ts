@@ -1,4 +1,4 @@
-import type { ServiceSpec } from '../../base/client/api-types.js';
+import type { ServiceSpec } from '../../../model/api-types.js';
 import { type Flag, type FlagValues, textFlag } from '../../base/command-line/flag.js';
 
 /** A flag that sets one of Shoal's labels; the daemon checks its value. */

@@ -1,14 +1,14 @@
 import { isIP } from 'node:net';
+import type { GenericResource, PlacementPreference, PortConfig, Ulimit } from '../../../model/api-types.js';
 import { setInteger } from '../../../model/encoding/int64.js';
-import type { GenericResource, PlacementPreference, PortConfig, Ulimit } from '../../base/client/api-types.js';
+import { parseCapability } from '../../../model/service/capabilities.js';
+import { parsePublish } from '../../../model/service/port-syntax.js';
 import { type Flag, type FlagValues, listFlag, type ValueSource, valueFlag } from '../../base/command-line/flag.js';
 import { parseLabel } from '../../base/output/labels.js';
 import { parseInt64, parseInteger } from '../../base/output/units.js';
-import { parseCapability } from './capabilities.js';
 import { parseFileReference } from './file-references.js';
 import { parseMount } from './mounts.js';
 import { parseNetwork } from './networks.js';
-import { parsePublish } from './ports.js';
 
 // List flags of services: `--env` in `service create`, `--env-add` and `--env-rm` in `service update`.
 // A new one is declared here, added to `allListFlags`, and applied in apply-flags.ts or apply-container-flags.ts.

@@ -1,6 +1,6 @@
 import { resolve } from 'node:path';
+import type { Mount } from '../../../model/api-types.js';
 import { splitKeyValues } from '../../../model/shell-words.js';
-import type { Mount } from '../../base/client/api-types.js';
 import { parseBoolean } from '../../base/command-line/flag.js';
 import { parseBytes } from '../../base/output/units.js';
 

@@ -1,3 +1,4 @@
+import type { Network, NetworkAttachmentConfig } from '../../../model/api-types.js';
 import {
   type NetworkOption,
   networkOptionLabel,
@@ -5,7 +6,6 @@ import {
   parseNetworkOptionLabel,
 } from '../../../model/service/container-options/network-options.js';
 import { splitKeyValues } from '../../../model/shell-words.js';
-import type { Network, NetworkAttachmentConfig } from '../../base/client/api-types.js';
 import { objectPath } from '../../base/client/client.js';
 import type { CommandContext } from '../../base/context.js';
 import { CliError } from '../../base/errors.js';

@@ -1,5 +1,5 @@
+import type { ServiceSpec } from '../../../model/api-types.js';
 import { priorityLabel, strategyLabel } from '../../../model/service/placement-labels.js';
-import type { ServiceSpec } from '../../base/client/api-types.js';
 import type { FlagValues } from '../../base/command-line/flag.js';
 import { setList } from './apply-container-flags.js';
 import { applyLabelFlags, shoalLabelFlag } from './label-flags.js';

@@ -1,6 +1,6 @@
+import type { ServiceSpec } from '../../../model/api-types.js';
 import { volumePlacementLabel, volumePlacements } from '../../../model/service/local-volumes.js';
 import { volumeOverlapLabel, volumeOverlaps } from '../../../model/volume/overlap.js';
-import type { ServiceSpec } from '../../base/client/api-types.js';
 import { booleanFlag, type Flag, type FlagValues } from '../../base/command-line/flag.js';
 import { shoalLabelFlag } from './label-flags.js';
 

@@ -1,8 +1,8 @@
+import type { ReplicatedJob, Service, Task } from '../../../model/api-types.js';
 import { canaryProgress } from '../../../model/service/canary-status.js';
 import { monitor_ms_default } from '../../../model/service/policy-defaults.js';
 import { newestTasks, slotKeyOf } from '../../../model/task/slot-tasks.js';
 import { isFinal, isStopRequested, stateOrder } from '../../../model/task/task-states.js';
-import type { ReplicatedJob, Service, Task } from '../../base/client/api-types.js';
 import type { ProgressLine } from '../../base/output/progress-lines.js';
 import { shortID } from '../../base/output/short-id.js';
 

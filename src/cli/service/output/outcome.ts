@@ -1,11 +1,11 @@
 // Outcomes that no further waiting changes. The leader stops a task and creates its successor in one step, so a slot whose newest task was
 // stopped gets no other.
 
+import type { Service, Task } from '../../../model/api-types.js';
 import { dependenciesOf } from '../../../model/service/depends-on.js';
 import { isGlobal, isJob } from '../../../model/service/service-mode.js';
 import { newestTasks, nodesLeftOfRun } from '../../../model/task/slot-tasks.js';
 import { isFinal } from '../../../model/task/task-states.js';
-import type { Service, Task } from '../../base/client/api-types.js';
 import { type Client, objectPath } from '../../base/client/client.js';
 import { encodeFilters } from '../../base/client/filter.js';
 import { DaemonError } from '../../base/errors.js';

@@ -1,7 +1,4 @@
 import { describeScaleLabels, isAutoscaled } from '../../../features/autoscaling/labels.js';
-import { describeCanaryRequests } from '../../../model/service/canary-status.js';
-import { containerOptionOf } from '../../../model/service/container-options/container-options.js';
-import { priorityLabel, strategyLabel } from '../../../model/service/placement-labels.js';
 import type {
   ContainerSpec,
   PortConfig,
@@ -9,9 +6,12 @@ import type {
   ServiceSpec,
   TaskSpec,
   UpdateConfig,
-} from '../../base/client/api-types.js';
+} from '../../../model/api-types.js';
+import { describeCanaryRequests } from '../../../model/service/canary-status.js';
+import { containerOptionOf } from '../../../model/service/container-options/container-options.js';
+import { priorityLabel, strategyLabel } from '../../../model/service/placement-labels.js';
+import { formatHostIPs } from '../../../model/service/port-syntax.js';
 import { ago, formatBytes, formatCpus, formatDuration } from '../../base/output/units.js';
-import { formatHostIPs } from '../flags/ports.js';
 import { imageWithoutDigest } from '../ls.js';
 import { shortTime } from './convergence.js';
 

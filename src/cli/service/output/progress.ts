@@ -1,5 +1,5 @@
+import type { Node, Service, Task } from '../../../model/api-types.js';
 import { isJob } from '../../../model/service/service-mode.js';
-import type { Node, Service, Task } from '../../base/client/api-types.js';
 import { objectPath } from '../../base/client/client.js';
 import type { CommandContext } from '../../base/context.js';
 import { CliError, DaemonError } from '../../base/errors.js';

@@ -1,4 +1,5 @@
-import type { Node, PortConfig, Service, Task } from '../../base/client/api-types.js';
+import type { Node, PortConfig, Service, Task } from '../../../model/api-types.js';
+import { formatHostIPs } from '../../../model/service/port-syntax.js';
 import { booleanFlag, type FlagValues } from '../../base/command-line/flag.js';
 import type { CommandContext } from '../../base/context.js';
 import { formatList, type ListFormat, listFormatFlag } from '../../base/output/list-format.js';
@@ -6,7 +7,6 @@ import { compareNames } from '../../base/output/name-order.js';
 import { shortID } from '../../base/output/short-id.js';
 import { ellipsis } from '../../base/output/table.js';
 import { ago } from '../../base/output/units.js';
-import { formatHostIPs } from '../flags/ports.js';
 import { imageWithoutDigest } from '../ls.js';
 
 export const noResolveFlag = booleanFlag('no-resolve', 'Do not map IDs to Names');

@@ -1,9 +1,9 @@
+import { addFileReferences } from '../../../compose/convert/files.js';
+import type { Project } from '../../../compose/project.js';
 import { outOfSequenceText } from '../../../model/errors.js';
 import type { CommandContext } from '../../base/context.js';
 import { DaemonError } from '../../base/errors.js';
 import { getService } from '../../service/requests.js';
-import type { Project } from '../compose/project.js';
-import { addFileReferences } from '../convert/files.js';
 import { keepUpdateCounter } from './services.js';
 import { refusalOf, requestsOf, type Step, type StepRequest } from './steps.js';
 

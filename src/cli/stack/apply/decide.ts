@@ -1,5 +1,5 @@
+import type { StackPlan } from '../../../compose/convert/plan.js';
 import type { CommandContext } from '../../base/context.js';
-import type { StackPlan } from '../convert/plan.js';
 import { onlyEndsCronjobRun, withRepeatedJobs } from './jobs.js';
 import { networkSteps } from './networks.js';
 import { rehearse } from './rehearse.js';

@@ -1,6 +1,6 @@
 import { isScheduledJob } from '../../../features/schedules/labels.js';
+import type { Service, Task } from '../../../model/api-types.js';
 import { isJob } from '../../../model/service/service-mode.js';
-import type { Service, Task } from '../../base/client/api-types.js';
 import { encodeFilters } from '../../base/client/filter.js';
 import type { CommandContext } from '../../base/context.js';
 import type { Step } from './steps.js';

@@ -1,9 +1,9 @@
 import { isDeepStrictEqual } from 'node:util';
-import type { Network } from '../../base/client/api-types.js';
+import type { NetworkRequest } from '../../../compose/convert/networks.js';
+import type { Network } from '../../../model/api-types.js';
 import { objectPath } from '../../base/client/client.js';
 import type { CommandContext } from '../../base/context.js';
 import { CliError } from '../../base/errors.js';
-import type { NetworkRequest } from '../convert/networks.js';
 import { getIfExists } from './get-if-exists.js';
 import { getStackNetworks } from './stack-objects.js';
 import type { Step } from './steps.js';

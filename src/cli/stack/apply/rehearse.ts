@@ -1,4 +1,4 @@
-import type { Preview, RequestsPreview } from '../../base/client/api-types.js';
+import type { Preview, RequestsPreview } from '../../../model/api-types.js';
 import { queryString } from '../../base/client/client.js';
 import type { CommandContext } from '../../base/context.js';
 import { DaemonError } from '../../base/errors.js';

@@ -1,13 +1,13 @@
+import { addFileReferences } from '../../../compose/convert/files.js';
+import type { Project } from '../../../compose/project.js';
 import { isScheduledJob } from '../../../features/schedules/labels.js';
+import type { Service, ServiceSpec } from '../../../model/api-types.js';
 import { isMovableName, normaliseImageName } from '../../../model/service/image-name.js';
 import { isJob } from '../../../model/service/service-mode.js';
 import { imageLabel } from '../../../model/service/stack-label.js';
-import type { Service, ServiceSpec } from '../../base/client/api-types.js';
 import type { CommandContext } from '../../base/context.js';
 import { pinImage, registryAuthFor } from '../../service/pin-image.js';
 import type { BuiltImage } from '../build/build-images.js';
-import type { Project } from '../compose/project.js';
-import { addFileReferences } from '../convert/files.js';
 import type { ServiceStep, Step } from './steps.js';
 
 export interface ImageOptions {

@@ -1,7 +1,7 @@
-import type { Config, Network, Secret, Service } from '../../base/client/api-types.js';
+import { stackFilter } from '../../../compose/names.js';
+import type { Config, Network, Secret, Service } from '../../../model/api-types.js';
 import { encodeFilters } from '../../base/client/filter.js';
 import type { CommandContext } from '../../base/context.js';
-import { stackFilter } from '../names.js';
 
 const query = (stack: string) => ({ query: { filters: encodeFilters([stackFilter(stack)]) } });
 

@@ -1,8 +1,8 @@
-import type { Preview, Service, ServiceSpec } from '../../base/client/api-types.js';
+import type { FileKind } from '../../../compose/convert/files.js';
+import type { ComposeService } from '../../../compose/schema-service.js';
+import type { Preview, Service, ServiceSpec } from '../../../model/api-types.js';
 import { objectPath, type Query } from '../../base/client/client.js';
 import { DaemonError } from '../../base/errors.js';
-import type { ComposeService } from '../compose/schema-service.js';
-import type { FileKind } from '../convert/files.js';
 
 /** What a deployment does with one object. The deployment and its dry run have the same steps, and make the same requests of them. */
 export interface Step {

@@ -1,7 +1,7 @@
-import type { Config, Secret } from '../../base/client/api-types.js';
+import type { StackPlan } from '../../../compose/convert/plan.js';
+import type { Config, Secret } from '../../../model/api-types.js';
 import { objectPath } from '../../base/client/client.js';
 import type { CommandContext } from '../../base/context.js';
-import type { StackPlan } from '../convert/plan.js';
 import { getIfExists } from './get-if-exists.js';
 import type { Step } from './steps.js';
 

@@ -1,5 +1,6 @@
+import { stackFilter } from '../../../compose/names.js';
+import type { Node, Service, Task } from '../../../model/api-types.js';
 import { byAge } from '../../../model/task/slot-tasks.js';
-import type { Node, Service, Task } from '../../base/client/api-types.js';
 import { objectPath } from '../../base/client/client.js';
 import { encodeFilters } from '../../base/client/filter.js';
 import type { CommandContext } from '../../base/context.js';
@@ -8,7 +9,6 @@ import { createProgressLines, silentLines } from '../../base/output/progress-lin
 import { measureProgress, monitorPeriod_ms, type SlotPositions } from '../../service/output/convergence.js';
 import { readLogFrames } from '../../service/output/log-frames.js';
 import { describeAwaitedNodes, findFinalFailure, hasRunToItsEnd, nodeWait_ms } from '../../service/output/outcome.js';
-import { stackFilter } from '../names.js';
 import { getStackServices } from './stack-objects.js';
 
 /** Less often after a while: a long wait needs no quick answer. */

@@ -1,17 +1,17 @@
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
+import { builtImageName, stackFilter } from '../../../compose/names.js';
+import type { Project } from '../../../compose/project.js';
+import { type ComposeBuild, isRemoteContext } from '../../../compose/schema-build.js';
+import type { ComposeService } from '../../../compose/schema-service.js';
+import type { Node, Task } from '../../../model/api-types.js';
 import { isPlatform } from '../../../model/node/platforms.js';
 import { normaliseImageName } from '../../../model/service/image-name.js';
 import { stackServiceName } from '../../../model/service/stack-service-name.js';
-import type { Node, Task } from '../../base/client/api-types.js';
 import { encodeFilters } from '../../base/client/filter.js';
 import type { CommandContext } from '../../base/context.js';
 import { findInRegistry, findOnEngine, isImageName, type RegistryImage } from '../../service/find-image.js';
 import { registryAuthFor } from '../../service/pin-image.js';
-import type { Project } from '../compose/project.js';
-import { type ComposeBuild, isRemoteContext } from '../compose/schema-build.js';
-import type { ComposeService } from '../compose/schema-service.js';
-import { builtImageName, stackFilter } from '../names.js';
 import { type BuiltImage, defaultDockerfile } from './build-images.js';
 
 /** Which services with `build` are built: all, none, or those whose image is not to be had otherwise. */

@@ -1,12 +1,12 @@
 import { posix } from 'node:path';
+import { convertFileReferences, type FileKind } from '../../../compose/convert/files.js';
+import { convertMounts } from '../../../compose/convert/mounts.js';
+import { convertAttachments, convertNetworks, type NetworkRequest } from '../../../compose/convert/networks.js';
+import { objectName } from '../../../compose/names.js';
+import type { Project } from '../../../compose/project.js';
+import type { Mount, Network, Service } from '../../../model/api-types.js';
 import { stackServiceName } from '../../../model/service/stack-service-name.js';
-import type { Mount, Network, Service } from '../../base/client/api-types.js';
 import { CliError } from '../../base/errors.js';
-import type { Project } from '../compose/project.js';
-import { convertFileReferences, type FileKind } from '../convert/files.js';
-import { convertMounts } from '../convert/mounts.js';
-import { convertAttachments, convertNetworks, type NetworkRequest } from '../convert/networks.js';
-import { objectName } from '../names.js';
 import type { sections } from './former-merges.js';
 
 // Which volumes, networks, secrets and configs a stack has, in one form for what is deployed and for what files say.

@@ -1,10 +1,10 @@
 import { isDeepStrictEqual } from 'node:util';
-import { interpolate, variableOf } from '../compose/interpolate.js';
-import { extendService } from '../compose/merge.js';
-import type { Project } from '../compose/project.js';
-import { composeFile } from '../compose/schema.js';
-import type { ComposeFileReference, ComposeService, WrittenService } from '../compose/schema-service.js';
-import { FieldPath } from '../compose/validators.js';
+import { interpolate, variableOf } from '../../../compose/interpolate.js';
+import { extendService } from '../../../compose/merge.js';
+import type { Project } from '../../../compose/project.js';
+import { composeFile } from '../../../compose/schema.js';
+import type { ComposeFileReference, ComposeService, WrittenService } from '../../../compose/schema-service.js';
+import { FieldPath } from '../../../compose/validators.js';
 
 // How `docker stack` and shoal 0.2.0 merge several files, where that decides which objects a service has.
 

@@ -1,11 +1,11 @@
 import { basename } from 'node:path';
 import { Readable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
+import type { LoadOptions } from '../../../compose/load.js';
+import type { Project } from '../../../compose/project.js';
 import type { CommandContext } from '../../base/context.js';
 import { CliError } from '../../base/errors.js';
 import { decodeText } from '../../base/input-files.js';
-import type { LoadOptions } from '../compose/load.js';
-import type { Project } from '../compose/project.js';
 import { formerlyExtended, sections, withFormerMerges } from './former-merges.js';
 
 // What the tools that may have deployed a stack before make of its files, as far as volumes, networks, secrets and configs depend on it. The files are

@@ -1,17 +1,17 @@
 import { isDeepStrictEqual } from 'node:util';
+import { type FileKind, readDeclaredContent } from '../../../compose/convert/files.js';
+import type { StackPlan } from '../../../compose/convert/plan.js';
+import { locate } from '../../../compose/document.js';
+import { objectName } from '../../../compose/names.js';
+import type { Project } from '../../../compose/project.js';
+import type { Config, Network, Preview, Secret } from '../../../model/api-types.js';
 import { stackServiceName } from '../../../model/service/stack-service-name.js';
-import type { Config, Network, Preview, Secret } from '../../base/client/api-types.js';
 import { objectPath } from '../../base/client/client.js';
 import { booleanFlag } from '../../base/command-line/flag.js';
 import type { CommandContext } from '../../base/context.js';
 import { CliError } from '../../base/errors.js';
 import { dryRunQuery } from '../../base/output/dry-run.js';
 import { getStackConfigs, getStackSecrets, getStackServices } from '../apply/stack-objects.js';
-import { locate } from '../compose/document.js';
-import type { Project } from '../compose/project.js';
-import { type FileKind, readDeclaredContent } from '../convert/files.js';
-import type { StackPlan } from '../convert/plan.js';
-import { objectName } from '../names.js';
 import {
   type Binding,
   type Bindings,

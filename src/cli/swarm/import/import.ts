@@ -1,5 +1,5 @@
+import type { ImportRequest, ImportResult, Secret } from '../../../model/api-types.js';
 import { importHoldConstraint } from '../../../model/service/import-hold.js';
-import type { ImportRequest, ImportResult, Secret } from '../../base/client/api-types.js';
 import type { CommandSpec } from '../../base/command-line/command.js';
 import { booleanFlag, type FlagValues, textFlag, valueFlag } from '../../base/command-line/flag.js';
 import type { CommandContext } from '../../base/context.js';

@@ -1,6 +1,6 @@
+import type { ImportRequest, Mount, Node, Secret, Service, ServiceSpec, Task } from '../../../model/api-types.js';
 import { localVolumesOf } from '../../../model/service/local-volumes.js';
 import type { TaskSpec } from '../../../model/types.js';
-import type { ImportRequest, Mount, Node, Secret, Service, ServiceSpec, Task } from '../../base/client/api-types.js';
 import { compareNames } from '../../base/output/name-order.js';
 import { isSecretReader } from './read-secrets.js';
 import type { DockerNetwork, DockerSwarm } from './read-swarm.js';

@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto';
+import type { Secret, Service, Task } from '../../../model/api-types.js';
 import { stderrStream } from '../../../model/encoding/log-frames.js';
-import type { Secret, Service, Task } from '../../base/client/api-types.js';
 import type { Client } from '../../base/client/client.js';
 import { encodeFilters } from '../../base/client/filter.js';
 import type { CommandContext } from '../../base/context.js';

@@ -1,6 +1,6 @@
+import type { Config, Node, Secret, Service, Task } from '../../../model/api-types.js';
 import type { ApiType } from '../../../model/encoding/api-type.js';
 import type * as model from '../../../model/types.js';
-import type { Config, Node, Secret, Service, Task } from '../../base/client/api-types.js';
 import type { Client } from '../../base/client/client.js';
 import { CliError, DaemonError } from '../../base/errors.js';
 

@@ -1,4 +1,4 @@
-import type { ImportResult } from '../../base/client/api-types.js';
+import type { ImportResult } from '../../../model/api-types.js';
 import type { CommandContext } from '../../base/context.js';
 import { alignTable, oneLine } from '../../base/output/table.js';
 import type { ReportedObject } from './plan.js';

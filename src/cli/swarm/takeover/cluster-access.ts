@@ -1,4 +1,4 @@
-import type { Node, Service, Task } from '../../base/client/api-types.js';
+import type { Node, Service, Task } from '../../../model/api-types.js';
 import type { Client } from '../../base/client/client.js';
 import type { CommandContext } from '../../base/context.js';
 import { CliError, DaemonError } from '../../base/errors.js';

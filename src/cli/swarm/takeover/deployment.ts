@@ -1,8 +1,8 @@
 import { isDeepStrictEqual } from 'node:util';
+import type { Node, Service, ServiceSpec, Task } from '../../../model/api-types.js';
 import { importHoldConstraint } from '../../../model/service/import-hold.js';
 import { stopGracePeriod_ms_default } from '../../../model/task/stop-grace-period.js';
 import { isFinal } from '../../../model/task/task-states.js';
-import type { Node, Service, ServiceSpec, Task } from '../../base/client/api-types.js';
 import { originalSpec, type Side, sideNames, type TakeoverRecord, takeoverRecordOf } from './record.js';
 
 export interface ClusterSnapshot {

@@ -1,5 +1,5 @@
+import type { Mount, ServiceSpec } from '../../../model/api-types.js';
 import { isJob, serviceMode } from '../../../model/service/service-mode.js';
-import type { Mount, ServiceSpec } from '../../base/client/api-types.js';
 import { compareNames } from '../../base/output/name-order.js';
 import { attachmentsOf } from '../import/plan.js';
 import { isSecretReader } from '../import/read-secrets.js';

@@ -1,4 +1,4 @@
-import type { ServiceSpec } from '../../base/client/api-types.js';
+import type { ServiceSpec } from '../../../model/api-types.js';
 import { attachmentsOf, hostnameOf } from '../import/plan.js';
 import { Deployment, isNodeReady } from './deployment.js';
 import { type Clusters, groupServices, hasBegun, type MoveGroup } from './groups.js';

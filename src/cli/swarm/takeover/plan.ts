@@ -1,6 +1,6 @@
+import type { ImportRequest, Mount, ServiceSpec } from '../../../model/api-types.js';
 import { isDockerSocketPath } from '../../../model/service/container-options/docker-socket.js';
 import { stackLabel } from '../../../model/service/stack-label.js';
-import type { ImportRequest, Mount, ServiceSpec } from '../../base/client/api-types.js';
 import { CliError } from '../../base/errors.js';
 import { type ImportPlan, planImport } from '../import/plan.js';
 import { isSecretReader } from '../import/read-secrets.js';

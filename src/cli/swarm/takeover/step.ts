@@ -1,4 +1,4 @@
-import type { ImportRequest, ServiceSpec } from '../../base/client/api-types.js';
+import type { ImportRequest, ServiceSpec } from '../../../model/api-types.js';
 import type { Deployment } from './deployment.js';
 import type { Side } from './record.js';
 

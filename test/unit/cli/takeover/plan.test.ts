@@ -1,5 +1,4 @@
 import assert from 'node:assert/strict';
-import type { ServiceSpec } from '../../../../src/cli/base/client/api-types.js';
 import {
   awaitedNodes,
   confirmationProblems,
@@ -16,6 +15,7 @@ import {
   type TakeoverOptions,
 } from '../../../../src/cli/swarm/takeover/plan.js';
 import { firstSteps, type TakeoverStep } from '../../../../src/cli/swarm/takeover/step.js';
+import type { ServiceSpec } from '../../../../src/model/api-types.js';
 import { SimulatedTakeover } from '../../../helpers/simulated-takeover.js';
 
 function service(

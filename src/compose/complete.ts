@@ -1,0 +1,83 @@
+import { formatDuration } from '../cli/base/output/units.js';
+import type { PortConfig } from '../model/api-types.js';
+import { errorAt } from './document.js';
+import { noteDifference, type Project, resolveProjectPath } from './project.js';
+import type { Model } from './schema.js';
+import { type ComposeService, startedFirst, type WrittenService } from './schema-service.js';
+import { RefusedValue } from './validators.js';
+
+// What can be decided only when all files are merged.
+
+/** Fills in defaults, and settles keys that depend on each other. */
+export function completeService(project: Project, name: string, written: WrittenService): ComposeService {
+  const { depends_on: dependencies, pull_refresh_after: refresh_ns, ...rest } = written;
+  const service: ComposeService = rest;
+  if (dependencies !== undefined)
+    service.depends_on = new Map([...dependencies].map(([key, one]) => [key, { ...startedFirst, ...one }]));
+  // A later file switches off the check of an earlier one in this way.
+  if (service.healthcheck?.disable) service.healthcheck = { disable: true };
+  if (service.pull_policy === 'refresh') {
+    if (refresh_ns === undefined) service.pull_policy = 'missing';
+    else service.pull_policy = refresh_ns > 0 ? `every_${formatDuration(refresh_ns)}` : 'always';
+  } else if (refresh_ns !== undefined) {
+    const text = 'pull_refresh_after has no effect without pull_policy: refresh';
+    noteDifference(project, ['services', name, 'pull_refresh_after'], text);
+  }
+  const { no_cache_filter: stages = [], ...build } = service.build ?? {};
+  if (stages.length > 0) {
+    const text = 'build.no_cache_filter counts as no_cache: all stages are built without the cache';
+    noteDifference(project, ['services', name, 'build', 'no_cache_filter'], text);
+    service.build = { ...build, no_cache: true };
+  }
+  return service;
+}
+
+/** A volume that is a folder of the node may name it by a relative path. */
+export function withAbsoluteDevices(
+  volumes: Model['volumes'],
+  directory: string,
+  onChange?: (name: string) => void,
+): Model['volumes'] {
+  const resolved = new Map(volumes);
+  for (const [name, volume] of volumes) {
+    const { driver, driver_opts: options } = volume;
+    const device = options?.get('device');
+    if (driver !== 'local' || options?.get('o') !== 'bind' || device === undefined || device.startsWith('/')) continue;
+    resolved.set(name, {
+      ...volume,
+      driver_opts: new Map(options).set('device', resolveProjectPath(device, directory)),
+    });
+    onChange?.(name);
+  }
+  return resolved;
+}
+
+/** Throws `CliError` with file, line and remedy for what a service that is deployed cannot have. */
+export function checkDeployable(project: Project, name: string, service: ComposeService): void {
+  RefusedValue.throwAny(service);
+  if ((service.build?.platforms?.length ?? 0) > 1) {
+    // Builds run on the engine of one node, for its platform.
+    const keys = ['services', name, 'build', 'platforms'];
+    const remedy = 'build for several by docker buildx, push the image, and remove build';
+    throw errorAt(project.documents, keys, `${keys.join('.')} must be one platform: ${remedy}`);
+  }
+  checkMergedPorts(project, name, service);
+}
+
+/** One who changes a port in a later file, as `docker stack` allows, or with `extends`, has it twice. */
+function checkMergedPorts({ documents }: Project, name: string, { ports = [] }: ComposeService): void {
+  const keys = ['services', name, 'ports'];
+  const filesWith = (key: string) => documents.filter((one) => one.find(['services', name, key]).depth === 3).length;
+  if (filesWith('ports') + filesWith('extends') < 2) return;
+  const seen = new Map<string, PortConfig>();
+  for (const port of ports.filter(({ PublishedPort }) => PublishedPort)) {
+    const published = `${port.PublishedPort}/${port.Protocol || 'tcp'}`;
+    const other = seen.get(published);
+    if (other !== undefined && !(other.HostIPs && port.HostIPs && other.TargetPort === port.TargetPort)) {
+      const remedy =
+        'ports are added to earlier or inherited ones, as in Docker Compose; write ports: !override to replace them';
+      throw errorAt(documents, keys, `${keys.join('.')}: ${published} is published twice: ${remedy}`);
+    }
+    seen.set(published, port);
+  }
+}

@@ -1,0 +1,156 @@
+import type { CommandContext } from '../../cli/base/context.js';
+import { CliError } from '../../cli/base/errors.js';
+import {
+  type ReferenceOptions,
+  resolveConfigs,
+  resolveSecrets,
+  type FileReference as ServiceFileReference,
+} from '../../cli/service/flags/file-references.js';
+import type { ServiceSpec } from '../../model/api-types.js';
+import { errorAt, unsetHint } from '../document.js';
+import { readReferencedFile } from '../environment.js';
+import { variableOf } from '../interpolate.js';
+import { isExternal, objectName, stackLabels } from '../names.js';
+import { noteDifference, type Project, resolveProjectPath } from '../project.js';
+import type { ComposeFileReference, ComposeService } from '../schema-service.js';
+
+export type FileKind = 'secret' | 'config';
+
+/** Body of POST /secrets/create and /configs/create. */
+export interface FileSpec {
+  Name: string;
+  Labels: Record<string, string>;
+  Data?: string;
+  Driver?: { Name: string; Options?: Record<string, string> };
+  Templating?: { Name: string };
+}
+
+const readableByAll = 0o444;
+
+/** Without the secrets that only builds use: the cluster has no use for them. `selected`: the project with all its builds. */
+export function withoutBuildSecrets(project: Project, selected: Project): Project {
+  const services = [...selected.services.values()];
+  const ofBuilds = new Set(services.flatMap(({ build }) => build?.secrets ?? []).map(({ source }) => source));
+  const ofServices = new Set(services.flatMap(({ secrets = [] }) => secrets).map(({ source }) => source));
+  const isStored = ([key]: readonly [string, unknown]) => ofServices.has(key) || !ofBuilds.has(key);
+  return { ...project, secrets: new Map([...project.secrets].filter(isStored)) };
+}
+
+/** Reads the files of the secrets or configs that the stack creates. */
+export async function convertFiles(
+  context: CommandContext,
+  stack: string,
+  project: Project,
+  kind: FileKind,
+): Promise<[string, FileSpec][]> {
+  const found: [string, FileSpec][] = [];
+  for (const [key, declared] of project[`${kind}s`]) {
+    if (isExternal(declared)) continue;
+    const { driver, driver_opts, template_driver } = declared;
+    const spec: FileSpec = { Name: objectName(stack, key, declared), Labels: stackLabels(stack, declared.labels) };
+    if (driver) {
+      spec.Driver = { Name: driver, ...(driver_opts ? { Options: Object.fromEntries(driver_opts) } : {}) };
+    } else {
+      const content = await readStorableContent(context, project, kind, key).catch((thrown) => {
+        // Compose does not look at what no service uses, such as the secrets of other profiles.
+        if (!(thrown instanceof CliError) || isUsed(project, kind, key)) throw thrown;
+        noteDifference(
+          project,
+          [`${kind}s`, key],
+          `this ${kind} is left out, as no service uses it: ${thrown.message}`,
+        );
+      });
+      if (content === undefined) continue;
+      spec.Data = content.toString('base64');
+    }
+    if (template_driver) spec.Templating = { Name: template_driver };
+    found.push([key, spec]);
+  }
+  return found;
+}
+
+async function readStorableContent(
+  context: CommandContext,
+  project: Project,
+  kind: FileKind,
+  key: string,
+): Promise<Buffer> {
+  const content = await readDeclaredContent(context, project, `${kind}s`, key);
+  if (content.length > 0) return content;
+  const text = `is empty, and a cluster stores no empty ${kind}: give it content, or take it from the services`;
+  throw errorAt(project.documents, [`${kind}s`, key], `${kind}s.${key} ${text}`);
+}
+
+function isUsed({ services }: Project, kind: FileKind, key: string): boolean {
+  return [...services.values()].some(
+    (service) => service[`${kind}s`]?.some(({ source }) => source === key) || service.credential_spec?.config === key,
+  );
+}
+
+/** The content is in a file, in the compose file, or in a variable. */
+export async function readDeclaredContent(
+  context: CommandContext,
+  project: Project,
+  section: 'secrets' | 'configs',
+  key: string,
+): Promise<Buffer> {
+  const { file, content, environment: variable } = project[section].get(key)!;
+  const refuse = (what: string) => errorAt(project.documents, [section, key], `${section}.${key} ${what}`);
+  if ([file, content, variable].filter((source) => source !== undefined).length > 1)
+    throw refuse('must have only one of file, content and environment');
+  if (file) {
+    return readReferencedFile(context, resolveProjectPath(file, project.directory)).catch(({ message, cause }) => {
+      const remedy = cause?.code === 'EISDIR' ? '; declare each of its files, or mount it by volumes' : '';
+      throw errorAt(project.documents, [section, key, 'file'], `${message}${remedy}`);
+    });
+  }
+  if (content !== undefined) return Buffer.from(content);
+  if (!variable) throw refuse('must have a file, content or environment, or be external');
+  const value = variableOf(project.environment, variable);
+  if (value === undefined) throw refuse(`is the content of a variable${unsetHint([variable])}`);
+  return Buffer.from(value);
+}
+
+/** Resolves a service's references to names in the cluster. Throws for undeclared ones. */
+export function convertFileReferences(
+  stack: string,
+  project: Project,
+  name: string,
+  kind: FileKind,
+  references: readonly ComposeFileReference[] = [],
+): ServiceFileReference[] {
+  const resolved = references.map(
+    ({ source, target, uid = '0', gid = '0', mode = readableByAll }): ServiceFileReference => {
+      const declared = project[`${kind}s`].get(source);
+      if (declared === undefined) {
+        const keys = ['services', name, `${kind}s`];
+        throw errorAt(project.documents, keys, `service ${name}: undefined ${kind} ${JSON.stringify(source)}`);
+      }
+      return { source: objectName(stack, source, declared), target: target || source, uid, gid, mode };
+    },
+  );
+  return resolved.sort((a, b) => (a.source < b.source ? -1 : 1));
+}
+
+/** Sets the secrets and configs of a service in its specification. */
+export async function addFileReferences(
+  context: CommandContext,
+  stack: string,
+  project: Project,
+  [name, service]: readonly [string, ComposeService],
+  spec: ServiceSpec,
+  options: ReferenceOptions = {},
+): Promise<void> {
+  const container = spec.TaskTemplate!.ContainerSpec!;
+  const references = (kind: FileKind, used: readonly ComposeFileReference[] | undefined) =>
+    convertFileReferences(stack, project, name, kind, used);
+  container.Secrets = await resolveSecrets(context, references('secret', service.secrets), options);
+  container.Configs = await resolveConfigs(context, references('config', service.configs), options);
+  const source = service.credential_spec?.config;
+  if (!source) return;
+  // The config is for the runtime, not a file in the container.
+  const [runtimeConfig] = await resolveConfigs(context, references('config', [{ source }]), options);
+  const { ConfigID, ConfigName } = runtimeConfig!;
+  container.Configs.push({ Runtime: {}, ConfigID, ConfigName });
+  container.Privileges = { ...container.Privileges, CredentialSpec: { Config: ConfigID } };
+}

@@ -1,0 +1,52 @@
+import type { CommandContext } from '../../cli/base/context.js';
+import type { ServiceSpec } from '../../model/api-types.js';
+import { objectName } from '../names.js';
+import type { Project } from '../project.js';
+import type { ComposeService } from '../schema-service.js';
+import { checkFile, checkNetwork, checkService, checkServiceNames } from './check.js';
+import { checkDependencyCircles, inOrderOfStart } from './dependencies.js';
+import { convertFileReferences, convertFiles, type FileKind, type FileSpec } from './files.js';
+import { convertNetworks, type NetworkRequest } from './networks.js';
+import { isPreStartJob } from './pre-start.js';
+import { noteRemarks } from './remarks.js';
+import { convertService } from './service.js';
+
+/** Everything to create for a stack, already validated. */
+export interface StackPlan {
+  project: Project;
+  files: Record<FileKind, FileSpec[]>;
+  /** Each after those that it depends on. */
+  services: [ServiceSpec, readonly [string, ComposeService]][];
+  networks: { own: NetworkRequest[]; external: string[] };
+}
+
+/** Converts and validates a project without contacting the cluster. Throws `CliError` with file and line. */
+export async function planStack(context: CommandContext, stack: string, project: Project): Promise<StackPlan> {
+  const files: StackPlan['files'] = { secret: [], config: [] };
+  for (const kind of ['secret', 'config'] as const) {
+    for (const [key, spec] of await convertFiles(context, stack, project, kind)) {
+      checkFile(project, kind, key, spec);
+      files[kind].push(spec);
+    }
+  }
+  checkServiceNames(stack, project);
+  checkDependencyCircles(project);
+  const specs = new Map<string, ServiceSpec>();
+  // The jobs of `pre_start` come last: they have no lines of their own, and a mistake is reported for their service.
+  const isJob = (name: string) => Number(isPreStartJob(project, name));
+  for (const [name, service] of [...project.services].sort(([a], [b]) => isJob(a) - isJob(b))) {
+    convertFileReferences(stack, project, name, 'secret', service.secrets);
+    convertFileReferences(stack, project, name, 'config', service.configs);
+    const spec = convertService(stack, project, [name, service]);
+    checkService(project, name, spec);
+    if (!isJob(name)) noteRemarks(project, name, service);
+    specs.set(name, spec);
+  }
+  const services = inOrderOfStart(project).map((entry): StackPlan['services'][number] => [specs.get(entry[0])!, entry]);
+  const networks = convertNetworks(stack, project);
+  for (const request of networks.own) {
+    const declared = [...project.networks].find(([key, network]) => objectName(stack, key, network) === request.Name);
+    checkNetwork(project, declared?.[0] ?? 'default', request);
+  }
+  return { project, files, services, networks };
+}

@@ -1,0 +1,48 @@
+import { isExternal } from '../names.js';
+import { noteDifference, type Project } from '../project.js';
+import type { ComposeService } from '../schema-service.js';
+import { hasMountOptions } from './mounts.js';
+
+/** Less than a page of memory: nobody means that many bytes. */
+const plausibleSize_bytes = 4096;
+
+/** Notes what `docker stack deploy` makes something else of without a word, what a cluster does in another way, and probable mistakes. */
+export function noteRemarks(project: Project, name: string, service: ComposeService): void {
+  const note = (path: string, text: string) => noteDifference(project, ['services', name, ...path.split('.')], text);
+  const { entrypoint, tmpfs = [], volumes = [], deploy } = service;
+  if (entrypoint?.length === 0)
+    note('entrypoint', "an empty entrypoint takes the image's away, as in Compose; docker stack keeps the image's");
+  if (tmpfs.some(hasMountOptions)) note('tmpfs', 'the options of tmpfs apply, as in Compose; docker stack drops tmpfs');
+  if (volumes.some(({ type, source = '' }) => type === 'image' && !source.includes('@')))
+    note(
+      'volumes',
+      'each node mounts its own copy of an image; add the digest (NAME@sha256:…) to have the same on all',
+    );
+  if (!(service.external_links ?? []).every((link) => canReach(project, service, link)))
+    note('external_links', 'external_links finds only what is on a network of the service; add the external network');
+  if (service.network_mode === 'host' && service.ports?.length)
+    note('ports', 'ports have no effect with network_mode: host: the program listens on its node itself');
+  if (/^linux\/(?:arm\/|amd64\/v[2-9])/.test(service.platform ?? ''))
+    note('platform', 'the variant of a platform has no effect: nodes do not report theirs; use a constraint');
+  const sizes: (readonly [string, number | undefined])[] = [
+    ['shm_size', service.shm_size],
+    ['mem_limit', service.mem_limit],
+    ['mem_reservation', service.mem_reservation],
+    ['deploy.resources.limits.memory', deploy?.resources?.limits?.memory],
+    ['deploy.resources.reservations.memory', deploy?.resources?.reservations?.memory],
+    ...tmpfs.map((mount) => ['tmpfs', mount.tmpfs?.size] as const),
+    ...volumes.map((mount) => ['volumes', mount.tmpfs?.size] as const),
+  ];
+  for (const [path, size = 0] of sizes) {
+    if (size > 0 && size < plausibleSize_bytes && size % 1024 !== 0)
+      note(path, `a size without a unit is in bytes; write ${size}m for megabytes`);
+  }
+}
+
+/** Whether what a link names can be on a network of the service. */
+function canReach({ services, networks }: Project, service: ComposeService, link: string): boolean {
+  const [target] = link.split(':');
+  if ([...services].some(([key, { container_name: name }]) => target === key || target === name)) return true;
+  const keys = service.networks?.size ? [...service.networks.keys()] : ['default'];
+  return keys.map((key) => networks.get(key) ?? {}).some((network) => isExternal(network) || network.attachable);
+}

@@ -1,0 +1,135 @@
+import { isUtf8 } from 'node:buffer';
+import type { CommandContext } from '../cli/base/context.js';
+import { CliError, fileErrorMessage } from '../cli/base/errors.js';
+import { decodeText } from '../cli/base/input-files.js';
+import { escapedCharacters } from '../template/quote.js';
+import { formerDifferences } from './differences.js';
+import { type Environment, substitute, variableOf } from './interpolate.js';
+import type { Notes } from './notes.js';
+
+/** What reading files of variables needs. */
+export interface EnvFileContext extends Pick<CommandContext, 'readFile'> {
+  /** Called for every variable that a file uses and nothing sets; it is replaced by an empty string. */
+  missing(file: string, variable: string): void;
+  readonly notes: Notes;
+}
+
+export interface DotenvOptions {
+  /** The variables of the files before this one. The result has them too. */
+  earlier?: ReadonlyMap<string, string>;
+  /** Called for a value that is not the text behind its `=`. */
+  interpreted?(line: number): void;
+  /** Called for a value that is followed by a word, which Compose drops. */
+  cut?(line: number): void;
+  /** Called for a value without quotes that has what looks like a comment. */
+  hashed?(line: number): void;
+}
+
+const blank = /(?:\s|#[^\n]*)*/y;
+const name = /(?:export[^\S\n]+)?([\p{L}\p{N}_.[\]-]+)[^\S\n]*(?:([=:])([^\S\n]*)|(?=$|\n|#))/uy;
+const doubleQuoted = /"((?:\\[\s\S]|[^"\\])*)"/y;
+/** Where a backslash before the only closing quote would leave the value open, it is a backslash. */
+const singleQuoted = /'((?:\\[\s\S]|[^'\\])*|[^']*)'/y;
+const restOfLine = /[^\n]*/y;
+const escapeSequence = /\\(?:([abfnrtv\\"$])|0(\d{0,3}))/g;
+const escaped: Readonly<Record<string, string>> = { ...escapedCharacters, $: '$$' }; // `$$` is no variable
+
+/**
+ * Parses a file of variables as Compose does: quotes are removed, ` #` behind a value begins a comment, and variables are replaced, but not within single
+ * quotes. Quoted values may have several lines. `environment` comes before the file's earlier variables, and gives a name without `=` its value.
+ * Throws `CliError` with file and line.
+ */
+export function parseDotenv(
+  text: string,
+  file: string,
+  environment: Environment,
+  missing: (variable: string) => void,
+  { earlier, interpreted, cut, hashed }: DotenvOptions = {},
+): Map<string, string> {
+  const found = new Map(earlier);
+  const lookUp = (variable: string) => variableOf(environment, variable) ?? found.get(variable);
+  const source = text.includes('\n') ? text : text.replaceAll('\r', '\n');
+  let [at, line] = [0, 1];
+  const peek = (pattern: RegExp) => {
+    pattern.lastIndex = at;
+    return pattern.exec(source);
+  };
+  const take = (pattern: RegExp) => {
+    const match = peek(pattern);
+    at += match?.[0].length ?? 0;
+    line += (match?.[0].split('\n').length ?? 1) - 1;
+    return match;
+  };
+  const takeValue = (key: string): string => {
+    const quote = source[at];
+    if (quote !== '"' && quote !== "'") {
+      const plain = take(restOfLine)![0].split(' #', 1)[0]!.trimEnd();
+      if (/^#|\t#/.test(plain)) hashed?.(line);
+      return substitute(plain, { lookUp, missing });
+    }
+    const [, inner] = take(quote === '"' ? doubleQuoted : singleQuoted) ?? [];
+    if (inner === undefined) throw new CliError(`the value of ${key} has no closing quote`);
+    if (quote === "'") return inner.replace(/\\([\s\S])/g, (all, one) => (one === "'" ? one : all));
+    return substitute(inner.replace(escapeSequence, unescaped), { lookUp, missing });
+  };
+  /** The variable whose closing quote stands before this place, on the same line. */
+  let before: string | undefined;
+  for (take(blank); at < source.length; take(blank)) {
+    const [first, written] = [line, peek(restOfLine)![0].trim()];
+    try {
+      const [, key, separator, spaces] = take(name) ?? [];
+      if (key === undefined && before !== undefined)
+        throw new CliError(`the value of ${before} goes on after its closing quote; put all of it in quotes`);
+      if (key === undefined) throw new CliError(`${JSON.stringify(written)} is not a variable: expected NAME=VALUE`);
+      const raw = `${spaces}${peek(restOfLine)![0].replace(/\r$/, '')}`;
+      const value = separator === undefined ? lookUp(key) : takeValue(key);
+      if (value !== undefined) found.set(key, value);
+      if (before !== undefined) cut?.(first);
+      else if (separator !== undefined && value !== raw) interpreted?.(first);
+      before = /^\s*(?:#|$)/.test(peek(restOfLine)![0]) ? undefined : key;
+    } catch (thrown) {
+      throw thrown instanceof CliError ? new CliError(`${thrown.message} (${file}:${first})`) : thrown;
+    }
+  }
+  return found;
+}
+
+/** `\0` and three octal digits are a character; of other digits Compose drops the zero. */
+function unescaped(_: string, letter: string | undefined, digits: string): string {
+  if (letter !== undefined) return escaped[letter]!;
+  return /^[0-3][0-7]{2}$/.test(digits) ? String.fromCharCode(Number.parseInt(digits, 8)) : `\\${digits}`;
+}
+
+/** A file that is not required may be missing, or a folder, as the `.env` of Python is. */
+export async function readDotenv(
+  context: EnvFileContext,
+  path: string,
+  environment: Environment,
+  { isRequired = true, ...options }: DotenvOptions & { isRequired?: boolean },
+): Promise<Map<string, string>> {
+  let content: Buffer;
+  try {
+    content = await context.readFile(path);
+  } catch (thrown) {
+    const isAbsent = ['ENOENT', 'EISDIR', 'ENOTDIR'].includes((thrown as NodeJS.ErrnoException).code ?? '');
+    if (isAbsent && !isRequired) return new Map(options.earlier);
+    throw new CliError(fileErrorMessage(path, thrown), { cause: thrown });
+  }
+  const missing = (variable: string) => context.missing(path, variable);
+  const hashed = (line: number) => context.notes.add(formerDifferences.hashInValue, [], { file: path, line });
+  const text = decodeText(withoutForeignComments(content), path);
+  const found = parseDotenv(text, path, environment, missing, { ...options, hashed });
+  // Within quotes such a line was no comment: this throws with its number.
+  if ([...found.values()].some((value) => value.includes(foreignComment))) decodeText(content, path);
+  return found;
+}
+
+const foreignComment = '#\x01';
+
+/** Comments may be in any encoding. */
+function withoutForeignComments(content: Buffer): Buffer {
+  if (isUtf8(content) || content.includes(0)) return content; // zeros are UTF-16
+  const isForeign = (line: string) => /^[ \t]*#/.test(line) && !isUtf8(Buffer.from(line, 'latin1'));
+  const lines = content.toString('latin1').split('\n');
+  return Buffer.from(lines.map((line) => (isForeign(line) ? foreignComment : line)).join('\n'), 'latin1');
+}

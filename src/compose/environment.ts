@@ -1,0 +1,133 @@
+import { resolve } from 'node:path';
+import type { CommandContext } from '../cli/base/context.js';
+import { CliError, fileErrorMessage } from '../cli/base/errors.js';
+import { readEnvFile } from '../cli/service/flags/env-file.js';
+import { differences } from './differences.js';
+import { type EnvFileContext, readDotenv } from './dotenv.js';
+import { type Environment, variableOf } from './interpolate.js';
+import { noteDifference, type Project, resolveProjectPath } from './project.js';
+import type { ComposeService } from './schema-service.js';
+
+/** Reads a file that the compose file refers to. */
+export async function readReferencedFile(context: Pick<CommandContext, 'readFile'>, path: string): Promise<Buffer> {
+  try {
+    return await context.readFile(path);
+  } catch (thrown) {
+    throw new CliError(fileErrorMessage(path, thrown), { cause: thrown });
+  }
+}
+
+/**
+ * The variables for a compose file: those of `inherited`, and behind them those of its env files, of which a later one wins.
+ * Without `files` that is `.env` in the project's directory, if it exists.
+ */
+export async function readProjectEnvironment(
+  context: EnvFileContext,
+  directory: string,
+  inherited: Environment,
+  files: readonly string[] = [],
+): Promise<Environment> {
+  const paths = files.length > 0 ? files : [resolve(directory, '.env')];
+  let found = new Map<string, string>();
+  for (const path of paths)
+    found = await readDotenv(context, path, inherited, { isRequired: files.length > 0, earlier: found });
+  return { ...Object.fromEntries(found), ...inherited };
+}
+
+/** Gives variables without a value that of `environment`; they stay null where it has none either. */
+export function withInherited(variables: ReadonlyMap<string, string | null>, environment: Environment) {
+  return new Map([...variables].map(([key, value]) => [key, value ?? variableOf(environment, key) ?? null]));
+}
+
+/** What reading the files of a service needs: `env` is the client's own environment. */
+export type ServiceFileContext = EnvFileContext & Pick<CommandContext, 'env'>;
+
+/** All variables and labels of a service, those of `env_file` and `label_file` included, and its security options with the content of profiles. */
+export async function readServiceFiles(
+  context: ServiceFileContext,
+  project: Project,
+  name: string,
+  service: ComposeService,
+): Promise<Pick<ComposeService, 'environment' | 'labels' | 'security_opt'>> {
+  const labels = await resolveLabels(context, project.directory, service);
+  const profiles = (service.security_opt ?? []).map((option) => withSeccompProfile(context, project.directory, option));
+  return {
+    ...(profiles.length > 0 && { security_opt: await Promise.all(profiles) }),
+    environment: await resolveEnvironment(context, project, name, service),
+    ...(labels !== undefined && { labels }),
+  };
+}
+
+/** Merges `env_file` and `environment` of a service; the latter wins, and the files may use its variables. */
+async function resolveEnvironment(
+  context: ServiceFileContext,
+  project: Project,
+  name: string,
+  service: ComposeService,
+): Promise<Map<string, string | null>> {
+  const keys = ['services', name, 'env_file'];
+  const own = withInherited(service.environment ?? new Map(), project.environment);
+  const known = Object.fromEntries([...own].filter(([, value]) => value !== null)) as Environment;
+  const env = { ...known, ...project.environment };
+  let found = new Map<string, string>();
+  for (const { path, isRequired, isRaw } of service.env_file ?? []) {
+    const file = resolveProjectPath(path, project.directory);
+    const note = (text: string) => (line: number) => project.notes.add(text, keys, { file, line });
+    if (isRaw) {
+      for (const line of await readEnvFile({ env, readFile: (one) => context.readFile(one) }, file, isRequired)) {
+        const at = line.indexOf('=');
+        found.set(line.slice(0, at), line.slice(at + 1));
+      }
+    } else {
+      found = await readDotenv(context, file, env, {
+        isRequired,
+        earlier: found,
+        interpreted: note(differences.envFileValue),
+        cut: note('what follows the closing quote is no part of the value; put all of it in quotes'),
+      });
+    }
+  }
+  const variables = new Map<string, string | null>([...found, ...own]);
+  const lastWith = (field: string, test: (written: unknown) => boolean) =>
+    project.documents.findLastIndex(({ root }) => test(Object(Object(root.services)[name])[field]));
+  const lastWithFiles = lastWith('env_file', Boolean);
+  for (const [key, value] of variables) {
+    const place = own.has(key) ? ['services', name, 'environment', key] : keys;
+    if (value === '' && variableOf(context.env, key)) noteDifference(project, place, differences.emptyVariable);
+    if (found.has(key) && found.get(key) !== value && lastWithFiles > Math.max(0, lastWith('environment', sets(key))))
+      noteDifference(project, keys, differences.environmentWins);
+  }
+  return variables;
+}
+
+/** Whether an `environment` as it is written, a list or a mapping, has a variable. */
+const sets = (key: string) => (written: unknown) =>
+  Array.isArray(written)
+    ? written.some((line) => `${line}=`.startsWith(`${key}=`))
+    : Object.hasOwn(Object(written), key);
+
+/** The labels of `label_file`, and those of `labels`, which win. The only variables in these files are their own labels. */
+async function resolveLabels(
+  context: EnvFileContext,
+  directory: string,
+  service: ComposeService,
+): Promise<Map<string, string> | undefined> {
+  if (service.label_file === undefined) return service.labels;
+  let labels = new Map<string, string>();
+  for (const path of service.label_file)
+    labels = await readDotenv(context, resolveProjectPath(path, directory), {}, { earlier: labels });
+  return new Map([...labels, ...(service.labels ?? [])]);
+}
+
+/** The nodes do not have the file of a seccomp profile, so its content is sent. */
+async function withSeccompProfile(context: EnvFileContext, directory: string, option: string): Promise<string> {
+  const [, path = ''] = /^seccomp[:=](.*)$/s.exec(option) ?? [];
+  if (path === '' || ['unconfined', 'builtin'].includes(path) || path.startsWith('{')) return option;
+  const file = resolve(directory, path);
+  const profile = await readReferencedFile(context, file);
+  try {
+    return `seccomp=${JSON.stringify(JSON.parse(profile.toString()))}`;
+  } catch {
+    throw new CliError(`${file}: the seccomp profile is not valid JSON`);
+  }
+}

@@ -1,0 +1,287 @@
+import { basename, resolve } from 'node:path';
+import type { CommandContext } from '../cli/base/context.js';
+import { CliError } from '../cli/base/errors.js';
+import { checkDeployable, completeService, withAbsoluteDevices } from './complete.js';
+import { differences } from './differences.js';
+import { ComposeDocument, errorAt, failAt, locate, placeOf, withPlace } from './document.js';
+import {
+  readProjectEnvironment,
+  readReferencedFile,
+  readServiceFiles,
+  type ServiceFileContext,
+} from './environment.js';
+import { directoryOf, type Extender, resolveExtends, type ServiceSource } from './extends.js';
+import { type Scope, withinScope } from './include.js';
+import { type Environment, interpolate, variableOf } from './interpolate.js';
+import { extendService, mergeModels, withUniqueEntries } from './merge.js';
+import { Notes } from './notes.js';
+import { isOfProfiles, noteDifference, type Project, requestedProfiles } from './project.js';
+import { TypedScalar } from './scalars.js';
+import { composeFile, type Include, type Model, modelOf } from './schema.js';
+import { composeService } from './schema-service.js';
+import { type Diagnostics, FieldError, FieldPath, plainValue } from './validators.js';
+
+const sections = ['name', 'include', 'services', 'networks', 'volumes', 'secrets', 'configs'] as const;
+/** Assumed by Docker's client for files without a version. */
+const defaultVersion = '3.13';
+
+export interface LoadOptions {
+  /** Keeps variables unreplaced. */
+  skipInterpolation?: boolean;
+  /** Read instead of `.env`. */
+  envFiles?: readonly string[] | undefined;
+  /** The value of COMPOSE_PROJECT_NAME. Without it, that is found as Compose does. */
+  projectName?: string;
+  /** Enabled instead of those of COMPOSE_PROFILES. The files that other services name are not read. */
+  profiles?: readonly string[] | undefined;
+  /** Used instead of Compose's rules for `extends`. */
+  extend?: typeof extendService;
+}
+
+/**
+ * Reads, interpolates, validates and merges compose files (`-` is standard input); later files override earlier ones.
+ * Throws `CliError` with file, line and field. Warnings about changed values go to standard error; `notes` are for the caller to print.
+ */
+export async function loadProject(
+  context: CommandContext,
+  files: readonly string[],
+  { skipInterpolation = false, envFiles, projectName, profiles, extend = extendService }: LoadOptions = {},
+): Promise<Project> {
+  if (files.length === 0) throw new CliError('Specify a Compose file (with --compose-file)');
+  const directory = directoryOf(files[0]!);
+  const loader = new ProjectLoader(context, skipInterpolation, extend);
+  const variables = await readProjectEnvironment(loader, directory, context.env, envFiles);
+  const documents = await loader.parse(files);
+  const [first] = documents;
+  if (first === undefined) throw new CliError(`top-level object must be a mapping (${files[0]})`);
+  const name = loader.nameOf(documents, variables);
+  const COMPOSE_PROJECT_NAME =
+    projectName ?? (variables.COMPOSE_PROJECT_NAME || normalizedName(name || basename(directory)));
+  const scope = { directory, environment: { ...variables, COMPOSE_PROJECT_NAME } };
+  const { services, ...declared } = await loader.load(documents, scope, []);
+  const project: Project = {
+    ...declared,
+    ...scope,
+    services: new Map(),
+    name,
+    version: versionOf(first.root.version),
+    documents: loader.documents,
+    extensions: Object.assign({}, ...loader.documents.map(({ root }) => plainExtensions(root))),
+    notes: loader.notes,
+  };
+  project.volumes = withAbsoluteDevices(project.volumes, directory, (key) =>
+    noteDifference(project, ['volumes', key, 'driver_opts', 'device'], differences.relativeDevice),
+  );
+  for (const [key, written] of services) {
+    const service = completeService(project, key, written);
+    project.services.set(key, service);
+    if (!isOfProfiles(service, requestedProfiles(project, profiles))) continue;
+    checkDeployable(project, key, service);
+    const read = await readServiceFiles(loader, project, key, service).catch((thrown: Error) => {
+      const isMissingFile = (thrown.cause as NodeJS.ErrnoException | undefined)?.code !== undefined;
+      throw isMissingFile ? errorAt(project.documents, ['services', key, 'env_file'], thrown.message) : thrown;
+    });
+    Object.assign(service, read);
+  }
+  loader.printWarnings();
+  return project;
+}
+
+class ProjectLoader implements ServiceFileContext {
+  readonly notes = new Notes();
+  /** Those that were read, each behind those that it includes. */
+  readonly documents: ComposeDocument[] = [];
+  /** Numbers and times that Docker's client writes in another way than the file. */
+  readonly #reformatted = new Set<string>();
+  /** Unset variables, by file. */
+  readonly #missing = new Map<string, Set<string>>();
+  /** Files that are extended, by path. */
+  readonly #opened = new Map<string, Promise<ComposeDocument[]>>();
+
+  constructor(
+    private readonly context: CommandContext,
+    private readonly skipInterpolation: boolean,
+    private readonly extend: typeof extendService,
+  ) {}
+
+  get env(): CommandContext['env'] {
+    return this.context.env;
+  }
+
+  readFile(path: string): Promise<Buffer> {
+    return this.context.readFile(path);
+  }
+
+  missing(file: string, variable: string): void {
+    this.#missing.set(file, (this.#missing.get(file) ?? new Set()).add(variable));
+  }
+
+  /** `including`: the files that include these, from the outermost on. */
+  async load(documents: readonly ComposeDocument[], scope: Scope, including: readonly string[]): Promise<Model> {
+    let model = modelOf({});
+    for (const document of documents) {
+      const read = await this.#read(document, scope, [...including, resolve(document.file)]);
+      model = mergeModels(model, read, document.replaced, (text, keys) => {
+        if (including.length === 0) this.notes.add(text, keys, placeOf([document], keys));
+      });
+    }
+    return model;
+  }
+
+  /** Several documents in a file count as several files. */
+  async parse(files: readonly string[]): Promise<ComposeDocument[]> {
+    const documents: ComposeDocument[] = [];
+    for (const file of files) {
+      const content = await readComposeFile(this.context, file);
+      const parsed = ComposeDocument.parse(content, file === '-' ? 'standard input' : file);
+      for (const later of parsed.slice(1))
+        this.notes.add(differences.laterDocument, [], placeOf([later], Object.keys(later.root).slice(0, 1)));
+      documents.push(...parsed);
+    }
+    for (const { file, unknownTags } of documents) {
+      for (const { tag, line } of unknownTags)
+        this.notes.add(`the tag ${tag} has no effect; put a value that begins with ! in quotes`, [], { file, line });
+    }
+    return documents;
+  }
+
+  /** The last `name` of the files. */
+  nameOf(documents: readonly ComposeDocument[], environment: Environment): string | undefined {
+    const document = documents.findLast(({ root }) => typeof root.name === 'string');
+    if (document === undefined) return undefined;
+    const replaced = () => this.#replaceVariables(document, document.root.name, ['name'], environment);
+    return plainValue(withPlace(document, replaced), this.#fieldPath(document)) as string;
+  }
+
+  printWarnings(): void {
+    const { err } = this.context;
+    for (const [file, names] of this.#missing) {
+      err.write(`Variables that are not set default to an empty string: ${[...names].join(', ')} (${file})\n`);
+    }
+    if (this.#reformatted.size === 0) return;
+    err.write(
+      `Numbers and times are normalized; quote them to keep their exact text:\n${[...this.#reformatted].join('')}`,
+    );
+  }
+
+  async #read(document: ComposeDocument, scope: Scope, including: readonly string[]): Promise<Model> {
+    const { directory, environment } = scope;
+    const read = withPlace(document, () =>
+      composeFile(this.#interpolated(document, environment), this.#fieldPath(document)),
+    );
+    let included = modelOf({});
+    for (const entry of read.include ?? []) {
+      const next = await this.#include(entry, scope, including).catch((thrown) => failAt(document, thrown));
+      // Where included projects meet, the first one wins. Services keep their order.
+      const merged = mergeModels(next, included);
+      included = { ...merged, services: new Map([...included.services, ...merged.services]) };
+    }
+    this.documents.push(document);
+    const model = mergeModels(included, modelOf(read), document.replaced);
+    const source: ServiceSource = { document, directory, read: (name) => model.services.get(name) };
+    const services: Model['services'] = new Map();
+    for (const name of model.services.keys()) {
+      const extender: Extender = {
+        open: (path) => this.#open(path, environment),
+        extend: this.extend,
+        note: (text, place) => this.notes.add(text, ['services', name], place),
+      };
+      const extended = resolveExtends(source, name, extender);
+      services.set(name, withUniqueEntries(await extended.catch((thrown) => failAt(document, thrown))));
+    }
+    return { ...model, services };
+  }
+
+  /** Another project, with its own directory and variables. */
+  async #include(
+    { path, project_directory: projectDirectory, env_file: envFiles }: Include,
+    outer: Scope,
+    including: readonly string[],
+  ): Promise<Model> {
+    const absolute = (one: string) => resolve(outer.directory, one);
+    const files = path.map(absolute);
+    const again = files.find((file) => including.includes(file));
+    if (again !== undefined) throw new FieldError(['include'], `include: ${again} includes itself`);
+    const directory = projectDirectory === undefined ? directoryOf(files[0]!) : absolute(projectDirectory);
+    const environment = await readProjectEnvironment(this, directory, outer.environment, envFiles?.map(absolute));
+    const own = { directory, environment };
+    return withinScope(await this.load(await this.parse(files), own, including), own, outer);
+  }
+
+  /** Reads a file of which single services are extended: the others need not be valid. */
+  async #open(path: string, environment: Environment): Promise<ServiceSource> {
+    if (!this.#opened.has(path)) this.#opened.set(path, this.parse([path]));
+    const [document] = await this.#opened.get(path)!;
+    if (document === undefined) throw new CliError(`top-level object must be a mapping (${path})`);
+    const services = (document.root.services ?? {}) as Record<string, unknown>;
+    const read = (name: string) => {
+      if (!Object.hasOwn(services, name)) return undefined;
+      const service = this.#replaceVariables(document, services[name] ?? {}, ['services', name], environment);
+      return composeService(service, this.#fieldPath(document).child('services').child(name));
+    };
+    return { document, directory: directoryOf(path), read: (name) => withPlace(document, () => read(name)) };
+  }
+
+  #fieldPath(document: ComposeDocument): FieldPath {
+    const diagnostics: Diagnostics = {
+      reformatted: ({ source, text }, fieldPath) => {
+        const place = locate([document], fieldPath.keys);
+        this.#reformatted.add(`  ${fieldPath}: ${source} becomes ${text} (${place})\n`);
+      },
+      note: (text, { keys }) => this.notes.add(text, keys, placeOf([document], keys)),
+      located: ({ keys, message }) => errorAt([document], keys, message),
+    };
+    return new FieldPath(diagnostics);
+  }
+
+  #interpolated(document: ComposeDocument, environment: Environment): Record<string, unknown> {
+    const root = { ...document.root };
+    for (const key of sections) {
+      if (Object.hasOwn(root, key)) root[key] = this.#replaceVariables(document, root[key], [key], environment);
+    }
+    return root;
+  }
+
+  #replaceVariables(
+    document: ComposeDocument,
+    value: unknown,
+    keys: readonly string[],
+    environment: Environment,
+  ): unknown {
+    if (this.skipInterpolation) return value;
+    const note = (text: string, at: readonly string[]) => this.notes.add(text, at, placeOf([document], at));
+    const lookUp = (name: string, at: readonly string[]) => {
+      const found = variableOf(environment, name);
+      if (name === 'COMPOSE_PROJECT_NAME' && (this.env[name] ?? found) !== found) note(differences.projectName, at);
+      return found;
+    };
+    const missing = (name: string, at: readonly string[]) => {
+      this.missing(document.file, name);
+      document.addUnset(name, at);
+    };
+    return interpolate(value, { lookUp, missing, differs: note }, keys);
+  }
+}
+
+async function readComposeFile(context: CommandContext, file: string): Promise<Buffer> {
+  if (file !== '-') return readReferencedFile(context, resolve(file));
+  const chunks: Buffer[] = [];
+  for await (const chunk of context.input) chunks.push(Buffer.from(chunk as Buffer));
+  return Buffer.concat(chunks);
+}
+
+/** Compose ignores the version. One of `docker stack` is kept, for `stack config`. */
+function versionOf(version: unknown): string {
+  const text = version instanceof TypedScalar ? version.source : String(version);
+  return /^3(\.\d{1,2})?$/.test(text) ? text : defaultVersion;
+}
+
+const normalizedName = (name: string) =>
+  name
+    .toLowerCase()
+    .replace(/[^a-z0-9_-]/g, '')
+    .replace(/^[_-]+/, '');
+
+function plainExtensions(root: object): Record<string, unknown> {
+  return Object.fromEntries(Object.entries(root).filter(([key]) => key.startsWith('x-')));
+}

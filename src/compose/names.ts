@@ -1,0 +1,47 @@
+import { CliError } from '../cli/base/errors.js';
+import { stackLabel } from '../model/service/stack-label.js';
+
+/** The name in the cluster of a stack's object: `STACK_NAME`. */
+function scopedName(stack: string, name: string): string {
+  return `${stack}_${name}`;
+}
+
+/** The image that is built for a service without a name for it. */
+export function builtImageName(stack: string, service: string): string {
+  const valid = (name: string) =>
+    name
+      .toLowerCase()
+      .replace(/[^a-z0-9]+/g, '-')
+      .replace(/^-|-$/g, '');
+  return `${valid(stack)}-${valid(service)}`;
+}
+
+export function stackLabels(stack: string, labels: ReadonlyMap<string, string> = new Map()): Record<string, string> {
+  return { ...Object.fromEntries(labels), [stackLabel]: stack };
+}
+
+/** The filter for the objects of a stack. */
+export function stackFilter(stack: string): [string, string] {
+  return ['label', `${stackLabel}=${stack}`];
+}
+
+export function checkStackName(stack: string): void {
+  if (stack.trim() === '') throw new CliError(`invalid stack name: ${JSON.stringify(stack)}`);
+}
+
+/** Whether an object is declared as `external`, so that the stack does not create it. */
+export function isExternal(declared: { external?: boolean | { name?: string | undefined } | undefined }): boolean {
+  return declared.external !== undefined && declared.external !== false;
+}
+
+/** The name in the cluster of a declared object, which may set its own name. */
+export function objectName(
+  stack: string,
+  key: string,
+  declared: { name?: string | undefined; external?: boolean | { name?: string | undefined } | undefined },
+): string {
+  const { external } = declared;
+  if (typeof external === 'object' && external.name) return external.name;
+  if (declared.name) return declared.name;
+  return isExternal(declared) ? key : scopedName(stack, key);
+}
