@@ -10,7 +10,7 @@ import { codeOf, messageOf, ShoalError } from '../model/errors.js';
 import { type Random, systemRandom } from '../model/random.js';
 import { AccessControl } from './access/access-control.js';
 import { type AddressAccess, connectedCaller, describeCaller } from './access/caller.js';
-import { authorizeRequest, isForEveryone } from './access/permissions.js';
+import { authorizeRequest } from './access/permissions.js';
 import { restrictBackend } from './access/restricted-backend.js';
 import type { Backend } from './backend.js';
 import { ReplicaHistory } from './dashboard/replica-history.js';
@@ -205,10 +205,10 @@ async function admit(
   if (request.socket.destroyed) throw new ShoalError('unavailable', 'the client has gone');
   try {
     context.caller = await api.access.identify(request, access).catch((error) => {
-      if (isForEveryone(method, route?.pattern)) return context.caller; // such as a login when the last session has ended
+      if (route?.access === 'everyone') return context.caller; // such as a login when the last session has ended
       throw error;
     });
-    authorizeRequest(context.caller, method, path, route?.pattern);
+    authorizeRequest(context.caller, method, path, route?.access);
   } catch (error) {
     if (codeOf(error) === 'unauthorized') response.setHeader('WWW-Authenticate', 'Bearer realm="shoal"');
     throw error;

@@ -1,7 +1,8 @@
 import { isDeepStrictEqual } from 'node:util';
 import { yieldToEventLoop } from '../model/async/yield-to-event-loop.js';
+import { objectKinds } from './kinds.js';
 import type { ObjectTables } from './tables.js';
-import { type Change, objectKinds } from './view.js';
+import type { Change } from './view.js';
 
 const objectsPerTurn = 500;
 

@@ -3,8 +3,8 @@ import { yieldToEventLoop } from '../model/async/yield-to-event-loop.js';
 import { decode, encode } from '../model/encoding/codec.js';
 import { ShoalError } from '../model/errors.js';
 import type { SnapshotRecord } from '../model/types.js';
+import { type ObjectKind, objectKinds } from './kinds.js';
 import { ObjectTables } from './tables.js';
-import { type ObjectKind, objectKinds } from './view.js';
 
 const chunk_bytes = 64 * 1024;
 const recordsPerTurn = 200; // a few milliseconds of decoding

@@ -1,24 +1,14 @@
 import type { Service, Task, TaskSpec } from '../model/types.js';
+import { mapsByKind, type ObjectKind, type ObjectTypes } from './kinds.js';
 import { ingressPortKeys, nameKey, type ObjectTables } from './tables.js';
-import type { Change, ObjectKind, ObjectTypes } from './view.js';
+import type { Change } from './view.js';
 
 /**
  * The tables with the operations of a transaction so far applied. `commit` writes them to the tables; a rejected transaction is simply
  * dropped. Invariant: changed objects are read from here, all others from the tables.
  */
 export class StagedChanges {
-  private readonly pending: { [K in ObjectKind]: Map<string, Change> } = {
-    Cluster: new Map(),
-    Node: new Map(),
-    Service: new Map(),
-    Task: new Map(),
-    Network: new Map(),
-    Secret: new Map(),
-    Config: new Map(),
-    VolumeLocation: new Map(),
-    AccessToken: new Map(),
-    Volume: new Map(),
-  };
+  private readonly pending = mapsByKind<{ [K in ObjectKind]: Map<string, Change> }>();
   /** All pending changes, one per object, in the order in which the objects were first changed. */
   private readonly changes: Change[] = [];
   private readonly names = new Map<string, string | undefined>();

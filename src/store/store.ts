@@ -5,19 +5,12 @@ import type { Metrics } from '../model/metrics/metrics.js';
 import type { Transaction } from '../model/types.js';
 import type { StateMachine } from '../raft/node.js';
 import { diffTables } from './diff-tables.js';
+import { type NamedKind, type ObjectKind, type ObjectTypes, objectKinds } from './kinds.js';
 import { decodeSnapshot, encodeSnapshot } from './snapshot.js';
 import { ObjectTables } from './tables.js';
 import { applyTransaction } from './transaction.js';
 import { decodeTransaction } from './transaction-codec.js';
-import {
-  type ApplyResult,
-  type Commit,
-  type NamedKind,
-  type ObjectKind,
-  type ObjectTypes,
-  objectKinds,
-  type View,
-} from './view.js';
+import type { ApplyResult, Commit, View } from './view.js';
 
 /**
  * The replicated state of the cluster, and the entry to this folder: the state machine of Raft.

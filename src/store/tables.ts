@@ -3,7 +3,8 @@ import { isPublishedInIngress, publishedPortKey } from '../model/service/publish
 import type { Service, Task, TaskSpec, Volume } from '../model/types.js';
 import { nameOfVolume } from '../model/volume/storage.js';
 import { TaskInterner } from './interning.js';
-import type { NamedKind, ObjectKind, ObjectTypes, View } from './view.js';
+import { kinds, mapsByKind, type NamedKind, type ObjectKind, type ObjectTypes } from './kinds.js';
+import type { View } from './view.js';
 
 const specsKept = 4; // per service: the running one, that of an update, that of a rollback, and a spare one
 
@@ -13,18 +14,7 @@ const specsKept = 4; // per service: the running one, that of an update, that of
  */
 export class ObjectTables implements View {
   index = 0;
-  private readonly objects: { [K in ObjectKind]: Map<string, ObjectTypes[K]> } = {
-    Cluster: new Map(),
-    Node: new Map(),
-    Service: new Map(),
-    Task: new Map(),
-    Network: new Map(),
-    Secret: new Map(),
-    Config: new Map(),
-    VolumeLocation: new Map(),
-    AccessToken: new Map(),
-    Volume: new Map(),
-  };
+  private readonly objects = mapsByKind<{ [K in ObjectKind]: Map<string, ObjectTypes[K]> }>();
   private readonly names = new Map<string, string>(); // "Service/web" → id
   private readonly ports = new Map<string, string>(); // "tcp/8080" → id of the service that publishes it
   private readonly byService = new Map<string, Map<string, Task>>();
@@ -196,9 +186,8 @@ export class ObjectTables implements View {
 
 /** The key of an object's name in the index; undefined for kinds whose names may repeat. */
 export function nameKey(kind: ObjectKind, object: ObjectTypes[ObjectKind]): string | undefined {
-  if (kind === 'Task' || kind === 'Node' || kind === 'VolumeLocation') return undefined;
   if (kind === 'Volume') return volumeKey((object as Volume).NodeID, nameOfVolume(object as Volume));
-  return `${kind}/${(object as ObjectTypes[NamedKind]).Spec?.Name ?? ''}`;
+  return kinds[kind].hasUniqueName && `${kind}/${(object as ObjectTypes[NamedKind]).Spec?.Name ?? ''}`;
 }
 
 function volumeKey(nodeID: string, name: string): string {

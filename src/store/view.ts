@@ -1,47 +1,5 @@
-import type {
-  AccessToken,
-  Actor,
-  Cluster,
-  Config,
-  Network,
-  Node,
-  Operation,
-  Secret,
-  Service,
-  Task,
-  TransactionInit,
-  Volume,
-  VolumeLocation,
-} from '../model/types.js';
-
-/** The tables of the store: object kind by its type. Objects handed out are shared and must never be written to. */
-export interface ObjectTypes {
-  Cluster: Cluster;
-  Node: Node;
-  Service: Service;
-  Task: Task;
-  Network: Network;
-  Secret: Secret;
-  Config: Config;
-  VolumeLocation: VolumeLocation;
-  AccessToken: AccessToken;
-  Volume: Volume;
-}
-export type ObjectKind = keyof ObjectTypes;
-export const objectKinds: readonly ObjectKind[] = [
-  'Cluster',
-  'Node',
-  'Service',
-  'Task',
-  'Network',
-  'Secret',
-  'Config',
-  'VolumeLocation',
-  'AccessToken',
-  'Volume',
-];
-/** Kinds whose objects have a name in their spec. */
-export type NamedKind = Exclude<ObjectKind, 'Task' | 'Volume' | 'VolumeLocation'>;
+import type { Actor, Cluster, Operation, Task, TransactionInit, Volume } from '../model/types.js';
+import type { NamedKind, ObjectKind, ObjectTypes } from './kinds.js';
 
 /** The content of the store as of `index`. API checks, the reconciler and routes read the state through this. */
 export interface View {

@@ -7,22 +7,14 @@ import { namespaceService } from '../../model/service/container-options/shared-n
 import { dependenciesOf } from '../../model/service/depends-on.js';
 import { priorityLabel, priorityOf } from '../../model/service/placement-labels.js';
 import { networkAttachmentsOf } from '../../model/service/service-networks.js';
-import { stackLabel } from '../../model/service/stack-label.js';
+import { stackLabel, stackOf } from '../../model/service/stack-label.js';
 import type { Network, Node, OperationInit, Service, ServiceSpec } from '../../model/types.js';
-import type { ObjectTypes, View } from '../../store/view.js';
+import { kinds, type ObjectKind, type ObjectTypes, objectKinds } from '../../store/kinds.js';
+import type { View } from '../../store/view.js';
 import type { Caller } from './caller.js';
 import { addedHostAccess } from './host-access.js';
 import { requireRole } from './permissions.js';
 import { authorizeMounts, authorizeVolumeChange, limitedError, whyNotOwnName } from './volume-rules.js';
-
-/** What operators may create, update and remove. */
-const stackKinds = ['Service', 'Secret', 'Config', 'Network'] as const;
-type StackKind = (typeof stackKinds)[number];
-
-/** The stack of an object; '' without one. */
-export function stackOf({ Spec }: ObjectTypes[StackKind]): string {
-  return Spec?.Labels[stackLabel] ?? '';
-}
 
 /** Throws `forbidden` if the caller may not make a change to the replicated state. `view`: the state before, as it is. */
 export function authorizeChange(caller: Caller, view: View, operations: readonly OperationInit[]): void {
@@ -39,22 +31,22 @@ function authorizeOperation(caller: Caller, view: View, operation: OperationInit
   if (operation.VolumeLocation) {
     // Of a service whose tasks wait for data that is given up.
     const owner = view.byName('Service', operation.VolumeLocation.ServiceName ?? '');
-    if (owner !== undefined) requireStack(caller, 'Service', owner);
+    if (owner !== undefined) requireStack(caller, view, 'Service', owner);
     return;
   }
   if ((operation.Volume || operation.Kind === 'Volume') && operation.Action !== 'create') {
     authorizeVolumeChange(caller, view, operation);
     return;
   }
-  const kind = stackKinds.find((one) => operation[one] || operation.Kind === one);
-  if (kind === undefined) {
+  const kind = objectKinds.find((one) => operation[one] || operation.Kind === one);
+  if (kind === undefined || kinds[kind].onlyByAdmins) {
     requireRole(caller, 'admin', 'this change');
     return;
   }
   const given = operation[kind];
   const after = given && complete(kind, given);
   const before = view.get(kind, after?.ID || operation.ID || '');
-  for (const object of [before, after]) if (object) requireStack(caller, kind, object);
+  for (const object of [before, after]) if (object) requireStack(caller, view, kind, object);
   if (operation.Network && isPerNode(after as Network))
     requireRole(
       caller,
@@ -64,12 +56,12 @@ function authorizeOperation(caller: Caller, view: View, operation: OperationInit
   if (operation.Service) authorizeService(caller, view, (before as Service | undefined)?.Spec, after as Service);
 }
 
-function requireStack(caller: Caller, kind: StackKind, object: ObjectTypes[StackKind]): void {
-  const actual = stackOf(object);
+function requireStack<K extends ObjectKind>(caller: Caller, view: View, kind: K, object: ObjectTypes[K]): void {
+  const actual = kinds[kind].stackOf?.(object, (id) => view.get('Service', id)) ?? '';
   if (caller.stack === '' || matchesStack(caller.stack, actual)) return;
   throw limitedError(
     caller,
-    `a ${kind.toLowerCase()} needs the label ${stackLabel} with one of them, not ${JSON.stringify(actual)}`,
+    `a ${kinds[kind].word} needs the label ${stackLabel} with one of them, not ${JSON.stringify(actual)}`,
   );
 }
 
@@ -112,7 +104,7 @@ function requireOwnNamespaces(
     const name = namespaceService({ [label]: value });
     if (name === undefined || before?.Labels[label] === value) continue;
     const owner = view.byName('Service', name);
-    if (owner !== undefined) requireStack(caller, 'Service', owner);
+    if (owner !== undefined) requireStack(caller, view, 'Service', owner);
     const reason = owner ? undefined : whyNotOwnName(caller, view, after.Labels[stackLabel] ?? '', name);
     if (reason !== undefined) throw new ShoalError('forbidden', `the service ${name} is none of the stack: ${reason}`);
   }

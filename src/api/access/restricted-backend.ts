@@ -1,5 +1,6 @@
 import type { Logger } from 'winston';
 import type { Actor, OperationInit } from '../../model/types.js';
+import { kinds, type NamedKind, objectKinds } from '../../store/kinds.js';
 import type { View } from '../../store/view.js';
 import type { Backend, ManagerBackend } from '../backend.js';
 import { type Caller, describeCaller } from './caller.js';
@@ -75,7 +76,7 @@ function restrictManager(manager: ManagerBackend, caller: Caller, log: Logger, n
   };
 }
 
-const namedKinds = ['Service', 'Node', 'Secret', 'Config', 'Network', 'AccessToken'] as const;
+const namedKinds = objectKinds.filter((kind): kind is NamedKind => kind === 'Node' || !!kinds[kind].hasUniqueName);
 
 /** Such as `update service web`. `view`: the state before. */
 function describeChange(operations: readonly OperationInit[], view: View): string {

@@ -8,9 +8,9 @@ import { requireRole } from './permissions.js';
 
 /** By these the dashboard's page knows who uses it, and logs in and out. */
 export const sessionRoutes: readonly Route[] = [
-  { method: 'GET', pattern: '/shoal/session', handle: current },
-  { method: 'POST', pattern: '/shoal/session', handle: logIn },
-  { method: 'DELETE', pattern: '/shoal/session', handle: logOut },
+  { method: 'GET', pattern: '/shoal/session', access: 'everyone', handle: current },
+  { method: 'POST', pattern: '/shoal/session', access: 'everyone', handle: logIn },
+  { method: 'DELETE', pattern: '/shoal/session', access: 'everyone', handle: logOut },
 ];
 
 async function current(_api: Api, context: RequestContext): Promise<void> {

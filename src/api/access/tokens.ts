@@ -12,10 +12,10 @@ import { resolveReference } from '../objects/resolve-reference.js';
 import { createSecret } from './token-secrets.js';
 
 export const accessTokenRoutes: readonly Route[] = [
-  { method: 'GET', pattern: '/shoal/tokens', handle: list },
-  { method: 'POST', pattern: '/shoal/tokens/create', handle: create },
-  { method: 'GET', pattern: '/shoal/tokens/{id}', handle: inspect },
-  { method: 'DELETE', pattern: '/shoal/tokens/{id}', handle: remove },
+  { method: 'GET', pattern: '/shoal/tokens', access: 'admins', handle: list },
+  { method: 'POST', pattern: '/shoal/tokens/create', access: 'admins', handle: create },
+  { method: 'GET', pattern: '/shoal/tokens/{id}', access: 'admins', handle: inspect },
+  { method: 'DELETE', pattern: '/shoal/tokens/{id}', access: 'admins', handle: remove },
 ];
 
 async function list(api: Api, context: RequestContext): Promise<void> {

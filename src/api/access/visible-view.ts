@@ -1,12 +1,10 @@
 import type { ClusterEvent } from '../../manager/event-store/cluster-events.js';
 import { matchesStack } from '../../model/access/roles.js';
 import { ShoalError } from '../../model/errors.js';
-import { stackLabel } from '../../model/service/stack-label.js';
 import type { Task, Volume } from '../../model/types.js';
-import type { Change, Commit, NamedKind, ObjectKind, ObjectTypes, View } from '../../store/view.js';
+import { kinds, type NamedKind, type ObjectKind, type ObjectTypes } from '../../store/kinds.js';
+import type { Change, Commit, View } from '../../store/view.js';
 import type { Caller } from './caller.js';
-import { stackOf } from './change-rules.js';
-import { concealSecrets } from './conceal.js';
 
 /** The same for events, by the object that they are about. */
 export function isVisibleEvent({ stack }: Pick<Caller, 'stack'>, event: ClusterEvent): boolean {
@@ -42,7 +40,7 @@ export class VisibleView implements View {
   }
 
   count(kind: ObjectKind): number {
-    if (this.caller.stack === '' && kind !== 'AccessToken') return this.all.count(kind);
+    if (this.caller.stack === '' && kinds[kind].onlyByAdmins !== 'seen') return this.all.count(kind);
     let count = 0;
     for (const object of this.all.list(kind)) if (this.isVisible(kind, object)) count += 1;
     return count;
@@ -93,23 +91,14 @@ export class VisibleView implements View {
 
   private show<K extends ObjectKind>(kind: K, object: ObjectTypes[K] | undefined): ObjectTypes[K] | undefined {
     if (object === undefined || !this.isVisible(kind, object)) return undefined;
-    return this.caller.role === 'view' ? concealSecrets(kind, object) : object;
+    return (this.caller.role === 'view' && kinds[kind].conceal?.(object)) || object;
   }
 
-  private isVisible(kind: ObjectKind, object: ObjectTypes[ObjectKind]): boolean {
-    if (kind === 'AccessToken') return false;
-    const { stack } = this.caller;
-    if (stack === '' || kind === 'Node' || kind === 'Cluster' || kind === 'VolumeLocation') return true;
-    if (kind === 'Task') return matchesStack(stack, this.stackOfTask(object as Task));
-    if (kind === 'Volume') return this.showsAllVolumes || matchesStack(stack, (object as Volume).Owner?.Stack ?? '');
-    const actual = stackOf(object as ObjectTypes['Service']);
-    return (kind === 'Network' && actual === '') || matchesStack(stack, actual);
-  }
-
-  /** Its service may be removed already. */
-  private stackOfTask({ ServiceID, Spec }: Task): string {
-    const service = this.all.get('Service', ServiceID);
-    return service === undefined ? (Spec?.ContainerSpec?.Labels[stackLabel] ?? '') : stackOf(service);
+  private isVisible<K extends ObjectKind>(kind: K, object: ObjectTypes[K]): boolean {
+    if (kinds[kind].onlyByAdmins === 'seen') return false;
+    if (this.caller.stack === '' || (kind === 'Volume' && this.showsAllVolumes)) return true;
+    const owner = kinds[kind].stackOf?.(object, (id) => this.all.get('Service', id));
+    return owner === undefined || matchesStack(this.caller.stack, owner);
   }
 }
 

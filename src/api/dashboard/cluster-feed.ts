@@ -2,7 +2,7 @@ import { X509Certificate } from 'node:crypto';
 import type { ClusterEvent } from '../../manager/event-store/cluster-events.js';
 import type { Clock } from '../../model/async/clock.js';
 import { yieldToEventLoop } from '../../model/async/yield-to-event-loop.js';
-import type { ObjectKind } from '../../store/view.js';
+import type { ObjectKind } from '../../store/kinds.js';
 import type { Caller } from '../access/caller.js';
 import { isVisibleEvent } from '../access/visible-view.js';
 import type { Backend, ManagerBackend } from '../backend.js';

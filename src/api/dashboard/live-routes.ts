@@ -7,8 +7,8 @@ import { ClusterFeed } from './cluster-feed.js';
 import { UsageMonitor } from './usage-monitor.js';
 
 export const liveRoutes: readonly Route[] = [
-  { method: 'GET', pattern: '/shoal/live', handle: live },
-  { method: 'GET', pattern: '/shoal/live/load', handle: load },
+  { method: 'GET', pattern: '/shoal/live', access: 'viewers', handle: live },
+  { method: 'GET', pattern: '/shoal/live/load', access: 'viewers', handle: load },
 ];
 
 /** Bytes that may wait for a page that does not read; beyond it the page is cut off, and begins anew when it reads again. */

@@ -9,7 +9,7 @@ import { isJob, serviceMode } from '../../model/service/service-mode.js';
 import { stackLabel } from '../../model/service/stack-label.js';
 import { isFinal } from '../../model/task/task-states.js';
 import type { Config, Network, Node, Secret, Service, Task } from '../../model/types.js';
-import type { ObjectKind, ObjectTypes } from '../../store/view.js';
+import type { ObjectKind, ObjectTypes } from '../../store/kinds.js';
 import type { LiveRows, LiveTable, NetworkRow, NodeRow, ServiceRow, StoredFileRow, TaskRow } from './live-data.js';
 
 const nano = 1e9;

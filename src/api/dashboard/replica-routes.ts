@@ -7,6 +7,7 @@ export const replicaRoutes: readonly Route[] = [
   {
     method: 'GET',
     pattern: '/shoal/services/{id}/replicas',
+    access: 'viewers',
     async handle(api, context) {
       const { ID } = resolveReference(await requireManager(api).read(), 'Service', context.params.id!);
       sendJSON(context, 200, api.replicas.read(ID));

@@ -14,7 +14,9 @@ import loadWS from './load-ws.cjs';
 // A shell in a task's container, for browsers, which cannot leave HTTP as `docker exec` does. Binary messages are what the terminal reads and
 // writes. Text messages are JSON: `{"columns":80,"rows":24}` from the client; `{"exitCode":0}` or `{"error":"…"}` to it, as the last one.
 
-export const shellRoutes: readonly Route[] = [{ method: 'GET', pattern: '/shoal/tasks/{id}/shell', handle: openShell }];
+export const shellRoutes: readonly Route[] = [
+  { method: 'GET', pattern: '/shoal/tasks/{id}/shell', access: 'operators', handle: openShell },
+];
 
 /** The best shell that the image has. */
 const defaultCommand = ['sh', '-c', 'if command -v bash >/dev/null; then exec bash; else exec sh; fi'];

@@ -55,7 +55,7 @@ const redirect: Handler = async (_api, { response }) => {
 
 /** The dashboard's files, which are the same for everyone. */
 export const uiRoutes: readonly Route[] = ['GET', 'HEAD'].flatMap((method) => [
-  { method, pattern: '/shoal/ui', handle: redirect },
-  { method, pattern: '/shoal/ui/', handle: sendFile },
-  { method, pattern: '/shoal/ui/{file}', handle: sendFile },
+  { method, pattern: '/shoal/ui', access: 'everyone', handle: redirect },
+  { method, pattern: '/shoal/ui/', access: 'everyone', handle: sendFile },
+  { method, pattern: '/shoal/ui/{file}', access: 'everyone', handle: sendFile },
 ]);

@@ -21,8 +21,8 @@ import { fileChanges, serviceChanges } from './object-changes.js';
 // One dry run of several requests, each of which finds what those before it have done: the deployment of a stack.
 
 export const dryRunRoutes: readonly Route[] = [
-  { method: 'GET', pattern: '/shoal/dry-run', handle: sendLimit },
-  { method: 'POST', pattern: '/shoal/dry-run', handle: tryRequests },
+  { method: 'GET', pattern: '/shoal/dry-run', access: 'viewers', handle: sendLimit },
+  { method: 'POST', pattern: '/shoal/dry-run', access: 'operators', handle: tryRequests },
 ];
 
 /** All of them write to the store alone, and need the role that the dry run needs. */

@@ -1,4 +1,5 @@
 import { ShoalError } from '../../model/errors.js';
+import type { RouteAccess } from '../access/permissions.js';
 import type { Handler } from './request-context.js';
 import { decodeSegments } from './request-path.js';
 
@@ -6,15 +7,13 @@ import { decodeSegments } from './request-path.js';
 export interface Route {
   method: string;
   pattern: string;
+  access: RouteAccess;
   handle: Handler;
   /** Supports `?dryRun=true`: see dry-run.ts. */
   supportsDryRun?: true;
 }
 
-export interface RouteMatch {
-  pattern: string;
-  handle: Handler;
-  supportsDryRun: boolean;
+export interface RouteMatch extends Route {
   params: Readonly<Record<string, string>>;
 }
 
@@ -35,9 +34,7 @@ export class Router {
     for (const route of this.routes) {
       if (route.method !== method || route.segments.length !== segments.length) continue;
       const params = matchSegments(route.segments, segments);
-      if (params === undefined) continue;
-      const { pattern, handle, supportsDryRun = false } = route;
-      return { pattern, handle, supportsDryRun, params };
+      if (params !== undefined) return { ...route, params };
     }
     if (clusterPaths.has(segments[0] ?? '')) throw new ShoalError('not-found', 'page not found');
     return undefined;

@@ -22,7 +22,7 @@ import { type OnDifference, StagedCluster } from './staged-cluster.js';
 import { UsedAddresses } from './used-addresses.js';
 
 export const importRoutes: readonly Route[] = [
-  { method: 'POST', pattern: '/shoal/import', handle: importSwarm, supportsDryRun: true }, // not in Docker's API
+  { method: 'POST', pattern: '/shoal/import', access: 'admins', handle: importSwarm, supportsDryRun: true }, // not in Docker's API
 ];
 
 /** All secrets and configs of a large swarm; one message between managers has at most twice that. */

@@ -15,8 +15,8 @@ import type { LogMessage } from './log-parser.js';
 import { type LogQuery, TaskLog } from './task-log.js';
 
 export const logRoutes: readonly Route[] = [
-  { method: 'GET', pattern: '/services/{id}/logs', handle: serviceLogs },
-  { method: 'GET', pattern: '/tasks/{id}/logs', handle: taskLogs },
+  { method: 'GET', pattern: '/services/{id}/logs', access: 'viewers', handle: serviceLogs },
+  { method: 'GET', pattern: '/tasks/{id}/logs', access: 'viewers', handle: taskLogs },
 ];
 
 /** How long a message waits for older ones of other tasks: while following hardly noticed, else until an engine hangs. */

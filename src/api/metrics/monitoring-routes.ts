@@ -14,7 +14,7 @@ export const monitoringPaths: Readonly<
 export const monitoringRoutes: readonly Route[] = Object.entries(monitoringPaths).flatMap(([path, answer]) => {
   const handle: Handler = async (api, { request, response }) =>
     sendMonitoringAnswer(request, response, await answer(api.monitoring));
-  return ['GET', 'HEAD'].map((method) => ({ method, pattern: `/shoal${path}`, handle }));
+  return ['GET', 'HEAD'].map((method) => ({ method, pattern: `/shoal${path}`, access: 'viewersOfAll', handle }));
 });
 
 export function sendMonitoringAnswer(

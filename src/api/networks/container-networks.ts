@@ -15,11 +15,11 @@ import type { Route } from '../http/router.js';
  * name the engine's bridges.
  */
 export const containerNetworkRoutes: readonly Route[] = [
-  { method: 'POST', pattern: '/containers/create', handle: create },
-  { method: 'POST', pattern: '/containers/{id}/start', handle: start },
-  { method: 'POST', pattern: '/containers/{id}/restart', handle: start },
-  { method: 'POST', pattern: '/networks/{id}/connect', handle: connect },
-  { method: 'POST', pattern: '/networks/{id}/disconnect', handle: disconnect },
+  { method: 'POST', pattern: '/containers/create', access: 'admins', handle: create },
+  { method: 'POST', pattern: '/containers/{id}/start', access: 'admins', handle: start },
+  { method: 'POST', pattern: '/containers/{id}/restart', access: 'admins', handle: start },
+  { method: 'POST', pattern: '/networks/{id}/connect', access: 'admins', handle: connect },
+  { method: 'POST', pattern: '/networks/{id}/disconnect', access: 'admins', handle: disconnect },
 ];
 
 type JSONObject = Record<string, unknown>;

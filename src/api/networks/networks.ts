@@ -38,12 +38,12 @@ import { isNetworkInUse, pruneNetworks } from './prune.js';
  * shown as networks of their own. Callers who are limited to stacks get nothing of the engine's: it does not know whose its networks and containers are.
  */
 export const networkRoutes: readonly Route[] = [
-  { method: 'GET', pattern: '/networks', handle: list },
-  { method: 'POST', pattern: '/networks/create', handle: create },
-  { method: 'POST', pattern: '/networks/prune', handle: pruneNetworks },
-  { method: 'GET', pattern: '/networks/{id}', handle: inspect },
-  { method: 'DELETE', pattern: '/networks/{id}', handle: remove },
-  { method: 'GET', pattern: '/shoal/networks/verify', handle: verify }, // not in Docker's API
+  { method: 'GET', pattern: '/networks', access: 'viewers', handle: list },
+  { method: 'POST', pattern: '/networks/create', access: 'operators', handle: create },
+  { method: 'POST', pattern: '/networks/prune', access: 'admins', handle: pruneNetworks },
+  { method: 'GET', pattern: '/networks/{id}', access: 'viewers', handle: inspect },
+  { method: 'DELETE', pattern: '/networks/{id}', access: 'operators', handle: remove },
+  { method: 'GET', pattern: '/shoal/networks/verify', access: 'viewersOfAll', handle: verify }, // not in Docker's API
 ];
 
 /** Attempts to create a network when another one takes its subnet concurrently. */

@@ -11,9 +11,9 @@ import { checkInactive } from './swarm.js';
 
 /** Backups of the whole cluster; not in Docker's API. */
 export const backupRoutes: readonly Route[] = [
-  { method: 'POST', pattern: '/shoal/backup', handle: create },
-  { method: 'POST', pattern: '/shoal/backup/check', handle: check },
-  { method: 'POST', pattern: '/shoal/restore', handle: restore },
+  { method: 'POST', pattern: '/shoal/backup', access: 'admins', handle: create },
+  { method: 'POST', pattern: '/shoal/backup/check', access: 'admins', handle: check },
+  { method: 'POST', pattern: '/shoal/restore', access: 'admins', handle: restore },
 ];
 
 /** Responds with the file. */

@@ -21,10 +21,10 @@ import { outOfSequenceError, propose } from './propose.js';
 import { resolveReference } from './resolve-reference.js';
 
 export const nodeRoutes: readonly Route[] = [
-  { method: 'GET', pattern: '/nodes', handle: list },
-  { method: 'GET', pattern: '/nodes/{id}', handle: inspect },
-  { method: 'POST', pattern: '/nodes/{id}/update', handle: update, supportsDryRun: true },
-  { method: 'DELETE', pattern: '/nodes/{id}', handle: remove },
+  { method: 'GET', pattern: '/nodes', access: 'viewers', handle: list },
+  { method: 'GET', pattern: '/nodes/{id}', access: 'viewers', handle: inspect },
+  { method: 'POST', pattern: '/nodes/{id}/update', access: 'operatorsOfAll', handle: update, supportsDryRun: true },
+  { method: 'DELETE', pattern: '/nodes/{id}', access: 'admins', handle: remove },
 ];
 
 async function list(api: Api, context: RequestContext): Promise<void> {

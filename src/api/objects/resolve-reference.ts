@@ -1,8 +1,9 @@
 import { ShoalError } from '../../model/errors.js';
 import { withoutFormerEntries } from '../../model/node/node-names.js';
-import type { ObjectTypes, View } from '../../store/view.js';
+import { kinds, type NamedKind, type ObjectTypes } from '../../store/kinds.js';
+import type { View } from '../../store/view.js';
 
-type ReferencedKind = Exclude<keyof ObjectTypes, 'Cluster' | 'Volume' | 'VolumeLocation'>;
+type ReferencedKind = NamedKind | 'Task';
 
 /**
  * Finds an object as Docker does: by full id, else by name (for nodes: the host name), else by id prefix. Throws `not-found`, or
@@ -11,7 +12,7 @@ type ReferencedKind = Exclude<keyof ObjectTypes, 'Cluster' | 'Volume' | 'VolumeL
 export function resolveReference<K extends ReferencedKind>(view: View, kind: K, reference: string): ObjectTypes[K] {
   const exact = view.get(kind, reference);
   if (exact !== undefined) return exact;
-  const word = kind === 'AccessToken' ? 'access token' : kind.toLowerCase();
+  const { word } = kinds[kind];
   let matches = findByName(view, kind, reference);
   if (matches.length === 0) {
     matches = [...view.list(kind)].filter((one) => one.ID.startsWith(reference));

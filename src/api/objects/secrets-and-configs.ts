@@ -20,17 +20,19 @@ type Kind = 'Secret' | 'Config';
 /** Secrets and configs are the same thing but for what is shown of them: the endpoints of one kind. */
 export function secretOrConfigRoutes(kind: Kind): readonly Route[] {
   const base = `/${kind.toLowerCase()}s`;
+  const ofKind = (handle: typeof list) => (api: Api, context: RequestContext) => handle(kind, api, context);
   return [
-    { method: 'GET', pattern: base, handle: (api, context) => list(kind, api, context) },
-    { method: 'POST', pattern: `${base}/create`, handle: (api, context) => create(kind, api, context) },
-    { method: 'GET', pattern: `${base}/{id}`, handle: (api, context) => inspect(kind, api, context) },
+    { method: 'GET', pattern: base, access: 'viewers', handle: ofKind(list) },
+    { method: 'POST', pattern: `${base}/create`, access: 'operators', handle: ofKind(create) },
+    { method: 'GET', pattern: `${base}/{id}`, access: 'viewers', handle: ofKind(inspect) },
     {
       method: 'POST',
       pattern: `${base}/{id}/update`,
-      handle: (api, context) => update(kind, api, context),
+      access: 'operators',
+      handle: ofKind(update),
       supportsDryRun: true,
     },
-    { method: 'DELETE', pattern: `${base}/{id}`, handle: (api, context) => remove(kind, api, context) },
+    { method: 'DELETE', pattern: `${base}/{id}`, access: 'operators', handle: ofKind(remove) },
   ];
 }
 

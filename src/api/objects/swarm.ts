@@ -21,13 +21,13 @@ import type { Route } from '../http/router.js';
 import { isDryRun, sendDryRun, specChanges } from './dry-run.js';
 
 export const swarmRoutes: readonly Route[] = [
-  { method: 'GET', pattern: '/swarm', handle: inspect },
-  { method: 'POST', pattern: '/swarm/init', handle: init },
-  { method: 'POST', pattern: '/swarm/join', handle: join },
-  { method: 'POST', pattern: '/swarm/leave', handle: leave },
-  { method: 'POST', pattern: '/swarm/update', handle: update, supportsDryRun: true },
-  { method: 'GET', pattern: '/swarm/unlockkey', handle: unlockKey },
-  { method: 'POST', pattern: '/swarm/unlock', handle: unlock },
+  { method: 'GET', pattern: '/swarm', access: 'admins', handle: inspect },
+  { method: 'POST', pattern: '/swarm/init', access: 'admins', handle: init },
+  { method: 'POST', pattern: '/swarm/join', access: 'admins', handle: join },
+  { method: 'POST', pattern: '/swarm/leave', access: 'admins', handle: leave },
+  { method: 'POST', pattern: '/swarm/update', access: 'admins', handle: update, supportsDryRun: true },
+  { method: 'GET', pattern: '/swarm/unlockkey', access: 'admins', handle: unlockKey },
+  { method: 'POST', pattern: '/swarm/unlock', access: 'admins', handle: unlock },
 ];
 
 async function inspect(api: Api, context: RequestContext): Promise<void> {

@@ -14,9 +14,9 @@ import { stopReplacedTask } from '../import/takeover.js';
 import { resolveReference } from './resolve-reference.js';
 
 export const taskRoutes: readonly Route[] = [
-  { method: 'GET', pattern: '/tasks', handle: list },
-  { method: 'GET', pattern: '/tasks/{id}', handle: inspect },
-  { method: 'POST', pattern: '/shoal/tasks/{id}/stop', handle: stopReplacedTask },
+  { method: 'GET', pattern: '/tasks', access: 'viewers', handle: list },
+  { method: 'GET', pattern: '/tasks/{id}', access: 'viewers', handle: inspect },
+  { method: 'POST', pattern: '/shoal/tasks/{id}/stop', access: 'admins', handle: stopReplacedTask },
 ];
 
 async function list(api: Api, context: RequestContext): Promise<void> {

@@ -56,11 +56,11 @@ import { continuedAt, mayHaveMetBackgroundWrite, rollbackTarget } from './update
 const attemptsMax = 5;
 
 export const serviceRoutes: readonly Route[] = [
-  { method: 'GET', pattern: '/services', handle: list },
-  { method: 'POST', pattern: '/services/create', handle: create, supportsDryRun: true },
-  { method: 'GET', pattern: '/services/{id}', handle: inspect },
-  { method: 'POST', pattern: '/services/{id}/update', handle: update, supportsDryRun: true },
-  { method: 'DELETE', pattern: '/services/{id}', handle: remove, supportsDryRun: true },
+  { method: 'GET', pattern: '/services', access: 'viewers', handle: list },
+  { method: 'POST', pattern: '/services/create', access: 'operators', handle: create, supportsDryRun: true },
+  { method: 'GET', pattern: '/services/{id}', access: 'viewers', handle: inspect },
+  { method: 'POST', pattern: '/services/{id}/update', access: 'operators', handle: update, supportsDryRun: true },
+  { method: 'DELETE', pattern: '/services/{id}', access: 'operators', handle: remove, supportsDryRun: true },
 ];
 
 async function list(api: Api, context: RequestContext): Promise<void> {

@@ -16,11 +16,24 @@ import { resolveReference } from '../objects/resolve-reference.js';
 // there before. These routes change the state of the update alone.
 
 export const updateControlRoutes: readonly Route[] = [
-  { method: 'POST', pattern: '/shoal/services/{id}/pause', handle: changeUpdate(pausedUpdate), supportsDryRun: true },
-  { method: 'POST', pattern: '/shoal/services/{id}/resume', handle: changeUpdate(resumedUpdate), supportsDryRun: true },
+  {
+    method: 'POST',
+    pattern: '/shoal/services/{id}/pause',
+    access: 'operators',
+    handle: changeUpdate(pausedUpdate),
+    supportsDryRun: true,
+  },
+  {
+    method: 'POST',
+    pattern: '/shoal/services/{id}/resume',
+    access: 'operators',
+    handle: changeUpdate(resumedUpdate),
+    supportsDryRun: true,
+  },
   {
     method: 'POST',
     pattern: '/shoal/services/{id}/promote',
+    access: 'operators',
     handle: changeUpdate(promotedUpdate),
     supportsDryRun: true,
   },

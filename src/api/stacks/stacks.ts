@@ -4,7 +4,7 @@ import type { Route } from '../http/router.js';
 import { composeFileOf } from './compose-file.js';
 
 export const stackRoutes: readonly Route[] = [
-  { method: 'GET', pattern: '/shoal/stacks/{name}/compose', handle: sendComposeFile },
+  { method: 'GET', pattern: '/shoal/stacks/{name}/compose', access: 'viewers', handle: sendComposeFile },
 ];
 
 async function sendComposeFile(api: Api, context: RequestContext): Promise<void> {

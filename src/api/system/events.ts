@@ -10,7 +10,7 @@ import { type Filters, parseFilters } from '../http/filters.js';
 import type { Api, RequestContext } from '../http/request-context.js';
 import type { Route } from '../http/router.js';
 
-export const eventRoutes: readonly Route[] = [{ method: 'GET', pattern: '/events', handle: events }];
+export const eventRoutes: readonly Route[] = [{ method: 'GET', pattern: '/events', access: 'viewers', handle: events }];
 
 /** Bytes that may wait for a client that does not read; beyond it the client is cut off, not the memory filled. */
 const backlogMax_bytes = 4 * 1024 * 1024;

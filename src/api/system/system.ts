@@ -12,13 +12,13 @@ import { sendEmpty, sendJSON, setEngineHeaders } from '../http/response.js';
 import type { Route } from '../http/router.js';
 
 export const systemRoutes: readonly Route[] = [
-  { method: 'GET', pattern: '/_ping', handle: ping },
-  { method: 'HEAD', pattern: '/_ping', handle: ping },
-  { method: 'GET', pattern: '/info', handle: info },
-  { method: 'GET', pattern: '/version', handle: version },
+  { method: 'GET', pattern: '/_ping', access: 'everyone', handle: ping },
+  { method: 'HEAD', pattern: '/_ping', access: 'everyone', handle: ping },
+  { method: 'GET', pattern: '/info', access: 'viewers', handle: info },
+  { method: 'GET', pattern: '/version', access: 'viewers', handle: version },
   // not in Docker's API
-  { method: 'GET', pattern: '/shoal/daemon', handle: daemon },
-  { method: 'POST', pattern: '/shoal/command', handle: command },
+  { method: 'GET', pattern: '/shoal/daemon', access: 'viewersOfAll', handle: daemon },
+  { method: 'POST', pattern: '/shoal/command', access: 'admins', handle: command },
 ];
 
 /** How long a ping waits for the engine's response. */

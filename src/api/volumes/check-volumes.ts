@@ -1,5 +1,6 @@
 import { currentData, type ReplicaData, volumeOfData } from '../../manager/volumes/replica-data.js';
 import { namedMountsOf, namedVolumesOf, reportsVolumes } from '../../manager/volumes/task-volumes.js';
+import { concealMountOptions } from '../../model/access/conceal.js';
 import { complete } from '../../model/encoding/codec.js';
 import { ShoalError } from '../../model/errors.js';
 import { abbreviatedList, abbreviatedNodeList } from '../../model/node/node-names.js';
@@ -18,7 +19,6 @@ import {
 import type { View } from '../../store/view.js';
 import type { Caller } from '../access/caller.js';
 import { authorizeChange } from '../access/change-rules.js';
-import { concealMountOptions } from '../access/conceal.js';
 import { wholeView } from '../access/visible-view.js';
 import { type MountedNames, mountedNamesOf } from './mounted-names.js';
 import { companionClashes, type Finding, volumeClash } from './stack-clashes.js';

@@ -18,8 +18,8 @@ import { ClusterMounts, VolumesOfNode, volumeStates } from './volume-details.js'
 // The volumes of all nodes. `/volumes` is the engine's own, and has those of this node.
 
 export const volumeRoutes: readonly Route[] = [
-  { method: 'GET', pattern: '/shoal/volumes', handle: list },
-  { method: 'GET', pattern: '/shoal/volumes/{id}', handle: inspect },
+  { method: 'GET', pattern: '/shoal/volumes', access: 'viewers', handle: list },
+  { method: 'GET', pattern: '/shoal/volumes/{id}', access: 'viewers', handle: inspect },
 ];
 
 const concurrentEngines_max = 32;

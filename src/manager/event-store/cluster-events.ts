@@ -1,6 +1,7 @@
 import { stackLabel } from '../../model/service/stack-label.js';
 import type { Service } from '../../model/types.js';
-import type { Change, Commit, ObjectKind, ObjectTypes } from '../../store/view.js';
+import type { ObjectKind, ObjectTypes } from '../../store/kinds.js';
+import type { Change, Commit } from '../../store/view.js';
 
 /** A swarm-scope event in the shape of the Engine API's `GET /events`. */
 export interface ClusterEvent {

@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import protobuf from 'protobufjs';
-import type * as model from '../generated/index.js';
+import type { MessageTypes } from '../generated/index.js';
 import { packageRoot } from '../package-root.js';
 import { copyExactValuesDeep } from './int64.js';
 import { decodeMessage } from './protobuf-decoder.js';
@@ -8,52 +8,7 @@ import { encodeMessage } from './protobuf-encoder.js';
 import { copyUnknownFields } from './unknown-fields.js';
 
 /** Message types by name, as the generator declares them. `decode('Task', …)` is a `Task`. */
-export interface MessageTypes {
-  Transaction: model.Transaction;
-  Operation: model.Operation;
-  SnapshotRecord: model.SnapshotRecord;
-  Cluster: model.Cluster;
-  Node: model.Node;
-  Service: model.Service;
-  ServiceSpec: model.ServiceSpec;
-  Task: model.Task;
-  TaskSpec: model.TaskSpec;
-  TaskStatus: model.TaskStatus;
-  Mount: model.Mount;
-  VolumeDescription: model.VolumeDescription;
-  VolumeDetails: model.VolumeDetails;
-  VolumeList: model.VolumeList;
-  Network: model.Network;
-  NetworkSpec: model.NetworkSpec;
-  NetworkCreateRequest: model.NetworkCreateRequest;
-  NetworkAnswer: model.NetworkAnswer;
-  Routes: model.Routes;
-  NodeSpec: model.NodeSpec;
-  Secret: model.Secret;
-  SecretSpec: model.SecretSpec;
-  AccessToken: model.AccessToken;
-  AccessTokenSpec: model.AccessTokenSpec;
-  Config: model.Config;
-  ConfigSpec: model.ConfigSpec;
-  UpdateConfig: model.UpdateConfig;
-  NodeResources: model.NodeResources;
-  Preview: model.Preview;
-  RequestsPreview: model.RequestsPreview;
-  ImportRequest: model.ImportRequest;
-  ImportResult: model.ImportResult;
-  SwarmSpec: model.SwarmSpec;
-  NodeDescription: model.NodeDescription;
-  RaftMessage: model.RaftMessage;
-  RaftBatch: model.RaftBatch;
-  RaftEntry: model.RaftEntry;
-  BuildStatus: model.BuildStatus;
-  BuildSecretRequest: model.BuildSecretRequest;
-  BuildSecret: model.BuildSecret;
-  RegistryLoginRequest: model.RegistryLoginRequest;
-  RegistryLogin: model.RegistryLogin;
-  HealthRequest: model.HealthRequest;
-  HealthStatus: model.HealthStatus;
-}
+export type { MessageTypes };
 export type MessageName = keyof MessageTypes;
 
 /** Messages as plain objects with every default filled in; absent sub-messages are null, 64-bit integers numbers. */

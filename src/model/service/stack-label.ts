@@ -3,3 +3,8 @@ export const stackLabel = 'com.docker.stack.namespace';
 
 /** On a service of a stack: the image as written in the compose file, to detect changes independently of the pinned digest. */
 export const imageLabel = 'com.docker.stack.image';
+
+/** The stack of a service, network, secret or config; '' without one. */
+export function stackOf({ Spec }: { Spec: { Labels: Readonly<Record<string, string>> } | null }): string {
+  return Spec?.Labels[stackLabel] ?? '';
+}

@@ -4,8 +4,9 @@ import { encode } from '../../../src/model/encoding/codec.js';
 import { newestLevel } from '../../../src/model/feature-level.js';
 import { taskStates } from '../../../src/model/task/task-states.js';
 import type { OperationInit, ServiceInit, Task, TaskInit, TransactionInit } from '../../../src/model/types.js';
+import { objectKinds } from '../../../src/store/kinds.js';
 import { Store } from '../../../src/store/store.js';
-import { type Commit, objectKinds, type View } from '../../../src/store/view.js';
+import type { Commit, View } from '../../../src/store/view.js';
 import { LocalProposer } from '../../helpers/local-proposer.js';
 
 const service = (id: string, over: ServiceInit = {}): ServiceInit => ({

@@ -1,12 +1,13 @@
 import assert from 'node:assert/strict';
 import fc from 'fast-check';
 import type { Caller } from '../../../../src/api/access/caller.js';
-import { authorizeRequest, routeAccess } from '../../../../src/api/access/permissions.js';
+import { authorizeRequest } from '../../../../src/api/access/permissions.js';
 import { routes } from '../../../../src/api/routes.js';
 import { accessRoles } from '../../../../src/model/access/roles.js';
 import { ApiFixture, smallSpec } from '../../../helpers/api-fixture.js';
+import { expectedAccess, expectedRights } from './expected-rights.js';
 
-const keys = routes.map(({ method, pattern }) => `${method} ${pattern}`);
+const accessOf = new Map(routes.map(({ method, pattern, access }) => [`${method} ${pattern}`, access]));
 
 const caller = (role: Caller['role'], stack = ''): Caller => ({
   kind: 'token',
@@ -18,18 +19,17 @@ const caller = (role: Caller['role'], stack = ''): Caller => ({
 });
 
 describe('rights at the API', () => {
-  it('are set for each route, and for no other', () => {
-    assert.deepEqual(Object.keys(routeAccess).sort(), [...new Set(keys)].sort());
+  it('are declared once for each route, and stay as they were released', () => {
+    assert.equal(accessOf.size, routes.length);
+    for (const [access, keys] of Object.entries(expectedAccess))
+      for (const key of keys.split(',')) assert.equal(accessOf.get(key.trim()), access, key);
   });
 
-  for (const { method, pattern } of routes) {
-    const { role: required, isForStacks } = routeAccess[`${method} ${pattern}`] ?? {
-      role: 'admin',
-      isForStacks: false,
-    };
+  for (const { method, pattern, access } of routes) {
+    const [required, isForStacks] = expectedRights[access];
     it(`of ${method} ${pattern} are those of ${required ?? 'everyone'}`, () => {
       for (const [level, role] of [undefined, ...accessRoles].entries()) {
-        const request = () => authorizeRequest(caller(role), method, pattern, pattern);
+        const request = () => authorizeRequest(caller(role), method, pattern, access);
         const isAllowed = required === undefined || level > accessRoles.indexOf(required);
         if (isAllowed) request();
         else if (role === undefined) assert.throws(request, { code: 'unauthorized' });
@@ -39,14 +39,14 @@ describe('rights at the API', () => {
             message: new RegExp(`needs the role ${required}; .* has the role ${role}`),
           });
       }
-      const limited = () => authorizeRequest(caller(required, 'shop'), method, pattern, pattern);
+      const limited = () => authorizeRequest(caller(required, 'shop'), method, pattern, access);
       if (isForStacks) limited();
       else assert.throws(limited, { code: 'forbidden', message: /concerns the whole swarm/ });
     });
   }
 
-  it('are those of an admin for a route that nobody has thought of, and for engines', () => {
-    assert.throws(() => authorizeRequest(caller('operate'), 'GET', '/shoal/new', '/shoal/new'), { code: 'forbidden' });
+  it('are those of an admin for what is no route, and goes to an engine', () => {
+    assert.throws(() => authorizeRequest(caller('operate'), 'GET', '/shoal/new', undefined), { code: 'forbidden' });
     for (const path of ['/containers/json', '/containers/x/exec', '/images/create', '/networks/a/b']) {
       assert.throws(() => authorizeRequest(caller('operate'), 'GET', path, undefined), /needs the role admin/);
       authorizeRequest(caller('admin'), 'GET', path, undefined);

@@ -3,8 +3,9 @@ import { buffer } from 'node:stream/consumers';
 import { createBackup } from '../../../../src/manager/backup/create-backup.js';
 import { type BackedUpState, openBackup, replaceManagers } from '../../../../src/manager/backup/open-backup.js';
 import { newestLevel } from '../../../../src/model/feature-level.js';
+import { objectKinds } from '../../../../src/store/kinds.js';
 import { Store } from '../../../../src/store/store.js';
-import { objectKinds, type View } from '../../../../src/store/view.js';
+import type { View } from '../../../../src/store/view.js';
 import { LocalProposer } from '../../../helpers/local-proposer.js';
 import { ManualClock } from '../../../helpers/manual-clock.js';
 

@@ -5,7 +5,8 @@ import type { Service, Task } from '../../../../src/model/types.js';
 import { DesiredRoutes } from '../../../../src/network/routes/desired-routes.js';
 import { publishedRoutes } from '../../../../src/network/routes/published-routes.js';
 import { RouteTable } from '../../../../src/network/routes/route-table.js';
-import type { Change, Commit, ObjectKind, ObjectTypes, View } from '../../../../src/store/view.js';
+import type { ObjectKind, ObjectTypes } from '../../../../src/store/kinds.js';
+import type { Change, Commit, View } from '../../../../src/store/view.js';
 
 /** As much of a store as routes read. */
 class Objects implements View {

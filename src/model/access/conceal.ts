@@ -1,16 +1,5 @@
-import { concealArguments, concealPair, concealValue, isSecretName } from '../../model/access/secret-text.js';
-import type {
-  Config,
-  ContainerSpec,
-  Network,
-  Secret,
-  Service,
-  ServiceSpec,
-  Task,
-  TaskSpec,
-  Volume,
-} from '../../model/types.js';
-import type { ObjectKind, ObjectTypes } from '../../store/view.js';
+import type { Config, ContainerSpec, Network, Secret, Service, ServiceSpec, Task, TaskSpec, Volume } from '../types.js';
+import { concealArguments, concealPair, concealValue, isSecretName } from './secret-text.js';
 
 // Specifications often have secrets where none belong: in the environment, in arguments and in labels. Who may only look gets them covered. Who may
 // change a service needs them, since an update sends the whole specification.
@@ -69,31 +58,27 @@ function concealServiceSpec(spec: ServiceSpec | null): ServiceSpec | null {
   return spec && { ...spec, Labels: concealMap(spec.Labels), TaskTemplate: concealTaskSpec(spec.TaskTemplate) };
 }
 
-/** The object without what looks like a secret in it. A config has no content then: often it is a file with passwords. */
-export function concealSecrets<K extends ObjectKind>(kind: K, object: ObjectTypes[K]): ObjectTypes[K];
-export function concealSecrets(kind: ObjectKind, object: ObjectTypes[ObjectKind]): ObjectTypes[ObjectKind] {
-  if (kind === 'Task') {
-    const task = object as Task;
-    const [Labels, ServiceLabels] = [concealMap(task.Labels), concealMap(task.ServiceLabels)];
-    return { ...task, Labels, ServiceLabels, Spec: concealTaskSpec(task.Spec) };
-  }
-  if (kind === 'Service') {
-    const service = object as Service;
-    const [Spec, PreviousSpec] = [concealServiceSpec(service.Spec), concealServiceSpec(service.PreviousSpec)];
-    return { ...service, Spec, PreviousSpec };
-  }
-  if (kind === 'Config') {
-    const { Spec } = object as Config;
-    return { ...object, Spec: Spec && { ...Spec, Labels: concealMap(Spec.Labels), Data: Buffer.alloc(0) } } as Config;
-  }
-  if (kind === 'Secret' || kind === 'Network') {
-    const { Spec } = object as Secret | Network;
-    return { ...object, Spec: Spec && { ...Spec, Labels: concealMap(Spec.Labels) } } as Secret | Network;
-  }
-  if (kind === 'Volume') {
-    const { Description: volume } = object as Volume;
-    const concealed = volume && { Labels: concealMap(volume.Labels), Options: concealMountOptions(volume.Options) };
-    return { ...object, Description: volume && { ...volume, ...concealed } } as Volume;
-  }
-  return object;
+export function concealTask(task: Task): Task {
+  const [Labels, ServiceLabels] = [concealMap(task.Labels), concealMap(task.ServiceLabels)];
+  return { ...task, Labels, ServiceLabels, Spec: concealTaskSpec(task.Spec) };
+}
+
+export function concealService(service: Service): Service {
+  return { ...service, Spec: concealServiceSpec(service.Spec), PreviousSpec: concealServiceSpec(service.PreviousSpec) };
+}
+
+export function concealLabels<T extends Secret | Config | Network>(object: T): T {
+  return { ...object, Spec: object.Spec && { ...object.Spec, Labels: concealMap(object.Spec.Labels) } };
+}
+
+/** It has no content then: often it is a file with passwords. */
+export function concealConfig(config: Config): Config {
+  return concealLabels({ ...config, Spec: config.Spec && { ...config.Spec, Data: Buffer.alloc(0) } });
+}
+
+export function concealVolume(volume: Volume): Volume {
+  if (volume.Description === null) return volume;
+  const { Labels, Options } = volume.Description;
+  const concealed = { Labels: concealMap(Labels), Options: concealMountOptions(Options) };
+  return { ...volume, Description: { ...volume.Description, ...concealed } };
 }

@@ -1,0 +1,65 @@
+import { concealConfig, concealLabels, concealService, concealTask, concealVolume } from '../model/access/conceal.js';
+import { stackLabel, stackOf } from '../model/service/stack-label.js';
+import type { Service, SnapshotRecord } from '../model/types.js';
+
+// What the store holds. A new kind is a message of `Operation` and `SnapshotRecord` in proto/store.proto, with the feature level that it needs, and a row here.
+
+export type ObjectKind = Exclude<keyof SnapshotRecord, 'AppliedIndex'>;
+/** Objects handed out are shared and must never be written to. */
+export type ObjectTypes = { [K in ObjectKind]: NonNullable<SnapshotRecord[K]> };
+/** Kinds whose objects have a name in their spec. */
+export type NamedKind = {
+  [K in ObjectKind]: ObjectTypes[K] extends { Spec: { Name: string } | null } ? K : never;
+}[ObjectKind];
+
+interface Kind<T> {
+  /** How messages name one. */
+  word: string;
+  /** No two have the same `Spec.Name`. */
+  hasUniqueName?: true;
+  /** Whose object it is: callers who are limited to other stacks do not see it. Undefined: everybody's. */
+  stackOf?(object: T, service: (id: string) => Service | undefined): string | undefined;
+  /** `seen`: only admins see one. `changed`: only they change one. Otherwise operators do, within their stacks. */
+  onlyByAdmins?: 'seen' | 'changed';
+  /** The object for those who may only look: without what looks like a secret. */
+  conceal?(object: T): T;
+}
+
+/** In the order of snapshots. */
+export const kinds: { readonly [K in ObjectKind]: Kind<ObjectTypes[K]> } = {
+  Cluster: { word: 'cluster', hasUniqueName: true, onlyByAdmins: 'changed' },
+  Node: { word: 'node', onlyByAdmins: 'changed' },
+  Service: { word: 'service', hasUniqueName: true, stackOf, conceal: concealService },
+  Task: {
+    word: 'task',
+    stackOf({ ServiceID, Spec }, findService) {
+      const service = findService(ServiceID); // it may be removed already
+      return service === undefined ? (Spec?.ContainerSpec?.Labels[stackLabel] ?? '') : stackOf(service);
+    },
+    onlyByAdmins: 'changed',
+    conceal: concealTask,
+  },
+  Network: {
+    word: 'network',
+    hasUniqueName: true,
+    stackOf: (one) => stackOf(one) || undefined,
+    conceal: concealLabels,
+  },
+  Secret: { word: 'secret', hasUniqueName: true, stackOf, conceal: concealLabels },
+  Config: { word: 'config', hasUniqueName: true, stackOf, conceal: concealConfig },
+  VolumeLocation: { word: 'volume location', onlyByAdmins: 'changed' },
+  AccessToken: { word: 'access token', hasUniqueName: true, onlyByAdmins: 'seen' },
+  Volume: {
+    word: 'volume',
+    stackOf: ({ Owner }) => Owner?.Stack ?? '',
+    onlyByAdmins: 'changed',
+    conceal: concealVolume,
+  },
+};
+
+export const objectKinds = Object.keys(kinds) as readonly ObjectKind[];
+
+/** An empty map for each kind. */
+export function mapsByKind<Maps extends Record<ObjectKind, Map<string, unknown>>>(): Maps {
+  return Object.fromEntries(objectKinds.map((kind) => [kind, new Map()])) as Maps;
+}

@@ -1,0 +1,38 @@
+import type { RouteAccess } from '../../../../src/api/access/permissions.js';
+
+/** Who may use the routes of the core, so that no edit of a route changes that unnoticed. */
+export const expectedAccess: Record<RouteAccess, string> = {
+  everyone: `
+    GET /_ping, HEAD /_ping, GET /shoal/ui, HEAD /shoal/ui, GET /shoal/ui/, HEAD /shoal/ui/, GET /shoal/ui/{file}, HEAD /shoal/ui/{file},
+    GET /shoal/session, POST /shoal/session, DELETE /shoal/session`,
+  viewers: `
+    GET /info, GET /version, GET /events, GET /nodes, GET /nodes/{id}, GET /services, GET /services/{id}, GET /services/{id}/logs,
+    GET /shoal/services/{id}/replicas, GET /shoal/stacks/{name}/compose, GET /tasks, GET /tasks/{id}, GET /tasks/{id}/logs, GET /secrets,
+    GET /secrets/{id}, GET /configs, GET /configs/{id}, GET /networks, GET /networks/{id}, GET /shoal/volumes, GET /shoal/volumes/{id},
+    GET /shoal/live, GET /shoal/live/load`,
+  viewersOfAll: `
+    GET /shoal/daemon, GET /shoal/networks/verify, GET /shoal/metrics, HEAD /shoal/metrics, GET /shoal/healthz, HEAD /shoal/healthz,
+    GET /shoal/readyz, HEAD /shoal/readyz`,
+  operators: `
+    POST /services/create, POST /services/{id}/update, DELETE /services/{id}, POST /shoal/services/{id}/pause, POST /shoal/services/{id}/resume,
+    POST /shoal/services/{id}/promote, GET /shoal/tasks/{id}/shell, POST /secrets/create, POST /secrets/{id}/update, DELETE /secrets/{id},
+    POST /configs/create, POST /configs/{id}/update, DELETE /configs/{id}, POST /networks/create, DELETE /networks/{id}`,
+  operatorsOfAll: `
+    POST /nodes/{id}/update`,
+  admins: `
+    DELETE /nodes/{id}, GET /swarm, POST /swarm/init, POST /swarm/join, POST /swarm/leave, POST /swarm/update, GET /swarm/unlockkey,
+    POST /swarm/unlock, POST /shoal/backup, POST /shoal/backup/check, POST /shoal/restore, POST /shoal/import, POST /shoal/tasks/{id}/stop,
+    POST /shoal/command, GET /shoal/tokens, POST /shoal/tokens/create, GET /shoal/tokens/{id}, DELETE /shoal/tokens/{id}, POST /networks/prune,
+    POST /networks/{id}/connect, POST /networks/{id}/disconnect, POST /containers/create, POST /containers/{id}/start,
+    POST /containers/{id}/restart`,
+};
+
+/** The role, and whether callers who are limited to stacks are let in. */
+export const expectedRights = {
+  everyone: [undefined, true],
+  viewers: ['view', true],
+  viewersOfAll: ['view', false],
+  operators: ['operate', true],
+  operatorsOfAll: ['operate', false],
+  admins: ['admin', false],
+} as const;
