@@ -68,6 +68,7 @@ export class TaskInterner {
     Status.AppliedAt = texts.intern(Status.AppliedAt);
     Status.RunningAt = texts.intern(Status.RunningAt);
     Status.Timestamp = texts.intern(Status.Timestamp);
+    Status.Reasons = itemsOf(Status.Reasons);
     Status.Addresses = itemsOf(Status.Addresses);
   }
 }

@@ -2,6 +2,7 @@ import { updateIfUnchanged } from '../../manager/replicated-store/optimistic-upd
 import { timestamp } from '../../model/async/clock.js';
 import { complete } from '../../model/encoding/codec.js';
 import { ShoalError } from '../../model/errors.js';
+import { reason } from '../../model/reasons/reasons.js';
 import { isUpToDate } from '../../model/service/background-writes.js';
 import { openCanariesOf, promoted, untriedCanaries } from '../../model/service/canary-status.js';
 import type { Service, ServiceSpec, UpdateStatus } from '../../model/types.js';
@@ -82,13 +83,18 @@ function pausedUpdate({ UpdateStatus: status, Spec }: Service): Partial<Service>
     );
   }
   return {
-    UpdateStatus: { ...status, State, Message: `${State === 'paused' ? 'update' : 'rollback'} paused by a user` },
+    UpdateStatus: {
+      ...status,
+      State,
+      Message: `${State === 'paused' ? 'update' : 'rollback'} paused by a user`,
+      Reasons: [reason('by-user', {})],
+    },
   };
 }
 
 /** Tasks that failed before `StartedAt` no longer count as failures of the update. */
 export function continuedAt(StartedAt: string): UpdateStatus {
-  return { State: 'updating', StartedAt, CompletedAt: '', Message: 'update in progress' };
+  return { State: 'updating', StartedAt, CompletedAt: '', Message: 'update in progress', Reasons: [] };
 }
 
 /** Canaries that had failed are observed anew. */

@@ -47,7 +47,7 @@ export function scaleService(
     Spec: Spec && scaledTo(Spec, To),
     // So that a rollback keeps the number.
     PreviousSpec: PreviousSpec && scaledTo(PreviousSpec, To),
-    ScaleStatus: { ...state, Changes },
+    ScaleStatus: { ...state, Changes, Reasons: [] },
   };
 }
 

@@ -158,6 +158,7 @@ function rowOf(
     Order: action !== 'replace' ? '' : startsFirst ? 'start-first' : 'stop-first',
     Step: action === 'keep' ? 0 : to === undefined ? stopped : started,
     Reason: isPending ? (to.Status?.Err ?? '') : preemptor ? `makes room for ${preemptor}` : stopFirstReason,
+    Reasons: isPending ? (to.Status?.Reasons ?? []) : [],
   };
 }
 

@@ -1,5 +1,5 @@
 import type { ApiType } from '../encoding/api-type.js';
-import type { CanaryStatus, Service, TaskSpec } from '../types.js';
+import type { CanaryStatus, Reason, Service, TaskSpec } from '../types.js';
 
 /** The status of canaries that hold up an update: they are neither promoted nor taken back. */
 export type OpenCanaries = CanaryStatus & { StableSpec: TaskSpec };
@@ -12,6 +12,7 @@ export function openCanariesOf({ CanaryStatus: status }: Pick<Service, 'CanarySt
 export const untriedCanaries = {
   State: 'starting',
   Message: '',
+  Reasons: [] as Reason[],
   Share: 0,
   ObservedSince: '',
   Requests: 0,

@@ -273,6 +273,7 @@ function emptyStatus(context: ReconcileContext): TaskStatus {
     State: '',
     Message: '',
     Err: '',
+    Reasons: [],
     ContainerStatus: null,
     PortStatus: null,
     Addresses: [],

@@ -250,11 +250,18 @@ function rollBack(reconciler: ServiceReconciler, message: string): void {
       StartedAt: new Date(reconciler.now).toISOString(),
       CompletedAt: '',
       Message: message,
+      Reasons: [],
     },
   });
 }
 
 function writeUpdateStatus(reconciler: ServiceReconciler, fields: Partial<UpdateStatus>): void {
-  const before = reconciler.service.UpdateStatus ?? { State: '', StartedAt: '', CompletedAt: '', Message: '' };
+  const before = reconciler.service.UpdateStatus ?? {
+    State: '',
+    StartedAt: '',
+    CompletedAt: '',
+    Message: '',
+    Reasons: [],
+  };
   reconciler.writeService({ UpdateStatus: { ...before, ...fields } });
 }

@@ -150,7 +150,7 @@ class CanaryScenario extends ScriptedScenario {
         await this.deploy();
         return this.finishUpdate();
       }
-      const UpdateStatus = { State: 'rollback_started', StartedAt: '', CompletedAt: '', Message: '' };
+      const UpdateStatus = { State: 'rollback_started', StartedAt: '', CompletedAt: '', Message: '', Reasons: [] };
       await this.change(({ Spec, PreviousSpec }) => ({ Spec: PreviousSpec, PreviousSpec: Spec, UpdateStatus }));
     }
     await this.settle();

@@ -22,6 +22,7 @@ const status = (State: string, over: object = {}) => ({
   State,
   Message: '',
   Err: '',
+  Reasons: [],
   ContainerStatus: null,
   PortStatus: null,
   Addresses: [],

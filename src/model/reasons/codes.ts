@@ -1,0 +1,129 @@
+/**
+ * The codes of reasons, each with the names of its facts. docs/reference/reasons.md is generated from the comments. Codes and facts are part of the
+ * API: a released one keeps its meaning. A fact names nothing of another stack that the sentence beside it does not.
+ *
+ * A feature adds codes in a file of its own: `declare module '../../model/reasons/codes.js' { interface ReasonFacts { … } }`.
+ */
+export interface ReasonFacts {
+  // Pending tasks: what nodes lack
+
+  /** The cluster has no node to try. */
+  'no-node': never;
+  /** The nodes are down, drained or paused. */
+  'node-unavailable': never;
+  /** They have less left than the task reserves. */
+  resources: 'nanoCPUs' | 'memoryBytes';
+  /** They need this version of Shoal. */
+  'shoal-version': 'version';
+  /** They need this version of the engine. */
+  'engine-version': 'version';
+  /** They do not allow these privileged options. */
+  privileges: 'options';
+  /** They have no GPU. */
+  gpu: never;
+  /** They lack one of these plugins. */
+  plugin: 'plugins';
+  /** Their kernels cannot encrypt networks. */
+  encryption: never;
+  /** This is the first constraint that they do not satisfy. */
+  constraint: 'constraint';
+  /** They have none of these platforms. */
+  platform: 'platforms';
+  /** One of these ports is in use there. */
+  'host-port': 'ports';
+  /** They have as many replicas as one node may. */
+  'max-replicas': 'limit';
+
+  // Pending tasks: volumes
+
+  /** The nodes have the task's data, and cannot take it. Further reasons say why. */
+  'volume-node': 'volumes';
+  /** No node has all volumes: one reason for each, with the nodes that have it. */
+  'volumes-apart': 'volume';
+  /** It has disappeared from the nodes. Also of a rejected task. */
+  'volume-missing': 'volume';
+  /** It is external, and the nodes do not have it. */
+  'volume-external': 'volume';
+  /** It mounts other storage on some nodes, but not on these. */
+  'volume-unshared': 'volume';
+  /** It mounts other storage, and the nodes are too old to report theirs. */
+  'volume-unreported': 'volume';
+  /** It has other options there than the service asks for. */
+  'volume-different': 'volume';
+
+  // Pending tasks: other services, and addresses
+
+  /** The service is not yet `started`, `healthy`, `completed` or `updated`. */
+  dependency: 'service' | 'condition';
+  /** There is no such service yet. */
+  'dependency-missing': 'service' | 'condition';
+  /** The task shares the namespaces of this service, which does not run where it could. */
+  namespaces: 'service';
+  /** Not all managers are upgraded. */
+  'managers-outdated': never;
+  /** The task before it made room for one with a higher priority. */
+  preempted: never;
+  /** The network with this id is gone. */
+  'network-missing': 'network';
+  /** One of these fixed addresses is taken, or not of the network. */
+  'address-in-use': 'network' | 'addresses';
+  /** The network has no address left. */
+  'addresses-exhausted': 'network';
+
+  // Tasks on a node
+
+  /** The image is on its way. */
+  'image-awaited': 'image';
+  /** The node cannot get the image. */
+  'image-unavailable': 'image';
+  /** The task starts once this container has stopped. */
+  'volume-in-use': 'volume' | 'container';
+  /** Something else on the node has the port. */
+  'port-in-use': 'port';
+  /** The container could not be created, for another reason. */
+  'create-failed': never;
+  /** It could not be started, for another reason. */
+  'start-failed': never;
+  /** A post-start hook has failed. */
+  'hook-failed': never;
+  /** Its health check has failed. */
+  unhealthy: never;
+  /** Its program has ended with an error. */
+  exited: 'exitCode';
+  /** Another process has stopped, removed or replaced the container. */
+  'outside-change': never;
+  /** No failure of the task. The cause is `engine`, `removal`, `socket` or `address`. */
+  interrupted: 'cause';
+  /** Its node was removed from the cluster. */
+  'node-removed': never;
+
+  // Updates and canaries
+
+  /** This task has failed or ended early. Also of a run. */
+  'task-failed': 'task';
+  /** A user has paused it, or rolled it back. */
+  'by-user': never;
+  /** The nodes run different images of this name. */
+  'mixed-images': 'image';
+  /** Tasks stop before their successors start, although the order is start-first. */
+  'stop-first': never;
+  /** The canaries have failed. Further reasons say how. */
+  'canaries-failed': never;
+  /** More of their requests fail than of the other tasks. */
+  'canary-requests-failed': never;
+  /** They have had fewer requests than this. */
+  'canary-requests-awaited': 'requests';
+  /** They have passed, and wait for a user. */
+  'promotion-awaited': never;
+  /** Nodes do not report their figures. Also of autoscaling. */
+  unmeasured: never;
+
+  // Nodes that are down
+
+  /** Its heartbeats are missing. */
+  'node-silent': never;
+  /** Its engine does not work. */
+  'engine-failed': never;
+}
+
+export type ReasonCode = keyof ReasonFacts;

@@ -1,0 +1,46 @@
+import type { Reason, ReasonInit } from '../types.js';
+import type { ReasonCode, ReasonFacts } from './codes.js';
+
+// What waits, is refused or is paused has `Reasons` beside its sentence, the main one first. Programs read the reasons, and only show the sentence.
+// What an older build wrote has none, and none is stored before feature level 4: every reader needs an answer for that.
+
+export type FactsOf<Code extends ReasonCode> = Readonly<Record<ReasonFacts[Code], string>>;
+
+/** A status, as stored or as the API shows it. */
+export type HasReasons = { readonly Reasons?: readonly ReasonInit[] | undefined } | null | undefined;
+
+/** A sentence for users, and the same as data. */
+export interface Explanation {
+  readonly text: string;
+  readonly reasons: Reason[];
+}
+
+const nodeIDs_max = 5;
+
+/** `nodeIDs`: all nodes that it is true of, in any order. */
+export function reason<Code extends ReasonCode>(
+  Code: Code,
+  Facts: FactsOf<Code>,
+  nodeIDs: readonly string[] = [],
+): Reason {
+  return { Code, Facts, NodeIDs: [...nodeIDs].sort().slice(0, nodeIDs_max), NodeCount: nodeIDs.length };
+}
+
+export function explained(text: string, ...reasons: Reason[]): Explanation {
+  return { text, reasons };
+}
+
+/** The code of the main reason. A newer build may have written one that this one does not know. */
+export function reasonCodeOf(status: HasReasons): ReasonCode | undefined {
+  return status?.Reasons?.[0]?.Code as ReasonCode | undefined;
+}
+
+/** The facts of the first reason with this code; undefined if there is none. */
+export function factsOf<Code extends ReasonCode>(status: HasReasons, code: Code): FactsOf<Code> | undefined {
+  const found = status?.Reasons?.find(({ Code }) => Code === code);
+  return found && ((found.Facts ?? {}) as FactsOf<Code>);
+}
+
+export function hasReason(status: HasReasons, ...codes: ReasonCode[]): boolean {
+  return codes.some((code) => factsOf(status, code) !== undefined);
+}
