@@ -1,5 +1,5 @@
-import { CliError } from '../cli/base/errors.js';
 import { differences, formerDifferences } from './differences.js';
+import { ComposeError } from './errors.js';
 import { array, type FieldPath, shortOrLong, string, transform, type Validator } from './validators.js';
 
 /** One piece of a word: an escape, a text in quotes, a substitution, which no shell runs, or a letter. */
@@ -19,7 +19,7 @@ export function splitCommand(line: string, fieldPath: FieldPath): string[] {
     piece.lastIndex = at;
     const match = piece.exec(line);
     if (match === null)
-      throw new CliError(
+      throw new ComposeError(
         line[at] === '\\' ? 'EOF found after escape character' : 'EOF found when expecting closing quote',
       );
     const [whole, , single, double, substitution = '', letter = ''] = match;

@@ -1,9 +1,10 @@
-import { formatDuration } from '../cli/base/output/units.js';
 import type { PortConfig } from '../model/api-types.js';
+import { formatDuration } from '../model/units.js';
 import { errorAt } from './document.js';
 import { noteDifference, type Project, resolveProjectPath } from './project.js';
 import type { Model } from './schema.js';
 import { type ComposeService, startedFirst, type WrittenService } from './schema-service.js';
+import type { Folders } from './surroundings.js';
 import { RefusedValue } from './validators.js';
 
 // What can be decided only when all files are merged.
@@ -35,7 +36,7 @@ export function completeService(project: Project, name: string, written: Written
 /** A volume that is a folder of the node may name it by a relative path. */
 export function withAbsoluteDevices(
   volumes: Model['volumes'],
-  directory: string,
+  folders: Folders,
   onChange?: (name: string) => void,
 ): Model['volumes'] {
   const resolved = new Map(volumes);
@@ -45,14 +46,14 @@ export function withAbsoluteDevices(
     if (driver !== 'local' || options?.get('o') !== 'bind' || device === undefined || device.startsWith('/')) continue;
     resolved.set(name, {
       ...volume,
-      driver_opts: new Map(options).set('device', resolveProjectPath(device, directory)),
+      driver_opts: new Map(options).set('device', resolveProjectPath(device, folders)),
     });
     onChange?.(name);
   }
   return resolved;
 }
 
-/** Throws `CliError` with file, line and remedy for what a service that is deployed cannot have. */
+/** Throws `ComposeError` with file, line and remedy for what a service that is deployed cannot have. */
 export function checkDeployable(project: Project, name: string, service: ComposeService): void {
   RefusedValue.throwAny(service);
   if ((service.build?.platforms?.length ?? 0) > 1) {

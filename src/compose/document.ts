@@ -14,8 +14,8 @@ import {
   type SchemaOptions,
   visit,
 } from 'yaml';
-import { CliError } from '../cli/base/errors.js';
-import { decodeText } from '../cli/base/input-files.js';
+import { decodeText } from '../model/text-files.js';
+import { ComposeError } from './errors.js';
 import { scalarTags } from './scalars.js';
 import { replacingTags, taggedParts, withoutPart } from './tags.js';
 import { FieldError } from './validators.js';
@@ -47,7 +47,7 @@ export class ComposeDocument {
     const tags = withDepthErrors(file, () => ownTags(document));
     const value = withDepthErrors(file, () => readDocument(document, file, hint));
     if (typeof value !== 'object' || value === null || Array.isArray(value)) {
-      throw new CliError(`top-level object must be a mapping (${file})`);
+      throw new ComposeError(`top-level object must be a mapping (${file})`);
     }
     withDepthErrors(file, () => checkSize(value, file));
     const tagged = tags.length > 0 ? taggedParts(document) : [];
@@ -61,15 +61,15 @@ export class ComposeDocument {
       .map(({ tag, offset }) => ({ tag, line: lines.linePos(offset).line }));
   }
 
-  /** The documents of a file that are not empty. Throws `CliError` with file and line for invalid or oversized ones. */
+  /** The documents of a file that are not empty. Throws `ComposeError` with file and line for invalid or oversized ones. */
   static parse(content: Uint8Array, file: string): ComposeDocument[] {
     if (content.length > size_max_bytes) {
-      throw new CliError(
+      throw new ComposeError(
         `yaml: the file is too large: ${content.length} bytes, the maximum is ${size_max_bytes} (${file})`,
       );
     }
     const errorAt = (offset: number, what: string) =>
-      new CliError(`yaml: line ${lines.linePos(offset).line}: ${what}${noBreakSpaceHint(text)} (${file})`);
+      new ComposeError(`yaml: line ${lines.linePos(offset).line}: ${what}${noBreakSpaceHint(text)} (${file})`);
     let text = decodeText(content, file).replace(/\r\n?/g, '\n');
     let [documents, lines] = parse(text, file);
     if (documents.some(({ errors }) => errors.length > 0)) {
@@ -157,10 +157,10 @@ export function unsetHint(variables: readonly string[]): string {
 }
 
 /** The error for a part of the files, with file, line and the unset variables that it is made of. */
-export function errorAt(documents: readonly ComposeDocument[], keys: readonly string[], message: string): CliError {
+export function errorAt(documents: readonly ComposeDocument[], keys: readonly string[], message: string): ComposeError {
   const unset = new Set(documents.flatMap((document) => document.unsetAt(keys)));
   const hint = documents.find((document) => document.hint !== '')?.hint ?? '';
-  return new CliError(`${message}${unsetHint([...unset])}${hint} (${locate(documents, keys)})`);
+  return new ComposeError(`${message}${unsetHint([...unset])}${hint} (${locate(documents, keys)})`);
 }
 
 /** Adds file and line to the errors of `read`. */
@@ -223,7 +223,7 @@ function readDocument(document: Document, file: string, hint: string): unknown {
   } catch (thrown) {
     if (thrown instanceof RangeError) throw thrown;
     const isLoop = /was not resolved/.test((thrown as Error).message);
-    throw new CliError(
+    throw new ComposeError(
       `yaml: ${isLoop ? 'an alias refers to its own anchor' : (thrown as Error).message}${hint} (${file})`,
     );
   }
@@ -239,8 +239,8 @@ function withDepthErrors<T>(file: string, read: () => T): T {
   }
 }
 
-function depthError(file: string): CliError {
-  return new CliError(`yaml: the file is nested too deeply: the maximum is ${depth_max} levels (${file})`);
+function depthError(file: string): ComposeError {
+  return new ComposeError(`yaml: the file is nested too deeply: the maximum is ${depth_max} levels (${file})`);
 }
 
 /** Rejects alias bombs. Aliases share their objects, so each is measured once. */
@@ -262,6 +262,6 @@ function checkSize(root: object, file: string): void {
   const { values, depth } = measure(root);
   if (depth > depth_max) throw depthError(file);
   if (values > values_max) {
-    throw new CliError(`yaml: aliases expand to ${values} values, the maximum is ${values_max} (${file})`);
+    throw new ComposeError(`yaml: aliases expand to ${values} values, the maximum is ${values_max} (${file})`);
   }
 }

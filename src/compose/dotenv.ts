@@ -1,14 +1,14 @@
 import { isUtf8 } from 'node:buffer';
-import type { CommandContext } from '../cli/base/context.js';
-import { CliError, fileErrorMessage } from '../cli/base/errors.js';
-import { decodeText } from '../cli/base/input-files.js';
+import { decodeText, fileErrorMessage } from '../model/text-files.js';
 import { escapedCharacters } from '../template/quote.js';
 import { formerDifferences } from './differences.js';
+import { ComposeError } from './errors.js';
 import { type Environment, substitute, variableOf } from './interpolate.js';
 import type { Notes } from './notes.js';
+import type { Surroundings } from './surroundings.js';
 
 /** What reading files of variables needs. */
-export interface EnvFileContext extends Pick<CommandContext, 'readFile'> {
+export interface EnvFileContext extends Pick<Surroundings, 'readFile'> {
   /** Called for every variable that a file uses and nothing sets; it is replaced by an empty string. */
   missing(file: string, variable: string): void;
   readonly notes: Notes;
@@ -37,7 +37,7 @@ const escaped: Readonly<Record<string, string>> = { ...escapedCharacters, $: '$$
 /**
  * Parses a file of variables as Compose does: quotes are removed, ` #` behind a value begins a comment, and variables are replaced, but not within single
  * quotes. Quoted values may have several lines. `environment` comes before the file's earlier variables, and gives a name without `=` its value.
- * Throws `CliError` with file and line.
+ * Throws `ComposeError` with file and line.
  */
 export function parseDotenv(
   text: string,
@@ -68,7 +68,7 @@ export function parseDotenv(
       return substitute(plain, { lookUp, missing });
     }
     const [, inner] = take(quote === '"' ? doubleQuoted : singleQuoted) ?? [];
-    if (inner === undefined) throw new CliError(`the value of ${key} has no closing quote`);
+    if (inner === undefined) throw new ComposeError(`the value of ${key} has no closing quote`);
     if (quote === "'") return inner.replace(/\\([\s\S])/g, (all, one) => (one === "'" ? one : all));
     return substitute(inner.replace(escapeSequence, unescaped), { lookUp, missing });
   };
@@ -79,8 +79,9 @@ export function parseDotenv(
     try {
       const [, key, separator, spaces] = take(name) ?? [];
       if (key === undefined && before !== undefined)
-        throw new CliError(`the value of ${before} goes on after its closing quote; put all of it in quotes`);
-      if (key === undefined) throw new CliError(`${JSON.stringify(written)} is not a variable: expected NAME=VALUE`);
+        throw new ComposeError(`the value of ${before} goes on after its closing quote; put all of it in quotes`);
+      if (key === undefined)
+        throw new ComposeError(`${JSON.stringify(written)} is not a variable: expected NAME=VALUE`);
       const raw = `${spaces}${peek(restOfLine)![0].replace(/\r$/, '')}`;
       const value = separator === undefined ? lookUp(key) : takeValue(key);
       if (value !== undefined) found.set(key, value);
@@ -88,7 +89,7 @@ export function parseDotenv(
       else if (separator !== undefined && value !== raw) interpreted?.(first);
       before = /^\s*(?:#|$)/.test(peek(restOfLine)![0]) ? undefined : key;
     } catch (thrown) {
-      throw thrown instanceof CliError ? new CliError(`${thrown.message} (${file}:${first})`) : thrown;
+      throw thrown instanceof ComposeError ? new ComposeError(`${thrown.message} (${file}:${first})`) : thrown;
     }
   }
   return found;
@@ -113,7 +114,7 @@ export async function readDotenv(
   } catch (thrown) {
     const isAbsent = ['ENOENT', 'EISDIR', 'ENOTDIR'].includes((thrown as NodeJS.ErrnoException).code ?? '');
     if (isAbsent && !isRequired) return new Map(options.earlier);
-    throw new CliError(fileErrorMessage(path, thrown), { cause: thrown });
+    throw new ComposeError(fileErrorMessage(path, thrown), { cause: thrown });
   }
   const missing = (variable: string) => context.missing(path, variable);
   const hashed = (line: number) => context.notes.add(formerDifferences.hashInValue, [], { file: path, line });

@@ -1,19 +1,20 @@
 import { resolve } from 'node:path';
-import type { CommandContext } from '../cli/base/context.js';
-import { CliError, fileErrorMessage } from '../cli/base/errors.js';
-import { readEnvFile } from '../cli/service/flags/env-file.js';
+import { fileErrorMessage } from '../model/text-files.js';
 import { differences } from './differences.js';
 import { type EnvFileContext, readDotenv } from './dotenv.js';
+import { ComposeError } from './errors.js';
 import { type Environment, variableOf } from './interpolate.js';
 import { noteDifference, type Project, resolveProjectPath } from './project.js';
+import { readEnvFile } from './raw-env-file.js';
 import type { ComposeService } from './schema-service.js';
+import type { Folders, Surroundings } from './surroundings.js';
 
 /** Reads a file that the compose file refers to. */
-export async function readReferencedFile(context: Pick<CommandContext, 'readFile'>, path: string): Promise<Buffer> {
+export async function readReferencedFile(context: Pick<Surroundings, 'readFile'>, path: string): Promise<Buffer> {
   try {
     return await context.readFile(path);
   } catch (thrown) {
-    throw new CliError(fileErrorMessage(path, thrown), { cause: thrown });
+    throw new ComposeError(fileErrorMessage(path, thrown), { cause: thrown });
   }
 }
 
@@ -40,7 +41,7 @@ export function withInherited(variables: ReadonlyMap<string, string | null>, env
 }
 
 /** What reading the files of a service needs: `env` is the client's own environment. */
-export type ServiceFileContext = EnvFileContext & Pick<CommandContext, 'env'>;
+export type ServiceFileContext = EnvFileContext & Pick<Surroundings, 'env'>;
 
 /** All variables and labels of a service, those of `env_file` and `label_file` included, and its security options with the content of profiles. */
 export async function readServiceFiles(
@@ -49,7 +50,7 @@ export async function readServiceFiles(
   name: string,
   service: ComposeService,
 ): Promise<Pick<ComposeService, 'environment' | 'labels' | 'security_opt'>> {
-  const labels = await resolveLabels(context, project.directory, service);
+  const labels = await resolveLabels(context, project, service);
   const profiles = (service.security_opt ?? []).map((option) => withSeccompProfile(context, project.directory, option));
   return {
     ...(profiles.length > 0 && { security_opt: await Promise.all(profiles) }),
@@ -71,7 +72,7 @@ async function resolveEnvironment(
   const env = { ...known, ...project.environment };
   let found = new Map<string, string>();
   for (const { path, isRequired, isRaw } of service.env_file ?? []) {
-    const file = resolveProjectPath(path, project.directory);
+    const file = resolveProjectPath(path, project);
     const note = (text: string) => (line: number) => project.notes.add(text, keys, { file, line });
     if (isRaw) {
       for (const line of await readEnvFile({ env, readFile: (one) => context.readFile(one) }, file, isRequired)) {
@@ -109,13 +110,13 @@ const sets = (key: string) => (written: unknown) =>
 /** The labels of `label_file`, and those of `labels`, which win. The only variables in these files are their own labels. */
 async function resolveLabels(
   context: EnvFileContext,
-  directory: string,
+  folders: Folders,
   service: ComposeService,
 ): Promise<Map<string, string> | undefined> {
   if (service.label_file === undefined) return service.labels;
   let labels = new Map<string, string>();
   for (const path of service.label_file)
-    labels = await readDotenv(context, resolveProjectPath(path, directory), {}, { earlier: labels });
+    labels = await readDotenv(context, resolveProjectPath(path, folders), {}, { earlier: labels });
   return new Map([...labels, ...(service.labels ?? [])]);
 }
 
@@ -128,6 +129,6 @@ async function withSeccompProfile(context: EnvFileContext, directory: string, op
   try {
     return `seccomp=${JSON.stringify(JSON.parse(profile.toString()))}`;
   } catch {
-    throw new CliError(`${file}: the seccomp profile is not valid JSON`);
+    throw new ComposeError(`${file}: the seccomp profile is not valid JSON`);
   }
 }

@@ -1,17 +1,16 @@
-import { dirname, resolve } from 'node:path';
+import { resolve } from 'node:path';
 import { type ComposeDocument, type Place, placeOf } from './document.js';
 import type { extendService } from './merge.js';
 import { resolveProjectPath } from './project.js';
 import { isRemoteContext } from './schema-build.js';
 import type { WrittenService } from './schema-service.js';
+import type { Folders } from './surroundings.js';
 import { withoutPart } from './tags.js';
 import { FieldError } from './validators.js';
 
 /** A compose file whose services can be extended. */
-export interface ServiceSource {
+export interface ServiceSource extends Folders {
   readonly document: ComposeDocument;
-  /** Base of its relative paths. */
-  readonly directory: string;
   /** Validates a service; undefined when there is none with this name. */
   read(name: string): WrittenService | undefined;
 }
@@ -45,7 +44,7 @@ export async function resolveExtends(
     throw new FieldError(keys, `services.${name}.extends: there is no service ${extended.service} in ${where}`);
   }
   const inherited = await resolveExtends(other, extended.service, extender, [...chain, link]);
-  const base = other.directory === source.directory ? inherited : withAbsolutePaths(inherited, other.directory);
+  const base = other.directory === source.directory ? inherited : withAbsolutePaths(inherited, other);
   const replaced = source.document.replaced.filter(([section, service]) => section === 'services' && service === name);
   return extender.extend(
     replaced.map((part) => part.slice(2)).reduce((service, part) => withoutPart(service, part), base),
@@ -55,28 +54,21 @@ export async function resolveExtends(
 }
 
 /** For a service of a file in another directory. */
-export function withAbsolutePaths(service: WrittenService, directory: string): WrittenService {
+export function withAbsolutePaths(service: WrittenService, folders: Folders): WrittenService {
   const { build, volumes, env_file: envFiles, label_file: labelFiles } = service;
   const { context } = build ?? {};
   return {
     ...service,
     ...(context !== undefined &&
-      !isRemoteContext(context) && { build: { ...build, context: resolveProjectPath(context, directory) } }),
+      !isRemoteContext(context) && { build: { ...build, context: resolveProjectPath(context, folders) } }),
     ...(envFiles && {
-      env_file: envFiles.map((file) => ({ ...file, path: resolveProjectPath(file.path, directory) })),
+      env_file: envFiles.map((file) => ({ ...file, path: resolveProjectPath(file.path, folders) })),
     }),
-    ...(labelFiles && { label_file: labelFiles.map((path) => resolveProjectPath(path, directory)) }),
+    ...(labelFiles && { label_file: labelFiles.map((path) => resolveProjectPath(path, folders)) }),
     ...(volumes && {
       volumes: volumes.map((mount) =>
-        mount.type === 'bind' && mount.source
-          ? { ...mount, source: resolveProjectPath(mount.source, directory) }
-          : mount,
+        mount.type === 'bind' && mount.source ? { ...mount, source: resolveProjectPath(mount.source, folders) } : mount,
       ),
     }),
   };
-}
-
-/** The directory of a compose file. */
-export function directoryOf(file: string): string {
-  return file === '-' ? process.cwd() : dirname(resolve(file));
 }

@@ -5,10 +5,10 @@ import { type Environment, variableOf } from './interpolate.js';
 import { resolveProjectPath } from './project.js';
 import type { ComposeFileObject, Model } from './schema.js';
 import type { WrittenService } from './schema-service.js';
+import type { Folders } from './surroundings.js';
 
 /** What relative paths and variables of a file refer to. */
-export interface Scope {
-  directory: string;
+export interface Scope extends Folders {
   environment: Environment;
 }
 
@@ -23,22 +23,20 @@ export function withinScope(model: Model, own: Scope, outer: Scope): Model {
       ...(variables && { environment: withInherited(variables, environment) }),
       ...(build && { build: { context: '.', ...build } }),
     };
-    return isElsewhere ? withAbsolutePaths(scoped, directory) : scoped;
+    return isElsewhere ? withAbsolutePaths(scoped, own) : scoped;
   };
   const stored = (declared: ComposeFileObject): ComposeFileObject => {
     const { environment: variable = '', ...others } = declared;
     const content = variableOf(environment, variable);
     if (content !== undefined && content !== variableOf(outer.environment, variable)) return { ...others, content };
-    return declared.file && isElsewhere
-      ? { ...declared, file: resolveProjectPath(declared.file, directory) }
-      : declared;
+    return declared.file && isElsewhere ? { ...declared, file: resolveProjectPath(declared.file, own) } : declared;
   };
   const each = <T>(objects: ReadonlyMap<string, T>, convert: (object: T) => T) =>
     new Map([...objects].map(([name, object]) => [name, convert(object)]));
   return {
     ...model,
     services: each(model.services, service),
-    volumes: withAbsoluteDevices(model.volumes, directory),
+    volumes: withAbsoluteDevices(model.volumes, own),
     secrets: each(model.secrets, stored),
     configs: each(model.configs, stored),
   };

@@ -1,5 +1,5 @@
-import { CliError } from '../cli/base/errors.js';
 import { differences } from './differences.js';
+import { ComposeError } from './errors.js';
 import { FieldError, InterpolatedText } from './validators.js';
 
 export type Environment = Readonly<Record<string, string | undefined>>;
@@ -93,7 +93,7 @@ class Template {
     if (mark.endsWith('-')) return this.replaced(rest);
     const reason = this.replaced(rest);
     const text = `required variable ${variable} is missing a value${reason === '' ? '' : `: ${reason}`}`;
-    if (this.keys === undefined) throw new CliError(`${text}; set it in the environment`);
+    if (this.keys === undefined) throw new ComposeError(`${text}; set it in the environment`);
     throw new FieldError(this.keys, `${this.keys.join('.')}: ${text}; set it in the environment or in .env`);
   }
 
@@ -102,8 +102,8 @@ class Template {
     return '';
   }
 
-  #refusal(shown: string): CliError {
-    if (this.keys === undefined) return new CliError(`invalid variable: ${shown}`);
+  #refusal(shown: string): ComposeError {
+    if (this.keys === undefined) return new ComposeError(`invalid variable: ${shown}`);
     return new FieldError(
       this.keys,
       `invalid interpolation format for ${this.keys.join('.')}: ${JSON.stringify(shown)}; you may need to escape any $ with another $`,

@@ -1,6 +1,4 @@
-import { basename, resolve } from 'node:path';
-import type { CommandContext } from '../cli/base/context.js';
-import { CliError } from '../cli/base/errors.js';
+import { basename, dirname, resolve } from 'node:path';
 import { checkDeployable, completeService, withAbsoluteDevices } from './complete.js';
 import { differences } from './differences.js';
 import { ComposeDocument, errorAt, failAt, locate, placeOf, withPlace } from './document.js';
@@ -10,7 +8,8 @@ import {
   readServiceFiles,
   type ServiceFileContext,
 } from './environment.js';
-import { directoryOf, type Extender, resolveExtends, type ServiceSource } from './extends.js';
+import { ComposeError } from './errors.js';
+import { type Extender, resolveExtends, type ServiceSource } from './extends.js';
 import { type Scope, withinScope } from './include.js';
 import { type Environment, interpolate, variableOf } from './interpolate.js';
 import { extendService, mergeModels, withUniqueEntries } from './merge.js';
@@ -19,6 +18,7 @@ import { isOfProfiles, noteDifference, type Project, requestedProfiles } from '.
 import { TypedScalar } from './scalars.js';
 import { composeFile, type Include, type Model, modelOf } from './schema.js';
 import { composeService } from './schema-service.js';
+import type { Surroundings } from './surroundings.js';
 import { type Diagnostics, FieldError, FieldPath, plainValue } from './validators.js';
 
 const sections = ['name', 'include', 'services', 'networks', 'volumes', 'secrets', 'configs'] as const;
@@ -40,24 +40,24 @@ export interface LoadOptions {
 
 /**
  * Reads, interpolates, validates and merges compose files (`-` is standard input); later files override earlier ones.
- * Throws `CliError` with file, line and field. Warnings about changed values go to standard error; `notes` are for the caller to print.
+ * Throws `ComposeError` with file, line and field. Warnings about changed values go to standard error; `notes` are for the caller to print.
  */
 export async function loadProject(
-  context: CommandContext,
+  context: Surroundings,
   files: readonly string[],
   { skipInterpolation = false, envFiles, projectName, profiles, extend = extendService }: LoadOptions = {},
 ): Promise<Project> {
-  if (files.length === 0) throw new CliError('Specify a Compose file (with --compose-file)');
-  const directory = directoryOf(files[0]!);
+  if (files.length === 0) throw new ComposeError('Specify a Compose file (with --compose-file)');
+  const directory = dirname(resolve(context.directory, files[0]!));
   const loader = new ProjectLoader(context, skipInterpolation, extend);
   const variables = await readProjectEnvironment(loader, directory, context.env, envFiles);
   const documents = await loader.parse(files);
   const [first] = documents;
-  if (first === undefined) throw new CliError(`top-level object must be a mapping (${files[0]})`);
+  if (first === undefined) throw new ComposeError(`top-level object must be a mapping (${files[0]})`);
   const name = loader.nameOf(documents, variables);
   const COMPOSE_PROJECT_NAME =
     projectName ?? (variables.COMPOSE_PROJECT_NAME || normalizedName(name || basename(directory)));
-  const scope = { directory, environment: { ...variables, COMPOSE_PROJECT_NAME } };
+  const scope = { directory, home: context.home, environment: { ...variables, COMPOSE_PROJECT_NAME } };
   const { services, ...declared } = await loader.load(documents, scope, []);
   const project: Project = {
     ...declared,
@@ -69,7 +69,7 @@ export async function loadProject(
     extensions: Object.assign({}, ...loader.documents.map(({ root }) => plainExtensions(root))),
     notes: loader.notes,
   };
-  project.volumes = withAbsoluteDevices(project.volumes, directory, (key) =>
+  project.volumes = withAbsoluteDevices(project.volumes, project, (key) =>
     noteDifference(project, ['volumes', key, 'driver_opts', 'device'], differences.relativeDevice),
   );
   for (const [key, written] of services) {
@@ -99,12 +99,12 @@ class ProjectLoader implements ServiceFileContext {
   readonly #opened = new Map<string, Promise<ComposeDocument[]>>();
 
   constructor(
-    private readonly context: CommandContext,
+    private readonly context: Surroundings,
     private readonly skipInterpolation: boolean,
     private readonly extend: typeof extendService,
   ) {}
 
-  get env(): CommandContext['env'] {
+  get env(): Surroundings['env'] {
     return this.context.env;
   }
 
@@ -120,7 +120,7 @@ class ProjectLoader implements ServiceFileContext {
   async load(documents: readonly ComposeDocument[], scope: Scope, including: readonly string[]): Promise<Model> {
     let model = modelOf({});
     for (const document of documents) {
-      const read = await this.#read(document, scope, [...including, resolve(document.file)]);
+      const read = await this.#read(document, scope, [...including, resolve(this.context.directory, document.file)]);
       model = mergeModels(model, read, document.replaced, (text, keys) => {
         if (including.length === 0) this.notes.add(text, keys, placeOf([document], keys));
       });
@@ -165,7 +165,7 @@ class ProjectLoader implements ServiceFileContext {
   }
 
   async #read(document: ComposeDocument, scope: Scope, including: readonly string[]): Promise<Model> {
-    const { directory, environment } = scope;
+    const { environment } = scope;
     const read = withPlace(document, () =>
       composeFile(this.#interpolated(document, environment), this.#fieldPath(document)),
     );
@@ -178,7 +178,7 @@ class ProjectLoader implements ServiceFileContext {
     }
     this.documents.push(document);
     const model = mergeModels(included, modelOf(read), document.replaced);
-    const source: ServiceSource = { document, directory, read: (name) => model.services.get(name) };
+    const source: ServiceSource = { ...scope, document, read: (name) => model.services.get(name) };
     const services: Model['services'] = new Map();
     for (const name of model.services.keys()) {
       const extender: Extender = {
@@ -202,9 +202,9 @@ class ProjectLoader implements ServiceFileContext {
     const files = path.map(absolute);
     const again = files.find((file) => including.includes(file));
     if (again !== undefined) throw new FieldError(['include'], `include: ${again} includes itself`);
-    const directory = projectDirectory === undefined ? directoryOf(files[0]!) : absolute(projectDirectory);
+    const directory = projectDirectory === undefined ? dirname(files[0]!) : absolute(projectDirectory);
     const environment = await readProjectEnvironment(this, directory, outer.environment, envFiles?.map(absolute));
-    const own = { directory, environment };
+    const own = { ...outer, directory, environment };
     return withinScope(await this.load(await this.parse(files), own, including), own, outer);
   }
 
@@ -212,14 +212,15 @@ class ProjectLoader implements ServiceFileContext {
   async #open(path: string, environment: Environment): Promise<ServiceSource> {
     if (!this.#opened.has(path)) this.#opened.set(path, this.parse([path]));
     const [document] = await this.#opened.get(path)!;
-    if (document === undefined) throw new CliError(`top-level object must be a mapping (${path})`);
+    if (document === undefined) throw new ComposeError(`top-level object must be a mapping (${path})`);
     const services = (document.root.services ?? {}) as Record<string, unknown>;
     const read = (name: string) => {
       if (!Object.hasOwn(services, name)) return undefined;
       const service = this.#replaceVariables(document, services[name] ?? {}, ['services', name], environment);
       return composeService(service, this.#fieldPath(document).child('services').child(name));
     };
-    return { document, directory: directoryOf(path), read: (name) => withPlace(document, () => read(name)) };
+    const folders = { directory: dirname(path), home: this.context.home };
+    return { ...folders, document, read: (name) => withPlace(document, () => read(name)) };
   }
 
   #fieldPath(document: ComposeDocument): FieldPath {
@@ -263,10 +264,10 @@ class ProjectLoader implements ServiceFileContext {
   }
 }
 
-async function readComposeFile(context: CommandContext, file: string): Promise<Buffer> {
-  if (file !== '-') return readReferencedFile(context, resolve(file));
+async function readComposeFile(context: Surroundings, file: string): Promise<Buffer> {
+  if (file !== '-') return readReferencedFile(context, resolve(context.directory, file));
   const chunks: Buffer[] = [];
-  for await (const chunk of context.input) chunks.push(Buffer.from(chunk as Buffer));
+  for await (const chunk of context.input) chunks.push(Buffer.from(chunk));
   return Buffer.concat(chunks);
 }
 

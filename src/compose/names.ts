@@ -1,5 +1,5 @@
-import { CliError } from '../cli/base/errors.js';
 import { stackLabel } from '../model/service/stack-label.js';
+import { ComposeError } from './errors.js';
 
 /** The name in the cluster of a stack's object: `STACK_NAME`. */
 function scopedName(stack: string, name: string): string {
@@ -26,7 +26,7 @@ export function stackFilter(stack: string): [string, string] {
 }
 
 export function checkStackName(stack: string): void {
-  if (stack.trim() === '') throw new CliError(`invalid stack name: ${JSON.stringify(stack)}`);
+  if (stack.trim() === '') throw new ComposeError(`invalid stack name: ${JSON.stringify(stack)}`);
 }
 
 /** Whether an object is declared as `external`, so that the stack does not create it. */

@@ -1,5 +1,5 @@
-import type { CommandContext } from '../cli/base/context.js';
 import type { Place } from './document.js';
+import type { Surroundings } from './surroundings.js';
 
 interface Note extends Place {
   /** The part of the file that it is about. */
@@ -17,7 +17,7 @@ export class Notes {
   }
 
   /** Leaves out what is about services that are not in `services`: those of a profile that is not enabled. */
-  print(context: CommandContext, services: ReadonlyMap<string, unknown>): void {
+  print(context: Pick<Surroundings, 'err'>, services: ReadonlyMap<string, unknown>): void {
     const isShown = ({ keys: [section, name = ''] }: Note) => section !== 'services' || services.has(name);
     for (const [text, all] of this.#notes) {
       const places = placesOf(all.filter(isShown));

@@ -1,8 +1,8 @@
 import { isDeepStrictEqual } from 'node:util';
 import { Document, isPair, Scalar, visit } from 'yaml';
-import { formatDuration } from '../cli/base/output/units.js';
 import type { PortConfig } from '../model/api-types.js';
 import { labelledComposeKeys } from '../model/service/container-options/compose-labels.js';
+import { formatDuration } from '../model/units.js';
 import type { Project } from './project.js';
 import { resolveProjectPath } from './project.js';
 import { resolveScalar, TypedScalar } from './scalars.js';
@@ -124,7 +124,7 @@ function toComposeService(service: Service, project: Project): unknown {
     }),
     ...(volumes && {
       volumes: volumes.map((mount) =>
-        mount.type === 'bind' ? { ...mount, source: resolveProjectPath(mount.source ?? '', project.directory) } : mount,
+        mount.type === 'bind' ? { ...mount, source: resolveProjectPath(mount.source ?? '', project) } : mount,
       ),
     }),
     ...(tmpfs && { tmpfs: tmpfs.map(formatTmpfs) }),
@@ -143,9 +143,9 @@ export function formatTmpfs({ target = '', read_only: isReadOnly, tmpfs = {} }: 
   return all.length === 0 ? target : `${target}:${all.join(',')}`;
 }
 
-function withAbsoluteContext(build: ComposeBuild, { directory }: Project): ComposeBuild {
+function withAbsoluteContext(build: ComposeBuild, folders: Project): ComposeBuild {
   const { context = '.' } = build;
-  return isRemoteContext(context) ? build : { ...build, context: resolveProjectPath(context, directory) };
+  return isRemoteContext(context) ? build : { ...build, context: resolveProjectPath(context, folders) };
 }
 
 /** The order that Docker's client produces when it merges files. */
@@ -163,7 +163,7 @@ function toComposePort({
   return { mode: PublishMode, target: TargetPort, published: PublishedPort, protocol: Protocol, host_ip: address };
 }
 
-function toComposeSection(objects: ReadonlyMap<string, object>, { directory }: Project): Record<string, unknown> {
+function toComposeSection(objects: ReadonlyMap<string, object>, folders: Project): Record<string, unknown> {
   const forms = sorted(objects).map(([key, object]): [string, unknown] => {
     const { external, file, ...rest } = object as {
       external?: boolean | { name?: string };
@@ -177,7 +177,7 @@ function toComposeSection(objects: ReadonlyMap<string, object>, { directory }: P
         ...rest,
         name,
         ...(external && { external: true }),
-        ...(file && { file: resolveProjectPath(file, directory) }),
+        ...(file && { file: resolveProjectPath(file, folders) }),
       }),
     ];
   });

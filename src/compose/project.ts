@@ -1,13 +1,13 @@
-import { homedir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { type ComposeDocument, placeOf } from './document.js';
 import type { Environment } from './interpolate.js';
 import type { Notes } from './notes.js';
 import type { ComposeFileObject, ComposeNetwork, ComposeVolume } from './schema.js';
 import type { ComposeService } from './schema-service.js';
+import type { Folders } from './surroundings.js';
 
-/** The compose files of a stack, merged. */
-export interface Project {
+/** The compose files of a stack, merged. Its `directory` is that of the first file. */
+export interface Project extends Folders {
   /** `environment` holds the variables of `env_file` too. */
   services: Map<string, ComposeService>;
   networks: Map<string, ComposeNetwork>;
@@ -17,8 +17,6 @@ export interface Project {
   /** The project name in the file. A stack's name comes from the command line instead. */
   name: string | undefined;
   version: string;
-  /** Base of relative paths: the directory of the first file. */
-  directory: string;
   documents: readonly ComposeDocument[];
   /** The sections `x-…`. */
   extensions: Record<string, unknown>;
@@ -28,8 +26,8 @@ export interface Project {
 }
 
 /** Resolves a path relative to the project; `~` is the home directory of the user. */
-export function resolveProjectPath(path: string, directory: string): string {
-  if (path.startsWith('~')) return join(homedir(), path.slice(1), '.');
+export function resolveProjectPath(path: string, { directory, home }: Folders): string {
+  if (path.startsWith('~')) return join(home, path.slice(1), '.');
   return resolve(directory, path);
 }
 

@@ -1,4 +1,4 @@
-import { parseBytes, parseCpus, parseDuration } from '../cli/base/output/units.js';
+import { parseBytes, parseCpus, parseDuration } from '../model/units.js';
 import {
   array,
   boolean,

@@ -1,9 +1,9 @@
-import { CliError } from '../cli/base/errors.js';
-import { parseBytes } from '../cli/base/output/units.js';
-import { bindRecursions } from '../cli/service/flags/mounts.js';
 import type { PortConfig } from '../model/api-types.js';
+import { bindRecursions } from '../model/service/bind-recursions.js';
 import { parseHostIP, parsePublish } from '../model/service/port-syntax.js';
+import { parseBytes } from '../model/units.js';
 import { parseUnsignedInteger } from '../model/unsigned-integer.js';
+import { ComposeError } from './errors.js';
 import { bytes } from './schema-deploy.js';
 import {
   array,
@@ -27,7 +27,7 @@ import {
 /** Parses short port syntax: `80:8000`, `7000-7002:7100-7102/udp`, `8000-8002:80`, `127.0.0.1:5432:5432`. */
 function shortPorts(line: string): PortConfig[] {
   const match = /^(?:(?:(.*):)?([\d-]*):)?(\d[\d-]*)(?:\/([a-z]*))?$/i.exec(line);
-  if (match === null) throw new CliError("Does not match format 'ports'");
+  if (match === null) throw new ComposeError("Does not match format 'ports'");
   const [, address = '', published = '', target = '', protocol = ''] = match;
   const host = address.includes(':') && !address.startsWith('[') ? `[${address}]` : address;
   return parsePublish(`${host === '' ? '' : `${host}:`}${published}:${target}/${protocol || 'tcp'}`);
@@ -102,14 +102,14 @@ const recursive: Validator<string> = (value, fieldPath) => {
 
 /** Parses short volume syntax: `/target`, `source:/target` or `source:/target:options`. */
 function shortMount(line: string, fieldPath: FieldPath): ComposeMount {
-  if (line === '') throw new CliError('invalid empty volume spec');
+  if (line === '') throw new ComposeError('invalid empty volume spec');
   const [source = '', target, options = '', ...more] = line.split(':');
   if (/^[a-z]$/i.test(source) && (target?.startsWith('\\') || options.startsWith('/')))
-    throw new CliError(
+    throw new ComposeError(
       `invalid volume specification: ${line}: the nodes run Linux; use one of their paths, or a volume`,
     );
   if (more.length > 0 || (target !== undefined && (source === '' || target === ''))) {
-    throw new CliError(`invalid volume specification: ${line}`);
+    throw new ComposeError(`invalid volume specification: ${line}`);
   }
   if (target === undefined) return { type: 'volume', target: source };
   const isPath = /^[./~]/.test(source);

@@ -1,5 +1,5 @@
-import { CliError } from '../cli/base/errors.js';
 import { suggest } from '../model/suggestions.js';
+import { ComposeError } from './errors.js';
 import { TypedScalar } from './scalars.js';
 
 /** A string with replaced variables. Unlike other strings it is accepted for numbers and booleans. */
@@ -14,7 +14,7 @@ export interface Diagnostics {
   /** What the cluster does differently. The same text is printed once for all its places, so it names no service. */
   note(text: string, fieldPath: FieldPath): void;
   /** Adds file and line to an error. */
-  located(error: FieldError): CliError;
+  located(error: FieldError): ComposeError;
 }
 
 /** The path of a field in a compose file, for messages. */
@@ -34,7 +34,7 @@ export class FieldPath {
 }
 
 /** An invalid field. The loader adds file name and line. */
-export class FieldError extends CliError {
+export class FieldError extends ComposeError {
   constructor(
     readonly keys: readonly string[],
     message: string,
@@ -45,7 +45,7 @@ export class FieldError extends CliError {
 
 /** Stands for a value that Compose accepts and a cluster cannot do. It counts only if no later file removes it, and its service is deployed. */
 export class RefusedValue {
-  readonly error: CliError;
+  readonly error: ComposeError;
 
   constructor(error: FieldError, { diagnostics }: FieldPath) {
     this.error = diagnostics.located(error);

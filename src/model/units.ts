@@ -45,3 +45,39 @@ export function parseBytes(text: string): number {
   if (!Number.isSafeInteger(bytes)) throw new Error(`size '${text}' is too large: the maximum is 8p`);
   return bytes;
 }
+
+/** Formats a duration like Go: `1h0m0s`, `1m30s`, `500ms`, `0s`. */
+export function formatDuration(duration_ns: number): string {
+  if (duration_ns === 0) return '0s';
+  if (duration_ns < 0) return `-${formatDuration(-duration_ns)}`;
+  if (duration_ns < 1e3) return `${duration_ns}ns`;
+  if (duration_ns < 1e6) return `${trimmed(duration_ns / 1e3)}µs`;
+  if (duration_ns < 1e9) return `${trimmed(duration_ns / 1e6)}ms`;
+  const minutes = Math.floor(duration_ns / 60e9);
+  const seconds = `${trimmed((duration_ns - minutes * 60e9) / 1e9)}s`;
+  if (minutes === 0) return seconds;
+  const hours = Math.floor(minutes / 60);
+  return hours === 0 ? `${minutes}m${seconds}` : `${hours}h${minutes % 60}m${seconds}`;
+}
+
+function trimmed(value: number): string {
+  return String(Number(value.toFixed(9)));
+}
+
+/** Parses a number of CPUs such as `0.5` or `1/4` to billionths. */
+export function parseCpus(text: string): number {
+  const parts = /^([-+]?(?:\d+\.?\d*|\.\d+)(?:[eE][-+]?\d+)?)(?:\/(\d+))?$/.exec(text);
+  if (parts === null || parts[2] === '0')
+    throw new Error(`failed to parse ${text} as a rational number: use processors, such as 0.5`);
+  const nano = (Number(parts[1]) * 1e9) / Number(parts[2] ?? 1);
+  if (nano < 0) throw new Error(`${text} processors: the number must not be negative`);
+  const rounded = Math.round(nano);
+  if (Math.abs(nano - rounded) > 1e-3) throw new Error('value is too precise: the smallest unit is 0.000000001 CPUs');
+  if (!Number.isSafeInteger(rounded)) throw new Error(`${text} processors are too many`);
+  return rounded;
+}
+
+/** Formats billionths of a CPU: `0.5`. */
+export function formatCpus(nano: number): string {
+  return trimmed(nano / 1e9);
+}

@@ -37,21 +37,6 @@ export class DaemonError extends CliError {
 /** The daemon is not running or refuses access. */
 export class DaemonUnreachableError extends CliError {}
 
-const reasons: Readonly<Record<string, string>> = {
-  ENOENT: 'no such file or directory',
-  EISDIR: 'is a directory',
-  EACCES: 'permission denied',
-  ENOTDIR: 'not a directory',
-  ENOSPC: 'no space left on device',
-  EROFS: 'read-only file system',
-};
-
-/** Formats a file error like Docker: `open /x: no such file or directory`. */
-export function fileErrorMessage(path: string, thrown: unknown): string {
-  const { code = 'failed' } = thrown as NodeJS.ErrnoException;
-  return `open ${path}: ${reasons[code] ?? code}`;
-}
-
 /** Runs `act` for each reference, continues after errors and throws them together at the end. */
 export async function forEachReference(
   references: readonly string[],

@@ -1,11 +1,12 @@
 import type { Config, Secret } from '../../model/api-types.js';
 import type { MessageName } from '../../model/encoding/codec.js';
+import { fileErrorMessage } from '../../model/text-files.js';
 import { objectPath } from '../base/client/client.js';
 import { encodeFilters, filterFlag } from '../base/client/filter.js';
 import type { CommandSpec } from '../base/command-line/command.js';
 import { listFlag, textFlag } from '../base/command-line/flag.js';
 import type { CommandContext } from '../base/context.js';
-import { CliError, fileErrorMessage, forEachReference } from '../base/errors.js';
+import { CliError, forEachReference } from '../base/errors.js';
 import { inspectFormatFlag, inspectObjects, prettyFlag } from '../base/output/inspect.js';
 import { labelColumns, parseLabel, sortedLabels } from '../base/output/labels.js';
 import { type Column, formatList, type ListFormat, listFormatFlag, quietFlag } from '../base/output/list-format.js';

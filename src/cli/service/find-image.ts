@@ -1,3 +1,4 @@
+import { requiredPlatform } from '../../model/node/platforms.js';
 import { buildLabel } from '../../model/service/image-name.js';
 import { type OriginFields, originOf } from '../../model/service/image-origin.js';
 import type { CommandContext } from '../base/context.js';
@@ -10,11 +11,6 @@ const registryTimeout_ms = 20_000;
 /** Whether it can be part of an API path. The daemon says what is wrong with others. */
 export function isImageName(image: string): boolean {
   return /^[a-z0-9][\w.:/-]*(@sha256:[0-9a-f]{64})?$/.test(image) && !image.includes('..');
-}
-
-/** What a node must be to run an image. Images only state `arm`, nodes the exact variant, so that no node would match. */
-export function requiredPlatform(OS: string, Architecture: string): { OS: string; Architecture?: string } {
-  return ['arm', ''].includes(Architecture.toLowerCase()) ? { OS } : { Architecture, OS };
 }
 
 export interface RegistryImage {

@@ -1,9 +1,10 @@
 import type { ServiceSpec } from '../../model/api-types.js';
+import { requiredPlatform } from '../../model/node/platforms.js';
 import { optionLabel } from '../../model/service/container-options/container-options.js';
 import { registryOf } from '../../model/service/image-name.js';
 import { storedRegistryAuth } from '../base/client/registry-auth.js';
 import type { CommandContext } from '../base/context.js';
-import { findInRegistry, findOnEngine, isImageName, requiredPlatform } from './find-image.js';
+import { findInRegistry, findOnEngine, isImageName } from './find-image.js';
 
 /**
  * Pins the image of `spec` to its current digest in the registry, so that every node runs the same one. An image that was built or loaded on a node keeps

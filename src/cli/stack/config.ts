@@ -7,6 +7,7 @@ import { requestedProfiles } from '../../compose/project.js';
 import type { CommandSpec } from '../base/command-line/command.js';
 import { booleanFlag } from '../base/command-line/flag.js';
 import { composeFilesOf, envFileFlag, profileFlag, projectFlags, selectProfiles } from './project-flags.js';
+import { surroundingsOf } from './surroundings.js';
 
 const skipInterpolationFlag = booleanFlag('skip-interpolation', 'Skip interpolation and output only merged config');
 /** The shortest possible stack name, so that names are not rejected for their length. */
@@ -18,7 +19,7 @@ export const stackConfig: CommandSpec = {
   flags: [...projectFlags, skipInterpolationFlag],
   async run(context, values) {
     const skipInterpolation = values.get(skipInterpolationFlag) ?? false;
-    const loaded = await loadProject(context, composeFilesOf(context, values), {
+    const loaded = await loadProject(surroundingsOf(context), composeFilesOf(context, values), {
       skipInterpolation,
       envFiles: values.get(envFileFlag),
       profiles: values.get(profileFlag),

@@ -4,6 +4,7 @@ import { isOfProfiles, type Project, requestedProfiles } from '../../compose/pro
 import { type FlagValues, listFlag } from '../base/command-line/flag.js';
 import type { CommandContext } from '../base/context.js';
 import { type FormerReading, formerReadings, type Reload, withRepeatableInput } from './readings/former-readings.js';
+import { surroundingsOf } from './surroundings.js';
 
 export const composeFileFlag = {
   ...listFlag('compose-file', 'Path to a Compose file, or "-" to read from stdin', (path) => path, {
@@ -50,7 +51,7 @@ export async function loadSelectedProject(
   const options = { envFiles: values.get(envFileFlag), profiles: values.get(profileFlag), projectName: stack };
   const repeatable = withRepeatableInput(context);
   const reload: Reload = (within, others) =>
-    loadProject(within, composeFilesOf(context, values), { ...options, ...others });
+    loadProject(surroundingsOf(within), composeFilesOf(context, values), { ...options, ...others });
   const loaded = await reload(repeatable, {});
   const { project, skipped } = selectProfiles(loaded, requestedProfiles(loaded, values.get(profileFlag)));
   if (skipped.length > 0) {

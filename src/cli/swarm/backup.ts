@@ -4,11 +4,11 @@ import { open, realpath, rename, rm, stat } from 'node:fs/promises';
 import type { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import { notTextMessage, weakLineMessage } from '../../model/backup-passphrase.js';
+import { decodeText, fileErrorMessage } from '../../model/text-files.js';
 import type { CommandSpec } from '../base/command-line/command.js';
 import { type FlagValues, textFlag } from '../base/command-line/flag.js';
 import type { CommandContext } from '../base/context.js';
-import { CliError, fileErrorMessage } from '../base/errors.js';
-import { decodeText } from '../base/input-files.js';
+import { CliError } from '../base/errors.js';
 import { isTerminal, readSecrets } from '../base/prompt.js';
 import { advertiseFlag, dataPathFlag, defaultListenAddress, listenFlag, withPort } from './flags.js';
 

@@ -65,7 +65,7 @@ const labelledKeys: typeof composeKeys = [
   ['Labels["shoal.networks.', 'networks'],
 ];
 
-/** Throws `CliError` with file and line for a service that the daemon would reject. */
+/** Throws `ComposeError` with file and line for a service that the daemon would reject. */
 export function checkService(project: Project, name: string, spec: ServiceSpec): void {
   const image = spec.TaskTemplate?.ContainerSpec?.Image ?? '';
   try {

@@ -1,5 +1,4 @@
 import type { CommandContext } from '../../cli/base/context.js';
-import { CliError } from '../../cli/base/errors.js';
 import {
   type ReferenceOptions,
   resolveConfigs,
@@ -9,10 +8,12 @@ import {
 import type { ServiceSpec } from '../../model/api-types.js';
 import { errorAt, unsetHint } from '../document.js';
 import { readReferencedFile } from '../environment.js';
+import { ComposeError } from '../errors.js';
 import { variableOf } from '../interpolate.js';
 import { isExternal, objectName, stackLabels } from '../names.js';
 import { noteDifference, type Project, resolveProjectPath } from '../project.js';
 import type { ComposeFileReference, ComposeService } from '../schema-service.js';
+import type { Surroundings } from '../surroundings.js';
 
 export type FileKind = 'secret' | 'config';
 
@@ -38,7 +39,7 @@ export function withoutBuildSecrets(project: Project, selected: Project): Projec
 
 /** Reads the files of the secrets or configs that the stack creates. */
 export async function convertFiles(
-  context: CommandContext,
+  context: Pick<Surroundings, 'readFile'>,
   stack: string,
   project: Project,
   kind: FileKind,
@@ -53,7 +54,7 @@ export async function convertFiles(
     } else {
       const content = await readStorableContent(context, project, kind, key).catch((thrown) => {
         // Compose does not look at what no service uses, such as the secrets of other profiles.
-        if (!(thrown instanceof CliError) || isUsed(project, kind, key)) throw thrown;
+        if (!(thrown instanceof ComposeError) || isUsed(project, kind, key)) throw thrown;
         noteDifference(
           project,
           [`${kind}s`, key],
@@ -70,7 +71,7 @@ export async function convertFiles(
 }
 
 async function readStorableContent(
-  context: CommandContext,
+  context: Pick<Surroundings, 'readFile'>,
   project: Project,
   kind: FileKind,
   key: string,
@@ -89,7 +90,7 @@ function isUsed({ services }: Project, kind: FileKind, key: string): boolean {
 
 /** The content is in a file, in the compose file, or in a variable. */
 export async function readDeclaredContent(
-  context: CommandContext,
+  context: Pick<Surroundings, 'readFile'>,
   project: Project,
   section: 'secrets' | 'configs',
   key: string,
@@ -99,7 +100,7 @@ export async function readDeclaredContent(
   if ([file, content, variable].filter((source) => source !== undefined).length > 1)
     throw refuse('must have only one of file, content and environment');
   if (file) {
-    return readReferencedFile(context, resolveProjectPath(file, project.directory)).catch(({ message, cause }) => {
+    return readReferencedFile(context, resolveProjectPath(file, project)).catch(({ message, cause }) => {
       const remedy = cause?.code === 'EISDIR' ? '; declare each of its files, or mount it by volumes' : '';
       throw errorAt(project.documents, [section, key, 'file'], `${message}${remedy}`);
     });

@@ -1,8 +1,8 @@
-import { CliError } from '../../cli/base/errors.js';
-import { bindRecursions } from '../../cli/service/flags/mounts.js';
 import type { Mount } from '../../model/api-types.js';
+import { bindRecursions } from '../../model/service/bind-recursions.js';
 import { normaliseImageName } from '../../model/service/image-name.js';
 import { errorAt } from '../document.js';
+import { ComposeError } from '../errors.js';
 import { isExternal, objectName, stackLabels } from '../names.js';
 import { noteDifference, type Project, resolveProjectPath } from '../project.js';
 import type { ComposeService } from '../schema-service.js';
@@ -42,17 +42,17 @@ function convertMount(stack: string, project: Project, composeMount: ComposeMoun
   const { type = 'volume' } = composeMount;
   for (const options of ['bind', 'volume', 'tmpfs', 'image'] as const) {
     if (composeMount[options] !== undefined && options !== type) {
-      throw new CliError(`${options} options are incompatible with type ${type}`);
+      throw new ComposeError(`${options} options are incompatible with type ${type}`);
     }
   }
   if (!['bind', 'volume', 'tmpfs', 'image', 'npipe'].includes(type)) {
-    throw new CliError(`volume type must be volume, bind, tmpfs, image or npipe, not ${type}`);
+    throw new ComposeError(`volume type must be volume, bind, tmpfs, image or npipe, not ${type}`);
   }
   const mount: Mount = { Type: type, Target: composeMount.target ?? '' };
   if (composeMount.read_only) mount.ReadOnly = true;
   if (composeMount.consistency) mount.Consistency = composeMount.consistency;
   if (type === 'tmpfs') {
-    if (composeMount.source) throw new CliError('invalid tmpfs source, source must be empty');
+    if (composeMount.source) throw new ComposeError('invalid tmpfs source, source must be empty');
     const { size, mode } = composeMount.tmpfs ?? {};
     if (size !== undefined || mode !== undefined) {
       mount.TmpfsOptions = {
@@ -63,13 +63,13 @@ function convertMount(stack: string, project: Project, composeMount: ComposeMoun
   } else if (type === 'volume') {
     setVolume(mount, stack, project, composeMount, volumeDriver);
   } else if (type === 'image') {
-    if (!composeMount.source) throw new CliError('invalid image source, source cannot be empty');
+    if (!composeMount.source) throw new ComposeError('invalid image source, source cannot be empty');
     mount.Source = normaliseImageName(composeMount.source);
     // Also when it is empty: by this field a cluster with older managers refuses the mount.
     mount.ImageOptions = { Subpath: composeMount.image?.subpath ?? '' };
   } else {
-    if (!composeMount.source) throw new CliError(`invalid ${type} source, source cannot be empty`);
-    mount.Source = type === 'bind' ? resolveProjectPath(composeMount.source, project.directory) : composeMount.source;
+    if (!composeMount.source) throw new ComposeError(`invalid ${type} source, source cannot be empty`);
+    mount.Source = type === 'bind' ? resolveProjectPath(composeMount.source, project) : composeMount.source;
     const {
       propagation,
       recursive = 'enabled',
@@ -103,7 +103,7 @@ function setVolume(
   };
   if (composeMount.source) {
     const declared = project.volumes.get(composeMount.source);
-    if (declared === undefined) throw new CliError(`undefined volume ${JSON.stringify(composeMount.source)}`);
+    if (declared === undefined) throw new ComposeError(`undefined volume ${JSON.stringify(composeMount.source)}`);
     mount.Source = objectName(stack, composeMount.source, declared);
     if (!isExternal(declared)) {
       options.Labels = stackLabels(stack, declared.labels);

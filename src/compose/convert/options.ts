@@ -9,7 +9,7 @@ import { isPrivilege } from '../security-options.js';
 import { hasMountOptions } from './mounts.js';
 import { convertSharedNamespaces } from './shared-namespaces.js';
 
-/** Labels for what a service specification has no field for: devices, namespaces, fixed addresses … Throws `CliError` with key and line. */
+/** Labels for what a service specification has no field for: devices, namespaces, fixed addresses … Throws `ComposeError` with key and line. */
 export function convertOptions(
   stack: string,
   project: Project,

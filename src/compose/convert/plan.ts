@@ -1,8 +1,8 @@
-import type { CommandContext } from '../../cli/base/context.js';
 import type { ServiceSpec } from '../../model/api-types.js';
 import { objectName } from '../names.js';
 import type { Project } from '../project.js';
 import type { ComposeService } from '../schema-service.js';
+import type { Surroundings } from '../surroundings.js';
 import { checkFile, checkNetwork, checkService, checkServiceNames } from './check.js';
 import { checkDependencyCircles, inOrderOfStart } from './dependencies.js';
 import { convertFileReferences, convertFiles, type FileKind, type FileSpec } from './files.js';
@@ -20,8 +20,12 @@ export interface StackPlan {
   networks: { own: NetworkRequest[]; external: string[] };
 }
 
-/** Converts and validates a project without contacting the cluster. Throws `CliError` with file and line. */
-export async function planStack(context: CommandContext, stack: string, project: Project): Promise<StackPlan> {
+/** Converts and validates a project without contacting the cluster. Throws `ComposeError` with file and line. */
+export async function planStack(
+  context: Pick<Surroundings, 'readFile'>,
+  stack: string,
+  project: Project,
+): Promise<StackPlan> {
   const files: StackPlan['files'] = { secret: [], config: [] };
   for (const kind of ['secret', 'config'] as const) {
     for (const [key, spec] of await convertFiles(context, stack, project, kind)) {

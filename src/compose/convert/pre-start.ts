@@ -16,7 +16,7 @@ export function keysWithPreStartJobs({ services }: Project): string[] {
 
 /**
  * Makes a job `KEY-pre-start-N` of each step of `pre_start`: as in Compose it runs once for all replicas, after the step before it and before the service.
- * Throws `CliError` with file and line.
+ * Throws `ComposeError` with file and line.
  */
 export function withPreStartJobs(project: Project): Project {
   const services = new Map<string, ComposeService>();

@@ -1,14 +1,14 @@
-import type { CliError } from '../../cli/base/errors.js';
-import { parseCpus } from '../../cli/base/output/units.js';
-import { requiredPlatform } from '../../cli/service/find-image.js';
 import { canaryLabels } from '../../features/canaries/labels.js';
 import type { PortConfig, ServiceSpec, TaskSpec, UpdateConfig } from '../../model/api-types.js';
+import { requiredPlatform } from '../../model/node/platforms.js';
 import { dependsOnLabel, formatDependencies } from '../../model/service/depends-on.js';
 import { externalLinksLabel } from '../../model/service/external-links.js';
 import { moveHostIPsToLabels } from '../../model/service/port-syntax.js';
 import { imageLabel } from '../../model/service/stack-label.js';
 import { stackServiceName } from '../../model/service/stack-service-name.js';
+import { parseCpus } from '../../model/units.js';
 import { errorAt } from '../document.js';
+import type { ComposeError } from '../errors.js';
 import { builtImageName, stackLabels } from '../names.js';
 import type { Project } from '../project.js';
 import type { ComposeService } from '../schema-service.js';
@@ -20,11 +20,11 @@ import { convertOptions } from './options.js';
 
 type Deploy = NonNullable<ComposeService['deploy']>;
 /** The error for a service; `keys` lead to its line. */
-type Refuse = (what: string, ...keys: string[]) => CliError;
+type Refuse = (what: string, ...keys: string[]) => ComposeError;
 
 /**
  * Converts a service of the compose file to a ServiceSpec, without secrets and configs: they have no IDs until they are created.
- * Throws `CliError` that names the service.
+ * Throws `ComposeError` that names the service.
  */
 export function convertService(
   stack: string,

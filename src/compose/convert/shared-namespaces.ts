@@ -40,7 +40,7 @@ const networkKeys = ['ports', 'hostname', 'dns', 'extra_hosts', 'mac_address'] a
 
 const isSet = (value: unknown) => (Array.isArray(value) ? value.length > 0 : value !== undefined && value !== '');
 
-/** The modes that name another service, with its name in the cluster. Throws `CliError` with key and line. */
+/** The modes that name another service, with its name in the cluster. Throws `ComposeError` with key and line. */
 export function convertSharedNamespaces(
   stack: string,
   project: Project,

@@ -23,3 +23,8 @@ export function isPlatform(actual: Platform | null, required: Platform): boolean
     required.Architecture === '' || architectureOf(required.Architecture) === architectureOf(actual?.Architecture ?? '')
   );
 }
+
+/** What a node must be to run an image. Images only state `arm`, nodes the exact variant, so that no node would match. */
+export function requiredPlatform(OS: string, Architecture: string): { OS: string; Architecture?: string } {
+  return ['arm', ''].includes(Architecture.toLowerCase()) ? { OS } : { Architecture, OS };
+}

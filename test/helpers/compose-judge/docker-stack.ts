@@ -4,6 +4,7 @@ import { Readable } from 'node:stream';
 import { isDeepStrictEqual } from 'node:util';
 import { parse } from 'yaml';
 import type { CommandContext } from '../../../src/cli/base/context.js';
+import { surroundingsOf } from '../../../src/cli/stack/surroundings.js';
 import { loadProject } from '../../../src/compose/load.js';
 import { printProject } from '../../../src/compose/print.js';
 import type { Project } from '../../../src/compose/project.js';
@@ -33,7 +34,7 @@ export async function isReadAlikeByDockerStack(project: Project, reading: Readin
     if (printed.volumes[name]?.driver_opts?.device !== options?.get('device')) return false;
   const input = Readable.from([JSON.stringify(printed)]);
   const context = { env: {}, input, readFile, err: { write: () => true } } as unknown as CommandContext;
-  const ofDocker = await loadProject(context, ['-'], { skipInterpolation: true });
+  const ofDocker = await loadProject(surroundingsOf(context), ['-'], { skipInterpolation: true });
   return isDeepStrictEqual(comparable({ ...ofDocker, documents: project.documents }), comparable(project));
 }
 

@@ -5,11 +5,12 @@ import { homedir, tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { promisify } from 'node:util';
 import type { CommandContext } from '../../../src/cli/base/context.js';
-import { CliError } from '../../../src/cli/base/errors.js';
 import { selectProfiles } from '../../../src/cli/stack/project-flags.js';
+import { surroundingsOf } from '../../../src/cli/stack/surroundings.js';
 import { loadProject } from '../../../src/compose/load.js';
 import type { Project } from '../../../src/compose/project.js';
 import { requestedProfiles } from '../../../src/compose/project.js';
+import { ShoalError } from '../../../src/model/errors.js';
 import { differencesOf } from './models.js';
 
 /** A command line's worth of compose files. */
@@ -46,13 +47,17 @@ export async function judge(compose: string, reading: Reading): Promise<Verdict>
   }
   const context = { env, readFile, err: { write: () => true } } as unknown as CommandContext;
   try {
-    const loaded = await loadProject(context, files!, { envFiles: variables, profiles, projectName: stackName });
+    const loaded = await loadProject(surroundingsOf(context), files!, {
+      envFiles: variables,
+      profiles,
+      projectName: stackName,
+    });
     const { project } = selectProfiles(loaded, requestedProfiles(loaded, profiles));
     // Compose doubles each $ that it prints.
     const found = differencesOf(project, JSON.parse(printed.replaceAll('$$', '$')), stackName);
     return found.length === 0 ? { kind: 'alike', project, context } : { kind: 'different', text: found.join('\n') };
   } catch (thrown) {
-    if (thrown instanceof CliError) return { kind: 'refused', text: thrown.message };
+    if (thrown instanceof ShoalError) return { kind: 'refused', text: thrown.message };
     throw thrown;
   }
 }

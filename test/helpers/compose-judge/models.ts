@@ -42,7 +42,7 @@ const pairsOf = (written: any) =>
 function inComposeForm(project: Project, stack: string): any {
   const { services, networks, volumes, secrets, configs } = project;
   const model = plainModel({ services, networks, volumes, secrets, configs });
-  const absolute = (path: string) => resolveProjectPath(path, project.directory);
+  const absolute = (path: string) => resolveProjectPath(path, project);
   const hosts = (pairs?: string[][]) => pairs?.map((pair) => pair.join('='));
   for (const service of Object.values<any>(model.services)) {
     delete service.env_file; // its variables are in `environment`

@@ -1,8 +1,10 @@
 // biome-ignore-all lint/suspicious/noTemplateCurlyInString: variables of compose files look like those of templates
+
 import assert from 'node:assert/strict';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { CommandContext } from '../../../src/cli/base/context.js';
+import { surroundingsOf } from '../../../src/cli/stack/surroundings.js';
 import { differences, formerDifferences } from '../../../src/compose/differences.js';
 import { type LoadOptions, loadProject } from '../../../src/compose/load.js';
 import { readingCases } from '../../helpers/compose-judge/cases.js';
@@ -21,7 +23,7 @@ function read(
     const write = (line: string) => said.push(line.replaceAll(`${directory}/`, '').trimEnd());
     const context = { env, readFile, err: { write } } as unknown as CommandContext;
     const project = await loadProject(
-      context,
+      surroundingsOf(context),
       composeFiles.map((file) => join(directory, file)),
       options,
     );

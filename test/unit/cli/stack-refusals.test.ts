@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { CommandContext } from '../../../src/cli/base/context.js';
+import { surroundingsOf } from '../../../src/cli/stack/surroundings.js';
 import { planStack } from '../../../src/compose/convert/plan.js';
 import { loadProject } from '../../../src/compose/load.js';
 import { withFiles } from '../../helpers/compose-judge/judge.js';
@@ -17,7 +18,11 @@ const plan = (keys: string, rest = '') =>
         readFile,
         err: { write: (line: string) => said.push(line) },
       } as unknown as CommandContext;
-      const planned = await planStack(context, 's', await loadProject(context, [join(directory, 'a.yml')]));
+      const planned = await planStack(
+        context,
+        's',
+        await loadProject(surroundingsOf(context), [join(directory, 'a.yml')]),
+      );
       planned.project.notes.print(context, planned.project.services);
       return { ...planned, said: said.join('') };
     },

@@ -1,8 +1,9 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
+import { fileErrorMessage } from '../../../model/text-files.js';
 import { booleanFlag, type FlagValues, textFlag } from '../command-line/flag.js';
-import { CliError, fileErrorMessage } from '../errors.js';
+import { CliError } from '../errors.js';
 import type { ClientEnvironment } from './docker-config.js';
 
 /** TLS settings of the client; PEM. */

@@ -1,6 +1,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { CliError, fileErrorMessage } from '../errors.js';
+import { fileErrorMessage } from '../../../model/text-files.js';
+import { CliError } from '../errors.js';
 import type { ClientTLS } from './client-tls.js';
 import { configField, configText } from './docker-config.js';
 

@@ -1,8 +1,8 @@
 import { existsSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { delimiter, join } from 'node:path';
+import { fileErrorMessage } from '../../../model/text-files.js';
 import type { CommandContext } from '../context.js';
-import { fileErrorMessage } from '../errors.js';
 import type { RegistryCredentials } from './credential-helper.js';
 import { type ClientEnvironment, configField, configText, dockerConfigFolder } from './docker-config.js';
 

@@ -6,9 +6,10 @@ import {
   optionLabel,
 } from '../../../model/service/container-options/container-options.js';
 import { formatItems, parseList, splitPair } from '../../../model/service/container-options/option-values.js';
+import { fileErrorMessage } from '../../../model/text-files.js';
 import { booleanFlag, type Flag, type FlagValues, listFlag, valueFlag } from '../../base/command-line/flag.js';
 import type { CommandContext } from '../../base/context.js';
-import { CliError, fileErrorMessage } from '../../base/errors.js';
+import { CliError } from '../../base/errors.js';
 import { addedItems, type ListFlags, removedItems } from './list-flags.js';
 
 // Flags for the container options that travel as labels of the service: one for each entry of the table `containerOptions`.

@@ -1,5 +1,6 @@
 import { resolve } from 'node:path';
 import type { Mount } from '../../../model/api-types.js';
+import { bindRecursions } from '../../../model/service/bind-recursions.js';
 import { splitKeyValues } from '../../../model/shell-words.js';
 import { parseBoolean } from '../../base/command-line/flag.js';
 import { parseBytes } from '../../base/output/units.js';
@@ -120,14 +121,6 @@ function setBindField(mount: Mount, key: string, value: string, flagged: () => b
   }
   return false;
 }
-
-/** Whether the mounts below the folder are there too, and read-only. */
-export const bindRecursions: Readonly<Record<string, Mount['BindOptions']>> = {
-  enabled: {},
-  disabled: { NonRecursive: true },
-  writable: { ReadOnlyNonRecursive: true },
-  readonly: { ReadOnlyForceRecursive: true },
-};
 
 function checkForcedReadOnly(mount: Mount): void {
   if (!mount.ReadOnly)

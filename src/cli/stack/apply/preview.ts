@@ -1,12 +1,12 @@
 import type { StackPlan } from '../../../compose/convert/plan.js';
 import type { Preview, ServiceSpec } from '../../../model/api-types.js';
+import { requiredPlatform } from '../../../model/node/platforms.js';
 import { namespaceService } from '../../../model/service/container-options/shared-namespaces.js';
 import { dependenciesOf, describeDependency } from '../../../model/service/depends-on.js';
 import { normaliseImageName } from '../../../model/service/image-name.js';
 import { imageLabel } from '../../../model/service/stack-label.js';
 import type { CommandContext } from '../../base/context.js';
 import { CliError } from '../../base/errors.js';
-import { requiredPlatform } from '../../service/find-image.js';
 import { type DeployOptions, decideSteps } from './decide.js';
 import { rehearse } from './rehearse.js';
 import { getStackServices } from './stack-objects.js';

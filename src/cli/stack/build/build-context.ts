@@ -4,7 +4,8 @@ import { join, relative, resolve, sep } from 'node:path';
 import { PassThrough, type Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import { tarSize } from '../../../model/encoding/tar-size.js';
-import { CliError, fileErrorMessage } from '../../base/errors.js';
+import { fileErrorMessage } from '../../../model/text-files.js';
+import { CliError } from '../../base/errors.js';
 
 /** What the context is sent with when its Dockerfile is not one of its files. */
 const addedDockerfile = '.dockerfile.shoal';

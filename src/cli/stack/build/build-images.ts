@@ -5,11 +5,11 @@ import { variableOf } from '../../../compose/interpolate.js';
 import { builtImageName } from '../../../compose/names.js';
 import type { Project } from '../../../compose/project.js';
 import { type ComposeBuild, isRemoteContext } from '../../../compose/schema-build.js';
+import { requiredPlatform } from '../../../model/node/platforms.js';
 import { buildLabel, copyName, normaliseImageName } from '../../../model/service/image-name.js';
 import { allRegistryLogins, storedLogin } from '../../base/client/registry-auth.js';
 import type { CommandContext } from '../../base/context.js';
 import { CliError } from '../../base/errors.js';
-import { requiredPlatform } from '../../service/find-image.js';
 import { packBuildContext } from './build-context.js';
 import { BuildOutput } from './build-output.js';
 import { openBuildSession } from './build-session.js';
@@ -196,7 +196,7 @@ class Build {
     return used && readDeclaredContent(this.context, this.project, 'secrets', used.source);
   }
 
-  private refusal(key: string, reason: string): CliError {
+  private refusal(key: string, reason: string): Error {
     const keys = ['services', this.request.name, 'build', key];
     return errorAt(this.project.documents, keys, `${keys.join('.')} ${reason}`);
   }

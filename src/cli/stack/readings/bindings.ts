@@ -5,8 +5,8 @@ import { convertAttachments, convertNetworks, type NetworkRequest } from '../../
 import { objectName } from '../../../compose/names.js';
 import type { Project } from '../../../compose/project.js';
 import type { Mount, Network, Service } from '../../../model/api-types.js';
+import { ShoalError } from '../../../model/errors.js';
 import { stackServiceName } from '../../../model/service/stack-service-name.js';
-import { CliError } from '../../base/errors.js';
 import type { sections } from './former-merges.js';
 
 // Which volumes, networks, secrets and configs a stack has, in one form for what is deployed and for what files say.
@@ -71,7 +71,7 @@ export function bindingsOfProject(stack: string, project: Project): Bindings {
       };
       found.set(`service ${stackServiceName(stack, name)}`, bindingsOfService(objects));
     } catch (thrown) {
-      if (!(thrown instanceof CliError)) throw thrown;
+      if (!(thrown instanceof ShoalError)) throw thrown;
     }
   }
   return found;

@@ -3,9 +3,9 @@ import { Readable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
 import type { LoadOptions } from '../../../compose/load.js';
 import type { Project } from '../../../compose/project.js';
+import { ShoalError } from '../../../model/errors.js';
+import { decodeText } from '../../../model/text-files.js';
 import type { CommandContext } from '../../base/context.js';
-import { CliError } from '../../base/errors.js';
-import { decodeText } from '../../base/input-files.js';
 import { formerlyExtended, sections, withFormerMerges } from './former-merges.js';
 
 // What the tools that may have deployed a stack before make of its files, as far as volumes, networks, secrets and configs depend on it. The files are
@@ -67,7 +67,7 @@ export async function formerReadings(
     try {
       found.push({ reader, project: await read() });
     } catch (thrown) {
-      if (!(thrown instanceof CliError)) throw thrown;
+      if (!(thrown instanceof ShoalError)) throw thrown;
     }
   }
   return found;

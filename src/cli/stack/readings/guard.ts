@@ -5,6 +5,7 @@ import { locate } from '../../../compose/document.js';
 import { objectName } from '../../../compose/names.js';
 import type { Project } from '../../../compose/project.js';
 import type { Config, Network, Preview, Secret } from '../../../model/api-types.js';
+import { ShoalError } from '../../../model/errors.js';
 import { stackServiceName } from '../../../model/service/stack-service-name.js';
 import { objectPath } from '../../base/client/client.js';
 import { booleanFlag } from '../../base/command-line/flag.js';
@@ -134,7 +135,7 @@ async function otherContents(
     const planned = files[kind].find(({ Name }) => Name === name)?.Data;
     if (planned === undefined || !project[section].has(key)) continue;
     const content = await readDeclaredContent(context, former.project, section, key).catch((thrown) => {
-      if (!(thrown instanceof CliError)) throw thrown;
+      if (!(thrown instanceof ShoalError)) throw thrown;
     });
     const data = content?.toString('base64');
     if (!data || data === planned || !(await hasContent(context, stack, kind, name, data))) continue;
