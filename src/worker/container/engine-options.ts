@@ -1,8 +1,8 @@
 import { ShoalError } from '../../model/errors.js';
+import { parseList } from '../../model/labels/label-values.js';
 import { containerOptionOf } from '../../model/service/container-options/container-options.js';
 import { type EngineOptions, mergeOptions } from '../../model/service/container-options/engine-options.js';
 import { withAssignedGPUs } from '../../model/service/container-options/gpus.js';
-import { parseList } from '../../model/service/container-options/option-values.js';
 import type { Task } from '../../model/types.js';
 import type { EndpointAddresses } from '../engine/engine-networks.js';
 

@@ -1,11 +1,11 @@
 import type { ServiceSpec } from '../../../model/api-types.js';
 import { messageOf } from '../../../model/errors.js';
+import { formatItems, parseList, splitPair } from '../../../model/labels/label-values.js';
 import {
   type ContainerOption,
   containerOptions,
   optionLabel,
 } from '../../../model/service/container-options/container-options.js';
-import { formatItems, parseList, splitPair } from '../../../model/service/container-options/option-values.js';
 import { fileErrorMessage } from '../../../model/text-files.js';
 import { booleanFlag, type Flag, type FlagValues, listFlag, valueFlag } from '../../base/command-line/flag.js';
 import type { CommandContext } from '../../base/context.js';

@@ -1,5 +1,5 @@
+import { formatItems } from '../../labels/label-values.js';
 import { containerOptionOf, containerOptions, optionLabel, refusedOptions } from './container-options.js';
-import { formatItems } from './option-values.js';
 
 /** The keys of a compose file's service that become labels. */
 export const labelledComposeKeys: readonly string[] = [

@@ -1,7 +1,3 @@
-import { parseDeviceRequests } from './device-requests.js';
-import { parseDeviceRates, parseDeviceRules, parseDevices, parseDeviceWeights } from './devices.js';
-import type { EngineHostOptions, EngineOptions } from './engine-options.js';
-import { parseHooks } from './hooks.js';
 import {
   integerFrom,
   matching,
@@ -12,7 +8,11 @@ import {
   parseSize,
   parseSwapLimit,
   parseTruth,
-} from './option-values.js';
+} from '../../labels/label-values.js';
+import { parseDeviceRequests } from './device-requests.js';
+import { parseDeviceRates, parseDeviceRules, parseDevices, parseDeviceWeights } from './devices.js';
+import type { EngineHostOptions, EngineOptions } from './engine-options.js';
+import { parseHooks } from './hooks.js';
 import { parsePullPolicy } from './pull-policy.js';
 import { opensSystemPaths, parseSecurityOptions } from './security-options.js';
 import { parseRelabelledMounts } from './selinux-mounts.js';

@@ -1,6 +1,6 @@
+import { parseJSONValue, splitPair } from '../../labels/label-values.js';
 import { splitKeyValues } from '../../shell-words.js';
 import type { DeviceRequest } from './engine-options.js';
-import { parseJSONValue, splitPair } from './option-values.js';
 
 const gpu = 'gpu';
 const allDevices = -1;

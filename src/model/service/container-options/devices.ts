@@ -1,5 +1,5 @@
+import { parseList, parseSize } from '../../labels/label-values.js';
 import type { DeviceRate, EngineOptions } from './engine-options.js';
-import { parseList, parseSize } from './option-values.js';
 
 /** A device that the engine looks up in specifications of the Container Device Interface: `vendor.com/class=name`. */
 const cdiName = /^[\w.-]+\/[\w.-]+=[\w.:-]+$/;

@@ -1,5 +1,5 @@
+import { parseJSONValue } from '../../labels/label-values.js';
 import { splitWords } from '../../shell-words.js';
-import { parseJSONValue } from './option-values.js';
 
 /** A command that runs in a task's container after its start, or before its stop. */
 export interface ContainerHook {

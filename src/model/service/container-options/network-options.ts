@@ -1,5 +1,5 @@
+import { formatItems, integerFrom, parseList, parseMACAddress } from '../../labels/label-values.js';
 import { familyOf, formatIP, parseIP } from '../../network/ip.js';
-import { formatItems, integerFrom, parseList, parseMACAddress } from './option-values.js';
 
 // Options of one network of a service: labels `shoal.networks.NETWORK.KEY`, where KEY is the compose file's with hyphens. NETWORK is the network's name
 // in the cluster (that of a stack begins with the stack's name) or its id.

@@ -1,4 +1,4 @@
-import { parseJSONValue, parseList } from './option-values.js';
+import { parseJSONValue, parseList } from '../../labels/label-values.js';
 
 const known = ['no-new-privileges', 'seccomp', 'apparmor', 'label', 'systempaths'];
 

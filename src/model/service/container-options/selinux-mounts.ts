@@ -1,6 +1,6 @@
+import { parseList } from '../../labels/label-values.js';
 import type { ServiceSpec } from '../../types.js';
 import { fail, quotedValue } from '../../validate/check.js';
-import { parseList } from './option-values.js';
 
 const label = 'shoal.volumes.selinux';
 

@@ -1,7 +1,7 @@
 import { posix } from 'node:path';
+import { parseList } from '../../labels/label-values.js';
 import type { ServiceSpec } from '../../types.js';
 import { fail, quotedValue } from '../../validate/check.js';
-import { parseList } from './option-values.js';
 
 /** Mounts of type tmpfs with options that a service's own mounts have no field for. Each replaces the service's tmpfs at its target. */
 export const tmpfsLabel = 'shoal.tmpfs';

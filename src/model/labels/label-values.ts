@@ -1,5 +1,5 @@
-import { parseBytes, parseDuration } from '../../units.js';
-import { parseUnsignedInteger } from '../../unsigned-integer.js';
+import { parseBytes, parseDuration } from '../units.js';
+import { parseUnsignedInteger } from '../unsigned-integer.js';
 
 // Values of labels. All functions throw an Error that says what is allowed.
 
