@@ -1,3 +1,4 @@
+import { importRoutes } from '../features/migration/routes.js';
 import { sessionRoutes } from './access/session.js';
 import { accessTokenRoutes } from './access/tokens.js';
 import { liveRoutes } from './dashboard/live-routes.js';
@@ -6,7 +7,6 @@ import { shellRoutes } from './dashboard/shell.js';
 import { uiRoutes } from './dashboard/ui-routes.js';
 import { dryRunRoutes } from './dry-runs/several-requests.js';
 import type { Route } from './http/router.js';
-import { importRoutes } from './import/import.js';
 import { logRoutes } from './logs/logs.js';
 import { monitoringRoutes } from './metrics/monitoring-routes.js';
 import { containerNetworkRoutes } from './networks/container-networks.js';

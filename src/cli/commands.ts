@@ -126,7 +126,7 @@ export const swarmCommands: readonly CommandEntry[] = [
     name: 'import',
     summary: 'Import the services, networks, secrets and configs of a Docker Swarm',
     isShoalOnly: true,
-    load: () => import('./swarm/import/import.js').then((m) => m.swarmImport),
+    load: () => import('../features/migration/import/import.js').then((m) => m.swarmImport),
   },
   { name: 'init', summary: 'Initialize a swarm', load: () => import('./swarm/init.js').then((m) => m.swarmInit) },
   {
@@ -150,7 +150,7 @@ export const swarmCommands: readonly CommandEntry[] = [
     name: 'takeover',
     summary: 'Move the running services of a Docker Swarm here, or back',
     isShoalOnly: true,
-    load: () => import('./swarm/takeover/takeover.js').then((m) => m.swarmTakeover),
+    load: () => import('../features/migration/takeover/takeover.js').then((m) => m.swarmTakeover),
   },
   { name: 'unlock', summary: 'Unlock swarm', load: () => import('./swarm/unlock.js').then((m) => m.swarmUnlock) },
   {

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { DockerSwarm } from '../../src/cli/swarm/import/read-swarm.js';
+import type { DockerSwarm } from '../../src/features/migration/import/read-swarm.js';
 import { packageRoot } from '../../src/model/package-root.js';
 
 // biome-ignore lint/suspicious/noExplicitAny: a test changes what an engine answered

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
-import type { Clusters } from '../../src/cli/swarm/takeover/groups.js';
-import type { Side } from '../../src/cli/swarm/takeover/record.js';
-import type { TakeoverStep } from '../../src/cli/swarm/takeover/step.js';
+import type { Clusters } from '../../src/features/migration/takeover/groups.js';
+import type { Side } from '../../src/features/migration/takeover/record.js';
+import type { TakeoverStep } from '../../src/features/migration/takeover/step.js';
 import type { Node, Service, ServiceSpec, Task } from '../../src/model/api-types.js';
 import { importHoldConstraint } from '../../src/model/service/import-hold.js';
 import { isGlobal, isJob } from '../../src/model/service/service-mode.js';

@@ -1,3 +1,4 @@
+import { stopReplacedTask } from '../../features/migration/takeover-rules.js';
 import { CurrentTasks } from '../../manager/reconcile/updates/current-tasks.js';
 import { toJSON } from '../../model/encoding/message-json.js';
 import { ShoalError } from '../../model/errors.js';
@@ -10,7 +11,6 @@ import { type Filters, parseFilters } from '../http/filters.js';
 import { type Api, type RequestContext, requireManager } from '../http/request-context.js';
 import { sendJSON, sendJSONList } from '../http/response.js';
 import type { Route } from '../http/router.js';
-import { stopReplacedTask } from '../import/takeover.js';
 import { resolveReference } from './resolve-reference.js';
 
 export const taskRoutes: readonly Route[] = [

@@ -1,5 +1,6 @@
 import { replicasOf, scaledTo } from '../../features/autoscaling/scale-policy.js';
 import { keptReplicasWarnings, withKeptReplicas } from '../../features/autoscaling/service-writes.js';
+import { keepTakeoverLimit } from '../../features/migration/takeover-rules.js';
 import {
   changesSchedule,
   statusOfNewJob,
@@ -37,7 +38,6 @@ import {
 } from '../http/request-context.js';
 import { sendEmpty, sendJSON, sendJSONList } from '../http/response.js';
 import type { Route } from '../http/router.js';
-import { keepTakeoverLimit } from '../import/takeover.js';
 import { isDryRun, sendDryRun, specChanges } from '../objects/dry-run.js';
 import { outOfSequenceError, propose } from '../objects/propose.js';
 import { resolveReference } from '../objects/resolve-reference.js';

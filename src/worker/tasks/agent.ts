@@ -6,6 +6,7 @@
 //   outside-changes.ts  tells what others did to a container from what its task did; task-end.ts says what that means for the task
 //   node-ports.ts       keeps the ports that lead to tasks out of the way of published ones
 
+import { OverlapGuard } from '../../features/overlap-guard/node.js';
 import { Limiter } from '../../model/async/limiter.js';
 import type { Runtime } from '../../model/runtime.js';
 import { isNetworkAttachment } from '../../model/task/network-attachment.js';
@@ -21,7 +22,6 @@ import type { NodeNetworks } from '../networks/node-networks.js';
 import { UnmanagedContainers } from '../networks/unmanaged-containers.js';
 import { nodeDescription } from '../node-description.js';
 import { defaultFileAccess, TaskFiles } from '../secrets/task-files.js';
-import { OverlapGuard } from '../volumes/overlap-guard.js';
 import { AdaptiveConcurrency } from './adaptive-concurrency.js';
 import { ImagePulls } from './image-pulls.js';
 import { listeningPorts } from './listening-ports.js';

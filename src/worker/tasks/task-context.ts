@@ -1,3 +1,4 @@
+import type { OverlapGuard } from '../../features/overlap-guard/node.js';
 import type { Limiter } from '../../model/async/limiter.js';
 import type { Runtime } from '../../model/runtime.js';
 import type { NodeDescription, TaskStatus } from '../../model/types.js';
@@ -7,7 +8,6 @@ import type { Engine } from '../engine/engine.js';
 import type { NodeNetworks } from '../networks/node-networks.js';
 import type { FileAccess, TaskFiles } from '../secrets/task-files.js';
 import type { NodeVolumes } from '../volumes/node-volumes.js';
-import type { OverlapGuard } from '../volumes/overlap-guard.js';
 import type { ImagePulls } from './image-pulls.js';
 import type { NodePorts } from './node-ports.js';
 

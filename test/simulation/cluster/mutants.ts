@@ -206,7 +206,7 @@ export const servicesMutants: readonly Mutant[] = [
   },
   {
     name: 'a container that starts beside the one before it on their volume',
-    file: 'worker/volumes/overlap-guard.js',
+    file: 'features/overlap-guard/node.js',
     find: 'if (found === undefined)',
     replace: 'if (true)',
   },

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { request as httpRequest } from 'node:http';
 import { Readable } from 'node:stream';
-import { planImport } from '../../../../src/cli/swarm/import/plan.js';
+import { planImport } from '../../../../src/features/migration/import/plan.js';
 import { openBackup } from '../../../../src/manager/backup/open-backup.js';
 import type { Network, Service } from '../../../../src/model/types.js';
 import { ApiFixture } from '../../../helpers/api-fixture.js';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { createClient } from '../../../../src/cli/base/client/client.js';
 import type { CommandContext } from '../../../../src/cli/base/context.js';
-import { applyImport } from '../../../../src/cli/swarm/import/import.js';
+import { applyImport } from '../../../../src/features/migration/import/import.js';
 import { cli } from '../../../helpers/cli.js';
 import { recordedSwarm } from '../../../helpers/docker-swarm.js';
 import { ErrorResponse, type FakeDaemon, startFakeDaemon } from '../../../helpers/fake-daemon.js';

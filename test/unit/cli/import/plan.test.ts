@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { planImport, type ReportedObject } from '../../../../src/cli/swarm/import/plan.js';
+import { planImport, type ReportedObject } from '../../../../src/features/migration/import/plan.js';
 import { recordedSwarm, swarmOf } from '../../../helpers/docker-swarm.js';
 
 const planOf = (change: (answers: ReturnType<typeof recordedSwarm>) => void = () => {}) => {

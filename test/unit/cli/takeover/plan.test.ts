@@ -4,17 +4,17 @@ import {
   confirmationProblems,
   rollbackProblems,
   takeoverProblems,
-} from '../../../../src/cli/swarm/takeover/checks.js';
-import { type Clusters, groupServices } from '../../../../src/cli/swarm/takeover/groups.js';
-import { startPlaceholders } from '../../../../src/cli/swarm/takeover/placeholders.js';
+} from '../../../../src/features/migration/takeover/checks.js';
+import { type Clusters, groupServices } from '../../../../src/features/migration/takeover/groups.js';
+import { startPlaceholders } from '../../../../src/features/migration/takeover/placeholders.js';
 import {
   planConfirmation,
   planTakeover,
   planTakeoverRollback,
   selectGroups,
   type TakeoverOptions,
-} from '../../../../src/cli/swarm/takeover/plan.js';
-import { firstSteps, type TakeoverStep } from '../../../../src/cli/swarm/takeover/step.js';
+} from '../../../../src/features/migration/takeover/plan.js';
+import { firstSteps, type TakeoverStep } from '../../../../src/features/migration/takeover/step.js';
 import type { ServiceSpec } from '../../../../src/model/api-types.js';
 import { SimulatedTakeover } from '../../../helpers/simulated-takeover.js';
 

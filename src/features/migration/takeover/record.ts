@@ -1,7 +1,7 @@
+import { CliError } from '../../../cli/base/errors.js';
 import type { Service, ServiceSpec, TaskSpec } from '../../../model/api-types.js';
 import { takeoverLabel } from '../../../model/service/import-hold.js';
 import { busyPortLabel } from '../../../model/service/shoal-labels.js';
-import { CliError } from '../../base/errors.js';
 
 // All that a takeover must remember is in a label of each service, in both clusters. It is written by the same update as the change that it describes, so
 // there is no moment at which an interruption loses anything.

@@ -1,9 +1,9 @@
+import type { CommandSpec } from '../../../cli/base/command-line/command.js';
+import { booleanFlag, type FlagValues, listFlag, textFlag, valueFlag } from '../../../cli/base/command-line/flag.js';
+import type { CommandContext } from '../../../cli/base/context.js';
+import { CliError } from '../../../cli/base/errors.js';
+import { parseDuration } from '../../../cli/base/output/units.js';
 import { importHoldConstraint } from '../../../model/service/import-hold.js';
-import type { CommandSpec } from '../../base/command-line/command.js';
-import { booleanFlag, type FlagValues, listFlag, textFlag, valueFlag } from '../../base/command-line/flag.js';
-import type { CommandContext } from '../../base/context.js';
-import { CliError } from '../../base/errors.js';
-import { parseDuration } from '../../base/output/units.js';
 import type { DockerHost } from '../import/docker-host.js';
 import {
   addSecretValues,

@@ -1,7 +1,7 @@
-import type { CommandContext } from '../../base/context.js';
-import { CliError, DaemonError } from '../../base/errors.js';
-import { oneLine } from '../../base/output/table.js';
-import { formatDuration } from '../../base/output/units.js';
+import type { CommandContext } from '../../../cli/base/context.js';
+import { CliError, DaemonError } from '../../../cli/base/errors.js';
+import { oneLine } from '../../../cli/base/output/table.js';
+import { formatDuration } from '../../../cli/base/output/units.js';
 import type { Clusters } from './groups.js';
 import type { TakeoverStep } from './step.js';
 

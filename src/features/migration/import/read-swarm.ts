@@ -1,8 +1,8 @@
+import type { Client } from '../../../cli/base/client/client.js';
+import { CliError, DaemonError } from '../../../cli/base/errors.js';
 import type { Config, Node, Secret, Service, Task } from '../../../model/api-types.js';
 import type { ApiType } from '../../../model/encoding/api-type.js';
 import type * as model from '../../../model/types.js';
-import type { Client } from '../../base/client/client.js';
-import { CliError, DaemonError } from '../../base/errors.js';
 
 /** A network as Docker's API shows it. */
 export type DockerNetwork = ApiType<model.NetworkAnswer>;

@@ -1,7 +1,7 @@
 import { execFile, spawn } from 'node:child_process';
 import { promisify } from 'node:util';
-import type { Client } from '../../base/client/client.js';
-import { CliError } from '../../base/errors.js';
+import type { Client } from '../../../cli/base/client/client.js';
+import { CliError } from '../../../cli/base/errors.js';
 
 /** What the helper's container runs. Both are on every Linux machine. */
 const programs = ['/bin/cat', '/bin/sleep'];

@@ -1,9 +1,9 @@
-import { complete } from '../../model/encoding/codec.js';
-import { newID } from '../../model/ids.js';
-import type { Config, ConfigSpec, Secret, SecretSpec } from '../../model/types.js';
-import { validateConfigSpec, validateSecretSpec } from '../../model/validate/secrets-and-configs.js';
-import type { Api } from '../http/request-context.js';
-import { newVersion } from '../objects/file-versions.js';
+import type { Api } from '../../../api/http/request-context.js';
+import { newVersion } from '../../../api/objects/file-versions.js';
+import { complete } from '../../../model/encoding/codec.js';
+import { newID } from '../../../model/ids.js';
+import type { Config, ConfigSpec, Secret, SecretSpec } from '../../../model/types.js';
+import { validateConfigSpec, validateSecretSpec } from '../../../model/validate/secrets-and-configs.js';
 import { created, kept, type StagedCluster } from './staged-cluster.js';
 
 /** `hasContent`: false in a dry run, which does without the values of secrets. */

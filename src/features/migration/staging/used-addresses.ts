@@ -1,8 +1,8 @@
-import { addressesOf } from '../../manager/reconcile/networking/ip-allocator.js';
-import { contains, parseCIDR } from '../../model/network/ip.js';
-import { subnetsOf } from '../../model/network/subnets.js';
-import type { Network } from '../../model/types.js';
-import type { View } from '../../store/view.js';
+import { addressesOf } from '../../../manager/reconcile/networking/ip-allocator.js';
+import { contains, parseCIDR } from '../../../model/network/ip.js';
+import { subnetsOf } from '../../../model/network/subnets.js';
+import type { Network } from '../../../model/types.js';
+import type { View } from '../../../store/view.js';
 
 const keyOf = (networkID: string, address: bigint | undefined) => `${networkID}/${address}`;
 

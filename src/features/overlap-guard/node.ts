@@ -5,9 +5,9 @@ import { optionLabel } from '../../model/service/container-options/container-opt
 import type { Task } from '../../model/types.js';
 import { allowsOverlap, waitingText } from '../../model/volume/overlap.js';
 import { isNamedVolume, storageOf } from '../../model/volume/storage.js';
-import { labelNames } from '../container/labels.js';
-import type { ContainerSummary } from '../engine/container.js';
-import type { Engine } from '../engine/engine.js';
+import { labelNames } from '../../worker/container/labels.js';
+import type { ContainerSummary } from '../../worker/engine/container.js';
+import type { Engine } from '../../worker/engine/engine.js';
 
 const pollRange_ms = { least: 100, most: 1_000 };
 

@@ -1,6 +1,6 @@
+import { compareNames } from '../../../cli/base/output/name-order.js';
 import type { Mount, ServiceSpec } from '../../../model/api-types.js';
 import { isJob, serviceMode } from '../../../model/service/service-mode.js';
-import { compareNames } from '../../base/output/name-order.js';
 import { attachmentsOf } from '../import/plan.js';
 import { isSecretReader } from '../import/read-secrets.js';
 import type { DockerSwarm } from '../import/read-swarm.js';

@@ -1,11 +1,11 @@
 import { randomBytes } from 'node:crypto';
+import type { Client } from '../../../cli/base/client/client.js';
+import { encodeFilters } from '../../../cli/base/client/filter.js';
+import type { CommandContext } from '../../../cli/base/context.js';
+import { CliError, DaemonError } from '../../../cli/base/errors.js';
+import { readLogFrames } from '../../../cli/service/output/log-frames.js';
 import type { Secret, Service, Task } from '../../../model/api-types.js';
 import { stderrStream } from '../../../model/encoding/log-frames.js';
-import type { Client } from '../../base/client/client.js';
-import { encodeFilters } from '../../base/client/filter.js';
-import type { CommandContext } from '../../base/context.js';
-import { CliError, DaemonError } from '../../base/errors.js';
-import { readLogFrames } from '../../service/output/log-frames.js';
 import type { DockerHost } from './docker-host.js';
 import { loadHelperImage } from './helper-image.js';
 import type { DockerSwarm, SwarmMember } from './read-swarm.js';

@@ -1,9 +1,9 @@
-import { volumeLocationID } from '../../manager/volumes/replica-data.js';
-import { complete } from '../../model/encoding/codec.js';
-import { isEnabled } from '../../model/feature-level.js';
-import { withoutFormerEntries } from '../../model/node/node-names.js';
-import type { ImportedNode, ImportedVolume, Node } from '../../model/types.js';
-import { checkObjectLabels } from '../../model/validate/names.js';
+import { volumeLocationID } from '../../../manager/volumes/replica-data.js';
+import { complete } from '../../../model/encoding/codec.js';
+import { isEnabled } from '../../../model/feature-level.js';
+import { withoutFormerEntries } from '../../../model/node/node-names.js';
+import type { ImportedNode, ImportedVolume, Node } from '../../../model/types.js';
+import { checkObjectLabels } from '../../../model/validate/names.js';
 import { created, kept, type StagedCluster } from './staged-cluster.js';
 
 const skip = (Reason: string) => ({ Action: 'skip', Reason });

@@ -1,10 +1,10 @@
-import { type Clock, timestamp } from '../../model/async/clock.js';
-import { ShoalError } from '../../model/errors.js';
-import { featureLevelOf } from '../../model/feature-level.js';
-import type { ImportedObject, OperationInit } from '../../model/types.js';
-import { Store } from '../../store/store.js';
-import { encodeTransaction } from '../../store/transaction-codec.js';
-import type { View } from '../../store/view.js';
+import { type Clock, timestamp } from '../../../model/async/clock.js';
+import { ShoalError } from '../../../model/errors.js';
+import { featureLevelOf } from '../../../model/feature-level.js';
+import type { ImportedObject, OperationInit } from '../../../model/types.js';
+import { Store } from '../../../store/store.js';
+import { encodeTransaction } from '../../../store/transaction-codec.js';
+import type { View } from '../../../store/view.js';
 
 /** What happens to an object that exists with another content: see ImportRequest.Existing. */
 export type OnDifference = '' | 'skip' | 'overwrite';

@@ -1,6 +1,6 @@
+import type { CommandContext } from '../../../cli/base/context.js';
+import { alignTable, oneLine } from '../../../cli/base/output/table.js';
 import type { ImportResult } from '../../../model/api-types.js';
-import type { CommandContext } from '../../base/context.js';
-import { alignTable, oneLine } from '../../base/output/table.js';
 import type { ReportedObject } from './plan.js';
 
 export type ReportFormat = 'text' | 'json';

@@ -1,7 +1,7 @@
+import { compareNames } from '../../../cli/base/output/name-order.js';
 import type { ImportRequest, Mount, Node, Secret, Service, ServiceSpec, Task } from '../../../model/api-types.js';
 import { localVolumesOf } from '../../../model/service/local-volumes.js';
 import type { TaskSpec } from '../../../model/types.js';
-import { compareNames } from '../../base/output/name-order.js';
 import { isSecretReader } from './read-secrets.js';
 import type { DockerNetwork, DockerSwarm } from './read-swarm.js';
 

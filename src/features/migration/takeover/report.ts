@@ -1,4 +1,4 @@
-import { alignTable, oneLine } from '../../base/output/table.js';
+import { alignTable, oneLine } from '../../../cli/base/output/table.js';
 import { attachmentsOf } from '../import/plan.js';
 import {
   type Clusters,

@@ -1,13 +1,13 @@
 import { isDeepStrictEqual } from 'node:util';
+import { type Api, type RequestContext, requireManager } from '../../api/http/request-context.js';
+import { sendJSON } from '../../api/http/response.js';
+import { propose } from '../../api/objects/propose.js';
+import { resolveReference } from '../../api/objects/resolve-reference.js';
 import { updateIfUnchanged } from '../../manager/replicated-store/optimistic-updates.js';
 import { ShoalError } from '../../model/errors.js';
 import { hasTakeoverLimit, takeoverLabel } from '../../model/service/import-hold.js';
 import { isFinal } from '../../model/task/task-states.js';
 import type { ServiceSpec } from '../../model/types.js';
-import { type Api, type RequestContext, requireManager } from '../http/request-context.js';
-import { sendJSON } from '../http/response.js';
-import { propose } from '../objects/propose.js';
-import { resolveReference } from '../objects/resolve-reference.js';
 
 // What `shoal swarm takeover` needs of the API, besides the import.
 

@@ -1,14 +1,22 @@
 import { isDeepStrictEqual } from 'node:util';
-import { ShoalError } from '../../model/errors.js';
-import { newID } from '../../model/ids.js';
-import { contains, familyOf, formatBlock, formatIP, lastAddress, parseCIDR, parseIP } from '../../model/network/ip.js';
-import { isPerNode } from '../../model/network/per-node-networks.js';
-import { subnetsOf } from '../../model/network/subnets.js';
-import type { ImportedNetwork, Network, NetworkSpec } from '../../model/types.js';
-import { validateNetworkSpec } from '../../model/validate/network.js';
-import type { Api } from '../http/request-context.js';
-import { networkSpecFromJSON } from '../networks/network-json.js';
-import { newNetwork } from '../networks/networks.js';
+import type { Api } from '../../../api/http/request-context.js';
+import { networkSpecFromJSON } from '../../../api/networks/network-json.js';
+import { newNetwork } from '../../../api/networks/networks.js';
+import { ShoalError } from '../../../model/errors.js';
+import { newID } from '../../../model/ids.js';
+import {
+  contains,
+  familyOf,
+  formatBlock,
+  formatIP,
+  lastAddress,
+  parseCIDR,
+  parseIP,
+} from '../../../model/network/ip.js';
+import { isPerNode } from '../../../model/network/per-node-networks.js';
+import { subnetsOf } from '../../../model/network/subnets.js';
+import type { ImportedNetwork, Network, NetworkSpec } from '../../../model/types.js';
+import { validateNetworkSpec } from '../../../model/validate/network.js';
 import { created, kept, type StagedCluster } from './staged-cluster.js';
 
 // The other swarm may run on the same engines, as Docker's own does while its services are moved. An engine gives out each address of a subnet once, so the

@@ -1,11 +1,11 @@
+import type { CommandSpec } from '../../../cli/base/command-line/command.js';
+import { booleanFlag, type FlagValues, textFlag, valueFlag } from '../../../cli/base/command-line/flag.js';
+import type { CommandContext } from '../../../cli/base/context.js';
+import { CliError, DaemonError, DaemonUnreachableError } from '../../../cli/base/errors.js';
+import { registryAuthFor } from '../../../cli/service/pin-image.js';
+import { checkBackupFile, passphraseFlag, readPassphrase, saveBackup } from '../../../cli/swarm/backup.js';
 import type { ImportRequest, ImportResult, Secret } from '../../../model/api-types.js';
 import { importHoldConstraint } from '../../../model/service/import-hold.js';
-import type { CommandSpec } from '../../base/command-line/command.js';
-import { booleanFlag, type FlagValues, textFlag, valueFlag } from '../../base/command-line/flag.js';
-import type { CommandContext } from '../../base/context.js';
-import { CliError, DaemonError, DaemonUnreachableError } from '../../base/errors.js';
-import { registryAuthFor } from '../../service/pin-image.js';
-import { checkBackupFile, passphraseFlag, readPassphrase, saveBackup } from '../backup.js';
 import { isPlaceholder, takeoverRecordOf } from '../takeover/record.js';
 import { type DockerHost, openDockerHost } from './docker-host.js';
 import { type ImportPlan, planImport } from './plan.js';

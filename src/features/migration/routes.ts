@@ -1,5 +1,12 @@
 import { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
+import { readRequiredJSON } from '../../api/http/request-body.js';
+import { type Api, type RequestContext, requireManager } from '../../api/http/request-context.js';
+import { sendJSON } from '../../api/http/response.js';
+import type { Route } from '../../api/http/router.js';
+import { isDryRun } from '../../api/objects/dry-run.js';
+import { removeUnusedVersions } from '../../api/objects/file-versions.js';
+import { propose } from '../../api/objects/propose.js';
 import { createBackup } from '../../manager/backup/create-backup.js';
 import { complete } from '../../model/encoding/codec.js';
 import { fromJSON, toJSON } from '../../model/encoding/message-json.js';
@@ -7,19 +14,12 @@ import { codeOf, ShoalError } from '../../model/errors.js';
 import type { ImportRequest } from '../../model/types.js';
 import { checkOneOf } from '../../model/validate/check.js';
 import type { View } from '../../store/view.js';
-import { readRequiredJSON } from '../http/request-body.js';
-import { type Api, type RequestContext, requireManager } from '../http/request-context.js';
-import { sendJSON } from '../http/response.js';
-import type { Route } from '../http/router.js';
-import { isDryRun } from '../objects/dry-run.js';
-import { removeUnusedVersions } from '../objects/file-versions.js';
-import { propose } from '../objects/propose.js';
-import { importFile } from './import-files.js';
-import { importNetwork } from './import-networks.js';
-import { importNodeLabels, importVolumes } from './import-nodes.js';
-import { importService } from './import-services.js';
-import { type OnDifference, StagedCluster } from './staged-cluster.js';
-import { UsedAddresses } from './used-addresses.js';
+import { importFile } from './staging/import-files.js';
+import { importNetwork } from './staging/import-networks.js';
+import { importNodeLabels, importVolumes } from './staging/import-nodes.js';
+import { importService } from './staging/import-services.js';
+import { type OnDifference, StagedCluster } from './staging/staged-cluster.js';
+import { UsedAddresses } from './staging/used-addresses.js';
 
 export const importRoutes: readonly Route[] = [
   { method: 'POST', pattern: '/shoal/import', access: 'admins', handle: importSwarm, supportsDryRun: true }, // not in Docker's API

@@ -1,7 +1,7 @@
+import type { Client } from '../../../cli/base/client/client.js';
+import type { CommandContext } from '../../../cli/base/context.js';
+import { CliError, DaemonError } from '../../../cli/base/errors.js';
 import type { Node, Service, Task } from '../../../model/api-types.js';
-import type { Client } from '../../base/client/client.js';
-import type { CommandContext } from '../../base/context.js';
-import { CliError, DaemonError } from '../../base/errors.js';
 import { loadHelperImage } from '../import/helper-image.js';
 import { addRegistryAuth } from '../import/import.js';
 import { type DockerSwarm, readSwarm, refreshSwarm } from '../import/read-swarm.js';

@@ -1,8 +1,8 @@
-import { type Client, createClient } from '../../base/client/client.js';
-import { readClientTLS } from '../../base/client/client-tls.js';
-import { parseHost } from '../../base/client/host-address.js';
-import { FlagValues } from '../../base/command-line/flag.js';
-import type { CommandContext } from '../../base/context.js';
+import { type Client, createClient } from '../../../cli/base/client/client.js';
+import { readClientTLS } from '../../../cli/base/client/client-tls.js';
+import { parseHost } from '../../../cli/base/client/host-address.js';
+import { FlagValues } from '../../../cli/base/command-line/flag.js';
+import type { CommandContext } from '../../../cli/base/context.js';
 
 /** A Docker Engine that is not the one the command talks to otherwise. */
 export interface DockerHost {
