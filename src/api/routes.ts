@@ -1,4 +1,4 @@
-import { importRoutes } from '../features/migration/routes.js';
+import * as features from '../features/routes.js';
 import { sessionRoutes } from './access/session.js';
 import { accessTokenRoutes } from './access/tokens.js';
 import { liveRoutes } from './dashboard/live-routes.js';
@@ -34,7 +34,6 @@ export const routes: readonly Route[] = [
   ...eventRoutes,
   ...swarmRoutes,
   ...backupRoutes,
-  ...importRoutes,
   ...nodeRoutes,
   ...serviceRoutes,
   ...updateControlRoutes,
@@ -52,4 +51,5 @@ export const routes: readonly Route[] = [
   ...uiRoutes,
   ...liveRoutes,
   ...accessTokenRoutes,
+  ...Object.values<readonly Route[]>(features).flat(),
 ];

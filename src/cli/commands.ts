@@ -1,13 +1,6 @@
-import type { CommandSpec, CommandTitle } from './base/command-line/command.js';
+import type { CommandEntry } from './base/command-line/command.js';
 
 // All commands by group, as listed in help. The module of a command is loaded when it runs and exports a `CommandSpec`: its flags, operands and action.
-
-/** A command by name, and where its code is: loaded only when it is called. */
-export interface CommandEntry extends CommandTitle {
-  /** It is about this machine's daemon: Docker's contexts apply only by `--context`. */
-  isLocal?: boolean;
-  load(): Promise<CommandSpec>;
-}
 
 export const nodeCommands: readonly CommandEntry[] = [
   {
@@ -122,12 +115,6 @@ export const swarmCommands: readonly CommandEntry[] = [
     load: () => import('./swarm/backup.js').then((m) => m.swarmBackup),
   },
   { name: 'ca', summary: 'Display and rotate the root CA', load: () => import('./swarm/ca.js').then((m) => m.swarmCa) },
-  {
-    name: 'import',
-    summary: 'Import the services, networks, secrets and configs of a Docker Swarm',
-    isShoalOnly: true,
-    load: () => import('../features/migration/import/import.js').then((m) => m.swarmImport),
-  },
   { name: 'init', summary: 'Initialize a swarm', load: () => import('./swarm/init.js').then((m) => m.swarmInit) },
   {
     name: 'join',
@@ -145,12 +132,6 @@ export const swarmCommands: readonly CommandEntry[] = [
     summary: 'Restore a swarm from a backup, with this node as its manager',
     isShoalOnly: true,
     load: () => import('./swarm/backup.js').then((m) => m.swarmRestore),
-  },
-  {
-    name: 'takeover',
-    summary: 'Move the running services of a Docker Swarm here, or back',
-    isShoalOnly: true,
-    load: () => import('../features/migration/takeover/takeover.js').then((m) => m.swarmTakeover),
   },
   { name: 'unlock', summary: 'Unlock swarm', load: () => import('./swarm/unlock.js').then((m) => m.swarmUnlock) },
   {
@@ -226,12 +207,6 @@ export const serviceCommands: readonly CommandEntry[] = [
     load: () => import('./service/ls.js').then((m) => m.serviceLs),
   },
   {
-    name: 'promote',
-    summary: 'Let an update that waits for its canaries replace all tasks',
-    isShoalOnly: true,
-    load: () => import('../features/canaries/promote-command.js').then((m) => m.servicePromote),
-  },
-  {
     name: 'ps',
     summary: 'List the tasks of one or more services',
     load: () => import('./service/ps.js').then((m) => m.servicePs),
@@ -252,18 +227,6 @@ export const serviceCommands: readonly CommandEntry[] = [
     name: 'rollback',
     summary: "Revert changes to a service's configuration",
     load: () => import('./service/rollback.js').then((m) => m.serviceRollback),
-  },
-  {
-    name: 'run',
-    summary: 'Run a job, or a service with a schedule, now',
-    isShoalOnly: true,
-    load: () => import('../features/schedules/run-command.js').then((m) => m.serviceRun),
-  },
-  {
-    name: 'runs',
-    summary: 'List the runs of a service with a schedule',
-    isShoalOnly: true,
-    load: () => import('../features/schedules/runs-command.js').then((m) => m.serviceRuns),
   },
   {
     name: 'scale',

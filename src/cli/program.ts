@@ -1,14 +1,20 @@
 import { CommanderError } from 'commander';
+import * as features from '../features/commands.js';
 import { shoalVersion } from '../model/version.js';
 import { contextFlag, defaultContext } from './base/client/choose-endpoint.js';
 import { tlsFlags } from './base/client/client-tls.js';
 import { defaultHost } from './base/client/host-address.js';
-import { createCommand, DockerCommand, LazyCommand } from './base/command-line/command.js';
+import {
+  type CommandEntry,
+  createCommand,
+  DockerCommand,
+  type FeatureCommands,
+  LazyCommand,
+} from './base/command-line/command.js';
 import { booleanFlag, FlagValues, listFlag } from './base/command-line/flag.js';
 import { type CommandContext, configFlag } from './base/context.js';
 import { CliError } from './base/errors.js';
 import {
-  type CommandEntry,
   configCommands,
   labCommands,
   networkCommands,
@@ -131,6 +137,11 @@ export function createProgram(contextFor: ContextFactory): DockerCommand {
     }),
   );
   root.addCommand(shoalOnly(group('volume', 'Show the volumes of the cluster', volumeCommands)));
+  for (const { group: name, summary, commands } of Object.values<FeatureCommands>(features)) {
+    if (name !== undefined && summary !== undefined) root.addCommand(shoalOnly(group(name, summary, [])));
+    const parent = name === undefined ? root : root.commands.find((one) => one.name() === name)!;
+    for (const entry of commands) parent.addCommand(lazy({ ...entry, isShoalOnly: summary === undefined }));
+  }
   root.action(() => {
     if (root.values.get(versionFlag)) out.write(`Shoal version ${shoalVersion()}\n`);
     else root.help();

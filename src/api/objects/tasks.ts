@@ -1,4 +1,3 @@
-import { stopReplacedTask } from '../../features/migration/takeover-rules.js';
 import { CurrentTasks } from '../../manager/reconcile/updates/current-tasks.js';
 import { toJSON } from '../../model/encoding/message-json.js';
 import { ShoalError } from '../../model/errors.js';
@@ -16,7 +15,6 @@ import { resolveReference } from './resolve-reference.js';
 export const taskRoutes: readonly Route[] = [
   { method: 'GET', pattern: '/tasks', access: 'viewers', handle: list },
   { method: 'GET', pattern: '/tasks/{id}', access: 'viewers', handle: inspect },
-  { method: 'POST', pattern: '/shoal/tasks/{id}/stop', access: 'admins', handle: stopReplacedTask },
 ];
 
 async function list(api: Api, context: RequestContext): Promise<void> {

@@ -1,12 +1,4 @@
-import { replicasOf, scaledTo } from '../../features/autoscaling/scale-policy.js';
-import { keptReplicasWarnings, withKeptReplicas } from '../../features/autoscaling/service-writes.js';
-import { keepTakeoverLimit } from '../../features/migration/takeover-rules.js';
-import {
-  changesSchedule,
-  statusOfNewJob,
-  withNextIteration,
-  withScheduleStatus,
-} from '../../features/schedules/service-writes.js';
+import * as features from '../../features/service-writes.js';
 import { updateIfUnchanged } from '../../manager/replicated-store/optimistic-updates.js';
 import { anonymousDataOfUpdate } from '../../manager/volumes/anonymous-data.js';
 import { giveUpVolumes } from '../../manager/volumes/give-up.js';
@@ -46,6 +38,7 @@ import { imagePinChanges, keepImagePin, keepsMixedImages, pinServiceImage } from
 import { generateServiceName } from './name-generator.js';
 import { applyNetworkOptions } from './network-options.js';
 import { receivedRegistryAuth, updatedRegistryAuth } from './registry-auth.js';
+import type { ServiceRules, ServiceUpdate } from './service-rules.js';
 import { countServiceTasks, placementStatusOf } from './service-status.js';
 import { specForVersion } from './spec-for-version.js';
 import { rejectLocalNetworks, resolveSpecReferences } from './spec-references.js';
@@ -54,6 +47,8 @@ import { continuedAt, mayHaveMetBackgroundWrite, rollbackTarget } from './update
 
 /** Attempts when a referenced secret or config is removed concurrently, or a generated name is taken. */
 const attemptsMax = 5;
+
+const featureRules = Object.values<ServiceRules>(features);
 
 export const serviceRoutes: readonly Route[] = [
   { method: 'GET', pattern: '/services', access: 'viewers', handle: list },
@@ -79,7 +74,7 @@ async function list(api: Api, context: RequestContext): Promise<void> {
   }
   await sendJSONList(context, found, (service) =>
     toJSON('Service', {
-      ...withScheduleStatus(api, view, service),
+      ...shownService(api, view, service),
       ServiceStatus: withStatus ? countServiceTasks(view, service) : null,
     }),
   );
@@ -88,7 +83,7 @@ async function list(api: Api, context: RequestContext): Promise<void> {
 async function inspect(api: Api, context: RequestContext): Promise<void> {
   const manager = requireManager(api);
   const view = await manager.read();
-  const service = withScheduleStatus(api, view, resolveReference(view, 'Service', context.params.id!));
+  const service = shownService(api, view, resolveReference(view, 'Service', context.params.id!));
   const shown =
     booleanParameter(context, 'insertDefaults') && service.Spec
       ? { ...service, Spec: withEffectiveDefaults(service.Spec) }
@@ -113,13 +108,7 @@ async function create(api: Api, context: RequestContext): Promise<void> {
     const RegistryAuth = receivedRegistryAuth(context);
     if (booleanParameter(context, 'pinImage', true))
       warnings.push(...(await pinServiceImage(api, context, view, { Spec: spec, RegistryAuth })));
-    const service: ServiceInit = {
-      ID: id,
-      Spec: scaledTo(spec, replicasOf(spec)),
-      Endpoint: {},
-      ...statusOfNewJob(spec, api.clock.now()),
-      RegistryAuth,
-    };
+    const service = createdService(api, { ID: id, Spec: spec, Endpoint: {}, RegistryAuth });
     const operation: OperationInit = { Action: 'create', ID: id, Service: service };
     warnings.push(...checkVolumes(context.caller, view, service));
     if (isDryRun(context)) return sendDryRun(api, context, manager, [operation], [], warnings);
@@ -153,10 +142,9 @@ async function update(api: Api, context: RequestContext): Promise<void> {
       rollback === ''
         ? { ...updatedService(api, view, current, body), ...updatedRegistryAuth(context, current, body) }
         : rolledBackService(api, view, current);
-    keepTakeoverLimit(current.Spec!, service.Spec!);
     await rejectLocalNetworks(api, view, service.Spec!);
     const warnings = warningsOf(view, service.Spec!);
-    if (rollback === '') warnings.push(...keptReplicasWarnings(service, current, body));
+    if (rollback === '') warnings.push(...featureRules.flatMap((one) => one.warnings?.(service, current, body) ?? []));
     const checks = resolveSpecReferences(view, service.Spec!);
     if (rollback === '') {
       applyNetworkOptions(view, service.Spec!, current.ID);
@@ -197,6 +185,20 @@ function nullIfEmpty(warnings: string[]): string[] | null {
   return warnings.length === 0 ? null : warnings;
 }
 
+function shownService(api: Api, view: View, stored: Service): Service {
+  return featureRules.reduce((service, one) => one.shown?.(service, view, api.clock.now()) ?? service, stored);
+}
+
+/** A new service as it is to be stored. */
+export function createdService(api: Api, given: ServiceInit): Service {
+  const now = api.clock.now();
+  return featureRules.reduce((service, one) => one.created?.(service, now) ?? service, complete('Service', given));
+}
+
+function withFeatureRules(after: Service, update: ServiceUpdate): Service {
+  return featureRules.reduce((service, one) => one.updated?.(service, update) ?? service, after);
+}
+
 /** The service with another spec. */
 export function updatedService(api: Api, view: View, current: Service, body: ServiceSpec): Service {
   const before = current.Spec;
@@ -208,7 +210,10 @@ export function updatedService(api: Api, view: View, current: Service, body: Ser
       `rpc error: code = Unimplemented desc = renaming services is not supported (Spec.Name: the service is named ${before?.Name})`,
     );
   }
-  if (serviceMode(spec.Mode) !== serviceMode(before?.Mode) && !changesSchedule(before, spec)) {
+  if (
+    serviceMode(spec.Mode) !== serviceMode(before?.Mode) &&
+    !featureRules.some((one) => one.allowsOtherMode?.(before, spec))
+  ) {
     throw new ShoalError(
       'not-supported',
       'rpc error: code = Unimplemented desc = service mode change is not allowed (Spec.Mode)',
@@ -221,7 +226,7 @@ export function updatedService(api: Api, view: View, current: Service, body: Ser
     PreviousSpec: rollbackTarget(current, spec),
     UpdateStatus: null,
   });
-  return withNextIteration(view, withKeptReplicas(updated, current, body), current, api.clock.now(), false);
+  return withFeatureRules(updated, { view, now: api.clock.now(), before: current, given: body });
 }
 
 export function validateSpecAndTemplates(spec: ServiceSpec): void {
@@ -250,7 +255,7 @@ function rolledBackService(api: Api, view: View, current: Service): Service {
     PreviousRegistryAuth: current.RegistryAuth,
     UpdateStatus: isJob(current.PreviousSpec.Mode) ? null : UpdateStatus, // a job runs again from the start: no rolling update
   });
-  return withNextIteration(view, withKeptReplicas(rolledBack, current), current, api.clock.now(), true);
+  return withFeatureRules(rolledBack, { view, now: api.clock.now(), before: current, given: undefined });
 }
 
 async function remove(api: Api, context: RequestContext): Promise<void> {

@@ -4,7 +4,7 @@ import { complete } from '../../model/encoding/codec.js';
 import { ShoalError } from '../../model/errors.js';
 import { reason } from '../../model/reasons/reasons.js';
 import { isUpToDate } from '../../model/service/background-writes.js';
-import { openCanariesOf, promoted, untriedCanaries } from '../../model/service/canary-status.js';
+import { openCanariesOf, untriedCanaries } from '../../model/service/canary-status.js';
 import type { Service, ServiceSpec, UpdateStatus } from '../../model/types.js';
 import { type Handler, requireManager, versionParameter } from '../http/request-context.js';
 import { sendEmpty } from '../http/response.js';
@@ -31,13 +31,6 @@ export const updateControlRoutes: readonly Route[] = [
     handle: changeUpdate(resumedUpdate),
     supportsDryRun: true,
   },
-  {
-    method: 'POST',
-    pattern: '/shoal/services/{id}/promote',
-    access: 'operators',
-    handle: changeUpdate(promotedUpdate),
-    supportsDryRun: true,
-  },
 ];
 
 const attempts_max = 5;
@@ -47,7 +40,8 @@ export function mayHaveMetBackgroundWrite(thrown: unknown): boolean {
   return thrown instanceof ShoalError && thrown.code === 'out-of-sequence';
 }
 
-function changeUpdate(next: (service: Service, now: string) => Partial<Service>): Handler {
+/** Handles a request that changes the state of a service's update, and nothing else. */
+export function changeUpdate(next: (service: Service, now: string) => Partial<Service>): Handler {
   return async (api, context) => {
     const manager = requireManager(api);
     const version = versionParameter(context, 'service');
@@ -107,18 +101,6 @@ function resumedUpdate(service: Service, now: string): Partial<Service> {
     UpdateStatus: continuedAt(now),
     ...(canaries?.State === 'failed' && { CanaryStatus: { ...canaries, ...untriedCanaries } }),
   };
-}
-
-/** Lets the update replace all tasks, whatever its canaries have shown. */
-export function promotedUpdate(service: Service, now: string): Partial<Service> {
-  const canaries = openCanariesOf(service);
-  if (canaries?.SpecVersion !== service.SpecVersion) {
-    throw new ShoalError(
-      'failed-precondition',
-      `no update of service ${service.Spec?.Name} waits for canaries: there is nothing to promote`,
-    );
-  }
-  return { UpdateStatus: continuedAt(now), CanaryStatus: promoted(canaries, 'promoted by a user') };
 }
 
 /** What a rollback leads to after an update to `next`. Never a spec whose canaries were not promoted; scaling meanwhile stays. */

@@ -1,11 +1,12 @@
 import { useEffect, useState } from 'preact/hooks';
 import type { ServiceRow } from '../../api/dashboard/live-data.js';
-import { Schedule } from '../../features/schedules/panel.js';
+import * as features from '../../features/panels.js';
 import { Empty, Facts, Page } from '../components/page.js';
 import { Replicas } from '../components/status.js';
 import { Ago } from '../components/time.js';
 import { useCluster } from '../data/live-connection.js';
 import { pageAddress } from '../data/route.js';
+import type { FeaturePanels } from '../feature-panels.js';
 import { loadService, type ServiceObject } from './api-objects.js';
 import { ServiceActions } from './changes/service-actions.js';
 import { LogPage } from './logs/log-page.js';
@@ -17,7 +18,6 @@ import { Slots } from './overview/slots.js';
 import { describeSpecChange } from './overview/spec-change.js';
 import { UpdateProgress } from './overview/update-progress.js';
 import './service.css';
-import { Autoscaling } from '../../features/autoscaling/panel.js';
 import { ShellDialog } from './shell/shell-dialog.js';
 
 const tabs = [
@@ -95,8 +95,9 @@ function Overview({ service, details }: { service: ServiceRow; details: ServiceO
           ],
         ]}
       />
-      <Autoscaling details={details} />
-      {details?.ScheduleStatus && <Schedule service={service} details={details} />}
+      {Object.entries<FeaturePanels>(features).map(
+        ([name, { Service }]) => Service && details && <Service key={name} service={service} details={details} />,
+      )}
       <ReplicaChart service={service} />
       <Slots service={service} />
     </>

@@ -1,4 +1,4 @@
-import type { Controller, ControllerPlan } from '../../manager/controllers/controller.js';
+import type { Controller, ControllerPlan, FeatureController } from '../../manager/controllers/controller.js';
 import { updateIfUnchanged } from '../../manager/replicated-store/optimistic-updates.js';
 import type { LoadExtra, LoadSource, ServiceLoad } from '../../manager/usage/service-load.js';
 import { isEnabled } from '../../model/feature-level.js';
@@ -13,6 +13,8 @@ import { type AutoscaledService, scaleService } from './scale-service.js';
 const interval_ms = { running: 1_000, stopped: 250 };
 /** Services in one entry of Raft's log. */
 const operations_max = 100;
+
+export const createAutoscalingController: FeatureController = ({ load }) => new AutoscalingController(load);
 
 /** Sets the number of replicas of services with the labels `shoal.scale.…` by their load. Without such services it is never woken. */
 export class AutoscalingController implements Controller {

@@ -1,14 +1,17 @@
 import { Facts, Section } from '../../dashboard/components/page.js';
 import { Ago } from '../../dashboard/components/time.js';
+import type { FeaturePanels } from '../../dashboard/feature-panels.js';
 import type { ServiceObject } from '../../dashboard/service/api-objects.js';
 import { describeScaleLabels, isAutoscaled } from './labels.js';
 
+export const autoscalingPanels: FeaturePanels = { Service: Autoscaling };
+
 /** The range and the targets of a service whose replicas follow its load, and why their number changed. */
-export function Autoscaling({ details }: { details: ServiceObject | undefined }) {
-  const labels = details?.Spec?.Labels ?? {};
+function Autoscaling({ details }: { details: ServiceObject }) {
+  const labels = details.Spec?.Labels ?? {};
   if (!isAutoscaled(labels)) return null;
   const { range, targets } = describeScaleLabels(labels);
-  const { State = 'starting', Message, Changes = [] } = details?.ScaleStatus ?? {};
+  const { State = 'starting', Message, Changes = [] } = details.ScaleStatus ?? {};
   const changes = [...Changes].reverse().map(({ At = '', From, To, Reason }) => (
     <div key={At} class="muted">
       {From} → {To}, <Ago time={At} /> ago: {Reason}

@@ -1,11 +1,18 @@
+import type { ServiceRules } from '../../api/services/service-rules.js';
 import type { Service, ServiceSpec } from '../../model/types.js';
 import { replicasFollowLoad } from './labels.js';
 import { replicasOf, scaledTo, scalePolicyOf } from './scale-policy.js';
 
 // Docker's client sends the whole spec with every update, with the replicas of the compose file or of the moment at which it read the service.
 
+export const autoscalingRules: ServiceRules = {
+  created: (service) => ({ ...service, Spec: scaledTo(service.Spec!, replicasOf(service.Spec)) }),
+  updated: (after, { before, given }) => withKeptReplicas(after, before, given),
+  warnings: keptReplicasWarnings,
+};
+
 /** `after`, which an update with the spec `given` or a rollback has made of `before`, with the replicas that autoscaling had chosen. */
-export function withKeptReplicas(after: Service, before: Service, given?: ServiceSpec): Service {
+function withKeptReplicas(after: Service, before: Service, given?: ServiceSpec): Service {
   if (scalePolicyOf(after.Spec) === undefined) return { ...after, ScaleStatus: null };
   const initial = scalePolicyOf(before.Spec) === undefined ? given?.Mode?.Replicated?.Replicas : undefined;
   const Spec = scaledTo(after.Spec!, initial ?? replicasOf(before.Spec));
@@ -14,7 +21,7 @@ export function withKeptReplicas(after: Service, before: Service, given?: Servic
 }
 
 /** A warning if the update asked for another number of replicas, and did not get it. */
-export function keptReplicasWarnings({ Spec }: Service, before: Service, given: ServiceSpec): string[] {
+function keptReplicasWarnings({ Spec }: Service, before: Service, given: ServiceSpec): string[] {
   const asked = given.Mode?.Replicated?.Replicas;
   const isIgnored = asked !== undefined && asked !== replicasOf(Spec) && asked !== replicasOf(before.Spec);
   if (!isIgnored || scalePolicyOf(Spec) === undefined) return [];

@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
-import type { Controller, ControllerPlan } from '../../manager/controllers/controller.js';
+import type { Controller, ControllerPlan, FeatureController } from '../../manager/controllers/controller.js';
 import { updateIfUnchanged } from '../../manager/replicated-store/optimistic-updates.js';
 import type { LoadSource } from '../../manager/usage/service-load.js';
 import { asBackgroundWrite } from '../../model/service/background-writes.js';
@@ -11,6 +11,8 @@ import { CanaryObservation, passedCanaries } from './observation.js';
 const interval_ms = 1_000;
 /** How often counts are saved while nothing follows from them. */
 const save_ms: Readonly<Record<string, number>> = { observing: 10_000, passed: 60_000 };
+
+export const createCanaryController: FeatureController = ({ load }) => new CanaryController(load);
 
 /** Compares the failed requests of canaries that run with those of the other tasks, and promotes or fails them. */
 export class CanaryController implements Controller {

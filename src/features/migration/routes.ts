@@ -20,9 +20,11 @@ import { importNodeLabels, importVolumes } from './staging/import-nodes.js';
 import { importService } from './staging/import-services.js';
 import { type OnDifference, StagedCluster } from './staging/staged-cluster.js';
 import { UsedAddresses } from './staging/used-addresses.js';
+import { stopReplacedTask } from './takeover-rules.js';
 
-export const importRoutes: readonly Route[] = [
-  { method: 'POST', pattern: '/shoal/import', access: 'admins', handle: importSwarm, supportsDryRun: true }, // not in Docker's API
+export const migrationRoutes: readonly Route[] = [
+  { method: 'POST', pattern: '/shoal/import', access: 'admins', handle: importSwarm, supportsDryRun: true },
+  { method: 'POST', pattern: '/shoal/tasks/{id}/stop', access: 'admins', handle: stopReplacedTask },
 ];
 
 /** All secrets and configs of a large swarm; one message between managers has at most twice that. */

@@ -3,6 +3,7 @@ import { type Api, type RequestContext, requireManager } from '../../api/http/re
 import { sendJSON } from '../../api/http/response.js';
 import { propose } from '../../api/objects/propose.js';
 import { resolveReference } from '../../api/objects/resolve-reference.js';
+import type { ServiceRules } from '../../api/services/service-rules.js';
 import { updateIfUnchanged } from '../../manager/replicated-store/optimistic-updates.js';
 import { ShoalError } from '../../model/errors.js';
 import { hasTakeoverLimit, takeoverLabel } from '../../model/service/import-hold.js';
@@ -11,8 +12,15 @@ import type { ServiceSpec } from '../../model/types.js';
 
 // What `shoal swarm takeover` needs of the API, besides the import.
 
+export const takeoverRules: ServiceRules = {
+  updated(after, { before }) {
+    keepTakeoverLimit(before.Spec!, after.Spec!);
+    return after;
+  },
+};
+
 /** Throws `failed-precondition` on an update, such as that of `stack deploy`, after which both clusters could run a service on the same volume. */
-export function keepTakeoverLimit(before: ServiceSpec, after: ServiceSpec): void {
+function keepTakeoverLimit(before: ServiceSpec, after: ServiceSpec): void {
   if (!hasTakeoverLimit(before.Labels) || after.Labels[takeoverLabel] !== undefined) return;
   if (isDeepStrictEqual(before.TaskTemplate?.Placement?.Constraints, after.TaskTemplate?.Placement?.Constraints))
     return;

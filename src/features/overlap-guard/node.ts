@@ -8,6 +8,7 @@ import { isNamedVolume, storageOf } from '../../model/volume/storage.js';
 import { labelNames } from '../../worker/container/labels.js';
 import type { ContainerSummary } from '../../worker/engine/container.js';
 import type { Engine } from '../../worker/engine/engine.js';
+import type { NodeFeature } from '../../worker/tasks/node-feature.js';
 
 const pollRange_ms = { least: 100, most: 1_000 };
 
@@ -15,7 +16,7 @@ const pollRange_ms = { least: 100, most: 1_000 };
  * Holds a task back while one before it still runs on its volumes. It asks the engine, and so also sees what the leader does not plan with: tasks
  * of a removed service or replica, those that ran on while the node was down, and containers of a former membership or of Docker's Swarm mode.
  */
-export class OverlapGuard {
+export class OverlapGuard implements NodeFeature {
   /** The assigned tasks. */
   readonly #tasks = new Map<string, Task>();
   /** Tasks that were let start, of which the engine may not show that yet. */
@@ -35,15 +36,10 @@ export class OverlapGuard {
     this.#starting.delete(taskID);
   }
 
-  /** The task's container was inspected: lists show from now on whether it has started. */
   recordInspected(taskID: string): void {
     this.#starting.delete(taskID);
   }
 
-  /**
-   * Whether the task's container may start now. If not, `onWait` is told why, and it resolves once it is worth asking again. Throws what `Engine`
-   * throws.
-   */
   async admits(task: Task, signal: AbortSignal, onWait: (text: string) => void): Promise<boolean> {
     if (!mayShareVolumes(task) || allowsOverlap(task.ServiceLabels)) return true;
     const starting = new Set(this.#starting); // of two that ask at once, the second sees the first

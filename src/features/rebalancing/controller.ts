@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
-import type { Controller, ControllerPlan } from '../../manager/controllers/controller.js';
+import type { Controller, ControllerPlan, FeatureController } from '../../manager/controllers/controller.js';
 import { createReconcileContext } from '../../manager/reconcile/create-context.js';
 import { isBeingMoved } from '../../manager/reconcile/placement/rebalancing.js';
 import { isEnabled } from '../../model/feature-level.js';
@@ -14,6 +14,9 @@ import { rebalancingLabel } from './labels.js';
 const moves_max = 5;
 /** Time between two looks while tasks move, or have just started. */
 const pause_ms = 1_000;
+
+export const createRebalancingController: FeatureController = ({ upToDate }) =>
+  new RebalancingController(upToDate !== undefined);
 
 /** Moves tasks to nodes that have fewer, after a node has joined or is back. */
 export class RebalancingController implements Controller {

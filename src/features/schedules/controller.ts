@@ -1,4 +1,4 @@
-import type { Controller, ControllerPlan } from '../../manager/controllers/controller.js';
+import type { Controller, ControllerPlan, FeatureController } from '../../manager/controllers/controller.js';
 import { observedRun } from '../../manager/reconcile/slots/observed-run.js';
 import { updateIfUnchanged } from '../../manager/replicated-store/optimistic-updates.js';
 import { isEnabled } from '../../model/feature-level.js';
@@ -12,6 +12,10 @@ import { type ServiceSchedule, scheduleOf } from './schedule.js';
 const operations_max = 500;
 /** A decision about a time further ahead was made with a wrong clock, and does not count. */
 const clockError_ms_max = 24 * 3_600_000;
+
+/** None in a dry run: a run that falls into the time that it skips does not follow from its change. */
+export const createScheduleController: FeatureController = ({ upToDate }) =>
+  upToDate ? undefined : scheduledRunsController;
 
 /** Starts the runs of services with a schedule. */
 export const scheduledRunsController: Controller = {

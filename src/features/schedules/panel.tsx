@@ -5,6 +5,7 @@ import { Status, type Tone } from '../../dashboard/components/status.js';
 import { Table } from '../../dashboard/components/table.js';
 import { DayAndTime } from '../../dashboard/components/time.js';
 import { useCluster } from '../../dashboard/data/live-connection.js';
+import type { FeaturePanels } from '../../dashboard/feature-panels.js';
 import { loadService, type ServiceObject } from '../../dashboard/service/api-objects.js';
 import { isScheduledJob, scheduleLabels } from './labels.js';
 
@@ -15,8 +16,12 @@ const runTones: Readonly<Record<string, Tone>> = {
   missed: 'warning',
 };
 
+export const schedulePanels: FeaturePanels = {
+  Service: (props) => (props.details.ScheduleStatus ? <Schedule {...props} /> : null),
+};
+
 /** When a service with a schedule runs, and how its latest runs went. */
-export function Schedule({ service, details }: { service: ServiceRow; details: ServiceObject }) {
+function Schedule({ service, details }: { service: ServiceRow; details: ServiceObject }) {
   const { NextRun, Runs = [] } = useScheduleStatus(service, details) ?? {};
   const labels = details.Spec?.Labels ?? {};
   const times = labels[scheduleLabels.times] ?? labels['swarm.cronjob.schedule'];

@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
-import type { Api } from '../../api/http/request-context.js';
+import type { ServiceRules } from '../../api/services/service-rules.js';
 import { observedRun } from '../../manager/reconcile/slots/observed-run.js';
 import { isJob } from '../../model/service/service-mode.js';
 import type { JobStatus, Service, ServiceSpec } from '../../model/types.js';
@@ -9,6 +9,13 @@ import { newScheduleStatus, withNextRun } from './runs.js';
 import { scheduleOf } from './schedule.js';
 
 // Docker starts the next iteration of a job, which runs it again, with every update. A scheduled job runs when it is due, and by `--force`.
+
+export const scheduleRules: ServiceRules = {
+  created: (service, now) => ({ ...service, ...statusOfNewJob(service.Spec!, now) }),
+  updated: (after, { view, before, now, given }) => withNextIteration(view, after, before, now, given === undefined),
+  allowsOtherMode: changesSchedule,
+  shown: withScheduleStatus,
+};
 
 export function statusOfNewJob(spec: ServiceSpec, now: number): Pick<Service, 'JobStatus' | 'ScheduleStatus'> {
   if (!isScheduledJob(spec.Labels)) {
@@ -66,16 +73,16 @@ function hasOtherTimes(before: Service, after: Service): boolean {
 }
 
 /** Whether a service becomes a scheduled job or stops being one, for which its mode may change. */
-export function changesSchedule(before: ServiceSpec | null, after: ServiceSpec): boolean {
+function changesSchedule(before: ServiceSpec | null, after: ServiceSpec): boolean {
   return isScheduledJob(before?.Labels ?? {}) !== isScheduledJob(after.Labels);
 }
 
 /** The service with the times of its runs, and how they went. */
-export function withScheduleStatus(api: Api, view: View, service: Service): Service {
+function withScheduleStatus(service: Service, view: View, now: number): Service {
   const { ScheduleStatus } = service;
   const schedule = scheduleOf(service);
   if (ScheduleStatus === null || schedule === undefined) return { ...service, ScheduleStatus: null };
-  const next = schedule.isSuspended ? undefined : schedule.times.next(api.clock.now());
+  const next = schedule.isSuspended ? undefined : schedule.times.next(now);
   return {
     ...service,
     ScheduleStatus: {

@@ -1,11 +1,26 @@
 import type { Random } from '../../model/random.js';
 import type { TransactionInit } from '../../model/types.js';
-import type { Member } from '../../raft/node.js';
+import type { Member, RaftStatus } from '../../raft/node.js';
 import type { Change, View } from '../../store/view.js';
+import type { LoadSource } from '../usage/service-load.js';
+
+export interface ControllerInputs {
+  /** Undefined: the members of the Raft group must not change now. */
+  raftStatus: () => RaftStatus | undefined;
+  /** For a dry run: a state that needs no plan, so that only later changes are planned. */
+  upToDate?: View;
+  /** Undefined in a dry run. */
+  load?: LoadSource;
+  /** The highest feature level that this manager supports: lower ones are for simulations of mixed versions. */
+  newestLevel?: number | undefined;
+}
+
+/** A feature's line in src/features/controllers.ts. Undefined: it has nothing to do with these inputs. */
+export type FeatureController = (inputs: ControllerInputs) => Controller | undefined;
 
 /**
  * Keeps one part of the cluster in its desired state: compares the replicated state with that, and returns the changes. `ControllerRunner`
- * calls it on the leader and carries out its plans. To add one, write it and list it in `createControllers`.
+ * calls it on the leader and carries out its plans.
  */
 export interface Controller {
   /** Names it in the log. */
@@ -17,8 +32,8 @@ export interface Controller {
   concerns(change: Change, view: View): boolean;
 
   /**
-   * What to do next. Pure: it follows from the arguments alone, so that any manager goes on where another left off. What a controller
-   * remembers from one plan to the next only saves work. `now`: milliseconds since 1970.
+   * What to do next, without I/O, clock or chance of its own. A controller may also read its inputs (Raft's status, measured load) and what it has
+   * noted since it was created. A new leader has none of that, so what must not be lost belongs in the replicated state. `now`: milliseconds since 1970.
    */
   plan(view: View, now: number, random: Random): ControllerPlan;
 

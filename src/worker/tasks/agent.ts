@@ -1,3 +1,5 @@
+import * as features from '../../features/node.js';
+import type { NodeFeatureClass } from './node-feature.js';
 // Turns assigned tasks into containers. In: assignments, engine events. Out: engine calls, status reports.
 //
 //   agent.ts            routes assignments and events to one controller per task
@@ -6,7 +8,6 @@
 //   outside-changes.ts  tells what others did to a container from what its task did; task-end.ts says what that means for the task
 //   node-ports.ts       keeps the ports that lead to tasks out of the way of published ones
 
-import { OverlapGuard } from '../../features/overlap-guard/node.js';
 import { Limiter } from '../../model/async/limiter.js';
 import type { Runtime } from '../../model/runtime.js';
 import { isNetworkAttachment } from '../../model/task/network-attachment.js';
@@ -135,7 +136,7 @@ class NodeAgent implements Agent {
       files: new TaskFiles(options.tmpfsDirectory, log),
       networks: options.networks,
       volumes: options.volumes,
-      overlaps: new OverlapGuard(engine, options),
+      features: Object.values<NodeFeatureClass>(features).map((Feature) => new Feature(engine, options)),
       ports: this.ports,
       reportStatus: (taskID, status, isAwaited) => this.reports.add(taskID, status, isAwaited),
       onReleased: (taskID) => this.removeTask(taskID),
@@ -256,14 +257,14 @@ class NodeAgent implements Agent {
     const mayExist =
       !this.isEngineReady || container !== undefined || (task.Status?.ContainerStatus?.ContainerID ?? '') !== '';
     const start = { known: mayExist ? ('unknown' as const) : undefined, paused: !this.isEngineReady };
-    this.context.overlaps.add(task);
+    for (const feature of this.context.features) feature.add?.(task);
     this.controllers.set(task.ID, new TaskController(task, this.context, start));
   }
 
   private removeTask(taskID: string): void {
     this.controllers.delete(taskID);
     this.ports.release(taskID);
-    this.context.overlaps.remove(taskID);
+    for (const feature of this.context.features) feature.remove?.(taskID);
     this.context.files.removeFiles(taskID);
     this.context.networks.releaseTask(taskID);
   }

@@ -1,4 +1,3 @@
-import type { OverlapGuard } from '../../features/overlap-guard/node.js';
 import type { Limiter } from '../../model/async/limiter.js';
 import type { Runtime } from '../../model/runtime.js';
 import type { NodeDescription, TaskStatus } from '../../model/types.js';
@@ -9,6 +8,7 @@ import type { NodeNetworks } from '../networks/node-networks.js';
 import type { FileAccess, TaskFiles } from '../secrets/task-files.js';
 import type { NodeVolumes } from '../volumes/node-volumes.js';
 import type { ImagePulls } from './image-pulls.js';
+import type { NodeFeature } from './node-feature.js';
 import type { NodePorts } from './node-ports.js';
 
 /** What all task controllers of a node share. */
@@ -29,7 +29,7 @@ export interface TaskContext extends Runtime {
   files: TaskFiles;
   networks: NodeNetworks;
   volumes?: Pick<NodeVolumes, 'require'> | undefined;
-  overlaps: OverlapGuard;
+  features: readonly NodeFeature[];
   ports: NodePorts;
   /** `isAwaited`: see StatusReportBatcher.add. */
   reportStatus(taskID: string, status: TaskStatus, isAwaited?: boolean): void;

@@ -258,14 +258,21 @@ export class TaskController {
     }
   }
 
-  /** After a wait for the task before it nothing is started: the next step looks at the container again. */
+  /** After a feature has made the task wait, nothing is started: the next step looks at the container again. */
   private async start(container: Container): Promise<void> {
     const { signal } = this.startAborted;
-    if (await this.context.overlaps.admits(this.task, signal, (text) => this.reportProgress(text))) {
+    if (await this.isAdmitted(signal)) {
       this.outside.recordStart();
       await this.taskContainer.start(container, signal);
     }
     this.known = 'unknown';
+  }
+
+  private async isAdmitted(signal: AbortSignal): Promise<boolean> {
+    for (const feature of this.context.features) {
+      if ((await feature.admits?.(this.task, signal, (text) => this.reportProgress(text))) === false) return false;
+    }
+    return true;
   }
 
   /** Returns whether to continue immediately; otherwise the step is retried after a delay. */
@@ -293,7 +300,7 @@ export class TaskController {
     const found = await this.taskContainer.inspect(() => {
       this.eventsDuringInspect = [];
     });
-    this.context.overlaps.recordInspected(this.task.ID);
+    for (const feature of this.context.features) feature.recordInspected?.(this.task.ID);
     this.known = this.eventsDuringInspect.every((agree) => agree(found)) ? found : 'unknown';
     this.checkHealth();
     if (this.known === 'unknown' || this.known?.phase !== 'running' || this.failure !== '') return;

@@ -14,6 +14,7 @@ import {
 import { createOptionFlags, updateOptionFlags } from '../../../src/cli/service/flags/container-options.js';
 import { createListFlags, updateListFlags } from '../../../src/cli/service/flags/list-flags.js';
 import { scalarFlags } from '../../../src/cli/service/flags/scalar-flags.js';
+import * as features from '../../../src/features/commands.js';
 import { cli } from '../../helpers/cli.js';
 import { type FakeDaemon, startFakeDaemon } from '../../helpers/fake-daemon.js';
 import { routes } from './golden/cluster.js';
@@ -82,7 +83,10 @@ describe('invalid input', () => {
     service: serviceCommands,
     stack: stackCommands,
   };
-  for (const [group, entries] of Object.entries(groups)) {
+  const ofFeatures = Object.values(features).flatMap(({ group, commands }) =>
+    group ? [[group, commands] as const] : [],
+  );
+  for (const [group, entries] of [...Object.entries(groups), ...ofFeatures]) {
     for (const entry of entries.filter(({ name }) => group !== 'service' || !['create', 'update'].includes(name))) {
       it(`every option of ${group} ${entry.name} accepts or explains any value`, async () => {
         const { flags, operands } = await entry.load();

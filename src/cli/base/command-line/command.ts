@@ -79,7 +79,9 @@ export class DockerCommand extends Command {
   }
 
   get visibleCommands(): DockerCommand[] {
-    return this.commands.filter((each): each is DockerCommand => each instanceof DockerCommand && !each.isHidden);
+    return this.commands
+      .filter((each): each is DockerCommand => each instanceof DockerCommand && !each.isHidden)
+      .sort((a, b) => (a.name() < b.name() ? -1 : 1));
   }
 
   get usageLine(): string {
@@ -165,4 +167,20 @@ function checkOperandCount(command: DockerCommand, spec: CommandSpec): void {
   throw new CliError(
     `shoal: '${command.path}' ${needs}\n\n${command.usageLine}\n\nSee '${command.path} --help' for more information`,
   );
+}
+
+/** A command by name, and where its code is: loaded only when it is called. */
+export interface CommandEntry extends CommandTitle {
+  /** It is about this machine's daemon: Docker's contexts apply only by `--context`. */
+  isLocal?: boolean;
+  load(): Promise<CommandSpec>;
+}
+
+/** A feature's line in src/features/commands.ts. Docker has none of these commands. */
+export interface FeatureCommands {
+  /** Such as `service`; undefined: they follow `shoal` itself. */
+  group?: string;
+  /** Of a group that the feature adds. */
+  summary?: string;
+  commands: readonly CommandEntry[];
 }

@@ -1,4 +1,4 @@
-import { describeScaleLabels, isAutoscaled } from '../../../features/autoscaling/labels.js';
+import * as features from '../../../features/inspect.js';
 import type {
   ContainerSpec,
   PortConfig,
@@ -7,13 +7,12 @@ import type {
   TaskSpec,
   UpdateConfig,
 } from '../../../model/api-types.js';
-import { describeCanaryRequests } from '../../../model/service/canary-status.js';
 import { containerOptionOf } from '../../../model/service/container-options/container-options.js';
 import { priorityLabel, strategyLabel } from '../../../model/service/placement-labels.js';
 import { formatHostIPs } from '../../../model/service/port-syntax.js';
+import { section } from '../../base/output/section.js';
 import { ago, formatBytes, formatCpus, formatDuration } from '../../base/output/units.js';
 import { imageWithoutDigest } from '../ls.js';
-import { shortTime } from './convergence.js';
 
 /** Formats a service as `docker service inspect --pretty` does. */
 export function describeService(
@@ -30,9 +29,7 @@ export function describeService(
     ...section('Labels:', pairs(spec.Labels, '=')),
     ...describeMode(spec),
     ...describeStatus(service, now_ms),
-    ...describeCanaries(service, now_ms),
-    ...describeAutoscaling(service),
-    ...describeSchedule(service),
+    ...Object.values(features).flatMap((describe) => describe(service, now_ms)),
     ...describePlacement(service),
     ...describeUpdate('UpdateConfig:', 'Update order:     ', spec.UpdateConfig),
     ...describeUpdate('RollbackConfig:', 'Rollback order:   ', spec.RollbackConfig),
@@ -49,11 +46,6 @@ export function describeService(
     ...describeHealth(task.ContainerSpec ?? {}),
   ];
   return `${lines.join('\n')}\n`;
-}
-
-/** A title with indented lines; nothing without lines. */
-function section(title: string, lines: readonly string[]): string[] {
-  return lines.length === 0 ? [] : [title, ...lines.map((line) => ` ${line}`)];
 }
 
 function list(title: string, items: readonly string[] | undefined): string[] {
@@ -79,18 +71,6 @@ function describeMode({ Mode: mode }: ServiceSpec): string[] {
   return ['Service Mode:\tReplicated', ` Replicas:\t${mode?.Replicated?.Replicas ?? 1}`];
 }
 
-function describeCanaries({ CanaryStatus: status }: Service, now_ms: number): string[] {
-  if (!status) return [];
-  const requests = describeCanaryRequests(status);
-  return section('Canaries:', [
-    `State:\t\t${status.State}`,
-    ...(status.ObservedSince ? [`Started:\t${ago(status.ObservedSince, now_ms)}`] : []),
-    ...(status.Share ? [`Share:\t\t${status.Share}%`] : []),
-    `Requests:\t${requests}`,
-    ...(status.Message && status.Message !== requests ? [`Message:\t${status.Message}`] : []),
-  ]);
-}
-
 function describeStatus({ UpdateStatus: status }: Service, now_ms: number): string[] {
   if (!status?.State) return [];
   return section('UpdateStatus:', [
@@ -98,29 +78,6 @@ function describeStatus({ UpdateStatus: status }: Service, now_ms: number): stri
     ...(status.StartedAt ? [`Started:\t${ago(status.StartedAt, now_ms)}`] : []),
     ...(status.CompletedAt ? [`Completed:\t${ago(status.CompletedAt, now_ms)}`] : []),
     `Message:\t${status.Message ?? ''}`,
-  ]);
-}
-
-function describeSchedule(service: Service): string[] {
-  const { ScheduleStatus: status, Spec } = service;
-  if (!status) return [];
-  const last = status.Runs?.at(-1);
-  return section('Schedule:', [
-    `Times:\t\t${Spec?.Labels?.['shoal.schedule'] ?? Spec?.Labels?.['swarm.cronjob.schedule'] ?? ''}`,
-    `Next run:\t${shortTime(status.NextRun) || 'none'}`,
-    ...(last ? [`Last run:\t${shortTime(last.PlannedAt || last.StartedAt)}, ${last.State}`] : []),
-  ]);
-}
-
-function describeAutoscaling({ Spec, ScaleStatus: status }: Service): string[] {
-  const labels = Spec?.Labels ?? {};
-  if (!isAutoscaled(labels)) return [];
-  const { range, targets } = describeScaleLabels(labels);
-  return section('Autoscaling:', [
-    `Replicas:\t${range}`,
-    `Targets:\t${targets || 'none'}`,
-    `State:\t\t${status?.State ?? 'starting'}${status?.Message ? `: ${status.Message}` : ''}`,
-    ...(status?.Changes ?? []).map(({ At, From, To, Reason }) => `${shortTime(At)}\t${From} to ${To}: ${Reason}`),
   ]);
 }
 

@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { Api } from '../../../api/http/request-context.js';
 import { applyNetworkOptions } from '../../../api/services/network-options.js';
-import { updatedService, validateSpecAndTemplates } from '../../../api/services/services.js';
+import { createdService, updatedService, validateSpecAndTemplates } from '../../../api/services/services.js';
 import { resolveSpecReferences } from '../../../api/services/spec-references.js';
 import { withStackDefaults } from '../../../api/services/stack-defaults.js';
 import { toJSON } from '../../../model/encoding/message-json.js';
@@ -12,7 +12,6 @@ import { importHoldConstraint } from '../../../model/service/import-hold.js';
 import { withEffectiveDefaults, withStoredDefaults } from '../../../model/service/spec-defaults.js';
 import type { ImportedService, ServiceSpec } from '../../../model/types.js';
 import type { View } from '../../../store/view.js';
-import { statusOfNewJob } from '../../schedules/service-writes.js';
 import { created, kept, type StagedCluster } from './staged-cluster.js';
 import type { UsedAddresses } from './used-addresses.js';
 
@@ -55,10 +54,9 @@ export function importService(
       ID,
       Spec: isHeld ? heldBack(spec) : spec,
       Endpoint: { Ports, VirtualIPs: addresses },
-      ...statusOfNewJob(spec, api.clock.now()),
       RegistryAuth,
     };
-    staged.apply([{ Action: 'create', ID, Service: service }, ...checks]);
+    staged.apply([{ Action: 'create', ID, Service: createdService(api, service) }, ...checks]);
     used.add(addresses);
     return created;
   });

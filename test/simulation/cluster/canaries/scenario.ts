@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
-import { promotedUpdate, rollbackTarget } from '../../../../src/api/services/update-control.js';
+import { rollbackTarget } from '../../../../src/api/services/update-control.js';
+import { promotedUpdate } from '../../../../src/features/canaries/routes.js';
 import { updateIfUnchanged } from '../../../../src/manager/replicated-store/optimistic-updates.js';
 import { complete } from '../../../../src/model/encoding/codec.js';
 import { seededRandom } from '../../../../src/model/random.js';

@@ -1,0 +1,25 @@
+import type { Service, ServiceSpec } from '../../model/types.js';
+import type { View } from '../../store/view.js';
+
+/** A user's update or rollback of a service. */
+export interface ServiceUpdate {
+  view: View;
+  now: number;
+  before: Service;
+  /** The spec of the request; undefined for a rollback. */
+  given: ServiceSpec | undefined;
+}
+
+/** A feature's part in what the API does with services: its line in src/features/service-writes.ts. Features are asked one after the other. */
+export interface ServiceRules {
+  /** A new service as it is to be stored. */
+  created?(service: Service, now: number): Service;
+  /** The service as it is to be stored. Throws to refuse the update. */
+  updated?(after: Service, update: ServiceUpdate): Service;
+  /** For the answer to an update that is no rollback. */
+  warnings?(after: Service, before: Service, given: ServiceSpec): string[];
+  /** Docker refuses to change the mode of a service. */
+  allowsOtherMode?(before: ServiceSpec | null, after: ServiceSpec): boolean;
+  /** The service as clients get it. */
+  shown?(service: Service, view: View, now: number): Service;
+}

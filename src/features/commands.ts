@@ -1,0 +1,4 @@
+// The commands of features: `FeatureCommands` each.
+export { canaryCommands } from './canaries/commands.js';
+export { migrationCommands } from './migration/commands.js';
+export { scheduleCommands } from './schedules/commands.js';

@@ -1,0 +1,5 @@
+// What features do on the leader: a `FeatureController` each.
+export { createAutoscalingController } from './autoscaling/controller.js';
+export { createCanaryController } from './canaries/controller.js';
+export { createRebalancingController } from './rebalancing/controller.js';
+export { createScheduleController } from './schedules/controller.js';

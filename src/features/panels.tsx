@@ -1,0 +1,3 @@
+// The parts of features in the dashboard: `FeaturePanels` each.
+export { autoscalingPanels } from './autoscaling/panel.js';
+export { schedulePanels } from './schedules/panel.js';

@@ -1,0 +1,3 @@
+// The endpoints of features: a list of `Route` each.
+export { canaryRoutes } from './canaries/routes.js';
+export { migrationRoutes } from './migration/routes.js';

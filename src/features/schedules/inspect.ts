@@ -1,0 +1,14 @@
+import { section } from '../../cli/base/output/section.js';
+import { shortTime } from '../../cli/service/output/convergence.js';
+import type { Service } from '../../model/api-types.js';
+
+export function describeSchedule(service: Service): string[] {
+  const { ScheduleStatus: status, Spec } = service;
+  if (!status) return [];
+  const last = status.Runs?.at(-1);
+  return section('Schedule:', [
+    `Times:\t\t${Spec?.Labels?.['shoal.schedule'] ?? Spec?.Labels?.['swarm.cronjob.schedule'] ?? ''}`,
+    `Next run:\t${shortTime(status.NextRun) || 'none'}`,
+    ...(last ? [`Last run:\t${shortTime(last.PlannedAt || last.StartedAt)}, ${last.State}`] : []),
+  ]);
+}

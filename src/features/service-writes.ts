@@ -1,0 +1,4 @@
+// What features do when the API stores or shows a service: `ServiceRules` each.
+export { autoscalingRules } from './autoscaling/service-writes.js';
+export { takeoverRules } from './migration/takeover-rules.js';
+export { scheduleRules } from './schedules/service-writes.js';
