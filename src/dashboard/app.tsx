@@ -2,6 +2,7 @@ import type { ComponentChildren } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 import { Announcer } from './components/announcer.js';
 import { ClusterDetails } from './components/cluster-details.js';
+import { actorText } from './data/format.js';
 import { connection, followCluster, useCluster } from './data/live-connection.js';
 import { useObservable } from './data/observable.js';
 import { pageAddress, useRoute } from './data/route.js';
@@ -47,8 +48,6 @@ function SignedIn() {
 }
 
 function Navigation({ current }: { current: string }) {
-  const user = useObservable(session);
-  const userTitle = [user?.name, user?.role, user?.stack].filter(Boolean).join(', ');
   return (
     <header class="side">
       <a class="brand" href="#/">
@@ -64,13 +63,26 @@ function Navigation({ current }: { current: string }) {
             </a>
           ))}
       </nav>
+      <UserName />
       <div class="user">
         <ClusterDetails />
-        <button type="button" class="plain" title={userTitle} onClick={() => void signOut()}>
+        <button type="button" class="plain" onClick={() => void signOut()}>
           Sign out
         </button>
       </div>
     </header>
+  );
+}
+
+function UserName() {
+  const user = useObservable(session);
+  if (!user) return null;
+  const rights = user.stack === '' ? user.role : `${user.role} in ${user.stack}`;
+  return (
+    <p class="user-name">
+      <span class="visually-hidden">Signed in as </span>
+      <b>{actorText({ Kind: user.kind, Name: user.name })}</b> · {rights}
+    </p>
   );
 }
 

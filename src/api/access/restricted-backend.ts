@@ -1,5 +1,5 @@
 import type { Logger } from 'winston';
-import type { Actor, OperationInit } from '../../model/types.js';
+import type { Actor, OperationInit, UserChange } from '../../model/types.js';
 import { kinds, type NamedKind, objectKinds } from '../../store/kinds.js';
 import type { View } from '../../store/view.js';
 import type { Backend, ManagerBackend } from '../backend.js';
@@ -54,7 +54,9 @@ function restrictManager(manager: ManagerBackend, caller: Caller, log: Logger, n
       const { Operations = [] } = transaction;
       authorizeChange(caller, manager.view, Operations);
       const change = describeChange(Operations, manager.view); // before: what is removed has its name only now
-      const result = await manager.propose({ ...transaction, Actor: actor() }, term);
+      const Actor = actor();
+      const signed = Operations.map((operation) => withLastChange(operation, { ...Actor, At: transaction.Time ?? '' }));
+      const result = await manager.propose({ ...transaction, Operations: signed, Actor }, term);
       record(change);
       return result;
     },
@@ -74,6 +76,13 @@ function restrictManager(manager: ManagerBackend, caller: Caller, log: Logger, n
       record('update swarm');
     },
   };
+}
+
+/** Events say who made a change too, but are soon forgotten. */
+function withLastChange(operation: OperationInit, LastChange: UserChange): OperationInit {
+  const { Action, Service } = operation;
+  const isWritten = Service && (Action === 'create' || Action === 'update');
+  return isWritten ? { ...operation, Service: { ...Service, LastChange } } : operation;
 }
 
 const namedKinds = objectKinds.filter((kind): kind is NamedKind => kind === 'Node' || !!kinds[kind].hasUniqueName);

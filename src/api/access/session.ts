@@ -18,7 +18,7 @@ async function current(_api: Api, context: RequestContext): Promise<void> {
   sendJSON(context, 200, toSessionJSON(context.caller));
 }
 
-const toSessionJSON = ({ role, stack, name, expires }: Caller) => ({ role, stack, name, expires });
+const toSessionJSON = ({ kind, role, stack, name, expires }: Caller) => ({ kind, role, stack, name, expires });
 
 async function logIn(api: Api, context: RequestContext): Promise<void> {
   const token = new JSONBody(await readJSON(api, context)).string('token');

@@ -1,4 +1,5 @@
 import type { ClusterEvent } from '../../manager/event-store/cluster-events.js';
+import type { UserChange } from '../../model/types.js';
 
 // What the dashboard shows of the cluster, and the stream in which a page gets it: one JSON object a line, first everything, then what changes.
 // Fields that would be empty are left out of rows.
@@ -21,6 +22,8 @@ export interface NodeRow {
   version?: string;
   platform?: string;
   labels?: Record<string, string>;
+  /** For constraints on `engine.labels`. */
+  engineLabels?: Record<string, string>;
   /** RFC 3339 */
   certificateEnd?: string;
 }
@@ -63,6 +66,8 @@ export interface ServiceRow {
   monitor_ms?: number;
   createdAt: string;
   updatedAt: string;
+  /** By a user; not known of services that were last changed before 0.3.0. */
+  lastChange?: UserChange;
 }
 
 export interface TaskRow {

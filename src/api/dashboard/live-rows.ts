@@ -1,7 +1,7 @@
 import { scheduleOf } from '../../features/schedules/schedule.js';
 import { isBeingMoved } from '../../manager/reconcile/placement/rebalancing.js';
 import { awaitsFirstRun } from '../../manager/reconcile/slots/scheduled-runs.js';
-import { shoalVersionOf } from '../../model/feature-level.js';
+import { levelLabel, shoalVersionOf, versionLabel } from '../../model/feature-level.js';
 import { isEncrypted } from '../../model/network/encrypted-networks.js';
 import { nodeDisplayName } from '../../model/node/node-names.js';
 import { describeCanaryRequests, openCanariesOf } from '../../model/service/canary-status.js';
@@ -56,6 +56,7 @@ function nodeRow(node: Node): NodeRow {
     version: optional(shoalVersionOf(node)),
     platform: optional([OS, Architecture].filter(Boolean).join('/')),
     labels: optionalLabels(Spec?.Labels),
+    engineLabels: optionalLabels(Description?.Engine?.Labels),
     certificateEnd: optional(node.CertificateExpiry),
   };
 }
@@ -109,6 +110,7 @@ function serviceRow(service: Service): ServiceRow {
     monitor_ms: Spec?.UpdateConfig?.Monitor ? Spec.UpdateConfig.Monitor / 1e6 : undefined,
     createdAt: service.CreatedAt,
     updatedAt: service.UpdatedAt,
+    lastChange: service.LastChange ?? undefined,
   };
 }
 
@@ -178,6 +180,6 @@ function optionalList<T>(list: readonly T[]): readonly T[] | undefined {
 }
 
 function optionalLabels(labels: Record<string, string> = {}): Record<string, string> | undefined {
-  const shown = Object.entries(labels).filter(([name]) => name !== stackLabel);
+  const shown = Object.entries(labels).filter(([name]) => ![stackLabel, versionLabel, levelLabel].includes(name));
   return shown.length === 0 ? undefined : Object.fromEntries(shown);
 }

@@ -1,4 +1,5 @@
 import { useState } from 'preact/hooks';
+import { exactTime } from '../data/format.js';
 import { useCluster } from '../data/live-connection.js';
 import { Dialog } from './dialog.js';
 import { Facts } from './page.js';
@@ -23,8 +24,8 @@ export function ClusterDetails() {
               ['Id', status.id],
               ['This page is served by', nameOf(status.manager)],
               ['Version', status.version],
-              ['Root certificate ends', status.rootCertificateEnd?.slice(0, 10)],
-              ['Last backup', status.backup && (status.backup.time.slice(0, 16).replace('T', ' ') || 'none yet')],
+              ['Root certificate ends', status.rootCertificateEnd && exactTime(status.rootCertificateEnd)],
+              ['Last backup', status.backup && (status.backup.time ? exactTime(status.backup.time) : 'none yet')],
             ]}
           />
           <h3>Managers</h3>

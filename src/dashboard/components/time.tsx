@@ -1,5 +1,5 @@
 import { useEffect, useState } from 'preact/hooks';
-import { agoText } from '../data/format.js';
+import { agoText, exactTime } from '../data/format.js';
 
 /** How long ago something was, with the exact time where the pointer rests. `time`: RFC 3339. */
 export function Ago({ time }: { time: string }) {
@@ -11,18 +11,18 @@ export function Ago({ time }: { time: string }) {
   }, [at_ms]);
   if (Number.isNaN(at_ms)) return null;
   return (
-    <time dateTime={time} title={new Date(at_ms).toLocaleString()}>
+    <time dateTime={time} title={exactTime(time)}>
       {agoText(Math.max(0, Date.now() - at_ms))}
     </time>
   );
 }
 
-/** Such as `2 Jan, 03:00`, in the reader's time zone. `time`: RFC 3339. */
+/** Such as `2 Jan, 03:00 CET`, in the reader's time zone. `time`: RFC 3339. */
 export function DayAndTime({ time }: { time: string }) {
-  const date = new Date(time);
+  const day = { day: 'numeric', month: 'short' } as const;
   return (
-    <time dateTime={time} title={date.toLocaleString()}>
-      {date.toLocaleString('en-GB', { day: 'numeric', month: 'short', hour: '2-digit', minute: '2-digit' })}
+    <time dateTime={time} title={exactTime(time)}>
+      {new Date(time).toLocaleString('en-GB', { ...day, hour: '2-digit', minute: '2-digit', timeZoneName: 'short' })}
     </time>
   );
 }

@@ -35,3 +35,21 @@ export function agoText(duration_ms: number): string {
 export function commandLine(words: readonly string[] | undefined): string | undefined {
   return words?.map((word) => (/^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`)).join(' ');
 }
+
+/** Who has made a request, by how the API knows them: `alice` has a token, `socket of node-1` is whoever may use that. */
+export function actorText({ Kind, Name }: { Kind: string; Name: string }): string {
+  if (Kind === 'socket') return Name === '' ? 'socket' : `socket of ${Name}`;
+  if (Kind === 'anonymous') return `anonymous at ${Name}`;
+  return Kind === 'token' ? Name : `${Kind} ${Name}`;
+}
+
+/** The reader's time zone, in which all times are shown: `CET`, `GMT-5`. */
+export function zoneName(): string {
+  const parts = new Intl.DateTimeFormat('en-GB', { timeZoneName: 'short' }).formatToParts();
+  return parts.find(({ type }) => type === 'timeZoneName')?.value ?? '';
+}
+
+/** `2 Jan 2026, 03:00:00 CET`. `time`: RFC 3339. */
+export function exactTime(time: string): string {
+  return new Date(time).toLocaleString('en-GB', { dateStyle: 'medium', timeStyle: 'long' });
+}

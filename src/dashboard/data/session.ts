@@ -2,6 +2,8 @@ import { ApiError, request, requestJSON } from './api.js';
 import { Observable } from './observable.js';
 
 export interface UserSession {
+  /** How the API knows the user: `token`, `socket` … */
+  kind: string;
   role: 'view' | 'operate' | 'admin';
   /** The stack that it is limited to; '' for the whole cluster. */
   stack: string;

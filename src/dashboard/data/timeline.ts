@@ -1,5 +1,6 @@
 import type { ClusterEvent } from '../../manager/event-store/cluster-events.js';
 import type { ClusterState } from './cluster-state.js';
+import { actorText } from './format.js';
 import { pageAddress } from './page-address.js';
 
 /** Something that happened, in words. */
@@ -11,6 +12,8 @@ export interface TimelineEntry {
   name: string;
   text: string;
   isProblem: boolean;
+  /** Who did it, unless the cluster did by itself. */
+  by?: string;
   /** The page of what it happened to, while that exists. */
   address?: string;
 }
@@ -62,6 +65,7 @@ function eventEntry(cluster: ClusterState, event: ClusterEvent): TimelineEntry {
     return [{ next, text: previous === '' ? `${word} ${shown(next)}` : `${word} ${shown(previous)} → ${shown(next)}` }];
   });
   const address = addressOf(cluster, event.Type, ID);
+  const { 'actor.kind': Kind, 'actor.name': Name = '' } = Attributes;
   return {
     key: `${event.timeNano}/${event.Type}/${ID}/${event.Action}`,
     time_ms: event.timeNano / 1e6,
@@ -70,6 +74,7 @@ function eventEntry(cluster: ClusterState, event: ClusterEvent): TimelineEntry {
     name: Attributes.name || (event.Type === 'node' && cluster.get('nodes', ID)?.name) || ID,
     text: changes.length > 0 ? changes.map(({ text }) => text).join(', ') : (actionWords[event.Action] ?? event.Action),
     isProblem: changes.some(({ next }) => badStates.has(next)),
+    ...(Kind && { by: actorText({ Kind, Name }) }),
     ...(address && { address }),
   };
 }

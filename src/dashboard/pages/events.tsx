@@ -2,12 +2,13 @@ import { Page } from '../components/page.js';
 import { SearchBox, useSearch } from '../components/search-box.js';
 import { Status } from '../components/status.js';
 import { Table } from '../components/table.js';
+import { zoneName } from '../data/format.js';
 import { useCluster } from '../data/live-connection.js';
 import { type TimelineEntry, timelineOf } from '../data/timeline.js';
 
 export function EventsPage() {
   const matches = useSearch();
-  const entries = timelineOf(useCluster()).filter(({ kind, name, text }) => matches(kind, name, text));
+  const entries = timelineOf(useCluster()).filter(({ kind, name, text, by }) => matches(kind, name, text, by));
   return (
     <Page title="Events" aside={<SearchBox label="Search events" />}>
       <Table<TimelineEntry>
@@ -16,7 +17,7 @@ export function EventsPage() {
         keyOf={({ key }) => key}
         empty="Nothing happened in the last 24 hours."
         columns={[
-          { title: 'Time', render: ({ time_ms }) => <EventTime time_ms={time_ms} /> },
+          { title: `Time (${zoneName()})`, render: ({ time_ms }) => <EventTime time_ms={time_ms} /> },
           { title: 'Kind', isSecondary: true, sortBy: ({ kind }) => kind, render: ({ kind }) => kind },
           {
             title: 'Name',
@@ -30,8 +31,11 @@ export function EventsPage() {
           {
             title: 'What happened',
             isWide: true,
-            render: ({ text, isProblem }) => (
-              <span title={text}>{isProblem ? <Status tone="bad">{text}</Status> : text}</span>
+            render: ({ text, isProblem, by }) => (
+              <span title={by ? `${text} by ${by}` : text}>
+                {isProblem ? <Status tone="bad">{text}</Status> : text}
+                {by && <span class="muted"> by {by}</span>}
+              </span>
             ),
           },
         ]}

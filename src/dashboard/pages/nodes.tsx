@@ -23,7 +23,7 @@ function NodeList() {
   const matches = useSearch();
   const rows = cluster
     .list('nodes')
-    .filter((node) => matches(node.name, node.role, node.state, node.availability, node.address));
+    .filter((node) => matches(node.name, node.role, node.state, node.availability, node.address, ...labelsOf(node)));
   return (
     <Page title="Nodes" aside={<SearchBox label="Search nodes" />}>
       <Table<NodeRow>
@@ -56,10 +56,26 @@ function NodeList() {
           },
           { title: 'Role', isSecondary: true, sortBy: ({ role }) => role, render: ({ role }) => role },
           { title: 'Address', isSecondary: true, render: ({ address }) => address },
+          {
+            title: 'Labels',
+            isSecondary: true,
+            isWide: true,
+            render: (node) => <span title={labelsOf(node).join('\n')}>{labelsOf(node).join(', ')}</span>,
+          },
         ]}
       />
     </Page>
   );
+}
+
+const pairsOf = (labels: Record<string, string> = {}) =>
+  Object.entries(labels)
+    .map((pair) => pair.join('='))
+    .sort();
+const labelsOf = ({ labels }: NodeRow) => pairsOf(labels);
+
+function Labels({ pairs }: { pairs: readonly string[] }) {
+  return <>{pairs.length === 0 ? 'none' : pairs.map((pair) => <div key={pair}>{pair}</div>)}</>;
 }
 
 /** Without those that have ended, which are history. */
@@ -91,6 +107,8 @@ function NodeDetails({ id }: { id: string }) {
           ['Docker Engine', node.engine],
           ['Shoal', node.version],
           ['Platform', node.platform],
+          ['Labels', <Labels key="own" pairs={labelsOf(node)} />],
+          ['Labels of the engine', node.engineLabels && <Labels key="engine" pairs={pairsOf(node.engineLabels)} />],
           ['Message', node.message],
         ]}
       />

@@ -4,6 +4,7 @@ import * as features from '../../features/panels.js';
 import { Empty, Facts, Page } from '../components/page.js';
 import { Replicas } from '../components/status.js';
 import { Ago } from '../components/time.js';
+import { actorText } from '../data/format.js';
 import { useCluster } from '../data/live-connection.js';
 import { pageAddress } from '../data/route.js';
 import type { FeaturePanels } from '../feature-panels.js';
@@ -90,7 +91,8 @@ function Overview({ service, details }: { service: ServiceRow; details: ServiceO
           [
             'Changed',
             <>
-              <Ago time={service.updatedAt} /> ago
+              <Ago time={service.lastChange?.At || service.updatedAt} /> ago
+              {service.lastChange && ` by ${actorText(service.lastChange)}`}
             </>,
           ],
         ]}

@@ -25,6 +25,7 @@ function Schedule({ service, details }: { service: ServiceRow; details: ServiceO
   const { NextRun, Runs = [] } = useScheduleStatus(service, details) ?? {};
   const labels = details.Spec?.Labels ?? {};
   const times = labels[scheduleLabels.times] ?? labels['swarm.cronjob.schedule'];
+  const [, ownZone] = /^\s*(?:CRON_)?TZ=(\S+)/.exec(times ?? '') ?? [];
   const none = labels[scheduleLabels.suspend] === 'true' ? 'none: it is suspended' : 'none';
   return (
     <>
@@ -32,7 +33,10 @@ function Schedule({ service, details }: { service: ServiceRow; details: ServiceO
         <Facts
           facts={[
             ['Times', <code key="times">{times}</code>],
-            ['In the time zone', isScheduledJob(labels) && (labels[scheduleLabels.timezone] ?? 'UTC')],
+            [
+              'In the time zone',
+              ownZone ?? (isScheduledJob(labels) ? labels[scheduleLabels.timezone] : undefined) ?? 'UTC',
+            ],
             ['Next run', NextRun ? <DayAndTime key="next" time={NextRun} /> : none],
           ]}
         />

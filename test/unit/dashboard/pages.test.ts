@@ -64,6 +64,33 @@ describe('the dashboard in a browser', () => {
     await schedule.getByText('complete').waitFor();
   });
 
+  it('shows the labels of nodes, and finds nodes by them', async () => {
+    await page.goto(`${url}#/nodes?search=disk=ssd`);
+    await page.getByRole('row', { name: /node-4.*disk=ssd/ }).waitFor();
+    assert.equal(await page.getByRole('row', { name: /node-1/ }).count(), 0);
+    await page.getByRole('link', { name: 'node-4' }).click();
+    await page.getByRole('definition').getByText('disk=ssd').waitFor();
+  });
+
+  it('names the time zone of the reader, and that of a schedule', async () => {
+    const { Spec, Version } = (await fixture.call('GET', '/services/shop_report')).body;
+    Spec.Labels['shoal.schedule'] = 'TZ=Asia/Tokyo 0 12 * * *';
+    await fixture.call('POST', `/services/shop_report/update?version=${Version.Index}`, Spec);
+    const abroad = await browser.open(`${url}#/services/shop_report`, { timezoneId: 'Asia/Kolkata' });
+    await abroad.getByText('Asia/Tokyo', { exact: true }).waitFor();
+    await abroad.getByRole('region', { name: 'Schedule' }).getByText('08:30 GMT+5:30').waitFor();
+    await abroad.goto(`${url}#/events`);
+    await abroad.getByText('Time (GMT+5:30)').waitFor();
+    await abroad.close();
+  });
+
+  it('gives most of the width of a phone to the text of a log line', async () => {
+    const phone = await browser.open(`${url}#/services/shop_mail/logs`, { viewport: { width: 390, height: 800 } });
+    const { x } = (await phone.getByText('mail 2.3.1 starts').first().boundingBox())!;
+    assert.ok(x < 60, `the text begins at ${x}`);
+    await phone.close();
+  });
+
   it('shows text from users as text', async () => {
     const { ID } = fixture.backend.view.byName('Service', 'whoami')!;
     const Err = '<img src="x" onerror="alert(1)">';

@@ -76,7 +76,7 @@ export function PreviewDetails({ preview, service = '' }: { preview: PreviewObje
 /** Most changes are to a few well-known fields, whose place in the specification says nothing. */
 function fieldName(field: string): string {
   const name = field.replace(/^(TaskTemplate\.(ContainerSpec\.)?|Mode\.\w+\.)/, '');
-  return name === 'ForceUpdate' ? 'Number of restarts' : name;
+  return name === 'ForceUpdate' ? 'Restarts or runs by hand' : name;
 }
 
 const actionWords: Readonly<Record<string, string>> = {

@@ -29,6 +29,8 @@ interface Action {
 
 const stateOf = ({ update }: ServiceRow) => update?.state ?? '';
 
+const isJobRow = ({ mode }: ServiceRow) => mode.endsWith('-job');
+
 const actions: readonly Action[] = [
   {
     name: 'promote',
@@ -51,7 +53,8 @@ const actions: readonly Action[] = [
     isOffered: ({ mode }, details) => mode.startsWith('replicated') && !isAutoscaled(details?.Spec?.Labels ?? {}),
   },
   { name: 'image', label: 'Change image' },
-  { name: 'restart', label: 'Restart' },
+  { name: 'restart', label: 'Restart', isOffered: (service) => !isJobRow(service) },
+  { name: 'run', label: 'Run now', isOffered: (service) => isJobRow(service) },
   { name: 'rollback', label: 'Roll back', isOffered: (_, details) => rollbackLabel(details) !== '' },
   { name: 'remove', label: 'Remove', isDangerous: true },
 ];
@@ -94,6 +97,7 @@ const simpleChanges = {
   pause: { title: 'Pause the update of', request: pauseUpdate, action: 'Pause', done: 'Update paused' },
   resume: { title: 'Continue the update of', request: resumeUpdate, action: 'Continue', done: 'Update continued' },
   restart: { title: 'Restart', request: restartTasks, action: 'Restart', done: 'Restart begun' },
+  run: { title: 'Run', request: restartTasks, action: 'Run now', done: 'Run begun' },
   remove: { title: 'Remove', request: removeService, action: 'Remove', done: 'Service removed' },
 };
 
@@ -121,7 +125,9 @@ function ServiceDialog({ service, name }: { service: ServiceRow; name: string })
       />
     );
   }
-  const { title, ...simple } = simpleChanges[name as keyof typeof simpleChanges];
+  // An address may name either; the request is the same.
+  const fitting = ['restart', 'run'].includes(name) ? (isJobRow(service) ? 'run' : 'restart') : name;
+  const { title, ...simple } = simpleChanges[fitting as keyof typeof simpleChanges];
   return (
     <ChangeDialog
       {...simple}

@@ -1,4 +1,5 @@
 import { useState } from 'preact/hooks';
+import { exactTime } from '../../data/format.js';
 import { useCluster } from '../../data/live-connection.js';
 import { pageAddress } from '../../data/route.js';
 import type { ShownLine } from './log-decoder.js';
@@ -17,8 +18,7 @@ export function LogLineDetails({ line, onClose }: { line: ShownLine; onClose: ()
     <aside class="log-details" aria-label="The chosen line">
       <header>
         <span>
-          {line.time !== '' &&
-            new Date(line.time).toLocaleString('en-GB', { dateStyle: 'medium', timeStyle: 'medium' })}
+          {line.time !== '' && exactTime(line.time)}
           {task && ` · ${cluster.taskName(task)}`}
           {node && (
             <>

@@ -114,7 +114,7 @@ export function LogList(props: {
                 onClick={() => select(line)}
               >
                 {props.showsTime && <time dateTime={line.time}>{localTime(line.time)}</time>}
-                <span class="log-task">{task ? cluster.taskName(task) : line.task.slice(0, 8)}</span>
+                <TaskName name={task ? cluster.taskName(task) : line.task.slice(0, 8)} />
                 <LogText line={line.raw} search={props.search} />
               </div>
             );
@@ -122,6 +122,17 @@ export function LogList(props: {
         </div>
       </div>
     </section>
+  );
+}
+
+/** On a phone without the service's name, which all lines have in common. */
+function TaskName({ name }: { name: string }) {
+  const slot = name.indexOf('.') + 1;
+  return (
+    <span class="log-task">
+      <span class="secondary">{name.slice(0, slot)}</span>
+      {name.slice(slot)}
+    </span>
   );
 }
 

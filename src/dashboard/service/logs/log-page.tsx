@@ -1,7 +1,7 @@
 import { useEffect, useMemo, useState } from 'preact/hooks';
 import type { ServiceRow, TaskRow } from '../../../api/dashboard/live-data.js';
 import { type ClusterState, isWanted } from '../../data/cluster-state.js';
-import { countOf } from '../../data/format.js';
+import { countOf, zoneName } from '../../data/format.js';
 import { useCluster } from '../../data/live-connection.js';
 import { Observable, useObservable } from '../../data/observable.js';
 import { setQuery, useRoute } from '../../data/route.js';
@@ -30,7 +30,7 @@ export function LogPage({ service }: { service: ServiceRow }) {
   const [feed, setFeed] = useState<LogFeed>();
   const { lines, isLoading, hasOlder, problem } = useObservable(feed?.state ?? nothing);
   const [paused, setPaused] = useState<readonly ShownLine[]>();
-  const [showsTime, setShowsTime] = useState(true);
+  const [showsTime, setShowsTime] = useState(() => !matchMedia('(max-width: 760px)').matches); // a phone has no room
   const [selected, setSelected] = useState<ShownLine>();
   useEffect(() => {
     const opened = new LogFeed(service.id, tail);
@@ -71,7 +71,7 @@ export function LogPage({ service }: { service: ServiceRow }) {
         <TaskChoice service={service} chosen={task} />
         <label class="choice">
           <input type="checkbox" checked={showsTime} onChange={() => setShowsTime(!showsTime)} />
-          Times
+          Times ({zoneName()})
         </label>
         <button
           type="button"
@@ -131,6 +131,8 @@ function TaskChoice({ service, chosen }: { service: ServiceRow; chosen: string }
 /** `web.3 on node-2, failed 14:03:07`: a slot may have had several tasks on the same node. */
 function taskTitle(cluster: ClusterState, task: TaskRow): string {
   const node = cluster.get('nodes', task.node)?.name ?? 'a removed node';
-  const time = isWanted(task.desired) ? '' : ` ${new Date(task.since).toLocaleTimeString('en-GB')}`;
+  const time = isWanted(task.desired)
+    ? ''
+    : ` ${new Date(task.since).toLocaleTimeString('en-GB', { timeZoneName: 'short' })}`;
   return `${cluster.taskName(task)} on ${node}, ${task.state}${time}`;
 }

@@ -66,6 +66,34 @@ describe('changes in the dashboard', () => {
     assert.equal(await dialog().getByRole('button', { name: 'Update' }).isDisabled(), true);
   });
 
+  it('call it a run where the service is a job', async () => {
+    await page.goto(`${dashboard.url}#/services/shop_report`);
+    await page.getByRole('button', { name: 'Run now' }).click();
+    assert.equal(await page.getByRole('button', { name: 'Restart' }).count(), 0);
+    await dialog().getByRole('button', { name: 'Run now' }).click();
+    await dialog().waitFor({ state: 'detached' });
+    await page.getByText('started by hand').waitFor();
+  });
+
+  it('are shown with who made them, by whichever client, also after the cluster has written to the service', async () => {
+    const { body } = await api.call('POST', '/shoal/tokens/create', { Name: 'alice', Role: 'operate' });
+    const extraHTTPHeaders = { Authorization: `Bearer ${body.Token}` };
+    const alice = await browser.open(`${dashboard.url}#/services/whoami?change=restart`, { extraHTTPHeaders });
+    await alice.getByText('Signed in as alice · operate').waitFor();
+    await alice.getByRole('dialog').getByRole('button', { name: 'Restart' }).click();
+    await alice.getByText(/ago by alice$/).waitFor();
+    const service = api.backend.view.byName('Service', 'whoami')!;
+    const UpdateStatus = { State: 'completed', Message: 'update completed' };
+    api.backend.commit({ Operations: [{ Action: 'update', Service: { ...service, UpdateStatus } }] });
+    await alice.reload();
+    await alice.getByText(/ago by alice$/).waitFor();
+    await setLabel('through the socket');
+    await alice.getByText(/ago by socket of node-1$/).waitFor();
+    await alice.goto(`${dashboard.url}#/events?search=alice`);
+    await alice.getByRole('row', { name: /whoami.* by alice/ }).waitFor();
+    await alice.close();
+  });
+
   it('of a node begin with what happens to its tasks', async () => {
     await page.goto(`${dashboard.url}#/nodes`);
     await page.getByRole('link', { name: 'node-3' }).click();
