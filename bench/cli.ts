@@ -33,12 +33,6 @@ export async function run(args: string[]): Promise<void> {
     const sides = [
       { name: 'docker service ls', command: ['docker'], figures: new CommandFigures(daemon) },
       { name: 'shoal service ls', command: [program], figures: new CommandFigures(daemon) },
-      // As other commands run.
-      {
-        name: 'the same without an answer of the daemon',
-        command: [process.execPath, '--v8-pool-size=0', program],
-        figures: new CommandFigures(daemon),
-      },
     ];
     for (let round = 0; round < rounds; round++) {
       for (const { command, figures } of sides) figures.measure([...command, 'service', 'ls']);

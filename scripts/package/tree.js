@@ -38,7 +38,7 @@ export function layOut(prefix, { architecture, runtime, version, time_s }) {
   const launcher = readFileSync('deploy/package/shoal', 'utf8')
     .replaceAll('@LOADER@', architecture.loader)
     .replaceAll('@ARCHITECTURE@', architecture.name);
-  for (const file of ['bin/ask-daemon.pl', 'bin/remount-socket.pl']) addFile(file, join(home, file));
+  addFile('bin/remount-socket.pl', join(home, 'bin/remount-socket.pl'));
   writeFileSync(join(home, 'bin/shoal'), launcher, { mode: 0o755 });
   mkdirSync(join(prefix, 'bin'));
   symlinkSync('../lib/shoal/bin/shoal', join(prefix, 'bin/shoal'));

@@ -47,8 +47,6 @@ export interface ApiServerOptions {
   limits?: Partial<ApiLimits>;
   /** What the process counts, for GET /shoal/metrics. */
   metrics?: MetricsRegistry;
-  /** The output of a `shoal` command with these arguments; undefined if it has to run in a process of its own. */
-  answerCommand?: Api['answerCommand'];
   /** What a request for the path has to wait for before it is looked at. */
   waitFor?: (path: string) => Promise<void> | undefined;
 }
@@ -84,7 +82,6 @@ export function createApiServer(backend: Backend, options: ApiServerOptions): Ap
     events: new EventLog(() => clock.now(), options.newHistory),
     replicas: new ReplicaHistory(() => clock.now()),
     limits: { ...defaultApiLimits, ...options.limits },
-    answerCommand: options.answerCommand ?? (async () => undefined),
     metrics,
     monitoring: new Monitoring({ backend, clock, engines, metrics }),
   };

@@ -2,7 +2,6 @@ import { type DaemonOptions, defaultGroup, defaultDaemonOptions as defaults } fr
 import type { BackupSettings } from '../daemon/scheduled-backups.js';
 import { parseGenericResources } from '../model/node/generic-resources.js';
 import { allowPrivilegedLabel } from '../model/service/container-options/node-requirements.js';
-import { answerCommand, type CommandLineRunner } from './base/answer-command.js';
 import type { CommandSpec } from './base/command-line/command.js';
 import { booleanFlag, type FlagValues, listFlag, textFlag, valueFlag } from './base/command-line/flag.js';
 import { CliError } from './base/errors.js';
@@ -193,8 +192,8 @@ export const daemonFlags = [
   dashboardFlag,
 ];
 
-/** `shoal daemon` runs until it receives a signal. `runCommandLine` runs the commands that it answers itself. */
-export const createDaemonSpec = (runCommandLine: CommandLineRunner): CommandSpec => ({
+/** `shoal daemon` runs until it receives a signal. */
+export const daemon: CommandSpec = {
   usage: '[OPTIONS]',
   operands: { min: 0, max: 0 },
   flags: daemonFlags,
@@ -229,6 +228,6 @@ export const createDaemonSpec = (runCommandLine: CommandLineRunner): CommandSpec
       metricsAddress: values.get(metricsFlag) ?? defaults.metricsAddress,
       dashboardAddress: values.get(dashboardFlag) ?? defaults.dashboardAddress,
     };
-    await runDaemon(options, (args, host) => answerCommand(runCommandLine, args, host));
+    await runDaemon(options);
   },
-});
+};

@@ -91,7 +91,7 @@ export function createProgram(contextFor: ContextFactory): DockerCommand {
       name: 'daemon',
       summary: 'Run the Shoal daemon',
       isShoalOnly: true,
-      load: () => import('./daemon.js').then((m) => m.createDaemonSpec(runCommandLine)),
+      load: () => import('./daemon.js').then((m) => m.daemon),
     }),
   );
   root.addCommand(

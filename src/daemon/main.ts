@@ -101,12 +101,8 @@ function stopSignal(): Promise<string> {
 /**
  * Runs the daemon until SIGTERM or SIGINT, then stops it cleanly: a leading manager hands over first, containers run on. Throws
  * ShoalError when it cannot start: options that make no sense, a state directory that another daemon has, a socket that is taken.
- * `answerCommand`: see ApiServerOptions; `host` is where the API is served.
  */
-export async function runDaemon(
-  given: Partial<DaemonOptions>,
-  answerCommand: (args: readonly string[], host: string) => Promise<string | undefined>,
-): Promise<void> {
+export async function runDaemon(given: Partial<DaemonOptions>): Promise<void> {
   const options: DaemonOptions = { ...defaultDaemonOptions, ...given };
   validateDaemonOptions(options);
   const log = createLog(options.logLevel);
@@ -175,7 +171,6 @@ export async function runDaemon(
     metrics,
     newHistory,
     waitFor: (path) => gate.waitFor(path),
-    ...(socket && { answerCommand: (args) => answerCommand(args, `unix://${socket}`) }),
   });
   const withdrawals: (() => Promise<void>)[] = [];
   try {

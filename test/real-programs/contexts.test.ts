@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import type { ServerResponse } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { run, tryRun } from '../../src/lab/run.js';
@@ -69,19 +68,15 @@ describe('contexts that Docker’s client has made', () => {
     );
   });
 
-  it('keep the node’s daemon from answering a command that is for another', async () => {
-    const own = await startFakeDaemon({
-      'POST /shoal/command': (_request: unknown, response: ServerResponse) => {
-        response.writeHead(200, { 'Content-Length': 8 }).end('answered');
-      },
-    });
+  it('lead to the node’s daemon only where they name it', async () => {
+    const own = await startFakeDaemon({ 'GET /services': [{ ID: 'x', Spec: { Name: 'own' } }] });
     // A node, in a mount namespace of its own.
     const start = 'mount -t tmpfs none /var/run && ln -s "$0" /var/run/shoal.sock && exec "$@"';
     const onNode = ['--mount', 'sh', '-c', start, own.host.replace('unix://', ''), program];
     try {
       await docker('context', 'create', 'own', '--docker', 'host=unix:///var/run/shoal.sock');
       for (const DOCKER_CONTEXT of ['own', 'default'])
-        assert.equal(await reachedBy('unshare', onNode, { DOCKER_CONTEXT }), 'answered');
+        assert.equal(await reachedBy('unshare', onNode, { DOCKER_CONTEXT }), 'own');
       assert.equal(await reachedBy('unshare', onNode, { DOCKER_CONTEXT: 'named' }), 'named');
       assert.equal(await reachedBy('unshare', onNode), 'current');
     } finally {

@@ -22,8 +22,6 @@ export interface Api extends Runtime {
   events: EventLog;
   replicas: ReplicaHistory;
   limits: ApiLimits;
-  /** See ApiServerOptions. */
-  answerCommand(args: readonly string[]): Promise<string | undefined>;
   metrics: MetricsRegistry;
   monitoring: Monitoring;
   access: AccessControl;

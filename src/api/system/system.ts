@@ -125,15 +125,10 @@ async function daemon({ backend }: Api, context: RequestContext): Promise<void> 
   });
 }
 
-/** For bin/ask-daemon.pl. The body has the arguments, separated by zero bytes. 204: the program must run the command itself. */
+/** The launcher of 0.2.0 asks whether the daemon runs a command for it. 204: it must run the command itself. */
 async function command(api: Api, context: RequestContext): Promise<void> {
-  const body = await readBody(api, context);
-  const { build } = api.backend;
-  const isSameBuild = build !== '' && context.request.headers['shoal-build'] === build;
-  const output = isSameBuild ? await api.answerCommand(body.toString('utf8').split('\0')) : undefined;
-  if (output === undefined) return sendEmpty(context, 204);
-  context.response.writeHead(200, { 'Content-Type': 'text/plain', 'Content-Length': Buffer.byteLength(output) });
-  context.response.end(output);
+  await readBody(api, context);
+  sendEmpty(context, 204);
 }
 
 async function version(api: Api, context: RequestContext): Promise<void> {

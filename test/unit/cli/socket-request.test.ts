@@ -17,10 +17,7 @@ describe('a request to the daemon’s socket', () => {
   });
 
   /** Asks a server that sends these parts, and then closes the connection or not. */
-  const ask = async (
-    parts: readonly string[],
-    { closes = true, timeout_ms = 5_000, response_bytes_max = 100 } = {},
-  ) => {
+  const ask = async (parts: readonly string[], { closes = true, timeout_ms = 5_000 } = {}) => {
     const path = join(folder, 'daemon.sock');
     server = createServer((socket) => {
       socket.once('data', () => {
@@ -30,7 +27,7 @@ describe('a request to the daemon’s socket', () => {
       socket.on('error', () => {});
     });
     await new Promise<void>((resolve) => server!.listen(path, resolve));
-    const request = { method: 'POST', path: '/x?y=1', headers: {}, payload: '{}', timeout_ms, response_bytes_max };
+    const request = { method: 'POST', path: '/x?y=1', headers: {}, payload: '{}', timeout_ms };
     let close = () => {};
     try {
       return await requestOnSocket(path, request, (socket) => {
@@ -48,11 +45,6 @@ describe('a request to the daemon’s socket', () => {
 
   it('takes an answer without a length as it is when the connection ends', async () => {
     assert.equal((await ask(['HTTP/1.0 200 OK\r\n\r\nab', 'c'])).body, 'abc');
-  });
-
-  it('fails when the answer is larger than it may be', async () => {
-    const endless = ['HTTP/1.0 200 OK\r\n\r\n', 'x'.repeat(200)];
-    await assert.rejects(ask(endless, { closes: false }), /a response above 100 bytes/);
   });
 
   it('fails when the answer is cut off, is none, or does not come', async () => {

@@ -17,7 +17,7 @@ export const contextFlag = textFlag(
 
 /**
  * The daemon of a command, in the order of Docker's client: `--context` or `-H` (`host`), SHOAL_HOST, DOCKER_HOST, DOCKER_CONTEXT, the context
- * that `docker context use` chose, this machine's. Throws `CliError`. bin/ask-daemon.pl must come to the same result.
+ * that `docker context use` chose, this machine's. Throws `CliError`.
  */
 export function chooseEndpoint(
   host: string | undefined,

@@ -47,8 +47,6 @@ export interface Client {
 const apiVersion = 'v1.47';
 
 interface ClientOptions {
-  /** Larger JSON responses on a unix socket fail. */
-  response_bytes_max?: number;
   /** Sent over TLS only. '': none. */
   accessToken?: string | undefined;
   /** What an ssh:// address leads to; Shoal by default. */
@@ -59,7 +57,7 @@ interface ClientOptions {
 export function createClient(
   host: string,
   tls?: ClientTLS,
-  { response_bytes_max, accessToken = '', remoteProgram = 'Shoal daemon' }: ClientOptions = {},
+  { accessToken = '', remoteProgram = 'Shoal daemon' }: ClientOptions = {},
 ): Client {
   const target = parseHost(host, tls === undefined ? defaultPorts.plain : defaultPorts.tls);
   const sockets = new Set<Duplex>();
@@ -100,7 +98,7 @@ export function createClient(
       const { statusCode, statusMessage } = response;
       return { statusCode, statusMessage, body: await readBody(response, host) };
     }
-    const message = { ...requestMessage(method, path, call), timeout_ms: call.timeout_ms, response_bytes_max };
+    const message = { ...requestMessage(method, path, call), timeout_ms: call.timeout_ms };
     return requestOnSocket(target.socketPath, message, own).catch((error) => {
       throw connectionError(host, error);
     });

@@ -14,8 +14,6 @@ interface SocketRequest {
   payload: string | undefined;
   /** Without an answer, or a part of it, for so long, the request fails. */
   timeout_ms: number | undefined;
-  /** A larger response fails; undefined: there is no limit. */
-  response_bytes_max?: number | undefined;
 }
 
 /**
@@ -24,7 +22,7 @@ interface SocketRequest {
  */
 export function requestOnSocket(
   socketPath: string,
-  { method, path, headers, payload, timeout_ms, response_bytes_max = Number.POSITIVE_INFINITY }: SocketRequest,
+  { method, path, headers, payload, timeout_ms }: SocketRequest,
   opened: (socket: Socket) => void,
 ): Promise<SocketResponse> {
   const lines = Object.entries(headers).map(([name, value]) => `${name}: ${value}`);
@@ -34,17 +32,12 @@ export function requestOnSocket(
     const socket = connect(socketPath);
     opened(socket);
     const chunks: Buffer[] = [];
-    let size = 0;
     const finish = (error?: Error) => {
       const response = parseResponse(Buffer.concat(chunks), error !== undefined);
       if (response !== undefined) resolve(response);
       else reject(error ?? Object.assign(new Error('socket hang up'), { code: 'ECONNRESET' }));
     };
-    socket.on('data', (chunk) => {
-      chunks.push(chunk);
-      size += chunk.length;
-      if (size > response_bytes_max) socket.destroy(new Error(`a response above ${response_bytes_max} bytes`));
-    });
+    socket.on('data', (chunk) => chunks.push(chunk));
     socket.on('end', () => finish());
     // The daemon may answer, and close the connection, before it has read all: its answer counts.
     socket.on('error', finish);
