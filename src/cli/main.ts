@@ -9,5 +9,6 @@ void runCommandLine(process.argv.slice(2), createContext).then((code) => {
   process.exitCode = code;
   // Taking Node.js down in an orderly way costs a tenth of a short command. These may have something left to do.
   const mayGoOn = process.argv.some((word) => ['daemon', 'lab', 'upgrade'].includes(word));
-  if (!mayGoOn && process.stdout.writableLength === 0) process.exit();
+  const isWritten = process.stdout.writableLength === 0 && !process.stdout.errored;
+  if (!mayGoOn && isWritten) process.exit();
 });
