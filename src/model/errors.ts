@@ -1,3 +1,5 @@
+import type { Reason } from './types.js';
+
 /** The codes of errors that users and other nodes get, with the HTTP status of the API's answer. */
 export const errorCodes = {
   'invalid-argument': 400,
@@ -26,11 +28,14 @@ export type ErrorCode = keyof typeof errorCodes;
 /** An expected failure. `message` is for the user: what was wrong, where, and what is allowed. */
 export class ShoalError extends Error {
   readonly code: ErrorCode;
+  /** Where a program needs to know more than the code. They do not pass from node to node. */
+  readonly reasons: Reason[];
 
-  constructor(code: ErrorCode, message: string, options?: { cause?: unknown }) {
+  constructor(code: ErrorCode, message: string, options?: { cause?: unknown; reason?: Reason }) {
     super(message, options);
     this.name = 'ShoalError';
     this.code = code;
+    this.reasons = options?.reason ? [options.reason] : [];
   }
 
   /** HTTP status of the REST answer. */

@@ -54,6 +54,8 @@ const features = {
   'image-mounts': 4,
   /** Nodes report their volumes. */
   'reported-volumes': 4,
+  /** Statuses have reasons beside their sentences. */
+  reasons: 4,
 } as const;
 
 /** The level of the cluster's state. A new cluster starts with the newest one. */

@@ -1,3 +1,4 @@
+import type { Explanation } from '../model/reasons/reasons.js';
 import type { TaskSpec } from '../model/types.js';
 import { GroupPlacement } from './group-placement.js';
 import { NodeClasses } from './node-class.js';
@@ -46,7 +47,7 @@ export function computePlacement(
     split.get(group.serviceID)?.push(...placedOf(group, placement));
     if (groupPlacement.hasUnplaced) incomplete.push(groupPlacement);
   }
-  const explained = new Map<string, string>();
+  const explained = new Map<string, Explanation>();
   for (const groupPlacement of incomplete) groupPlacement.explainUnplaced(placement, explained);
   return placement;
 }

@@ -1,35 +1,38 @@
+import { type Explanation, explained, reason } from '../model/reasons/reasons.js';
 import type { PlacementFilter } from './filters.js';
 import type { Candidate } from './nodes.js';
+
+const noNode = explained('no suitable node', reason('no-node', {}));
 
 /** Why no node can take a task, counted by reason, the most frequent first: what Docker writes into the task's error. */
 export function explainUnplaced(
   candidates: readonly Candidate[],
   filters: readonly PlacementFilter[],
   runningOn: (candidate: Candidate) => number,
-): string {
-  const reasons = reasonsOf(candidates, filters, runningOn);
-  return reasons === '' ? 'no suitable node' : `no suitable node (${reasons})`;
+): Explanation {
+  const found = failuresOf(candidates, filters, runningOn);
+  return found ? { ...found, text: `no suitable node (${found.text})` } : noNode;
 }
 
 /** The same for a task that can run on one node only: then Docker gives the reason without a count. */
-export function explainForNode(only: Candidate, filters: readonly PlacementFilter[], running: number): string {
-  return reasonsOf([only], filters, () => running) || 'no suitable node';
+export function explainForNode(only: Candidate, filters: readonly PlacementFilter[], running: number): Explanation {
+  return failuresOf([only], filters, () => running) ?? noNode;
 }
 
-function reasonsOf(
+function failuresOf(
   candidates: readonly Candidate[],
   filters: readonly PlacementFilter[],
   runningOn: (candidate: Candidate) => number,
-): string {
-  const failures = filters.map((filter) => ({ filter, nodes: 0 }));
+): Explanation | undefined {
+  const failures = filters.map((filter) => ({ filter, nodes: [] as Candidate['node'][] }));
   for (const candidate of candidates) {
     const running = runningOn(candidate);
-    const failure = failures.find(({ filter }) => !filter.passes(candidate, running));
-    if (failure !== undefined) failure.nodes++;
+    failures.find(({ filter }) => !filter.passes(candidate, running))?.nodes.push(candidate.node);
   }
-  return failures
-    .filter(({ nodes }) => nodes > 0)
-    .sort((a, b) => b.nodes - a.nodes)
-    .map(({ filter, nodes }) => filter.reason(nodes))
-    .join('; ');
+  const found = failures.filter(({ nodes }) => nodes.length > 0).sort((a, b) => b.nodes.length - a.nodes.length);
+  if (found.length === 0) return undefined;
+  return {
+    text: found.map(({ filter, nodes }) => filter.text(nodes.length)).join('; '),
+    reasons: found.flatMap(({ filter, nodes }) => filter.reasons(nodes)),
+  };
 }

@@ -3,6 +3,7 @@ import { levelOf, oldestLevel, supportedLevelOf, versionOfLevel } from '../model
 import { canEncrypt } from '../model/network/encrypted-networks.js';
 import { parseConstraints, satisfies } from '../model/node/constraints.js';
 import { isPlatform } from '../model/node/platforms.js';
+import { reason } from '../model/reasons/reasons.js';
 import { dockerSocketLabel } from '../model/service/container-options/docker-socket.js';
 import {
   allowPrivilegedLabel,
@@ -11,7 +12,7 @@ import {
 } from '../model/service/container-options/node-requirements.js';
 import { tmpfsLabel } from '../model/service/container-options/tmpfs.js';
 import { engineMajor, requiredEngineMajor } from '../model/service/engine-requirements.js';
-import type { Node, TaskSpec } from '../model/types.js';
+import type { Node, Reason, TaskSpec } from '../model/types.js';
 import { demandOf } from './demand.js';
 import type { Candidate, NodePool } from './nodes.js';
 import type { NodeExclusion } from './placement.js';
@@ -32,7 +33,9 @@ export interface PlacementFilter {
   /** `present`: tasks of the service on the node. */
   passes(candidate: Candidate, present: number): boolean;
   /** Docker's message for the user when `nodes` nodes failed this filter. */
-  reason(nodes: number): string;
+  text(nodes: number): string;
+  /** The same as data. No fact may change with a node's load: each change is written to every task that waits. */
+  reasons(nodes: readonly Node[]): Reason[];
 }
 
 /** What filters ask about the cluster as a whole. */
@@ -66,10 +69,11 @@ export function eligibilityFilters(spec: TaskSpec, nodePool: PoolProperties): Pl
 }
 
 export function exclusionFilters(exclusions: readonly NodeExclusion[] = []): PlacementFilter[] {
-  return exclusions.map(({ nodeIDs, reason }) => ({
+  return exclusions.map(({ nodeIDs, why }) => ({
     isStatic: true,
     passes: ({ node }) => !nodeIDs.has(node.ID),
-    reason: () => reason,
+    text: () => why.text,
+    reasons: () => why.reasons,
   }));
 }
 
@@ -81,8 +85,8 @@ export function capacityFilters(spec: TaskSpec): PlacementFilter[] {
 const ready: PlacementFilter = {
   isStatic: true,
   passes: (candidate) => candidate.isSchedulable,
-  reason: (nodes) =>
-    nodes === 1 ? '1 node not available for new tasks' : `${nodes} nodes not available for new tasks`,
+  text: (nodes) => (nodes === 1 ? '1 node not available for new tasks' : `${nodes} nodes not available for new tasks`),
+  reasons: (nodes) => [reason('node-unavailable', {}, nodes)],
 };
 
 function resources(spec: TaskSpec): PlacementFilter | undefined {
@@ -92,7 +96,10 @@ function resources(spec: TaskSpec): PlacementFilter | undefined {
   return {
     isStatic: false,
     passes: (candidate) => candidate.hasResources(demand),
-    reason: (nodes) => `insufficient resources on ${nodesOf(nodes)}`,
+    text: (nodes) => `insufficient resources on ${nodesOf(nodes)}`,
+    reasons: (nodes) => [
+      reason('resources', { nanoCPUs: String(demand.nanoCPUs), memoryBytes: String(demand.memory_bytes) }, nodes),
+    ],
   };
 }
 
@@ -114,7 +121,8 @@ function featureLevel(level: number): PlacementFilter | undefined {
   return {
     isStatic: true,
     passes: ({ node }) => supportedLevelOf(node) >= level,
-    reason: (nodes) => `shoal ${versionOfLevel(level)} or newer needed on ${nodesOf(nodes)}`,
+    text: (nodes) => `shoal ${versionOfLevel(level)} or newer needed on ${nodesOf(nodes)}`,
+    reasons: (nodes) => [reason('shoal-version', { version: versionOfLevel(level) }, nodes)],
   };
 }
 
@@ -124,7 +132,8 @@ function engineVersion(spec: TaskSpec): PlacementFilter | undefined {
   return {
     isStatic: true,
     passes: ({ node }) => engineMajor(node) >= major,
-    reason: (nodes) => `Docker Engine ${major}.0 or newer needed on ${nodesOf(nodes)}`,
+    text: (nodes) => `Docker Engine ${major}.0 or newer needed on ${nodesOf(nodes)}`,
+    reasons: (nodes) => [reason('engine-version', { version: `${major}.0` }, nodes)],
   };
 }
 
@@ -135,8 +144,9 @@ function privileges(spec: TaskSpec): PlacementFilter | undefined {
   return {
     isStatic: true,
     passes: ({ node }) => allowsPrivileged(node),
-    reason: (nodes) =>
+    text: (nodes) =>
       `${privileged.join(', ')} not allowed on ${nodesOf(nodes)} without the node label ${allowPrivilegedLabel}=true`,
+    reasons: (nodes) => [reason('privileges', { options: privileged.join() }, nodes)],
   };
 }
 
@@ -145,7 +155,8 @@ function announcedGPUs(spec: TaskSpec, announcesGPUs: boolean): PlacementFilter 
   return {
     isStatic: true,
     passes: ({ gpuKind }) => gpuKind !== undefined,
-    reason: (nodes) => `no GPU on ${nodesOf(nodes)}`,
+    text: (nodes) => `no GPU on ${nodesOf(nodes)}`,
+    reasons: (nodes) => [reason('gpu', {}, nodes)],
   };
 }
 
@@ -161,7 +172,10 @@ function plugins(spec: TaskSpec): PlacementFilter | undefined {
       // An engine that lists no log drivers at all does not report them, so any may exist.
       return !needsLog || !listsPlugins(node, 'Log') || hasPlugin(node, 'Log', logDriver);
     },
-    reason: (nodes) => `missing plugin on ${nodesOf(nodes)}`,
+    text: (nodes) => `missing plugin on ${nodesOf(nodes)}`,
+    reasons: (nodes) => [
+      reason('plugin', { plugins: [...volumeDrivers, ...(needsLog ? [logDriver] : [])].join() }, nodes),
+    ],
   };
 }
 
@@ -170,7 +184,8 @@ function encryption(spec: TaskSpec, encryptedNetworks: ReadonlySet<string>): Pla
   return {
     isStatic: true,
     passes: ({ node }) => canEncrypt(node),
-    reason: (nodes) => `encrypted networks not supported by the kernel on ${nodesOf(nodes)}`,
+    text: (nodes) => `encrypted networks not supported by the kernel on ${nodesOf(nodes)}`,
+    reasons: (nodes) => [reason('encryption', {}, nodes)],
   };
 }
 
@@ -185,7 +200,20 @@ function constraints(spec: TaskSpec): PlacementFilter | undefined {
   return {
     isStatic: true,
     passes: (candidate) => matches(candidate.node),
-    reason: (nodes) => `scheduling constraints not satisfied on ${nodesOf(nodes)}`,
+    text: (nodes) => `scheduling constraints not satisfied on ${nodesOf(nodes)}`,
+    reasons(nodes) {
+      const matchers = expressions.map((one) => constraintMatcher([one]));
+      const firstUnmet = nodes.map((node) => matchers.findIndex((holds) => !holds(node)));
+      return expressions
+        .map((constraint, at) =>
+          reason(
+            'constraint',
+            { constraint },
+            nodes.filter((_, node) => firstUnmet[node] === at),
+          ),
+        )
+        .filter(({ NodeCount }) => NodeCount > 0);
+    },
   };
 }
 
@@ -195,7 +223,10 @@ function platform(spec: TaskSpec): PlacementFilter | undefined {
   return {
     isStatic: true,
     passes: ({ node }) => platforms.some((required) => isPlatform(node.Description?.Platform ?? null, required)),
-    reason: (nodes) => `unsupported platform on ${nodesOf(nodes)}`,
+    text: (nodes) => `unsupported platform on ${nodesOf(nodes)}`,
+    reasons: (nodes) => [
+      reason('platform', { platforms: platforms.map((one) => `${one.OS}/${one.Architecture}`).join() }, nodes),
+    ],
   };
 }
 
@@ -205,7 +236,8 @@ function hostPorts(spec: TaskSpec): PlacementFilter | undefined {
   return {
     isStatic: false,
     passes: (candidate) => candidate.hasHostPorts(demand),
-    reason: (nodes) => `host-mode port already in use on ${nodesOf(nodes)}`,
+    text: (nodes) => `host-mode port already in use on ${nodesOf(nodes)}`,
+    reasons: (nodes) => [reason('host-port', { ports: demand.hostPorts.join() }, nodes)],
   };
 }
 
@@ -215,7 +247,8 @@ function maxReplicas(spec: TaskSpec): PlacementFilter | undefined {
   return {
     isStatic: false,
     passes: (_candidate, present) => present < limit,
-    reason: () => 'max replicas per node limit exceed',
+    text: () => 'max replicas per node limit exceed',
+    reasons: (nodes) => [reason('max-replicas', { limit: String(limit) }, nodes)],
   };
 }
 

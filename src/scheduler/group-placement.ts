@@ -1,4 +1,6 @@
 import { nodeDisplayName } from '../model/node/node-names.js';
+import { type Explanation, explained, reason } from '../model/reasons/reasons.js';
+import { namespaceService } from '../model/service/container-options/shared-namespaces.js';
 import { type Demand, demandOf } from './demand.js';
 import { explainForNode, explainUnplaced } from './explain.js';
 import {
@@ -29,7 +31,12 @@ import {
 import { endsAnyway, type Occupant, type Occupants, Preemption } from './preemption.js';
 import { spreadOf } from './spread.js';
 import { SpreadPicker } from './spread-picker.js';
-import { explainRestriction, type VolumeLocations, type VolumeRestriction } from './volume-locations.js';
+import {
+  explainRestriction,
+  type VolumeLocations,
+  type VolumeRestriction,
+  volumeNodeReason,
+} from './volume-locations.js';
 
 /** A group this many times smaller than its class picks from the class's shared heap instead of building its own. */
 const smallGroup = 4;
@@ -59,7 +66,7 @@ export class GroupPlacement implements GroupState {
   readonly #unplaced: PlacementRequest[] = [];
   /** Whether a node will have room, by `awaitsDownNodes`. */
   readonly #expectsRoom = new Map<boolean, boolean>();
-  #stopFirstReason: string | undefined;
+  #stopFirstReason: Explanation | undefined;
   readonly #occupants: Occupants | undefined;
   #preemption: Preemption | undefined;
   /** No node of the class has tasks left to displace. */
@@ -103,37 +110,42 @@ export class GroupPlacement implements GroupState {
   }
 
   /** Explains what is unplaced as of the end of the batch; tasks with the same requirements share one explanation. */
-  explainUnplaced(placement: Placement, explained: Map<string, string>): void {
+  explainUnplaced(placement: Placement, known: Map<string, Explanation>): void {
     const alone = this.#running.size + this.#leaving.size > 0 ? this.#group.serviceID : '';
     const limit = this.#group.spec.Placement?.MaxReplicas ?? 0;
     const requirements = staticRequirementsKey(this.#group.spec, this.#nodePool);
     const key = JSON.stringify([requirements, this.#demand, limit, alone, this.#group.exclusions ?? []]);
-    let reason = explained.get(key);
-    if (reason === undefined) {
-      reason = this.#explain(undefined);
-      explained.set(key, reason);
-    }
+    const common = known.get(key) ?? this.#explain(undefined);
+    known.set(key, common);
     for (const request of this.#unplaced) {
       const isFree = this.#onlyNodes(request) === undefined;
-      placement.unplaced.set(request.id, isFree ? reason : this.#explainRequest(request));
+      placement.unplaced.set(request.id, isFree ? common : this.#explainRequest(request));
     }
   }
 
-  #explainRequest({ id, targetNodeID }: PlacementRequest): string {
+  #explainRequest({ id, targetNodeID }: PlacementRequest): Explanation {
     const restriction = this.#restrictions.get(id);
     const target = this.#nodePool.get(targetNodeID ?? '');
     if (restriction === undefined) return this.#explain(target);
     const [only, ...others] = restriction.candidates;
     const exclusion = this.#group.exclusions?.find(({ nodeIDs }) => nodeIDs.has(only?.node.ID ?? ''));
-    if (exclusion !== undefined && others.length === 0) return `waits, because ${exclusion.reason}`;
+    if (exclusion !== undefined && others.length === 0)
+      return explained(`waits, because ${exclusion.why.text}`, volumeNodeReason(restriction), ...exclusion.why.reasons);
     return explainRestriction(restriction, (candidate) =>
       target === undefined || target === candidate
         ? this.#explain(candidate)
-        : `but the service whose namespaces it shares is on ${nodeDisplayName(target.node)}`,
+        : explained(
+            `but the service whose namespaces it shares is on ${nodeDisplayName(target.node)}`,
+            reason(
+              'namespaces',
+              { service: namespaceService(this.#group.spec.ContainerSpec?.OptionLabels ?? {}) ?? '' },
+              [target.node],
+            ),
+          ),
     );
   }
 
-  #explain(only: Candidate | undefined): string {
+  #explain(only: Candidate | undefined): Explanation {
     const { spec, exclusions } = this.#group;
     const filters = [...placementFilters(spec, this.#nodePool), ...exclusionFilters(exclusions)];
     if (only !== undefined) return explainForNode(only, filters, this.#presentOn(only));
@@ -202,7 +214,7 @@ export class GroupPlacement implements GroupState {
   #placeTask(request: PlacementRequest, chosen: Candidate | undefined, placement: Placement): void {
     if (chosen !== undefined) {
       const generic = chosen.allocate(this.#demand);
-      this.#recordPlaced(request, { chosen, generic, stopFirstReason: '' }, placement);
+      this.#recordPlaced(request, { chosen, generic }, placement);
       return;
     }
     const awaits = this.#expectsRoomFor(request);
@@ -231,7 +243,7 @@ export class GroupPlacement implements GroupState {
     this.#preemption ??= new Preemption(this.#occupants, this, priority);
     const only = this.#onlyNodes(request)?.filter((candidate) => this.#nodeClass.has(candidate));
     const room = this.#preemption.takeRoom(only ?? this.#nodeClass.candidates, this.#demand);
-    if (room !== undefined) this.#recordPlaced(request, { ...room, stopFirstReason: '' }, placement);
+    if (room !== undefined) this.#recordPlaced(request, room, placement);
     else if (only === undefined) this.#isPreemptionExhausted = true;
     return room !== undefined;
   }
@@ -287,18 +299,18 @@ export class GroupPlacement implements GroupState {
     const candidate = predecessor === undefined ? undefined : this.#nodePool.get(predecessor.NodeID);
     if (predecessor === undefined || candidate === undefined || !this.#nodeClass.has(candidate)) return false;
     if (!(this.#onlyNodes(request)?.includes(candidate) ?? true)) return false;
-    const stopFirstReason = this.#reasonToStopFirst(request);
+    const stopFirst = this.#reasonToStopFirst(request);
     const leaving = this.#leaving.get(candidate) ?? 0;
     candidate.unreserve(predecessor);
     this.#leaving.set(candidate, leaving - 1);
     const room = takeRoom(candidate);
     this.#leaving.set(candidate, leaving);
     candidate.reserve(predecessor);
-    if (room !== undefined) this.#recordPlaced(request, { ...room, stopFirstReason }, placement);
+    if (room !== undefined) this.#recordPlaced(request, { ...room, stopFirst }, placement);
     return room !== undefined;
   }
 
-  #reasonToStopFirst(request: PlacementRequest): string {
+  #reasonToStopFirst(request: PlacementRequest): Explanation {
     const [only] = this.#onlyNodes(request) ?? [];
     if (only !== undefined) return this.#explain(only);
     this.#stopFirstReason ??= this.#explain(undefined);

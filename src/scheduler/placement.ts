@@ -1,3 +1,4 @@
+import type { Explanation } from '../model/reasons/reasons.js';
 import type { GenericResource, Task, TaskSpec } from '../model/types.js';
 import type { VolumeRequirements } from './volume-locations.js';
 
@@ -25,8 +26,8 @@ export interface PlacementGroup {
 
 export interface NodeExclusion {
   nodeIDs: ReadonlySet<string>;
-  /** For the user. It names the nodes. */
-  reason: string;
+  /** It names the nodes. */
+  why: Explanation;
 }
 
 export interface PlacementRequest {
@@ -53,8 +54,8 @@ export const failuresUntilAvoided = 5;
 export interface Placement {
   /** By task id. */
   placed: Map<string, PlacedTask>;
-  /** By task id: the reason, as Docker's message. */
-  unplaced: Map<string, string>;
+  /** By task id. */
+  unplaced: Map<string, Explanation>;
   /** Ids of unplaced start-first tasks for which a node is expected to have room soon. */
   awaitingRoom: Set<string>;
 }
@@ -62,8 +63,8 @@ export interface Placement {
 export interface PlacedTask {
   nodeID: string;
   generic: GenericResource[];
-  /** Why its predecessor must stop first, if the task takes over its resources; else ''. */
-  stopFirstReason: string;
+  /** Why its predecessor must stop first, if the task takes over its resources. */
+  stopFirst?: Explanation;
   /** Tasks of other slots whose resources it takes over: they have to end before it starts. */
   displaces?: readonly Task[];
 }

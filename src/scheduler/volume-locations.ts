@@ -1,6 +1,7 @@
 import { nodeDisplayName } from '../model/node/node-names.js';
+import { type Explanation, explained, reason } from '../model/reasons/reasons.js';
 import { joinedNames } from '../model/text.js';
-import type { Node } from '../model/types.js';
+import type { Node, Reason } from '../model/types.js';
 import type { Candidate, NodePool } from './nodes.js';
 
 /** The local volumes that the tasks of a group mount. */
@@ -158,9 +159,10 @@ function nodeOf({ data, placedOn }: VolumeCopy, nodePool: NodePool): Candidate |
 
 /** Why a task waits for its volumes, and the command to start it without them. `explain`: why a node that takes tasks does not take this one. */
 export function explainRestriction(
-  { candidates, byVolume, serviceName, isInUse }: VolumeRestriction,
-  explain: (candidate: Candidate) => string,
-): string {
+  restriction: VolumeRestriction,
+  explain: (candidate: Candidate) => Explanation,
+): Explanation {
+  const { candidates, byVolume, serviceName, isInUse } = restriction;
   const namesOf = (nodes: readonly Candidate[]) =>
     joinedNames(nodes.map(({ node }) => nodeDisplayName(node)).sort(), 'or');
   const volumes = [...byVolume.keys()];
@@ -169,16 +171,28 @@ export function explainRestriction(
   const [first] = candidates;
   if (first === undefined) {
     const places = volumes.map((volume) => `${volume} is on ${namesOf(byVolume.get(volume)!)}`);
-    return `waits, because no node has all of its volumes: ${places.join(', ')}; ${remedy}`;
+    const reasons = volumes.map((volume) => reason('volumes-apart', { volume }, nodesOf(byVolume.get(volume)!)));
+    return explained(`waits, because no node has all of its volumes: ${places.join(', ')}; ${remedy}`, ...reasons);
   }
   const isOne = candidates.length === 1;
   const what = `${isOne ? 'has' : 'have'} the volume${volumes.length === 1 ? '' : 's'} ${joinedNames(volumes, 'and')}`;
-  const why = isOne ? ` (${unavailability(first.node) ?? explain(first)})` : '';
-  return `waits for ${namesOf(candidates)}, which ${what}${why}; ${remedy}`;
+  const why = isOne ? (unavailability(first.node) ?? explain(first)) : undefined;
+  return explained(
+    `waits for ${namesOf(candidates)}, which ${what}${why ? ` (${why.text})` : ''}; ${remedy}`,
+    volumeNodeReason(restriction),
+    ...(why?.reasons ?? []),
+  );
+}
+
+const nodesOf = (candidates: readonly Candidate[]) => candidates.map(({ node }) => node);
+
+export function volumeNodeReason({ byVolume, candidates }: VolumeRestriction): Reason {
+  return reason('volume-node', { volumes: [...byVolume.keys()].join() }, nodesOf(candidates));
 }
 
 /** Why a node takes no tasks at all; undefined if it does. */
-function unavailability({ Spec, Status }: Node): string | undefined {
-  if (Status?.State !== 'ready') return 'down';
-  return Spec?.Availability === 'drain' ? 'drained' : Spec?.Availability === 'pause' ? 'paused' : undefined;
+function unavailability(node: Node): Explanation | undefined {
+  const text =
+    node.Status?.State === 'ready' ? { drain: 'drained', pause: 'paused' }[node.Spec?.Availability ?? ''] : 'down';
+  return text === undefined ? undefined : explained(text, reason('node-unavailable', {}, [node]));
 }

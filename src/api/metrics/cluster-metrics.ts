@@ -105,7 +105,7 @@ async function addTasks(scrape: Scrape, view: View): Promise<Map<string, number>
     if (at % tasksPerChunk === tasksPerChunk - 1) await yieldToEventLoop();
     const state = task.Status?.State ?? 'new';
     increase(states, states.has(state) ? state : 'new');
-    if (state === 'pending' && !isFinal(task.DesiredState)) increase(waiting, waitingReason(task.Status?.Err ?? ''));
+    if (state === 'pending' && !isFinal(task.DesiredState)) increase(waiting, waitingReason(task.Status));
     if (!isFinal(state)) countAddresses(task, addresses);
   }
   for (const [state, count] of states) scrape.add('swarm_manager_tasks_total', count, { state });

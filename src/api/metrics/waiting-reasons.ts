@@ -1,23 +1,30 @@
-/** What a pending task lacks, by how its error begins to say it (src/scheduler/filters.ts, src/manager/reconcile/networking/). */
-const reasons: readonly (readonly [RegExp, string])[] = [
-  [/not available for new tasks/, 'no available node'],
-  [/insufficient resources/, 'resources'],
-  [/or newer needed/, 'version'],
-  [/not allowed on/, 'permission'],
-  [/no GPU on/, 'gpu'],
-  [/missing plugin/, 'plugin'],
-  [/encrypted networks/, 'encryption'],
-  [/scheduling constraints/, 'constraints'],
-  [/unsupported platform/, 'platform'],
-  [/host-mode port/, 'port'],
-  [/max replicas per node/, 'max replicas per node'],
-  [/no available IPv|Address already in use/, 'address'],
-];
+import type { ReasonCode } from '../../model/reasons/codes.js';
+import type { TaskStatus } from '../../model/types.js';
 
-export const waitingReasons: readonly string[] = [...reasons.map(([, reason]) => reason), 'other'];
+/** The values of a metric's label, which are older than the codes. */
+const labels: { readonly [Code in ReasonCode]?: string } = {
+  'node-unavailable': 'no available node',
+  resources: 'resources',
+  'shoal-version': 'version',
+  'engine-version': 'version',
+  privileges: 'permission',
+  gpu: 'gpu',
+  plugin: 'plugin',
+  encryption: 'encryption',
+  constraint: 'constraints',
+  platform: 'platform',
+  'host-port': 'port',
+  'max-replicas': 'max replicas per node',
+  'address-in-use': 'address',
+  'addresses-exhausted': 'address',
+};
 
-/** The reason that the error of a pending task gives for most nodes, which it names first. */
-export function waitingReason(error: string): string {
-  const [most = ''] = error.split(';', 1);
-  return reasons.find(([pattern]) => pattern.test(most))?.[1] ?? 'other';
+export const waitingReasons: readonly string[] = [...new Set(Object.values(labels)), 'other'];
+
+/** What a pending task lacks on most nodes. */
+export function waitingReason(status: TaskStatus | null): string {
+  const [main, next] = (status?.Reasons ?? []).map(({ Code }) => Code as ReasonCode);
+  // Where only the node with its data would do, other available ones are no help.
+  const code = main === 'volume-node' && next !== 'node-unavailable' ? next : main;
+  return (code && labels[code]) ?? 'other';
 }

@@ -1,4 +1,5 @@
 import type { Node, Preview } from '../../model/api-types.js';
+import { hasReason, waitsForData } from '../../model/reasons/reasons.js';
 import { objectPath } from '../base/client/client.js';
 import type { CommandContext } from '../base/context.js';
 import { CliError, forEachReference } from '../base/errors.js';
@@ -52,7 +53,10 @@ async function printCostOfDrain(context: CommandContext, preview: () => Promise<
   // After an error the update itself says what is wrong.
   const { Tasks: tasks, Warnings: warnings } = await preview().catch((): Preview => ({}));
   for (const warning of warnings ?? []) context.err.write(`${oneLine(warning)}\n`);
-  for (const { Name: name = '', Action: action, FromNodeID: from, Reason: reason = '' } of tasks ?? []) {
-    if (action === 'wait' && from && reason.startsWith('waits')) context.err.write(`${name} ${oneLine(reason)}\n`);
+  for (const task of tasks ?? []) {
+    // During an upgrade there are no reasons to choose by.
+    const isHeld = !task.Reasons || waitsForData(task) || hasReason(task, 'namespaces');
+    if (task.Action === 'wait' && task.FromNodeID && isHeld)
+      context.err.write(`${task.Name} ${oneLine(task.Reason ?? '')}\n`);
   }
 }

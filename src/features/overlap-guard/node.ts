@@ -1,9 +1,10 @@
 import { Backoff } from '../../model/async/backoff.js';
 import { pause } from '../../model/async/pause.js';
+import type { Explanation } from '../../model/reasons/reasons.js';
 import type { Runtime } from '../../model/runtime.js';
 import { optionLabel } from '../../model/service/container-options/container-options.js';
 import type { Task } from '../../model/types.js';
-import { allowsOverlap, waitingText } from '../../model/volume/overlap.js';
+import { allowsOverlap, heldBackFor } from '../../model/volume/overlap.js';
 import { isNamedVolume, storageOf } from '../../model/volume/storage.js';
 import { labelNames } from '../../worker/container/labels.js';
 import type { ContainerSummary } from '../../worker/engine/container.js';
@@ -40,14 +41,14 @@ export class OverlapGuard implements NodeFeature {
     this.#starting.delete(taskID);
   }
 
-  async admits(task: Task, signal: AbortSignal, onWait: (text: string) => void): Promise<boolean> {
+  async admits(task: Task, signal: AbortSignal, onWait: (why: Explanation) => void): Promise<boolean> {
     if (!mayShareVolumes(task) || allowsOverlap(task.ServiceLabels)) return true;
     const starting = new Set(this.#starting); // of two that ask at once, the second sees the first
     this.#starting.add(task.ID);
     const found = await this.#findUser(task, starting);
     if (found === undefined) return true;
     this.#starting.delete(task.ID);
-    onWait(waitingText(found.container.name, found.volume));
+    onWait(heldBackFor(found.container.name, found.volume));
     const backoff = new Backoff(pollRange_ms.least, pollRange_ms.most, this.runtime.random);
     do await pause(this.runtime.clock, backoff.next_ms(), signal);
     while (!signal.aborted && (await this.engine.inspect(found.container.id))?.phase === 'running');

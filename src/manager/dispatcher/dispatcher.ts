@@ -287,8 +287,7 @@ export class Dispatcher {
     // Tasks wait until all managers have reported since the newest session was opened.
     if (after?.Status?.SessionEpoch !== before?.Status?.SessionEpoch) this.taskMayWait = true;
     if (after?.Spec?.Role !== before?.Spec?.Role) this.trust.publishManagers();
-    const isSilent = (node: Node | undefined) => node?.Status != null && isMarkedSilent(node.Status);
-    if (isSilent(after) && !isSilent(before)) this.drains.peers.suspect(id);
+    if (isMarkedSilent(after?.Status) && !isMarkedSilent(before?.Status)) this.drains.peers.suspect(id);
     const session = this.nodeSessions.get(id)?.session;
     if (session === undefined) return;
     if (after === undefined) {
@@ -298,7 +297,7 @@ export class Dispatcher {
     const epoch = after.Status?.SessionEpoch ?? 0;
     // With this or another manager. The reason tells a node that is moving that the answer to its registration is on the way.
     if (epoch > session.epoch) this.endSession(session, supersededSession(id));
-    else if (epoch === session.epoch && after.Status && isMarkedSilent(after.Status)) {
+    else if (epoch === session.epoch && isMarkedSilent(after.Status)) {
       this.endSession(session, new ShoalError('unavailable', `node ${id} was marked down; re-registering`));
     } else if (after.Spec?.Role !== before?.Spec?.Role) {
       session.send({ NodeRole: { Role: after.Spec?.Role ?? 'worker' } });

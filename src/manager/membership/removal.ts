@@ -1,6 +1,7 @@
 import type { Clock } from '../../model/async/clock.js';
 import { timestamp } from '../../model/async/clock.js';
 import { ShoalError } from '../../model/errors.js';
+import { reason } from '../../model/reasons/reasons.js';
 import { isFinal } from '../../model/task/task-states.js';
 import type { Actor, OperationInit, RemovedNode } from '../../model/types.js';
 import type { View } from '../../store/view.js';
@@ -42,6 +43,7 @@ function markTasksOrphaned(view: View, nodeID: string, now: string): OperationIn
           State: 'orphaned',
           Timestamp: now,
           Message: 'Task belonged to a node that has been deleted',
+          Reasons: [reason('node-removed', {})],
         },
       },
     }));

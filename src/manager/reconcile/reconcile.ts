@@ -24,7 +24,7 @@ import { overlappingRuns } from './slots/scheduled-runs.js';
  * | whether a service waits for others before its first start | placement/dependencies.ts |
  * | which task of another service a task runs beside, to share its network | placement/shared-namespaces.ts |
  * | whether a service restarts because another one was updated | updates/restart-after-updates.ts |
- * | why a task has no node (state `pending`; the reason is in `Status.Err`) | placement/placement.ts; the filters are in src/scheduler |
+ * | why a task has no node (state `pending`; with `Status.Err` and `.Reasons`) | placement/placement.ts; the filters are in src/scheduler |
  * | which tasks make room for one with a higher priority | placement/priorities.ts |
  * | which node has the data of a task's volumes | placement/volumes.ts |
  * | which tasks an update replaces next, when it pauses or rolls back | updates/rolling-update.ts |

@@ -1,7 +1,7 @@
 import type { RaftStatus } from '../../raft/node.js';
 import type { View } from '../../store/view.js';
 import type { Leadership } from '../dispatcher/dispatcher.js';
-import { silentMessage } from '../dispatcher/sessions/session-expiry.js';
+import { isMarkedSilent } from '../dispatcher/reports/node-state.js';
 import { isReachable } from '../membership/quorum.js';
 
 export interface ManagerState {
@@ -18,7 +18,7 @@ export interface ManagerState {
 export function managerStates(status: RaftStatus, view: View): ReadonlyMap<string, ManagerState> {
   const isUp = (id: number, nodeID: string) => {
     if (id === status.id || id === status.leader) return true;
-    const isSilent = view.get('Node', nodeID)?.Status?.Message === silentMessage;
+    const isSilent = isMarkedSilent(view.get('Node', nodeID)?.Status);
     return !isSilent && (status.role === 'leader' ? isReachable(status, id) : status.leader !== 0);
   };
   return new Map(

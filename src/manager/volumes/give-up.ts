@@ -1,5 +1,6 @@
 import { ShoalError } from '../../model/errors.js';
 import { isEnabled } from '../../model/feature-level.js';
+import { waitsForData } from '../../model/reasons/reasons.js';
 import type { OperationInit, Service, Volume } from '../../model/types.js';
 import { isDesiredUp } from '../../scheduler/nodes.js';
 import type { View } from '../../store/view.js';
@@ -43,7 +44,7 @@ export function giveUpVolumes(view: View, service: Service): OperationInit[] {
     if (volume !== undefined) copies.delete(volume); // it is the data of another replica
   }
   if (givenUp.size + copies.size === 0 || !isEnabled('volume-locations', view.cluster())) {
-    const reason = waiting.map(({ Status }) => Status?.Err ?? '').find((text) => text.startsWith('no suitable node'));
+    const reason = waiting.find(({ Status }) => Status?.Err && !waitsForData(Status))?.Status?.Err;
     const text = reason
       ? `${serviceName} has no data to give up, and its tasks wait for something else: ${reason}`
       : `no task of ${serviceName} waits for a volume`;

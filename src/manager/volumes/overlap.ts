@@ -1,7 +1,8 @@
+import { factsOf } from '../../model/reasons/reasons.js';
 import { isJob } from '../../model/service/service-mode.js';
 import { containerName } from '../../model/task/task-names.js';
 import type { Mount, ServiceSpec, Task } from '../../model/types.js';
-import { allowsOverlap, awaitedContainerOf, volumeOverlapLabel } from '../../model/volume/overlap.js';
+import { allowsOverlap, isHeldBack, volumeOverlapLabel } from '../../model/volume/overlap.js';
 import { isNamedVolume, nameOfVolume, requestedStorageOf, storageOf } from '../../model/volume/storage.js';
 import type { View } from '../../store/view.js';
 import { namedVolumesOf } from './task-volumes.js';
@@ -23,8 +24,10 @@ export function overlapReason(view: View, successor: Task, other: Task | undefin
 
 /** The same, where the successor's node has found what the store does not show: a volume that is not reported yet, or one of `volumes_from`. */
 export function reportedOverlapReason(successor: Task, other: Task): string {
-  const awaited = awaitedContainerOf(successor);
-  return awaited?.container === containerName(other) ? reasonFor(awaited.volume) : '';
+  if (!isHeldBack(successor) || successor.NodeID !== other.NodeID) return '';
+  const awaited = factsOf(successor.Status, 'volume-in-use');
+  if (awaited === undefined) return successor.Status!.Err;
+  return awaited.container === containerName(other) ? reasonFor(awaited.volume) : '';
 }
 
 function conflicts(a: Mount, b: Mount): boolean {

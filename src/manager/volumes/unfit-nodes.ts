@@ -1,4 +1,5 @@
 import { abbreviatedNodeList } from '../../model/node/node-names.js';
+import { explained, reason } from '../../model/reasons/reasons.js';
 import { takeoverLabel } from '../../model/service/import-hold.js';
 import type { Mount, Node, Service, Volume } from '../../model/types.js';
 import { differsFromRequest, isExternalVolume, isSameDriver } from '../../model/volume/requests.js';
@@ -9,7 +10,7 @@ import { hasRun, type ReplicaData } from './replica-data.js';
 import { isTemplatedMount, mountsByNode, namedVolumesOf, reportsVolumes } from './task-volumes.js';
 
 /** Why a task must not run on a node: the engine would give it another volume than the one that it asks for, without a word. */
-const reasons = {
+const sentences = {
   missing: (name: string, nodes: string, service: string) =>
     `the volume ${name} has disappeared from ${nodes}: bring it back, or to start with an empty one: shoal service update --start-empty ${service}`,
   external: (name: string, nodes: string) =>
@@ -21,7 +22,7 @@ const reasons = {
   different: (name: string, nodes: string) =>
     `the volume ${name} on ${nodes} has other options than the service asks for: remove it there, or use another name`,
 };
-type Unfitness = keyof typeof reasons;
+type Unfitness = keyof typeof sentences;
 
 export interface VolumeRequest {
   service: Service;
@@ -58,7 +59,10 @@ export function unfitNodes(view: View, request: VolumeRequest): NodeExclusion[] 
   }
   return [...unfit].map(([why, { name, nodes }]) => ({
     nodeIDs: new Set(nodes.map(({ ID }) => ID)),
-    reason: reasons[why](name, abbreviatedNodeList(nodes), serviceName),
+    why: explained(
+      sentences[why](name, abbreviatedNodeList(nodes), serviceName),
+      reason(`volume-${why}`, { volume: name }, nodes),
+    ),
   }));
 }
 

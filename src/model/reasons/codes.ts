@@ -63,7 +63,7 @@ export interface ReasonFacts {
   'managers-outdated': never;
   /** The task before it made room for one with a higher priority. */
   preempted: never;
-  /** The network with this id is gone. */
+  /** The network is gone. Networks are given by their ids. */
   'network-missing': 'network';
   /** One of these fixed addresses is taken, or not of the network. */
   'address-in-use': 'network' | 'addresses';
@@ -80,6 +80,8 @@ export interface ReasonFacts {
   'volume-in-use': 'volume' | 'container';
   /** Something else on the node has the port. */
   'port-in-use': 'port';
+  /** The node has no ports for it, or cannot lead them to it. */
+  'ports-unavailable': never;
   /** The container could not be created, for another reason. */
   'create-failed': never;
   /** It could not be started, for another reason. */

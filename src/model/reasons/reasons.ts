@@ -17,13 +17,14 @@ export interface Explanation {
 
 const nodeIDs_max = 5;
 
-/** `nodeIDs`: all nodes that it is true of, in any order. */
+/** `nodes`: all that it is true of, in any order. */
 export function reason<Code extends ReasonCode>(
   Code: Code,
   Facts: FactsOf<Code>,
-  nodeIDs: readonly string[] = [],
+  nodes: readonly { ID: string }[] = [],
 ): Reason {
-  return { Code, Facts, NodeIDs: [...nodeIDs].sort().slice(0, nodeIDs_max), NodeCount: nodeIDs.length };
+  const NodeIDs = nodes.map(({ ID }) => ID).sort();
+  return { Code, Facts, NodeIDs: NodeIDs.slice(0, nodeIDs_max), NodeCount: nodes.length };
 }
 
 export function explained(text: string, ...reasons: Reason[]): Explanation {
@@ -43,4 +44,9 @@ export function factsOf<Code extends ReasonCode>(status: HasReasons, code: Code)
 
 export function hasReason(status: HasReasons, ...codes: ReasonCode[]): boolean {
   return codes.some((code) => factsOf(status, code) !== undefined);
+}
+
+/** Whether a pending task could start if it did without the data of its volumes. */
+export function waitsForData(status: HasReasons): boolean {
+  return hasReason(status, 'volume-node', 'volumes-apart', 'volume-missing');
 }

@@ -1,4 +1,5 @@
 import { scheduleLabels } from '../../features/schedules/labels.js';
+import { type Explanation, explained, hasReason, reason } from '../reasons/reasons.js';
 import type { Task } from '../types.js';
 import { checkOneOf } from '../validate/check.js';
 
@@ -19,15 +20,16 @@ export function validateVolumeOverlap(where: string, labels: Readonly<Record<str
   if (overlap !== undefined) checkOneOf(`${where}["${volumeOverlapLabel}"]`, overlap, volumeOverlaps);
 }
 
-/** What a node reports of a task that it holds back, as its `Status.Err`. */
-export function waitingText(container: string, volume: string): string {
-  return `waits for the container ${container} to stop, which has the volume ${volume}`;
+/** What a node reports of a task that it holds back. */
+export function heldBackFor(container: string, volume: string): Explanation {
+  return explained(
+    `waits for the container ${container} to stop, which has the volume ${volume}`,
+    reason('volume-in-use', { container, volume }),
+  );
 }
 
-/** What the task's node holds it back for; undefined if it does not. */
-export function awaitedContainerOf({ Status }: Task): { container: string; volume: string } | undefined {
-  if (Status?.State !== 'starting' || Status.Err === '') return undefined;
-  const [, container, volume] =
-    /^waits for the container (\S+) to stop, which has the volume (.+)$/.exec(Status.Err) ?? [];
-  return container === undefined || volume === undefined ? undefined : { container, volume };
+/** Whether the task's node holds it back. Where reasons are not stored yet, any error of a starting task counts: it hardly waits for anything else. */
+export function isHeldBack({ Status }: Task): boolean {
+  if (Status?.State !== 'starting' || Status.Err === '') return false;
+  return Status.Reasons.length === 0 || hasReason(Status, 'volume-in-use');
 }

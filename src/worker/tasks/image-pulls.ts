@@ -1,5 +1,6 @@
 import type { Clock } from '../../model/async/clock.js';
 import { codeOf, messageOf, ShoalError } from '../../model/errors.js';
+import { type Explanation, explained, reason } from '../../model/reasons/reasons.js';
 import type { Engine } from '../engine/engine.js';
 import type { ClusterImages } from '../images/node-images.js';
 
@@ -8,10 +9,17 @@ interface Pull {
   done: Promise<string>;
   abort: AbortController;
   waitingTasks: number;
-  progressListeners: Set<(text: string) => void>;
+  progressListeners: Set<OnImageWait>;
 }
 
+export type OnImageWait = (why: Explanation) => void;
+
 type Work = (signal: AbortSignal, onProgress: (text: string) => void) => Promise<string>;
+
+/** The error, with the image as its reason. */
+export function imageUnavailable(image: string, error: unknown, text = messageOf(error)): ShoalError {
+  return new ShoalError(codeOf(error), text, { cause: error, reason: reason('image-unavailable', { image }) });
+}
 
 /**
  * Gets images, once per image and login however many tasks wait. It is cancelled when no task waits for it any more.
@@ -51,7 +59,7 @@ export class ImagePulls {
   }
 
   /** Gets an image that the node lacks, and resolves with its name on the node. Throws as `pull` does. */
-  obtain(image: string, auth: string, signal: AbortSignal, onProgress: (text: string) => void): Promise<string> {
+  obtain(image: string, auth: string, signal: AbortSignal, onProgress: OnImageWait): Promise<string> {
     return this.share(`missing ${image} ${auth}`, image, signal, onProgress, async (aborted, report) => {
       const options = { signal: aborted, onProgress: report };
       const built = await this.cluster?.fetch(image, { ...options, registryFailed: false });
@@ -60,14 +68,14 @@ export class ImagePulls {
         return await this.pullNow(image, auth, aborted);
       } catch (error) {
         if (this.cluster === undefined || codeOf(error) === 'unavailable') throw error;
-        let reason = 'no other node has the image';
+        let ofNodes = 'no other node has the image';
         try {
           const copy = await this.cluster.fetch(image, { ...options, registryFailed: true });
           if (copy !== undefined) return copy;
         } catch (failure) {
-          reason = messageOf(failure);
+          ofNodes = messageOf(failure);
         }
-        throw new ShoalError(codeOf(error), `${messageOf(error)}; ${reason}`, { cause: error });
+        throw new ShoalError(codeOf(error), `${messageOf(error)}; ${ofNodes}`, { cause: error });
       }
     });
   }
@@ -76,7 +84,7 @@ export class ImagePulls {
    * Gets the image of a `keyReference` from this node or another, never from a registry, and resolves with its name on the node. Throws `not-found` if no
    * node has it, and `unavailable`.
    */
-  obtainPinned(reference: string, signal: AbortSignal, onProgress: (text: string) => void): Promise<string> {
+  obtainPinned(reference: string, signal: AbortSignal, onProgress: OnImageWait): Promise<string> {
     const [image = ''] = reference.split('@');
     return this.share(`pinned ${reference}`, image, signal, onProgress, async (aborted, report) => {
       const options = { signal: aborted, onProgress: report, registryFailed: true, isPinned: true };
@@ -104,10 +112,10 @@ export class ImagePulls {
     key: string,
     image: string,
     signal: AbortSignal,
-    onProgress: ((text: string) => void) | undefined,
+    onProgress: OnImageWait | undefined,
     work: Work,
   ): Promise<string> {
-    const pull = this.pulls.get(key) ?? this.start(key, work);
+    const pull = this.pulls.get(key) ?? this.start(key, image, work);
     pull.waitingTasks += 1;
     if (onProgress) pull.progressListeners.add(onProgress);
     let cancel: () => void = () => {};
@@ -118,6 +126,8 @@ export class ImagePulls {
     });
     try {
       return await Promise.race([pull.done, cancelled]);
+    } catch (error) {
+      throw imageUnavailable(image, error);
     } finally {
       signal.removeEventListener('abort', cancel);
       if (onProgress) pull.progressListeners.delete(onProgress);
@@ -129,11 +139,11 @@ export class ImagePulls {
     }
   }
 
-  private start(key: string, work: Work): Pull {
+  private start(key: string, image: string, work: Work): Pull {
     const abort = new AbortController();
     const progressListeners: Pull['progressListeners'] = new Set();
     const done = work(abort.signal, (text) => {
-      for (const listener of progressListeners) listener(text);
+      for (const listener of progressListeners) listener(explained(text, reason('image-awaited', { image })));
     });
     done.catch(() => {}); // waiting tasks get the error
     const pull = { done, abort, waitingTasks: 0, progressListeners };

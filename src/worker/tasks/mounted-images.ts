@@ -1,6 +1,7 @@
 import { registryOf } from '../../model/service/image-name.js';
 import type { Task } from '../../model/types.js';
 import type { MountConfig } from '../engine/container.js';
+import type { OnImageWait } from './image-pulls.js';
 import type { TaskContext } from './task-context.js';
 
 /**
@@ -12,7 +13,7 @@ export async function withMountedImages(
   mounts: readonly MountConfig[],
   { engine, images }: Pick<TaskContext, 'engine' | 'images'>,
   signal: AbortSignal,
-  onProgress: (text: string) => void,
+  onProgress: OnImageWait,
 ): Promise<MountConfig[]> {
   const found: MountConfig[] = [];
   for (const mount of mounts) {

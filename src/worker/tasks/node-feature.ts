@@ -1,3 +1,4 @@
+import type { Explanation } from '../../model/reasons/reasons.js';
 import type { Runtime } from '../../model/runtime.js';
 import type { Task } from '../../model/types.js';
 import type { Engine } from '../engine/engine.js';
@@ -13,5 +14,5 @@ export interface NodeFeature {
   /** The task's container was inspected: lists of the engine show from now on whether it has started. */
   recordInspected?(taskID: string): void;
   /** Whether the task's container may start now. If not, `onWait` is told why, and it resolves once it is worth asking again. */
-  admits?(task: Task, signal: AbortSignal, onWait: (text: string) => void): Promise<boolean>;
+  admits?(task: Task, signal: AbortSignal, onWait: (why: Explanation) => void): Promise<boolean>;
 }

@@ -1,4 +1,5 @@
 import { ShoalError } from '../../model/errors.js';
+import { reason } from '../../model/reasons/reasons.js';
 import { isIngressPort, publishedPortKey } from '../../model/service/published-ports.js';
 import type { PortConfig, Route, Task } from '../../model/types.js';
 import type { ShadowedPorts } from '../../network/data-plane.js';
@@ -124,7 +125,9 @@ export class NodePorts {
     for (const [key, address] of [...own.bound, ...own.chosen]) {
       const canMove = canForward && own.bound.has(key);
       if (this.isWantedOnHost(key, address) || (!canMove && this.isWanted(this.published, key, address)))
-        throw new ShoalError('failed-precondition', `task: its node's port ${key} is published by a service`);
+        throw new ShoalError('failed-precondition', `task: its node's port ${key} is published by a service`, {
+          reason: reason('port-in-use', { port: key.slice(key.indexOf('/') + 1) }),
+        });
     }
     if (!canForward && [...own.forwarded.keys()].some((target) => !bindings.has(target)) && !node.acceptsTunnelTraffic)
       throw new ShoalError('failed-precondition', "task: its ports need the kernel's data path, which is off now");
@@ -157,8 +160,8 @@ export class NodePorts {
       const needy = targets.filter((target) => target.endsWith(protocol));
       const ports = this.numbers.take((port) => !taken.has(`${protocol}/${port}`), needy.length);
       if (ports === undefined) {
-        const reason = `task: its node has fewer than ${needy.length} free ${protocol} ports, one for each target port`;
-        throw new ShoalError('failed-precondition', reason);
+        const text = `task: its node has fewer than ${needy.length} free ${protocol} ports, one for each target port`;
+        throw new ShoalError('failed-precondition', text);
       }
       for (const [at, target] of needy.entries()) forwarded.set(target, ports[at]!);
     }

@@ -1,4 +1,5 @@
 import { messageOf, ShoalError } from '../../model/errors.js';
+import { type Explanation, explained, reason } from '../../model/reasons/reasons.js';
 import { optionLabel } from '../../model/service/container-options/container-options.js';
 import { type ContainerHook, parseHooks } from '../../model/service/container-options/hooks.js';
 import { stopGracePeriod_ms } from '../../model/task/stop-grace-period.js';
@@ -53,22 +54,19 @@ export class TaskContainer {
     return this.adopt(found);
   }
 
-  /** Why the container cannot serve as this task's any longer; '' when it can. */
-  mismatch(container: Container): string {
+  /** Why the container cannot serve as this task's any longer; undefined when it can. */
+  mismatch(container: Container): Explanation | undefined {
     if (container.labels[labelNames.specHash] !== this.specHash)
-      return 'task: its container was created from another spec';
-    if (this.context.node.sockets?.lostBy?.has(container.id))
-      return interruption('the API socket that it mounts was replaced');
-    return hasLostIngressAddress(this.task, container, this.context.node)
-      ? interruption('its ports are bound to an address that this node no longer has')
-      : '';
+      return explained('task: its container was created from another spec', reason('outside-change', {}));
+    if (this.context.node.sockets?.lostBy?.has(container.id)) return interruption('socket');
+    return hasLostIngressAddress(this.task, container, this.context.node) ? interruption('address') : undefined;
   }
 
   /**
    * Creates the container, getting the image only if the node lacks it; `onProgress` is told if that takes long. Adopts an existing container of this task.
    * Resolves with undefined when `signal` was aborted before the engine was asked.
    */
-  async create(signal: AbortSignal, onProgress: (text: string) => void): Promise<Container | undefined> {
+  async create(signal: AbortSignal, onProgress: (why: Explanation) => void): Promise<Container | undefined> {
     const node = this.context.description();
     const files = this.context.files.write(this.task, node, this.context.fileAccess());
     const attached = (await this.context.networks.attach(this.task)).map((endpoint, at) => ({

@@ -1,6 +1,7 @@
 import { Backoff } from '../../model/async/backoff.js';
 import { timestamp } from '../../model/async/clock.js';
 import { messageOf, ShoalError } from '../../model/errors.js';
+import { type Explanation, explained, reason } from '../../model/reasons/reasons.js';
 import { discoveryTimeByLabels_ms } from '../../model/service/proxy-discovery.js';
 import { stopGracePeriod_ms } from '../../model/task/stop-grace-period.js';
 import { isFinal, isLaterState, stateOrder } from '../../model/task/task-states.js';
@@ -10,7 +11,7 @@ import { isConsistentWith, matchesSummary } from './container-agreement.js';
 import { OutsideChanges } from './outside-changes.js';
 import { TaskContainer } from './task-container.js';
 import type { TaskContext } from './task-context.js';
-import { endByError, type TaskEnd } from './task-end.js';
+import { endByError, explainError, explainFailedStart, type TaskEnd } from './task-end.js';
 import { buildTaskStatus, hasNewInformation, initialStatus } from './task-status.js';
 import {
   goalOf,
@@ -35,8 +36,8 @@ export class TaskController {
   private status: TaskStatus;
   private goal: TaskGoal;
   private known: KnownContainer;
-  /** Why the task cannot continue; '' while it can. */
-  private failure = '';
+  /** Why the task cannot continue. */
+  private failure: Explanation | undefined;
   private paused: boolean;
   private ended = false;
   private hasRunHooks = false;
@@ -185,10 +186,12 @@ export class TaskController {
 
   private checkHealth(): void {
     const { known } = this;
-    if (known === undefined || known === 'unknown' || this.failure !== '') return;
+    if (known === undefined || known === 'unknown' || this.failure) return;
     const isUnhealthy = known.health === 'unhealthy';
     if (isUnhealthy && this.outside.mayBeStopping) return;
-    this.failure = isUnhealthy ? 'task: unhealthy container' : this.taskContainer.mismatch(known);
+    this.failure = isUnhealthy
+      ? explained('task: unhealthy container', reason('unhealthy', {}))
+      : this.taskContainer.mismatch(known);
   }
 
   private chooseStep(): TaskStep {
@@ -198,13 +201,15 @@ export class TaskController {
       this.known = 'unknown';
     }
     if (this.awaitsPostStartHooks()) return 'post-start';
-    return this.outside.revise(nextTaskStep(this.status.State, this.goal, this.known, this.failure), this.known);
+    return this.outside.revise(
+      nextTaskStep(this.status.State, this.goal, this.known, this.failure?.text ?? ''),
+      this.known,
+    );
   }
 
   /** After a restart of the agent they run again, as nobody knows whether they had ended. */
   private awaitsPostStartHooks(): boolean {
-    if (this.hasRunHooks || this.status.State !== 'starting' || this.failure !== '' || !shouldRun(this.goal))
-      return false;
+    if (this.hasRunHooks || this.status.State !== 'starting' || this.failure || !shouldRun(this.goal)) return false;
     const isRunning = this.known !== 'unknown' && this.known?.phase === 'running';
     return isRunning && this.taskContainer.hasPostStartHooks;
   }
@@ -224,14 +229,14 @@ export class TaskController {
       case 'report-shutdown':
         return this.reportState('shutdown');
       case 'report-failed':
-        return this.reportEnd(endByError(this.failure, stateOrder(this.status.State) >= stateOrder('starting')));
+        return this.reportEnd(endByError(this.failure!, stateOrder(this.status.State) >= stateOrder('starting')));
       case 'report-lost':
       case 'report-exited':
         return this.reportContainerEnd(this.known === 'unknown' ? undefined : this.known);
       case 'inspect':
         return this.inspect();
       case 'create':
-        this.known = await this.taskContainer.create(this.startAborted.signal, (text) => this.reportProgress(text));
+        this.known = await this.taskContainer.create(this.startAborted.signal, (why) => this.reportProgress(why));
         return this.outside.recordCreation();
       case 'start':
         return this.start(this.existingContainer());
@@ -241,7 +246,7 @@ export class TaskController {
         this.known = 'unknown'; // it may have ended meanwhile
         return;
       case 'stop':
-        if (this.failure !== '') this.clearAddresses();
+        if (this.failure) this.clearAddresses();
         await this.taskContainer.stop(this.existingContainer());
         // Its event may not have arrived yet.
         if (this.known !== undefined && this.existingContainer().phase === 'running') this.known = 'unknown';
@@ -270,7 +275,7 @@ export class TaskController {
 
   private async isAdmitted(signal: AbortSignal): Promise<boolean> {
     for (const feature of this.context.features) {
-      if ((await feature.admits?.(this.task, signal, (text) => this.reportProgress(text))) === false) return false;
+      if ((await feature.admits?.(this.task, signal, (why) => this.reportProgress(why))) === false) return false;
     }
     return true;
   }
@@ -281,12 +286,12 @@ export class TaskController {
     const refused = !(error instanceof ShoalError && error.code === 'unavailable');
     if (refused && (step === 'create' || step === 'start')) {
       if (!this.outside.forgives(step, error))
-        this.failure = step === 'start' ? `starting container failed: ${messageOf(error)}` : messageOf(error);
-      if (step === 'start' || this.failure === '') this.known = 'unknown';
+        this.failure = step === 'start' ? explainFailedStart(error) : explainError(error, reason('create-failed', {}));
+      if (step === 'start' || !this.failure) this.known = 'unknown';
       return true;
     }
     this.known = 'unknown'; // the call may have taken effect
-    if (step === 'post-start' && refused) this.failure = messageOf(error);
+    if (step === 'post-start' && refused) this.failure = explainError(error, reason('hook-failed', {}));
     const isCancellable = step === 'create' || step === 'post-start'; // a pull, or a hook
     if ((step === 'post-start' && refused) || (isCancellable && this.startAborted.signal.aborted)) return true;
     const pause_ms = this.backoff.next_ms();
@@ -303,12 +308,12 @@ export class TaskController {
     for (const feature of this.context.features) feature.recordInspected?.(this.task.ID);
     this.known = this.eventsDuringInspect.every((agree) => agree(found)) ? found : 'unknown';
     this.checkHealth();
-    if (this.known === 'unknown' || this.known?.phase !== 'running' || this.failure !== '') return;
+    if (this.known === 'unknown' || this.known?.phase !== 'running' || this.failure) return;
     const { State: state } = this.status;
     // Adopted, or its ports changed; or other services wait for its start, and not for its health.
     const mayHaveNews =
       state === 'running' ? await this.forwardPorts() : state === 'starting' && this.known.health === 'starting';
-    if (mayHaveNews && hasNewInformation(this.statusAt(state, ''), this.status)) this.reportState(state);
+    if (mayHaveNews && hasNewInformation(this.statusAt(state), this.status)) this.reportState(state);
   }
 
   /** Has the kernel lead to the container whatever the next report will name. Resolves with whether the task still runs. */
@@ -317,7 +322,7 @@ export class TaskController {
     try {
       await this.taskContainer.forwardPorts(this.existingContainer(), this.status.State === 'running');
     } catch (error) {
-      if (shouldRun(this.goal)) this.failure = messageOf(error);
+      if (shouldRun(this.goal)) this.failure = explainError(error, reason('ports-unavailable', {}));
       return false;
     }
     const { known } = this;
@@ -340,8 +345,8 @@ export class TaskController {
     if (!this.ended && !this.paused && this.chooseStep() === 'report-running') this.reportState('running');
   }
 
-  private reportState(state: string, error = ''): void {
-    this.status = this.statusAt(state, error);
+  private reportState(state: string, why?: Explanation): void {
+    this.status = this.statusAt(state, why);
     if (isFinal(state)) {
       this.context.files.removeFiles(this.task.ID);
       this.context.ports.release(this.task.ID);
@@ -350,9 +355,9 @@ export class TaskController {
   }
 
   /** What a task that is being prepared or started waits for: shown where its error would be. */
-  private reportProgress(text: string): void {
+  private reportProgress({ text, reasons }: Explanation): void {
     if (!['preparing', 'starting'].includes(this.status.State) || this.status.Err === text) return;
-    this.status = { ...this.status, Err: text }; // with the time at which the state began
+    this.status = { ...this.status, Err: text, Reasons: text === '' ? [] : reasons }; // with the time at which the state began
     this.context.reportStatus(this.task.ID, this.status);
   }
 
@@ -365,14 +370,14 @@ export class TaskController {
     this.known = 'unknown'; // `docker restart` may have started it again meanwhile
   }
 
-  private reportEnd({ state, error }: TaskEnd): void {
-    this.reportState(state, error);
+  private reportEnd({ state, why }: TaskEnd): void {
+    this.reportState(state, why);
   }
 
-  private statusAt(state: string, error: string): TaskStatus {
+  private statusAt(state: string, why?: Explanation): TaskStatus {
     const container = this.known === 'unknown' ? undefined : this.known;
     const { warnings, forwarded } = this.taskContainer;
-    const now = { state, error, warnings, container, forwarded, timestamp: timestamp(this.context.clock) };
+    const now = { state, why, warnings, container, forwarded, timestamp: timestamp(this.context.clock) };
     return buildTaskStatus(this.task, this.status, now, this.context.node);
   }
 

@@ -1,10 +1,12 @@
 import { messageOf, ShoalError } from '../../model/errors.js';
 import { isPlatform } from '../../model/node/platforms.js';
+import { explained, reason } from '../../model/reasons/reasons.js';
 import { copyName, isMovableName } from '../../model/service/image-name.js';
 import { digestReference, keyReference, pullPolicyOf } from '../../model/service/image-pin.js';
 import type { PinnedImage, Task } from '../../model/types.js';
 import { foundImageLabel } from '../container/labels.js';
 import type { Container } from '../engine/container.js';
+import { imageUnavailable, type OnImageWait } from './image-pulls.js';
 import type { TaskContext } from './task-context.js';
 
 export interface ContainerCalls {
@@ -20,7 +22,7 @@ export class TaskImage {
     private readonly task: Task,
     private readonly context: TaskContext,
     private readonly signal: AbortSignal,
-    private readonly onProgress: (text: string) => void,
+    private readonly onProgress: OnImageWait,
   ) {}
 
   createContainer(calls: ContainerCalls): Promise<Container | undefined> {
@@ -43,6 +45,7 @@ export class TaskImage {
     throw new ShoalError(
       'failed-precondition',
       `image ${ContainerSpec?.Image} is new on other platforms, but not for ${own.Platform}: build, load or tag it for that one too, and update the service with --force`,
+      { reason: reason('image-unavailable', { image: ContainerSpec?.Image ?? '' }) },
     );
   }
 
@@ -72,12 +75,12 @@ export class TaskImage {
       if (!isMissingImage(missing)) throw missing;
       const copy = await images.findCopy(image);
       if (copy !== undefined) return create(copy);
-      if (!policy.pullsMissing) throw missing;
+      if (!policy.pullsMissing) throw imageUnavailable(image, missing);
       log.info('pulling image', { task: this.task.ID, image });
       const obtained = images.obtain(image, this.task.RegistryAuth, this.signal, this.onProgress);
       const name = await this.showingWait(obtained).catch((error) => {
         if (isUnavailable(error)) throw error;
-        throw new ShoalError(missing.code, `${missing.message} (pull failed: ${messageOf(error)})`, { cause: error });
+        throw imageUnavailable(image, missing, `${missing.message} (pull failed: ${messageOf(error)})`);
       });
       return create(name);
     }
@@ -99,13 +102,14 @@ export class TaskImage {
     try {
       return await obtained;
     } catch (error) {
-      if (isUnavailable(error) && !this.signal.aborted) this.onProgress(messageOf(error)); // the task tries again, maybe for long
+      if (isUnavailable(error) && !this.signal.aborted) this.onProgress(explained(error.message, ...error.reasons)); // the task tries again, maybe for long
       throw error;
     }
   }
 }
 
-const isUnavailable = (error: unknown) => error instanceof ShoalError && error.code === 'unavailable';
+const isUnavailable = (error: unknown): error is ShoalError =>
+  error instanceof ShoalError && error.code === 'unavailable';
 
 function isMissingImage(error: unknown): error is ShoalError {
   return error instanceof ShoalError && error.code === 'not-found' && /no such image/i.test(error.message);

@@ -1,4 +1,5 @@
 import { complete } from '../../model/encoding/codec.js';
+import type { Explanation } from '../../model/reasons/reasons.js';
 import type { Task, TaskStatus } from '../../model/types.js';
 import { foundImageLabel } from '../container/labels.js';
 import { type ForwardedPorts, type NodeReachability, reportedPorts } from '../container/ports.js';
@@ -23,7 +24,7 @@ export function buildTaskStatus(
   before: TaskStatus,
   now: {
     state: string;
-    error: string;
+    why: Explanation | undefined;
     warnings: readonly string[];
     container: Container | undefined;
     forwarded: ForwardedPorts;
@@ -40,7 +41,8 @@ export function buildTaskStatus(
     Timestamp: now.timestamp,
     State: now.state,
     Message: [messages[now.state] ?? before.Message, ...(isRunning ? now.warnings : [])].join('; '),
-    Err: now.error,
+    Err: now.why?.text ?? '',
+    Reasons: now.why?.reasons ?? [],
     ContainerStatus: container
       ? { ContainerID: container.id, PID: container.pid, ExitCode: container.exitCode }
       : before.ContainerStatus,

@@ -1,6 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { Backoff } from '../../model/async/backoff.js';
 import { messageOf, ShoalError } from '../../model/errors.js';
+import { reason } from '../../model/reasons/reasons.js';
 import type { Runtime } from '../../model/runtime.js';
 import type { TaskMount, VolumeDescription, VolumeReport } from '../../model/types.js';
 import { withinReportLimits } from '../../model/volume/report-limits.js';
@@ -42,7 +43,9 @@ export class NodeVolumes {
     for (const name of names) {
       if ((await this.options.engine.has(name)) || this.#removed.has(name)) continue;
       this.#markStale();
-      throw new ShoalError('failed-precondition', `the volume ${name} has disappeared from this node`);
+      throw new ShoalError('failed-precondition', `the volume ${name} has disappeared from this node`, {
+        reason: reason('volume-missing', { volume: name }),
+      });
     }
   }
 

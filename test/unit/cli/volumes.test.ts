@@ -18,8 +18,14 @@ describe('local volumes on the command line', () => {
       'POST /nodes/n1/update': {
         Warnings: ['new tasks of api start without the data in /cache'],
         Tasks: [
-          { Name: 'db.1', Action: 'wait', FromNodeID: 'n1', Reason: reason },
-          { Name: 'web.1', Action: 'wait', FromNodeID: 'n1', Reason: 'no suitable node' },
+          { Name: 'db.1', Action: 'wait', FromNodeID: 'n1', Reason: reason, Reasons: [{ Code: 'volume-node' }] },
+          {
+            Name: 'web.1',
+            Action: 'wait',
+            FromNodeID: 'n1',
+            Reason: 'no suitable node',
+            Reasons: [{ Code: 'no-node' }],
+          },
           { Name: 'old.1', Action: 'wait', Reason: reason },
           { Name: 'api.1', Action: 'replace', FromNodeID: 'n1', ToNodeID: 'n2' },
         ],

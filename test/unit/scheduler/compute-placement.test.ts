@@ -38,7 +38,9 @@ function counts(placement: ReturnType<typeof computePlacement>): Record<string, 
   return result;
 }
 
-const reasons = (placement: ReturnType<typeof computePlacement>) => [...new Set(placement.unplaced.values())];
+const reasons = (placement: ReturnType<typeof computePlacement>) => [
+  ...new Set([...placement.unplaced.values()].map(({ text }) => text)),
+];
 const placement = (init: PlacementInit): TaskSpecInit => ({ Placement: init });
 
 describe('placement of tasks', () => {

@@ -6,7 +6,7 @@ import { priorityOf } from '../../../model/service/placement-labels.js';
 import { isGlobal } from '../../../model/service/service-mode.js';
 import { isFinal } from '../../../model/task/task-states.js';
 import type { Cluster, Node, Service, Task, Volume } from '../../../model/types.js';
-import { awaitedContainerOf } from '../../../model/volume/overlap.js';
+import { isHeldBack } from '../../../model/volume/overlap.js';
 import type { Change, View } from '../../../store/view.js';
 import { earliestOf, type Plan } from '../../reconcile/plan/plan.js';
 import { allServiceIDs } from '../../reconcile/reconcile.js';
@@ -179,7 +179,7 @@ function affectsPlan(before: Task | undefined, after: Task | undefined, awaiting
   if (before === undefined || after === undefined || before.Version?.Index !== after.Version?.Index) return true;
   const [was, is] = [before.Status?.State ?? '', after.Status?.State ?? ''];
   if (isFinal(was) !== isFinal(is)) return true;
-  if (awaitingProgress && awaitedContainerOf(after) !== undefined) return true;
+  if (awaitingProgress && isHeldBack(after)) return true;
   const awaited = after.DesiredState === 'ready' ? 'ready' : 'running';
   return awaitingProgress && is === awaited && was !== awaited && after.ReplacesTaskID !== '';
 }

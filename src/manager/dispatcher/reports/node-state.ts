@@ -1,11 +1,13 @@
+import { hasReason, reason } from '../../../model/reasons/reasons.js';
 import type { NodeDescription, NodeStatus } from '../../../model/types.js';
 import { truncate } from '../sessions/node-input.js';
-import { silentMessage } from '../sessions/session-expiry.js';
+
+type NodeState = Pick<NodeStatus, 'State' | 'Message' | 'Reasons'>;
 
 /** A node without a working engine is down, with the engine's error as its message. */
-export function nodeState(engineError: string): Pick<NodeStatus, 'State' | 'Message'> {
-  if (engineError === '') return { State: 'ready', Message: '' };
-  return { State: 'down', Message: `engine: ${truncate(engineError)}` };
+export function nodeState(engineError: string): NodeState {
+  if (engineError === '') return { State: 'ready', Message: '', Reasons: [] };
+  return { State: 'down', Message: `engine: ${truncate(engineError)}`, Reasons: [reason('engine-failed', {})] };
 }
 
 /** The reported description. If the node has not reached its engine since it started, what is known of the engine stays. */
@@ -19,9 +21,15 @@ export function mergeDescription(
 }
 
 /** Of a node whose heartbeats are missing. */
-export const silentNode: Pick<NodeStatus, 'State' | 'Message'> = { State: 'down', Message: silentMessage };
+export const silentNode: NodeState = {
+  State: 'down',
+  Message: 'heartbeat failure',
+  Reasons: [reason('node-silent', {})],
+};
 
 /** Whether the node is down because of missing heartbeats, and not because of its engine. */
-export function isMarkedSilent(status: NodeStatus): boolean {
-  return status.State === 'down' && status.Message === silentMessage;
+export function isMarkedSilent(status: NodeStatus | null | undefined): boolean {
+  if (status?.State !== 'down') return false;
+  // Managers of 0.2.0 tell each other by Docker's message alone.
+  return status.Reasons.length === 0 ? status.Message === silentNode.Message : hasReason(status, 'node-silent');
 }

@@ -2,11 +2,6 @@ import type { Node } from '../../../model/types.js';
 import type { View } from '../../../store/view.js';
 import { isAbsent } from '../draining/absent-nodes.js';
 
-/**
- * Node.Status.Message of a node that is down because its heartbeats are missing. A node whose engine fails is down too, but has a session.
- */
-export const silentMessage = 'heartbeat failure';
-
 /** Enough for four calls of the ManagerAnnouncer. The tasks of lost nodes then still run again within 30 s of a restore. */
 const searchWindow_ms = 20_000;
 

@@ -1,7 +1,7 @@
 import { isNetworkAttachment } from '../../../model/task/network-attachment.js';
 import type { Task } from '../../../model/types.js';
 import type { ReconcileContext } from '../context.js';
-import { assignedStatus, pendingStatus } from '../placement/placement.js';
+import { assignedStatus, keepPending } from '../placement/placement.js';
 import { isTaskEnded } from '../slots/task-state.js';
 import { allocateAttachments } from './network-attachments.js';
 
@@ -23,10 +23,8 @@ export function reconcileAttachedContainers(context: ReconcileContext): void {
 
 function allocateAddresses(context: ReconcileContext, task: Task): void {
   const attachments = allocateAttachments(task, context.view, context.addresses);
-  if (!('reason' in attachments)) {
+  if (!('why' in attachments)) {
     context.plan.changeTask(task, { NetworksAttachments: attachments });
     context.plan.setStatus(task, assignedStatus(context));
-  } else if (task.Status?.Err !== attachments.reason) {
-    context.plan.setStatus(task, pendingStatus(context, attachments.reason));
-  }
+  } else keepPending(context, task, attachments.why);
 }

@@ -1,6 +1,7 @@
 import { engineNetworks } from '../../../model/network/engine-networks.js';
 import { type AddressFamily, parseIP } from '../../../model/network/ip.js';
 import { isPerNode } from '../../../model/network/per-node-networks.js';
+import { type Explanation, explained, reason } from '../../../model/reasons/reasons.js';
 import { networkAttachmentsOf } from '../../../model/service/service-networks.js';
 import { isFinal } from '../../../model/task/task-states.js';
 import type { Network, NetworkAttachment, NetworkAttachmentConfig, ServiceSpec, Task } from '../../../model/types.js';
@@ -9,7 +10,7 @@ import { addressesOf, type IPAllocator } from './ip-allocator.js';
 
 /** Why a task cannot get its addresses. */
 export interface AddressShortage {
-  reason: string;
+  why: Explanation;
   /** Whether stopping `task` would free the missing address. */
   isResolvedBy: (task: Task) => boolean;
 }
@@ -35,20 +36,23 @@ export function allocateAttachments(
   for (const { Target, Addresses: requested } of task.Spec?.Networks ?? []) {
     if (engineNetworks.has(Target)) continue;
     const network = view.get('Network', Target);
-    if (network === undefined) return { reason: `network ${Target} not found`, isResolvedBy: () => false };
+    if (network === undefined)
+      return {
+        why: explained(`network ${Target} not found`, reason('network-missing', { network: Target })),
+        isResolvedBy: () => false,
+      };
     if (isPerNode(network)) {
       const isHolder = (other: Task) => other.ID !== task.ID && holdsAddress(other, Target, requested);
       if (requested.length > 0 && [...view.tasksOfService(task.ServiceID)].some(isHolder))
-        return { reason: addressUnavailable(network, requested), isResolvedBy: isHolder };
+        return { why: addressUnavailable(network, requested), isResolvedBy: isHolder };
       attachments.push({ Network: networkReference(Target), Addresses: [] }); // the node's engine assigns them
       continue;
     }
     const allocated =
       requested.length === 0 ? addresses.allocateForTask(Target) : addresses.allocateRequested(Target, requested);
     if (allocated === undefined || typeof allocated === 'number') {
-      const reason =
-        allocated === undefined ? addressUnavailable(network, requested) : poolExhausted(network, allocated);
-      return { reason, isResolvedBy: (other) => hasAddressOn(other, Target, requested) };
+      const why = allocated === undefined ? addressUnavailable(network, requested) : poolExhausted(network, allocated);
+      return { why, isResolvedBy: (other) => hasAddressOn(other, Target, requested) };
     }
     attachments.push({ Network: networkReference(Target), Addresses: [...allocated] });
   }
@@ -79,12 +83,18 @@ function holdsAddress(
 
 // Docker's wording (libnetwork's ipam).
 
-function addressUnavailable({ ID, Spec }: Network, requested: readonly string[]): string {
-  return `Address already in use, or none of network ${Spec?.Name} (${ID}): ${requested.join(', ')}`;
+function addressUnavailable({ ID, Spec }: Network, requested: readonly string[]): Explanation {
+  return explained(
+    `Address already in use, or none of network ${Spec?.Name} (${ID}): ${requested.join(', ')}`,
+    reason('address-in-use', { network: ID, addresses: requested.join() }),
+  );
 }
 
-function poolExhausted({ ID, Spec }: Network, family: AddressFamily): string {
-  return `no available IPv${family} addresses on this network's address pools: ${Spec?.Name} (${ID})`;
+function poolExhausted({ ID, Spec }: Network, family: AddressFamily): Explanation {
+  return explained(
+    `no available IPv${family} addresses on this network's address pools: ${Spec?.Name} (${ID})`,
+    reason('addresses-exhausted', { network: ID }),
+  );
 }
 
 function networkReference(ID: string): NetworkAttachment['Network'] {

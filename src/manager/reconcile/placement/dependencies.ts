@@ -1,3 +1,4 @@
+import { type Explanation, explained, reason } from '../../../model/reasons/reasons.js';
 import {
   type DependencyCondition,
   dependenciesOf,
@@ -16,15 +17,20 @@ import { hasContainerStarted, isTaskEnded, isTaskRunning } from '../slots/task-s
 import { CurrentTasks } from '../updates/current-tasks.js';
 
 /**
- * Why new tasks of the service get no node yet: the first thing in `shoal.depends-on` that is not ready. '' if there is none.
+ * Why new tasks of the service get no node yet: the first thing in `shoal.depends-on` that is not ready. Undefined if there is none.
  *
  * The order counts for the first start only: a service keeps running, is restarted and is scaled while what it depends on fails. Jobs count once more
  * for each new version of the service, so that a migration runs before the update that needs it. A new version also waits for updates of services that
  * are named with `restart`.
  */
-export function awaitedDependency({ context: { view }, service, slots, plan }: ServiceReconciler): string {
+export function awaitedDependency({
+  context: { view },
+  service,
+  slots,
+  plan,
+}: ServiceReconciler): Explanation | undefined {
   const dependencies = dependenciesOf(service.Spec?.Labels ?? {});
-  if (dependencies.length === 0) return '';
+  if (dependencies.length === 0) return undefined;
   let hasRun = false;
   let hasRunThisVersion = false;
   for (const slot of slots.values()) {
@@ -41,7 +47,7 @@ export function awaitedDependency({ context: { view }, service, slots, plan }: S
     if (!isSettled && !isReady(view, dependency, condition)) return true;
     return restart && !hasRunThisVersion && isBeingUpdated(view, dependency);
   });
-  if (missing === undefined) return '';
+  if (missing === undefined) return undefined;
   plan.awaitServices(
     service.ID,
     dependencies.map((dependency) => dependency.service),
@@ -57,11 +63,15 @@ function isBeingUpdated(view: View, service: Service): boolean {
   return [...view.tasksOfService(service.ID)].some((task) => isDesiredUp(task) && !current.has(service, task));
 }
 
-function describe(view: View, dependency: ServiceDependency): string {
-  const service = view.byName('Service', dependency.service);
-  if (service === undefined) return `${describeDependency(dependency)}; there is no such service yet`;
-  if (isReady(view, service, dependency.condition)) return `waits for ${dependency.service} to be updated`;
-  return describeDependency(dependency);
+function describe(view: View, dependency: ServiceDependency): Explanation {
+  const { service, condition } = dependency;
+  const found = view.byName('Service', service);
+  const text = describeDependency(dependency);
+  if (found === undefined)
+    return explained(`${text}; there is no such service yet`, reason('dependency-missing', { service, condition }));
+  return isReady(view, found, condition)
+    ? explained(`waits for ${service} to be updated`, reason('dependency', { service, condition: 'updated' }))
+    : explained(text, reason('dependency', { service, condition }));
 }
 
 function isReady(view: View, service: Service, condition: DependencyCondition): boolean {

@@ -1,6 +1,8 @@
+import { isDeepStrictEqual } from 'node:util';
 import { isEnabled } from '../../../model/feature-level.js';
 import { isEncrypted } from '../../../model/network/encrypted-networks.js';
 import { isPerNode } from '../../../model/network/per-node-networks.js';
+import { type Explanation, explained, reason } from '../../../model/reasons/reasons.js';
 import { namespaceService } from '../../../model/service/container-options/shared-namespaces.js';
 import { isBinpacked, priorityOf } from '../../../model/service/placement-labels.js';
 import { isNetworkAttachment } from '../../../model/task/network-attachment.js';
@@ -38,7 +40,7 @@ interface UnplacedTask {
 
 /**
  * Chooses nodes for all new and pending tasks, in one batch. A task that no node can take becomes or stays `pending`, with the reason in
- * `Status.Err`.
+ * its status.
  */
 export function placeTasks(context: ReconcileContext, reconcilers: readonly ServiceReconciler[]): void {
   const newTasks = new Map<string, NewTask>();
@@ -57,15 +59,15 @@ export function placeTasks(context: ReconcileContext, reconcilers: readonly Serv
   const used = new Set<string>();
   for (const [id, place] of placed) {
     const unplacedTask = unplacedTasks.get(id)!;
-    if (place.stopFirstReason !== '' && isWithoutFallback(context, unplacedTask)) {
-      leavePending(context, unplacedTask, place.stopFirstReason, false);
+    if (place.stopFirst && isWithoutFallback(context, unplacedTask)) {
+      leavePending(context, unplacedTask, place.stopFirst, false);
       continue;
     }
     const attachments = allocateAttachments(unplacedTask.task, context.view, context.addresses);
-    if ('reason' in attachments) {
+    if ('why' in attachments) {
       const { runningTask } = unplacedTask;
       const stopsFirst = runningTask !== undefined && attachments.isResolvedBy(runningTask);
-      leavePending(context, unplacedTask, attachments.reason, stopsFirst);
+      leavePending(context, unplacedTask, attachments.why, stopsFirst);
       continue;
     }
     used.add(place.nodeID);
@@ -74,7 +76,7 @@ export function placeTasks(context: ReconcileContext, reconcilers: readonly Serv
     const stopFirstReason =
       runningTask === undefined
         ? ''
-        : overlapReason(context.view, { ...task, NodeID: place.nodeID }, runningTask) || place.stopFirstReason;
+        : overlapReason(context.view, { ...task, NodeID: place.nodeID }, runningTask) || (place.stopFirst?.text ?? '');
     const status = assignedStatus(context, unplacedTask.reconciler.updatePolicy.startFirst ? stopFirstReason : '');
     const ExpectedVolumes = volumes.expectedVolumes(unplacedTask.reconciler, unplacedTask.task, place.nodeID);
     const placement = {
@@ -93,12 +95,12 @@ export function placeTasks(context: ReconcileContext, reconcilers: readonly Serv
       context.plan.setStatus(unplacedTask.task, status);
     }
   }
-  for (const [id, reason] of unplaced) {
+  for (const [id, why] of unplaced) {
     const unplacedTask = unplacedTasks.get(id)!;
     const { task, reconciler, runningTask } = unplacedTask;
     if (awaitingRoom.has(id) && awaitsNodeUntil(task) > context.now) reconciler.wakeAt(awaitsNodeUntil(task));
     const stopsFirst = runningTask !== undefined && !awaitingRoom.has(id) && mustRelocate(reconciler, runningTask);
-    leavePending(context, unplacedTask, withPreemptor(context, task, reason), stopsFirst);
+    leavePending(context, unplacedTask, withPreemptor(context, task, why), stopsFirst);
   }
   for (const nodeID of used) checkNode(context, context.view.get('Node', nodeID));
 }
@@ -111,7 +113,7 @@ function groupsOf(
   volumes: VolumePlacement,
 ): PlacementGroup[] {
   const bySpec = new Map<TaskSpec, PlacementRequest[]>();
-  let waitsFor: string | undefined; // most services have no unplaced task
+  let waitsFor: Explanation | false | undefined; // most services have no unplaced task
   for (const slot of reconciler.slots.values()) {
     for (const task of slot.live) {
       const newTask = newTasks.get(task.ID);
@@ -119,9 +121,9 @@ function groupsOf(
       if (newTask === undefined && !isPending) continue;
       const { runningTask } = slot;
       const unplacedTask: UnplacedTask = { task, reconciler, isNew: newTask !== undefined, runningTask };
-      waitsFor ??= awaitedDependency(reconciler);
+      waitsFor ??= awaitedDependency(reconciler) ?? false;
       // What the new version waits for does not hold up tasks of the stable one.
-      if (waitsFor !== '' && !canariesAwaitedBy(reconciler.service, slot.number)) {
+      if (waitsFor && !canariesAwaitedBy(reconciler.service, slot.number)) {
         leavePending(reconciler.context, unplacedTask, waitsFor, false);
         continue;
       }
@@ -130,15 +132,17 @@ function groupsOf(
       const shared = namespaceService(spec.ContainerSpec?.OptionLabels ?? {});
       if (shared !== undefined) {
         if (!isEnabled('shared-namespaces', reconciler.context.view.cluster())) {
-          leavePending(reconciler.context, unplacedTask, 'waits until all managers are upgraded', false);
+          const why = explained('waits until all managers are upgraded', reason('managers-outdated', {}));
+          leavePending(reconciler.context, unplacedTask, why, false);
           continue;
         }
         unplacedTask.namespaceTask = namespaceTask(reconciler, shared, slot);
         if (unplacedTask.namespaceTask === undefined) {
+          const text = `waits for ${shared} to start, to share its namespaces`;
           leavePending(
             reconciler.context,
             unplacedTask,
-            `waits for ${shared} to start, to share its namespaces`,
+            explained(text, reason('namespaces', { service: shared })),
             false,
           );
           continue;
@@ -237,23 +241,22 @@ function isWithoutFallback(context: ReconcileContext, { reconciler, runningTask 
 function leavePending(
   context: ReconcileContext,
   { task, reconciler, isNew, runningTask }: UnplacedTask,
-  reason: string,
+  why: Explanation,
   stopsFirst: boolean,
 ): void {
   context.plan.unplaced.add(reconciler.service.ID);
   const canStopFirst = isEnabled('stop-first-fallback', context.view.cluster());
-  const status = pendingStatus(context, reason);
   const PredecessorPreemptedBy = preemptorOf(context.view, task);
   if (isNew) {
-    Object.assign(task, { Status: status, PredecessorPreemptedBy });
+    Object.assign(task, { Status: pendingStatus(context, why), PredecessorPreemptedBy });
     if (runningTask !== undefined) task.DesiredState = 'ready';
-    if (stopsFirst && canStopFirst) task.StopFirstReason = reason;
+    if (stopsFirst && canStopFirst) task.StopFirstReason = why.text;
     return;
   }
-  if (task.Status?.Err !== reason) context.plan.setStatus(task, status);
+  keepPending(context, task, why);
   if (task.PredecessorPreemptedBy !== PredecessorPreemptedBy) context.plan.changeTask(task, { PredecessorPreemptedBy });
   if (stopsFirst && canStopFirst && task.StopFirstReason === '')
-    context.plan.changeTask(task, { StopFirstReason: reason });
+    context.plan.changeTask(task, { StopFirstReason: why.text });
 }
 
 /** Of a task that has a node. */
@@ -262,9 +265,15 @@ export function assignedStatus(context: ReconcileContext, stopFirstReason = ''):
   return { ...emptyStatus(context), State: 'assigned', Message: `scheduler assigned task to node${why}` };
 }
 
-/** Of a task that cannot get a node or an address, with the reason. */
-export function pendingStatus(context: ReconcileContext, reason: string): TaskStatus {
-  return { ...emptyStatus(context), State: 'pending', Message: 'pending task scheduling', Err: reason };
+/** Records why a stored task cannot get a node or an address, if that is news. */
+export function keepPending(context: ReconcileContext, task: Task, why: Explanation): void {
+  const storable = isEnabled('reasons', context.view.cluster()) ? why.reasons : task.Status?.Reasons;
+  if (task.Status?.Err !== why.text || !isDeepStrictEqual(task.Status.Reasons, storable))
+    context.plan.setStatus(task, pendingStatus(context, why));
+}
+
+function pendingStatus(context: ReconcileContext, { text, reasons }: Explanation): TaskStatus {
+  return { ...emptyStatus(context), State: 'pending', Message: 'pending task scheduling', Err: text, Reasons: reasons };
 }
 
 function emptyStatus(context: ReconcileContext): TaskStatus {

@@ -1,4 +1,5 @@
 import { isEnabled } from '../../../model/feature-level.js';
+import { type Explanation, explained, reason } from '../../../model/reasons/reasons.js';
 import { priorityOf } from '../../../model/service/placement-labels.js';
 import { isGlobal } from '../../../model/service/service-mode.js';
 import type { Task } from '../../../model/types.js';
@@ -83,7 +84,12 @@ export function preemptorOf(view: View, { ReplacesTaskID, PredecessorPreemptedBy
 }
 
 /** Why a task is pending, with the service that its predecessor made room for. */
-export function withPreemptor({ view }: ReconcileContext, task: Task, reason: string): string {
+export function withPreemptor({ view }: ReconcileContext, task: Task, why: Explanation): Explanation {
   const service = preemptorOf(view, task);
-  return service ? `${reason}; made room for ${service}, which has a higher priority` : reason;
+  if (!service) return why;
+  return explained(
+    `${why.text}; made room for ${service}, which has a higher priority`,
+    ...why.reasons,
+    reason('preempted', {}),
+  );
 }

@@ -37,7 +37,7 @@ export class VolumePlacement {
     const groups = new Map<string, VolumeGroup & { requests: PlacementRequest[] }>();
     const exclusionsOf = oncePerSlot(JSON.stringify(mounts), (slot) => {
       const exclusions = this.exclusionsOf(reconciler, spec, slot);
-      return { exclusions, key: JSON.stringify(exclusions.map(({ nodeIDs, reason }) => [reason, ...nodeIDs])) };
+      return { exclusions, key: JSON.stringify(exclusions.map(({ nodeIDs, why }) => [why.text, ...nodeIDs])) };
     });
     for (const request of requests) {
       const { exclusions, key } = exclusionsOf(request.slot ?? 0);

@@ -64,8 +64,8 @@ describe('monitoring', () => {
       Status: { State: 'running' },
       NetworksAttachments: [{ Network: { ID: 'net' }, Addresses: ['10.0.1.2/29'] }],
     });
-    const Err = 'no suitable node (insufficient resources on 2 nodes; unsupported platform on 1 node)';
-    backend.addTask({ ID: 'waits', ServiceID: 'web', DesiredState: 'running', Status: { State: 'pending', Err } });
+    const Reasons = [{ Code: 'resources' }, { Code: 'platform' }];
+    backend.addTask({ ID: 'waits', ServiceID: 'web', DesiredState: 'running', Status: { State: 'pending', Reasons } });
     const series = await scrape();
     assert.equal(series.get('shoal_service_desired_replicas{service="web"}'), 3);
     assert.equal(series.get('shoal_service_running_replicas{service="web"}'), 1);

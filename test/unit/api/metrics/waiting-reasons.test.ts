@@ -1,7 +1,11 @@
 import assert from 'node:assert/strict';
 import { waitingReason } from '../../../../src/api/metrics/waiting-reasons.js';
 import { complete } from '../../../../src/model/encoding/codec.js';
+import { reason } from '../../../../src/model/reasons/reasons.js';
+import type { Reason } from '../../../../src/model/types.js';
 import { placementFilters } from '../../../../src/scheduler/filters.js';
+
+const labelOf = (...Reasons: Reason[]) => waitingReason(complete('TaskStatus', { Reasons }));
 
 describe('the reason for which a task waits', () => {
   it('is known for every filter of the scheduler', () => {
@@ -20,19 +24,23 @@ describe('the reason for which a task waits', () => {
       announcesGPUs: true,
     });
     assert.ok(filters.length >= 9);
-    for (const filter of filters) {
-      for (const nodes of [1, 2]) assert.notEqual(waitingReason(filter.reason(nodes)), 'other', filter.reason(nodes));
-    }
+    for (const filter of filters)
+      assert.notEqual(labelOf(...filter.reasons([complete('Node', {})])), 'other', filter.text(1));
   });
 
   it('is the one that most nodes have', () => {
     assert.equal(
-      waitingReason(
-        'no suitable node (host-mode port already in use on 3 nodes; scheduling constraints not satisfied on 1 node)',
-      ),
+      labelOf(reason('host-port', { ports: 'tcp/80' }), reason('constraint', { constraint: 'a==b' })),
       'port',
     );
-    assert.equal(waitingReason("no available IPv4 addresses on this network's address pools: a (b)"), 'address');
-    assert.equal(waitingReason('no suitable node'), 'other');
+    assert.equal(labelOf(reason('addresses-exhausted', { network: 'a' })), 'address');
+    assert.equal(labelOf(reason('no-node', {})), 'other');
+    assert.equal(labelOf(), 'other');
+  });
+
+  it('is what the node with its data lacks, if that takes tasks', () => {
+    const data = reason('volume-node', { volumes: 'data' });
+    assert.equal(labelOf(data, reason('gpu', {})), 'gpu');
+    assert.equal(labelOf(data, reason('node-unavailable', {})), 'other');
   });
 });

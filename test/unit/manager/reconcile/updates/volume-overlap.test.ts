@@ -4,7 +4,7 @@ import { previewChange } from '../../../../../src/manager/dry-run/preview.js';
 import { oldestLevel } from '../../../../../src/model/feature-level.js';
 import { containerName } from '../../../../../src/model/task/task-names.js';
 import type { MountInit, ServiceSpecInit } from '../../../../../src/model/types.js';
-import { waitingText } from '../../../../../src/model/volume/overlap.js';
+import { heldBackFor } from '../../../../../src/model/volume/overlap.js';
 import { ReconcileHarness } from '../../../../helpers/manager/reconcile-harness.js';
 
 const data: MountInit = { Type: 'volume', Source: 'data', Target: '/data' };
@@ -185,17 +185,22 @@ describe('start-first with a volume', () => {
     assert.deepEqual([overlaps(), status()?.State], [false, 'completed']);
   });
 
+  function heldBack(container: string) {
+    const { text, reasons } = heldBackFor(container, 'data');
+    return { Err: text, Reasons: reasons };
+  }
+
   it('stops the task for which the node holds its successor back', () => {
     start([]);
     const [old] = cluster.running('db');
     force();
     cluster.planAll();
     const successor = cluster.desiredUp('db').find(({ ID }) => ID !== old!.ID)!;
-    cluster.report(successor, 'starting', { Err: waitingText('db.1.stranger', 'data') });
+    cluster.report(successor, 'starting', heldBack('db.1.stranger'));
     cluster.planAll();
     assert.equal(cluster.running('db').length, 1);
     const before = cluster.store.get('Task', successor.ID);
-    cluster.report(successor, 'starting', { Err: waitingText(containerName(old!), 'data') });
+    cluster.report(successor, 'starting', heldBack(containerName(old!)));
     const change = { kind: 'Task' as const, id: successor.ID, before, after: cluster.store.get('Task', successor.ID) };
     assert.ok(
       ReconcileQueue.upToDate(cluster.store).recordChange(change, cluster.store),
@@ -205,6 +210,17 @@ describe('start-first with a volume', () => {
     assert.equal(cluster.running('db').length, 0);
     cluster.settle();
     assert.ok(status()?.Message.endsWith(reason));
+  });
+
+  it('does so as well where the report has lost its reasons on the way', () => {
+    start([]);
+    const [old] = cluster.running('db');
+    force();
+    cluster.planAll();
+    const successor = cluster.desiredUp('db').find(({ ID }) => ID !== old!.ID)!;
+    cluster.report(successor, 'starting', { Err: heldBack(containerName(old!)).Err });
+    cluster.planAll();
+    assert.equal(cluster.running('db').length, 0);
   });
 
   it('is announced as stop-first by the dry run of an update and of a rollback', async () => {
