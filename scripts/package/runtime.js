@@ -4,7 +4,7 @@ import { mkdirSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
 /** Node.js from npm packages that have its official binaries. A new version needs the `integrity` of both: `npm view NAME@VERSION dist.integrity` */
-const version = '24.23.0';
+export const version = '24.23.0';
 
 /** By Debian's names. `loader` is the program of glibc that starts others. */
 export const architectures = {

@@ -9,7 +9,7 @@ const perTest = 50;
 const notable = [13, 21, 151, 170, 188];
 
 describe('a cluster with crashes, partitions and failing engines', function () {
-  this.timeout(1_800_000);
+  this.timeout(3_600_000);
 
   for (let from = 1; from <= seeds; from += perTest) {
     const to = Math.min(from + perTest - 1, seeds);

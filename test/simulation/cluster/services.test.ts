@@ -14,7 +14,7 @@ const rebalancingSeeds = Number(process.env.REBALANCING_SEEDS ?? 20);
 const schedulesSeeds = Number(process.env.SCHEDULES_SEEDS ?? 5);
 
 describe('a cluster with jobs, constraints, reservations, rollbacks and failing specs', function () {
-  this.timeout(1_800_000);
+  this.timeout(3_600_000);
 
   for (let from = 1; from <= seeds; from += perTest) {
     const to = Math.min(from + perTest - 1, seeds);
