@@ -218,7 +218,7 @@ export const daemon: CommandSpec = {
       hostname: values.get(hostnameFlag) ?? defaults.hostname,
       labels: {
         ...Object.fromEntries(values.get(labelFlag) ?? []),
-        ...(values.get(privilegedFlag) && { [allowPrivilegedLabel]: 'true' }),
+        ...(values.get(privilegedFlag) && { [allowPrivilegedLabel.name]: 'true' }),
       },
       genericResources: parseGenericResources(values.get(genericFlag) ?? []),
       imageRetention_ms: values.get(imageRetentionFlag) ?? defaults.imageRetention_ms,

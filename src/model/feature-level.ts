@@ -6,6 +6,7 @@ import { shoalVersion } from './version.js';
 //
 // - A field with the option `since` in the proto files is written from that level on: `encodeTransaction` leaves it out before.
 // - Other behaviour that all managers must share, or that needs such a field, asks `isEnabled`.
+// - A label has its level in its row of the table of labels.
 
 /** The levels that this build can work at, and the first version with each. */
 const versions: ReadonlyMap<number, string> = new Map([
@@ -44,12 +45,8 @@ const features = {
   'per-node-networks': 4,
   /** Services are pinned to the image that its name stood for when they were deployed. */
   'image-pins': 4,
-  /** Nodes know the label that chooses what Docker's socket leads to. */
-  'docker-socket': 4,
   /** Tasks carry the number of restarts before them, so that the task history need not keep those. */
   'restart-counts': 4,
-  /** Nodes know the label with the options of a tmpfs. */
-  'tmpfs-options': 4,
   /** Tasks mount images. */
   'image-mounts': 4,
   /** Nodes report their volumes. */

@@ -4,13 +4,11 @@ import { canEncrypt } from '../model/network/encrypted-networks.js';
 import { parseConstraints, satisfies } from '../model/node/constraints.js';
 import { isPlatform } from '../model/node/platforms.js';
 import { reason } from '../model/reasons/reasons.js';
-import { dockerSocketLabel } from '../model/service/container-options/docker-socket.js';
 import {
   allowPrivilegedLabel,
   allowsPrivileged,
   requirementsOfOptions,
 } from '../model/service/container-options/node-requirements.js';
-import { tmpfsLabel } from '../model/service/container-options/tmpfs.js';
 import { engineMajor, requiredEngineMajor } from '../model/service/engine-requirements.js';
 import type { Node, Reason, TaskSpec } from '../model/types.js';
 import { demandOf } from './demand.js';
@@ -105,12 +103,10 @@ function resources(spec: TaskSpec): PlacementFilter | undefined {
 
 /** The feature level that a task needs of its node: an older build would ignore the fields and labels that it does not know, or reject the task. */
 export function requiredLevel(spec: TaskSpec, perNodeNetworks: ReadonlySet<string>): number {
-  const choosesSocket = spec.ContainerSpec?.OptionLabels[dockerSocketLabel] !== undefined;
   const isOnPerNodeNetwork = spec.Networks.some(({ Target }) => perNodeNetworks.has(Target));
   return Math.max(
     requiredLevelOfSpec(spec),
-    choosesSocket ? levelOf('docker-socket') : 0,
-    spec.ContainerSpec?.OptionLabels[tmpfsLabel] === undefined ? 0 : levelOf('tmpfs-options'),
+    requirementsOfOptions(spec).nodeLevel,
     spec.ContainerSpec?.Mounts.some(({ Type }) => Type === 'image') ? levelOf('image-mounts') : 0,
     isOnPerNodeNetwork ? levelOf('per-node-networks') : 0,
   );

@@ -78,7 +78,7 @@ const meanings: Readonly<Record<string, string>> = {
 /** The page with its table of all keys, which is made from the schema and the table of container options. */
 export function composePage(): string {
   const labels = new Map(
-    containerOptions.map(({ composeKey, label }) => {
+    containerOptions.map(({ composeKey, name: label }) => {
       const [key = '', part] = composeKey.split('.');
       return [key, part === undefined ? label : label.replace(/[^.]+$/, '…')];
     }),

@@ -6,10 +6,10 @@ import {
 
 const inCell = (text: string) => text.replaceAll('|', '\\|');
 
-function row({ label, flag, kind, usage, engineField, engineMajor }: ContainerOption): string {
-  const version = engineMajor === 0 ? '' : `; Docker Engine ${engineMajor} or newer`;
+function row({ name, flag, kind, help, engineField, engineMajor }: ContainerOption): string {
+  const version = engineMajor === undefined ? '' : `; Docker Engine ${engineMajor} or newer`;
   const field = engineField === '' ? 'the node itself' : `\`${engineField}\``;
-  return `| \`${label}\` | \`--${flag}${kind === '' ? '' : ` ${kind}`}\` | ${inCell(usage)}${version} | ${field} |`;
+  return `| \`${name}\` | \`--${flag}${kind === '' ? '' : ` ${kind}`}\` | ${inCell(help)}${version} | ${field} |`;
 }
 
 /** docs/reference/container-options.md */
@@ -47,18 +47,8 @@ In \`service update\`, lists have flags that end in \`-add\` and \`-rm\`; an emp
 
 ## Networks
 
-The options of one network are labels \`shoal.networks.NETWORK.OPTION\`, with the network's name in the cluster. The flag is a field of
-\`--network\`: \`--network name=lan,ip=10.0.5.20\`.
-
-| option | field | meaning |
-|---|---|---|
-| \`ipv4-address\`, \`ipv6-address\` | \`ip\`, \`ip6\` | the task's address: a free one of the network's subnets |
-| \`mac-address\` | \`mac-address\` | Docker Engine 25 or newer |
-| \`link-local-ips\` | \`link-local-ip\` | further addresses in 169.254.0.0/16 or fe80::/10 |
-| \`priority\` | \`priority\` | networks with a higher one are connected first |
-| \`gw-priority\` | \`gw-priority\` | the network with the highest one has the default route; Docker Engine 28 or newer |
-
-All but the priorities need a service with one replica.
+The options of one network are [labels](labels.md#networks-of-a-service) with its name in the cluster, or fields of \`--network\` (\`ip\`, \`ip6\`,
+\`mac-address\`, \`link-local-ip\`, \`priority\`, \`gw-priority\`): \`--network name=lan,ip=10.0.5.20\`. All but the priorities need a service with one replica.
 
 ## Privileged containers
 

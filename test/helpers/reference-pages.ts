@@ -11,6 +11,7 @@ import { compatibilityPage } from './compatibility.js';
 import { composePage } from './compose-page.js';
 import { containerOptionsPage } from './container-options-page.js';
 import { enginesPage } from './engine-results.js';
+import { labelsPage } from './labels-page.js';
 import { metricsPage } from './metrics-page.js';
 
 // The generated pages of docs/: `npm run docs` writes them, test/unit/docs.test.ts compares them.
@@ -133,6 +134,7 @@ export async function generatedPages(): Promise<Record<string, string>> {
     'docs/reference/container-options.md': containerOptionsPage(),
     'docs/reference/daemon.md': daemonPage(),
     'docs/reference/engines.md': enginesPage(),
+    'docs/reference/labels.md': labelsPage(),
     'docs/reference/metrics.md': metricsPage(),
   };
 }

@@ -1,14 +1,8 @@
 import assert from 'node:assert/strict';
-import { readFileSync } from 'node:fs';
-import { join } from 'node:path';
-import { scaleLabels } from '../../src/features/autoscaling/labels.js';
-import { canaryLabels } from '../../src/features/canaries/labels.js';
-import { scheduleLabels } from '../../src/features/schedules/labels.js';
 import { messageOf } from '../../src/model/errors.js';
-import { packageRoot } from '../../src/model/package-root.js';
+import type { LabelRow } from '../../src/model/labels/label-row.js';
+import { isNameOf, rowsOn } from '../../src/model/labels/label-table.js';
 import { seededRandom } from '../../src/model/random.js';
-import { containerOptions } from '../../src/model/service/container-options/container-options.js';
-import { networkOptions } from '../../src/model/service/container-options/network-options.js';
 import { CheckedDeployer } from '../helpers/deployments/checked-deployer.js';
 import { commonFeatures, composeFeatures, droppedFeatures, labelFeatures } from '../helpers/deployments/features.js';
 import { GeneratedStack } from '../helpers/deployments/generated-stack.js';
@@ -22,18 +16,6 @@ const seeds = Math.max(round, Number(process.env.DEPLOYMENT_SEEDS ?? 0));
 const notable = [10];
 const versions = 4;
 const features = { ...labelFeatures, ...commonFeatures, ...droppedFeatures, ...composeFeatures };
-
-/** The labels of services in the reference, and those that it abbreviates; as patterns. */
-function documentedLabels(): string[] {
-  const page = readFileSync(join(packageRoot(), 'docs/reference/labels.md'), 'utf8');
-  const cells = /^## Services$[\s\S]*?^## /m.exec(page)![0].match(/^\| `[^|]*/gm)!;
-  return [
-    ...cells.join('').match(/(?<=`)shoal\.[^`]*/g)!,
-    ...[canaryLabels, scaleLabels, scheduleLabels].flatMap((group) => Object.values(group)),
-    ...containerOptions.map(({ label }) => label),
-    ...Object.keys(networkOptions).map((option) => `shoal.networks.….${option}`),
-  ].map((label) => `^${label.replaceAll('.', '\\.').replace('…', '.+').replace(/<.*>/, '\\d+')}$`);
-}
 
 describe('generated stacks', () => {
   const storedLabels = new Set<string>();
@@ -85,8 +67,13 @@ describe('generated stacks', () => {
   }
 
   it('have every shoal.* label of services', () => {
-    const isMissing = (pattern: string) => ![...storedLabels].some((label) => new RegExp(pattern).test(label));
-    assert.deepEqual(documentedLabels().filter(isMissing), [], 'add them to test/helpers/deployments/features.ts');
+    const isStored = (row: LabelRow) => [...storedLabels].some((name) => isNameOf(row, name));
+    assert.deepEqual(
+      rowsOn('service')
+        .filter((row) => !isStored(row))
+        .map(String),
+      [],
+    );
   });
 
   it('meet every incident and every effect', () => {

@@ -164,13 +164,6 @@ describe('the documentation', () => {
     );
   });
 
-  it('has every label of the program, and no other', () => {
-    const label = /\bshoal\.(?:ports|(?:lb|network|spec|tunnel)\.[a-z]+)/g;
-    const labelsIn = (text: string) => [...text.matchAll(label)].map(([name]) => name);
-    const inSources = new Set(filesBelow('src', '.ts').flatMap((path) => labelsIn(read(path))));
-    assert.deepEqual([...new Set(labelsIn(read('docs/reference/labels.md')))].sort(), [...inSources].sort());
-  });
-
   it('quotes only log messages that the program writes', () => {
     const [, table = ''] = read('docs/guide/troubleshooting.md').split(/^## (?:Log messages|Recovery)$/m);
     const cells = [...table.matchAll(/^\| (`.*?`) \| /gm)].map(([, cell]) => cell!);

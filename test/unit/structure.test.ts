@@ -130,6 +130,10 @@ describe('the structure of the sources', () => {
     assert.deepEqual([...packagesLoadedBy(commands)].sort(), ['commander', 'croner', 'protobufjs', 'yaml']); // all but the first for stacks
   });
 
+  it('loads no package for the table of labels, from which commands have flags', () => {
+    assert.deepEqual([...packagesLoadedBy([join(src, 'model/labels/label-table.ts')])], []);
+  });
+
   it('has no circle of imports', () => {
     assert.deepEqual(circularImports(files), []);
   });

@@ -2,10 +2,11 @@ import { isDeepStrictEqual } from 'node:util';
 import { matchesStack } from '../../model/access/roles.js';
 import { complete } from '../../model/encoding/codec.js';
 import { ShoalError } from '../../model/errors.js';
+import type { LabelMap } from '../../model/labels/label-row.js';
+import { knownLabels } from '../../model/labels/label-table.js';
 import { driverOf, isOnNodesLink, isPerNode } from '../../model/network/per-node-networks.js';
 import { namespaceService } from '../../model/service/container-options/shared-namespaces.js';
 import { dependenciesOf } from '../../model/service/depends-on.js';
-import { priorityLabel, priorityOf } from '../../model/service/placement-labels.js';
 import { networkAttachmentsOf } from '../../model/service/service-networks.js';
 import { stackLabel, stackOf } from '../../model/service/stack-label.js';
 import type { Network, Node, OperationInit, Service, ServiceSpec } from '../../model/types.js';
@@ -74,15 +75,26 @@ function authorizeNodeUpdate(caller: Caller, view: View, after: Node): void {
 
 function authorizeService(caller: Caller, view: View, before: ServiceSpec | null | undefined, { Spec }: Service): void {
   if (Spec === null) return;
+  authorizeLabels(caller, before?.Labels ?? {}, Spec.Labels);
   const added = addedHostAccess(before, Spec) ?? addedLink(view, before, Spec);
   if (added !== undefined)
     requireRole(caller, 'admin', `adding ${added} to a service, which reaches the node that it runs on,`);
   if (caller.stack === '') return;
-  if (priorityOf(Spec) > Math.max(0, priorityOf(before)))
-    requireRole(caller, 'admin', `raising ${priorityLabel} above 0, which can stop tasks of other stacks,`);
   authorizeMounts(caller, view, before, Spec);
   requireOwnNamespaces(caller, view, before, Spec);
   if (!before) requireUnclaimedName(caller, view, Spec.Name);
+}
+
+/** The roles that the table of labels asks for. */
+function authorizeLabels(caller: Caller, before: LabelMap, after: LabelMap): void {
+  for (const { row, name, text } of knownLabels('service', after)) {
+    if (row.role === undefined || before[name] === text) continue;
+    const change = { given: `${name}=${text}`, value: row.read(after), before: row.read(before) };
+    const what = row.guardedChange
+      ? row.guardedChange({ ...change, isLimited: caller.stack !== '' })
+      : `setting ${change.given}`;
+    if (what !== undefined) requireRole(caller, row.role, what);
+  }
 }
 
 /** A network that would put the service's tasks on a link of their nodes, where they can pose as any machine. */

@@ -1,9 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { comparableTaskSpec } from '../../model/service/comparable-spec.js';
-import { containerOptionOf } from '../../model/service/container-options/container-options.js';
 import { dockerSocketLabel } from '../../model/service/container-options/docker-socket.js';
-import { parseSecurityOptions } from '../../model/service/container-options/security-options.js';
-import { busyPortLabel, takesBusyPorts } from '../../model/service/shoal-labels.js';
+import { balancerLabels, takesBusyPorts } from '../../model/service/shoal-labels.js';
 import type { Mount, ServiceSpec } from '../../model/types.js';
 
 /** Something of a service that could take over its node. */
@@ -13,14 +11,14 @@ interface HostAccess {
   extent: unknown;
 }
 
-/** What a service would get of its node that it did not have before; undefined if that is nothing. */
+/** What a service would get of its node that it did not have before, other than by a label; undefined if that is nothing. */
 export function addedHostAccess(before: ServiceSpec | null | undefined, after: ServiceSpec): string | undefined {
   const known = before ? hostAccessOf(before) : [];
   return hostAccessOf(after).find((one) => !known.some((other) => isDeepStrictEqual(one, other)))?.name;
 }
 
 function hostAccessOf(spec: ServiceSpec): HostAccess[] {
-  const { TaskTemplate, Networks, Labels } = spec;
+  const { TaskTemplate, Networks } = spec;
   const container = TaskTemplate?.ContainerSpec;
   const attached = [...(TaskTemplate?.Networks ?? []), ...Networks].some(({ Target }) => Target === 'host');
   return [
@@ -28,9 +26,6 @@ function hostAccessOf(spec: ServiceSpec): HostAccess[] {
     ...privilegesOf(spec),
     ...(container?.CapabilityAdd ?? []).map((capability) => whole(`the capability ${capability}`)),
     ...(attached ? [whole('the network host')] : []),
-    ...Object.entries(Labels)
-      .filter(([label, value]) => reachesNode(label, value))
-      .map(([label, value]) => whole(`${label}=${value}`)),
     ...takenPortsOf(spec),
   ];
 }
@@ -80,22 +75,11 @@ function privilegesOf(spec: ServiceSpec): HostAccess[] {
   ];
 }
 
-/** Labels that nodes need not allow, as a service's own fields can do the same, and those that nodes must allow. */
-function reachesNode(label: string, value: string): boolean {
-  if (label === 'shoal.volumes.selinux') return true; // changes the labels of the node's files
-  if (label === 'shoal.security-opt') return parseSecurityOptions(value).some((one) => !isRestriction.test(one));
-  return containerOptionOf(label)?.isPrivileged(value) ?? false;
-}
-
-const isRestriction = /^(?:no-new-privileges|seccomp=builtin$)/;
-
 /** Published ports that are taken from other programs of the nodes. */
 function takenPortsOf({ Labels, EndpointSpec }: ServiceSpec): HostAccess[] {
   if (!takesBusyPorts(Labels)) return [];
-  const name = `${busyPortLabel}=take`;
-  const ports = (EndpointSpec?.Ports ?? []).map(({ PublishedPort, Protocol, HostIPs }) => ({
-    name: `${name} for port ${PublishedPort}/${Protocol}`,
+  return (EndpointSpec?.Ports ?? []).map(({ PublishedPort, Protocol, HostIPs }) => ({
+    name: `${balancerLabels.busyPort}=take for port ${PublishedPort}/${Protocol}`,
     extent: HostIPs,
   }));
-  return [whole(name), ...ports];
 }

@@ -174,7 +174,7 @@ async function update(api: Api, context: RequestContext): Promise<void> {
   const current = view.cluster()?.Spec ?? null;
   const spec = withSwarmDefaults(keepOmittedSettings(given, new JSONBody(body), current));
   // What was allowed once is no reason to refuse another change.
-  if (spec.Labels[tunnelSubnetLabel] !== current?.Labels[tunnelSubnetLabel]) {
+  if (spec.Labels[tunnelSubnetLabel.name] !== current?.Labels[tunnelSubnetLabel.name]) {
     checkTunnelSubnetFree(spec, (subnet) => tunnelCollision(subnet, view));
   }
   if (isDryRun(context)) {

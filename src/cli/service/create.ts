@@ -1,6 +1,3 @@
-import { scaleFlags } from '../../features/autoscaling/flags.js';
-import { canaryFlags } from '../../features/canaries/flags.js';
-import { scheduleFlags } from '../../features/schedules/flags.js';
 import type { Preview, ServiceSpec } from '../../model/api-types.js';
 import { normaliseImageName } from '../../model/service/image-name.js';
 import type { CommandSpec } from '../base/command-line/command.js';
@@ -8,12 +5,9 @@ import { textFlag } from '../base/command-line/flag.js';
 import { CliError } from '../base/errors.js';
 import { dryRunFlag, dryRunQuery, printPreview } from '../base/output/dry-run.js';
 import { applyFlags } from './flags/apply-flags.js';
-import { createOptionFlags } from './flags/container-options.js';
-import { dependsOnFlag } from './flags/depends-on.js';
+import { createLabelFlags } from './flags/label-flags.js';
 import { createListFlags } from './flags/list-flags.js';
-import { priorityFlag } from './flags/placement.js';
 import * as scalars from './flags/scalar-flags.js';
-import { volumeOverlapFlag, volumePlacementFlag } from './flags/volumes.js';
 import { waitForService } from './output/progress.js';
 import { pinImage, registryAuthFor } from './pin-image.js';
 
@@ -44,27 +38,13 @@ function parseMode(word: string): NonNullable<ServiceSpec['Mode']> {
  * 2. Put its value into the ServiceSpec in flags/apply-flags.ts, or in flags/apply-container-flags.ts for the ContainerSpec.
  * 3. If Docker lacks the flag, mark it with `isShoalOnly: true`.
  * 4. Run `npm run docs`, which lists it in docs/reference/.
- * An option that Docker's service specification has no field for goes into the table `containerOptions` instead, and has its flag from there.
+ * What Docker's service specification has no field for is a label instead, and has its flag from its row (model/labels/label-row.ts).
  */
 export const serviceCreate: CommandSpec = {
   usage: '[OPTIONS] IMAGE [COMMAND] [ARG...]',
   operands: { min: 1, max: Number.POSITIVE_INFINITY },
   optionsFirst: true,
-  flags: [
-    nameFlag,
-    modeFlag,
-    ...scalars.scalarFlags,
-    ...createListFlags,
-    dependsOnFlag,
-    ...Object.values(canaryFlags),
-    priorityFlag,
-    volumePlacementFlag,
-    volumeOverlapFlag,
-    ...Object.values(scaleFlags),
-    ...Object.values(scheduleFlags),
-    ...createOptionFlags,
-    dryRunFlag,
-  ],
+  flags: [nameFlag, modeFlag, ...scalars.scalarFlags, ...createListFlags, ...createLabelFlags, dryRunFlag],
   async run(context, values, [image = '', ...args]) {
     const spec: ServiceSpec = {
       Name: values.get(nameFlag) ?? '',

@@ -1,6 +1,3 @@
-import { scaleFlags } from '../../features/autoscaling/flags.js';
-import { canaryFlags } from '../../features/canaries/flags.js';
-import { scheduleFlags } from '../../features/schedules/flags.js';
 import type { Service, ServiceSpec } from '../../model/api-types.js';
 import { cloneExact } from '../../model/encoding/int64.js';
 import { isMovableName, normaliseImageName } from '../../model/service/image-name.js';
@@ -12,12 +9,9 @@ import { CliError } from '../base/errors.js';
 import { dryRunFlag, printPreview } from '../base/output/dry-run.js';
 import { setList, splitCommandFlag } from './flags/apply-container-flags.js';
 import { applyFlags } from './flags/apply-flags.js';
-import { updateOptionFlags } from './flags/container-options.js';
-import { dependsOnFlag } from './flags/depends-on.js';
+import { updateLabelFlags } from './flags/label-flags.js';
 import { updateListFlags } from './flags/list-flags.js';
-import { priorityFlag } from './flags/placement.js';
 import * as scalars from './flags/scalar-flags.js';
-import { startEmptyFlag, volumeOverlapFlag, volumePlacementFlag } from './flags/volumes.js';
 import { waitForService } from './output/progress.js';
 import { pinImage, registryAuthFor } from './pin-image.js';
 import { getService, postUpdate, previewUpdate } from './requests.js';
@@ -26,6 +20,11 @@ const imageFlag = textFlag('image', 'Service image tag');
 const argsFlag = textFlag('args', 'Service command args', { kind: 'command' });
 const forceFlag = booleanFlag('force', 'Force update even if no changes require it');
 const rollbackFlag = booleanFlag('rollback', 'Rollback to previous specification');
+const startEmptyFlag = booleanFlag(
+  'start-empty',
+  'Start the tasks that wait for the node with their volumes on any node, with empty ones',
+  { isShoalOnly: true },
+);
 
 /** Flags that are not given keep their value in an update, so help shows no default. */
 function withoutDefault(flag: Flag<unknown>): Flag<unknown> {
@@ -43,15 +42,8 @@ export const serviceUpdate: CommandSpec = {
     rollbackFlag,
     ...scalars.scalarFlags.map(withoutDefault),
     ...updateListFlags,
-    dependsOnFlag,
-    ...Object.values(canaryFlags).map(withoutDefault),
-    withoutDefault(priorityFlag),
-    withoutDefault(volumePlacementFlag),
-    withoutDefault(volumeOverlapFlag),
+    ...updateLabelFlags.map(withoutDefault),
     startEmptyFlag,
-    ...Object.values(scaleFlags).map(withoutDefault),
-    ...Object.values(scheduleFlags).map(withoutDefault),
-    ...updateOptionFlags,
     dryRunFlag,
   ],
   async run(context, values, [reference = '']) {

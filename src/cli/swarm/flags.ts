@@ -1,8 +1,7 @@
-import { rebalancingLabel, rebalancingValues } from '../../features/rebalancing/labels.js';
 import type { SwarmSpec } from '../../model/api-types.js';
-import { tunnelSubnetLabel } from '../../model/network/tunnel-subnet.js';
 import { defaultClusterPort } from '../../model/node/cluster-port.js';
 import { booleanFlag, type FlagValues, textFlag, valueFlag } from '../base/command-line/flag.js';
+import { applyLabelFlags, labelFlagsOn } from '../base/command-line/label-flags.js';
 import type { CommandContext } from '../base/context.js';
 import { parseDuration, parseInteger } from '../base/output/units.js';
 import { externalCaFlag, readExternalCAs } from './external-ca.js';
@@ -63,19 +62,7 @@ const historyFlag = valueFlag(
     defaultText: '5',
   },
 );
-const tunnelSubnetFlag = {
-  ...textFlag('tunnel-subnet', 'IPv4 subnet (/14) for tunnels between nodes ("auto" to let the cluster choose)', {
-    defaultText: '"auto"',
-  }),
-  isShoalOnly: true,
-};
-const rebalanceFlag = {
-  ...textFlag('rebalance', 'Move tasks to nodes that join or return ("on", "off")', {
-    defaultText: '"on"',
-    values: rebalancingValues,
-  }),
-  isShoalOnly: true,
-};
+const labelFlags = labelFlagsOn('cluster');
 /** Flags of both `swarm init` and `swarm update`. */
 export const specFlags = [
   autolockFlag,
@@ -85,8 +72,7 @@ export const specFlags = [
   snapshotIntervalFlag,
   historyFlag,
   externalCaFlag,
-  tunnelSubnetFlag,
-  rebalanceFlag,
+  ...labelFlags.values(),
 ];
 
 /**
@@ -99,7 +85,7 @@ export async function mergeSpec(
   values: FlagValues,
   rootPEM: string,
 ): Promise<SwarmSpec> {
-  const merged: SwarmSpec = { ...spec };
+  const merged: SwarmSpec = { ...spec, Labels: applyLabelFlags(labelFlags, spec.Labels, values) };
   const history = values.get(historyFlag);
   const expiry_ns = values.get(certExpiryFlag);
   const externalCAs = await readExternalCAs(context, values, rootPEM);
@@ -107,7 +93,6 @@ export async function mergeSpec(
   const interval = values.get(snapshotIntervalFlag);
   const snapshots = values.get(maxSnapshotsFlag);
   const autolock = values.get(autolockFlag);
-  const tunnelSubnet = values.get(tunnelSubnetFlag);
   if (history !== undefined) merged.Orchestration = { ...spec.Orchestration, TaskHistoryRetentionLimit: history };
   if (heartbeat_ns !== undefined) merged.Dispatcher = { ...spec.Dispatcher, HeartbeatPeriod: heartbeat_ns };
   if (expiry_ns !== undefined) merged.CAConfig = { ...merged.CAConfig, NodeCertExpiry: expiry_ns };
@@ -115,12 +100,6 @@ export async function mergeSpec(
   if (interval !== undefined) merged.Raft = { ...merged.Raft, SnapshotInterval: interval };
   if (snapshots !== undefined) merged.Raft = { ...merged.Raft, KeepOldSnapshots: snapshots };
   if (autolock !== undefined) merged.EncryptionConfig = { ...spec.EncryptionConfig, AutoLockManagers: autolock };
-  if (tunnelSubnet !== undefined) {
-    const { [tunnelSubnetLabel]: _before, ...labels } = spec.Labels ?? {};
-    merged.Labels = tunnelSubnet === 'auto' ? labels : { ...labels, [tunnelSubnetLabel]: tunnelSubnet };
-  }
-  const rebalance = values.get(rebalanceFlag);
-  if (rebalance !== undefined) merged.Labels = { ...(merged.Labels ?? spec.Labels), [rebalancingLabel]: rebalance };
   return merged;
 }
 

@@ -61,7 +61,7 @@ const composeKeys: readonly (readonly [string, string])[] = [
 
 /** The keys that reach the daemon as labels. */
 const labelledKeys: typeof composeKeys = [
-  ...containerOptions.map(({ label, composeKey }) => [`Labels["${label}"]`, composeKey] as const),
+  ...containerOptions.map(({ name, composeKey }) => [`Labels["${name}"]`, composeKey] as const),
   ['Labels["shoal.networks.', 'networks'],
 ];
 

@@ -68,9 +68,9 @@ export function convertService(
   const canaries = deploy.update_config?.canaries;
   const links = (service.external_links ?? []).filter((link) => link.includes(':'));
   const labels = {
-    ...(links.length > 0 && { [externalLinksLabel]: links.join(',') }),
-    ...(canaries !== undefined && { [canaryLabels.replicas]: String(canaries) }),
-    ...(dependencies.length > 0 && { [dependsOnLabel]: formatDependencies(dependencies) }),
+    ...(links.length > 0 && { [externalLinksLabel.name]: links.join(',') }),
+    ...(canaries !== undefined && { [canaryLabels.replicas.name]: String(canaries) }),
+    ...(dependencies.length > 0 && { [dependsOnLabel.name]: formatDependencies(dependencies) }),
     ...convertOptions(stack, project, name, service),
     ...stackLabels(stack, deploy.labels),
   };

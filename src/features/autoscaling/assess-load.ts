@@ -1,7 +1,8 @@
 import { rateWindow_ms, type ServiceLoad } from '../../manager/usage/service-load.js';
 import type { Task } from '../../model/types.js';
 import type { ScaleMetric } from './labels.js';
-import { type ScalePolicy, scaleUpFactor } from './scale-policy.js';
+import { scaleUpFactor } from './resource-targets.js';
+import type { ScalePolicy } from './scale-policy.js';
 
 /** What the load of one moment says. */
 export interface Assessment {

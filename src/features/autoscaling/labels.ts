@@ -1,30 +1,106 @@
-import type { Route } from '../../model/types.js';
+import { labelGroup, labelRow } from '../../model/labels/label-row.js';
+import { durationFrom, integerFrom, numberLike } from '../../model/labels/label-values.js';
+import { isIngressPort } from '../../model/service/published-ports.js';
+import { serviceMode, tasksMax } from '../../model/service/service-mode.js';
+import { networkAttachmentsOf } from '../../model/service/service-networks.js';
+import type { Route, ServiceSpec } from '../../model/types.js';
 import { canaryLabels } from '../canaries/labels.js';
+import { cpuTarget, memoryTarget } from './resource-targets.js';
 
 type Labels = Readonly<Record<string, string>>;
-
-/** The labels by which a service's number of replicas follows its load. */
-export const scaleLabels = {
-  min: 'shoal.scale.min',
-  max: 'shoal.scale.max',
-  cpu: 'shoal.scale.cpu',
-  memory: 'shoal.scale.memory',
-  requests: 'shoal.scale.requests',
-  connections: 'shoal.scale.connections',
-  downDelay: 'shoal.scale.down-delay',
-  warmup: 'shoal.scale.warmup',
-} as const;
 
 /** What a target can be set for. */
 export const scaleMetrics = ['cpu', 'memory', 'requests', 'connections'] as const;
 export type ScaleMetric = (typeof scaleMetrics)[number];
 
+const requestRate = numberLike(
+  /^\d*\.?\d+$/,
+  0.1,
+  Number.MAX_VALUE,
+  'requests a second for each replica such as 100, at least 0.1',
+);
+
+/** The labels by which a service's number of replicas follows its load. */
+export const scaleLabels = labelGroup('max', {
+  min: labelRow('shoal.scale.min', integerFrom(0), {
+    flag: 'scale-min',
+    help: 'Fewest replicas of autoscaling; 0 stops the service while it has no clients',
+    default: '1',
+    conflict: minConflict,
+  }),
+  max: labelRow('shoal.scale.max', integerFrom(1), {
+    flag: 'scale-max',
+    help: 'Scale by load, up to this many replicas; "" turns autoscaling off',
+    example: '10',
+    guide: 'autoscaling.md',
+    level: 3,
+    conflict: maxConflict,
+  }),
+  cpu: labelRow('shoal.scale.cpu', cpuTarget.parse, {
+    flag: 'scale-cpu',
+    help: 'Target of CPUs for each replica, such as "0.5" or "70%"',
+    example: '0.5',
+    conflict: cpuTarget.conflict,
+  }),
+  memory: labelRow('shoal.scale.memory', memoryTarget.parse, {
+    flag: 'scale-memory',
+    help: 'Target of memory for each replica, such as "512M" or "70%"',
+    example: '512M',
+    conflict: memoryTarget.conflict,
+  }),
+  requests: labelRow('shoal.scale.requests', requestRate, {
+    flag: 'scale-requests',
+    help: 'Target of requests a second for each replica',
+    example: '100',
+    conflict: balancerConflict,
+  }),
+  connections: labelRow('shoal.scale.connections', integerFrom(1), {
+    flag: 'scale-connections',
+    help: 'Target of open connections for each replica',
+    example: '100',
+    conflict: balancerConflict,
+  }),
+  downDelay: labelRow('shoal.scale.down-delay', durationFrom('5s'), {
+    flag: 'scale-down-delay',
+    help: 'Remove replicas that were not needed for this long',
+    default: '5m',
+  }),
+  warmup: labelRow('shoal.scale.warmup', durationFrom('0s', 'a duration such as 30s, or 0s'), {
+    flag: 'scale-warmup',
+    help: 'Ignore CPU and memory of a new task for this long',
+    default: '30s',
+  }),
+});
+
+function minConflict(min: number, spec: ServiceSpec): string | undefined {
+  const max = scaleLabels.max.read(spec.Labels) ?? 1;
+  if (min > max) return `${min} is more than ${scaleLabels.max}; expected 0 to ${max}`;
+  return min === 0 ? balancerConflict(min, spec) : undefined;
+}
+
+function maxConflict(max: number, { Mode, Labels }: ServiceSpec): string | undefined {
+  const mode = serviceMode(Mode);
+  if (mode !== 'replicated') return `needs the mode replicated and no schedule; this service is ${mode}`;
+  if (Labels['swarm.cronjob.schedule'] !== undefined) return 'needs a service without a schedule';
+  if (max > tasksMax) return `${max} is not from 1 to ${tasksMax}`;
+  const targets = scaleMetrics.map((metric) => scaleLabels[metric].name);
+  if (max <= Math.max(scaleLabels.min.read(Labels), 1) || targets.some((name) => name in Labels)) return undefined;
+  return `needs a target; expected one of ${targets.join(', ')}`;
+}
+
+function balancerConflict(_: number, spec: ServiceSpec): string | undefined {
+  const { EndpointSpec } = spec;
+  const hasNetwork = networkAttachmentsOf(spec).some(({ Target }) => !['host', 'bridge', 'none'].includes(Target));
+  if (EndpointSpec?.Ports.some(isIngressPort) || (EndpointSpec?.Mode !== 'dnsrr' && hasNetwork)) return undefined;
+  return 'needs clients that pass the balancer; expected a port published in ingress mode, or a network with endpoint mode vip';
+}
+
 /** For people: "1 to 10", and "cpu 70%, requests 100". */
 export function describeScaleLabels(labels: Labels): { range: string; targets: string } {
-  const given = scaleMetrics.filter((metric) => labels[scaleLabels[metric]] !== undefined);
+  const given = scaleMetrics.filter((metric) => labels[scaleLabels[metric].name] !== undefined);
   return {
-    range: `${labels[scaleLabels.min] ?? 1} to ${labels[scaleLabels.max]}`,
-    targets: given.map((metric) => `${metric} ${labels[scaleLabels[metric]]}`).join(', '),
+    range: `${scaleLabels.min.read(labels)} to ${labels[scaleLabels.max.name]}`,
+    targets: given.map((metric) => `${metric} ${labels[scaleLabels[metric].name]}`).join(', '),
   };
 }
 
@@ -32,13 +108,13 @@ export function describeScaleLabels(labels: Labels): { range: string; targets: s
 export const replicasFollowLoad = `the number of replicas follows the load; to set it, change the labels ${scaleLabels.min} and ${scaleLabels.max}`;
 
 export function isAutoscaled(labels: Labels): boolean {
-  return labels[scaleLabels.max] !== undefined;
+  return labels[scaleLabels.max.name] !== undefined;
 }
 
 const labelsThatNeedCounts = [scaleLabels.requests, scaleLabels.connections, canaryLabels.replicas];
 
 /** What the nodes' balancers do for a service besides balancing; nothing for most. */
 export function trafficOptions(labels: Labels): Pick<Route, 'CountsTraffic' | 'StartsOnDemand'> {
-  if (isAutoscaled(labels) && labels[scaleLabels.min] === '0') return { CountsTraffic: true, StartsOnDemand: true };
-  return labelsThatNeedCounts.some((name) => labels[name] !== undefined) ? { CountsTraffic: true } : {};
+  if (isAutoscaled(labels) && scaleLabels.min.read(labels) === 0) return { CountsTraffic: true, StartsOnDemand: true };
+  return labelsThatNeedCounts.some(({ name }) => labels[name] !== undefined) ? { CountsTraffic: true } : {};
 }

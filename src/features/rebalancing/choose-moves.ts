@@ -16,7 +16,7 @@ import type { Candidate, NodePool } from '../../scheduler/nodes.js';
 import type { PlacementGroup } from '../../scheduler/placement.js';
 import { spreadOf } from '../../scheduler/spread.js';
 import type { View } from '../../store/view.js';
-import { rebalancingLabel } from './labels.js';
+import { rebalancingLabels } from './labels.js';
 
 /** A task that has run for less may be one of many that just came back. */
 const settled_ms = 3_000;
@@ -81,7 +81,8 @@ function sharedServices(view: View): ReadonlySet<string> {
 function mayMove({ Spec, UpdateStatus }: Service): boolean {
   const replicas = Spec?.Mode?.Replicated?.Replicas ?? 0;
   const template = Spec?.TaskTemplate;
-  if (!Spec || replicas === 0 || !template?.ContainerSpec || Spec.Labels[rebalancingLabel] === 'off') return false;
+  if (!Spec || replicas === 0 || !template?.ContainerSpec || rebalancingLabels.service.read(Spec.Labels) === 'off')
+    return false;
   if (isBinpacked({ Spec })) return false;
   // With one replica, two would run for a moment: only where updates do that, too.
   if (replicas === 1 && Spec.UpdateConfig?.Order !== 'start-first') return false;

@@ -8,7 +8,7 @@ import type { Cluster, Node, Task } from '../../model/types.js';
 import { isDesiredUp } from '../../scheduler/nodes.js';
 import type { Change, View } from '../../store/view.js';
 import { chooseMoves } from './choose-moves.js';
-import { rebalancingLabel } from './labels.js';
+import { rebalancingLabels } from './labels.js';
 
 /** Tasks of the whole cluster that move at a time. */
 const moves_max = 5;
@@ -74,7 +74,7 @@ function awaitsNodes(view: View): boolean {
 }
 
 function isOn(cluster: Cluster | undefined): boolean {
-  const setting = cluster?.Spec?.Labels[rebalancingLabel];
+  const setting = cluster?.Spec?.Labels[rebalancingLabels.cluster.name];
   return setting === undefined ? cluster?.RebalancesByDefault === true : setting === 'on';
 }
 

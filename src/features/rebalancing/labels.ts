@@ -1,11 +1,14 @@
-import { checkOneOf } from '../../model/validate/check.js';
+import { labelRow } from '../../model/labels/label-row.js';
+import { oneOf } from '../../model/labels/label-values.js';
 
-/** In the labels of the cluster's spec: whether tasks move to nodes that have fewer. `off` in those of a service: its tasks stay. */
-export const rebalancingLabel = 'shoal.rebalance';
-export const rebalancingValues = ['on', 'off'] as const;
+const row = (description: { help: string; on?: 'cluster'; flag?: string }) =>
+  labelRow('shoal.rebalance', oneOf('on', 'off'), {
+    default: 'on',
+    guide: 'services.md#even-out-nodes',
+    ...description,
+  });
 
-/** Throws `invalid-argument` on an unknown value. */
-export function validateRebalancing(where: string, labels: Readonly<Record<string, string>>): void {
-  const value = labels[rebalancingLabel];
-  if (value !== undefined) checkOneOf(`${where}["${rebalancingLabel}"]`, value, rebalancingValues);
-}
+export const rebalancingLabels = {
+  service: row({ help: 'With "off", its tasks do not move to nodes that join or return' }),
+  cluster: row({ on: 'cluster', flag: 'rebalance', help: 'Move tasks to nodes that join or return ("on", "off")' }),
+};

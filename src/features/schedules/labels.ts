@@ -1,17 +1,52 @@
-/** The labels by which a service runs at planned times. */
-export const scheduleLabels = {
-  times: 'shoal.schedule',
-  timezone: 'shoal.schedule.timezone',
-  overlap: 'shoal.schedule.overlap',
-  deadline: 'shoal.schedule.deadline',
-  suspend: 'shoal.schedule.suspend',
-} as const;
+import { labelGroup, labelRow } from '../../model/labels/label-row.js';
+import { durationFrom, oneOf, refuseValue } from '../../model/labels/label-values.js';
 
-/** What happens to a run that is due while an earlier one is in progress. */
-export const overlapRules = ['skip', 'allow', 'replace'] as const;
-export type OverlapRule = (typeof overlapRules)[number];
+export function parseTimezone(name: string): string {
+  try {
+    if (name !== 'UTC') new Intl.DateTimeFormat('en', { timeZone: name }); // slow the first time, and commands load the default
+  } catch {
+    refuseValue(name, 'a name such as "Europe/Berlin"', 'is no time zone');
+  }
+  return name;
+}
+
+const parseDeadline = durationFrom('1ns', 'a duration such as 10m, which must be more than 0');
+
+/** The labels by which a service runs at planned times. */
+export const scheduleLabels = labelGroup('times', {
+  // validation.ts checks the expression, as that needs a package.
+  times: labelRow('shoal.schedule', String, {
+    flag: 'schedule',
+    help: 'Run at these times only, such as "0 3 * * *" or "@every 1h"',
+    example: '0 3 * * *',
+    guide: 'schedules.md',
+    level: 3,
+  }),
+  timezone: labelRow('shoal.schedule.timezone', parseTimezone, {
+    flag: 'schedule-timezone',
+    help: 'Time zone of the schedule, such as "Europe/Berlin"',
+    default: 'UTC',
+  }),
+  overlap: labelRow('shoal.schedule.overlap', oneOf('skip', 'allow', 'replace'), {
+    flag: 'schedule-overlap',
+    help: 'What happens to a run that is due during another one',
+    default: 'skip',
+  }),
+  deadline: labelRow('shoal.schedule.deadline', parseDeadline, {
+    flag: 'schedule-deadline',
+    help: 'Leave out runs that cannot start within this time, such as "10m"',
+    example: '10m',
+  }),
+  suspend: labelRow('shoal.schedule.suspend', oneOf('true', 'false'), {
+    flag: 'schedule-suspend',
+    help: 'Leave out all runs for now',
+    default: 'false',
+  }),
+});
+
+export type OverlapRule = ReturnType<typeof scheduleLabels.overlap.read>;
 
 /** Whether tasks are only started by a schedule. Such a service is a job, whatever mode its spec asked for. */
 export function isScheduledJob(labels: Readonly<Record<string, string>>): boolean {
-  return labels[scheduleLabels.times] !== undefined;
+  return labels[scheduleLabels.times.name] !== undefined;
 }

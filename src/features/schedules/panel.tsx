@@ -24,9 +24,9 @@ export const schedulePanels: FeaturePanels = {
 function Schedule({ service, details }: { service: ServiceRow; details: ServiceObject }) {
   const { NextRun, Runs = [] } = useScheduleStatus(service, details) ?? {};
   const labels = details.Spec?.Labels ?? {};
-  const times = labels[scheduleLabels.times] ?? labels['swarm.cronjob.schedule'];
+  const times = labels[scheduleLabels.times.name] ?? labels['swarm.cronjob.schedule'];
   const [, ownZone] = /^\s*(?:CRON_)?TZ=(\S+)/.exec(times ?? '') ?? [];
-  const none = labels[scheduleLabels.suspend] === 'true' ? 'none: it is suspended' : 'none';
+  const none = labels[scheduleLabels.suspend.name] === 'true' ? 'none: it is suspended' : 'none';
   return (
     <>
       <Section title="Schedule">
@@ -35,7 +35,7 @@ function Schedule({ service, details }: { service: ServiceRow; details: ServiceO
             ['Times', <code key="times">{times}</code>],
             [
               'In the time zone',
-              ownZone ?? (isScheduledJob(labels) ? labels[scheduleLabels.timezone] : undefined) ?? 'UTC',
+              ownZone ?? (isScheduledJob(labels) ? labels[scheduleLabels.timezone.name] : undefined) ?? 'UTC',
             ],
             ['Next run', NextRun ? <DayAndTime key="next" time={NextRun} /> : none],
           ]}

@@ -1,5 +1,6 @@
 import { Cron } from 'croner';
 import { parseDuration } from '../../model/units.js';
+import { parseTimezone } from './labels.js';
 
 /** The times at which a schedule is due. All times are in milliseconds since 1970. */
 export interface PlannedTimes {
@@ -17,8 +18,7 @@ export function parseSchedule(text: string, timezone: string): PlannedTimes {
   const [, ownZone, expression = ''] = /^\s*(?:(?:CRON_)?TZ=(\S+)\s+)?(.*?)\s*$/s.exec(text) ?? [];
   const every = /^@every\s+(.+)$/.exec(expression);
   if (every !== null) return everyPeriod(every[1]!);
-  const zone = ownZone ?? timezone;
-  checkTimezone(zone);
+  const zone = parseTimezone(ownZone ?? timezone);
   let cron: Cron;
   try {
     // "?" is any value; "5/10" is 5, 15, 25, …
@@ -48,12 +48,4 @@ function everyPeriod(text: string): PlannedTimes {
     next: (time) => latestUntil(time) + period_ms,
     latest: (after, until) => (latestUntil(until) > after ? latestUntil(until) : undefined),
   };
-}
-
-function checkTimezone(name: string): void {
-  try {
-    new Intl.DateTimeFormat('en', { timeZone: name });
-  } catch {
-    throw new Error(`${JSON.stringify(name)} is no time zone; expected a name such as "Europe/Berlin"`);
-  }
 }

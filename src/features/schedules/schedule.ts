@@ -1,8 +1,7 @@
+import { usesGroup } from '../../model/labels/label-row.js';
 import { isJob } from '../../model/service/service-mode.js';
-import type { Service } from '../../model/types.js';
-import { parseDuration } from '../../model/units.js';
-import { checkOneOf, fail, quotedValue } from '../../model/validate/check.js';
-import { isScheduledJob, type OverlapRule, overlapRules, scheduleLabels } from './labels.js';
+import type { Service, ServiceSpec } from '../../model/types.js';
+import { isScheduledJob, type OverlapRule, scheduleLabels } from './labels.js';
 import { type PlannedTimes, parseSchedule } from './planned-times.js';
 
 /** When a service runs, and how. */
@@ -29,63 +28,29 @@ export function scheduleOf(service: Pick<Service, 'Spec'>): ServiceSchedule | un
   if (labels === undefined) return undefined;
   let schedule = known.get(labels);
   if (schedule === undefined) {
-    schedule = parseLabels(labels, isJob(service.Spec?.Mode));
+    schedule = parseLabels(service.Spec!);
     known.set(labels, schedule);
   }
   return schedule ?? undefined;
 }
 
-function parseLabels(labels: Labels, isJobMode: boolean): ServiceSchedule | null {
+function parseLabels(spec: ServiceSpec): ServiceSchedule | null {
   try {
-    return isScheduledJob(labels) ? parseOwnLabels('', labels) : parseCronjobLabels(labels, isJobMode);
+    if (!isScheduledJob(spec.Labels)) return parseCronjobLabels(spec.Labels, isJob(spec.Mode));
+    return usesGroup(scheduleLabels, spec) ? parseOwnLabels(spec.Labels) : null;
   } catch {
     return null;
   }
 }
 
-/** Throws `invalid-argument` on a label `shoal.schedule…` with a wrong value, or without a schedule. */
-export function validateSchedule(where: string, labels: Labels): void {
-  const allowed: readonly string[] = Object.values(scheduleLabels);
-  for (const name of Object.keys(labels)) {
-    if (!/^shoal\.schedule(?:$|\.)/.test(name)) continue;
-    const path = `${where}[${quotedValue(name)}]`;
-    if (!allowed.includes(name)) fail(path, `is not known; expected one of ${allowed.join(', ')}`);
-    if (!isScheduledJob(labels)) fail(path, `has no effect without the label ${scheduleLabels.times}`);
-  }
-  if (isScheduledJob(labels)) parseOwnLabels(where, labels);
-}
-
-function parseOwnLabels(where: string, labels: Labels): ServiceSchedule {
-  const at = (name: string) => `${where}[${quotedValue(name)}]`;
-  const read = <T>(name: string, parse: () => T): T => {
-    try {
-      return parse();
-    } catch (thrown) {
-      fail(at(name), (thrown as Error).message);
-    }
-  };
-  const { timezone, overlap = 'skip', deadline, suspend = 'false' } = namedValues(labels);
-  const zone = timezone ?? 'UTC';
-  if (timezone !== undefined) read(scheduleLabels.timezone, () => parseSchedule('@daily', zone));
-  checkOneOf(at(scheduleLabels.overlap), overlap, overlapRules);
-  checkOneOf(at(scheduleLabels.suspend), suspend, ['true', 'false']);
-  const deadline_ms = deadline === undefined ? undefined : read(scheduleLabels.deadline, () => parseDuration(deadline));
-  if (deadline_ms !== undefined && deadline_ms <= 0) fail(at(scheduleLabels.deadline), 'must be more than 0');
+function parseOwnLabels(labels: Labels): ServiceSchedule {
+  const { times, timezone, overlap, deadline, suspend } = scheduleLabels;
   return {
-    times: read(scheduleLabels.times, () => parseSchedule(labels[scheduleLabels.times]!, zone)),
-    overlap: overlap as OverlapRule,
-    deadline_ms: deadline_ms === undefined ? Number.POSITIVE_INFINITY : deadline_ms / 1e6,
-    isSuspended: suspend === 'true',
+    times: parseSchedule(times.read(labels)!, timezone.read(labels)),
+    overlap: overlap.read(labels),
+    deadline_ms: deadline.read(labels) ?? Number.POSITIVE_INFINITY,
+    isSuspended: suspend.read(labels) === 'true',
     isOfTool: false,
-  };
-}
-
-function namedValues(labels: Labels) {
-  return {
-    timezone: labels[scheduleLabels.timezone],
-    overlap: labels[scheduleLabels.overlap],
-    deadline: labels[scheduleLabels.deadline],
-    suspend: labels[scheduleLabels.suspend],
   };
 }
 

@@ -67,7 +67,7 @@ const cronjobLabels = ['swarm.cronjob.enable', 'swarm.cronjob.schedule'];
 function hasOtherTimes(before: Service, after: Service): boolean {
   const labelsOf = ({ Spec }: Service) =>
     [scheduleLabels.times, scheduleLabels.timezone, scheduleLabels.suspend, ...cronjobLabels].map(
-      (name) => Spec?.Labels[name],
+      (name) => Spec?.Labels[String(name)],
     );
   return !isDeepStrictEqual(labelsOf(before), labelsOf(after));
 }

@@ -1,16 +1,12 @@
 import type protobuf from 'protobufjs';
-import { scaleLabels } from '../../features/autoscaling/labels.js';
-import { canaryLabels } from '../../features/canaries/labels.js';
-import { scheduleLabels } from '../../features/schedules/labels.js';
 import { type MessageName, messageType } from '../../model/encoding/codec.js';
 import { newestField } from '../../model/encoding/field-levels.js';
 import { copyUnknownFields } from '../../model/encoding/unknown-fields.js';
 import { ShoalError } from '../../model/errors.js';
-import { featureLevelOf, levelOf, newestLevel, versionOfLevel } from '../../model/feature-level.js';
-import { containerOptionLabels } from '../../model/service/container-options/container-options.js';
-import { tmpfsLabel } from '../../model/service/container-options/tmpfs.js';
-import { priorityLabel } from '../../model/service/placement-labels.js';
-import type { Operation, ServiceSpec, TransactionInit } from '../../model/types.js';
+import { featureLevelOf, newestLevel, versionOfLevel } from '../../model/feature-level.js';
+import type { LabelMap, LabelPlace } from '../../model/labels/label-row.js';
+import { knownLabels } from '../../model/labels/label-table.js';
+import type { Operation, TransactionInit } from '../../model/types.js';
 import { carriedObject } from '../../store/transaction.js';
 import type { View } from '../../store/view.js';
 
@@ -45,32 +41,14 @@ interface NewerField {
 function newerField(kind: string, spec: object, level: number): NewerField | undefined {
   const type = messageType(kind as MessageName).fields.Spec!.resolvedType as protobuf.Type;
   const field = newestField(type, spec, 'Spec');
-  if (field === undefined || field.level <= level) return undefined;
-  return { level: field.level, path: labelBehind(field.path, spec) ?? field.path };
+  return field !== undefined && field.level > level ? field : undefined;
 }
-
-/** The labels that turn features on. */
-const featureLabels = [
-  ['schedules', scheduleLabels.times],
-  ['autoscaling', scaleLabels.max],
-  ['canaries', canaryLabels.replicas],
-  ['preemption', priorityLabel],
-  ['tmpfs-options', tmpfsLabel],
-] as const;
 
 /** A label whose effect older managers do not know. */
-function newerLabel(kind: string, spec: object, level: number): NewerField | undefined {
-  const labels = (kind === 'Service' && (spec as Partial<ServiceSpec>).Labels) || {};
-  const [feature, label] =
-    featureLabels.find(([one, name]) => levelOf(one) > level && labels[name] !== undefined) ?? [];
-  return feature && { level: levelOf(feature), path: `Spec.Labels["${label}"]` };
-}
-
-/** Users know the options of containers by the labels that set them. */
-function labelBehind(path: string, spec: object): string | undefined {
-  if (!path.endsWith('.OptionLabels')) return undefined;
-  const [label] = Object.keys(containerOptionLabels((spec as ServiceSpec).Labels));
-  return label && `Spec.Labels[${JSON.stringify(label)}]`;
+function newerLabel(kind: string, spec: { Labels?: LabelMap }, level: number): NewerField | undefined {
+  const labels = knownLabels(kind.toLowerCase() as LabelPlace, spec.Labels ?? {});
+  const newer = labels.find(({ row }) => (row.level ?? 0) > level);
+  return newer && { level: newer.row.level!, path: `Spec.Labels["${newer.name}"]` };
 }
 
 function specOf(object: object | undefined): object | undefined {

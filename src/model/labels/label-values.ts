@@ -1,7 +1,58 @@
+import { ShoalError } from '../errors.js';
 import { parseBytes, parseDuration } from '../units.js';
-import { parseUnsignedInteger } from '../unsigned-integer.js';
+import { quotedValue } from '../validate/check.js';
 
-// Values of labels. All functions throw an Error that says what is allowed.
+// The parsers of labels' values.
+
+/** Throws what is allowed: by `refuseValue`, or as an Error before whose message the value is put. */
+export interface ValueParser<T> {
+  (text: string): T;
+  /** The values that shells complete. */
+  words?: readonly string[];
+  /** What is allowed, for the reference page. */
+  expected?: string;
+}
+
+export function refuseValue(text: string, expected: string, verdict = 'is not valid'): never {
+  throw new ShoalError('invalid-argument', `${quotedValue(text)} ${verdict}; expected ${expected}`);
+}
+
+/** `read` returns undefined, or throws, for a text that is not as expected. */
+export function expecting<T>(expected: string, read: (text: string) => T | undefined): ValueParser<T> {
+  const parse = (text: string) => {
+    try {
+      const value = read(text);
+      if (value !== undefined) return value;
+    } catch {} // refused below, with what is allowed
+    return refuseValue(text, expected);
+  };
+  return Object.assign(parse, { expected });
+}
+
+export function oneOf<Word extends string>(...words: readonly Word[]): ValueParser<Word> {
+  const parse = (text: string) =>
+    words.find((word) => word === text) ?? refuseValue(text, `one of ${words.join(', ')}`, 'is not known');
+  return Object.assign(parse, { words });
+}
+
+export const matching = (form: RegExp, expected: string) =>
+  expecting(expected, (text) => (form.test(text) ? text : undefined));
+
+/** A number that has the form, which may end in a unit. */
+export const numberLike = (form: RegExp, min: number, max: number, expected: string) =>
+  expecting(expected, (text) => {
+    const value = Number.parseFloat(text);
+    return form.test(text) && value >= min && value <= max ? value : undefined;
+  });
+
+export function integerFrom(min: number, max = Number.MAX_VALUE): ValueParser<number> {
+  const range = max === Number.MAX_VALUE ? `, ${min} or more` : ` from ${min} to ${max}`;
+  return numberLike(/^(?:-\d+|\d{1,20})$/, min, max, `a whole number${range}`);
+}
+
+/** In milliseconds. */
+export const durationFrom = (least: string, expected = `a duration such as 5m, at least ${least}`) =>
+  expecting(expected, (text) => (parseDuration(text) >= parseDuration(least) ? parseDuration(text) / 1e6 : undefined));
 
 /**
  * The entries of a list: separated by commas, or a JSON array where an entry contains a comma itself. The entries of a map are `key=value`.
@@ -48,16 +99,7 @@ export function parseTruth(text: string): boolean {
   if (text !== 'true' && text !== 'false') throw new Error('expected true or false');
   return text === 'true';
 }
-
-export const integerFrom =
-  (min: number, max: number) =>
-  (text: string): number => {
-    const value = /^-\d+$/.test(text) ? Number(text) : parseUnsignedInteger(text, Number.MAX_SAFE_INTEGER);
-    if (value === undefined || value < min || value > max) {
-      throw new Error(`expected a whole number from ${min} to ${max}`);
-    }
-    return value;
-  };
+parseTruth.words = ['true', 'false'];
 
 export function parseSize(text: string): number {
   const size = /^\d+$/.test(text) ? Number(text) : parseBytes(text);
@@ -77,21 +119,6 @@ export const microseconds =
       throw new Error(`expected ${min} to ${max} microseconds, or a duration such as 50ms`);
     }
     return value;
-  };
-
-export const oneOf =
-  (...allowed: readonly string[]) =>
-  (text: string): string => {
-    if (!allowed.includes(text))
-      throw new Error(`expected ${allowed.length === 1 ? '' : 'one of '}${allowed.join(', ')}`);
-    return text;
-  };
-
-export const matching =
-  (form: RegExp, expected: string) =>
-  (text: string): string => {
-    if (!form.test(text)) throw new Error(`expected ${expected}`);
-    return text;
   };
 
 /** As the kernel and the engine write it. */

@@ -1,3 +1,5 @@
+import { ShoalError } from '../errors.js';
+import { labelRow } from '../labels/label-row.js';
 import type { Cluster, IPAMConfig } from '../types.js';
 import { fail, quotedValue } from '../validate/check.js';
 import { type AddressBlock, formatBlock, overlap, parseBlocks, parseCIDR, prefixLength } from './ip.js';
@@ -26,8 +28,14 @@ export const tunnelSubnetCandidates: readonly string[] = [
   legacyTunnelSubnet,
 ];
 
-/** The label of the cluster with which its operator chooses the subnet. */
-export const tunnelSubnetLabel = 'shoal.tunnel.subnet';
+export const tunnelSubnetLabel = labelRow('shoal.tunnel.subnet', checkTunnelSubnet, {
+  on: 'cluster',
+  flag: 'tunnel-subnet',
+  unset: 'auto',
+  help: 'IPv4 subnet (/14) for tunnels between nodes ("auto" to let the cluster choose)',
+  example: '10.212.0.0/14',
+  guide: 'networking.md#tunnel-subnet',
+});
 
 /** The subnet that nodes send from. */
 export function currentTunnelSubnet(cluster: Pick<Cluster, 'TunnelSubnet'> | undefined): string {
@@ -51,32 +59,29 @@ export function knownTunnelBlocks(cluster: Parameters<typeof knownTunnelSubnets>
 
 /** The operator's choice; undefined where the cluster chooses. */
 export function requestedTunnelSubnet(labels: Readonly<Record<string, string>>): string | undefined {
-  return labels[tunnelSubnetLabel] || undefined;
+  return labels[tunnelSubnetLabel.name] || undefined;
 }
 
 const unusable = ['0.0.0.0/8', '127.0.0.0/8', '169.254.0.0/16', '224.0.0.0/4', '255.255.255.255/32'];
 
-/** Throws `invalid-argument` on a label that is no suitable subnet. */
-export function validateTunnelSubnetLabel(where: string, labels: Readonly<Record<string, string>>): void {
-  const text = requestedTunnelSubnet(labels);
-  if (text === undefined) return;
-  const field = `${where}["${tunnelSubnetLabel}"]`;
+function checkTunnelSubnet(text: string): void {
+  const problem = text === '' ? undefined : whyNoTunnelSubnet(text);
+  if (problem !== undefined) throw new ShoalError('invalid-argument', problem);
+}
+
+function whyNoTunnelSubnet(text: string): string | undefined {
   const subnet = text.includes(':') ? undefined : parseCIDR(text);
   if (subnet === undefined)
-    fail(field, `${quotedValue(text)} is not an IPv4 subnet in CIDR form, such as ${tunnelSubnetCandidates[0]}`);
+    return `${quotedValue(text)} is not an IPv4 subnet in CIDR form, such as ${tunnelSubnetCandidates[0]}`;
   const { block } = subnet;
   const length = prefixLength(block);
   if (length !== prefix) {
     const size = length > prefix ? 'too small' : 'larger than needed';
-    fail(
-      field,
-      `${text} is ${size}: the addresses of nodes' tunnels take a /${prefix}, such as ${tunnelSubnetCandidates[0]}`,
-    );
+    return `${text} is ${size}: the addresses of nodes' tunnels take a /${prefix}, such as ${tunnelSubnetCandidates[0]}`;
   }
-  if (formatBlock(block) !== text)
-    fail(field, `${text} has bits set beyond its prefix: it should be ${formatBlock(block)}`);
+  if (formatBlock(block) !== text) return `${text} has bits set beyond its prefix: it should be ${formatBlock(block)}`;
   const other = parseBlocks(unusable).find((one) => overlap(one, block));
-  if (other !== undefined) fail(field, `${text} lies in ${formatBlock(other)}, whose addresses hosts cannot have`);
+  return other && `${text} lies in ${formatBlock(other)}, whose addresses hosts cannot have`;
 }
 
 /** Throws `invalid-argument` on subnets of a network that overlap those of the tunnels. */

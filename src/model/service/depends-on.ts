@@ -1,7 +1,5 @@
-import { fail, quotedValue } from '../validate/check.js';
-
-/** The label with what a service waits for before it starts: `db:healthy,migrate:completed`. */
-export const dependsOnLabel = 'shoal.depends-on';
+import { type LabelMap, labelRow } from '../labels/label-row.js';
+import { refuseValue } from '../labels/label-values.js';
 
 /**
  * What another service must have reached: `started`: a container of it has started; `healthy`: a task of it runs, and is healthy where it has a health
@@ -25,9 +23,8 @@ export function parseDependencies(text: string): ServiceDependency[] {
     const [, service = '', word = 'started', restart] = /^([\w.-]+)(?::([a-z]+)(:restart)?)?$/.exec(part) ?? [];
     const condition = conditions.find((one) => one === word);
     if (service === '' || condition === undefined) {
-      throw new Error(
-        `${JSON.stringify(part)} is no dependency; expected SERVICE:CONDITION, with ${conditions.join(', ')}, and :restart behind it where updates of the other restart this one`,
-      );
+      const expected = `SERVICE:CONDITION, with ${conditions.join(', ')}, and :restart behind it where updates of the other restart this one`;
+      refuseValue(part, expected, 'is no dependency');
     }
     if (dependencies.has(service)) throw new Error(`${service} is named twice`);
     dependencies.set(service, { service, condition, ...(restart !== undefined && { restart: true }) });
@@ -51,26 +48,15 @@ export function formatDependencies(dependencies: readonly ServiceDependency[]): 
     .join(',');
 }
 
-/** The dependencies in a service's labels. A malformed label, which a manager of an older release may have accepted, has none. */
-export function dependenciesOf(labels: Readonly<Record<string, string>>): ServiceDependency[] {
-  const text = labels[dependsOnLabel];
-  if (text === undefined) return [];
-  try {
-    return parseDependencies(text);
-  } catch {
-    return [];
-  }
-}
+export const dependsOnLabel = labelRow('shoal.depends-on', parseDependencies, {
+  flag: 'depends-on',
+  kind: 'service:condition',
+  isJoined: true,
+  help: 'Start only once another service is "started", "healthy" or "completed"; with ":restart", restart after its updates',
+  example: 'db:healthy,migrate:completed',
+  guide: 'compose.md#order',
+  conflict: (dependencies, { Name }) =>
+    dependencies.some(({ service }) => service === Name) ? 'a service cannot wait for itself' : undefined,
+});
 
-/** Throws `invalid-argument` on a malformed label, and for a service that waits for itself. */
-export function validateDependsOn(where: string, labels: Readonly<Record<string, string>>, name: string): void {
-  if (labels[dependsOnLabel] === undefined) return;
-  const path = `${where}[${quotedValue(dependsOnLabel)}]`;
-  let dependencies: ServiceDependency[] = [];
-  try {
-    dependencies = parseDependencies(labels[dependsOnLabel]);
-  } catch (thrown) {
-    fail(path, (thrown as Error).message);
-  }
-  if (dependencies.some(({ service }) => service === name)) fail(path, 'a service cannot wait for itself');
-}
+export const dependenciesOf = (labels: LabelMap): ServiceDependency[] => dependsOnLabel.read(labels) ?? [];

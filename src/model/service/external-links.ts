@@ -1,26 +1,25 @@
-import { fail, quotedValue } from '../validate/check.js';
-
-/** Names that only the tasks of this service have for others on its networks: `NAME:ALIAS,…`. */
-export const externalLinksLabel = 'shoal.external-links';
+import { labelRow } from '../labels/label-row.js';
+import { refuseValue } from '../labels/label-values.js';
 
 const link = /^([\w.-]+):([\w.-]+)$/;
 
-const entriesOf = (labels: Readonly<Record<string, string>>) =>
-  labels[externalLinksLabel]?.split(',').map((entry) => entry.trim()) ?? [];
+const entriesOf = (text: string | undefined) => text?.split(',').map((entry) => entry.trim()) ?? [];
+
+function checkLinks(text: string): void {
+  for (const entry of entriesOf(text)) if (!link.test(entry)) refuseValue(entry, 'NAME:ALIAS', 'is no link');
+}
+
+export const externalLinksLabel = labelRow('shoal.external-links', checkLinks, {
+  help: "NAME:ALIAS: the service's own tasks find the service or container NAME on their networks as ALIAS too",
+  example: 'shop_db:db,other:cache',
+});
 
 /** The names by their alias, in lower case. Leaves out malformed entries, which a manager of an older release may have accepted. */
 export function externalLinksOf(labels: Readonly<Record<string, string>>): Record<string, string> {
   return Object.fromEntries(
-    entriesOf(labels).flatMap((entry) => {
+    entriesOf(labels[externalLinksLabel.name]).flatMap((entry) => {
       const [, name, alias] = link.exec(entry.toLowerCase()) ?? [];
       return name === undefined ? [] : [[alias, name]];
     }),
   );
-}
-
-/** Throws `invalid-argument` on a malformed label. */
-export function validateExternalLinks(where: string, labels: Readonly<Record<string, string>>): void {
-  const wrong = entriesOf(labels).find((entry) => !link.test(entry));
-  if (wrong === undefined) return;
-  fail(`${where}[${quotedValue(externalLinksLabel)}]`, `${quotedValue(wrong)} is no link; expected NAME:ALIAS`);
 }

@@ -1,27 +1,20 @@
+import { labelRow } from '../labels/label-row.js';
+import { oneOf } from '../labels/label-values.js';
 import type { Mount, TaskSpec } from '../types.js';
-import { checkOneOf } from '../validate/check.js';
 import { isNamedVolume, requestedStorageOf } from '../volume/storage.js';
-
-/** The label that says how the tasks of a service follow their local volumes. */
-export const volumePlacementLabel = 'shoal.volume.placement';
 
 /**
  * `keep`: a replica stays on the node that has its data; one that is new starts anywhere, with volumes of its own. `shared`: a new one goes where the
  * volumes of the others are. `ignore`: tasks start on any node, with empty volumes where those do not exist.
  */
-export const volumePlacements = ['keep', 'shared', 'ignore'] as const;
-type VolumePlacement = (typeof volumePlacements)[number];
+export const volumePlacementLabel = labelRow('shoal.volume.placement', oneOf('keep', 'shared', 'ignore'), {
+  flag: 'volume-placement',
+  help: 'Where tasks with local volumes run: where their data is ("keep"), new replicas too ("shared"), or anywhere ("ignore")',
+  default: 'keep',
+  guide: 'volumes.md',
+});
 
-/** A value that a manager of an older release has accepted means the default. */
-export function volumePlacementOf(labels: Readonly<Record<string, string>>): VolumePlacement {
-  return volumePlacements.find((one) => one === labels[volumePlacementLabel]) ?? 'keep';
-}
-
-/** Throws `invalid-argument` on an unknown value. */
-export function validateVolumePlacement(where: string, labels: Readonly<Record<string, string>>): void {
-  const placement = labels[volumePlacementLabel];
-  if (placement !== undefined) checkOneOf(`${where}["${volumePlacementLabel}"]`, placement, volumePlacements);
-}
+export const volumePlacementOf = volumePlacementLabel.read;
 
 const none: readonly string[] = [];
 /** Specs are immutable and shared by the tasks of a service. */

@@ -1,35 +1,36 @@
+import { labelRow } from '../labels/label-row.js';
+import { numberLike, oneOf } from '../labels/label-values.js';
 import type { Service, ServiceSpec } from '../types.js';
-import { checkOneOf, fail, quotedValue } from '../validate/check.js';
 
-export const strategyLabel = 'shoal.placement';
-export const priorityLabel = 'shoal.priority';
-const priority_max = 1_000;
+export const strategyLabel = labelRow('shoal.placement', oneOf('spread', 'binpack'), {
+  help: 'Tasks go to the emptiest node, or to the fullest that has room (--placement-pref binpack)',
+  default: 'spread',
+  guide: 'services.md#fill-nodes',
+});
+
+const parsePriority = numberLike(/^[+-]?\d+$/, -1000, 1000, 'a whole number from -1000 to 1000');
+
+export const priorityLabel = labelRow('shoal.priority', parsePriority, {
+  flag: 'priority',
+  help: 'Where nodes are full, tasks with a higher one replace others (-1000 to 1000)',
+  default: '0',
+  guide: 'services.md#priorities',
+  level: 3,
+  role: 'admin',
+  guardedChange: ({ value = 0, before = 0, isLimited }) =>
+    isLimited && value > Math.max(0, before)
+      ? 'raising shoal.priority above 0, which can stop tasks of other stacks,'
+      : undefined,
+});
 
 /** Whether tasks go to the fullest node that has room, so that other nodes stay empty. */
 export function isBinpacked({ Spec }: Pick<Service, 'Spec'>): boolean {
-  return Spec?.Labels[strategyLabel] === 'binpack';
+  return strategyLabel.read(Spec?.Labels) === 'binpack';
 }
 
 /** Where room is short, tasks of services with a higher one run. 0 unless the service says otherwise. */
 export function priorityOf(spec: Pick<ServiceSpec, 'Labels'> | null | undefined): number {
-  const text = spec?.Labels[priorityLabel];
-  return text === undefined ? 0 : (parsePriority(text) ?? 0);
-}
-
-function parsePriority(text: string): number | undefined {
-  return /^[+-]?\d+$/.test(text) && Math.abs(Number(text)) <= priority_max ? Number(text) : undefined;
-}
-
-/** Throws `invalid-argument` on an unknown value. */
-export function validatePlacementLabels(where: string, labels: Readonly<Record<string, string>>): void {
-  const { [strategyLabel]: strategy, [priorityLabel]: priority } = labels;
-  if (strategy !== undefined) checkOneOf(`${where}["${strategyLabel}"]`, strategy, ['spread', 'binpack']);
-  if (priority !== undefined && parsePriority(priority) === undefined) {
-    fail(
-      `${where}["${priorityLabel}"]`,
-      `${quotedValue(priority)} is not a priority; expected a whole number from -${priority_max} to ${priority_max}`,
-    );
-  }
+  return priorityLabel.read(spec?.Labels);
 }
 
 /** What will not work as the labels suggest. */

@@ -1,12 +1,12 @@
+import { labelRow } from '../labels/label-row.js';
+import { expecting } from '../labels/label-values.js';
 import type { ServiceSpec } from '../types.js';
 import { parseDuration } from '../units.js';
-import { fail, quotedValue } from '../validate/check.js';
 
 // What specifications say about proxies that send to the addresses of tasks, and ask for those at intervals.
 
 type Labels = Readonly<Record<string, string>>;
 
-const discoveryLabel = 'shoal.lb.discovery';
 /** Every task that stops waits this long, so a larger value is more likely a mistake. */
 const interval_ms_max = 600_000;
 /** `providers.swarm.refreshSeconds` of Traefik 3, and its predecessor in Traefik 2. */
@@ -20,26 +20,19 @@ const margin_ms = 5_000;
  * they lead Traefik to the tasks, and returns its interval, or 0 if there is no Traefik.
  */
 export function discoveryTimeByLabels_ms(labels: Labels, ofTraefik = () => traefikInterval_ms_default): number {
-  const interval_ms = declaredInterval_ms(labels) ?? (routesTraefikToTasks(labels) ? ofTraefik() : 0);
+  const interval_ms = discoveryLabel.read(labels) ?? (routesTraefikToTasks(labels) ? ofTraefik() : 0);
   return interval_ms === 0 ? 0 : interval_ms + margin_ms;
 }
 
-/** The interval that a valid label declares; 0 for `off`, undefined without the label. */
-function declaredInterval_ms(labels: Labels): number | undefined {
-  const text = labels[discoveryLabel];
-  if (text === undefined) return undefined;
-  return text === 'off' ? 0 : parseInterval_ms(text);
-}
+const parseDiscovery = expecting('how often the proxy asks for tasks, such as 30s (at most 10m), or off', (text) =>
+  text === 'off' ? 0 : parseInterval_ms(text),
+);
 
-/** Throws `invalid-argument` on a wrong value. */
-export function validateDiscoveryLabel(where: string, labels: Labels): void {
-  const text = labels[discoveryLabel];
-  if (text === undefined || declaredInterval_ms(labels) !== undefined) return;
-  fail(
-    `${where}["${discoveryLabel}"]`,
-    `${quotedValue(text)} is not valid; expected how often the proxy asks for tasks, such as 30s (at most 10m), or off`,
-  );
-}
+export const discoveryLabel = labelRow('shoal.lb.discovery', parseDiscovery, {
+  help: 'For a proxy that discovers tasks: a task that is to stop runs that much longer, and 5 s. Traefik needs no label',
+  example: '30s',
+  guide: 'reverse-proxies.md#updates',
+});
 
 /** Whether the labels have Traefik send to the service's tasks, and not to its virtual IP. Traefik ignores the case of their names. */
 function routesTraefikToTasks(labels: Labels): boolean {

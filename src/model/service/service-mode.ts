@@ -1,5 +1,8 @@
 import type { ReplicatedJob } from '../types.js';
 
+/** The most tasks of one service: planner and store were measured with as many, on 5,000 nodes. */
+export const tasksMax = 100_000;
+
 /** A `ServiceMode` of the model, or of JSON from the API. */
 type Mode = { Global?: unknown; ReplicatedJob?: unknown; GlobalJob?: unknown } | null | undefined;
 

@@ -1,52 +1,39 @@
+import { type LabelMap, labelRow, reachingNode } from '../labels/label-row.js';
+import { oneOf, refuseValue } from '../labels/label-values.js';
 import { type AddressBlock, contains, formatIP, parseCIDR, parseIP } from '../network/ip.js';
-import type { PortConfig } from '../types.js';
-import { checkOneOf, fail, quotedValue } from '../validate/check.js';
+import type { PortConfig, ServiceSpec } from '../types.js';
 
-// Features that Docker does not have are requested by labels of a service, `shoal.*`: all of them are read here.
+// The labels of a service's balancer and of its published ports. The table of all labels is labels/label-table.ts.
 
-const stickyLabel = 'shoal.lb.sticky';
-const sourceLabel = 'shoal.lb.source';
-const drainLabel = 'shoal.lb.drain';
-/** See `takesBusyPorts`. */
-export const busyPortLabel = 'shoal.lb.busy-port';
+export const balancerLabels = {
+  sticky: labelRow('shoal.lb.sticky', oneOf('ip'), {
+    help: 'A client address stays with its task while the set of tasks stays the same, whichever node it connects to',
+  }),
+  source: labelRow('shoal.lb.source', oneOf('preserve', 'masquerade'), {
+    help: "Which address a task sees: the client's, or that of the node that the client came to, for replies that would not find their way back",
+    default: 'preserve',
+  }),
+  drain: labelRow('shoal.lb.drain', oneOf('http', 'wait'), {
+    help: 'How kept HTTP/1 connections to a task that stops are closed: by a changed Connection header, or not at all (no byte is changed; they are waited for)',
+    default: 'http',
+  }),
+  busyPort: labelRow('shoal.lb.busy-port', oneOf('leave', 'take'), {
+    help: "Where another program listens on a published port, it keeps it, or new connections come to the service while that has running tasks. Needs published ports in the kernel; clients on the node still reach the program. The daemon's own ports are never taken",
+    default: 'leave',
+    guide: 'from-docker-swarm.md#move-a-service',
+    ...reachingNode((value) => value === 'take'),
+  }),
+};
 
-/** Whether connections of one client address go to the same task. */
-export function isSticky(labels: Readonly<Record<string, string>>): boolean {
-  return labels[stickyLabel] === 'ip';
-}
-
-/** Whether tasks see the address of the node that a client connected to, not the client's: for replies that could not be routed back. */
-export function usesSourceNat(labels: Readonly<Record<string, string>>): boolean {
-  return labels[sourceLabel] === 'masquerade';
-}
-
-/** Whether HTTP traffic is never modified: otherwise, servers of stopping tasks are made to close keep-alive connections. */
-export function keepsHttpUntouched(labels: Readonly<Record<string, string>>): boolean {
-  return labels[drainLabel] === 'wait';
-}
-
-/** Whether new connections come to the service also on nodes where another program listens on its published port: to replace that program. */
-export function takesBusyPorts(labels: Readonly<Record<string, string>>): boolean {
-  return labels[busyPortLabel] === 'take';
-}
-
-/** Throws `invalid-argument` on an unknown value. */
-export function validateShoalLabels(where: string, labels: Readonly<Record<string, string>>): void {
-  const sticky = labels[stickyLabel];
-  if (sticky !== undefined) checkOneOf(`${where}["${stickyLabel}"]`, sticky, ['ip']);
-  const source = labels[sourceLabel];
-  if (source !== undefined) checkOneOf(`${where}["${sourceLabel}"]`, source, ['preserve', 'masquerade']);
-  const drain = labels[drainLabel];
-  if (drain !== undefined) checkOneOf(`${where}["${drainLabel}"]`, drain, ['http', 'wait']);
-  const busyPort = labels[busyPortLabel];
-  if (busyPort !== undefined) checkOneOf(`${where}["${busyPortLabel}"]`, busyPort, ['leave', 'take']);
-}
+export const isSticky = (labels: LabelMap) => balancerLabels.sticky.read(labels) === 'ip';
+export const usesSourceNat = (labels: LabelMap) => balancerLabels.source.read(labels) === 'masquerade';
+export const keepsHttpUntouched = (labels: LabelMap) => balancerLabels.drain.read(labels) === 'wait';
+export const takesBusyPorts = (labels: LabelMap) => balancerLabels.busyPort.read(labels) === 'take';
 
 /** The fields of a port that its label is found by. */
 type PublishedPort = Partial<Pick<PortConfig, 'Protocol' | 'PublishedPort' | 'TargetPort'>>;
 
 const portsPrefix = 'shoal.ports.';
-const portLabelForm = /^shoal\.ports\.(?:target\.)?[1-9]\d{0,4}(?:\/(?:tcp|udp|sctp))?$/;
 /** Link-local, multicast and reserved addresses: no service can listen on them. */
 const unusableBlocks = ['fe80::/10', 'ff00::/8', '224.0.0.0/3'];
 let unusable: readonly AddressBlock[] | undefined; // parsed when first needed: most commands never need it
@@ -61,7 +48,7 @@ export function portLabelNames({ Protocol, PublishedPort = 0, TargetPort = 0 }: 
 }
 
 /** The addresses at which valid labels publish the port; none: all addresses of a node. */
-export function publishedAddresses(labels: Readonly<Record<string, string>>, port: PublishedPort): string[] {
+export function publishedAddresses(labels: LabelMap, port: PublishedPort): string[] {
   const label = portLabelNames(port).find((name) => labels[name] !== undefined);
   return label === undefined ? [] : parseAddresses(labels[label]!).flatMap(({ address }) => address ?? []);
 }
@@ -80,40 +67,37 @@ export function parseHostAddress(text: string): string | undefined {
   return address === undefined || unusable.some((block) => contains(block, address)) ? undefined : formatIP(address);
 }
 
-/**
- * Throws `invalid-argument` on a label that is malformed, names a port that the service does not publish, or cannot take effect
- * (`onHostNetwork`: tasks use the network of their node).
- */
-export function validatePortLabels(
-  where: string,
-  labels: Readonly<Record<string, string>>,
-  ports: readonly PublishedPort[],
-  onHost = false,
-): void {
-  const known = new Set(ports.flatMap(portLabelNames));
-  for (const [name, value] of Object.entries(labels)) {
-    if (!/^shoal\.ports?(?:[./]|$)/.test(name)) continue;
-    const path = `${where}[${quotedValue(name)}]`;
-    if (!portLabelForm.test(name)) {
-      fail(
-        path,
-        `is not a port label; expected ${portsPrefix}<published port> or ${portsPrefix}target.<target port>, optionally with /tcp, /udp or /sctp`,
-      );
-    }
-    const wrong = parseAddresses(value).find(({ address }) => address === undefined);
-    if (wrong !== undefined) {
-      fail(
-        path,
-        `${quotedValue(wrong.text)} is not an IP address to publish at; expected comma-separated addresses such as 127.0.0.1,::1`,
-      );
-    }
-    if (onHost) fail(path, 'has no effect on the network "host": configure the address in the program itself');
-    if (!known.has(name))
-      fail(path, `the service does not publish this port (${portsIn(ports)}): remove the label as well`);
-  }
+function checkAddresses(text: string): void {
+  const wrong = parseAddresses(text).find(({ address }) => address === undefined);
+  if (wrong === undefined) return;
+  refuseValue(wrong.text, 'comma-separated addresses such as 127.0.0.1,::1', 'is not an IP address to publish at');
 }
 
-function portsIn(ports: readonly PublishedPort[]): string {
-  const labels = ports.map((port) => portLabelNames(port)[0]);
-  return labels.length === 0 ? 'it publishes none' : `labels of published ports: ${labels.join(', ')}`;
+function portConflict(_: unknown, spec: ServiceSpec, name: string): string | undefined {
+  if ([...(spec.TaskTemplate?.Networks ?? []), ...spec.Networks].some(({ Target }) => Target === 'host'))
+    return 'has no effect on the network "host": configure the address in the program itself';
+  const names = (spec.EndpointSpec?.Ports ?? []).map(portLabelNames);
+  if (names.flat().includes(name)) return undefined;
+  const known = `labels of published ports: ${names.map(([specific]) => specific).join(', ')}`;
+  return `the service does not publish this port (${names.length === 0 ? 'it publishes none' : known}): remove the label as well`;
 }
+
+export const portLabels = [
+  labelRow(`${portsPrefix}PORT`, checkAddresses, {
+    pattern: /^shoal\.ports\.[1-9]\d{0,4}(?:\/(?:tcp|udp|sctp))?$/,
+    help: 'Publish the port at these addresses of each node only; 0.0.0.0 is every IPv4 address, :: every IPv6 address. PORT may end in /tcp, /udp or /sctp. A change replaces the tasks',
+    example: '127.0.0.1,::1',
+    guide: 'networking.md#publish-at-one-address',
+    conflict: portConflict,
+    refusalOfName: (name) =>
+      /^shoal\.ports?(?:[./]|$)/.test(name)
+        ? `is not a port label; expected ${portsPrefix}<published port> or ${portsPrefix}target.<target port>, optionally with /tcp, /udp or /sctp`
+        : undefined,
+  }),
+  labelRow(`${portsPrefix}target.PORT`, checkAddresses, {
+    pattern: /^shoal\.ports\.target\.[1-9]\d{0,4}(?:\/(?:tcp|udp|sctp))?$/,
+    help: 'The same for a target port whose published port is left to the cluster (-p 127.0.0.1::80)',
+    example: '127.0.0.1',
+    conflict: portConflict,
+  }),
+];

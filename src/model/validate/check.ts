@@ -43,23 +43,9 @@ export function checkLabels(where: string, labels: Readonly<Record<string, strin
   }
 }
 
-/** Whether a feature is used whose labels share a prefix. Throws on one that is not among `names`, or that is there without `main`. */
-export function checkLabelGroup(
-  where: string,
-  labels: Readonly<Record<string, string>>,
-  names: Readonly<Record<string, string>>,
-  main: string,
-): boolean {
-  const prefix = main.slice(0, main.lastIndexOf('.') + 1);
-  const given = Object.keys(labels).filter((name) => `${name}.`.startsWith(prefix));
-  if (given.length === 0) return false;
-  const known = Object.values(names);
-  const unknown = given.find((name) => !known.includes(name));
-  if (unknown !== undefined)
-    fail(`${where}[${quotedValue(unknown)}]`, `is not known; expected one of ${known.join(', ')}`);
-  if (labels[main] === undefined)
-    fail(`${where}[${quotedValue(given[0]!)}]`, `has no effect without the label ${main}`);
-  return true;
+/** Throws `invalid-argument` if there is a problem with the label of the spec at `where`. */
+export function checkLabel(where: string, name: string, problem: string | undefined): void {
+  if (problem !== undefined) fail(`${where}.Labels[${quotedValue(name)}]`, problem);
 }
 
 export function checkRange(where: string, value: number, min: number, max: number): void {

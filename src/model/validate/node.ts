@@ -1,5 +1,6 @@
 import type { NodeSpec } from '../types.js';
 import { checkNoControlCharacters, checkOneOf, fail, quotedValue } from './check.js';
+import { validateLabels } from './labels.js';
 import { checkObjectLabels } from './names.js';
 
 /** Role and availability are both required, as in Docker. */
@@ -7,6 +8,7 @@ export function validateNodeSpec(spec: NodeSpec, where = 'Spec'): void {
   checkNoControlCharacters(`${where}.Name`, spec.Name);
   if (spec.Name.length > 255) fail(`${where}.Name`, 'must be 255 characters or fewer');
   checkObjectLabels(where, spec.Labels);
+  validateLabels(where, 'node', spec.Labels);
   if (spec.Role === '') fail(`${where}.Role`, 'invalid Role: "", expected one of worker, manager');
   checkOneOf(`${where}.Role`, spec.Role, ['worker', 'manager'], `invalid Role: ${quotedValue(spec.Role)}`);
   if (spec.Availability === '') {

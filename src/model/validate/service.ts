@@ -1,20 +1,8 @@
-import { validateScaling } from '../../features/autoscaling/scale-policy.js';
-import { validateCanaries } from '../../features/canaries/canary-policy.js';
-import { validateRebalancing } from '../../features/rebalancing/labels.js';
-import { validateSchedule } from '../../features/schedules/schedule.js';
 import { encode } from '../encoding/codec.js';
 import { ShoalError } from '../errors.js';
-import { validateContainerOptions } from '../service/container-options/validate-options.js';
-import { validateDependsOn } from '../service/depends-on.js';
-import { validateExternalLinks } from '../service/external-links.js';
-import { validateVolumePlacement } from '../service/local-volumes.js';
-import { validatePlacementLabels } from '../service/placement-labels.js';
-import { validateDiscoveryLabel } from '../service/proxy-discovery.js';
 import { isIngressPort } from '../service/published-ports.js';
-import { isJob } from '../service/service-mode.js';
-import { validatePortLabels, validateShoalLabels } from '../service/shoal-labels.js';
+import { isJob, tasksMax } from '../service/service-mode.js';
 import type { EndpointSpec, ServiceMode, ServiceSpec, UpdateConfig } from '../types.js';
-import { validateVolumeOverlap } from '../volume/overlap.js';
 import {
   checkNoControlCharacters,
   checkOneOf,
@@ -24,11 +12,10 @@ import {
   quotedValue,
   unquotedValue,
 } from './check.js';
+import { validateServiceLabels } from './labels.js';
 import { checkObjectLabels, checkServiceName } from './names.js';
 import { checkNetworkAttachments, checkTaskTemplate } from './task.js';
 
-/** The most tasks of one service: planner and store were measured with as many, on 5,000 nodes. */
-export const tasksMax = 100_000;
 /** Room for a spec in a Raft entry. Larger data belongs into a config. */
 const specLimit_bytes = 1024 * 1024;
 
@@ -36,20 +23,10 @@ const specLimit_bytes = 1024 * 1024;
 export function validateServiceSpec(spec: ServiceSpec, where = 'Spec'): void {
   checkServiceName(`${where}.Name`, spec.Name);
   checkObjectLabels(where, spec.Labels);
-  validateShoalLabels(`${where}.Labels`, spec.Labels);
-  validateDiscoveryLabel(`${where}.Labels`, spec.Labels);
-  validateExternalLinks(`${where}.Labels`, spec.Labels);
-  validateDependsOn(`${where}.Labels`, spec.Labels, spec.Name);
-  validatePlacementLabels(`${where}.Labels`, spec.Labels);
-  validateVolumePlacement(`${where}.Labels`, spec.Labels);
-  validateVolumeOverlap(`${where}.Labels`, spec.Labels);
-  validateSchedule(`${where}.Labels`, spec.Labels);
-  validateRebalancing(`${where}.Labels`, spec.Labels);
   if (!spec.TaskTemplate) failWith('mismatched Runtime and *Spec fields', `${where}.TaskTemplate.ContainerSpec`);
   checkTaskTemplate(`${where}.TaskTemplate`, spec.TaskTemplate);
   checkNetworkAttachments(`${where}.Networks`, spec.Networks);
   if (spec.Mode) checkMode(`${where}.Mode`, spec.Mode);
-  validateCanaries(`${where}.Labels`, spec);
   const hasJobMode = isJob(spec.Mode);
   for (const [field, actions] of [
     ['UpdateConfig', ['', 'pause', 'continue', 'rollback']],
@@ -72,10 +49,7 @@ export function validateServiceSpec(spec: ServiceSpec, where = 'Spec'): void {
     );
   }
   if (spec.EndpointSpec) checkEndpoint(`${where}.EndpointSpec`, spec.EndpointSpec);
-  validateScaling(`${where}.Labels`, spec, tasksMax);
-  validateContainerOptions(where, spec);
-  const onHost = [...spec.TaskTemplate.Networks, ...spec.Networks].some(({ Target }) => Target === 'host');
-  validatePortLabels(`${where}.Labels`, spec.Labels, spec.EndpointSpec?.Ports ?? [], onHost);
+  validateServiceLabels(where, spec);
   const size = encode('ServiceSpec', spec).length;
   if (size > specLimit_bytes) fail(where, `${size} bytes are above the limit of ${specLimit_bytes} bytes a service`);
 }

@@ -1,7 +1,6 @@
-import { validateRebalancing } from '../../features/rebalancing/labels.js';
-import { validateTunnelSubnetLabel } from '../network/tunnel-subnet.js';
 import type { CAConfig, SwarmSpec } from '../types.js';
 import { checkLabels, checkNoControlCharacters, checkNotNegative, checkOneOf, fail, failWith } from './check.js';
+import { validateLabels } from './labels.js';
 import { checkObjectLabels } from './names.js';
 
 const nanosecondsAnHour = 3600 * 1e9;
@@ -10,8 +9,7 @@ const nanosecondsAnHour = 3600 * 1e9;
 export function validateSwarmSpec(spec: SwarmSpec, where = 'Spec'): void {
   if (spec.Name !== '' && spec.Name !== 'default') failWith('swarm spec must be named "default"', `${where}.Name`);
   checkObjectLabels(where, spec.Labels);
-  validateTunnelSubnetLabel(`${where}.Labels`, spec.Labels);
-  validateRebalancing(`${where}.Labels`, spec.Labels);
+  validateLabels(where, 'cluster', spec.Labels);
   const history = spec.Orchestration?.TaskHistoryRetentionLimit;
   if (history !== undefined) checkNotNegative(`${where}.Orchestration.TaskHistoryRetentionLimit`, history);
   if ((spec.Dispatcher?.HeartbeatPeriod ?? 0) < 0) {

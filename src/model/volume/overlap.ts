@@ -1,23 +1,22 @@
 import { scheduleLabels } from '../../features/schedules/labels.js';
+import { labelRow } from '../labels/label-row.js';
+import { oneOf } from '../labels/label-values.js';
 import { type Explanation, explained, hasReason, reason } from '../reasons/reasons.js';
 import type { Task } from '../types.js';
-import { checkOneOf } from '../validate/check.js';
 
 // Two tasks of one slot never run on a volume of their node that either writes to: a database would lose data. The leader plans for that
 // (manager/volumes/overlap.ts), and nodes check it before they start a container (worker/volumes/overlap-guard.ts).
 
-export const volumeOverlapLabel = 'shoal.volume.overlap';
-export const volumeOverlaps = ['never', 'allow'] as const;
+export const volumeOverlapLabel = labelRow('shoal.volume.overlap', oneOf('never', 'allow'), {
+  flag: 'volume-overlap',
+  help: 'Whether a task may start while the one before it still runs on a writable local volume ("never", "allow")',
+  default: 'never',
+  guide: 'volumes.md#one-task-at-a-time',
+});
 
 /** A schedule that lets runs overlap has asked for it as well. */
 export function allowsOverlap(labels: Readonly<Record<string, string>>): boolean {
-  return labels[volumeOverlapLabel] === 'allow' || labels[scheduleLabels.overlap] === 'allow';
-}
-
-/** Throws `invalid-argument` on an unknown value. */
-export function validateVolumeOverlap(where: string, labels: Readonly<Record<string, string>>): void {
-  const overlap = labels[volumeOverlapLabel];
-  if (overlap !== undefined) checkOneOf(`${where}["${volumeOverlapLabel}"]`, overlap, volumeOverlaps);
+  return volumeOverlapLabel.read(labels) === 'allow' || scheduleLabels.overlap.read(labels) === 'allow';
 }
 
 /** What a node reports of a task that it holds back. */

@@ -12,7 +12,7 @@ export function engineOptions({ Spec, AssignedGenericResources, NamespaceContain
   const options = labels.reduce((options: EngineOptions, [label, value]) => {
     const option = containerOptionOf(label);
     if (option === undefined) throw new ShoalError('not-supported', `${label} is not supported by this version`);
-    return mergeOptions(options, option.parse(value));
+    return mergeOptions(options, option.toEngine(value));
   }, {});
   const { HostConfig: host } = options;
   if (host === undefined) return options;

@@ -1,3 +1,7 @@
+import type { LabelRow } from '../../../src/model/labels/label-row.js';
+import { rowsOn } from '../../../src/model/labels/label-table.js';
+import { examplesOf } from '../labels-page.js';
+
 // What generated services are made of. A feature has variants, each of which is a part of a service in a compose file.
 
 export type Part = Readonly<Record<string, unknown>>;
@@ -37,7 +41,7 @@ const base = 'service:shop_base';
 /** Values of a label, with `#` for the service's number; the kinds that can have it; and what else it needs. */
 type LabelUse = readonly [values: readonly string[], kinds?: readonly Kind[], needs?: Part];
 
-/** Every `shoal.*` label of services. A new one needs a line here. */
+/** Labels of services that are tried with more than the examples of their rows. */
 const labelUses: Readonly<Record<string, LabelUse>> = {
   'shoal.lb.sticky': [['ip']],
   'shoal.lb.source': [['preserve', 'masquerade']],
@@ -120,6 +124,14 @@ const labelUses: Readonly<Record<string, LabelUse>> = {
   'shoal.networks.shop_lan.gw-priority': [['10', '-1'], ['single']],
 };
 
+/** Any other label of the table has its examples on a plain service, beside the label that it needs. */
+function featureOfRow(row: LabelRow): [string, Feature] {
+  const main = rowsOn('service').find(({ name }) => name === row.main);
+  const needs = main && { [main.name]: examplesOf(main)[0]! };
+  const variants = examplesOf(row).map((value) => labels({ ...needs, [row.name]: value }));
+  return [row.name, { variants, kinds: ['web'] }];
+}
+
 export const labelFeatures: Readonly<Record<string, Feature>> = {
   ...Object.fromEntries(
     Object.entries(labelUses).map(([label, [values, kinds, needs = {}]]): [string, Feature] => {
@@ -133,6 +145,11 @@ export const labelFeatures: Readonly<Record<string, Feature>> = {
     kinds: ['web'],
     variants: ['127.0.0.1', '::1'].map((address) => (number) => labels({ [`shoal.ports.${8000 + number}`]: address })),
   },
+  ...Object.fromEntries(
+    rowsOn('service')
+      .filter(({ name, pattern }) => !pattern && !(name in labelUses))
+      .map(featureOfRow),
+  ),
 };
 
 /** Lists are joined, and of other values the later one counts. */

@@ -66,7 +66,7 @@ export class StackCluster {
         Resources: { NanoCPUs: 4e9, MemoryBytes: 8 * 2 ** 30 },
         Engine: { EngineVersion: '28.5.0', Labels: { [levelLabel]: String(newestLevel) } },
       };
-      const Labels = { zone: at === 0 ? 'a' : 'b', ...(at > 0 && { [allowPrivilegedLabel]: 'true' }) };
+      const Labels = { zone: at === 0 ? 'a' : 'b', ...(at > 0 && { [allowPrivilegedLabel.name]: 'true' }) };
       backend.addNode(
         { ID, Description, Spec: { Role: at ? 'worker' : 'manager', Availability: 'active', Labels } },
         '',

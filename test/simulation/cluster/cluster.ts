@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
 import type { Logger } from 'winston';
-import { rebalancingLabel } from '../../../src/features/rebalancing/labels.js';
+import { rebalancingLabels } from '../../../src/features/rebalancing/labels.js';
 import type { LeveledStateMachine } from '../../../src/manager/runtime/manager-runtime.js';
 import { timestamp } from '../../../src/model/async/clock.js';
 import { newestLevel, oldestLevel } from '../../../src/model/feature-level.js';
@@ -161,7 +161,7 @@ export class Cluster {
       ...(raftID > 0 && { ManagerStatus: { Addr: address }, RaftID: raftID }),
     }));
     const FeatureLevel = this.level > oldestLevel ? this.level : 0;
-    const Labels = { [rebalancingLabel]: this.rebalances ? 'on' : 'off' };
+    const Labels = { [rebalancingLabels.cluster.name]: this.rebalances ? 'on' : 'off' };
     const Raft = { SnapshotInterval: 60, LogEntriesForSlowFollowers: 20 }; // so that some managers need one
     leader
       .propose({

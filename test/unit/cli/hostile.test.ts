@@ -11,7 +11,7 @@ import {
   stackCommands,
   swarmCommands,
 } from '../../../src/cli/commands.js';
-import { createOptionFlags, updateOptionFlags } from '../../../src/cli/service/flags/container-options.js';
+import { createLabelFlags, updateLabelFlags } from '../../../src/cli/service/flags/label-flags.js';
 import { createListFlags, updateListFlags } from '../../../src/cli/service/flags/list-flags.js';
 import { scalarFlags } from '../../../src/cli/service/flags/scalar-flags.js';
 import * as features from '../../../src/features/commands.js';
@@ -66,11 +66,11 @@ describe('invalid input', () => {
     }
   }
 
-  for (const flag of [...scalarFlags, ...createListFlags, ...createOptionFlags]) {
+  for (const flag of [...scalarFlags, ...createListFlags, ...createLabelFlags]) {
     it(`service create --${flag.name} accepts or explains any value`, () =>
       check(['service', 'create', '-d', '--no-resolve-image'], flag, ['img']));
   }
-  for (const flag of [...updateListFlags, ...updateOptionFlags]) {
+  for (const flag of [...updateListFlags, ...updateLabelFlags]) {
     it(`service update --${flag.name} accepts or explains any value`, () =>
       check(['service', 'update', '-d'], flag, ['n']));
   }

@@ -1,7 +1,3 @@
-import { applyAutoscaling } from '../../../features/autoscaling/flags.js';
-import { canaryFlags } from '../../../features/canaries/flags.js';
-import { canaryLabels } from '../../../features/canaries/labels.js';
-import { applySchedule } from '../../../features/schedules/flags.js';
 import type { GenericResource, PortConfig, ServiceSpec, TaskSpec, UpdateConfig } from '../../../model/api-types.js';
 import { monitor_ms_default, restartDelay_ms_default } from '../../../model/service/policy-defaults.js';
 import {
@@ -17,16 +13,13 @@ import type { Flag, FlagValues } from '../../base/command-line/flag.js';
 import type { CommandContext } from '../../base/context.js';
 import { CliError } from '../../base/errors.js';
 import { applyContainerFlags, setList } from './apply-container-flags.js';
-import { applyContainerOptions } from './container-options.js';
-import { applyDependencies } from './depends-on.js';
-import { applyLabelFlags } from './label-flags.js';
+import { applyServiceLabelFlags } from './label-flags.js';
 import * as lists from './list-flags.js';
 import { addedItems, removedItems } from './list-flags.js';
 import { mergeByKey, mergeMap } from './merge.js';
 import { getNetworkID, moveNetworkOptionsToLabels, removeNetworkOptions, resolveNetworks } from './networks.js';
 import { applyPlacement } from './placement.js';
 import * as scalars from './scalar-flags.js';
-import { applyVolumeFlags } from './volumes.js';
 
 const defaultUpdate: UpdateConfig = {
   Parallelism: 1,
@@ -45,15 +38,10 @@ export async function applyFlags(context: CommandContext, spec: ServiceSpec, val
   spec.TaskTemplate ??= {};
   spec.TaskTemplate.ContainerSpec ??= {};
   spec.Labels = mergeMap(spec.Labels, removedItems(values, lists.label), addedItems(values, lists.label));
-  applyDependencies(spec, values);
-  applyVolumeFlags(spec, values);
-  applyAutoscaling(spec, values);
-  applySchedule(spec, values);
-  await applyContainerOptions(context, spec, values);
+  await applyServiceLabelFlags(context, spec, values);
   await applyContainerFlags(context, spec.TaskTemplate.ContainerSpec, values);
   applyResources(spec.TaskTemplate, values);
   applyPolicies(spec, values);
-  applyLabelFlags(spec, values, canaryFlags, canaryLabels, 'replicas');
   applyPlacement(spec, values);
   applyMode(spec, values);
   applyLogDriver(spec.TaskTemplate, values);

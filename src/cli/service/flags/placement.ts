@@ -1,18 +1,11 @@
 import type { ServiceSpec } from '../../../model/api-types.js';
-import { priorityLabel, strategyLabel } from '../../../model/service/placement-labels.js';
+import { strategyLabel } from '../../../model/service/placement-labels.js';
 import type { FlagValues } from '../../base/command-line/flag.js';
 import { setList } from './apply-container-flags.js';
-import { applyLabelFlags, shoalLabelFlag } from './label-flags.js';
 import * as lists from './list-flags.js';
 import { addedItems, removedItems } from './list-flags.js';
 import { mergeMap, mergeSorted } from './merge.js';
 import * as scalars from './scalar-flags.js';
-
-export const priorityFlag = shoalLabelFlag(
-  'priority',
-  'Where nodes are full, tasks with a higher one replace others (-1000 to 1000)',
-  { defaultText: '0' },
-);
 
 export function applyPlacement(spec: ServiceSpec, values: FlagValues): void {
   const task = spec.TaskTemplate!;
@@ -27,14 +20,13 @@ export function applyPlacement(spec: ServiceSpec, values: FlagValues): void {
   applyPreferences(spec, values);
   const maxReplicas = values.get(scalars.replicasMaxPerNode);
   if (maxReplicas !== undefined) task.Placement = { ...task.Placement, MaxReplicas: maxReplicas };
-  applyLabelFlags(spec, values, { priority: priorityFlag }, { priority: priorityLabel }, 'priority');
 }
 
 /** `binpack` becomes a label: Docker's specification knows only preferences that spread. */
 function applyPreferences(spec: ServiceSpec, values: FlagValues): void {
   const [adds, removes] = [addedItems(values, lists.preference), removedItems(values, lists.preference)];
-  if (removes.includes('binpack')) spec.Labels = mergeMap(spec.Labels, [strategyLabel], []);
-  if (adds.includes('binpack')) spec.Labels = { ...spec.Labels, [strategyLabel]: 'binpack' };
+  if (removes.includes('binpack')) spec.Labels = mergeMap(spec.Labels, [strategyLabel.name], []);
+  if (adds.includes('binpack')) spec.Labels = { ...spec.Labels, [strategyLabel.name]: 'binpack' };
   const more = adds.filter((each) => each !== 'binpack');
   const fewer = removes.filter((each) => each !== 'binpack').map(({ Spread }) => Spread?.SpreadDescriptor);
   if (more.length + fewer.length === 0) return;

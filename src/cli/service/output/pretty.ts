@@ -83,7 +83,7 @@ function describeStatus({ UpdateStatus: status }: Service, now_ms: number): stri
 
 function describePlacement({ Spec, PlacementStatus: status }: Service): string[] {
   const placement = Spec?.TaskTemplate?.Placement;
-  const { [strategyLabel]: strategy, [priorityLabel]: priority } = Spec?.Labels ?? {};
+  const { [strategyLabel.name]: strategy, [priorityLabel.name]: priority } = Spec?.Labels ?? {};
   const preferences = (placement?.Preferences ?? []).map(({ Spread }) => `spread=${Spread?.SpreadDescriptor ?? ''}`);
   if (strategy === 'binpack') preferences.push(strategy);
   return [

@@ -1,7 +1,7 @@
 import { CliError } from '../../../cli/base/errors.js';
 import type { Service, ServiceSpec, TaskSpec } from '../../../model/api-types.js';
 import { takeoverLabel } from '../../../model/service/import-hold.js';
-import { busyPortLabel } from '../../../model/service/shoal-labels.js';
+import { balancerLabels } from '../../../model/service/shoal-labels.js';
 
 // All that a takeover must remember is in a label of each service, in both clusters. It is written by the same update as the change that it describes, so
 // there is no moment at which an interruption loses anything.
@@ -49,7 +49,7 @@ export function originalSpec(spec: ServiceSpec): ServiceSpec {
   const record = takeoverRecordOf(spec);
   if (record === undefined) return spec;
   const { [takeoverLabel]: _, ...Labels } = spec.Labels ?? {};
-  if (record.takesPorts) delete Labels[busyPortLabel];
+  if (record.takesPorts) delete Labels[balancerLabels.busyPort.name];
   if (record.saved === undefined) return { ...spec, Labels };
   const { Mode, UpdateConfig, EndpointSpec, Placement } = record.saved;
   return { ...spec, Labels, Mode, UpdateConfig, EndpointSpec, TaskTemplate: { ...spec.TaskTemplate, Placement } };
@@ -62,7 +62,7 @@ export function recordedSpec(spec: ServiceSpec, record: TakeoverRecord): Service
   const saved = record.hosts && { Mode, UpdateConfig, EndpointSpec, Placement: TaskTemplate?.Placement };
   const Labels = {
     ...original.Labels,
-    ...(record.takesPorts && { [busyPortLabel]: 'take' }),
+    ...(record.takesPorts && { [balancerLabels.busyPort.name]: 'take' }),
     [takeoverLabel]: JSON.stringify({ ...record, saved }),
   };
   return { ...original, Labels };

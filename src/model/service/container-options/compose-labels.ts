@@ -24,7 +24,7 @@ export function composeOptionLabels(key: string, value: unknown): Record<string,
   const text = textOf(key, value);
   if (text === '') return {};
   option.parse(text);
-  return { [option.label]: text };
+  return { [option.name]: text };
 }
 
 function textOf(key: string, value: unknown): string {

@@ -1,3 +1,4 @@
+import { type LabelDescription, type LabelRow, labelRow, reachingNode } from '../../labels/label-row.js';
 import {
   integerFrom,
   matching,
@@ -8,50 +9,42 @@ import {
   parseSize,
   parseSwapLimit,
   parseTruth,
+  splitPair,
+  type ValueParser,
 } from '../../labels/label-values.js';
 import { parseDeviceRequests } from './device-requests.js';
 import { parseDeviceRates, parseDeviceRules, parseDevices, parseDeviceWeights } from './devices.js';
 import type { EngineHostOptions, EngineOptions } from './engine-options.js';
 import { parseHooks } from './hooks.js';
+import { quotaConflict, singleTaskConflict, swapLimitConflict, swappinessConflict } from './option-conflicts.js';
 import { parsePullPolicy } from './pull-policy.js';
-import { opensSystemPaths, parseSecurityOptions } from './security-options.js';
-import { parseRelabelledMounts } from './selinux-mounts.js';
-import { parseVolumesFrom, sharedOr } from './shared-namespaces.js';
-import { parseTmpfs } from './tmpfs.js';
+import { isRestriction, opensSystemPaths, parseSecurityOptions } from './security-options.js';
+import { parseRelabelledMounts, relabellingConflict } from './selinux-mounts.js';
+import { parseVolumesFrom, sharedOr, sharingConflict } from './shared-namespaces.js';
+import { parseTmpfs, tmpfsConflict } from './tmpfs.js';
 
 // Options of containers that Docker's service specification has no field for. Each travels as a label of its service, `shoal.` and the key of a
-// compose file with hyphens: `shm_size` is `shoal.shm-size`. This table is what the command line, the conversion of compose files (compose-labels.ts),
-// validation, placement, the worker and docs/reference/container-options.md know of them.
+// compose file with hyphens: `shm_size` is `shoal.shm-size`. These rows of the table of labels also have what the conversion of compose files
+// (compose-labels.ts), placement, the worker and docs/reference/container-options.md know of them.
 //
 // Values are texts. Lists have commas between their entries, or are a JSON array where an entry has a comma itself; entries of maps are `name=value`.
 
-export interface ContainerOption {
-  readonly label: string;
+export interface ContainerOption extends LabelRow {
   /** Its key in a service of a compose file. */
   readonly composeKey: string;
-  /** The flag of `shoal service create`, which has the name that `docker run` uses. */
-  readonly flag: string;
-  /** The type of the flag's value in help; '' for one without a value. */
-  readonly kind: string;
-  readonly usage: string;
-  readonly isList: boolean;
   /** The field of the engine's request that it becomes; '' if the node's agent does it. */
   readonly engineField: string;
   /** The oldest engine that knows it, by its major version; others would ignore it. */
-  readonly engineMajor: number;
-  /** Throws an Error that says what is allowed. */
-  readonly parse: (text: string) => EngineOptions;
-  /** Whether a valid value could take over the node, so that only nodes that allow privileged containers run it. */
+  readonly engineMajor?: number;
+  /** The feature level that it needs of a node, where that is above the cluster's first one with options. */
+  readonly nodeLevel?: number;
+  readonly toEngine: (text: string) => EngineOptions;
+  /** Whether a valid value could take over the node, so that only admins set it, and only nodes that allow privileged containers run it. */
   readonly isPrivileged: (text: string) => boolean;
 }
 
-interface Description<T> {
-  flag: string;
-  /** Default: `string`, or `list`. */
-  kind?: string;
-  usage: string;
-  isList?: boolean;
-  engineMajor?: number;
+/** A flag has the name that `docker run` uses. */
+interface Description<T> extends LabelDescription<T>, Pick<ContainerOption, 'engineMajor' | 'nodeLevel'> {
   isPrivileged?: (value: T) => boolean;
 }
 
@@ -60,21 +53,24 @@ export const optionLabel = (composeKey: string) => `shoal.${composeKey.replaceAl
 function option<T>(
   composeKey: string,
   engineField: string,
-  read: (text: string) => T,
+  read: ValueParser<T>,
   toEngine: (value: T) => EngineOptions,
-  { isPrivileged = () => false, ...described }: Description<T>,
+  { isPrivileged, ...described }: Description<NoInfer<T>>,
 ): ContainerOption {
-  const isList = described.isList ?? false;
+  const name = optionLabel(composeKey);
+  const row = labelRow(name, read, {
+    level: 3,
+    kind: described.keyOf ? 'list' : 'string',
+    refusalOfName: (other) => (other.replaceAll('_', '-') === name ? `is not known; expected ${name}` : undefined),
+    ...(isPrivileged && reachingNode(isPrivileged)),
+    ...described,
+  });
   return {
-    label: optionLabel(composeKey),
+    ...row,
     composeKey,
     engineField,
-    engineMajor: 0,
-    kind: isList ? 'list' : 'string',
-    ...described,
-    isList,
-    parse: (text) => toEngine(read(text)),
-    isPrivileged: (text) => isPrivileged(read(text)),
+    toEngine: (text) => toEngine(read(text)),
+    isPrivileged: (text) => isPrivileged?.(read(text)) ?? false,
   };
 }
 
@@ -95,6 +91,9 @@ const agentOption = <T>(composeKey: string, read: (text: string) => T, descripti
 
 const isHost = (mode: string) => mode === 'host';
 const always = () => true;
+/** What identifies an entry of a list: the device of `/dev/sda:10mb`, the name of `size=10g`. */
+const pathOf = (entry: string) => entry.split(':', 1)[0]!;
+const nameOf = (entry: string) => splitPair(entry)[0];
 const day_us = 24 * 3600 * 1e6;
 const cpuList = matching(/^\d+(?:-\d+)?(?:,\d+(?:-\d+)?)*$/, 'numbers and ranges, such as 0-3,6');
 const name = matching(/^[\w/][\w.+:/-]*$/, 'a name');
@@ -109,197 +108,213 @@ export const containerOptions: readonly ContainerOption[] = [
   hostOption('privileged', 'Privileged', parseTruth, {
     flag: 'privileged',
     kind: '',
-    usage: 'Give extended privileges to the containers',
+    help: 'Give extended privileges to the containers',
     isPrivileged: (value) => value,
   }),
   option('devices', 'HostConfig.Devices', parseDevices, (devices) => devices, {
     flag: 'device',
-    usage: 'Add a device of the node to the containers',
-    isList: true,
+    help: 'Add a device of the node to the containers',
+    keyOf: (entry) => (entry.startsWith('/') ? pathOf(entry) : entry), // a CDI device is nvidia.com/gpu=0
     isPrivileged: ({ HostConfig }) => HostConfig?.Devices !== undefined,
   }),
   hostOption('device_cgroup_rules', 'DeviceCgroupRules', parseDeviceRules, {
     flag: 'device-cgroup-rule',
-    usage: 'Add a rule to the allowed devices, such as "c 189:* rmw"',
-    isList: true,
+    help: 'Add a rule to the allowed devices, such as "c 189:* rmw"',
+    keyOf: (rule) => rule,
     isPrivileged: always,
   }),
   hostOption('gpus', 'DeviceRequests', parseDeviceRequests, {
     flag: 'gpus',
     kind: 'gpu-request',
-    usage: "GPUs of each container ('all', a number, or driver=nvidia,count=1)",
+    help: "GPUs of each container ('all', a number, or driver=nvidia,count=1)",
   }),
-  hostOption('runtime', 'Runtime', name, { flag: 'runtime', usage: "Runtime of the nodes' engines to use" }),
-  hostOption('shm_size', 'ShmSize', parseSize, { flag: 'shm-size', kind: 'bytes', usage: 'Size of /dev/shm' }),
+  hostOption('runtime', 'Runtime', name, { flag: 'runtime', help: "Runtime of the nodes' engines to use" }),
+  hostOption('shm_size', 'ShmSize', parseSize, { flag: 'shm-size', kind: 'bytes', help: 'Size of /dev/shm' }),
   hostOption('tmpfs', 'Tmpfs', parseTmpfs, {
     flag: 'tmpfs',
-    usage: 'Mount a tmpfs with options of mount(8) (/run:exec,uid=1000)',
-    isList: true,
+    help: 'Mount a tmpfs with options of mount(8) (/run:exec,uid=1000)',
+    keyOf: pathOf,
+    level: 4,
+    nodeLevel: 4,
+    conflict: tmpfsConflict,
   }),
   hostOption('network_mode', 'NetworkMode', sharedOr(ownNetwork), {
     flag: 'network-mode',
-    usage: 'Share the network of a task of another service, on its node ("service:NAME")',
+    help: 'Share the network of a task of another service, on its node ("service:NAME")',
+    conflict: sharingConflict,
   }),
   hostOption('pid', 'PidMode', sharedOr(oneOf('host')), {
     flag: 'pid',
-    usage: 'PID namespace to use ("host", "service:NAME")',
+    help: 'PID namespace to use ("host", "service:NAME")',
     isPrivileged: isHost,
+    conflict: sharingConflict,
   }),
   hostOption('ipc', 'IpcMode', sharedOr(oneOf('none', 'private', 'shareable', 'host')), {
     flag: 'ipc',
-    usage: 'IPC mode to use ("none", "private", "shareable", "host", "service:NAME")',
+    help: 'IPC mode to use ("none", "private", "shareable", "host", "service:NAME")',
     isPrivileged: isHost,
+    conflict: sharingConflict,
   }),
   hostOption('volumes_from', 'VolumesFrom', parseVolumesFrom, {
     flag: 'volumes-from',
-    usage: 'Mount all volumes of a task of another service, on its node ("service:NAME[:ro]")',
+    help: 'Mount all volumes of a task of another service, on its node ("service:NAME[:ro]")',
+    conflict: sharingConflict,
   }),
   hostOption('uts', 'UTSMode', oneOf('host'), {
     flag: 'uts',
-    usage: 'UTS namespace to use ("host")',
+    help: 'UTS namespace to use ("host")',
     isPrivileged: isHost,
   }),
   hostOption('userns_mode', 'UsernsMode', oneOf('host'), {
     flag: 'userns',
-    usage: 'User namespace to use ("host")',
+    help: 'User namespace to use ("host")',
     isPrivileged: isHost,
   }),
   hostOption('cgroup', 'CgroupnsMode', oneOf('private', 'host'), {
     flag: 'cgroupns',
-    usage: 'Cgroup namespace to use ("private", "host")',
+    help: 'Cgroup namespace to use ("private", "host")',
     isPrivileged: isHost,
   }),
   hostOption('cgroup_parent', 'CgroupParent', name, {
     flag: 'cgroup-parent',
-    usage: 'Parent cgroup of the containers',
+    help: 'Parent cgroup of the containers',
   }),
   hostOption('cpu_shares', 'CpuShares', integerFrom(2, 262_144), {
     flag: 'cpu-shares',
     kind: 'int',
-    usage: 'CPU shares (relative weight)',
+    help: 'CPU shares (relative weight)',
   }),
   hostOption('cpuset', 'CpusetCpus', cpuList, {
     flag: 'cpuset-cpus',
-    usage: 'CPUs in which to allow execution (0-3, 0,1)',
+    help: 'CPUs in which to allow execution (0-3, 0,1)',
   }),
   hostOption('cpuset_mems', 'CpusetMems', cpuList, {
     flag: 'cpuset-mems',
-    usage: 'Memory nodes in which to allow execution (0-3, 0,1)',
+    help: 'Memory nodes in which to allow execution (0-3, 0,1)',
   }),
   hostOption('cpu_period', 'CpuPeriod', microseconds(1000, 1_000_000), {
     flag: 'cpu-period',
     kind: 'int',
-    usage: 'Period of the CPU quota in microseconds',
+    help: 'Period of the CPU quota in microseconds',
+    conflict: quotaConflict,
   }),
   hostOption('cpu_quota', 'CpuQuota', microseconds(1000, day_us), {
     flag: 'cpu-quota',
     kind: 'int',
-    usage: 'CPU time in each period in microseconds',
+    help: 'CPU time in each period in microseconds',
+    conflict: quotaConflict,
   }),
   hostOption('cpu_rt_period', 'CpuRealtimePeriod', microseconds(1000, day_us), {
     flag: 'cpu-rt-period',
     kind: 'int',
-    usage: 'Period of real-time scheduling in microseconds',
+    help: 'Period of real-time scheduling in microseconds',
   }),
   hostOption('cpu_rt_runtime', 'CpuRealtimeRuntime', microseconds(0, day_us), {
     flag: 'cpu-rt-runtime',
     kind: 'int',
-    usage: 'Real-time CPU time in each period in microseconds',
+    help: 'Real-time CPU time in each period in microseconds',
   }),
   hostOption('memswap_limit', 'MemorySwap', parseSwapLimit, {
     flag: 'memory-swap',
     kind: 'bytes',
-    usage: 'Limit of memory plus swap: -1 for unlimited swap',
+    help: 'Limit of memory plus swap: -1 for unlimited swap',
+    conflict: swapLimitConflict,
   }),
   hostOption('mem_swappiness', 'MemorySwappiness', integerFrom(0, 100), {
     flag: 'memory-swappiness',
     kind: 'int',
-    usage: 'Tune memory swappiness (0 to 100)',
+    help: 'Tune memory swappiness (0 to 100)',
+    conflict: swappinessConflict,
   }),
   hostOption('oom_kill_disable', 'OomKillDisable', parseTruth, {
     flag: 'oom-kill-disable',
     kind: '',
-    usage: 'Disable the OOM killer',
+    help: 'Disable the OOM killer',
   }),
   hostOption('blkio_config.weight', 'BlkioWeight', integerFrom(10, 1000), {
     flag: 'blkio-weight',
     kind: 'uint16',
-    usage: 'Block IO (relative weight), from 10 to 1000',
+    help: 'Block IO (relative weight), from 10 to 1000',
   }),
   hostOption('blkio_config.weight_device', 'BlkioWeightDevice', parseDeviceWeights, {
     flag: 'blkio-weight-device',
-    usage: 'Block IO weight for a device (/dev/sda:200)',
-    isList: true,
+    help: 'Block IO weight for a device (/dev/sda:200)',
+    keyOf: pathOf,
   }),
   hostOption('blkio_config.device_read_bps', 'BlkioDeviceReadBps', parseDeviceRates, {
     flag: 'device-read-bps',
-    usage: 'Limit reads from a device, in bytes a second (/dev/sda:10mb)',
-    isList: true,
+    help: 'Limit reads from a device, in bytes a second (/dev/sda:10mb)',
+    keyOf: pathOf,
   }),
   hostOption('blkio_config.device_write_bps', 'BlkioDeviceWriteBps', parseDeviceRates, {
     flag: 'device-write-bps',
-    usage: 'Limit writes to a device, in bytes a second',
-    isList: true,
+    help: 'Limit writes to a device, in bytes a second',
+    keyOf: pathOf,
   }),
   hostOption('blkio_config.device_read_iops', 'BlkioDeviceReadIOps', parseDeviceRates, {
     flag: 'device-read-iops',
-    usage: 'Limit reads from a device, in operations a second (/dev/sda:100)',
-    isList: true,
+    help: 'Limit reads from a device, in operations a second (/dev/sda:100)',
+    keyOf: pathOf,
   }),
   hostOption('blkio_config.device_write_iops', 'BlkioDeviceWriteIOps', parseDeviceRates, {
     flag: 'device-write-iops',
-    usage: 'Limit writes to a device, in operations a second',
-    isList: true,
+    help: 'Limit writes to a device, in operations a second',
+    keyOf: pathOf,
   }),
   hostOption('storage_opt', 'StorageOpt', parsePairs, {
     flag: 'storage-opt',
-    usage: 'Option of the storage driver (size=10g)',
-    isList: true,
+    help: 'Option of the storage driver (size=10g)',
+    keyOf: nameOf,
   }),
   option('domainname', 'Domainname', name, (Domainname) => ({ Domainname }), {
     flag: 'domainname',
-    usage: 'NIS domain name of the containers',
+    help: 'NIS domain name of the containers',
   }),
   option('mac_address', 'MacAddress', parseMACAddress, (MacAddress) => ({ MacAddress }), {
     flag: 'mac-address',
-    usage: 'MAC address of the container; needs a single replica',
+    help: 'MAC address of the container; needs a single replica',
+    conflict: singleTaskConflict,
   }),
   hostOption('annotations', 'Annotations', parsePairs, {
     flag: 'annotation',
-    usage: 'Add an annotation for the container runtime',
-    isList: true,
+    help: 'Add an annotation for the container runtime',
+    keyOf: nameOf,
     engineMajor: 24,
     isPrivileged: (annotations) => Object.keys(annotations).some(isRuntimeAnnotation),
   }),
   hostOption('security_opt', 'SecurityOpt', parseSecurityOptions, {
     flag: 'security-opt',
-    usage: 'Security option (seccomp=FILE, apparmor=PROFILE, label=type:TYPE)',
-    isList: true,
+    help: 'Security option (seccomp=FILE, apparmor=PROFILE, label=type:TYPE)',
+    keyOf: (entry) => /^(?:label[=:])?[^=:]*/s.exec(entry)![0],
     isPrivileged: opensSystemPaths,
+    ...reachingNode((options: string[]) => !options.every(isRestriction)), // nodes need not allow what a service's own fields can do
   }),
   agentOption('volumes.selinux', parseRelabelledMounts, {
     flag: 'bind-selinux',
-    usage: 'Label the folder of a bind mount for SELinux: shared (/data:z) or private (/data:Z)',
-    isList: true,
+    help: 'Label the folder of a bind mount for SELinux: shared (/data:z) or private (/data:Z)',
+    keyOf: pathOf,
+    conflict: relabellingConflict,
+    ...reachingNode(always), // changes the labels of the node's files
   }),
   agentOption('docker_socket', oneOf('cluster', 'engine'), {
     flag: 'docker-socket',
-    usage: `What a mount of Docker's socket leads to ("cluster", the default, or the node's bare "engine")`,
+    help: `What a mount of Docker's socket leads to ("cluster", the default, or the node's bare "engine")`,
+    nodeLevel: 4,
   }),
   agentOption('pull_policy', parsePullPolicy, {
     flag: 'pull',
-    usage: 'When nodes pull the image ("always", "missing", "never", "daily", "weekly", "every_12h")',
+    help: 'When nodes pull the image ("always", "missing", "never", "daily", "weekly", "every_12h")',
   }),
   agentOption('post_start', parseHooks, {
     flag: 'post-start',
     kind: 'command',
-    usage: 'Command to run in each container after its start',
+    help: 'Command to run in each container after its start',
     isPrivileged: (hooks) => hooks.some(({ privileged }) => privileged),
   }),
   agentOption('pre_stop', parseHooks, {
     flag: 'pre-stop',
     kind: 'command',
-    usage: 'Command to run in each container before it is stopped',
+    help: 'Command to run in each container before it is stopped',
     isPrivileged: (hooks) => hooks.some(({ privileged }) => privileged),
   }),
 ];
@@ -312,7 +327,7 @@ export const refusedOptions: ReadonlyMap<string, string> = new Map(
   }).map(([key, reason]) => [optionLabel(key), reason]),
 );
 
-const byLabel = new Map(containerOptions.map((each) => [each.label, each]));
+const byLabel = new Map(containerOptions.map((each) => [each.name, each]));
 
 export function containerOptionOf(label: string): ContainerOption | undefined {
   return byLabel.get(label);

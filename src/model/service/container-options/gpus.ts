@@ -18,7 +18,7 @@ export function reservedGPUs({ ContainerSpec: container }: TaskSpec): number | u
   const label = optionLabel('gpus');
   const text = container?.OptionLabels[label];
   if (text === undefined) return undefined;
-  const requests = containerOptionOf(label)!.parse(text).HostConfig?.DeviceRequests ?? [];
+  const requests = containerOptionOf(label)!.toEngine(text).HostConfig?.DeviceRequests ?? [];
   const gpus = requests.filter(({ Capabilities }) => Capabilities.some((names) => names.includes('gpu')));
   return gpus.length === 0 ? undefined : gpus.reduce((sum, { Count }) => sum + Math.max(0, Count), 0);
 }

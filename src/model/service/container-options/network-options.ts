@@ -1,5 +1,7 @@
+import { labelRow } from '../../labels/label-row.js';
 import { formatItems, integerFrom, parseList, parseMACAddress } from '../../labels/label-values.js';
 import { familyOf, formatIP, parseIP } from '../../network/ip.js';
+import { singleTaskConflict } from './option-conflicts.js';
 
 // Options of one network of a service: labels `shoal.networks.NETWORK.KEY`, where KEY is the compose file's with hyphens. NETWORK is the network's name
 // in the cluster (that of a stack begins with the stack's name) or its id.
@@ -38,13 +40,25 @@ export const networkOptions = {
 
 export type NetworkOption = keyof typeof networkOptions;
 
-/** What only one task at a time can have. */
-export const uniqueNetworkOptions: readonly NetworkOption[] = [
-  'ipv4-address',
-  'ipv6-address',
-  'mac-address',
-  'link-local-ips',
-];
+const helps: Readonly<Record<NetworkOption, string>> = {
+  'ipv4-address': "The task's address: a free one of the network's subnets",
+  'ipv6-address': 'The same for IPv6',
+  'mac-address': "The task's MAC address; Docker Engine 25 or newer",
+  'link-local-ips': 'Further addresses in 169.254.0.0/16 or fe80::/10',
+  priority: 'Networks with a higher one are connected first',
+  'gw-priority': 'The network with the highest one has the default route; Docker Engine 28 or newer',
+};
+
+const refusal = `is not an option of a network; expected ${prefix}NETWORK. and one of ${Object.keys(helps).join(', ')}`;
+
+export const networkOptionLabels = Object.entries(networkOptions).map(([option, parse]) =>
+  labelRow(`${prefix}NETWORK.${option}`, parse, {
+    pattern: new RegExp(`^shoal\\.networks\\..+\\.${option}$`, 's'),
+    help: helps[option as NetworkOption],
+    conflict: option.endsWith('priority') ? undefined : singleTaskConflict,
+    refusalOfName: (name) => (isNetworkOptionLabel(name) ? refusal : undefined),
+  }),
+);
 
 export interface NetworkOptionLabel {
   /** Name or id. */

@@ -1,8 +1,17 @@
+import { labelRow } from '../../labels/label-row.js';
 import type { Node, TaskSpec } from '../../types.js';
 import { containerOptionOf } from './container-options.js';
 
-/** Label of a node, or of its engine, that allows containers there which could take over the node. */
-export const allowPrivilegedLabel = 'shoal.allow-privileged';
+/** Any other value than `true` allows nothing, and is not refused. Also read from the labels of the node's engine. */
+export const allowPrivilegedLabel = labelRow(
+  'shoal.allow-privileged',
+  Object.assign((text: string) => text === 'true', { words: ['true'] }),
+  {
+    on: 'node',
+    help: 'The node runs containers that could take it over, as with "shoal daemon --allow-privileged"',
+    guide: '../reference/container-options.md#privileged-containers',
+  },
+);
 
 /** What a spec's options need of a node. */
 interface NodeRequirements {
@@ -10,9 +19,11 @@ interface NodeRequirements {
   privileged: readonly string[];
   /** The oldest engine, by its major version, that knows all of them. */
   engineMajor: number;
+  /** The feature level of the oldest build that knows all of them. */
+  nodeLevel: number;
 }
 
-const none: NodeRequirements = { privileged: [], engineMajor: 0 };
+const none: NodeRequirements = { privileged: [], engineMajor: 0, nodeLevel: 0 };
 const requirements = new WeakMap<TaskSpec, NodeRequirements>(); // specs are immutable and shared by many tasks
 
 export function requirementsOfOptions(spec: TaskSpec): NodeRequirements {
@@ -31,6 +42,7 @@ function readRequirements({ ContainerSpec: container, Networks: networks }: Task
   const privileged = options.filter(([label, value]) => containerOptionOf(label)?.isPrivileged(value));
   return {
     privileged: privileged.map(([label]) => label).sort(),
+    nodeLevel: Math.max(0, ...options.map(([label]) => containerOptionOf(label)?.nodeLevel ?? 0)),
     engineMajor: Math.max(
       0,
       ...options.map(([label]) => containerOptionOf(label)?.engineMajor ?? 0),
@@ -42,5 +54,5 @@ function readRequirements({ ContainerSpec: container, Networks: networks }: Task
 }
 
 export function allowsPrivileged({ Spec, Description }: Node): boolean {
-  return [Spec?.Labels, Description?.Engine?.Labels].some((labels) => labels?.[allowPrivilegedLabel] === 'true');
+  return [Spec?.Labels, Description?.Engine?.Labels].some(allowPrivilegedLabel.read);
 }

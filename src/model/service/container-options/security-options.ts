@@ -30,3 +30,6 @@ function checkProfile(profile: string): void {
  * Whether options open more than a service's own fields can: those allow `seccomp=unconfined`, `apparmor=unconfined` and every SELinux label.
  */
 export const opensSystemPaths = (options: readonly string[]) => options.includes('systempaths=unconfined');
+
+/** Whether an option only takes rights away. */
+export const isRestriction = (option: string) => /^(?:no-new-privileges|seccomp=builtin$)/.test(option);

@@ -1,6 +1,5 @@
 import { parseList } from '../../labels/label-values.js';
 import type { ServiceSpec } from '../../types.js';
-import { fail, quotedValue } from '../../validate/check.js';
 
 const label = 'shoal.volumes.selinux';
 
@@ -20,11 +19,11 @@ export function relabelledMounts(options: Readonly<Record<string, string>>): Rea
   return options[label] === undefined ? new Map() : parseRelabelledMounts(options[label]);
 }
 
-/** Throws `invalid-argument` for a target that has no bind mount: the folders of volumes have a label that containers may use. */
-export function validateRelabelledMounts(where: string, { Labels, TaskTemplate }: ServiceSpec): void {
-  const mounts = TaskTemplate?.ContainerSpec?.Mounts ?? [];
-  for (const target of relabelledMounts(Labels).keys()) {
-    if (mounts.some(({ Type, Target }) => (Type || 'bind').toLowerCase() === 'bind' && Target === target)) continue;
-    fail(`${where}.Labels[${quotedValue(label)}]`, `there is no bind mount at ${target}`);
-  }
+/** Each target needs a bind mount: the folders of volumes have a label that containers may use. */
+export function relabellingConflict(targets: ReadonlyMap<string, unknown>, spec: ServiceSpec): string | undefined {
+  const binds = spec.TaskTemplate?.ContainerSpec?.Mounts.filter(
+    ({ Type }) => (Type || 'bind').toLowerCase() === 'bind',
+  );
+  const target = [...targets.keys()].find((one) => !binds?.some(({ Target }) => Target === one));
+  return target && `there is no bind mount at ${target}`;
 }

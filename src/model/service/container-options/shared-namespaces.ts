@@ -1,5 +1,5 @@
+import type { ValueParser } from '../../labels/label-values.js';
 import type { ServiceSpec } from '../../types.js';
-import { fail, quotedValue } from '../../validate/check.js';
 
 // `service:NAME` as `network_mode`, `ipc`, `pid` or `volumes_from`: a task shares that namespace, or all volumes, with a task of the other service, on the
 // same node.
@@ -21,14 +21,15 @@ export function namespaceService(options: Readonly<Record<string, string>>): str
 }
 
 /** Accepts `service:NAME`, and what `read` allows. */
-export function sharedOr(read: (text: string) => string): (text: string) => string {
-  return (text) => {
+export function sharedOr(read: ValueParser<string>): ValueParser<string> {
+  const parse = (text: string) => {
     if (/^service:[\w.-]+$/.test(text)) return text;
     if (/^(?:container|service):/.test(text)) {
       throw new Error('names no service; containers are replaced, so name the service of the other one: service:NAME');
     }
     return read(text);
   };
+  return Object.assign(parse, { words: read.words });
 }
 
 /** The volumes of one service: `service:NAME`, or `service:NAME:ro`. */
@@ -47,17 +48,12 @@ const networkFields: readonly (readonly [string, (spec: ServiceSpec) => unknown]
   ['a MAC address', ({ Labels }) => Labels['shoal.mac-address']],
 ];
 
-/** Throws `invalid-argument` where a task would need two others, itself, or a network of its own. */
-export function validateSharedNamespaces(where: string, spec: ServiceSpec): void {
-  const service = namespaceService(spec.Labels);
-  if (service === undefined) return;
-  for (const label of labels) {
-    const path = `${where}.Labels[${quotedValue(label)}]`;
-    const name = ownerOf(spec.Labels[label]);
-    if (name === undefined) continue;
-    if (name === spec.Name) fail(path, 'a service cannot share the namespaces of its own tasks');
-    if (name !== service) fail(path, `a task can share namespaces with one other task only, here of ${service}`);
-    const conflict = label === networkLabel && networkFields.find(([, fieldOf]) => fieldOf(spec));
-    if (conflict) fail(path, `cannot be combined with ${conflict[0]}: set them at ${name}, which has the network`);
-  }
+/** A task cannot need two others, itself, or a network of its own. */
+export function sharingConflict(_: unknown, spec: ServiceSpec, label: string): string | undefined {
+  const [name, service] = [ownerOf(spec.Labels[label]), namespaceService(spec.Labels)];
+  if (name === undefined) return undefined;
+  if (name === spec.Name) return 'a service cannot share the namespaces of its own tasks';
+  if (name !== service) return `a task can share namespaces with one other task only, here of ${service}`;
+  const own = label === networkLabel ? networkFields.find(([, fieldOf]) => fieldOf(spec)) : undefined;
+  return own && `cannot be combined with ${own[0]}: set them at ${name}, which has the network`;
 }

@@ -1,7 +1,6 @@
 import { posix } from 'node:path';
 import { parseList } from '../../labels/label-values.js';
 import type { ServiceSpec } from '../../types.js';
-import { fail, quotedValue } from '../../validate/check.js';
 
 /** Mounts of type tmpfs with options that a service's own mounts have no field for. Each replaces the service's tmpfs at its target. */
 export const tmpfsLabel = 'shoal.tmpfs';
@@ -31,12 +30,10 @@ export function parseTmpfs(text: string): Record<string, string> {
   );
 }
 
-/** Throws `invalid-argument` for a target that has a mount of another type. */
-export function validateTmpfs(where: string, { Labels, TaskTemplate }: ServiceSpec): void {
-  if (Labels[tmpfsLabel] === undefined) return;
-  const targets = parseTmpfs(Labels[tmpfsLabel]);
-  for (const { Type, Target } of TaskTemplate?.ContainerSpec?.Mounts ?? []) {
-    if (Type === 'tmpfs' || targets[posix.resolve('/', Target)] === undefined) continue;
-    fail(`${where}.Labels[${quotedValue(tmpfsLabel)}]`, `there is another mount at ${Target}`);
-  }
+/** No target may have a mount of another type. */
+export function tmpfsConflict(targets: Record<string, string>, { TaskTemplate }: ServiceSpec): string | undefined {
+  const other = TaskTemplate?.ContainerSpec?.Mounts.find(
+    ({ Type, Target }) => Type !== 'tmpfs' && targets[posix.resolve('/', Target)] !== undefined,
+  );
+  return other && `there is another mount at ${other.Target}`;
 }

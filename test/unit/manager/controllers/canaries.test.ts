@@ -1,5 +1,4 @@
 import assert from 'node:assert/strict';
-import { validateCanaries } from '../../../../src/features/canaries/canary-policy.js';
 import { CanaryController } from '../../../../src/features/canaries/controller.js';
 import { failMoreOften } from '../../../../src/features/canaries/failure-rates.js';
 import { AssignmentLedger } from '../../../../src/manager/dispatcher/publishing/assignments.js';
@@ -9,6 +8,7 @@ import { complete } from '../../../../src/model/encoding/codec.js';
 import { seededRandom } from '../../../../src/model/random.js';
 import { isUpToDate } from '../../../../src/model/service/background-writes.js';
 import type { ServiceSpecInit } from '../../../../src/model/types.js';
+import { validateServiceLabels } from '../../../../src/model/validate/labels.js';
 import { ReconcileHarness } from '../../../helpers/manager/reconcile-harness.js';
 
 describe('canaries', () => {
@@ -235,8 +235,8 @@ describe('canaries', () => {
     const check =
       (labels: object, Mode: object = { Replicated: {} }) =>
       () =>
-        validateCanaries(
-          'Labels',
+        validateServiceLabels(
+          'Spec',
           complete('ServiceSpec', { Mode, Labels: { 'shoal.canary.replicas': '1', ...labels } }),
         );
     const wrong = {

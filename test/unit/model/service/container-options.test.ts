@@ -96,7 +96,7 @@ describe('options of containers as labels', () => {
       const [[label = '', written = ''] = []] = Object.entries(labels);
       assert.equal(label, `shoal.${key.replaceAll('_', '-')}`);
       assert.equal(written, text);
-      assert.deepEqual(containerOptionOf(label)?.parse(text).HostConfig, engine);
+      assert.deepEqual(containerOptionOf(label)?.toEngine(text).HostConfig, engine);
       stored(labels);
     });
   }
@@ -116,7 +116,7 @@ describe('options of containers as labels', () => {
   });
 
   it('knows each key of a compose file once, and each flag and label', () => {
-    for (const field of ['label', 'flag', 'composeKey'] as const) {
+    for (const field of ['name', 'flag', 'composeKey'] as const) {
       assert.equal(new Set(containerOptions.map((one) => one[field])).size, containerOptions.length, field);
     }
     assert.ok(labelledComposeKeys.includes('blkio_config'));

@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { parseSchedule } from '../../../../src/features/schedules/planned-times.js';
-import { scheduleOf, validateSchedule } from '../../../../src/features/schedules/schedule.js';
+import { scheduleOf } from '../../../../src/features/schedules/schedule.js';
 import { complete } from '../../../../src/model/encoding/codec.js';
+import { validateServiceLabels } from '../../../../src/model/validate/labels.js';
 
 const at = (text: string) => Date.parse(text);
 const iso = (time: number | undefined) => time && new Date(time).toISOString();
@@ -55,7 +56,11 @@ describe('schedules', () => {
     ['shoal.schedule.zone', 'UTC', /is not known; expected one of shoal\.schedule, shoal\.schedule\.timezone/],
   ] as const) {
     it(`refuses ${name}=${value}`, () => {
-      const check = () => validateSchedule('Spec.Labels', { 'shoal.schedule': '@daily', [name]: value });
+      const check = () =>
+        validateServiceLabels(
+          'Spec',
+          complete('ServiceSpec', { Labels: { 'shoal.schedule': '@daily', [name]: value } }),
+        );
       assert.throws(
         check,
         (error: Error) => error.message.startsWith(`Spec.Labels["${name}"]`) && message.test(error.message),
@@ -64,7 +69,8 @@ describe('schedules', () => {
   }
 
   it('refuses options without a schedule', () => {
-    const check = () => validateSchedule('Spec.Labels', { 'shoal.schedule.overlap': 'skip' });
+    const check = () =>
+      validateServiceLabels('Spec', complete('ServiceSpec', { Labels: { 'shoal.schedule.overlap': 'skip' } }));
     assert.throws(check, /has no effect without the label shoal\.schedule$/);
   });
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { discoveryTime_ms } from '../../../../../src/manager/reconcile/networking/discovering-proxies.js';
-import { validateDiscoveryLabel } from '../../../../../src/model/service/proxy-discovery.js';
 import type { ContainerSpecInit } from '../../../../../src/model/types.js';
+import { validateLabels } from '../../../../../src/model/validate/labels.js';
 import { ReconcileHarness } from '../../../../helpers/manager/reconcile-harness.js';
 
 describe('the time that proxies need to discover a change of tasks', () => {
@@ -75,7 +75,7 @@ describe('the time that proxies need to discover a change of tasks', () => {
   it('is refused as a label unless it is a duration of at most ten minutes, or off', () => {
     for (const text of ['15', '0s', '-1s', '11m', 'on', '']) {
       assert.throws(
-        () => validateDiscoveryLabel('Labels', { 'shoal.lb.discovery': text }),
+        () => validateLabels('Spec', 'service', { 'shoal.lb.discovery': text }),
         /Labels\["shoal\.lb\.discovery"\].* such as 30s \(at most 10m\), or off/,
       );
     }

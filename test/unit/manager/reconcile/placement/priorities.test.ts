@@ -1,8 +1,9 @@
 import assert from 'node:assert/strict';
 import { placementStatusOf } from '../../../../../src/api/services/service-status.js';
 import { previewChange } from '../../../../../src/manager/dry-run/preview.js';
-import { placementWarnings, validatePlacementLabels } from '../../../../../src/model/service/placement-labels.js';
+import { placementWarnings } from '../../../../../src/model/service/placement-labels.js';
 import type { ServiceSpecInit } from '../../../../../src/model/types.js';
+import { validateLabels } from '../../../../../src/model/validate/labels.js';
 import { ReconcileHarness } from '../../../../helpers/manager/reconcile-harness.js';
 
 describe('priorities of services', () => {
@@ -154,11 +155,11 @@ describe('priorities of services', () => {
   it('are refused by name when they are no number in range, and warned of without reservations', () => {
     for (const value of ['high', '', '1.5', '1001', '1e2']) {
       assert.throws(
-        () => validatePlacementLabels('Labels', { 'shoal.priority': value }),
+        () => validateLabels('Spec', 'service', { 'shoal.priority': value }),
         /shoal.priority.*-1000 to 1000/,
       );
     }
-    assert.throws(() => validatePlacementLabels('Labels', { 'shoal.placement': 'pack' }), /one of spread, binpack/);
+    assert.throws(() => validateLabels('Spec', 'service', { 'shoal.placement': 'pack' }), /one of spread, binpack/);
     assert.match(placementWarnings(create('db', 1, 1, 0).Spec!).join(), /reserves neither CPUs nor memory/);
     assert.deepEqual(placementWarnings(create('web', 1, 1, 1).Spec!), []);
   });

@@ -1,0 +1,42 @@
+import type { LabelMap, LabelPlace, LabelRow } from '../../../model/labels/label-row.js';
+import { rowsOn } from '../../../model/labels/label-table.js';
+import { booleanFlag, type Flag, type FlagValues, parseBoolean, valueFlag } from './flag.js';
+
+/** The value of each is that of its label; '' removes the label. */
+type LabelFlags = ReadonlyMap<LabelRow, Flag<string>>;
+
+/** The flags that the table of labels declares for a kind of object, but for those of lists. */
+export function labelFlagsOn(place: LabelPlace): LabelFlags {
+  const rows = rowsOn(place).filter(({ flag, keyOf }) => flag !== undefined && keyOf === undefined);
+  return new Map(rows.map((row) => [row, { ...flagOf(row), isShoalOnly: true }]));
+}
+
+function flagOf({ flag = '', kind, help, parse, isJoined, unset, default: shown = unset }: LabelRow): Flag<string> {
+  if (kind === '') return { ...booleanFlag(flag, help), parse: (text) => (parseBoolean(text) ? 'true' : '') };
+  const read = (text: string, before: string | undefined) => {
+    if (text === '' || text === unset) return '';
+    const all = isJoined && before ? `${before},${text}` : text;
+    if (kind !== undefined) parse(all);
+    return all;
+  };
+  return valueFlag(flag, kind ?? 'string', help, read, {
+    defaultText: shown && (/^\d+$/.test(shown) ? shown : `"${shown}"`),
+    values: parse.words,
+  });
+}
+
+/** The labels as the given flags change them. */
+export function applyLabelFlags(
+  flags: LabelFlags,
+  before: LabelMap | null | undefined,
+  values: FlagValues,
+): Record<string, string> | undefined {
+  const given = [...flags].filter(([, flag]) => values.has(flag));
+  if (given.length === 0) return before ? { ...before } : undefined;
+  const labels = { ...before };
+  for (const [removed] of given.filter(([, flag]) => values.get(flag) === '')) {
+    for (const { name, main } of rowsOn(removed.on)) if ([name, main].includes(removed.name)) delete labels[name];
+  }
+  for (const [{ name }, flag] of given) if (values.get(flag)) labels[name] = values.get(flag)!;
+  return labels;
+}

@@ -1,0 +1,6 @@
+// The rows that features add to the table of labels (model/labels/): one line a feature, which exports an object or a list of rows.
+
+export { scaleLabels } from './autoscaling/labels.js';
+export { canaryLabels } from './canaries/labels.js';
+export { rebalancingLabels } from './rebalancing/labels.js';
+export { scheduleLabels } from './schedules/labels.js';

@@ -1,0 +1,15 @@
+import { messageOf } from '../../model/errors.js';
+import type { ServiceSpec } from '../../model/types.js';
+import { checkLabel } from '../../model/validate/check.js';
+import { scheduleLabels } from './labels.js';
+import { parseSchedule } from './planned-times.js';
+
+/** Throws `invalid-argument` on a malformed cron expression. */
+export function validateSchedule(where: string, { Labels }: ServiceSpec): void {
+  const text = scheduleLabels.times.read(Labels);
+  try {
+    if (text !== undefined) parseSchedule(text, scheduleLabels.timezone.read(Labels));
+  } catch (thrown) {
+    checkLabel(where, scheduleLabels.times.name, messageOf(thrown));
+  }
+}
