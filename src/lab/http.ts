@@ -64,7 +64,9 @@ export function httpGet(target: string | RequestOptions, agent: Agent | false): 
       });
       response.on('error', reject);
       response.on('end', () =>
-        response.statusCode === 200 ? resolve(text) : reject(new Error(`status ${response.statusCode}`)),
+        response.statusCode === 200
+          ? resolve(text)
+          : reject(new Error(`status ${response.statusCode}`, { cause: response })),
       );
     });
     call.on('timeout', () => call.destroy(new Error('request timed out')));

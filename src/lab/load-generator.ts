@@ -1,4 +1,4 @@
-import { Agent } from 'node:http';
+import { Agent, IncomingMessage } from 'node:http';
 import { urlToHttpOptions } from 'node:url';
 import { parseArgs } from 'node:util';
 import { httpGet } from './http.js';
@@ -39,7 +39,7 @@ async function main(args: string[]): Promise<void> {
   process.stdout.write('ready\n');
   const get = ([url = '', ...alternatives]: string[]): Promise<string> =>
     httpGet({ ...urlToHttpOptions(new URL(url)), headers }, agent).catch((error: Error) => {
-      if (alternatives.length === 0 || error.message.startsWith('status ')) throw error;
+      if (alternatives.length === 0 || error.cause instanceof IncomingMessage) throw error;
       report.failovers = (report.failovers ?? 0) + 1;
       return get(alternatives);
     });

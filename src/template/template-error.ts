@@ -7,8 +7,8 @@ export class TemplateError extends Error {
   readonly #operand: Failing | undefined;
 
   /** `operand`: what failed while running. Without one `what` begins with the line. */
-  constructor(what: string, operand?: Failing) {
-    super(wordsOf('', what, operand));
+  constructor(what: string, operand?: Failing, cause?: unknown) {
+    super(wordsOf('', what, operand), { cause });
     this.name = 'TemplateError';
     this.#what = what;
     this.#operand = operand;
@@ -19,6 +19,9 @@ export class TemplateError extends Error {
     return wordsOf(name, this.#what, this.#operand);
   }
 }
+
+/** The cause of a TemplateError where the data has no such field. */
+export class MissingKeyError extends Error {}
 
 interface Failing {
   /** Line and column. */

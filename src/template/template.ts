@@ -188,7 +188,7 @@ class Run {
         else if (at === names.length - 1) this.#plain(operand, value, args);
       } catch (thrown) {
         if (thrown instanceof TemplateError) throw thrown;
-        fail(operand, thrown instanceof Error ? thrown.message : String(thrown));
+        throw new TemplateError(thrown instanceof Error ? thrown.message : String(thrown), operand, thrown);
       }
     }
     return value;

@@ -1,5 +1,6 @@
 import { stringifyJSON } from '../model/encoding/exact-json.js';
 import { withExactIntegers } from '../model/encoding/int64.js';
+import { MissingKeyError } from './template-error.js';
 
 /** How Go's templates see a value. Objects are structs (an unknown field is a mistake); a `Map` is a map (an absent key has no value). */
 
@@ -60,14 +61,15 @@ export const typeName = Symbol('type in Go');
 /** Throws with Go's message when there is no such field. Inherited properties are never read. */
 export function fieldOf(value: unknown, name: string): unknown {
   if (value instanceof Map) return value.get(name);
-  if (value === null || value === undefined) throw new Error(`nil data; no entry for key ${JSON.stringify(name)}`);
+  if (value === null || value === undefined)
+    throw new MissingKeyError(`nil data; no entry for key ${JSON.stringify(name)}`);
   if (typeof value !== 'object' || Array.isArray(value)) {
     throw new Error(`can't evaluate field ${name} in type ${typeOf(value)}`);
   }
   if (!Object.hasOwn(value, name)) {
     const type = (value as { [typeName]?: string })[typeName];
     if (type !== undefined) throw new Error(`can't evaluate field ${name} in type ${type}`);
-    throw new Error(`map has no entry for key ${JSON.stringify(name)}`);
+    throw new MissingKeyError(`map has no entry for key ${JSON.stringify(name)}`);
   }
   return (value as Record<string, unknown>)[name];
 }

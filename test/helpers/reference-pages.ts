@@ -13,6 +13,7 @@ import { containerOptionsPage } from './container-options-page.js';
 import { enginesPage } from './engine-results.js';
 import { labelsPage } from './labels-page.js';
 import { metricsPage } from './metrics-page.js';
+import { reasonsPage } from './reasons-page.js';
 
 // The generated pages of docs/: `npm run docs` writes them, test/unit/docs.test.ts compares them.
 
@@ -136,6 +137,7 @@ export async function generatedPages(): Promise<Record<string, string>> {
     'docs/reference/engines.md': enginesPage(),
     'docs/reference/labels.md': labelsPage(),
     'docs/reference/metrics.md': metricsPage(),
+    'docs/reference/reasons.md': reasonsPage(),
   };
 }
 

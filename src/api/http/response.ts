@@ -1,7 +1,8 @@
 import type { ServerResponse } from 'node:http';
 import { yieldToEventLoop } from '../../model/async/yield-to-event-loop.js';
 import { stringifyJSON } from '../../model/encoding/exact-json.js';
-import { messageOf, ShoalError } from '../../model/errors.js';
+import { toJSON } from '../../model/encoding/message-json.js';
+import { codeOf, messageOf, ShoalError } from '../../model/errors.js';
 import type { EnginePing } from '../engine/engine-version.js';
 import { supportedMinor } from './api-version.js';
 import type { Api, RequestContext } from './request-context.js';
@@ -70,7 +71,7 @@ export function waitForDrain(response: RequestContext['response']): Promise<void
   });
 }
 
-/** Makes every exception of a handler an API error: `{"message": …}` with the status of its code, 500 for what is no ShoalError. */
+/** Makes every exception of a handler an API error: `{"message": …, "code": …}` with the status of its code, 500 for what is no ShoalError. */
 export function sendError(api: Api, context: RequestContext, thrown: unknown): void {
   const { request, response } = context;
   const status = thrown instanceof ShoalError ? thrown.status : 500;
@@ -80,16 +81,22 @@ export function sendError(api: Api, context: RequestContext, thrown: unknown): v
     return;
   }
   const message = messageOf(thrown).slice(0, errorMessageMax);
-  if (request.complete) sendJSON(context, status, { message });
-  else sendEarlyError(api, context, status, message);
+  const reasons = thrown instanceof ShoalError && message === thrown.message ? thrown.reasons : []; // facts may quote as much
+  const body = {
+    message,
+    code: codeOf(thrown),
+    ...(reasons.length > 0 && { Reasons: reasons.map((one) => toJSON('Reason', one)) }),
+  };
+  if (request.complete) sendJSON(context, status, body);
+  else sendEarlyError(api, context, status, body);
 }
 
 /**
  * Responds before the whole request has arrived. The rest of it is read and discarded for a moment: a client that is still writing when the
  * connection closes would not see the response.
  */
-function sendEarlyError(api: Api, { request, response }: RequestContext, status: number, message: string): void {
-  const text = `${JSON.stringify({ message })}\n`;
+function sendEarlyError(api: Api, { request, response }: RequestContext, status: number, body: object): void {
+  const text = `${JSON.stringify(body)}\n`;
   response.writeHead(status, {
     Connection: 'close',
     'Content-Type': 'application/json',

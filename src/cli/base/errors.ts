@@ -1,3 +1,5 @@
+import type { ErrorCode } from '../../model/errors.js';
+
 /** What the exit codes of all commands mean. */
 export const exitCodes: readonly (readonly [code: number, meaning: string])[] = [
   [0, 'The command did what it says.'],
@@ -20,6 +22,8 @@ export class CliError extends Error {
 /** An error response of the daemon. */
 export class DaemonError extends CliError {
   readonly status: number;
+  /** Docker's engine and Shoal before 0.3.0 give none. */
+  code: ErrorCode | undefined;
 
   /** `shown` is the text for the user. */
   constructor(status: number, message: string, shown = `Error response from daemon: ${message}`) {

@@ -75,7 +75,7 @@ async function listVolumes(context: CommandContext, filters: readonly Filter[], 
   const { Volumes = [], Warnings = [] } = await context.client
     .get<ApiType<VolumeList>>('/shoal/volumes', { query })
     .catch((thrown) => {
-      if (!(thrown instanceof DaemonError && /page not found/.test(thrown.message))) throw thrown;
+      if (!(thrown instanceof DaemonError && thrown.status === 404 && thrown.code === undefined)) throw thrown;
       throw new CliError(`${context.client.host} does not list the volumes of a cluster: that needs Shoal 0.3.0`);
     });
   for (const warning of Warnings) context.err.write(`Warning: ${oneLine(warning)}\n`);

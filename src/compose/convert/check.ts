@@ -3,6 +3,7 @@ import { parseJSON, stringifyJSON } from '../../model/encoding/exact-json.js';
 import { withExactIntegers } from '../../model/encoding/int64.js';
 import { fromJSON } from '../../model/encoding/message-json.js';
 import { ShoalError } from '../../model/errors.js';
+import { factsOf } from '../../model/reasons/reasons.js';
 import { containerOptions } from '../../model/service/container-options/container-options.js';
 import { normaliseImageName } from '../../model/service/image-name.js';
 import { stackServiceName } from '../../model/service/stack-service-name.js';
@@ -138,18 +139,9 @@ function withComposeLocation(
     check();
   } catch (thrown) {
     if (!(thrown instanceof ShoalError)) throw thrown;
-    const { message } = thrown;
-    const [path = ''] = /\bSpec\b[^\s:,)]*/.exec(message) ?? [];
-    const field = fields.find(([name]) => path.startsWith(`Spec.${name}`));
+    const facts = factsOf({ Reasons: thrown.reasons }, 'invalid-field');
+    const field = fields.find(([name]) => facts?.field.startsWith(`Spec.${name}`));
     const place = field === undefined ? keys : [...keys, ...field[1].split('.')];
-    throw errorAt(project.documents, place, `${place.join('.')}: ${withoutPath(message, path)}`);
+    throw errorAt(project.documents, place, `${place.join('.')}: ${facts?.problem ?? thrown.message}`);
   }
-}
-
-/** The path of the field is a prefix of the message, or stands in parentheses at its end together with the allowed values. */
-function withoutPath(message: string, path: string): string {
-  if (message.startsWith(`${path}: `)) return message.slice(path.length + 2);
-  const at = message.lastIndexOf(` (${path}`);
-  const allowed = message.slice(at + path.length + 2, -1).replace(/^, /, '');
-  return at < 0 ? message : message.slice(0, at) + (allowed === '' ? '' : `; ${allowed}`);
 }

@@ -83,7 +83,7 @@ function join(client: Socket, daemon: Socket): void {
 
 function refuse(client: Socket, apiSocket: string, wait_ms: number): void {
   const message = `No Shoal daemon has served unix://${apiSocket} for ${wait_ms / 1000} s. Is the daemon running?`;
-  const body = `${JSON.stringify({ message })}\n`;
+  const body = `${JSON.stringify({ message, code: 'unavailable' })}\n`;
   const headers = ['Content-Type: application/json', `Content-Length: ${Buffer.byteLength(body)}`, 'Connection: close'];
   client.resume().end(`HTTP/1.1 503 Service Unavailable\r\n${headers.join('\r\n')}\r\n\r\n${body}`);
 }

@@ -1,4 +1,5 @@
 import { stringifyJSON } from '../../model/encoding/exact-json.js';
+import type { ErrorCode } from '../../model/errors.js';
 
 /** What the daemon answered a request that failed, in its words. */
 export class ApiError extends Error {
@@ -6,6 +7,7 @@ export class ApiError extends Error {
     /** HTTP status; 0 if there was no answer. */
     readonly status: number,
     message: string,
+    readonly code?: ErrorCode,
   ) {
     super(message);
   }
@@ -32,13 +34,14 @@ export async function request(
   }
   if (response.ok) return response;
   const text = await response.text().catch(() => '');
-  let message = text.trim();
+  let answer: { message?: unknown; code?: ErrorCode } = {};
   try {
-    message = String((JSON.parse(text) as { message?: unknown }).message ?? message);
+    answer = JSON.parse(text) ?? {};
   } catch {
     // a proxy in between answers in its own format
   }
-  throw new ApiError(response.status, message || `The manager answered ${response.status}.`);
+  const message = String(answer.message ?? text.trim());
+  throw new ApiError(response.status, message || `The manager answered ${response.status}.`, answer.code);
 }
 
 export async function requestJSON<T>(...args: Parameters<typeof request>): Promise<T> {

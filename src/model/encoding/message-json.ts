@@ -1,5 +1,6 @@
 import type protobuf from 'protobufjs';
 import { ShoalError } from '../errors.js';
+import { reason } from '../reasons/reasons.js';
 import { complete, type MessageName, type MessageTypes, messageType } from './codec.js';
 import { exactFieldValue, setInteger } from './int64.js';
 
@@ -153,7 +154,10 @@ function abridge(text: string): string {
 }
 
 function wrong(where: string, what: string): ShoalError {
-  return new ShoalError('invalid-argument', where === '' ? `the request body ${what}` : `${where}: ${what}`);
+  const message = where === '' ? `the request body ${what}` : `${where}: ${what}`;
+  return new ShoalError('invalid-argument', message, {
+    reason: reason('invalid-field', { field: where, problem: what }),
+  });
 }
 
 /**

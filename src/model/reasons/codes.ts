@@ -126,6 +126,11 @@ export interface ReasonFacts {
   'node-silent': never;
   /** Its engine does not work. */
   'engine-failed': never;
+
+  // Refused requests
+
+  /** The field at this path has a wrong value. The problem is for users. */
+  'invalid-field': 'field' | 'problem';
 }
 
 export type ReasonCode = keyof ReasonFacts;

@@ -1,13 +1,15 @@
-import { ShoalError } from '../errors.js';
+import { type ErrorCode, ShoalError } from '../errors.js';
+import { reason } from '../reasons/reasons.js';
 
-/** Throws `invalid-argument` with the path of the field and what is allowed there. */
-export function fail(where: string, what: string): never {
-  throw new ShoalError('invalid-argument', `${where}: ${what}`);
+/** Throws with the path of the field and what is allowed there. */
+export function fail(where: string, what: string, code: ErrorCode = 'invalid-argument'): never {
+  throw new ShoalError(code, `${where}: ${what}`, { reason: reason('invalid-field', { field: where, problem: what }) });
 }
 
 /** Throws `invalid-argument` with Docker's own message, which users and tools look for, followed by the path of the field. */
-export function failWith(words: string, where: string): never {
-  throw new ShoalError('invalid-argument', `${words} (${where})`);
+export function failWith(words: string, where: string, expected = ''): never {
+  const why = reason('invalid-field', { field: where, problem: expected ? `${words}; ${expected}` : words });
+  throw new ShoalError('invalid-argument', `${words} (${where}${expected && `, ${expected}`})`, { reason: why });
 }
 
 /** A value in an error message: quoted, and truncated when it is long. */
@@ -24,7 +26,7 @@ export function unquotedValue(value: string): string {
 export function checkOneOf(where: string, value: string, allowed: readonly string[], words?: string): void {
   if (allowed.includes(value)) return;
   const expected = `expected one of ${allowed.filter((one) => one !== '').join(', ')}`;
-  if (words !== undefined) failWith(words, `${where}, ${expected}`);
+  if (words !== undefined) failWith(words, where, expected);
   fail(where, `${quotedValue(value)} is not known; ${expected}`);
 }
 

@@ -1,5 +1,4 @@
 import { posix } from 'node:path';
-import { ShoalError } from '../errors.js';
 import type { Mount } from '../types.js';
 import {
   checkLabels,
@@ -36,7 +35,7 @@ export function checkMounts(where: string, mounts: readonly Mount[]): void {
 function checkMount(where: string, mount: Mount): void {
   const { Type: type, Source: source, Target: target } = mount;
   if (type === 'cluster')
-    throw new ShoalError('not-supported', `${where}.Type: cluster volumes are not supported; use volume or bind`);
+    fail(`${where}.Type`, 'cluster volumes are not supported; use volume or bind', 'not-supported');
   checkOneOf(`${where}.Type`, type, ['', 'bind', 'volume', 'tmpfs', 'image']);
   checkNoControlCharacters(`${where}.Source`, source);
   checkNoControlCharacters(`${where}.Target`, target);

@@ -1,6 +1,5 @@
-import { ShoalError } from '../errors.js';
 import type { ConfigSpec, Driver, SecretSpec } from '../types.js';
-import { checkOneOf, failWith } from './check.js';
+import { checkOneOf, fail, failWith } from './check.js';
 import { checkObjectLabels, checkObjectName } from './names.js';
 
 /** Docker's limits: 500 KB a secret, 1000 KB a config. */
@@ -13,7 +12,7 @@ export function validateSecretSpec(spec: SecretSpec, where = 'Spec'): void {
   checkObjectLabels(where, spec.Labels);
   checkTemplating(`${where}.Templating`, spec.Templating);
   if (spec.Driver) {
-    throw new ShoalError('not-supported', `${where}.Driver: secret drivers are not supported; give Data instead`);
+    fail(`${where}.Driver`, 'secret drivers are not supported; give Data instead', 'not-supported');
   }
   checkData(`${where}.Data`, 'secret', spec.Data, secretLimit_bytes);
 }

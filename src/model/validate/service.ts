@@ -1,5 +1,4 @@
 import { encode } from '../encoding/codec.js';
-import { ShoalError } from '../errors.js';
 import { isIngressPort } from '../service/published-ports.js';
 import { isJob, tasksMax } from '../service/service-mode.js';
 import type { EndpointSpec, ServiceMode, ServiceSpec, UpdateConfig } from '../types.js';
@@ -105,7 +104,7 @@ function checkEndpoint(where: string, endpoint: EndpointSpec): void {
       failWith("EndpointSpec: port published with ingress mode can't be used with dnsrr mode", path);
     }
     if (isIngress && port.Protocol === 'sctp') {
-      throw new ShoalError('not-supported', `${path}.Protocol: sctp is not supported in ingress mode; use host`);
+      fail(`${path}.Protocol`, 'sctp is not supported in ingress mode; use host', 'not-supported');
     }
     if (port.PublishedPort === 0) continue;
     const key = `${port.Protocol || 'tcp'}/${port.PublishedPort}`;

@@ -1,4 +1,4 @@
-import { messageOf, ShoalError } from '../errors.js';
+import { messageOf } from '../errors.js';
 import { parseConstraints } from '../node/constraints.js';
 import type {
   GenericResource,
@@ -26,7 +26,7 @@ const memoryMin_bytes = 4 * 1024 * 1024;
 
 export function checkTaskTemplate(where: string, spec: TaskSpec): void {
   if (spec.PluginSpec || spec.Runtime === 'plugin') {
-    throw new ShoalError('not-supported', `${where}.Runtime: plugins as services are not supported; use container`);
+    fail(`${where}.Runtime`, 'plugins as services are not supported; use container', 'not-supported');
   }
   if (spec.Runtime !== '' && spec.Runtime !== 'container') failWith('unsupported runtime', `${where}.Runtime`);
   if (spec.NetworkAttachmentSpec || !spec.ContainerSpec) {

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { routes } from '../../../src/api/routes.js';
 import { fromJSON, toJSON } from '../../../src/model/encoding/message-json.js';
+import { type ErrorCode, errorCodes } from '../../../src/model/errors.js';
 import { ApiFixture, smallSpec } from '../../helpers/api-fixture.js';
 import { localNodeID } from '../../helpers/memory-backend.js';
 import { clusterOperations, description, problems, sample } from '../../helpers/openapi.js';
@@ -122,7 +123,9 @@ describe('Docker’s description of its API', () => {
           method === 'POST' ? { Role: 'worker', Availability: 'active' } : undefined,
         );
         assert.ok(statuses.includes(status), `${method} ${path}: ${status} ${body?.message}`);
-        assert.deepEqual(problems(error, body), []);
+        const { code, Reasons: _, ...dockers } = body;
+        assert.deepEqual(problems(error, dockers), []);
+        assert.equal(errorCodes[code as ErrorCode], status);
         assert.notEqual(body.message, '');
       };
       const query = '?version=1&stdout=1';

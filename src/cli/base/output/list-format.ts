@@ -1,3 +1,4 @@
+import { MissingKeyError } from '../../../template/template-error.js';
 import { booleanFlag, type FlagValues, textFlag } from '../command-line/flag.js';
 import { CliError } from '../errors.js';
 import { alignTable, oneLine } from './table.js';
@@ -136,8 +137,7 @@ function withTemplateErrors<T>(work: () => T, hint: () => string = () => ''): T 
     return work();
   } catch (thrown) {
     const message = thrown instanceof Error ? thrown.message : String(thrown);
-    throw new CliError(`template parsing error: ${message}${message.includes('no entry for key') ? hint() : ''}`, {
-      cause: thrown,
-    });
+    const isMissing = thrown instanceof Error && thrown.cause instanceof MissingKeyError;
+    throw new CliError(`template parsing error: ${message}${isMissing ? hint() : ''}`, { cause: thrown });
   }
 }

@@ -54,7 +54,7 @@ export async function applyChange<T extends Versioned>(
 }
 
 export function isOutdated(error: unknown): boolean {
-  return error instanceof ApiError && error.message.includes('update out of sequence');
+  return error instanceof ApiError && error.code === 'out-of-sequence';
 }
 
 function send(object: Versioned, { method, path, query, body }: ChangeRequest, more: Record<string, string>) {

@@ -119,7 +119,7 @@ const differenceAdvice =
 /** Throws `CliError` for what a comparison cannot find: it goes without the values of secrets. */
 export const applyImport = ({ client }: CommandContext, body: Partial<ImportRequest>): Promise<ImportResult> =>
   client.post<ImportResult>('/shoal/import', { body }).catch((cause) => {
-    if (!(cause instanceof DaemonError && cause.message.includes('its content differs'))) throw cause;
+    if (!(cause instanceof DaemonError && cause.status === 409)) throw cause;
     throw new CliError(`${cause.message}\n${differenceAdvice}`, { cause });
   });
 

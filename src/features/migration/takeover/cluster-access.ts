@@ -17,7 +17,8 @@ export function accessClusters(context: CommandContext, engine: Client, sendsReg
   const list = <T>(path: string) =>
     client.get<T[]>(path, { timeout_ms }).catch((thrown) => {
       if (!(thrown instanceof DaemonError)) throw thrown;
-      throw new DaemonError(thrown.status, thrown.answer, `Shoal at ${client.host} answered: ${thrown.answer}`);
+      const named = new DaemonError(thrown.status, thrown.answer, `Shoal at ${client.host} answered: ${thrown.answer}`);
+      throw Object.assign(named, { code: thrown.code });
     });
   let known: DockerSwarm | undefined;
   return {

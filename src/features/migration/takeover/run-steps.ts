@@ -82,7 +82,7 @@ function transientMessage(thrown: unknown): string {
     thrown instanceof DaemonError &&
     thrown.status < 500 &&
     thrown.status !== 404 &&
-    !/out of sequence/.test(thrown.message);
+    !/out of sequence/.test(thrown.message); // Docker's text, which has no code
   if (isRefusal || !(thrown instanceof CliError)) throw thrown;
   return thrown.message;
 }

@@ -152,7 +152,7 @@ describe('a shell in a task, for browsers', () => {
     const other = new ShellPage(api, pathOf('running'), { Origin: 'https://other.example' });
     assert.deepEqual(await other.refusal(), {
       status: 403,
-      text: '{"message":"a shell can be opened only by a page of this daemon"}\n',
+      text: '{"message":"a shell can be opened only by a page of this daemon","code":"forbidden"}\n',
     });
     const large = new ShellPage(api, '/shoal/tasks/running/shell?columns=5000');
     assert.equal((await large.refusal()).status, 400);

@@ -45,7 +45,7 @@ describe('the services endpoint', () => {
       assert.equal((await api.call('GET', `/services/${reference}`)).body.ID, id);
     }
     const { status, body } = await api.call('GET', '/services/nope');
-    assert.deepEqual([status, body], [404, { message: 'service nope not found' }]);
+    assert.deepEqual([status, body], [404, { message: 'service nope not found', code: 'not-found' }]);
   });
 
   it('says that the beginning of an id is not enough', async () => {
@@ -55,7 +55,10 @@ describe('the services endpoint', () => {
       });
     }
     const { status, body } = await api.call('GET', '/services/abc');
-    assert.deepEqual([status, body], [400, { message: 'service abc is ambiguous (2 matches found)' }]);
+    assert.deepEqual(
+      [status, body],
+      [400, { message: 'service abc is ambiguous (2 matches found)', code: 'invalid-argument' }],
+    );
   });
 
   it('refuses a name that is taken with Docker’s 409', async () => {
