@@ -2,5 +2,6 @@
 
 export { scaleLabels } from './autoscaling/labels.js';
 export { canaryLabels } from './canaries/labels.js';
+export { migrationLabels } from './migration/labels.js';
 export { rebalancingLabels } from './rebalancing/labels.js';
 export { scheduleLabels } from './schedules/labels.js';

@@ -14,7 +14,7 @@ export function suggest(word: string, names: readonly string[]): string[] {
 }
 
 /** The number of insertions, deletions, substitutions and transpositions between two words (Damerau-Levenshtein). */
-function editDistance(from: string, to: string): number {
+export function editDistance(from: string, to: string): number {
   let before: number[] = [];
   let last = Array.from({ length: to.length + 1 }, (_, at) => at);
   for (let row = 1; row <= from.length; row++) {

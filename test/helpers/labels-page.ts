@@ -1,6 +1,7 @@
+import { posix } from 'node:path';
 import { versionOfLevel } from '../../src/model/feature-level.js';
 import type { LabelPlace, LabelRow } from '../../src/model/labels/label-row.js';
-import { ownLabels, rowsOn } from '../../src/model/labels/label-table.js';
+import { labelTable, rowsOn } from '../../src/model/labels/label-table.js';
 import { containerOptionOf } from '../../src/model/service/container-options/container-options.js';
 import { networkOptionLabels } from '../../src/model/service/container-options/network-options.js';
 
@@ -13,14 +14,14 @@ const code = (text: string) => `\`${text}\``;
 
 function valuesOf({ parse, example, default: usual }: LabelRow): string {
   if (parse.words) return parse.words.map((word) => (word === usual ? `**${code(word)}**` : code(word))).join(', ');
-  const shown = usual === undefined ? example && code(example) : `**${code(usual)}**`;
-  return [shown, parse.expected].filter(Boolean).join(': ');
+  const shown = usual === undefined ? !parse.expected && example && `such as ${code(example)}` : `**${code(usual)}**`;
+  return [shown, parse.expected].filter(Boolean).join('; ');
 }
 
 function line(row: LabelRow): string {
   const { name, flag, help, guide, level, role, guardedChange } = row;
   const needs = [level && versionOfLevel(level), role && `${code(role)}${guardedChange ? ' for some values' : ''}`];
-  const label = guide === undefined ? code(name) : `[${code(name)}](../guide/${guide})`;
+  const label = guide === undefined ? code(name) : `[${code(name)}](${posix.join('../guide', guide)})`;
   const cells = [label, flag ? code(`--${flag}`) : '', valuesOf(row), help, needs.filter(Boolean).join(', ')];
   return `| ${cells.join(' | ')} |`;
 }
@@ -35,6 +36,7 @@ export function labelsPage(): string {
   const ofServices = rowsOn('service').filter(
     (row) => !containerOptionOf(row.name) && !networkOptionLabels.some((one) => one === row),
   );
+  const own = labelTable.filter(({ isOwn }) => isOwn);
   return `# Labels
 
 Generated from the code by \`npm run docs\`.
@@ -43,7 +45,7 @@ What Docker's API has no field for is requested by labels, so that Docker's clie
 label's name. An unknown \`shoal.*\` label, or one in the wrong place, gets a warning with the nearest known name; Docker's client shows it only for
 \`service create\`, \`service update\` and the services that \`stack deploy\` updates.
 
-Defaults are bold, other values are examples. A flag with an empty value removes its label. "Needs" is the version of all managers, and the role of an
+Defaults are bold. A flag with an empty value removes its label. "Needs" is the version of all managers, and the role of an
 access token.
 
 ## Services
@@ -75,6 +77,6 @@ Do not change them: the daemon finds its containers and networks by them. Contai
 
 | label | on | says |
 |---|---|---|
-${ownLabels.map(([name, on, help]) => `| ${code(name)} | ${places[on] ?? on} | ${help} |`).join('\n')}
+${own.map(({ name, on, help }) => `| ${code(name)} | ${places[on] ?? on} | ${help} |`).join('\n')}
 `;
 }

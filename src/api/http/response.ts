@@ -33,6 +33,12 @@ export function sendEmpty(context: RequestContext, status: number): void {
   context.response.end();
 }
 
+/** For requests that Docker answers without a body, which its client ignores. */
+export function sendWarnings(context: RequestContext, Warnings: readonly string[]): void {
+  if (Warnings.length > 0) sendJSON(context, 200, { Warnings });
+  else sendEmpty(context, 200);
+}
+
 /** About a millisecond's work. */
 const itemsPerChunk = 100;
 

@@ -4,6 +4,7 @@ import { poll } from '../../model/async/poll.js';
 import { ShoalError } from '../../model/errors.js';
 import { isEnabled, levelOf, versionOfLevel } from '../../model/feature-level.js';
 import { newID } from '../../model/ids.js';
+import { labelWarnings } from '../../model/labels/label-warnings.js';
 import { encryptionUnsupportedReason, requestsEncryption } from '../../model/network/encrypted-networks.js';
 import { driverOf, isOnNodesLink, isPerNode } from '../../model/network/per-node-networks.js';
 import { checkTunnelOverlap } from '../../model/network/tunnel-subnet.js';
@@ -89,7 +90,10 @@ async function create(api: Api, context: RequestContext): Promise<void> {
   // The client's next request may be a container on it, as with Compose.
   const containers = spec.Attachable ? api.backend.containerNetworks() : undefined;
   if (containers !== undefined) await poll(api.clock, announcement_ms_max, () => containers.find(ID) !== undefined);
-  sendJSON(context, 201, { Id: ID, Warning });
+  sendJSON(context, 201, {
+    Id: ID,
+    Warning: [Warning, ...labelWarnings('network', spec.Labels)].filter(Boolean).join('; '),
+  });
 }
 
 /** The object of a new network, with its subnets. Throws when the cluster cannot have it. */

@@ -2,6 +2,7 @@ import { anonymousDataOfNode } from '../../manager/volumes/anonymous-data.js';
 import { dataOnlyOn } from '../../manager/volumes/rejoined-nodes.js';
 import { complete } from '../../model/encoding/codec.js';
 import { fromJSON, toJSON } from '../../model/encoding/message-json.js';
+import { labelWarnings } from '../../model/labels/label-warnings.js';
 import type { Node, OperationInit } from '../../model/types.js';
 import { validateNodeSpec } from '../../model/validate/node.js';
 import type { ManagerBackend } from '../backend.js';
@@ -14,7 +15,7 @@ import {
   requireManager,
   versionParameter,
 } from '../http/request-context.js';
-import { sendEmpty, sendJSON } from '../http/response.js';
+import { sendJSON, sendWarnings } from '../http/response.js';
 import type { Route } from '../http/router.js';
 import { isDryRun, sendDryRun, specChanges } from './dry-run.js';
 import { outOfSequenceError, propose } from './propose.js';
@@ -79,12 +80,13 @@ async function update(api: Api, context: RequestContext): Promise<void> {
   manager.checkRoleChange(node, spec.Role);
   const after = complete('Node', { ...node, Spec: spec });
   const operation: OperationInit = { Action: 'update', ID: node.ID, ExpectedVersion: version, Node: after };
+  const warnings = labelWarnings('node', spec.Labels);
   if (isDryRun(context)) {
-    const warnings = spec.Availability === 'drain' ? anonymousDataOfNode(view, node.ID) : [];
+    if (spec.Availability === 'drain') warnings.push(...anonymousDataOfNode(view, node.ID));
     return sendDryRun(api, context, manager, [operation], specChanges('NodeSpec', node.Spec, spec), warnings);
   }
   await propose(api, manager, [operation]);
-  sendEmpty(context, 200);
+  sendWarnings(context, warnings);
 }
 
 async function remove(api: Api, context: RequestContext): Promise<void> {
@@ -97,7 +99,5 @@ async function remove(api: Api, context: RequestContext): Promise<void> {
       `the volume ${volume} of ${services.join(', ')} stays behind on ${name}: other nodes start with an empty one, or with an older one that they have`,
   );
   await manager.removeNode(node, booleanParameter(context, 'force'));
-  // Docker answers without a body.
-  if (Warnings.length > 0) sendJSON(context, 200, { Warnings });
-  else sendEmpty(context, 200);
+  sendWarnings(context, Warnings);
 }

@@ -2,6 +2,7 @@ import { networkInterfaces } from 'node:os';
 import { hostCollision, tunnelCollision } from '../../manager/ipam/tunnel-collisions.js';
 import { fromJSON, toJSON } from '../../model/encoding/message-json.js';
 import { ShoalError } from '../../model/errors.js';
+import { labelWarnings } from '../../model/labels/label-warnings.js';
 import { parseCIDR } from '../../model/network/ip.js';
 import { requestedTunnelSubnet, tunnelSubnetLabel, withTunnelSubnet } from '../../model/network/tunnel-subnet.js';
 import { withSwarmDefaults } from '../../model/service/spec-defaults.js';
@@ -16,7 +17,7 @@ import {
   requireManager,
   versionParameter,
 } from '../http/request-context.js';
-import { sendEmpty, sendJSON } from '../http/response.js';
+import { sendEmpty, sendJSON, sendWarnings } from '../http/response.js';
 import type { Route } from '../http/router.js';
 import { isDryRun, sendDryRun, specChanges } from './dry-run.js';
 
@@ -177,16 +178,17 @@ async function update(api: Api, context: RequestContext): Promise<void> {
   if (spec.Labels[tunnelSubnetLabel.name] !== current?.Labels[tunnelSubnetLabel.name]) {
     checkTunnelSubnetFree(spec, (subnet) => tunnelCollision(subnet, view));
   }
+  const warnings = labelWarnings('cluster', spec.Labels);
   if (isDryRun(context)) {
     if (Object.values(rotate).includes(true))
       throw new ShoalError('invalid-argument', 'dryRun: new tokens and keys cannot be foreseen');
     const cluster = view.cluster()!;
     const Cluster = { ...cluster, Spec: spec };
     const operation = { Action: 'update', ID: cluster.ID, ExpectedVersion: version, Cluster };
-    return sendDryRun(api, context, manager, [operation], specChanges('SwarmSpec', current, spec));
+    return sendDryRun(api, context, manager, [operation], specChanges('SwarmSpec', current, spec), warnings);
   }
   await manager.updateSwarm({ version, spec, rotate });
-  sendEmpty(context, 200);
+  sendWarnings(context, warnings);
 }
 
 /** Rejects a tunnel subnet whose addresses are in use; `collisionOf` describes by what, in words that follow "is". */

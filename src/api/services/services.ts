@@ -8,6 +8,7 @@ import { complete } from '../../model/encoding/codec.js';
 import { fromJSON, toJSON } from '../../model/encoding/message-json.js';
 import { ShoalError } from '../../model/errors.js';
 import { newID } from '../../model/ids.js';
+import { serviceLabelWarnings } from '../../model/labels/label-warnings.js';
 import { isUpToDate } from '../../model/service/background-writes.js';
 import { ignoredOptionWarnings } from '../../model/service/engine-requirements.js';
 import { placementWarnings } from '../../model/service/placement-labels.js';
@@ -175,6 +176,7 @@ function warningsOf(view: View, spec: ServiceSpec): string[] {
   const { TaskTemplate } = spec;
   return [
     ...(TaskTemplate === null ? [] : ignoredOptionWarnings(TaskTemplate, view.list('Node'))),
+    ...serviceLabelWarnings(spec),
     ...placementWarnings(spec),
     ...overlapWarnings(view, spec),
   ];

@@ -63,7 +63,6 @@ _shoal_values() {
       @file) compopt -o default ;;
       @directory) compopt -o dirnames ;;
       @*)
-        [[ $source == *= ]] && compopt -o nospace
         while IFS= read -r name; do
           candidates+=("$name\${source//[!=]/}")
         done < <("\${words[0]/#\\~\\//$HOME/}" "\${globals[@]}" __names "\${source//[@=]/}" 2>/dev/null)
@@ -138,6 +137,7 @@ _shoal() {
   COMPREPLY=()
   for candidate in "\${candidates[@]}"; do
     [[ $lead$candidate == "$current"* ]] || continue
+    [[ $candidate == *[=.] ]] && compopt -o nospace # the word goes on
     printf -v word %q "$candidate"
     word=$lead$word
     COMPREPLY+=("\${word#"\${current%"$part"}"}")

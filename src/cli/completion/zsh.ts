@@ -79,6 +79,7 @@ function valueSpec({ title, words, source, suffix }: CompletedValue): string {
   const message = title.replace(/[\\:]/g, '\\$&');
   if (source === 'file') return `${message}:_files`;
   if (source === 'directory') return `${message}:_files -/`;
+  if (words.some((word) => /[=.]$/.test(word))) return `${message}: _shoal_beginnings ${words.join(' ')}`;
   if (source === undefined) return words.length === 0 ? `${message}: ` : `${message}:(${words.join(' ')})`;
   // With a space before it, the function gets no other arguments.
   return `${message}: _shoal_names ${[source, `"${suffix}"`, ...words].join(' ')}`;
@@ -91,4 +92,13 @@ _shoal_names() {
     $@[3,-1]
   )
   _wanted $1s expl $1 compadd -q -S "\${2:- }" -a found
+}
+
+# Offers words, of which those that end in "=" or "." go on.
+_shoal_beginnings() {
+  local -a expl whole=(\${@:#*[=.]}) begun=(\${(M)@:#*[=.]})
+  local result=1
+  _wanted values expl value compadd -a whole && result=0
+  _wanted values expl value compadd -S '' -a begun && result=0
+  return result
 }`;

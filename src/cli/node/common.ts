@@ -5,6 +5,7 @@ import type { CommandContext } from '../base/context.js';
 import { CliError, forEachReference } from '../base/errors.js';
 import { dryRunQuery, printPreview } from '../base/output/dry-run.js';
 import { oneLine } from '../base/output/table.js';
+import { printWarnings } from '../base/output/warnings.js';
 import type { Info } from '../system/info.js';
 
 /** The node that `self` means: the one the daemon runs on. Throws when the daemon is in no cluster. */
@@ -42,8 +43,13 @@ export async function updateNodes(
       return context.client.post<Preview>(path, { query, body: spec });
     };
     if (dryRunFormat !== undefined) return printPreview(context, await preview(), dryRunFormat);
-    if (spec.Availability === 'drain' && node.Spec?.Availability !== 'drain') await printCostOfDrain(context, preview);
-    await context.client.post(path, { query: { version: node.Version?.Index }, body: spec });
+    const isDrain = spec.Availability === 'drain' && node.Spec?.Availability !== 'drain';
+    if (isDrain) await printCostOfDrain(context, preview); // with all warnings
+    const answer = await context.client.post<{ Warnings?: string[] } | undefined>(path, {
+      query: { version: node.Version?.Index },
+      body: spec,
+    });
+    if (!isDrain) printWarnings(context, answer);
     context.out.write(`${successMessage(reference)}\n`);
   });
 }

@@ -2,6 +2,7 @@ import { objectPath } from '../base/client/client.js';
 import type { CommandSpec } from '../base/command-line/command.js';
 import { booleanFlag } from '../base/command-line/flag.js';
 import { forEachReference } from '../base/errors.js';
+import { printWarnings } from '../base/output/warnings.js';
 
 const forceFlag = booleanFlag('force', 'Force remove a node from the swarm', { short: 'f' });
 
@@ -15,7 +16,7 @@ export const nodeRm: CommandSpec = {
       const path = objectPath('nodes', reference);
       const answer = await context.client.delete<{ Warnings?: string[] } | undefined>(path, { query });
       context.out.write(`${reference}\n`);
-      for (const warning of answer?.Warnings ?? []) context.err.write(`${warning}\n`);
+      printWarnings(context, answer);
     });
   },
 };

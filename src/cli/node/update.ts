@@ -1,5 +1,6 @@
 import type { CommandSpec } from '../base/command-line/command.js';
 import { listFlag, textFlag } from '../base/command-line/flag.js';
+import { labelCompletions } from '../base/command-line/label-flags.js';
 import { CliError } from '../base/errors.js';
 import { dryRunFlag } from '../base/output/dry-run.js';
 import { parseLabel } from '../base/output/labels.js';
@@ -9,8 +10,11 @@ import { updateNodes } from './common.js';
 const availabilityFlag = textFlag('availability', 'Availability of the node ("active", "pause", "drain")', {
   values: availabilities,
 });
-const labelAddFlag = listFlag('label-add', 'Add or update a node label ("key=value")', parseLabel);
-const labelRmFlag = listFlag('label-rm', 'Remove a node label if exists', (key) => key);
+const labelWords = labelCompletions('node');
+const labelAddFlag = listFlag('label-add', 'Add or update a node label ("key=value")', parseLabel, {
+  values: labelWords.pairs,
+});
+const labelRmFlag = listFlag('label-rm', 'Remove a node label if exists', (key) => key, { values: labelWords.names });
 const roleFlag = textFlag('role', 'Role of the node ("worker", "manager")', { values: ['worker', 'manager'] });
 
 export const nodeUpdate: CommandSpec = {

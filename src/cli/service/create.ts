@@ -4,6 +4,7 @@ import type { CommandSpec } from '../base/command-line/command.js';
 import { textFlag } from '../base/command-line/flag.js';
 import { CliError } from '../base/errors.js';
 import { dryRunFlag, dryRunQuery, printPreview } from '../base/output/dry-run.js';
+import { printWarnings } from '../base/output/warnings.js';
 import { applyFlags } from './flags/apply-flags.js';
 import { createLabelFlags } from './flags/label-flags.js';
 import { createListFlags } from './flags/list-flags.js';
@@ -75,7 +76,7 @@ export const serviceCreate: CommandSpec = {
       body: spec,
       headers: auth === undefined ? undefined : { 'X-Registry-Auth': auth },
     });
-    for (const warning of created.Warnings ?? []) context.err.write(`${warning}\n`);
+    printWarnings(context, created);
     context.out.write(`${created.ID}\n`);
     if (!values.get(scalars.detach)) await waitForService(context, created.ID, values.get(scalars.quiet) ?? false);
   },

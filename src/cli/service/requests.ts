@@ -3,6 +3,7 @@ import type { Query } from '../base/client/client.js';
 import { objectPath } from '../base/client/client.js';
 import type { CommandContext } from '../base/context.js';
 import { dryRunQuery } from '../base/output/dry-run.js';
+import { printWarnings } from '../base/output/warnings.js';
 
 /** Fetches a service without default values, so that an update does not store them. */
 export function getService(context: CommandContext, reference: string): Promise<Service> {
@@ -40,5 +41,5 @@ export async function postUpdate(
       headers: auth === undefined ? undefined : { 'X-Registry-Auth': auth },
     },
   );
-  for (const warning of answer?.Warnings ?? []) context.err.write(`${warning}\n`);
+  printWarnings(context, answer);
 }

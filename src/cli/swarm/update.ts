@@ -1,6 +1,7 @@
 import type { Preview, Swarm } from '../../model/api-types.js';
 import type { CommandSpec } from '../base/command-line/command.js';
 import { dryRunFlag, dryRunQuery, printPreview } from '../base/output/dry-run.js';
+import { printWarnings } from '../base/output/warnings.js';
 import { autolockFlag, mergeSpec, specFlags } from './flags.js';
 import { printUnlockKey } from './unlock.js';
 
@@ -17,7 +18,7 @@ export const swarmUpdate: CommandSpec = {
       const query = { version: Version?.Index, ...dryRunQuery };
       return printPreview(context, await context.client.post<Preview>('/swarm/update', { query, body }), dryRun);
     }
-    await context.client.post('/swarm/update', { query: { version: Version?.Index }, body });
+    printWarnings(context, await context.client.post('/swarm/update', { query: { version: Version?.Index }, body }));
     context.out.write('Swarm updated.\n');
     if (values.get(autolockFlag) && !Spec.EncryptionConfig?.AutoLockManagers) {
       const { UnlockKey } = await context.client.get<{ UnlockKey?: string }>('/swarm/unlockkey');

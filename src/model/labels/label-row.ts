@@ -29,6 +29,8 @@ export interface LabelDescription<T> {
   default?: string;
   /** A valid value, for the reference page and for generated test stacks. Not needed where the parser has words, or with a default. */
   example?: string;
+  /** Shoal sets it, not users. */
+  isOwn?: boolean;
   /** The page of docs/guide/ that explains it. */
   guide?: string;
   /** The feature level from which managers act on it; before, it is refused. */
@@ -89,6 +91,9 @@ export function labelRow<T>(name: string, parse: ValueParser<T>, description: La
   };
   return { name, on: 'service', parse, ...description, read, toString: () => name };
 }
+
+export const ownLabel = (name: string, on: LabelPlace, help: string) =>
+  labelRow(name, String, { on, help, isOwn: true });
 
 /** Rows that own all names below `shoal.FEATURE`, and have no effect without the row `main`, whose empty flag removes them all. */
 export function labelGroup<Rows extends Record<string, LabelRow>>(main: keyof Rows, rows: Rows): Rows {

@@ -10,12 +10,11 @@ import { priorityLabel, strategyLabel } from '../service/placement-labels.js';
 import { discoveryLabel } from '../service/proxy-discovery.js';
 import { balancerLabels, portLabels } from '../service/shoal-labels.js';
 import { volumeOverlapLabel } from '../volume/overlap.js';
-import type { LabelMap, LabelPlace, LabelRow } from './label-row.js';
+import { type LabelMap, type LabelPlace, type LabelRow, ownLabel } from './label-row.js';
 
 // All labels `shoal.*`. Validation, warnings, feature levels, rights, flags, completion and docs/reference/labels.md follow from these rows.
 // Most commands load them, so no row may import a package.
 
-/** What users set. */
 export const labelTable: readonly LabelRow[] = [
   ...Object.values(balancerLabels),
   discoveryLabel,
@@ -31,27 +30,22 @@ export const labelTable: readonly LabelRow[] = [
   ...networkOptionLabels,
   allowPrivilegedLabel,
   tunnelSubnetLabel,
+  ownLabel('shoal.takeover', 'service', 'In a takeover that is not confirmed: what the way back needs'),
+  ownLabel('shoal.spec.hash', 'container', "The specification that a task's container was created from"),
+  ownLabel('shoal.image', 'container', 'The image that the node found by itself for a task without a pin'),
+  ownLabel('shoal.network.addresses', 'container', 'The addresses that an unmanaged one asked for on overlay networks'),
+  ownLabel('shoal.network.nameservers', 'container', 'The name servers that an unmanaged one asked for'),
+  ownLabel('shoal.network.resolvers', 'container', 'On overlay networks: its name servers from --dns or the engine'),
+  ownLabel('shoal.network.id', 'network', 'The overlay network of a bridge'),
+  ownLabel('shoal.network.segment', 'network', 'Which of its subnets the bridge has'),
+  ownLabel('shoal.build', 'image', 'The stack that it was built for'),
+  ownLabel('shoal.version-of', 'file', "The name that an earlier version of a stack's secret or config had"),
+  ownLabel('shoal.version', 'engine', 'The version of Shoal on the node'),
+  ownLabel('shoal.feature-level', 'engine', 'The highest feature level that the node supports'),
 ];
 
-/** What Shoal sets itself. */
-export const ownLabels: readonly (readonly [name: string, on: LabelPlace, help: string])[] = [
-  ['shoal.takeover', 'service', 'In a takeover that is not confirmed: what the way back needs'],
-  ['shoal.takeover.placeholder', 'service', 'A helper of a takeover'],
-  ['shoal.import.helper', 'service', 'In a Docker Swarm: reads its secrets for an import'],
-  ['shoal.spec.hash', 'container', "The specification that a task's container was created from"],
-  ['shoal.image', 'container', 'The image that the node found by itself for a task without a pin'],
-  ['shoal.network.addresses', 'container', 'The addresses that an unmanaged one asked for on overlay networks'],
-  ['shoal.network.nameservers', 'container', 'The name servers that an unmanaged one asked for'],
-  ['shoal.network.resolvers', 'container', 'On overlay networks: its name servers from --dns or the engine'],
-  ['shoal.network.id', 'network', 'The overlay network of a bridge'],
-  ['shoal.network.segment', 'network', 'Which of its subnets the bridge has'],
-  ['shoal.build', 'image', 'The stack that it was built for'],
-  ['shoal.version-of', 'file', "The name that an earlier version of a stack's secret or config had"],
-  ['shoal.version', 'engine', 'The version of Shoal on the node'],
-  ['shoal.feature-level', 'engine', 'The highest feature level that the node supports'],
-];
-
-export const rowsOn = (place: LabelPlace): LabelRow[] => labelTable.filter(({ on }) => on === place);
+/** The labels that users set on a kind of object. */
+export const rowsOn = (place: LabelPlace): LabelRow[] => labelTable.filter(({ on, isOwn }) => on === place && !isOwn);
 
 export const isNameOf = (row: LabelRow, name: string): boolean => row.pattern?.test(name) ?? row.name === name;
 

@@ -125,6 +125,23 @@ for (const [name, start] of Object.entries(shells)) {
       });
     }
 
+    // Exactly: a space ends a word that is complete, and no other.
+    for (const [typed, completed] of [
+      ['service create --label shoal.prio', 'service create --label shoal.priority='],
+      ['service create -l shoal.lb.source=m', 'service create -l shoal.lb.source=masquerade '],
+      ['service create --label=shoal.schedule.overlap=r', 'service create --label=shoal.schedule.overlap=replace '],
+      ['service update --label-add shoal.networks', 'service update --label-add shoal.networks.'],
+      ['service update --label-rm shoal.prio', 'service update --label-rm shoal.priority '],
+      ['node update --label-add shoal.a', 'node update --label-add shoal.allow-privileged=true '],
+    ]) {
+      it(`completes a label: ${typed}`, async () => {
+        terminal.type(`shoal ${typed}`);
+        terminal.press('Tab');
+        terminal.type('END');
+        await terminal.shows(new RegExp(`> shoal ${completed}END`));
+      });
+    }
+
     it('asks the daemon of -H, and shows nothing when there is none', async () => {
       daemon.requests.length = 0;
       terminal.type('shoal -H unix:///nonexistent/shoal.sock service rm we');

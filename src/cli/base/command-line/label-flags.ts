@@ -40,3 +40,13 @@ export function applyLabelFlags(
   for (const [{ name }, flag] of given) if (values.get(flag)) labels[name] = values.get(flag)!;
   return labels;
 }
+
+/** What shells offer as a label: `name=value` where the values are known, otherwise as much as is. `names` is for removing one. */
+export function labelCompletions(place: LabelPlace): { pairs: string[]; names: string[] } {
+  const rows = rowsOn(place);
+  const start = ({ name }: LabelRow) => name.replace(/[A-Z].*/, '');
+  const pairs = rows.flatMap((row) =>
+    row.pattern ? start(row) : (row.parse.words ?? ['']).map((word) => `${row}=${word}`),
+  );
+  return { pairs: [...new Set(pairs)], names: [...new Set(rows.map(start))] };
+}

@@ -4,6 +4,7 @@ import { setInteger } from '../../../model/encoding/int64.js';
 import { parseCapability } from '../../../model/service/capabilities.js';
 import { parsePublish } from '../../../model/service/port-syntax.js';
 import { type Flag, type FlagValues, listFlag, type ValueSource, valueFlag } from '../../base/command-line/flag.js';
+import { labelCompletions } from '../../base/command-line/label-flags.js';
 import { parseLabel } from '../../base/output/labels.js';
 import { parseInt64, parseInteger } from '../../base/output/units.js';
 import { parseFileReference } from './file-references.js';
@@ -39,6 +40,8 @@ interface DisplayOptions {
   short?: string;
   defaultText?: string;
   values?: ValueSource;
+  /** What shells offer for `-rm`; default: `values`. */
+  removed?: ValueSource;
   shoalUsage?: string;
 }
 
@@ -48,11 +51,11 @@ function listFlags<T>(
   parse: (text: string) => T,
   display: DisplayOptions = {},
 ): ListFlags<T> {
-  const { short, ...rest } = display;
+  const { short, removed = display.values, ...rest } = display;
   return {
     create: listFlag(name, usages.create, parse, short === undefined ? rest : { ...rest, short }),
     add: listFlag(`${name}-add`, usages.add, parse, rest),
-    remove: listFlag(`${name}-rm`, usages.remove, (text) => text, display.values && { values: display.values }),
+    remove: listFlag(`${name}-rm`, usages.remove, (text) => text, { values: removed }),
   };
 }
 
@@ -150,11 +153,12 @@ export const env = listFlags(
 export const envFile = listFlag('env-file', 'Read in a file of environment variables', plain, {
   values: 'file',
 });
+const labelWords = labelCompletions('service');
 export const label = listFlags(
   'label',
   { create: 'Service labels', add: 'Add or update a service label', remove: 'Remove a label by its key' },
   parseLabel,
-  { short: 'l' },
+  { short: 'l', values: labelWords.pairs, removed: labelWords.names },
 );
 export const containerLabel = listFlags(
   'container-label',

@@ -6,12 +6,13 @@ import { CliError, DaemonError } from '../../../cli/base/errors.js';
 import { readLogFrames } from '../../../cli/service/output/log-frames.js';
 import type { Secret, Service, Task } from '../../../model/api-types.js';
 import { stderrStream } from '../../../model/encoding/log-frames.js';
+import { migrationLabels } from '../labels.js';
 import type { DockerHost } from './docker-host.js';
 import { loadHelperImage } from './helper-image.js';
 import type { DockerSwarm, SwarmMember } from './read-swarm.js';
 
 /** Marks the services that an interrupted command may have left behind. */
-const helperLabel = 'shoal.import.helper';
+const helperLabel = migrationLabels.secretReader.name;
 const namePrefix = 'shoal-import-';
 /** Tasks with more secrets at once would be large messages between managers and nodes. */
 const secretsPerService = 50;

@@ -2,12 +2,13 @@ import { CliError } from '../../../cli/base/errors.js';
 import type { Service, ServiceSpec, TaskSpec } from '../../../model/api-types.js';
 import { takeoverLabel } from '../../../model/service/import-hold.js';
 import { balancerLabels } from '../../../model/service/shoal-labels.js';
+import { migrationLabels } from '../labels.js';
 
 // All that a takeover must remember is in a label of each service, in both clusters. It is written by the same update as the change that it describes, so
 // there is no moment at which an interruption loses anything.
 
 /** Marks the services of placeholders.ts. */
-export const placeholderLabel = 'shoal.takeover.placeholder';
+export const placeholderLabel = migrationLabels.placeholder.name;
 
 export const isPlaceholder = ({ Spec }: Service): boolean => Spec?.Labels?.[placeholderLabel] !== undefined;
 

@@ -2,8 +2,7 @@ import { posix } from 'node:path';
 import { parseList } from '../../labels/label-values.js';
 import type { ServiceSpec } from '../../types.js';
 
-/** Mounts of type tmpfs with options that a service's own mounts have no field for. Each replaces the service's tmpfs at its target. */
-export const tmpfsLabel = 'shoal.tmpfs';
+// `shoal.tmpfs`: mounts with options that a service's own mounts have no field for. Each replaces the service's tmpfs at its target.
 
 const flag = /^(?:defaults|r[ow]|a?sync|dirsync|(?:no)?(?:exec|suid|dev|mand|(?:dir|rel|strict)?atime))$/;
 const setting = /^(?:(?:size|nr_inodes|nr_blocks)=\d+[kmgtKMGT%]?|mode=[0-7]{1,5}|[ug]id=\d+|mpol=[\w=:|-]+)$/;
