@@ -53,6 +53,8 @@ const features = {
   'reported-volumes': 4,
   /** Statuses have reasons beside their sentences. */
   reasons: 4,
+  /** Services remember what tells the leader's own changes from a user's updates. */
+  'own-changes': 4,
 } as const;
 
 /** The level of the cluster's state. A new cluster starts with the newest one. */

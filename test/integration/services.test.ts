@@ -64,6 +64,20 @@ describe('all that a service can ask for', function () {
     await must('service', 'rm', 'tick');
   });
 
+  it("lets Docker's client return from changes of a scheduled service before its next run", async () => {
+    const options = ['--no-resolve-image', '--label', 'shoal.schedule=0 3 29 2 *'];
+    for (const args of [
+      ['create', ...options, '--name', 'rare', 'shoal/web:1', 'true'],
+      ['update', '--no-resolve-image', '--image', 'shoal/web:2', 'rare'],
+      ['rollback', 'rare'],
+      ['scale', 'rare=2'],
+      ['rm', 'rare'],
+    ]) {
+      const { code, stderr } = await docker(manager(), 'cluster', 'service', ...args);
+      assert.equal(code, 0, `${args[0]}: ${stderr}`);
+    }
+  });
+
   it('moves tasks to a node that returns, as the dry run says, and loses no request', async () => {
     const drained = lab().hosts[2] as Host;
     await must('node', 'update', '--availability', 'drain', drained.name);

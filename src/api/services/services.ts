@@ -1,4 +1,5 @@
 import * as features from '../../features/service-writes.js';
+import { updateInProgress } from '../../manager/reconcile/policy.js';
 import { updateIfUnchanged } from '../../manager/replicated-store/optimistic-updates.js';
 import { anonymousDataOfUpdate } from '../../manager/volumes/anonymous-data.js';
 import { giveUpVolumes } from '../../manager/volumes/give-up.js';
@@ -44,7 +45,7 @@ import { countServiceTasks, placementStatusOf } from './service-status.js';
 import { specForVersion } from './spec-for-version.js';
 import { rejectLocalNetworks, resolveSpecReferences } from './spec-references.js';
 import { withStackDefaults } from './stack-defaults.js';
-import { continuedAt, mayHaveMetBackgroundWrite, rollbackTarget } from './update-control.js';
+import { mayHaveMetBackgroundWrite, rollbackTarget } from './update-control.js';
 
 /** Attempts when a referenced secret or config is removed concurrently, or a generated name is taken. */
 const attemptsMax = 5;
@@ -150,7 +151,7 @@ async function update(api: Api, context: RequestContext): Promise<void> {
     if (rollback === '') {
       applyNetworkOptions(view, service.Spec!, current.ID);
       warnings.push(...(await pinServiceImage(api, context, view, service, current)));
-      if (keepsMixedImages(current, service.Spec!)) service.UpdateStatus = continuedAt(timestamp(api.clock));
+      if (keepsMixedImages(current, service.Spec!)) service.UpdateStatus = updateInProgress(timestamp(api.clock));
     }
     const operations: OperationInit[] = [
       updateIfUnchanged('Service', { ...service, BackgroundWrites: null }),
@@ -179,6 +180,7 @@ function warningsOf(view: View, spec: ServiceSpec): string[] {
     ...serviceLabelWarnings(spec),
     ...placementWarnings(spec),
     ...overlapWarnings(view, spec),
+    ...featureRules.flatMap((one) => one.specWarnings?.(spec) ?? []),
   ];
 }
 

@@ -1,3 +1,4 @@
+import { updateInProgress } from '../../manager/reconcile/policy.js';
 import { updateIfUnchanged } from '../../manager/replicated-store/optimistic-updates.js';
 import { timestamp } from '../../model/async/clock.js';
 import { complete } from '../../model/encoding/codec.js';
@@ -5,7 +6,7 @@ import { ShoalError } from '../../model/errors.js';
 import { reason } from '../../model/reasons/reasons.js';
 import { isUpToDate } from '../../model/service/background-writes.js';
 import { openCanariesOf, untriedCanaries } from '../../model/service/canary-status.js';
-import type { Service, ServiceSpec, UpdateStatus } from '../../model/types.js';
+import type { Service, ServiceSpec } from '../../model/types.js';
 import { type Handler, requireManager, versionParameter } from '../http/request-context.js';
 import { sendEmpty } from '../http/response.js';
 import type { Route } from '../http/router.js';
@@ -86,11 +87,6 @@ function pausedUpdate({ UpdateStatus: status, Spec }: Service): Partial<Service>
   };
 }
 
-/** Tasks that failed before `StartedAt` no longer count as failures of the update. */
-export function continuedAt(StartedAt: string): UpdateStatus {
-  return { State: 'updating', StartedAt, CompletedAt: '', Message: 'update in progress', Reasons: [] };
-}
-
 /** Canaries that had failed are observed anew. */
 function resumedUpdate(service: Service, now: string): Partial<Service> {
   if (!Object.values(pausedStates).includes(service.UpdateStatus?.State ?? '')) {
@@ -98,7 +94,7 @@ function resumedUpdate(service: Service, now: string): Partial<Service> {
   }
   const canaries = openCanariesOf(service);
   return {
-    UpdateStatus: continuedAt(now),
+    UpdateStatus: { ...updateInProgress(now), Restart: service.UpdateStatus!.Restart },
     ...(canaries?.State === 'failed' && { CanaryStatus: { ...canaries, ...untriedCanaries } }),
   };
 }

@@ -1,8 +1,8 @@
-import { isUpdating } from '../../manager/reconcile/policy.js';
+import { isPaused, isUpdating } from '../../manager/reconcile/policy.js';
 import type { ServiceLoad } from '../../manager/usage/service-load.js';
 import { nodeDisplayName } from '../../model/node/node-names.js';
 import { asBackgroundWrite } from '../../model/service/background-writes.js';
-import type { ScaleStatus, Service } from '../../model/types.js';
+import type { ScaleStatus, Service, Task } from '../../model/types.js';
 import type { View } from '../../store/view.js';
 import { type Assessment, assessLoad } from './assess-load.js';
 import { scaleLabels } from './labels.js';
@@ -34,7 +34,7 @@ export function scaleService(
     ({ DesiredState, Status }) => DesiredState === 'running' && Status?.State === 'running',
   );
   const assessment = assessLoad({ policy, replicas: From, running, load }, now);
-  const To = withinRange(policy, nextReplicas(autoscaled, assessment.replicas, now));
+  const To = withinRange(policy, nextReplicas(autoscaled, running, assessment.replicas, now));
   const state = stateOf(view, policy, assessment, To);
   const isStateDue =
     history.hasLasted(state.State, now) && (state.State !== before?.State || state.Message !== before.Message);
@@ -52,11 +52,19 @@ export function scaleService(
 }
 
 /** Up at once. Down to the most that was needed within the delay, by half at a time, and not during an update. */
-function nextReplicas({ service, policy, history }: AutoscaledService, needed: number, now: number): number {
+function nextReplicas(
+  { service, policy, history }: AutoscaledService,
+  running: readonly Task[],
+  needed: number,
+  now: number,
+): number {
   const current = replicasOf(service.Spec);
   const peak = history.peak(needed, current, now, policy.downDelay_ms);
   if (needed > current) return needed;
   if (peak >= current || isUpdating(service.UpdateStatus)) return current;
+  // Replicas come back with the present spec: removing those that a paused update has left would continue it.
+  if (isPaused(service.UpdateStatus) && running.some((task) => task.SpecVersion !== service.SpecVersion))
+    return current;
   const sinceChange_ms = Math.abs(now - Date.parse(service.ScaleStatus?.Changes.at(-1)?.At ?? ''));
   if (sinceChange_ms < Math.min(stepDown_ms, policy.downDelay_ms)) return current;
   return peak === 0 ? 0 : Math.max(peak, Math.ceil(current / 2));

@@ -1,4 +1,5 @@
 import type { ServiceRules } from '../../api/services/service-rules.js';
+import { hasUntriedUpdate } from '../../manager/reconcile/updates/own-changes.js';
 import type { Service, ServiceSpec } from '../../model/types.js';
 import { replicasFollowLoad } from './labels.js';
 import { replicasOf, scaledTo, scalePolicyOf } from './scale-policy.js';
@@ -16,14 +17,21 @@ function withKeptReplicas(after: Service, before: Service, given?: ServiceSpec):
   if (scalePolicyOf(after.Spec) === undefined) return { ...after, ScaleStatus: null };
   const initial = scalePolicyOf(before.Spec) === undefined ? given?.Mode?.Replicated?.Replicas : undefined;
   const Spec = scaledTo(after.Spec!, initial ?? replicasOf(before.Spec));
-  // A rollback after a failure takes the previous spec as it is.
-  return { ...after, Spec, PreviousSpec: after.PreviousSpec && scaledTo(after.PreviousSpec, replicasOf(Spec)) };
+  // A rollback after a failure takes the previous spec as it is. So that must not be one that has never been tried.
+  const skipsBefore = given !== undefined && Spec.UpdateConfig?.FailureAction === 'rollback' && awaitsTrial(before);
+  const previous = (skipsBefore ? before : after).PreviousSpec;
+  return { ...after, Spec, PreviousSpec: previous && scaledTo(previous, replicasOf(Spec)) };
 }
 
-/** A warning if the update asked for another number of replicas, and did not get it. */
-function keptReplicasWarnings({ Spec }: Service, before: Service, given: ServiceSpec): string[] {
+const awaitsTrial = (service: Service): boolean =>
+  replicasOf(service.Spec) === 0 && scalePolicyOf(service.Spec) !== undefined && hasUntriedUpdate(service);
+
+/** A warning if the update asked for another number of replicas, and did not get it, or if nothing tries it yet. */
+function keptReplicasWarnings(after: Service, before: Service, given: ServiceSpec): string[] {
+  const { Spec } = after;
+  const untried = awaitsTrial(after) ? [`service ${Spec?.Name} is idle: its update begins with the next client`] : [];
   const asked = given.Mode?.Replicated?.Replicas;
   const isIgnored = asked !== undefined && asked !== replicasOf(Spec) && asked !== replicasOf(before.Spec);
-  if (!isIgnored || scalePolicyOf(Spec) === undefined) return [];
-  return [`service ${Spec?.Name} is scaled to ${replicasOf(Spec)}, not ${asked}: ${replicasFollowLoad}`];
+  if (!isIgnored || scalePolicyOf(Spec) === undefined) return untried;
+  return [...untried, `service ${Spec?.Name} is scaled to ${replicasOf(Spec)}, not ${asked}: ${replicasFollowLoad}`];
 }

@@ -1,5 +1,6 @@
 import type { Route } from '../../api/http/router.js';
-import { changeUpdate, continuedAt } from '../../api/services/update-control.js';
+import { changeUpdate } from '../../api/services/update-control.js';
+import { updateInProgress } from '../../manager/reconcile/policy.js';
 import { ShoalError } from '../../model/errors.js';
 import { openCanariesOf, promoted } from '../../model/service/canary-status.js';
 import type { Service } from '../../model/types.js';
@@ -23,5 +24,5 @@ export function promotedUpdate(service: Service, now: string): Partial<Service> 
       `no update of service ${service.Spec?.Name} waits for canaries: there is nothing to promote`,
     );
   }
-  return { UpdateStatus: continuedAt(now), CanaryStatus: promoted(canaries, 'promoted by a user') };
+  return { UpdateStatus: updateInProgress(now), CanaryStatus: promoted(canaries, 'promoted by a user') };
 }

@@ -2,9 +2,12 @@ import type { ReconcileContext } from '../../manager/reconcile/context.js';
 import { nodePoolOf, occupancyOf } from '../../manager/reconcile/placement/placement.js';
 import { isBeingMoved } from '../../manager/reconcile/placement/rebalancing.js';
 import { VolumePlacement } from '../../manager/reconcile/placement/volumes.js';
+import { hasExited } from '../../manager/reconcile/restarts/restart-attempts.js';
 import { ServiceReconciler } from '../../manager/reconcile/service-reconciler.js';
-import { isOlder } from '../../manager/reconcile/slots/task-state.js';
+import type { Slot } from '../../manager/reconcile/slots/slot.js';
+import { isOlder, isTaskRunning } from '../../manager/reconcile/slots/task-state.js';
 import { parseTime } from '../../manager/reconcile/time.js';
+import { isSuccessor } from '../../manager/reconcile/updates/rolling-update.js';
 import { anonymousMountsOf, namedVolumesOf, reportsVolumes } from '../../manager/volumes/task-volumes.js';
 import { isEnabled } from '../../model/feature-level.js';
 import { namespaceService } from '../../model/service/container-options/shared-namespaces.js';
@@ -28,6 +31,8 @@ export interface Moves {
   tasks: readonly Task[];
   /** Services that need no further move until a node changes. */
   settled: readonly string[];
+  /** By service: when the update delay after its last move is over, in milliseconds since 1970. */
+  delayed: ReadonlyMap<string, number>;
 }
 
 /**
@@ -45,6 +50,7 @@ export function chooseMoves(context: ReconcileContext, services: Iterable<Servic
   const volumes = new VolumePlacement(context);
   const tasks: Task[] = [];
   const settled: string[] = [];
+  const delayed = new Map<string, number>();
   for (const service of services) {
     if (tasks.length >= count) break;
     if (!mayMove(service) || shared.has(service.Spec?.Name ?? '')) {
@@ -54,17 +60,29 @@ export function chooseMoves(context: ReconcileContext, services: Iterable<Servic
     const reconciler = new ServiceReconciler(context, service);
     const { updatePolicy } = reconciler;
     const slots = [...reconciler.slots.values()];
-    if (slots.some(({ live }) => live.length > 1)) continue; // something is in progress
-    if (slots.some(({ live }) => live.some((task) => hasFailedLately(task, context.now)))) {
+    const successors = slots.flatMap(({ live }) => live.filter(isSuccessor));
+    const isBusy =
+      slots.some(({ live }) => live.length > 1) ||
+      successors.some((task) => task.NodeID !== '' && !isTaskRunning(task));
+    if (isBusy) continue;
+    if (slots.some((slot) => hasFailedLately(slot, context.now))) {
       settled.push(service.ID);
       continue;
     }
-    const limit = Math.min(count - tasks.length, updatePolicy.parallelism);
+    const startedAt = successors.reduce((last, { Status }) => Math.max(last, parseTime(Status?.RunningAt) ?? 0), 0);
+    if (startedAt <= context.now && startedAt + updatePolicy.delay_ms > context.now) {
+      delayed.set(service.ID, startedAt + updatePolicy.delay_ms);
+      continue;
+    }
+    // Evenness is not worth the last task that serves.
+    const spare =
+      service.Spec?.UpdateConfig?.Order === 'stop-first' ? slots.filter((slot) => slot.runningTask).length - 1 : count;
+    const limit = Math.min(count - tasks.length, updatePolicy.parallelism, spare);
     const moved = new ServiceMoves(reconciler, nodePool, volumes).choose(limit);
     if (moved === 'settled') settled.push(service.ID);
     else tasks.push(...moved);
   }
-  return { tasks, settled };
+  return { tasks, settled, delayed };
 }
 
 /** Services whose namespaces others share: all would have to move at once. */
@@ -103,9 +121,15 @@ function hasVolumeOfNode(view: View, task: Task): boolean {
   return isEnabled('reported-volumes', view.cluster()) && node !== undefined && !reportsVolumes(view, node);
 }
 
-/** Whether the task's successor did not start elsewhere. A later change of the nodes may have mended that. */
-function hasFailedLately({ Rebalancing, UpdatedAt }: Task, now: number): boolean {
-  return Rebalancing === 'failed' && now - (parseTime(UpdatedAt) ?? 0) < retry_ms;
+/** Whether the successor of a moved task did not start elsewhere, or ended there. A later change of the nodes may have mended that. */
+function hasFailedLately(slot: Slot, now: number): boolean {
+  const tasks = [...slot.tasks()];
+  return tasks.some(
+    ({ ID, Rebalancing, UpdatedAt }) =>
+      Rebalancing !== '' &&
+      now - (parseTime(UpdatedAt) ?? 0) < retry_ms &&
+      (Rebalancing === 'failed' || tasks.some((other) => other.ReplacesTaskID === ID && hasExited(other))),
+  );
 }
 
 class ServiceMoves {

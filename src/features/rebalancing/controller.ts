@@ -2,6 +2,7 @@ import { isDeepStrictEqual } from 'node:util';
 import type { Controller, ControllerPlan, FeatureController } from '../../manager/controllers/controller.js';
 import { createReconcileContext } from '../../manager/reconcile/create-context.js';
 import { isBeingMoved } from '../../manager/reconcile/placement/rebalancing.js';
+import { earliestOf } from '../../manager/reconcile/plan/plan.js';
 import { isEnabled } from '../../model/feature-level.js';
 import type { Random } from '../../model/random.js';
 import type { Cluster, Node, Task } from '../../model/types.js';
@@ -47,13 +48,15 @@ export class RebalancingController implements Controller {
     if (moving >= moves_max || awaitsNodes(view)) return { transactions: [], wakeAt: now + pause_ms };
     const services = [...view.list('Service')].filter(({ ID }) => !this.#settled.has(ID));
     const context = createReconcileContext(view, now, random);
-    const { tasks, settled } = chooseMoves(context, services, moves_max - moving);
+    const { tasks, settled, delayed } = chooseMoves(context, services, moves_max - moving);
     for (const id of settled) this.#settled.add(id);
     for (const task of tasks) context.plan.changeTask(task, { Rebalancing: 'moving' });
     this.#isDue = services.length > settled.length || moving > 0;
+    const awaitsDelaysOnly = moving === 0 && services.length === settled.length + delayed.size;
+    const wakeAt = awaitsDelaysOnly ? earliestOf(delayed.values()) : now + pause_ms;
     return {
       transactions: context.plan.transactions(now),
-      ...(this.#isDue && { wakeAt: now + pause_ms }),
+      wakeAt,
       ...(tasks.length > 0 && {
         outcome: { message: 'tasks move to nodes with fewer', details: { tasks: tasks.map(({ Name }) => Name) } },
       }),

@@ -2,10 +2,19 @@ import type { Controller, ControllerPlan, FeatureController } from '../../manage
 import { observedRun } from '../../manager/reconcile/slots/observed-run.js';
 import { updateIfUnchanged } from '../../manager/replicated-store/optimistic-updates.js';
 import { isEnabled } from '../../model/feature-level.js';
-import { isFinal } from '../../model/task/task-states.js';
+import { asBackgroundWrite } from '../../model/service/background-writes.js';
+import { isCronjob, isCronjobTool, timezoneOfTool } from '../../model/service/cronjob.js';
 import type { OperationInit, Service } from '../../model/types.js';
 import type { Change, View } from '../../store/view.js';
-import { newScheduleStatus, runs_max, withFailingRunsEnded, withNextRun, withoutRun } from './runs.js';
+import {
+  awaitsUpdate,
+  newScheduleStatus,
+  restartedStatus,
+  runs_max,
+  withFailingRunsEnded,
+  withNextRun,
+  withoutRun,
+} from './runs.js';
 import { type ServiceSchedule, scheduleOf } from './schedule.js';
 
 /** Services in one entry of Raft's log. */
@@ -26,26 +35,21 @@ export const scheduledRunsController: Controller = {
     if (!isEnabled('schedules', view.cluster())) return { transactions: [] };
     const Operations: OperationInit[] = [];
     let wakeAt: number | undefined;
-    let isToolRunning: boolean | undefined;
-    for (const service of view.list('Service')) {
-      const schedule = scheduleOf(service);
-      if (schedule === undefined || schedule.isSuspended) continue;
-      if (schedule.isOfTool) {
-        isToolRunning ??= runsCronjobTool(view);
-        if (isToolRunning) {
-          // It does this work itself, and each run would be made twice: now, or once the tool is gone.
-          if (service.ScheduleStatus !== null)
-            Operations.push(updateIfUnchanged('Service', { ...service, ScheduleStatus: null }));
-          continue;
-        }
-      }
-      const next = Operations.length < operations_max ? planService(view, service, schedule, now) : now;
-      if (typeof next === 'object')
-        Operations.push(updateIfUnchanged('Service', next), ...emptySlots(view, service, schedule));
-      else if (next !== undefined) wakeAt = Math.min(wakeAt ?? next, next);
+    const Time = new Date(now).toISOString();
+    const services = [...view.list('Service')];
+    let tools: Service[] | undefined;
+    for (const service of services) {
+      if (isCronjob(service.Spec)) tools ??= services.filter(({ Spec }) => isCronjobTool(Spec));
+      const next = Operations.length < operations_max ? nextOf(view, service, tools ?? [], now) : now;
+      if (typeof next === 'object') {
+        // A client that has missed a run of swarm-cronjob would send the ForceUpdate from before, which is another run.
+        const written =
+          next.Spec === service.Spec ? asBackgroundWrite(next, Time) : { ...next, BackgroundWrites: null };
+        Operations.push(updateIfUnchanged('Service', written));
+      } else if (next !== undefined) wakeAt = Math.min(wakeAt ?? next, next);
     }
     if (Operations.length === 0) return { transactions: [], wakeAt };
-    return { transactions: [{ Origin: 'reconcile', Time: new Date(now).toISOString(), Operations }], wakeAt: now };
+    return { transactions: [{ Origin: 'reconcile', Time, Operations }], wakeAt: now };
   },
 };
 
@@ -56,7 +60,22 @@ function concerns({ kind, before, after }: Change): boolean {
   return was?.Spec !== is?.Spec || was?.ScheduleStatus !== is?.ScheduleStatus;
 }
 
-/** The service with what is due decided, or else when it is due next. */
+/** The service with what is due decided, or else when it is due next. `tools`: the services of the image swarm-cronjob. */
+function nextOf(view: View, service: Service, tools: readonly Service[], now: number): Service | number | undefined {
+  const running = tools.find(({ Spec }) => Spec?.Mode?.Replicated?.Replicas !== 0);
+  const tool = running ?? tools[0];
+  if (tool !== undefined && isCronjob(service.Spec) && isEnabled('own-changes', view.cluster())) {
+    const CronjobTimezone = timezoneOfTool(tool.Spec);
+    if (CronjobTimezone !== service.CronjobTimezone)
+      return { ...service, CronjobTimezone, ScheduleStatus: service.ScheduleStatus && restartedStatus(service, now) };
+  }
+  const schedule = scheduleOf(service);
+  if (schedule === undefined || schedule.isSuspended) return undefined;
+  if (!schedule.isOfTool || running === undefined) return planService(view, service, schedule, now);
+  // The tool does this work itself, and each run would be made twice: now, or once the tool is gone.
+  return service.ScheduleStatus === null ? undefined : { ...service, ScheduleStatus: null };
+}
+
 function planService(
   view: View,
   service: Service,
@@ -79,6 +98,8 @@ function planService(
     const Message = 'the cluster could not start it within its deadline';
     return withoutRun(service, tasks, now, plannedAt, { State: 'missed', Message });
   }
+  if (awaitsUpdate(service, tasks))
+    return withoutRun(service, tasks, now, plannedAt, { State: 'skipped', Message: 'its update was not finished' });
   const room = schedule.overlap === 'skip' ? 1 : runs_max;
   const runsInProgress = ({ ScheduleStatus }: Service) =>
     (ScheduleStatus?.Runs ?? []).filter((run) => observedRun(service, run, tasks).State === 'running');
@@ -90,24 +111,5 @@ function planService(
     const Message = `${which} still in progress`;
     return withoutRun(service, tasks, now, plannedAt, { State: 'skipped', Message });
   }
-  return withNextRun(cleared, tasks, now, { plannedAt, replicas: schedule.replicas });
-}
-
-/**
- * A service of several replicas that is no job would begin a rolling update with its next run, which pauses as soon as a task ends. Without the
- * tasks that have ended, all replicas start at once.
- */
-function emptySlots(view: View, { ID, ScheduleStatus }: Service, { replicas = 1 }: ServiceSchedule): OperationInit[] {
-  if (replicas === 1 || ScheduleStatus?.Runs.at(-1)?.State !== 'running') return [];
-  const ended = [...view.tasksOfService(ID)].filter(({ Status }) => isFinal(Status?.State ?? ''));
-  return ended.map((task) => ({ Action: 'remove', Kind: 'Task', ID: task.ID }));
-}
-
-/** Whether the tool swarm-cronjob is one of the cluster's services. */
-function runsCronjobTool(view: View): boolean {
-  for (const { Spec } of view.list('Service')) {
-    const image = Spec?.TaskTemplate?.ContainerSpec?.Image ?? '';
-    if (/(?:^|\/)swarm-cronjob(?:[:@]|$)/.test(image) && Spec?.Mode?.Replicated?.Replicas !== 0) return true;
-  }
-  return false;
+  return withNextRun(view, cleared, now, { plannedAt, replicas: schedule.replicas });
 }

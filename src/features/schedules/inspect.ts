@@ -8,6 +8,7 @@ export function describeSchedule(service: Service): string[] {
   const last = status.Runs?.at(-1);
   return section('Schedule:', [
     `Times:\t\t${Spec?.Labels?.['shoal.schedule'] ?? Spec?.Labels?.['swarm.cronjob.schedule'] ?? ''}`,
+    ...(status.Timezone ? [`Time zone:\t${status.Timezone}`] : []),
     `Next run:\t${shortTime(status.NextRun) || 'none'}`,
     ...(last ? [`Last run:\t${shortTime(last.PlannedAt || last.StartedAt)}, ${last.State}`] : []),
   ]);

@@ -1,5 +1,6 @@
 import { labelGroup, labelRow } from '../../model/labels/label-row.js';
 import { durationFrom, oneOf, refuseValue } from '../../model/labels/label-values.js';
+import { cronjobLabels } from '../../model/service/cronjob.js';
 
 export function parseTimezone(name: string): string {
   try {
@@ -26,6 +27,7 @@ export const scheduleLabels = labelGroup('times', {
     flag: 'schedule-timezone',
     help: 'Time zone of the schedule, such as "Europe/Berlin"',
     default: 'UTC',
+    otherMain: cronjobLabels.schedule,
   }),
   overlap: labelRow('shoal.schedule.overlap', oneOf('skip', 'allow', 'replace'), {
     flag: 'schedule-overlap',

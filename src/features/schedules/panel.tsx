@@ -7,7 +7,7 @@ import { DayAndTime } from '../../dashboard/components/time.js';
 import { useCluster } from '../../dashboard/data/live-connection.js';
 import type { FeaturePanels } from '../../dashboard/feature-panels.js';
 import { loadService, type ServiceObject } from '../../dashboard/service/api-objects.js';
-import { isScheduledJob, scheduleLabels } from './labels.js';
+import { scheduleLabels } from './labels.js';
 
 const runTones: Readonly<Record<string, Tone>> = {
   running: 'busy',
@@ -22,7 +22,7 @@ export const schedulePanels: FeaturePanels = {
 
 /** When a service with a schedule runs, and how its latest runs went. */
 function Schedule({ service, details }: { service: ServiceRow; details: ServiceObject }) {
-  const { NextRun, Runs = [] } = useScheduleStatus(service, details) ?? {};
+  const { NextRun, Timezone, Runs = [] } = useScheduleStatus(service, details) ?? {};
   const labels = details.Spec?.Labels ?? {};
   const times = labels[scheduleLabels.times.name] ?? labels['swarm.cronjob.schedule'];
   const [, ownZone] = /^\s*(?:CRON_)?TZ=(\S+)/.exec(times ?? '') ?? [];
@@ -33,10 +33,7 @@ function Schedule({ service, details }: { service: ServiceRow; details: ServiceO
         <Facts
           facts={[
             ['Times', <code key="times">{times}</code>],
-            [
-              'In the time zone',
-              ownZone ?? (isScheduledJob(labels) ? labels[scheduleLabels.timezone.name] : undefined) ?? 'UTC',
-            ],
+            ['In the time zone', ownZone ?? Timezone],
             ['Next run', NextRun ? <DayAndTime key="next" time={NextRun} /> : none],
           ]}
         />

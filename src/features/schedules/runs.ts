@@ -1,11 +1,15 @@
+import { isPaused, isUpdating } from '../../manager/reconcile/policy.js';
 import {
   failureAwaitingNodes,
   failureAwaitingRestart,
   observedRun,
 } from '../../manager/reconcile/slots/observed-run.js';
+import { forceUpdateOf, withForceUpdate, withRestart } from '../../manager/reconcile/updates/own-changes.js';
 import { complete } from '../../model/encoding/codec.js';
 import { isJob, totalCompletions } from '../../model/service/service-mode.js';
 import type { ScheduledRun, ScheduleStatus, Service, Task } from '../../model/types.js';
+import { isDesiredUp } from '../../scheduler/nodes.js';
+import type { View } from '../../store/view.js';
 import { scheduleOf } from './schedule.js';
 
 // A run of a scheduled service is the next iteration of its job. Which runs there were is part of the service, so that a planned time that one
@@ -21,6 +25,11 @@ export function newScheduleStatus(now: number, iteration: number): ScheduleStatu
   return complete('Service', { ScheduleStatus: { DecidedUntil: rfc3339(now), Iteration: iteration } }).ScheduleStatus!;
 }
 
+/** The status after a change of the schedule: its times that have passed are not due. */
+export function restartedStatus({ ScheduleStatus }: Service, now: number): ScheduleStatus {
+  return { ...newScheduleStatus(now, ScheduleStatus?.Iteration ?? 0), Runs: ScheduleStatus?.Runs ?? [] };
+}
+
 export interface NewRun {
   /** Milliseconds since 1970; undefined: started by hand. */
   plannedAt?: number;
@@ -29,7 +38,8 @@ export interface NewRun {
 }
 
 /** The service with its next run started: what runs of the last one is replaced, unless the schedule lets runs overlap. */
-export function withNextRun(service: Service, tasks: Iterable<Task>, now: number, run: NewRun = {}): Service {
+export function withNextRun(view: View, service: Service, now: number, run: NewRun = {}): Service {
+  const tasks = [...view.tasksOfService(service.ID)];
   const isJobMode = isJob(service.Spec?.Mode);
   const Iteration = isJobMode ? (service.JobStatus?.JobIteration?.Index ?? 0) + 1 : 0;
   const job = service.Spec?.Mode?.ReplicatedJob;
@@ -40,7 +50,20 @@ export function withNextRun(service: Service, tasks: Iterable<Task>, now: number
     const JobStatus = { JobIteration: { Index: Iteration }, LastExecution: rfc3339(now) };
     return { ...service, JobStatus, ScheduleStatus: { ...status, Iteration } };
   }
-  return { ...service, ScheduleStatus: status, UpdateStatus: null, Spec: restartedSpec(service, run.replicas) };
+  // What swarm-cronjob does: the service gets its replicas, and all tasks are replaced. Where none runs, nothing is left of an update either.
+  const renewed = tasks.some(isDesiredUp)
+    ? withRestart(view, service, 'by its schedule', now)
+    : { ...withForceUpdate(service, forceUpdateOf(service) + 1), ...(isUnfinished(service) && { UpdateStatus: null }) };
+  const Spec = renewed.Spec!;
+  const Mode = Spec.Mode?.Replicated ? { ...Spec.Mode, Replicated: { Replicas: run.replicas ?? 1 } } : Spec.Mode;
+  return { ...service, ...renewed, Spec: { ...Spec, Mode }, ScheduleStatus: status };
+}
+
+const isUnfinished = ({ UpdateStatus }: Service): boolean => isUpdating(UpdateStatus) || isPaused(UpdateStatus);
+
+/** Whether a run would replace tasks that a user's update has yet to decide about. */
+export function awaitsUpdate(service: Service, tasks: readonly Task[]): boolean {
+  return isUnfinished(service) && !service.UpdateStatus?.Restart && tasks.some(isDesiredUp);
 }
 
 /**
@@ -59,17 +82,6 @@ export function withFailingRunsEnded(service: Service, tasks: readonly Task[], n
     return Message === undefined ? run : { ...run, State: 'failed', EndedAt: rfc3339(now), Message };
   });
   return { ...service, ScheduleStatus: { ...status, Runs } };
-}
-
-/** What swarm-cronjob does: the service gets its replicas, and all tasks are replaced. */
-function restartedSpec({ Spec }: Service, replicas: number | undefined): Service['Spec'] {
-  if (!Spec?.TaskTemplate) return Spec;
-  const Replicated = Spec.Mode?.Replicated && replicas !== undefined ? { Replicas: replicas } : Spec.Mode?.Replicated;
-  return {
-    ...Spec,
-    Mode: Spec.Mode && { ...Spec.Mode, Replicated: Replicated ?? null },
-    TaskTemplate: { ...Spec.TaskTemplate, ForceUpdate: Spec.TaskTemplate.ForceUpdate + 1 },
-  };
 }
 
 /** The service with a run left out that was due at `plannedAt`. */

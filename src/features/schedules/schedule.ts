@@ -1,12 +1,15 @@
 import { usesGroup } from '../../model/labels/label-row.js';
+import { cronjobLabels } from '../../model/service/cronjob.js';
 import { isJob } from '../../model/service/service-mode.js';
 import type { Service, ServiceSpec } from '../../model/types.js';
+import { quotedValue } from '../../model/validate/check.js';
 import { isScheduledJob, type OverlapRule, scheduleLabels } from './labels.js';
 import { type PlannedTimes, parseSchedule } from './planned-times.js';
 
 /** When a service runs, and how. */
 export interface ServiceSchedule {
   times: PlannedTimes;
+  timezone: string;
   overlap: OverlapRule;
   /** A run that could not start within this time after it was due is left out. */
   deadline_ms: number;
@@ -20,26 +23,28 @@ export interface ServiceSchedule {
 type Labels = Readonly<Record<string, string>>;
 
 /** Labels are immutable: those of a spec never change. */
-const known = new WeakMap<Labels, ServiceSchedule | null>();
+const known = new WeakMap<Labels, { toolZone: string; schedule: ServiceSchedule | undefined }>();
 
 /** The schedule that a service's labels ask for. A malformed one, which other tools may have set, is none. */
-export function scheduleOf(service: Pick<Service, 'Spec'>): ServiceSchedule | undefined {
-  const labels = service.Spec?.Labels;
-  if (labels === undefined) return undefined;
-  let schedule = known.get(labels);
-  if (schedule === undefined) {
-    schedule = parseLabels(service.Spec!);
-    known.set(labels, schedule);
+export function scheduleOf({
+  Spec,
+  CronjobTimezone: toolZone = '',
+}: Pick<Service, 'Spec'> & Partial<Service>): ServiceSchedule | undefined {
+  if (Spec === null) return undefined;
+  let entry = known.get(Spec.Labels);
+  if (entry?.toolZone !== toolZone) {
+    entry = { toolZone, schedule: parseLabels(Spec, toolZone) };
+    known.set(Spec.Labels, entry);
   }
-  return schedule ?? undefined;
+  return entry.schedule;
 }
 
-function parseLabels(spec: ServiceSpec): ServiceSchedule | null {
+function parseLabels(spec: ServiceSpec, toolZone: string): ServiceSchedule | undefined {
   try {
-    if (!isScheduledJob(spec.Labels)) return parseCronjobLabels(spec.Labels, isJob(spec.Mode));
-    return usesGroup(scheduleLabels, spec) ? parseOwnLabels(spec.Labels) : null;
+    if (!isScheduledJob(spec.Labels)) return parseCronjobLabels(spec.Labels, isJob(spec.Mode), toolZone);
+    return usesGroup(scheduleLabels, spec) ? parseOwnLabels(spec.Labels) : undefined;
   } catch {
-    return null;
+    return undefined;
   }
 }
 
@@ -47,6 +52,7 @@ function parseOwnLabels(labels: Labels): ServiceSchedule {
   const { times, timezone, overlap, deadline, suspend } = scheduleLabels;
   return {
     times: parseSchedule(times.read(labels)!, timezone.read(labels)),
+    timezone: timezone.read(labels),
     overlap: overlap.read(labels),
     deadline_ms: deadline.read(labels) ?? Number.POSITIVE_INFINITY,
     isSuspended: suspend.read(labels) === 'true',
@@ -58,17 +64,39 @@ function parseOwnLabels(labels: Labels): ServiceSchedule {
 const isTrue = (text: string | undefined) => /^(?:1|t|T|true|TRUE|True)$/.test(text ?? '');
 
 /** The labels of the tool swarm-cronjob, with the same effects. */
-function parseCronjobLabels(labels: Labels, isJobMode: boolean): ServiceSchedule | null {
+function parseCronjobLabels(labels: Labels, isJobMode: boolean, toolZone: string): ServiceSchedule | undefined {
   const label = (name: string) => labels[`swarm.cronjob.${name}`];
   const text = label('schedule');
-  if (!isTrue(label('enable')) || text === undefined) return null;
+  if (!isTrue(label('enable')) || text === undefined) return undefined;
+  const timezone = labels[scheduleLabels.timezone.name] ?? (toolZone || 'UTC');
   const replicas = Number(label('replicas') ?? 1);
   return {
-    times: parseSchedule(text, 'UTC'),
+    times: parseSchedule(text, timezone),
+    timezone,
     overlap: isTrue(label('skip-running')) ? 'skip' : 'replace',
     deadline_ms: Number.POSITIVE_INFINITY,
     isSuspended: false,
     isOfTool: true,
     ...(!isJobMode && { replicas: Number.isSafeInteger(replicas) && replicas > 0 ? replicas : 1 }),
   };
+}
+
+/** Labels of swarm-cronjob that cannot be read. Docker stores them as well, so they are not refused. */
+export function cronjobWarnings({ Name, Labels: labels }: ServiceSpec): string[] {
+  const warnings: string[] = [];
+  const check = (name: string, form: RegExp, expected: string) => {
+    const text = labels[`swarm.cronjob.${name}`];
+    if (text !== undefined && !form.test(text))
+      warnings.push(`label swarm.cronjob.${name} is ignored: ${quotedValue(text)} is not ${expected}`);
+  };
+  for (const name of ['enable', 'skip-running'])
+    check(name, /^(?:[01tTfF]|true|True|TRUE|false|False|FALSE)$/, 'true or false');
+  check('replicas', /^[1-9]\d*$/, 'a whole number, 1 or more');
+  if (!isTrue(labels[cronjobLabels.enable]) || isScheduledJob(labels)) return warnings;
+  try {
+    parseSchedule(labels[cronjobLabels.schedule] ?? '', 'UTC');
+  } catch (thrown) {
+    warnings.push(`service ${Name} gets no runs: label ${cronjobLabels.schedule}: ${(thrown as Error).message}`);
+  }
+  return warnings;
 }

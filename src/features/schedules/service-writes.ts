@@ -1,27 +1,40 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { ServiceRules } from '../../api/services/service-rules.js';
+import { updateInProgress } from '../../manager/reconcile/policy.js';
 import { observedRun } from '../../manager/reconcile/slots/observed-run.js';
+import { forceUpdateOf, withForceUpdate } from '../../manager/reconcile/updates/own-changes.js';
+import { comparableTaskSpec } from '../../model/service/comparable-spec.js';
+import { cronjobLabels, isCronjob, isEndingCronjob } from '../../model/service/cronjob.js';
 import { isJob } from '../../model/service/service-mode.js';
-import type { JobStatus, Service, ServiceSpec } from '../../model/types.js';
+import type { JobStatus, Service, ServiceSpec, UpdateStatus } from '../../model/types.js';
+import { isDesiredUp } from '../../scheduler/nodes.js';
 import type { View } from '../../store/view.js';
 import { isScheduledJob, scheduleLabels } from './labels.js';
-import { newScheduleStatus, withNextRun } from './runs.js';
-import { scheduleOf } from './schedule.js';
+import { newScheduleStatus, restartedStatus, withNextRun } from './runs.js';
+import { cronjobWarnings, scheduleOf } from './schedule.js';
 
 // Docker starts the next iteration of a job, which runs it again, with every update. A scheduled job runs when it is due, and by `--force`.
 
 export const scheduleRules: ServiceRules = {
   created: (service, now) => ({ ...service, ...statusOfNewJob(service.Spec!, now) }),
   updated: (after, { view, before, now, given }) => withNextIteration(view, after, before, now, given === undefined),
+  specWarnings: cronjobWarnings,
   allowsOtherMode: changesSchedule,
   shown: withScheduleStatus,
 };
 
-export function statusOfNewJob(spec: ServiceSpec, now: number): Pick<Service, 'JobStatus' | 'ScheduleStatus'> {
-  if (!isScheduledJob(spec.Labels)) {
-    return { JobStatus: isJob(spec.Mode) ? iterationStatus(0, now) : null, ScheduleStatus: null };
-  }
-  return { JobStatus: iterationStatus(1, now), ScheduleStatus: newScheduleStatus(now, 0) };
+export function statusOfNewJob(
+  spec: ServiceSpec,
+  now: number,
+): Pick<Service, 'JobStatus' | 'ScheduleStatus' | 'UpdateStatus'> {
+  if (isScheduledJob(spec.Labels))
+    return {
+      JobStatus: iterationStatus(1, now),
+      ScheduleStatus: newScheduleStatus(now, 0),
+      UpdateStatus: completedUpdate(now),
+    };
+  if (isJob(spec.Mode)) return { JobStatus: iterationStatus(0, now), ScheduleStatus: null, UpdateStatus: null };
+  return { JobStatus: null, ScheduleStatus: null, UpdateStatus: isEndingCronjob(spec) ? completedUpdate(now) : null };
 }
 
 function iterationStatus(iteration: number, now: number): JobStatus {
@@ -39,34 +52,58 @@ export function withNextIteration(
   const labels = after.Spec?.Labels ?? {};
   const iteration = before.JobStatus?.JobIteration?.Index;
   const wasScheduled = isScheduledJob(before.Spec?.Labels ?? {});
+  const isForced = !isRollback && forceUpdateOf(after) !== forceUpdateOf(before);
   if (!isScheduledJob(labels)) {
     const next = wasScheduled ? before.JobStatus : iterationStatus(iteration === undefined ? 0 : iteration + 1, now);
-    return {
+    const service = {
       ...after,
       JobStatus: isJob(after.Spec?.Mode) ? next : null,
       ScheduleStatus: scheduleOf(after) && !hasOtherTimes(before, after) ? before.ScheduleStatus : null,
     };
+    if (!isCronjob(after.Spec)) return service;
+    const isBetweenRuns =
+      isEndingCronjob(after.Spec) &&
+      service.JobStatus === null &&
+      ![...view.tasksOfService(after.ID)].some(isDesiredUp);
+    return {
+      ...(isForced ? withKeptRollback(service, before) : service),
+      ...(isRollback && withForceUpdate(service, forceUpdateOf(before))), // another one would be a run
+      ...(after.Spec?.Mode?.Replicated?.Replicas === 0 && { ImportedRun: undefined }), // scaling it up again runs it
+      ...(isBetweenRuns && { UpdateStatus: completedUpdate(now) }),
+    };
   }
-  const isForced = after.Spec?.TaskTemplate?.ForceUpdate !== before.Spec?.TaskTemplate?.ForceUpdate;
   const service: Service = {
     ...after,
     JobStatus: wasScheduled ? before.JobStatus : iterationStatus((iteration ?? 0) + 1, now),
     ScheduleStatus: hasOtherTimes(before, after) ? restartedStatus(before, now) : before.ScheduleStatus,
   };
-  return isForced && wasScheduled && !isRollback ? withNextRun(service, view.tasksOfService(service.ID), now) : service;
+  if (isForced && wasScheduled) return withNextRun(view, withKeptRollback(service, before), now);
+  return { ...service, UpdateStatus: completedUpdate(now) };
 }
 
-/** Times of the new schedule that have passed are not due. */
-function restartedStatus({ ScheduleStatus }: Service, now: number): Service['ScheduleStatus'] {
-  const status = newScheduleStatus(now, ScheduleStatus?.Iteration ?? 0);
-  return { ...status, Runs: ScheduleStatus?.Runs ?? [] };
+/**
+ * An update of a service between its runs is complete once it is stored. Docker's client waits for that, or else for tasks, which would come with the
+ * next run.
+ */
+function completedUpdate(now: number): UpdateStatus {
+  const at = new Date(now).toISOString();
+  return { ...updateInProgress(at), State: 'completed', CompletedAt: at, Message: 'it applies from the next run on' };
 }
 
-const cronjobLabels = ['swarm.cronjob.enable', 'swarm.cronjob.schedule'];
+/** A run that a user or the tool swarm-cronjob asks for, with no other change, keeps the rollback. */
+function withKeptRollback(after: Service, before: Service): Service {
+  const apartFromRun = ({ Spec }: Service) => {
+    const { 'swarm.cronjob.scaledown': _, ...Labels } = Spec!.Labels;
+    const Mode = { ...Spec!.Mode, Replicated: null };
+    return { ...Spec, Labels, Mode, TaskTemplate: comparableTaskSpec({ ...Spec!.TaskTemplate!, ForceUpdate: 0 }) };
+  };
+  if (!isDeepStrictEqual(apartFromRun(after), apartFromRun(before))) return after;
+  return { ...after, PreviousSpec: withForceUpdate(before, forceUpdateOf(after)).PreviousSpec };
+}
 
 function hasOtherTimes(before: Service, after: Service): boolean {
   const labelsOf = ({ Spec }: Service) =>
-    [scheduleLabels.times, scheduleLabels.timezone, scheduleLabels.suspend, ...cronjobLabels].map(
+    [scheduleLabels.times, scheduleLabels.timezone, scheduleLabels.suspend, ...Object.values(cronjobLabels)].map(
       (name) => Spec?.Labels[String(name)],
     );
   return !isDeepStrictEqual(labelsOf(before), labelsOf(after));
@@ -87,6 +124,7 @@ function withScheduleStatus(service: Service, view: View, now: number): Service 
     ...service,
     ScheduleStatus: {
       ...ScheduleStatus,
+      Timezone: schedule.timezone,
       NextRun: next === undefined ? '' : new Date(next).toISOString(),
       Runs: ScheduleStatus.Runs.map((run) => observedRun(service, run, view.tasksOfService(service.ID))),
     },

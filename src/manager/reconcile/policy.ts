@@ -64,6 +64,15 @@ export function isUpdating(status: UpdateStatus | null): boolean {
   return status?.State === 'updating' || status?.State === 'rollback_started';
 }
 
+export function isPaused(status: UpdateStatus | null): boolean {
+  return status?.State === 'paused' || status?.State === 'rollback_paused';
+}
+
+/** Tasks that failed before `StartedAt` do not count as failures of the update. */
+export function updateInProgress(StartedAt: string): UpdateStatus {
+  return { State: 'updating', StartedAt, CompletedAt: '', Message: 'update in progress', Reasons: [], Restart: null };
+}
+
 function parallelismOf(config: UpdateConfig | null): number {
   if (config === null) return 1;
   return config.Parallelism === 0 ? Number.POSITIVE_INFINITY : config.Parallelism;

@@ -5,6 +5,7 @@ import { trimHistory } from './cleanup/task-history.js';
 import { finishRemoval, removeTasks } from './cleanup/task-removal.js';
 import type { ReconcileContext } from './context.js';
 import { endpointFor } from './networking/endpoint.js';
+import { recordStart } from './placement/dependencies.js';
 import { followNamespaceService } from './placement/shared-namespaces.js';
 import { isUpdating } from './policy.js';
 import { releaseReadyTasks } from './restarts/release-tasks.js';
@@ -17,7 +18,7 @@ import { scaleDown, scaleUp } from './slots/replicated.js';
 import { awaitsFirstRun, runOf, withoutKeptRuns } from './slots/scheduled-runs.js';
 import { prepareCanaries, recordCanaries } from './updates/canaries.js';
 import { restartAfterUpdates } from './updates/restart-after-updates.js';
-import { advanceUpdate, checkFailureRatio, isUpdateTask } from './updates/rolling-update.js';
+import { advanceUpdate, checkFailureRatio, isUpdateTask, startTrial } from './updates/rolling-update.js';
 
 /**
  * Plans everything that one service needs now, except for the nodes of new tasks: placeTasks chooses those for all services together.
@@ -27,6 +28,7 @@ export function reconcileService(context: ReconcileContext, service: Service): S
   const withEndpoint = updateEndpoint(context, service);
   if (withEndpoint === undefined) return undefined;
   const reconciler = new ServiceReconciler(context, withEndpoint);
+  recordStart(reconciler);
   finishRemoval(context, reconciler.beingRemoved);
   removeTasks(context, withoutKeptRuns(reconciler));
   if (awaitsFirstRun(reconciler.service)) return reconciler;
@@ -53,6 +55,7 @@ function reconcileTasks(reconciler: ServiceReconciler): ServiceReconciler | unde
   const replicatedJob =
     run && mode?.ReplicatedJob ? { ...mode.ReplicatedJob, TotalCompletions: run.Completions } : mode?.ReplicatedJob;
   const replicas = job ? totalCompletions(replicatedJob ?? null) : (mode?.Replicated?.Replicas ?? 1);
+  if (replicas > 0 && !startTrial(reconciler)) return undefined;
   if (!reconciler.isGlobal) scaleDown(reconciler, replicas);
   for (const slot of reconciler.slots.values()) {
     if (!context.plan.hasRoom()) return reconciler;

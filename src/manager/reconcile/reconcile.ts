@@ -28,6 +28,7 @@ import { overlappingRuns } from './slots/scheduled-runs.js';
  * | which tasks make room for one with a higher priority | placement/priorities.ts |
  * | which node has the data of a task's volumes | placement/volumes.ts |
  * | which tasks an update replaces next, when it pauses or rolls back | updates/rolling-update.ts |
+ * | how the leader's own changes differ from a user's updates | updates/own-changes.ts |
  * | which slots get canaries, and what the others run meanwhile | updates/canaries.ts |
  * | whether a task may stay on its node | restarts/replace-tasks.ts `mustRelocate` |
  * | published ports, virtual IPs, addresses of tasks | networking/ |

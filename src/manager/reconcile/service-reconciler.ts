@@ -47,6 +47,8 @@ export class ServiceReconciler {
   readonly matchesConstraints: (node: Node) => boolean;
   /** Tasks kept for each slot. */
   readonly historyLimit: number;
+  /** Whether new tasks are the first of an update that had none to replace. */
+  isTrial = false;
   readonly #newTasks = new Set<Task>();
 
   /** `jobIteration`: of a run that goes on beside the latest one. */
@@ -108,9 +110,10 @@ export class ServiceReconciler {
     return false;
   }
 
-  /** Whether the successor of the running task starts before that one stops. */
+  /** Whether the successor of the running task starts before that one stops. That of a moved one does unless the service names an order. */
   startsFirst(runningTask: Task | undefined): boolean {
-    return this.updatePolicy.startFirst || (runningTask !== undefined && isBeingMoved(runningTask));
+    if (this.updatePolicy.startFirst) return true;
+    return runningTask !== undefined && isBeingMoved(runningTask) && !this.service.Spec?.UpdateConfig?.Order;
   }
 
   /** Whether this plan creates the task. */
@@ -144,6 +147,7 @@ export class ServiceReconciler {
     const list = mayStillRun(task, this.nodes) ? slot.stopping : slot.ended;
     const at = list.findIndex((other) => isOlder(task, other));
     list.splice(at < 0 ? list.length : at, 0, task);
+    if (isBeingMoved(task) && !this.startsFirst(task)) this.plan.changeTask(task, { Rebalancing: 'left' });
     this.plan.stopTask(task, desired);
     if (list === slot.stopping) for (const other of slot.live) if (this.isNew(other)) other.DesiredState = 'ready';
   }
@@ -195,6 +199,7 @@ export class ServiceReconciler {
       PredecessorPreemptedBy: '',
       AwaitedTaskIDs: [],
       ExpectedVolumes: [],
+      IsTrial: this.isTrial,
     };
     slot.live.push(task);
     this.#newTasks.add(task);

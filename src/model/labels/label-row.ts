@@ -53,6 +53,8 @@ export interface LabelDescription<T> {
   pattern?: RegExp;
   /** The label without which it has no effect. */
   main?: string;
+  /** A label of another program that does as well as `main`. */
+  otherMain?: string;
   /** Why a valid value cannot take effect in this service; undefined if it can. */
   conflict?(value: T, spec: ServiceSpec, name: string): string | undefined;
   /** Why an unknown name that is close to this one is refused; undefined for names that only get a warning. */

@@ -1,6 +1,6 @@
 import type { Service } from '../types.js';
 
-// The leader writes a service by itself: it scales it, counts the requests to its canaries, gives it ports and addresses, and notes how far its update
+// The leader writes a service by itself: it scales it, starts its runs, counts the requests to its canaries, gives it ports and addresses, and notes how far its update
 // is. A user's change must not fail for that.
 
 /** The service as it is to be stored by such a write, whose transaction has the time `At`. */
@@ -12,7 +12,7 @@ export function asBackgroundWrite(service: Service, At: string): Service {
 export function asPlannedWrite(before: Service, after: Service, At: string): Service {
   const changed = (Object.keys(after) as (keyof Service)[]).filter((field) => after[field] !== before[field]);
   const isProgress =
-    changed.every((field) => field === 'Endpoint' || field === 'UpdateStatus') &&
+    changed.every((field) => ['Endpoint', 'UpdateStatus', 'StartedSpecVersion'].includes(field)) &&
     !(changed.includes('UpdateStatus') && after.UpdateStatus?.State.endsWith('paused'));
   return isProgress ? asBackgroundWrite(after, At) : { ...after, BackgroundWrites: null };
 }

@@ -13,7 +13,8 @@ export function validateLabels(where: string, place: LabelPlace, labels: LabelMa
     for (const row of rows) checkLabel(where, name, row.refusalOfName?.(name));
   }
   for (const { row, name, text } of knownLabels(place, labels)) {
-    if (labels[row.main ?? name] === undefined) checkLabel(where, name, `has no effect without the label ${row.main}`);
+    const hasEffect = (row.main ?? name) in labels || (row.otherMain !== undefined && row.otherMain in labels);
+    if (!hasEffect) checkLabel(where, name, `has no effect without the label ${row.main}`);
     checkLabel(where, name, valueProblem(row, text));
   }
 }

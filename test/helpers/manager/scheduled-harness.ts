@@ -19,7 +19,12 @@ export class ScheduledHarness extends ReconcileHarness {
     const before = this.service(name);
     const given = complete('ServiceSpec', before.Spec!);
     change(given);
-    const after = { ...before, Spec: withStoredDefaults(complete('ServiceSpec', given)), PreviousSpec: before.Spec };
+    const after = {
+      ...before,
+      Spec: withStoredDefaults(complete('ServiceSpec', given)),
+      PreviousSpec: before.Spec,
+      UpdateStatus: null,
+    };
     this.commit([{ Action: 'update', Service: withNextIteration(this.store, after, before, this.now, false) }]);
   }
 

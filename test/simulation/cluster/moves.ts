@@ -17,7 +17,7 @@ function service(Name: string, Replicas: number, Parallelism: number, container 
   return {
     Name,
     Mode: { Replicated: { Replicas } },
-    UpdateConfig: { Parallelism, Order: 'stop-first' },
+    ...(Parallelism > 1 && { UpdateConfig: { Parallelism, Order: 'start-first' } }),
     TaskTemplate: { ContainerSpec: { Image: 'web', Healthcheck, StopGracePeriod: 1e9, ...container } },
   };
 }
@@ -44,6 +44,7 @@ class MovesScenario extends ScriptedScenario {
     ...staying,
     service('picky', 4, 1),
     service('web', this.world.between(7, 11), this.world.between(1, 2)),
+    { ...service('alone', 4, 1), UpdateConfig: { Parallelism: 1, Order: 'stop-first' } },
     service('api', this.world.between(2, 5), 1),
   ];
   private isMoving = false;
@@ -71,7 +72,7 @@ class MovesScenario extends ScriptedScenario {
     await this.restartLeader();
     await this.pass(60_000);
     const view = cluster.leader!.view!;
-    for (const name of ['web', 'api']) {
+    for (const name of ['web', 'api', 'alone']) {
       const tasks = [...view.tasksOfService(this.stored(name).ID)].filter(isRunning);
       const counts = cluster.hosts.map(({ nodeID }) => tasks.filter(({ NodeID }) => NodeID === nodeID).length);
       assert.ok(Math.max(...counts) - Math.min(...counts) <= 1, `the nodes have ${counts} tasks of ${name}`);
@@ -84,7 +85,9 @@ class MovesScenario extends ScriptedScenario {
     for (const { ID, Spec } of view.list('Service')) {
       const tasks = [...view.tasksOfService(ID)];
       const serving = tasks.filter((task) => isRunning(task) && task.DesiredState === 'running');
-      assert.ok(serving.length >= Spec!.Mode!.Replicated!.Replicas!, `${Spec!.Name} has only ${serving.length} tasks`);
+      const [replicas, stopsFirst] = [Spec!.Mode!.Replicated!.Replicas!, Spec!.UpdateConfig?.Order === 'stop-first'];
+      assert.ok(!stopsFirst || tasks.filter(isRunning).length <= replicas, `a replica of ${Spec!.Name} runs twice`);
+      assert.ok(serving.length >= replicas - Number(stopsFirst), `${Spec!.Name} has only ${serving.length} tasks`);
       for (const task of tasks.filter(({ Rebalancing }) => Rebalancing === 'moving')) {
         assert.ok(!staying.some(({ Name }) => Name === Spec!.Name), `${task.Name} moves`);
         assert.equal(this.moved.get(task.Name) ?? task.ID, task.ID, `${task.Name} moves twice`);

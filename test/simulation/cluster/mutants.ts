@@ -326,8 +326,8 @@ export const schedulesMutants: readonly Mutant[] = [
   {
     name: 'every run made twice beside the tool that starts them',
     file: 'features/schedules/controller.js',
-    find: 'if (isToolRunning)',
-    replace: 'if (false)',
+    find: '!schedule.isOfTool || running === undefined',
+    replace: 'true',
   },
 ];
 
@@ -338,14 +338,14 @@ export const rebalancingMutants: readonly Mutant[] = [
   {
     name: 'more tasks at a time than an update replaces',
     file: 'features/rebalancing/choose-moves.js',
-    find: 'Math.min(count - tasks.length, updatePolicy.parallelism)',
+    find: 'Math.min(count - tasks.length, updatePolicy.parallelism, spare)',
     replace: 'count - tasks.length',
   },
   {
     name: 'further moves while a service is busy with some',
     file: 'features/rebalancing/choose-moves.js',
-    find: 'live.length > 1',
-    replace: 'false',
+    find: 'if (isBusy)',
+    replace: 'if (false)',
   },
   {
     name: 'a service that moves in the middle of an update',
@@ -386,8 +386,8 @@ export const rebalancingMutants: readonly Mutant[] = [
   {
     name: 'a task that stops before its successor on the new node runs',
     file: 'manager/reconcile/service-reconciler.js',
-    find: 'return this.updatePolicy.startFirst ||',
-    replace: 'return this.updatePolicy.startFirst || false &&',
+    find: '!this.service.Spec?.UpdateConfig?.Order',
+    replace: 'false',
   },
   {
     name: 'data that stays behind',

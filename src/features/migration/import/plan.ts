@@ -1,6 +1,9 @@
 import { compareNames } from '../../../cli/base/output/name-order.js';
 import type { ImportRequest, Mount, Node, Secret, Service, ServiceSpec, Task } from '../../../model/api-types.js';
+import { isCronjob, isCronjobTool, isEndingCronjob, timezoneOfTool } from '../../../model/service/cronjob.js';
 import { localVolumesOf } from '../../../model/service/local-volumes.js';
+import { isJob } from '../../../model/service/service-mode.js';
+import { isFinal } from '../../../model/task/task-states.js';
 import type { TaskSpec } from '../../../model/types.js';
 import { isSecretReader } from './read-secrets.js';
 import type { DockerNetwork, DockerSwarm } from './read-swarm.js';
@@ -23,8 +26,8 @@ export interface ImportPlan {
   report: ReportedObject[];
 }
 
-/** How a Docker Swarm is declared to a Shoal cluster, and what its owner must know of it. Pure. */
-export function planImport(swarm: DockerSwarm): ImportPlan {
+/** How a Docker Swarm is declared to a Shoal cluster, and what its owner must know of it. `all`: its services, if `swarm` has only some. Pure. */
+export function planImport(swarm: DockerSwarm, all = swarm.services): ImportPlan {
   const report: ReportedObject[] = [];
   const add = (Kind: ImportedKind, Name: string, Result: ReportedObject['Result'], Remarks: string[] = []): boolean => {
     report.push({ Kind, Name, Result, Remarks });
@@ -78,6 +81,7 @@ export function planImport(swarm: DockerSwarm): ImportPlan {
   const volumes = volumesOf(services, swarm.tasks, names);
   for (const [name, remark] of remarksOnVolumes(services, volumes)) add('volume', name, 'unchanged', [remark]);
 
+  const tool = all.find(({ Spec }) => isCronjobTool(Spec));
   const order: readonly ImportedKind[] = ['service', 'network', 'secret', 'config', 'node', 'volume'];
   report.sort((a, b) => order.indexOf(a.Kind) - order.indexOf(b.Kind) || compareNames(a.Name, b.Name));
   return {
@@ -95,11 +99,20 @@ export function planImport(swarm: DockerSwarm): ImportPlan {
           .map(({ NetworkID = '', Addr }) => ({ NetworkID: names.network(NetworkID), Addr }))
           .filter(({ NetworkID, Addr }) => Addr && networks.some(({ Name }) => Name === NetworkID)),
         Ports: service.Endpoint?.Ports ?? [],
+        ...(awaitsNextRun(service, swarm.tasks) && service.Spec?.Mode?.Replicated?.Replicas !== 0 && { HasRun: true }),
+        ...(tool && isCronjob(service.Spec) && { CronjobTimezone: timezoneOfTool(tool.Spec) }),
       })),
       Nodes: nodes.map((node) => ({ Hostname: hostnameOf(node), Labels: node.Spec?.Labels ?? {} })),
       Volumes: volumes,
     },
   };
+}
+
+/** Whether the service gets its tasks from swarm-cronjob, and has none now. */
+export function awaitsNextRun({ ID, Spec }: Service, tasks: readonly Task[]): boolean {
+  const isAtWork = (task: Task) =>
+    task.ServiceID === ID && !isFinal(task.DesiredState ?? '') && !isFinal(task.Status?.State ?? '');
+  return isEndingCronjob(Spec) && !isJob(Spec?.Mode) && !tasks.some(isAtWork);
 }
 
 export const hostnameOf = ({ ID = '', Description }: Node): string => Description?.Hostname || ID;

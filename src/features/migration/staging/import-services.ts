@@ -18,7 +18,7 @@ import type { UsedAddresses } from './used-addresses.js';
 export function importService(
   api: Api,
   staged: StagedCluster,
-  { Spec, VirtualIPs, Ports, RegistryAuth }: ImportedService,
+  { Spec, VirtualIPs, Ports, RegistryAuth, HasRun, CronjobTimezone }: ImportedService,
   mustHold: boolean,
   used: UsedAddresses,
 ): void {
@@ -31,6 +31,7 @@ export function importService(
     const isHeld = existing === undefined ? mustHold : isHeldBack(existing.Spec);
     const checks = resolveSpecReferences(store, spec);
     applyNetworkOptions(store, spec, ID);
+    const ofCronjob = { CronjobTimezone, ImportedRun: HasRun ? spec.TaskTemplate?.ForceUpdate : undefined };
     if (existing !== undefined) {
       if (isDeepStrictEqual(comparable(existing.Spec!), comparable(spec))) return kept;
       return staged.resolveDifference('its specification differs', () => {
@@ -40,7 +41,7 @@ export function importService(
             Action: 'update',
             ID,
             ExpectedVersion: existing.Version?.Index ?? 0,
-            Service: { ...service, ...(RegistryAuth && { RegistryAuth }) },
+            Service: { ...service, ...ofCronjob, ...(RegistryAuth && { RegistryAuth }) },
           },
           ...checks,
         ]);
@@ -55,6 +56,7 @@ export function importService(
       Spec: isHeld ? heldBack(spec) : spec,
       Endpoint: { Ports, VirtualIPs: addresses },
       RegistryAuth,
+      ...ofCronjob,
     };
     staged.apply([{ Action: 'create', ID, Service: createdService(api, service) }, ...checks]);
     used.add(addresses);

@@ -1,7 +1,8 @@
 import { compareNames } from '../../../cli/base/output/name-order.js';
 import type { Mount, ServiceSpec } from '../../../model/api-types.js';
+import { isCronjobTool, isEndingCronjob } from '../../../model/service/cronjob.js';
 import { isJob, serviceMode } from '../../../model/service/service-mode.js';
-import { attachmentsOf } from '../import/plan.js';
+import { attachmentsOf, awaitsNextRun } from '../import/plan.js';
 import { isSecretReader } from '../import/read-secrets.js';
 import type { DockerSwarm } from '../import/read-swarm.js';
 import { type ClusterSnapshot, Deployment } from './deployment.js';
@@ -20,8 +21,9 @@ export interface Clusters {
  * - `ports`, `data`: node by node, it stops and then starts, because it has ports of the host, or data that only one container may write.
  * - `stop-first`: it stops everywhere, then starts.
  * - `job`: it has run, and does not start again.
+ * - `cronjob`: between two runs of swarm-cronjob, its schedule is switched off in the one and on in the other.
  */
-export type MoveMethod = 'overlap' | 'ports' | 'data' | 'stop-first' | 'job';
+export type MoveMethod = 'overlap' | 'ports' | 'data' | 'stop-first' | 'job' | 'cronjob';
 
 /** A service of the Docker Swarm, and the one of its name here. */
 export interface ServicePair {
@@ -36,7 +38,7 @@ export interface ServicePair {
 /** Services that move together. */
 export type MoveGroup = readonly ServicePair[];
 
-/** The services of the Docker Swarm, grouped by the overlay networks, data and host ports that they share. Small groups first: they risk least. */
+/** The services of the Docker Swarm, grouped by the overlay networks, data and host ports that they share. Small groups first: they risk least. The tool swarm-cronjob moves after its jobs, which only Shoal runs without it. */
 export function groupServices({ docker, shoal }: Clusters, stopFirst: readonly string[] = []): MoveGroup[] {
   let groups: { pairs: ServicePair[]; shared: Set<string> }[] = [];
   for (const service of docker.services.filter((one) => !isSecretReader(one) && !isPlaceholder(one))) {
@@ -48,7 +50,9 @@ export function groupServices({ docker, shoal }: Clusters, stopFirst: readonly s
     const stopsFirst = Boolean(stopFirst.includes(there.name) || here?.record?.stopsFirst || there.record?.stopsFirst);
     const isOnHostNetwork = networks.some(({ Name }) => Name === 'host');
     const networkIDs = networks.filter(({ Driver }) => Driver === 'overlay').map(({ Id = '' }) => Id);
-    const method = methodOf(there, stopsFirst, isOnHostNetwork);
+    const record = here?.record ?? there.record;
+    const isCronjob = record ? record.isCronjob : runsBySchedule(there);
+    const method = isCronjob ? 'cronjob' : methodOf(there, stopsFirst, isOnHostNetwork);
     const pair = { name: there.name, method, networkIDs, docker: there, shoal: here };
     const shared = [
       ...networkIDs.map((id) => `network ${id}`),
@@ -62,9 +66,10 @@ export function groupServices({ docker, shoal }: Clusters, stopFirst: readonly s
       shared: new Set([...shared, ...joined.flatMap((group) => [...group.shared])]),
     });
   }
+  const hasTool = (pairs: MoveGroup) => Number(pairs.some(({ docker }) => isCronjobTool(docker.spec)));
   return groups
     .map(({ pairs }) => pairs.sort((a, b) => compareNames(a.name, b.name)))
-    .sort((a, b) => a.length - b.length || compareNames(a[0]!.name, b[0]!.name));
+    .sort((a, b) => hasTool(a) - hasTool(b) || a.length - b.length || compareNames(a[0]!.name, b[0]!.name));
 }
 
 function methodOf(deployment: Deployment, stopsFirst: boolean, isOnHostNetwork: boolean): MoveMethod {
@@ -77,10 +82,17 @@ function methodOf(deployment: Deployment, stopsFirst: boolean, isOnHostNetwork: 
   return isOnHostNetwork || fixedHostPorts(spec).length > 0 ? 'ports' : 'overlap';
 }
 
+/** With the restart condition `on-failure` a service may also always run, and only be restarted by its schedule. */
+function runsBySchedule({ service, spec, tasks }: Deployment): boolean {
+  const ends =
+    spec.TaskTemplate?.RestartPolicy?.Condition === 'none' || tasks.some(({ Status }) => Status?.State === 'complete');
+  return awaitsNextRun(service, tasks) || (ends && isEndingCronjob(spec) && !isJob(spec.Mode));
+}
+
 /** A job as they were written before Docker had a mode for them: all tasks have ended, and are not restarted. */
 function hasRunOnce({ spec, record, tasks }: Deployment): boolean {
   const condition = spec.TaskTemplate?.RestartPolicy?.Condition ?? 'any';
-  if (record !== undefined || condition === 'any' || spec.Labels?.['swarm.cronjob.enable'] === 'true') return false;
+  if (record !== undefined || condition === 'any') return false;
   const hasExited = tasks.some(
     ({ Status }) => Status?.State === 'complete' || (condition === 'none' && Status?.State === 'failed'),
   );
@@ -105,6 +117,12 @@ export const hasIngressPorts = (spec: ServiceSpec): boolean =>
 
 /** Whether it must not start in one cluster before it is known to have stopped in the other. */
 export const isExclusive = ({ method }: ServicePair): boolean => method === 'data' || method === 'stop-first';
+
+/** What a record must keep of the method, which would not follow from the service any more. */
+export const recordOfMethod = ({ method }: ServicePair) => ({
+  stopsFirst: method === 'stop-first' || undefined,
+  isCronjob: method === 'cronjob' || undefined,
+});
 
 /** Whether a takeover has touched it. Jobs have no record, as each update would run them. */
 export const hasBegun = ({ docker, shoal }: ServicePair): boolean => Boolean(docker.record ?? shoal?.record);

@@ -14,6 +14,7 @@ import {
   isExclusive,
   type MoveGroup,
   mountsIn,
+  recordOfMethod,
   type ServicePair,
 } from './groups.js';
 import { awaitPlaceholders, removePlaceholders } from './placeholders.js';
@@ -126,7 +127,10 @@ export function planConfirmation(clusters: Clusters): TakeoverStep[] {
   const pairs = groupServices(clusters).flat();
   const here = clusters.shoal.services.map((service) => new Deployment('shoal', clusters.shoal, service));
   const confirm = (one: Deployment) =>
-    updateStep(one, recordedSpec(one.spec, { to: 'shoal', layout: [], isConfirmed: true }));
+    updateStep(
+      one,
+      recordedSpec(one.spec, { to: 'shoal', layout: [], isConfirmed: true, isCronjob: one.record?.isCronjob }),
+    );
   return firstSteps([
     () =>
       pairs.map(({ method, shoal }) =>
@@ -152,8 +156,10 @@ function moveGroup(group: MoveGroup, to: Side, now: number): TakeoverStep[] {
   });
   const exclusive = moves.filter(({ pair }) => isExclusive(pair));
   const overlapping = moves.filter(({ pair }) => pair.method === 'overlap');
+  const cronjobs = moves.filter(({ pair }) => pair.method === 'cronjob');
   return firstSteps([
     () => moves.map((move) => move.turn()),
+    () => cronjobs.map((move) => move.stop()),
     () => overlapping.map((move) => move.start() ?? move.awaitContainer()),
     () => exclusive.map((move) => move.handOver({ isFirstHostOnly: true })),
     () => overlapping.map((move) => move.awaitTasks()),
@@ -165,12 +171,16 @@ function moveGroup(group: MoveGroup, to: Side, now: number): TakeoverStep[] {
     () => overlapping.filter(({ source }) => hasIngressPorts(source.spec)).map((move) => move.stop()),
     () => exclusive.map((move) => move.handOver()),
     () => overlapping.map((move) => move.stop()),
+    () => cronjobs.map((move) => move.start()),
   ]);
 }
 
 /** The import of these services, as they were before the takeover. */
 export function planImportOf(swarm: DockerSwarm, pairs: MoveGroup): ImportPlan {
-  return planImport({ ...swarm, services: pairs.map(({ docker }) => ({ ...docker.service, Spec: docker.spec })) });
+  return planImport(
+    { ...swarm, services: pairs.map(({ docker }) => ({ ...docker.service, Spec: docker.spec })) },
+    swarm.services,
+  );
 }
 
 /** Creates services without tasks: either jobs, or others. */
@@ -185,10 +195,9 @@ function importSteps({ docker }: Clusters, pairs: MoveGroup, { socketMount }: Ta
     if (areJobs) return { ...service, Spec: spec };
     const pair = pairs.find(({ name }) => name === spec.Name)!;
     const layout = pair.docker.record?.layout ?? pair.docker.runningHosts();
-    const stopsFirst = pair.method === 'stop-first' || undefined;
     return {
       ...service,
-      Spec: limitedSpec(recordedSpec(spec, { to: 'shoal', layout, hosts: [], stopsFirst }), nowhere),
+      Spec: limitedSpec(recordedSpec(spec, { to: 'shoal', layout, hosts: [], ...recordOfMethod(pair) }), nowhere),
     };
   });
   const body: ImportRequest = { Services, Volumes: request.Volumes, Existing: 'overwrite', Hold: areJobs };

@@ -1,5 +1,6 @@
 import { CliError } from '../../../cli/base/errors.js';
 import type { Service, ServiceSpec, TaskSpec } from '../../../model/api-types.js';
+import { cronjobLabels } from '../../../model/service/cronjob.js';
 import { takeoverLabel } from '../../../model/service/import-hold.js';
 import { balancerLabels } from '../../../model/service/shoal-labels.js';
 import { migrationLabels } from '../labels.js';
@@ -23,7 +24,11 @@ export interface TakeoverRecord {
   /** The only hosts on which this cluster may run it. Absent: no limit. */
   hosts?: string[] | undefined;
   /** What the limit has replaced in the specification. */
-  saved?: (Pick<ServiceSpec, 'Mode' | 'UpdateConfig' | 'EndpointSpec'> & Pick<TaskSpec, 'Placement'>) | undefined;
+  saved?:
+    | (Pick<ServiceSpec, 'Labels' | 'Mode' | 'UpdateConfig' | 'EndpointSpec'> & Pick<TaskSpec, 'Placement'>)
+    | undefined;
+  /** Its limit switches its schedule off: with another placement or number of replicas, it would run when the limit is lifted. */
+  isCronjob?: boolean | undefined;
   stopsFirst?: boolean | undefined;
   /** It takes its published ports from the Docker Swarm. */
   takesPorts?: boolean | undefined;
@@ -53,14 +58,25 @@ export function originalSpec(spec: ServiceSpec): ServiceSpec {
   if (record.takesPorts) delete Labels[balancerLabels.busyPort.name];
   if (record.saved === undefined) return { ...spec, Labels };
   const { Mode, UpdateConfig, EndpointSpec, Placement } = record.saved;
+  Object.assign(Labels, record.saved.Labels);
   return { ...spec, Labels, Mode, UpdateConfig, EndpointSpec, TaskTemplate: { ...spec.TaskTemplate, Placement } };
 }
+
+/** Whether a cluster adds tasks by itself for this label, which would undo a limit. */
+const startsTasks = (label: string) => label.startsWith('shoal.scale.') || label === cronjobLabels.enable;
 
 /** The original specification with a record. */
 export function recordedSpec(spec: ServiceSpec, record: TakeoverRecord): ServiceSpec {
   const original = originalSpec(spec);
   const { Mode, UpdateConfig, EndpointSpec, TaskTemplate } = original;
-  const saved = record.hosts && { Mode, UpdateConfig, EndpointSpec, Placement: TaskTemplate?.Placement };
+  const suspended = Object.fromEntries(Object.entries(original.Labels ?? {}).filter(([name]) => startsTasks(name)));
+  const saved = record.hosts && {
+    Labels: suspended,
+    Mode,
+    UpdateConfig,
+    EndpointSpec,
+    Placement: TaskTemplate?.Placement,
+  };
   const Labels = {
     ...original.Labels,
     ...(record.takesPorts && { [balancerLabels.busyPort.name]: 'take' }),
@@ -86,6 +102,8 @@ export function limitedSpec(
   spec: ServiceSpec,
   { constraints, replicas, replicasPerNode }: PlacementLimit,
 ): ServiceSpec {
+  const Labels = Object.fromEntries(Object.entries(spec.Labels ?? {}).filter(([name]) => !startsTasks(name)));
+  if (takeoverRecordOf(spec)?.isCronjob) return { ...spec, Labels };
   const isReplicated = Boolean(spec.Mode?.Replicated);
   const before = spec.TaskTemplate?.Placement;
   const Placement = {
@@ -95,6 +113,7 @@ export function limitedSpec(
   };
   return {
     ...spec,
+    Labels,
     ...(isReplicated && { Mode: { Replicated: { Replicas: replicas } } }),
     UpdateConfig: { Parallelism: 0, Order: 'stop-first', FailureAction: 'continue' },
     TaskTemplate: { ...spec.TaskTemplate, Placement },

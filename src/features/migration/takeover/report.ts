@@ -18,6 +18,7 @@ const methodTexts: Readonly<Record<MoveMethod, string>> = {
   data: 'node by node (data)',
   'stop-first': 'stop first',
   job: 'not run again',
+  cronjob: 'between two runs',
 };
 
 /** A line for each service, in the order in which the groups move. */

@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { localVolumes } from '../import/plan.js';
 import { type Deployment, isNodeReady, nodeOfHost } from './deployment.js';
-import { hasIngressPorts, isExclusive, namesDataBySlot, type ServicePair } from './groups.js';
+import { hasIngressPorts, isExclusive, namesDataBySlot, recordOfMethod, type ServicePair } from './groups.js';
 import { limitedSpec, nowhere, type PlacementLimit, recordedSpec, type TakeoverRecord } from './record.js';
 import { type TakeoverStep, updateStep, waitStep } from './step.js';
 
@@ -23,15 +23,16 @@ export class ServiceMove {
   /** It follows the tasks until the first of them is stopped. */
   #findLayout(): string[] {
     const { source, target } = this;
+    if (this.pair.method === 'cronjob') return [];
     if (source.record?.hosts !== undefined) return source.record.layout;
     const running = source.runningHosts();
     const known = target.record?.layout ?? [];
     const replicas = source.spec.Mode?.Replicated?.Replicas;
     // Data stays where it is while its task fails, and so does the number of tasks that are expected.
     const isFailing = this.pair.method !== 'ports' && running.length < Math.min(known.length, replicas ?? 0);
-    // Replicas that were scaled away in Shoal come back with Docker's specification, and need their data.
+    // Replicas that were scaled away in Shoal come back with Docker's specification, and need their data. Those of an idle service are waited for.
     const isScaledDown =
-      isExclusive(this.pair) &&
+      (isExclusive(this.pair) || replicas === 0) &&
       target.side === 'docker' &&
       running.length < Math.min(known.length, target.spec.Mode?.Replicated?.Replicas ?? 0) &&
       running.every((host) => known.includes(host));
@@ -173,8 +174,13 @@ export class ServiceMove {
   }
 
   #update(deployment: Deployment, changes: Partial<TakeoverRecord>, text = ''): TakeoverStep {
-    const stopsFirst = this.pair.method === 'stop-first' || undefined;
-    const record = { ...deployment.record, to: this.target.side, layout: this.#layout, stopsFirst, ...changes };
+    const record = {
+      ...deployment.record,
+      to: this.target.side,
+      layout: this.#layout,
+      ...recordOfMethod(this.pair),
+      ...changes,
+    };
     const recorded = recordedSpec(deployment.spec, record);
     if (record.hosts === undefined) return updateStep(deployment, recorded, text);
     const spec = limitedSpec(recorded, this.#limit(deployment, record.hosts));
@@ -213,7 +219,7 @@ export function expectedTasks(deployment: Deployment, layout: readonly string[])
 
 /** Why the first task of a service must not be stopped yet. */
 export function obstacleToMove(pair: ServicePair, source: Deployment, now: number): Next {
-  if (pair.method === 'job') {
+  if (pair.method === 'job' || pair.method === 'cronjob') {
     const isRunning = source.activeTasks(now).some((task) => isNodeReady(source.nodeOf(task)));
     return isRunning ? waitStep(pair.name, `waiting for the job to end in ${source.clusterName}`) : undefined;
   }

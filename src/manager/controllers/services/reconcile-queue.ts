@@ -134,7 +134,9 @@ export class ReconcileQueue {
   #recordTaskChange(before: Task | undefined, after: Task | undefined, view: View): void {
     const { ServiceID, ServiceName } = (after ?? before)!;
     const hasStarted = before?.Status?.ContainerStatus?.PID !== after?.Status?.ContainerStatus?.PID;
-    if (hasStarted || before?.Status?.State !== after?.Status?.State) this.#addDependents(ServiceName);
+    const hasOtherState =
+      before?.Status?.State !== after?.Status?.State || before?.DesiredState !== after?.DesiredState;
+    if (hasStarted || hasOtherState) this.#addDependents(ServiceName);
     if (affectsPlan(before, after, this.#awaitingProgress.has(ServiceID))) this.#due.add(ServiceID);
     if (view.get('Service', ServiceID)?.CanaryStatus?.TaskIDs.includes((after ?? before)!.ID)) this.#due.add(ServiceID);
     const occupied = before !== undefined && !isFinal(before.Status?.State ?? '');
@@ -181,7 +183,7 @@ function affectsPlan(before: Task | undefined, after: Task | undefined, awaiting
   if (isFinal(was) !== isFinal(is)) return true;
   if (awaitingProgress && isHeldBack(after)) return true;
   const awaited = after.DesiredState === 'ready' ? 'ready' : 'running';
-  return awaitingProgress && is === awaited && was !== awaited && after.ReplacesTaskID !== '';
+  return awaitingProgress && is === awaited && was !== awaited && (after.ReplacesTaskID !== '' || after.IsTrial);
 }
 
 /** What decides whether others wait for the service's volumes, and whether they may displace its tasks. */

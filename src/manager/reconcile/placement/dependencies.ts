@@ -1,4 +1,6 @@
+import { isEnabled } from '../../../model/feature-level.js';
 import { type Explanation, explained, reason } from '../../../model/reasons/reasons.js';
+import { isEndingCronjob } from '../../../model/service/cronjob.js';
 import {
   type DependencyCondition,
   dependenciesOf,
@@ -13,6 +15,8 @@ import { isDesiredUp } from '../../../scheduler/nodes.js';
 import type { View } from '../../../store/view.js';
 import { isUpdating } from '../policy.js';
 import type { ServiceReconciler } from '../service-reconciler.js';
+import { observedRun } from '../slots/observed-run.js';
+import { awaitsFirstRun } from '../slots/scheduled-runs.js';
 import { hasContainerStarted, isTaskEnded, isTaskRunning } from '../slots/task-state.js';
 import { CurrentTasks } from '../updates/current-tasks.js';
 
@@ -31,15 +35,10 @@ export function awaitedDependency({
 }: ServiceReconciler): Explanation | undefined {
   const dependencies = dependenciesOf(service.Spec?.Labels ?? {});
   if (dependencies.length === 0) return undefined;
-  let hasRun = false;
-  let hasRunThisVersion = false;
-  for (const slot of slots.values()) {
-    for (const task of slot.tasks()) {
-      if (!task.Status?.RunningAt) continue;
-      hasRun = true;
-      if (task.SpecVersion === service.SpecVersion) hasRunThisVersion = true;
-    }
-  }
+  const tasks = [...slots.values()].flatMap((slot) => [...slot.tasks()]);
+  const started = Math.max(rememberedStart(service), latestStart(tasks));
+  const hasRun = started > 0;
+  const hasRunThisVersion = started === service.SpecVersion || Boolean(service.UpdateStatus?.Restart);
   const missing = dependencies.find(({ service: name, condition, restart = false }) => {
     const dependency = view.byName('Service', name);
     if (dependency === undefined) return !hasRun;
@@ -53,6 +52,29 @@ export function awaitedDependency({
     dependencies.map((dependency) => dependency.service),
   );
   return describe(view, missing);
+}
+
+/** The latest SpecVersion that one of the tasks has run with; 0 if none has. */
+function latestStart(tasks: Iterable<Task>): number {
+  let version = 0;
+  for (const task of tasks)
+    if (task.Status?.RunningAt || isComplete(task)) version = Math.max(version, task.SpecVersion);
+  return version;
+}
+
+/** A job without a schedule runs when a user says so, and each time is a first start. */
+const startsAnew = ({ JobStatus, ScheduleStatus }: Service): boolean => JobStatus !== null && ScheduleStatus === null;
+const rememberedStart = (service: Service): number => (startsAnew(service) ? 0 : service.StartedSpecVersion);
+
+/** Remembers that the service has started, before the tasks that show it are removed: when it goes idle, or with its next run. */
+export function recordStart(reconciler: ServiceReconciler): void {
+  const { service, context, plan } = reconciler;
+  if (dependenciesOf(service.Spec?.Labels ?? {}).length === 0 || startsAnew(service)) return;
+  if (!isEnabled('own-changes', context.view.cluster())) return;
+  const tasks = [...context.view.tasksOfService(service.ID)];
+  const StartedSpecVersion = latestStart(tasks.filter((task) => isTaskEnded(task) || !isDesiredUp(task)));
+  if (StartedSpecVersion > service.StartedSpecVersion && plan.mayWriteService())
+    reconciler.writeService({ StartedSpecVersion });
 }
 
 /** Whether an update is in progress, or about to begin. */
@@ -80,8 +102,13 @@ function isReady(view: View, service: Service, condition: DependencyCondition): 
     ({ JobIteration, DesiredState }) =>
       DesiredState !== 'remove' && (iteration === undefined || (JobIteration?.Index ?? 0) === iteration),
   );
+  // What is switched off will never start, and what is between its runs perhaps not for months.
+  if (service.Spec?.Mode?.Replicated?.Replicas === 0 || awaitsFirstRun(service)) return true;
+  if (service.ScheduleStatus !== null && (iteration !== undefined || isEndingCronjob(service.Spec))) {
+    const run = service.ScheduleStatus.Runs.findLast(({ StartedAt }) => StartedAt !== '');
+    if (run ? observedRun(service, run, tasks).State !== 'running' : iteration !== undefined) return true;
+  }
   if (condition === 'completed') return hasCompleted(view, service, tasks);
-  if (service.Spec?.Mode?.Replicated?.Replicas === 0) return true; // switched off on purpose: it will never start
   if (tasks.some(isComplete)) return true; // a job, or a service that runs once
   return tasks.some(
     (task) => isDesiredUp(task) && (condition === 'started' ? hasContainerStarted(task) : isTaskRunning(task)),

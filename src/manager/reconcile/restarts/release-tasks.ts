@@ -52,7 +52,7 @@ export function releaseReadyTasks(reconciler: ServiceReconciler, slot: Slot): vo
       }
     } else if (task.NodeID === '' && slot.runningTask !== undefined) continue;
     if (slot.stopping.some(overlaps)) continue;
-    const stopping = slot.stopping.filter((one) => !isBeingMoved(one)); // those may keep their connections for an hour
+    const stopping = slot.stopping.filter((one) => !(isBeingMoved(one) && reconciler.startsFirst(one))); // those may keep their connections for an hour
     if (stopping.length > 0) {
       const stopBy = stopping.map((one) => stopRequestedAt(reconciler, one) + stopGracePeriod_ms(one.Spec));
       const latest = Math.max(...stopBy) + discoveryTime_ms(view, reconciler.service) + stopTimeout_ms;

@@ -1,4 +1,5 @@
 import { openCanariesOf } from '../../../model/service/canary-status.js';
+import { isEndingCronjob } from '../../../model/service/cronjob.js';
 import { isBinpacked } from '../../../model/service/placement-labels.js';
 import { removeSlot } from '../cleanup/task-history.js';
 import { shouldRestart } from '../restarts/restart-attempts.js';
@@ -10,7 +11,9 @@ import { isTaskRunning } from './task-state.js';
 export function countsAsReplica(reconciler: ServiceReconciler, slot: Slot): boolean {
   if (slot.live.length > 0 || slot.hasCompleted) return true;
   const newest = slot.newest;
-  return newest !== undefined && !shouldRestart(reconciler, slot, newest);
+  if (newest === undefined || shouldRestart(reconciler, slot, newest)) return false;
+  // The next run of swarm-cronjob fills it again.
+  return !isEndingCronjob(reconciler.service.Spec) || newest.Spec?.ForceUpdate === reconciler.taskTemplate.ForceUpdate;
 }
 
 /** Removes surplus replicas. */

@@ -1,5 +1,6 @@
 import { isScheduledJob } from '../../../features/schedules/labels.js';
 import { scheduleOf } from '../../../features/schedules/schedule.js';
+import { isEndingCronjob } from '../../../model/service/cronjob.js';
 import type { ScheduledRun, Service, Task } from '../../../model/types.js';
 import type { View } from '../../../store/view.js';
 import type { ServiceReconciler } from '../service-reconciler.js';
@@ -10,7 +11,8 @@ import { isTaskEnded } from './task-state.js';
 // of some that have ended stay, for their logs.
 
 /** Whether the service is only to have tasks once its next run is due. */
-export function awaitsFirstRun({ Spec, JobStatus, ScheduleStatus }: Service): boolean {
+export function awaitsFirstRun({ Spec, JobStatus, ScheduleStatus, ImportedRun }: Service): boolean {
+  if (isEndingCronjob(Spec) && ImportedRun === Spec?.TaskTemplate?.ForceUpdate) return true;
   if (!isScheduledJob(Spec?.Labels ?? {})) return false;
   return (JobStatus?.JobIteration?.Index ?? 0) !== (ScheduleStatus?.Iteration ?? 0);
 }

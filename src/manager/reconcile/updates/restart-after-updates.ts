@@ -1,10 +1,12 @@
+import { isEndingCronjob } from '../../../model/service/cronjob.js';
 import { dependenciesOf } from '../../../model/service/depends-on.js';
 import type { Service } from '../../../model/types.js';
 import type { View } from '../../../store/view.js';
-import { isUpdating } from '../policy.js';
+import { isPaused, isUpdating } from '../policy.js';
 import type { ServiceReconciler } from '../service-reconciler.js';
 import { isTaskRunning } from '../slots/task-state.js';
 import { parseTime } from '../time.js';
+import { withRestart } from './own-changes.js';
 
 /**
  * Restarts the service, by its own update policy, once a service was updated that `shoal.depends-on` names with `restart`. Returns whether it did: the
@@ -15,26 +17,18 @@ import { parseTime } from '../time.js';
 export function restartAfterUpdates(reconciler: ServiceReconciler): boolean {
   const { context, service, plan } = reconciler;
   const dependencies = restartingDependencies(service);
-  if (dependencies.length === 0 || reconciler.jobIteration !== undefined) return false;
+  if (dependencies.length === 0 || reconciler.jobIteration !== undefined || isEndingCronjob(service.Spec)) return false;
   plan.awaitServices(
     service.ID,
     dependencies.map((dependency) => dependency.service),
   );
-  const { State: state = '' } = service.UpdateStatus ?? {};
-  if (isUpdating(service.UpdateStatus) || state === 'paused' || state === 'rollback_paused') return false;
-  const isDue = dependencies.some(({ service: name }) => {
+  if (isUpdating(service.UpdateStatus) || isPaused(service.UpdateStatus)) return false;
+  const updated = dependencies.find(({ service: name }) => {
     const other = context.view.byName('Service', name);
-    return other !== undefined && wasUpdatedSince(reconciler, other) && !leadsTo(context.view, other, service);
+    return other?.JobStatus === null && wasUpdatedSince(reconciler, other) && !leadsTo(context.view, other, service);
   });
-  if (!isDue || !plan.mayWriteService()) return false;
-  const template = service.Spec!.TaskTemplate!;
-  reconciler.writeService({
-    Spec: { ...service.Spec!, TaskTemplate: { ...template, ForceUpdate: template.ForceUpdate + 1 } },
-    // As after `service update --force`: a rollback undoes the restart alone.
-    PreviousSpec: service.Spec,
-    PreviousRegistryAuth: service.RegistryAuth,
-    UpdateStatus: null,
-  });
+  if (updated === undefined || !plan.mayWriteService()) return false;
+  reconciler.writeService(withRestart(context.view, service, `after the update of ${updated.service}`, context.now));
   return true;
 }
 

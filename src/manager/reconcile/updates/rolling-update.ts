@@ -1,7 +1,9 @@
+import { isEnabled } from '../../../model/feature-level.js';
 import { isSchedulable } from '../../../model/node/availability.js';
 import { openCanariesOf } from '../../../model/service/canary-status.js';
+import { isEndingCronjob } from '../../../model/service/cronjob.js';
 import type { Task, UpdateStatus } from '../../../model/types.js';
-import { isUpdating, type UpdatePolicy } from '../policy.js';
+import { isPaused, isUpdating, type UpdatePolicy, updateInProgress } from '../policy.js';
 import { hasExited, shouldRestart } from '../restarts/restart-attempts.js';
 import type { ServiceReconciler } from '../service-reconciler.js';
 import { countsAsReplica } from '../slots/replicated.js';
@@ -10,6 +12,7 @@ import { isTaskRunning } from '../slots/task-state.js';
 import { isInTheFuture, parseTime } from '../time.js';
 import { canariesAwaitedBy } from './canary-slots.js';
 import { mixedImages } from './mixed-images.js';
+import { forceUpdateOf, hasUntriedUpdate, withForceUpdate } from './own-changes.js';
 
 /**
  * Rolling updates and rollbacks. `advanceUpdate` replaces outdated slots, as many at a time as the policy's parallelism allows;
@@ -20,13 +23,24 @@ import { mixedImages } from './mixed-images.js';
  */
 
 /** Whether the task was created to update its slot, and not to restart another task. */
-function isSuccessor(task: Task): boolean {
+export function isSuccessor(task: Task): boolean {
   return task.ReplacesTaskID !== '' && task.StartAfter === '';
 }
 
 /** Whether the task belongs to the present update. Only such tasks count for progress and failures. */
 export function isUpdateTask(reconciler: ServiceReconciler, task: Task): boolean {
-  return task.SpecVersion === reconciler.service.SpecVersion && isSuccessor(task);
+  return task.SpecVersion === reconciler.service.SpecVersion && (isSuccessor(task) || task.IsTrial);
+}
+
+/** Starts the update that a service was given while it was idle, now that it gets tasks. False if this plan has no room for that. */
+export function startTrial(reconciler: ServiceReconciler): boolean {
+  const { service, slots, context } = reconciler;
+  if (slots.size > 0 || service.ScaleStatus === null || !hasUntriedUpdate(service)) return true;
+  if (!isEnabled('own-changes', context.view.cluster())) return true;
+  if (!reconciler.plan.mayWriteService()) return false;
+  startUpdate(reconciler);
+  reconciler.isTrial = true;
+  return true;
 }
 
 /**
@@ -67,6 +81,7 @@ function pauseUpdate(reconciler: ServiceReconciler, cause: string): void {
 function countFailures(reconciler: ServiceReconciler, policy: UpdatePolicy): { failed: Task[]; attempted: number } {
   const since = parseTime(reconciler.service.UpdateStatus?.StartedAt) ?? Number.NEGATIVE_INFINITY;
   const rollingBack = reconciler.service.UpdateStatus?.State === 'rollback_started';
+  const mayComplete = isEndingCronjob(reconciler.service.Spec);
   const failed: Task[] = [];
   let attempted = 0;
   for (const slot of reconciler.slots.values()) {
@@ -74,7 +89,9 @@ function countFailures(reconciler: ServiceReconciler, policy: UpdatePolicy): { f
     if (attempts.length > 0 || isSlotOutdated(reconciler, slot)) attempted++;
     // Resuming a paused update resets the count. A rollback needs no start time: its spec version is its own.
     const counted = attempts.filter((task) => rollingBack || (parseTime(task.CreatedAt) ?? since) >= since);
-    const failure = counted.find((task) => failedEarly(task, policy));
+    const failure = counted.find(
+      (task) => failedEarly(task, policy) && !(mayComplete && task.Status?.State === 'complete'),
+    );
     if (failure !== undefined) failed.push(failure);
   }
   return { failed, attempted };
@@ -91,8 +108,7 @@ function failedEarly(task: Task, policy: UpdatePolicy): boolean {
 
 /** Starts, continues or completes the update: replaces as many outdated slots as the policy's parallelism allows now. */
 export function advanceUpdate(reconciler: ServiceReconciler): void {
-  const state = reconciler.service.UpdateStatus?.State ?? '';
-  if (state === 'paused' || state === 'rollback_paused') return;
+  if (isPaused(reconciler.service.UpdateStatus)) return;
   const outdated = [...reconciler.slots.values()].filter((slot) => isSlotOutdated(reconciler, slot));
   const started = isUpdating(reconciler.service.UpdateStatus);
   const awaitsCanaries = openCanariesOf(reconciler.service) !== undefined;
@@ -120,6 +136,7 @@ export function advanceUpdate(reconciler: ServiceReconciler): void {
 /** Whether the slot needs a task with the present spec. That includes slots whose last task has ended and is not restarted. */
 function isSlotOutdated(reconciler: ServiceReconciler, slot: Slot): boolean {
   if (canariesAwaitedBy(reconciler.service, slot.number)) return false;
+  if (slot.live.length === 0 && isEndingCronjob(reconciler.service.Spec)) return false; // its next run gets the present spec
   if (reconciler.isGlobal && !canTakeNewTask(reconciler, slot)) return false;
   if (slot.live.some((task) => reconciler.isNew(task) || reconciler.specMatch.isUpToDate(task))) return false;
   const newest = slot.newest;
@@ -194,12 +211,7 @@ function updateSlot(reconciler: ServiceReconciler, slot: Slot): void {
 }
 
 function startUpdate(reconciler: ServiceReconciler): void {
-  writeUpdateStatus(reconciler, {
-    State: 'updating',
-    StartedAt: new Date(reconciler.now).toISOString(),
-    CompletedAt: '',
-    Message: 'update in progress',
-  });
+  reconciler.writeService({ UpdateStatus: updateInProgress(new Date(reconciler.now).toISOString()) });
 }
 
 function completeUpdate(reconciler: ServiceReconciler): void {
@@ -210,11 +222,14 @@ function completeUpdate(reconciler: ServiceReconciler): void {
   }
   const rollingBack = reconciler.service.UpdateStatus?.State === 'rollback_started';
   const [, reason] = (reconciler.service.UpdateStatus?.Message ?? '').split(stopFirstNote);
+  const restart = reconciler.service.UpdateStatus?.Restart;
   const message = rollingBack ? 'rollback completed' : 'update completed';
   writeUpdateStatus(reconciler, {
     State: rollingBack ? 'rollback_completed' : 'completed',
     CompletedAt: new Date(reconciler.now).toISOString(),
     Message: reason === undefined ? message : message + stopFirstNote + reason,
+    ...(restart?.FormerState && { State: restart.FormerState, Message: restart.FormerMessage }),
+    Restart: null,
   });
 }
 
@@ -234,34 +249,28 @@ function reportStopFirst(reconciler: ServiceReconciler): void {
 
 /** Whether there is a previous spec, and no other service has taken its published ports since. */
 function canRollBack(reconciler: ServiceReconciler): boolean {
+  if (reconciler.service.UpdateStatus?.Restart) return true;
   const previous = reconciler.service.PreviousSpec;
   return previous !== null && !reconciler.context.ports.conflict(reconciler.service.ID, previous.EndpointSpec);
 }
 
-function rollBack(reconciler: ServiceReconciler, message: string): void {
-  const { service } = reconciler;
-  reconciler.writeService({
-    Spec: service.PreviousSpec,
-    PreviousSpec: null,
-    PreviousSpecVersion: 0,
-    RegistryAuth: service.PreviousRegistryAuth,
-    UpdateStatus: {
-      State: 'rollback_started',
-      StartedAt: new Date(reconciler.now).toISOString(),
-      CompletedAt: '',
-      Message: message,
-      Reasons: [],
-    },
-  });
+/** Of a restart, only that is undone: the user's last update was not at fault. */
+function rollBack(reconciler: ServiceReconciler, Message: string): void {
+  const { service, now } = reconciler;
+  const specs = service.UpdateStatus?.Restart
+    ? withForceUpdate(service, forceUpdateOf(service) - 1)
+    : {
+        Spec: service.PreviousSpec,
+        PreviousSpec: null,
+        PreviousSpecVersion: 0,
+        RegistryAuth: service.PreviousRegistryAuth,
+      };
+  const UpdateStatus = { ...updateInProgress(new Date(now).toISOString()), State: 'rollback_started', Message };
+  reconciler.writeService({ ...specs, UpdateStatus });
 }
 
 function writeUpdateStatus(reconciler: ServiceReconciler, fields: Partial<UpdateStatus>): void {
-  const before = reconciler.service.UpdateStatus ?? {
-    State: '',
-    StartedAt: '',
-    CompletedAt: '',
-    Message: '',
-    Reasons: [],
-  };
-  reconciler.writeService({ UpdateStatus: { ...before, ...fields } });
+  reconciler.writeService({
+    UpdateStatus: { ...(reconciler.service.UpdateStatus ?? updateInProgress('')), ...fields },
+  });
 }

@@ -151,7 +151,14 @@ class CanaryScenario extends ScriptedScenario {
         await this.deploy();
         return this.finishUpdate();
       }
-      const UpdateStatus = { State: 'rollback_started', StartedAt: '', CompletedAt: '', Message: '', Reasons: [] };
+      const UpdateStatus = {
+        State: 'rollback_started',
+        StartedAt: '',
+        CompletedAt: '',
+        Message: '',
+        Reasons: [],
+        Restart: null,
+      };
       await this.change(({ Spec, PreviousSpec }) => ({ Spec: PreviousSpec, PreviousSpec: Spec, UpdateStatus }));
     }
     await this.settle();

@@ -45,6 +45,36 @@ describe('a service with a schedule, through the API', () => {
     assert.equal(JobStatus.JobIteration.Index, 2);
   });
 
+  it("has a completed update for Docker's client, which otherwise waits for tasks, unless a run was asked for", async () => {
+    const state = async () => (await shown()).UpdateStatus?.State;
+    await api.call('POST', '/services/create', { ...smallSpec('backup'), Labels: { 'shoal.schedule': '@daily' } });
+    assert.equal(await state(), 'completed');
+    await update((spec) => Object.assign(spec.TaskTemplate, { ContainerSpec: { Image: 'new' } }));
+    assert.equal(await state(), 'completed');
+    await update((spec) => Object.assign(spec.TaskTemplate, { ForceUpdate: 1 }));
+    assert.equal(await state(), undefined);
+    const { Spec, Version } = await shown();
+    await api.call('POST', `/services/backup/update?version=${Version.Index}&rollback=previous`, Spec);
+    assert.equal(await state(), 'completed');
+    assert.notEqual((await shown()).Spec.TaskTemplate.ContainerSpec.Image, 'new');
+  });
+
+  it('takes a time zone beside the labels of swarm-cronjob, and warns of those that it cannot read', async () => {
+    const create = (name: string, labels: object) =>
+      api.call('POST', '/services/create', {
+        ...smallSpec(name),
+        Labels: { 'swarm.cronjob.enable': 'true', 'swarm.cronjob.schedule': '@daily', ...labels },
+      });
+    const zoned = await create('a', { 'shoal.schedule.timezone': 'Asia/Tokyo' });
+    assert.deepEqual([zoned.status, zoned.body.Warnings ?? null], [201, null]);
+    assert.equal((await create('b', { 'shoal.schedule.timezone': 'Tokio' })).status, 400);
+    const { body } = await create('c', { 'swarm.cronjob.schedule': 'at night', 'swarm.cronjob.replicas': 'two' });
+    assert.match(
+      body.Warnings.join('\n'),
+      /replicas is ignored: "two".*\nservice c gets no runs: .*"at night" is no schedule/,
+    );
+  });
+
   it('refuses a wrong schedule, and names the label', async () => {
     const Labels = { 'shoal.schedule': 'at night' };
     const { status, body } = await api.call('POST', '/services/create', { ...smallSpec('backup'), Labels });

@@ -258,7 +258,14 @@ describe('the services endpoint', () => {
       api.backend.beforePropose = undefined;
       const before = api.backend.view.byName('Service', 'web')!;
       const Time = '2040-01-01T00:00:00.000Z';
-      const UpdateStatus = { State: 'completed', StartedAt: Time, CompletedAt: Time, Message: '', Reasons: [] };
+      const UpdateStatus = {
+        State: 'completed',
+        StartedAt: Time,
+        CompletedAt: Time,
+        Message: '',
+        Reasons: [],
+        Restart: null,
+      };
       const Service = asPlannedWrite(before, { ...before, UpdateStatus }, Time);
       api.backend.commit({ Time, Operations: [{ Action: 'update', ID: before.ID, Service }] });
     };

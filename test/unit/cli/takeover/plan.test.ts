@@ -322,3 +322,49 @@ describe('the plan of a takeover', function () {
     );
   });
 });
+
+describe('a takeover of services that a cluster starts by itself', () => {
+  const Labels = { 'swarm.cronjob.enable': 'true', 'swarm.cronjob.schedule': '@daily' };
+  const plain = service('nightly', 1, []);
+  const nightly = { ...plain, Labels, TaskTemplate: { ...plain.TaskTemplate, RestartPolicy: { Condition: 'none' } } };
+  const ContainerSpec = { Image: 'crazymax/swarm-cronjob', Env: ['TZ=Asia/Tokyo'] };
+  const tool = { ...service('cron', 1, []), TaskTemplate: { ContainerSpec } };
+
+  it('waits for the run of a job of swarm-cronjob, and moves its schedule alone, before the tool, there and back', () => {
+    const world = new SimulatedTakeover([tool, nightly]);
+    assert.match(texts(world.run(forward, 5)), /^nightly: waiting for the job to end/);
+    Object.assign(world.docker.containers('nightly')[0]!, { DesiredState: 'complete', Status: { State: 'complete' } });
+    const [step] = forward(world.read());
+    const [imported] = (step?.kind === 'import' && step.request.Services) || [];
+    assert.deepEqual([imported?.HasRun, imported?.CronjobTimezone], [true, 'Asia/Tokyo']);
+    const enabled = () =>
+      [world.docker, world.shoal].flatMap(({ side, services }) => {
+        const spec = services.find(({ ID }) => ID === 'nightly')?.Spec;
+        if (spec) assert.deepEqual([spec.Mode, spec.TaskTemplate], [nightly.Mode, nightly.TaskTemplate]);
+        return spec?.Labels?.['swarm.cronjob.enable'] ? [side] : [];
+      });
+    world.check = () => assert.ok(enabled().length <= 1);
+    finish(world, forward);
+    assert.deepEqual([enabled(), confirmationProblems(world.read())], [['shoal'], []]);
+    for (const task of world.shoal.containers('nightly')) task.DesiredState = 'complete';
+    finish(world, back);
+    assert.deepEqual(world.docker.service('nightly').Spec, nightly);
+  });
+
+  it('takes autoscaling from a service for as long as it is limited, and waits for the tasks of an idle one', () => {
+    const world = new SimulatedTakeover([api]);
+    finish(world, forward);
+    const { Spec } = world.shoal.service('api');
+    Object.assign(Spec!, {
+      Labels: { ...Spec!.Labels, 'shoal.scale.max': '3' },
+      Mode: { Replicated: { Replicas: 0 } },
+    });
+    world.shoal.tick();
+    const here = () => groupServices(world.read())[0]![0]!.shoal!;
+    while (!here().isStopped) world.run(back, 1);
+    assert.equal(world.docker.serving('api').length, 2);
+    assert.equal(here().service.Spec?.Labels?.['shoal.scale.max'], undefined);
+    finish(world, forward);
+    assert.equal(here().service.Spec?.Labels?.['shoal.scale.max'], '3');
+  });
+});

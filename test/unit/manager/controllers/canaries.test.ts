@@ -184,7 +184,7 @@ describe('canaries', () => {
 
   it('that wait for a job do not hold up new tasks of the stable spec', () => {
     start(2);
-    cluster.create('migrate', 0);
+    cluster.create('migrate', 1, { TaskTemplate: { Placement: { Constraints: ['node.id==none'] } } });
     cluster.update('web', (spec) => Object.assign(spec.Labels!, { 'shoal.depends-on': 'migrate:completed' }));
     deploy();
     cluster.scale('web', 3);

@@ -3,7 +3,7 @@ import { RebalancingController } from '../../../../src/features/rebalancing/cont
 import type { ServiceSpecInit, Task } from '../../../../src/model/types.js';
 import { ReconcileHarness } from '../../../helpers/manager/reconcile-harness.js';
 
-const web: ServiceSpecInit = { UpdateConfig: { Parallelism: 2, Order: 'stop-first' } };
+const web: ServiceSpecInit = { UpdateConfig: { Parallelism: 2, Order: 'start-first' } };
 
 describe('rebalancing', () => {
   let cluster: ReconcileHarness;
@@ -151,12 +151,50 @@ describe('rebalancing', () => {
 
   it('leaves the only replica alone where updates stop it first', () => {
     cluster.addNodes(1);
-    start('a', 1);
-    start('b', 1);
-    start('c', 1);
+    for (const name of ['a', 'b', 'c']) start(name, 1, {});
     cluster.addNode('node2');
     settle('a');
     assert.deepEqual(spread(), [3]);
+  });
+
+  for (const [UpdateConfig, least, most] of [
+    [undefined, 4, 5],
+    [{ Order: 'stop-first', Parallelism: 1 }, 3, 4],
+  ] as const) {
+    it(`has ${least} to ${most} of 4 tasks with the order ${UpdateConfig?.Order ?? 'left open'}`, () => {
+      cluster.addNodes(1);
+      start('web', 4, { UpdateConfig });
+      const counts: number[] = [];
+      cluster.store.watch(() =>
+        counts.push(cluster.tasks().filter(({ Status }) => Status?.State === 'running').length),
+      );
+      cluster.addNode('node2');
+      settle();
+      assert.deepEqual([spread(), Math.min(...counts), Math.max(...counts)], [[2, 2], least, most]);
+    });
+  }
+
+  it('waits for the update delay between two moves', () => {
+    cluster.addNodes(1);
+    start('web', 6, { UpdateConfig: { Parallelism: 1, Order: 'start-first', Delay: 3600e9 } });
+    cluster.addNode('node2');
+    settle();
+    const times = cluster
+      .running()
+      .flatMap(({ NodeID, CreatedAt }) => (NodeID === 'node2' ? Date.parse(CreatedAt) : []));
+    assert.deepEqual([times.length, Math.max(...times) - Math.min(...times)], [3, 2 * 3_600_000]);
+  });
+
+  it('stops no further task first after one has failed on the new node', () => {
+    cluster.addNodes(1);
+    start('web', 6, { UpdateConfig: { Parallelism: 1, Order: 'stop-first' } });
+    let failures = 0;
+    cluster.taskOutcome = ({ NodeID, DesiredState }) =>
+      NodeID === 'node2' && DesiredState === 'running' && failures++ === 0 ? 'failed' : 'running';
+    cluster.addNode('node2');
+    settle();
+    cluster.settle();
+    assert.deepEqual([cluster.running().length, cluster.tasks().filter((task) => task.Rebalancing).length], [6, 1]);
   });
 
   it('keeps the tasks that fail on the new node where they are, and does not try again', () => {

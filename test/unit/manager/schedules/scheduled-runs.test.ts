@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { isUpToDate } from '../../../../src/model/service/background-writes.js';
 import { ScheduledHarness } from '../../../helpers/manager/scheduled-harness.js';
 
 const minute = 60_000;
@@ -168,6 +169,45 @@ describe('a service with a schedule', () => {
     assert.deepEqual(cluster.images(cluster.tasks('backup')), ['job:2']);
   });
 
+  it('keeps its rollback when it is run by hand', () => {
+    cluster.declare('backup', hourly);
+    cluster.setImage('backup', 'job:2');
+    cluster.change('backup', (spec) => {
+      spec.TaskTemplate!.ForceUpdate = 1;
+    });
+    assert.deepEqual(cluster.history('backup'), ['by hand running']);
+    assert.equal(cluster.service('backup').PreviousSpec?.TaskTemplate?.ContainerSpec?.Image, 'job:1');
+  });
+
+  it('lets a client update it that has missed only runs', () => {
+    cluster.declare('backup', hourly);
+    const read = cluster.service('backup').Version!.Index;
+    cluster.pass(3 * hour);
+    assert.ok(isUpToDate(cluster.service('backup'), read));
+  });
+
+  for (const condition of ['started', 'healthy', 'completed']) {
+    it(`does not hold up a service that depends on it: ${condition}`, () => {
+      cluster.declare('backup', hourly);
+      cluster.declare('old', { 'swarm.cronjob.schedule': '@hourly' }, { Mode: { Replicated: { Replicas: 0 } } });
+      cluster.declare('web', { 'shoal.depends-on': `backup:${condition},old:${condition}` });
+      cluster.pass(minute);
+      assert.equal(cluster.running('web').length, 1);
+    });
+  }
+
+  it('waits for what it depends on before its first run only', () => {
+    cluster.taskOutcome = ({ ServiceName }) => (ServiceName === 'db' ? 'running' : 'complete');
+    cluster.declare('backup', { ...hourly, 'shoal.depends-on': 'db:healthy' });
+    cluster.pass(hour + minute);
+    assert.deepEqual(cluster.history('backup'), ['01:00 running']);
+    cluster.declare('db', {});
+    cluster.pass(minute);
+    cluster.removeService('db');
+    cluster.pass(hour);
+    assert.deepEqual(cluster.history('backup'), ['01:00 complete', '02:00 complete']);
+  });
+
   it('becomes a service again without its schedule, and a job with one', () => {
     const { 'shoal.schedule': _, ...none } = hourly;
     cluster.declare('web', none, { Mode: { Replicated: { Replicas: 2 } } });
@@ -262,8 +302,93 @@ describe('a service with a schedule', () => {
       assert.deepEqual(cluster.tasks('old'), []);
       cluster.pass(2 * hour);
       assert.deepEqual(cluster.history('old'), ['01:00 complete', '02:00 complete']);
-      assert.equal(cluster.tasks('old').length, 2);
+      assert.equal(cluster.tasks('old').length, 4);
       assert.deepEqual(cluster.service('old').Spec?.Mode?.Replicated, { Replicas: 2 });
+    });
+
+    const setImage = (Image: string) =>
+      cluster.change('old', (changed) => {
+        changed.TaskTemplate!.ContainerSpec!.Image = Image;
+      });
+    const imageOfRollback = () => cluster.service('old').PreviousSpec?.TaskTemplate?.ContainerSpec?.Image;
+
+    for (const Mode of [spec.Mode, { Global: {} }]) {
+      it(`takes no run for an update, and no update for a run: ${Object.keys(Mode)}`, () => {
+        cluster.taskOutcome = () => 'complete';
+        cluster.declare('old', labels, { ...spec, Mode });
+        cluster.pass(hour + minute);
+        const count = cluster.tasks('old').length;
+        setImage('job:2');
+        cluster.pass(minute);
+        assert.equal(cluster.tasks('old').length, count);
+        const { UpdateStatus } = cluster.service('old');
+        assert.equal(UpdateStatus?.State, 'completed');
+        cluster.pass(hour);
+        cluster.taskOutcome = () => 'failed';
+        cluster.pass(hour);
+        assert.deepEqual(cluster.history('old'), ['01:00 complete', '02:00 complete', '03:00 failed']);
+        assert.deepEqual([cluster.service('old').UpdateStatus, imageOfRollback()], [UpdateStatus, 'job:1']);
+        assert.equal(cluster.images(cluster.tasks('old')).at(-1), 'job:2');
+      });
+    }
+
+    it('has no paused update after runs that the tool starts, also where one replaces another', () => {
+      cluster.declare('old', labels, spec);
+      setImage('job:2');
+      for (const outcome of ['complete', 'running', 'complete'] as const) {
+        cluster.taskOutcome = () => outcome;
+        cluster.change('old', (changed) => {
+          changed.Mode = { Replicated: { Replicas: 1 } };
+          changed.TaskTemplate!.ForceUpdate = cluster.store.index;
+        });
+        cluster.pass(minute);
+        assert.equal(cluster.tasks('old').at(-1)?.Status?.State, outcome);
+        assert.deepEqual([cluster.service('old').UpdateStatus?.State, imageOfRollback()], ['completed', 'job:1']);
+      }
+    });
+
+    it('forgets the paused update that a run of an earlier version has left', () => {
+      cluster.declare('old', labels, spec);
+      cluster.commit([{ Action: 'update', Service: { ...cluster.service('old'), UpdateStatus: { State: 'paused' } } }]);
+      cluster.pass(hour);
+      assert.deepEqual([cluster.running('old').length, cluster.service('old').UpdateStatus], [1, null]);
+    });
+
+    it('is restarted by its update settings if it always runs, and not while an update is paused', () => {
+      const always = { Mode: { Replicated: { Replicas: 3 } }, UpdateConfig: { Parallelism: 1, Delay: minute * 1e6 } };
+      cluster.declare('old', { ...labels, 'swarm.cronjob.replicas': '3' }, always);
+      const forced = () => cluster.running('old').map(({ Spec }) => Spec?.ForceUpdate);
+      cluster.pass(hour + 1000);
+      assert.deepEqual(forced(), [1, 0, 0]);
+      cluster.pass(5 * minute);
+      assert.deepEqual(forced(), [1, 1, 1]);
+      cluster.taskOutcome = () => 'rejected';
+      setImage('job:2');
+      cluster.pass(hour);
+      assert.equal(cluster.history('old').at(-1), '02:00 skipped');
+      assert.deepEqual([cluster.service('old').UpdateStatus?.State, forced()], ['paused', [1, 1, 1]]);
+    });
+
+    it('keeps the time zone of the tool when that is removed, unless a label names another', () => {
+      const ContainerSpec = { Image: 'crazymax/swarm-cronjob', Env: ['TZ=Asia/Tokyo'] };
+      const nightly = { ...labels, 'swarm.cronjob.schedule': '0 3 * * *' };
+      cluster.declare('cron', {}, { TaskTemplate: { ContainerSpec } });
+      cluster.declare('old', nightly, spec);
+      cluster.declare('own', { ...nightly, 'shoal.schedule.timezone': 'Europe/Berlin' }, spec);
+      cluster.pass(minute);
+      cluster.removeService('cron');
+      setImage('job:2');
+      cluster.pass(24 * hour);
+      assert.deepEqual([cluster.history('old'), cluster.history('own')], [['18:00 running'], ['02:00 running']]);
+    });
+
+    it('waits for its next run after an import, also as a global service', () => {
+      cluster.declare('old', labels, { ...spec, Mode: { Global: {} } });
+      cluster.commit([{ Action: 'update', Service: { ...cluster.service('old'), ImportedRun: 0 } }]);
+      cluster.pass(minute);
+      assert.deepEqual(cluster.tasks('old'), []);
+      cluster.pass(hour);
+      assert.equal(cluster.running('old').length, 3);
     });
 
     it('is not due for times before its labels changed', () => {

@@ -101,10 +101,51 @@ describe('a service that depends on others', () => {
     const second = ids();
     assert.ok(second.length === 2 && second.every((id) => !first.includes(id)));
     assert.equal(cluster.service('web').Spec?.TaskTemplate?.ForceUpdate, 1);
-    assert.equal(cluster.service('web').PreviousSpec?.TaskTemplate?.ForceUpdate, 0, 'what a rollback would undo');
+    assert.equal(cluster.service('web').PreviousSpec, null);
     cluster.advanceClock(3_600_000);
     cluster.settle();
     assert.deepEqual(ids(), second);
+  });
+
+  it('keeps its rollback and the outcome of its last update through a restart, of which a failure undoes only that', () => {
+    cluster.create('db', 1);
+    const UpdateConfig = { Parallelism: 1, FailureAction: 'rollback' };
+    cluster.create('web', 2, { Labels: { 'shoal.depends-on': 'db:healthy:restart' }, UpdateConfig });
+    const stateAfter = (change: () => void) => {
+      cluster.advanceClock(1000);
+      change();
+      cluster.settle();
+      const { Spec, PreviousSpec, UpdateStatus } = cluster.service('web');
+      const images = [Spec, PreviousSpec].map((one) => one?.TaskTemplate?.ContainerSpec?.Image);
+      return [...images, Spec?.TaskTemplate?.ForceUpdate, UpdateStatus?.State];
+    };
+    cluster.settle();
+    stateAfter(() => cluster.setImage('web', 'web:2'));
+    stateAfter(() => cluster.rollBack('web'));
+    assert.deepEqual(
+      stateAfter(() => cluster.setImage('db', 'db:2')),
+      ['web:1', 'web:2', 1, 'rollback_completed'],
+    );
+    stateAfter(() => cluster.setImage('web', 'web:3'));
+    cluster.taskOutcome = ({ Spec }) => (Spec?.ForceUpdate === 2 ? 'failed' : 'running');
+    assert.deepEqual(
+      stateAfter(() => cluster.setImage('db', 'db:3')),
+      ['web:3', 'web:1', 1, 'rollback_completed'],
+    );
+    assert.deepEqual(cluster.images(cluster.running('web')), ['web:3', 'web:3']);
+  });
+
+  it('does not wait again after it has had no replicas', () => {
+    cluster.create('db', 1);
+    waitingFor('db:healthy');
+    cluster.settle();
+    cluster.scale('web', 0);
+    cluster.removeService('db');
+    cluster.settle();
+    assert.deepEqual(cluster.tasks('web'), []);
+    cluster.scale('web', 1);
+    cluster.settle();
+    assert.equal(cluster.running('web').length, 1);
   });
 
   it('does not restart after one that restarts after it', () => {

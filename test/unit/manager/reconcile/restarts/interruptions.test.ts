@@ -85,8 +85,8 @@ describe('a task that was interrupted', () => {
   it('completes its slot only once, if it reports its end after its successor', () => {
     const Mode = { ReplicatedJob: { MaxConcurrent: 2 } };
     world.declare('migrate', { 'shoal.schedule': '@hourly' }, { Mode, ...restarting({ MaxAttempts: 1 }) });
-    world.create('web', 1, { Labels: { 'shoal.depends-on': 'migrate:completed' } });
     world.pass(3_660_000);
+    world.create('web', 1, { Labels: { 'shoal.depends-on': 'migrate:completed' } });
     const lost = world.running('migrate').find(({ Slot }) => Slot === 0)!;
     const current = (slot: number) => world.desiredUp('migrate').find(({ Slot }) => Slot === slot)!;
     world.setNodeState(lost.NodeID, 'down');

@@ -1,0 +1,44 @@
+import { isEnabled } from '../../../model/feature-level.js';
+import type { Service, ServiceSpec } from '../../../model/types.js';
+import type { View } from '../../../store/view.js';
+import { updateInProgress } from '../policy.js';
+import { differenceBetween } from './spec-match.js';
+
+// What a feature does to a service by itself is no update of a user's: a rollback leads where it did, the outcome of the last update stays, and tasks
+// are replaced as the service's update settings say.
+
+/** The fields of a service whose tasks are all outdated. Its previous spec is outdated with them, so that a rollback replaces no more than it did. */
+export function withForceUpdate(
+  { Spec, PreviousSpec }: Service,
+  ForceUpdate: number,
+): Pick<Service, 'Spec' | 'PreviousSpec'> {
+  const set = (spec: ServiceSpec | null) =>
+    spec && { ...spec, TaskTemplate: spec.TaskTemplate && { ...spec.TaskTemplate, ForceUpdate } };
+  return { Spec: set(Spec), PreviousSpec: set(PreviousSpec) };
+}
+
+export const forceUpdateOf = ({ Spec }: Service): number => Spec?.TaskTemplate?.ForceUpdate ?? 0;
+
+/** The fields of a service whose tasks are to be restarted, by a rolling update. `now`: milliseconds since 1970. */
+export function withRestart(view: View, service: Service, cause: string, now: number): Partial<Service> {
+  const { State = '', Message = '', Restart } = service.UpdateStatus ?? {};
+  return {
+    ...withForceUpdate(service, forceUpdateOf(service) + 1),
+    // Without the mark, a restart that fails would be rolled back to another version.
+    ...(!isEnabled('own-changes', view.cluster()) && {
+      PreviousSpec: service.Spec,
+      PreviousRegistryAuth: service.RegistryAuth,
+    }),
+    UpdateStatus: {
+      ...updateInProgress(new Date(now).toISOString()),
+      Message: `restart ${cause}`,
+      Restart: Restart ?? { FormerState: State, FormerMessage: Message },
+    },
+  };
+}
+
+/** Whether the last update changed the service's tasks while it had none. If it was idle, the tasks that wake it are those of that update. */
+export function hasUntriedUpdate({ Spec, PreviousSpec, UpdateStatus }: Service): boolean {
+  const [before, after] = [PreviousSpec?.TaskTemplate, Spec?.TaskTemplate];
+  return UpdateStatus === null && !!before && !!after && differenceBetween(before, after, false) === 'other';
+}
