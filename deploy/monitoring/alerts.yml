@@ -1,4 +1,5 @@
 # What to do for each: docs/guide/monitoring.md. Managers report the same state, so the highest (or lowest) of their values counts.
+# `shoal_problems` is what `shoal status` and the dashboard list.
 groups:
   - name: shoal
     rules:
@@ -8,17 +9,17 @@ groups:
         labels: {severity: critical}
         annotations: {summary: "The Shoal daemon of {{ $labels.instance }} does not answer"}
       - alert: ShoalNoLeader
-        expr: max(shoal_cluster_has_leader) == 0
+        expr: count(shoal_problems{code="no-leader"}) == count(shoal_cluster_has_leader)
         for: 1m
         labels: {severity: critical}
         annotations: {summary: "The managers have no leader: nothing can be changed"}
       - alert: ShoalManagerUnreachable
-        expr: max(shoal_cluster_managers{reachable="false"}) > 0
+        expr: max(shoal_cluster_managers{reachable="false"}) and max(shoal_problems{code=~"managers-unreachable|no-leader"})
         for: 5m
         labels: {severity: warning}
         annotations: {summary: "{{ $value }} managers cannot be reached"}
       - alert: ShoalNodeDown
-        expr: max(swarm_manager_nodes{state="down"}) > 0
+        expr: max(sum by (instance) (shoal_problems{code="node-down"}))
         for: 5m
         labels: {severity: warning}
         annotations: {summary: "{{ $value }} nodes are down"}
@@ -28,27 +29,28 @@ groups:
         labels: {severity: critical}
         annotations: {summary: "The Docker Engine of {{ $labels.instance }} does not answer"}
       - alert: ShoalReplicasMissing
-        expr: max by (service) (shoal_service_desired_replicas) > max by (service) (shoal_service_running_replicas)
+        expr: max by (service) (shoal_service_up) == 0  # covers the problem replicas-missing
         for: 10m
         labels: {severity: warning}
         annotations: {summary: "Service {{ $labels.service }} has fewer tasks than it is to have"}
       - alert: ShoalTasksWaiting
-        expr: max by (reason) (shoal_tasks_waiting) > 0
+        expr: max by (reason) (shoal_tasks_waiting) > 0 and on () shoal_problems{code="tasks-waiting"}
         for: 10m
         labels: {severity: warning}
         annotations: {summary: "{{ $value }} tasks wait for a node: {{ $labels.reason }}"}
       - alert: ShoalRestarts
-        expr: sum by (service) (increase(shoal_service_restarts_total[15m])) > 5
+        expr: max by (service) (shoal_problems{code="tasks-failing"})
+        for: 2m
         labels: {severity: warning}
         annotations: {summary: "Tasks of service {{ $labels.service }} end again and again"}
       - alert: ShoalRunFailed
-        expr: max by (service) (shoal_service_last_run_failed) > 0
+        expr: max by (service) (shoal_problems{code="run-failed"})
         labels: {severity: warning}
         annotations: {summary: "The last run of {{ $labels.service }} failed or was missed"}
       - alert: ShoalUpdatePaused
-        expr: max by (service, state) (shoal_service_update_state{state=~"paused|rollback_paused"}) > 0
+        expr: max by (service) (shoal_problems{code=~"update-paused|canaries-failed"})
         labels: {severity: warning}
-        annotations: {summary: "The update of service {{ $labels.service }} has stopped after failures"}
+        annotations: {summary: "The update of service {{ $labels.service }} has stopped half-way"}
       - alert: ShoalServerErrors
         expr: sum by (port) (rate(shoal_port_responses_total{code="5xx"}[5m])) / sum by (port) (rate(shoal_port_responses_total[5m])) > 0.05
         for: 10m
@@ -60,25 +62,31 @@ groups:
         labels: {severity: warning}
         annotations: {summary: "Network {{ $labels.network }} has {{ $value }} free addresses"}
       - alert: ShoalNodeCertificateEnds
-        expr: min by (node) (shoal_node_certificate_remaining_days) < 10
+        expr: max by (node) (shoal_problems{code="node-certificate-ends"})
         for: 1h
         labels: {severity: warning}
         annotations: {summary: "The certificate of {{ $labels.node }} was not renewed"}
       - alert: ShoalRootCertificateEnds
-        expr: min(shoal_root_certificate_remaining_days) < 90
+        expr: max(shoal_problems{code="root-certificate-ends"})
         labels: {severity: warning}
         annotations: {summary: "The cluster's root certificate ends soon"}
       - alert: ShoalBackupFailed
-        expr: shoal_backup_failed == 1
+        expr: max by (instance) (shoal_problems{code="backup-failed"})
         for: 15m
         labels: {severity: warning}
         annotations: {summary: "{{ $labels.instance }} cannot back up the swarm"}
-      - alert: ShoalBackupOld  # twice the default of --backup-interval
-        expr: min(shoal_backup_age_seconds) > 2 * 86400
+      - alert: ShoalBackupOld  # on every manager that makes backups
+        expr: min(shoal_backup_age_seconds) and (count(shoal_problems{code="backup-old"}) == count(shoal_backup_age_seconds))
         labels: {severity: critical}
         annotations: {summary: "The last good backup of the swarm is {{ $value | humanizeDuration }} old"}
       - alert: ShoalMixedVersions
-        expr: count(count by (version) (shoal_node_info)) > 1
+        expr: max(shoal_problems{code="mixed-versions"})
         for: 1d
         labels: {severity: info}
         annotations: {summary: "Nodes have run different versions of Shoal for a day"}
+      - alert: ShoalNeedsAttention  # whatever has no rule above, such as service-failed
+        expr: >-
+          max by (code, service, node) (shoal_problems{code!~"no-leader|managers-unreachable|node-down|replicas-missing|tasks-waiting|tasks-failing|run-failed|update-paused|canaries-failed|.*-certificate-ends|backup-failed|backup-old|mixed-versions"})
+        for: 10m
+        labels: {severity: warning}
+        annotations: {summary: "{{ $labels.code }} {{ $labels.service }}{{ $labels.node }}: see shoal status"}

@@ -86,6 +86,7 @@ export interface LastBackup {
   time: string;
   /** Why the last attempt failed; '' if it did not. */
   failure: string;
+  interval_ms: number;
 }
 
 export interface RestoreRequest {

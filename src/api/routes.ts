@@ -20,6 +20,7 @@ import { serviceRoutes } from './services/services.js';
 import { updateControlRoutes } from './services/update-control.js';
 import { stackRoutes } from './stacks/stacks.js';
 import { eventRoutes } from './system/events.js';
+import { statusRoutes } from './system/status-routes.js';
 import { systemRoutes } from './system/system.js';
 import { volumeRoutes } from './volumes/volumes.js';
 
@@ -31,6 +32,7 @@ export const routes: readonly Route[] = [
   ...stackRoutes,
   ...dryRunRoutes,
   ...systemRoutes,
+  ...statusRoutes,
   ...eventRoutes,
   ...swarmRoutes,
   ...backupRoutes,

@@ -117,6 +117,14 @@ export function createProgram(contextFor: ContextFactory): DockerCommand {
   root.addCommand(group('service', 'Manage Swarm services', serviceCommands));
   root.addCommand(shoalOnly(group('socket', "Manage this machine's API socket", socketCommands)));
   root.addCommand(group('stack', 'Manage Swarm stacks', stackCommands));
+  root.addCommand(
+    lazy({
+      name: 'status',
+      summary: 'Show what needs attention, and exit with 1 if anything does',
+      isShoalOnly: true,
+      load: () => import('./system/status.js').then((m) => m.status),
+    }),
+  );
   root.addCommand(group('swarm', 'Manage Swarm', swarmCommands));
   root.addCommand(group('system', 'Serve other programs', systemCommands));
   root.addCommand(shoalOnly(group('token', 'Manage access tokens', tokenCommands)));

@@ -189,7 +189,8 @@ export class Daemon implements Backend {
   get lastBackup(): LastBackup | undefined {
     const { last_ms, failure } = this.#backups ?? {};
     if (failure === undefined) return undefined;
-    return { time: last_ms === undefined ? '' : new Date(last_ms).toISOString(), failure };
+    const time = last_ms === undefined ? '' : new Date(last_ms).toISOString();
+    return { time, failure, interval_ms: this.#options.backups!.interval_ms };
   }
 
   /** ID of the node's cluster; '' if it is in none. */

@@ -30,7 +30,7 @@ export function metricsPage(): string {
 Generated from the code by \`npm run docs\`. [Monitoring](../guide/monitoring.md) says how to switch them on.
 
 A metric whose labels name services, nodes, networks or ports has at most ${seriesMax.toLocaleString('en')} series with names of their own; the rest is summed up in series with the
-label value \`${otherLabel}\` (of remaining days, the fewest). Every manager reports the cluster's state as it has it; what the leader counts, add up over the managers.
+label value \`${otherLabel}\` (of remaining times and of being up, the least). Every manager reports the cluster's state as it has it; what the leader counts, add up over the managers.
 
 ## Shoal's own
 

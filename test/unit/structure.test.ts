@@ -156,6 +156,7 @@ describe('the structure of the sources', () => {
       'src/manager/reconcile/',
       'src/features/autoscaling/scale-',
       'src/manager/controllers/',
+      'src/manager/status/',
     ];
     const reached =
       /Date\.now|new Date\(\)|Math\.random|setTimeout|setInterval|performance\.now|from 'node:(fs|net|http|child_process|crypto)/;

@@ -1,18 +1,20 @@
-import { X509Certificate } from 'node:crypto';
 import type { ClusterEvent } from '../../manager/event-store/cluster-events.js';
+import type { ManagerFacts } from '../../manager/status/cluster-problems.js';
+import { StatusBoard } from '../../manager/status/status-board.js';
 import type { Clock } from '../../model/async/clock.js';
 import { yieldToEventLoop } from '../../model/async/yield-to-event-loop.js';
-import type { ObjectKind } from '../../store/kinds.js';
+import type { ObjectKind, ObjectTypes } from '../../store/kinds.js';
 import type { Caller } from '../access/caller.js';
 import { isVisibleEvent } from '../access/visible-view.js';
 import type { Backend, ManagerBackend } from '../backend.js';
 import type { EventLog } from '../system/event-log.js';
+import { managerFacts } from '../system/status.js';
 import { type ClusterStatus, heartbeat_ms, type LiveTable, type LiveUpdate } from './live-data.js';
 import { liveRow, liveTables } from './live-rows.js';
 
 /** Changes within this time are sent together. */
 const batch_ms = 200;
-/** How often the managers' state is read, which changes without a commit. */
+/** How often the managers' state and the problems are read, which change without a commit. */
 const status_ms = 1_000;
 /** About a millisecond's work. */
 const rowsPerChunk = 200;
@@ -31,11 +33,13 @@ export interface FeedSources {
  */
 export class ClusterFeed {
   private readonly rows = new Map<LiveTable, Map<string, string>>(
-    Object.values(liveTables).map((table) => [table, new Map()]),
+    [...Object.values(liveTables), 'problems' as const].map((table) => [table, new Map()]),
   );
   private readonly changed = new Map<ObjectKind, Set<string>>();
   private events: ClusterEvent[] = [];
+  /** The line of what concerns the whole cluster. */
   private status = '';
+  private board: StatusBoard | undefined;
   private readonly pages = new Set<(text: string) => void>();
   private readonly stops: (() => void)[] = [];
   private cancelFlush: (() => void) | undefined;
@@ -71,7 +75,7 @@ export class ClusterFeed {
   async *snapshot(): AsyncGenerator<string> {
     yield line({ isStart: true });
     await this.loading;
-    if (this.status !== '') yield `{"cluster":${this.status}}\n`;
+    if (this.status !== '') yield this.status;
     const now_ms = this.sources.clock.now();
     const events = await this.sources.events.read((now_ms - day_ms) * 1e6, Number.MAX_VALUE);
     const visible = events.filter((event) => isVisibleEvent(this.caller, event));
@@ -90,15 +94,12 @@ export class ClusterFeed {
   }
 
   private start(): void {
+    const board = new StatusBoard(this.manager.view);
+    this.board = board;
     this.stops.push(
       this.manager.watch(({ changes }) => {
-        for (const { kind, id } of changes) {
-          if (liveTables[kind] === undefined) continue;
-          const ids = this.changed.get(kind);
-          if (ids) ids.add(id);
-          else this.changed.set(kind, new Set([id]));
-          this.cancelFlush ??= this.sources.clock.after(batch_ms, () => this.flush());
-        }
+        for (const { kind, id } of changes) if (liveTables[kind] !== undefined) this.noteChange(kind, id);
+        for (const id of board.forget(changes)) this.noteChange('Service', id);
       }),
       this.sources.events.subscribe((event) => {
         if (!isVisibleEvent(this.caller, event)) return;
@@ -106,8 +107,12 @@ export class ClusterFeed {
         this.cancelFlush ??= this.sources.clock.after(batch_ms, () => this.flush());
       }),
     );
-    this.tick();
-    this.loading = this.load();
+    this.loading = this.load(board);
+  }
+
+  private noteChange(kind: ObjectKind, id: string): void {
+    this.changed.set(kind, (this.changed.get(kind) ?? new Set<string>()).add(id));
+    this.cancelFlush ??= this.sources.clock.after(batch_ms, () => this.flush());
   }
 
   private stop(): void {
@@ -118,10 +123,11 @@ export class ClusterFeed {
     this.changed.clear();
     this.events = [];
     this.status = '';
+    this.board = undefined;
     for (const rows of this.rows.values()) rows.clear();
   }
 
-  private async load(): Promise<void> {
+  private async load(board: StatusBoard): Promise<void> {
     const { view } = this.manager;
     let made = 0;
     for (const kind of Object.keys(liveTables) as ObjectKind[]) {
@@ -129,13 +135,33 @@ export class ClusterFeed {
       // Ids first: objects that change or go meanwhile are sent with the changes.
       for (const id of Array.from(view.list(kind), ({ ID }) => ID)) {
         const object = view.get(kind, id);
-        if (object !== undefined) rows.set(id, JSON.stringify(liveRow(kind, object)));
+        if (object !== undefined) rows.set(id, this.rowOf(kind, object));
         if (++made % rowsPerChunk === 0) {
           await yieldToEventLoop();
-          if (this.pages.size === 0) return;
+          if (this.board !== board) return;
         }
       }
     }
+    this.tick(board);
+  }
+
+  private rowOf<K extends ObjectKind>(kind: K, object: ObjectTypes[K]): string {
+    return JSON.stringify(
+      liveRow(kind, object, (service) => this.board!.judge(service, this.sources.clock.now()).health),
+    );
+  }
+
+  /** Stores the rows of a table, undefined for one that is gone. Returns those that differ, as a part of a line. */
+  private differences(table: LiveTable, texts: Iterable<readonly [id: string, text: string | undefined]>): string[] {
+    const rows = this.rows.get(table)!;
+    const entries: string[] = [];
+    for (const [id, text] of texts) {
+      if (text === rows.get(id)) continue;
+      if (text === undefined) rows.delete(id);
+      else rows.set(id, text);
+      entries.push(`${JSON.stringify(id)}:${text ?? 'null'}`);
+    }
+    return entries.length === 0 ? [] : [`"${table}":{${entries.join(',')}}`];
   }
 
   /** Sends the rows whose text differs now. */
@@ -143,18 +169,11 @@ export class ClusterFeed {
     this.cancelFlush = undefined;
     const parts: string[] = [];
     for (const [kind, ids] of this.changed) {
-      const table = liveTables[kind]!;
-      const rows = this.rows.get(table)!;
-      const entries: string[] = [];
-      for (const id of ids) {
+      const texts = Array.from(ids, (id) => {
         const object = this.manager.view.get(kind, id);
-        const text = object && JSON.stringify(liveRow(kind, object));
-        if (text === rows.get(id)) continue;
-        if (text === undefined) rows.delete(id);
-        else rows.set(id, text);
-        entries.push(`${JSON.stringify(id)}:${text ?? 'null'}`);
-      }
-      if (entries.length > 0) parts.push(`"${table}":{${entries.join(',')}}`);
+        return [id, object && this.rowOf(kind, object)] as const;
+      });
+      parts.push(...this.differences(liveTables[kind]!, texts));
     }
     this.changed.clear();
     if (this.events.length > 0) parts.push(`"events":${JSON.stringify(this.events)}`);
@@ -162,15 +181,22 @@ export class ClusterFeed {
     if (parts.length > 0) this.send(`{${parts.join(',')}}\n`);
   }
 
-  private tick(): void {
-    const status = JSON.stringify(clusterStatus(this.sources.backend, this.manager));
-    if (status !== this.status) {
-      this.status = status;
-      this.send(`{"cluster":${status}}\n`);
-    } else if (this.sources.clock.monotonic() - this.lastSent_ms >= heartbeat_ms) {
-      this.send('\n');
-    }
-    this.cancelTick = this.sources.clock.after(status_ms, () => this.tick());
+  private tick(board: StatusBoard): void {
+    const { backend, clock } = this.sources;
+    const now_ms = clock.now();
+    for (const id of board.outdated(now_ms)) this.noteChange('Service', id);
+    const facts = managerFacts(backend, this.manager, now_ms);
+    const { Summary: summary, Problems } = board.report(facts, now_ms);
+    const texts = new Map<string, string | undefined>(
+      Array.from(this.rows.get('problems')!, ([id]) => [id, undefined]),
+    );
+    for (const problem of Problems) texts.set(problem.ID, JSON.stringify(problem));
+    for (const part of this.differences('problems', texts)) this.send(`{${part}}\n`);
+    const status = line({ cluster: clusterStatus(backend, facts), summary });
+    if (status !== this.status) this.send(status);
+    else if (clock.monotonic() - this.lastSent_ms >= heartbeat_ms) this.send('\n');
+    this.status = status;
+    this.cancelTick = clock.after(status_ms, () => this.tick(board));
   }
 
   private send(text: string): void {
@@ -183,26 +209,17 @@ function line(update: LiveUpdate): string {
   return `${JSON.stringify(update)}\n`;
 }
 
-function clusterStatus(backend: Backend, manager: ManagerBackend): ClusterStatus {
-  const root = manager.view.cluster()?.RootCA?.CertificatePEM ?? '';
+function clusterStatus(backend: Backend, { managers, rootCertificateEnd_ms: end_ms }: ManagerFacts): ClusterStatus {
   return {
     id: backend.clusterID,
     version: backend.version,
     manager: backend.local().nodeID,
-    managers: [...manager.managers()].map(([id, { leader, reachable }]) => ({
+    managers: [...managers].map(([id, { leader, reachable }]) => ({
       id,
       isLeader: leader,
       isReachable: reachable,
     })),
-    ...(root !== '' && { rootCertificateEnd: endOf(root) }),
-    taskHistory: manager.view.cluster()?.Spec?.Orchestration?.TaskHistoryRetentionLimit,
+    ...(end_ms !== undefined && { rootCertificateEnd: new Date(end_ms).toISOString() }),
     ...(backend.lastBackup && { backup: { ...backend.lastBackup } }),
   };
-}
-
-let lastRoot = { pem: '', end: '' };
-
-function endOf(pem: string): string {
-  if (lastRoot.pem !== pem) lastRoot = { pem, end: new Date(new X509Certificate(pem).validTo).toISOString() };
-  return lastRoot.end;
 }

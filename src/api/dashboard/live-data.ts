@@ -1,4 +1,5 @@
 import type { ClusterEvent } from '../../manager/event-store/cluster-events.js';
+import type { ClusterSummary, Problem, ServiceHealth } from '../../model/status/report.js';
 import type { UserChange } from '../../model/types.js';
 
 // What the dashboard shows of the cluster, and the stream in which a page gets it: one JSON object a line, first everything, then what changes.
@@ -24,8 +25,6 @@ export interface NodeRow {
   labels?: Record<string, string>;
   /** For constraints on `engine.labels`. */
   engineLabels?: Record<string, string>;
-  /** RFC 3339 */
-  certificateEnd?: string;
 }
 
 export interface PortRow {
@@ -45,10 +44,7 @@ export interface ServiceRow {
   mode: 'replicated' | 'global' | 'replicated-job' | 'global-job';
   /** Tasks that it is to have; of a job, those that are to complete. Not set for one task on each node. */
   replicas?: number;
-  /** Of a job: its current run. Tasks of earlier runs have another one. */
-  iteration?: number;
-  /** RFC 3339: when a service with a schedule runs next. */
-  nextRun?: string;
+  health: ServiceHealth;
   ports?: readonly PortRow[];
   /** Ids. */
   networks?: readonly string[];
@@ -57,13 +53,9 @@ export interface ServiceRow {
   /** What each task reserves. */
   reservedCPUs?: number;
   reservedMemory_bytes?: number;
-  update?: { state: string; message?: string; startedAt?: string };
-  /** While they hold up the update. `share`: percentage of new connections. */
-  canaries?: { state: string; tasks: readonly string[]; share: number; result: string } | undefined;
-  /** Changes with what its tasks are made from: those of an earlier version have another one. */
-  specVersion?: number;
-  /** How long updates watch a new task, if the service says so. */
-  monitor_ms?: number;
+  update?: { state: string; startedAt?: string };
+  /** While they hold up the update. */
+  canaries?: { state: string; tasks: readonly string[] } | undefined;
   createdAt: string;
   updatedAt: string;
   /** By a user; not known of services that were last changed before 0.3.0. */
@@ -89,10 +81,6 @@ export interface TaskRow {
   isMoved?: true | undefined;
   /** The service with a higher priority that it made room for. */
   preemptedBy?: string | undefined;
-  /** Of a job: the run that it belongs to. */
-  iteration?: number;
-  /** Its service's when it was created. */
-  specVersion?: number;
 }
 
 export interface NetworkRow {
@@ -122,6 +110,7 @@ export interface LiveRows {
   networks: NetworkRow;
   secrets: StoredFileRow;
   configs: StoredFileRow;
+  problems: Problem;
 }
 export type LiveTable = keyof LiveRows;
 
@@ -137,8 +126,6 @@ export interface ClusterStatus {
   rootCertificateEnd?: string;
   /** This manager's scheduled backups, if it makes any; `time` is '' before the first. */
   backup?: { time: string; failure: string };
-  /** How many tasks a slot keeps, with the present one; negative: all. */
-  taskHistory?: number;
 }
 
 /** One line of the stream. */
@@ -148,6 +135,7 @@ export type LiveUpdate = {
   /** Everything was sent: from now on lines are changes. */
   isComplete?: true;
   cluster?: ClusterStatus;
+  summary?: ClusterSummary;
   /** New ones, oldest first. */
   events?: readonly ClusterEvent[];
 } & {

@@ -1,12 +1,11 @@
-import { scheduleOf } from '../../features/schedules/schedule.js';
 import { isBeingMoved } from '../../manager/reconcile/placement/rebalancing.js';
-import { awaitsFirstRun } from '../../manager/reconcile/slots/scheduled-runs.js';
 import { levelLabel, shoalVersionOf, versionLabel } from '../../model/feature-level.js';
 import { isEncrypted } from '../../model/network/encrypted-networks.js';
 import { nodeDisplayName } from '../../model/node/node-names.js';
-import { describeCanaryRequests, openCanariesOf } from '../../model/service/canary-status.js';
-import { isJob, serviceMode } from '../../model/service/service-mode.js';
+import { openCanariesOf } from '../../model/service/canary-status.js';
+import { serviceMode } from '../../model/service/service-mode.js';
 import { stackLabel } from '../../model/service/stack-label.js';
+import type { ServiceHealth } from '../../model/status/report.js';
 import { isFinal } from '../../model/task/task-states.js';
 import type { Config, Network, Node, Secret, Service, Task } from '../../model/types.js';
 import type { ObjectKind, ObjectTypes } from '../../store/kinds.js';
@@ -24,12 +23,16 @@ export const liveTables: { readonly [K in ObjectKind]?: LiveTable } = {
   Config: 'configs',
 };
 
-export function liveRow<K extends ObjectKind>(kind: K, object: ObjectTypes[K]): LiveRows[LiveTable] {
+export function liveRow<K extends ObjectKind>(
+  kind: K,
+  object: ObjectTypes[K],
+  healthOf: (service: Service) => ServiceHealth,
+): LiveRows[LiveTable] {
   switch (kind) {
     case 'Node':
       return nodeRow(object as Node);
     case 'Service':
-      return serviceRow(object as Service);
+      return serviceRow(object as Service, healthOf(object as Service));
     case 'Task':
       return taskRow(object as Task);
     case 'Network':
@@ -57,12 +60,11 @@ function nodeRow(node: Node): NodeRow {
     platform: optional([OS, Architecture].filter(Boolean).join('/')),
     labels: optionalLabels(Spec?.Labels),
     engineLabels: optionalLabels(Description?.Engine?.Labels),
-    certificateEnd: optional(node.CertificateExpiry),
   };
 }
 
-function serviceRow(service: Service): ServiceRow {
-  const { Spec, UpdateStatus: update } = service;
+function serviceRow(service: Service, health: ServiceHealth): ServiceRow {
+  const { Spec } = service;
   const template = Spec?.TaskTemplate;
   const container = template?.ContainerSpec;
   const { Replicated, ReplicatedJob } = Spec?.Mode ?? {};
@@ -77,13 +79,11 @@ function serviceRow(service: Service): ServiceRow {
     stack: optional(Spec?.Labels[stackLabel]),
     image: shortImage(container?.Image ?? ''),
     mode,
-    replicas: awaitsFirstRun(service)
-      ? 0
-      : mode === 'replicated'
+    replicas:
+      mode === 'replicated'
         ? (Replicated?.Replicas ?? 1)
         : (ReplicatedJob?.TotalCompletions ?? ReplicatedJob?.MaxConcurrent ?? undefined),
-    iteration: isJob(Spec?.Mode) ? (service.JobStatus?.JobIteration?.Index ?? 0) : undefined,
-    nextRun: nextRunOf(service),
+    health,
     ports: optionalList(
       (service.Endpoint?.Ports ?? []).map((port) => ({
         protocol: port.Protocol || 'tcp',
@@ -97,28 +97,15 @@ function serviceRow(service: Service): ServiceRow {
     configs: optionalList((container?.Configs ?? []).map(({ ConfigID }) => ConfigID)),
     reservedCPUs: reserved?.NanoCPUs ? reserved.NanoCPUs / nano : undefined,
     reservedMemory_bytes: reserved?.MemoryBytes || undefined,
-    update: update?.State
-      ? { state: update.State, message: optional(update.Message), startedAt: optional(update.StartedAt) }
-      : undefined,
+    update: health.Update && { state: health.Update.State, startedAt: optional(health.Update.StartedAt) },
     canaries: canaries && {
       state: canaries.State,
       tasks: canaries.TaskIDs,
-      share: canaries.Share,
-      result: canaries.Message || describeCanaryRequests(canaries),
     },
-    specVersion: service.SpecVersion || undefined,
-    monitor_ms: Spec?.UpdateConfig?.Monitor ? Spec.UpdateConfig.Monitor / 1e6 : undefined,
     createdAt: service.CreatedAt,
     updatedAt: service.UpdatedAt,
     lastChange: service.LastChange ?? undefined,
   };
-}
-
-/** It changes with the service, which remembers each run. */
-function nextRunOf(service: Service): string | undefined {
-  const schedule = scheduleOf(service);
-  const next = schedule?.isSuspended ? undefined : schedule?.times.next(Date.now());
-  return next === undefined ? undefined : new Date(next).toISOString();
 }
 
 function taskRow(task: Task): TaskRow {
@@ -137,8 +124,6 @@ function taskRow(task: Task): TaskRow {
     isMoved: isBeingMoved(task) || undefined,
     preemptedBy: optional(task.PreemptedBy),
     exitCode: isFinal(state) ? Status?.ContainerStatus?.ExitCode || undefined : undefined,
-    iteration: task.JobIteration?.Index || undefined,
-    specVersion: task.SpecVersion || undefined,
   };
 }
 

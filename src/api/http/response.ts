@@ -49,7 +49,7 @@ const itemsPerChunk = 100;
 export async function sendJSONList<T>(
   context: RequestContext,
   items: readonly T[],
-  toJSON: (item: T) => Record<string, unknown>,
+  toJSON: (item: T) => object,
 ): Promise<void> {
   if (items.length <= itemsPerChunk) {
     sendJSON(context, 200, items.map(toJSON));

@@ -1,23 +1,24 @@
-import { X509Certificate } from 'node:crypto';
-import { scalePolicyOf } from '../../features/autoscaling/scale-policy.js';
-import { observedRun } from '../../manager/reconcile/slots/observed-run.js';
+import type { ManagerFacts } from '../../manager/status/cluster-problems.js';
+import type { Judgement } from '../../manager/status/judgement.js';
 import { yieldToEventLoop } from '../../model/async/yield-to-event-loop.js';
 import { featureLevelOf, shoalVersionOf } from '../../model/feature-level.js';
 import { contains, familyOf, lastAddress, looksLikeIPv6 } from '../../model/network/ip.js';
 import { isPerNode } from '../../model/network/per-node-networks.js';
 import { subnetsOf } from '../../model/network/subnets.js';
 import { nodeDisplayName } from '../../model/node/node-names.js';
+import { isJob } from '../../model/service/service-mode.js';
 import { isFinal, taskStates } from '../../model/task/task-states.js';
 import type { Network, Service, Task } from '../../model/types.js';
 import type { View } from '../../store/view.js';
-import type { LastBackup, ManagerBackend } from '../backend.js';
 import { countServiceTasks } from '../services/service-status.js';
+import { filledBoard } from '../system/status.js';
 import type { Scrape } from './scrape.js';
+import { featureGauges } from './scraped-metrics.js';
 import { waitingReason, waitingReasons } from './waiting-reasons.js';
 
 /** About a millisecond's work. */
 const tasksPerChunk = 2_000;
-const day_ms = 24 * 60 * 60 * 1000;
+const day_s = 24 * 60 * 60;
 const nodeStates = ['unknown', 'down', 'ready', 'disconnected'];
 
 /** What Docker reports on a node that is no manager, too. */
@@ -34,9 +35,14 @@ export function addEmptyCluster(scrape: Scrape): void {
  * What follows from the state of the cluster, as this manager has it: without the leader, which the state may be behind. Yields to the event loop,
  * so that a large cluster's manager goes on working; changes meanwhile may or may not be counted.
  */
-export async function addClusterMetrics(scrape: Scrape, manager: ManagerBackend, nodeID: string, now_ms: number) {
-  const { view } = manager;
-  const managers = manager.managers();
+export async function addClusterMetrics(
+  scrape: Scrape,
+  view: View,
+  facts: ManagerFacts,
+  nodeID: string,
+  now_ms: number,
+) {
+  const { managers } = facts;
   const states = [...managers.values()];
   scrape.add('swarm_manager_leader', managers.get(nodeID)?.leader === true ? 1 : 0);
   scrape.add('shoal_cluster_has_leader', states.some(({ leader }) => leader) ? 1 : 0);
@@ -48,10 +54,14 @@ export async function addClusterMetrics(scrape: Scrape, manager: ManagerBackend,
   scrape.add('swarm_manager_networks_total', view.count('Network'));
   scrape.add('swarm_manager_secrets_total', view.count('Secret'));
   scrape.add('swarm_manager_configs_total', view.count('Config'));
-  addCluster(scrape, view, now_ms);
+  addCluster(scrape, view, facts, now_ms);
   addNodes(scrape, view, now_ms);
   const addresses = await addTasks(scrape, view);
-  await addServices(scrape, view, addresses);
+  const board = await filledBoard(view, now_ms);
+  for (const { Code: code, Severity: severity, Facts } of board.report(facts, now_ms).Problems) {
+    scrape.add('shoal_problems', 1, { code, severity, service: Facts.service ?? '', node: Facts.node ?? '' });
+  }
+  await addServices(scrape, view, (service) => board.judge(service, now_ms), addresses);
   for (const network of view.list('Network')) {
     if (isPerNode(network)) continue; // the nodes assign its addresses
     const free = assignableCount(network) - (addresses.get(network.ID) ?? 0);
@@ -59,25 +69,18 @@ export async function addClusterMetrics(scrape: Scrape, manager: ManagerBackend,
   }
 }
 
-function addCluster(scrape: Scrape, view: View, now_ms: number): void {
+function addCluster(scrape: Scrape, view: View, { rootCertificateEnd_ms, backup }: ManagerFacts, now_ms: number): void {
   const cluster = view.cluster();
-  if (cluster === undefined) return;
-  scrape.add('shoal_cluster_feature_level', featureLevelOf(cluster));
-  const root = cluster.RootCA?.CertificatePEM ?? '';
-  if (root !== '') scrape.add('shoal_root_certificate_remaining_days', (endOf(root) - now_ms) / day_ms);
+  if (cluster !== undefined) scrape.add('shoal_cluster_feature_level', featureLevelOf(cluster));
+  if (rootCertificateEnd_ms !== undefined) addRemaining(scrape, 'root', rootCertificateEnd_ms - now_ms);
+  if (backup === undefined) return;
+  scrape.add('shoal_backup_age_seconds', Math.max(0, now_ms - backup.since_ms) / 1000);
+  scrape.add('shoal_backup_failed', backup.failure === '' ? 0 : 1);
 }
 
-export function addBackup(scrape: Scrape, { time, failure }: LastBackup, now_ms: number): void {
-  const since_ms = time === '' ? now_ms - process.uptime() * 1000 : Date.parse(time);
-  scrape.add('shoal_backup_age_seconds', Math.max(0, now_ms - since_ms) / 1000);
-  scrape.add('shoal_backup_failed', failure === '' ? 0 : 1);
-}
-
-let lastRoot = { pem: '', end_ms: 0 };
-
-function endOf(pem: string): number {
-  if (lastRoot.pem !== pem) lastRoot = { pem, end_ms: Date.parse(new X509Certificate(pem).validTo) };
-  return lastRoot.end_ms;
+function addRemaining(scrape: Scrape, owner: 'root' | 'node', remaining_ms: number, labels = {}): void {
+  scrape.add(`shoal_${owner}_certificate_remaining_seconds`, remaining_ms / 1000, labels);
+  scrape.add(`shoal_${owner}_certificate_remaining_days`, remaining_ms / 1000 / day_s, labels);
 }
 
 function addNodes(scrape: Scrape, view: View, now_ms: number): void {
@@ -89,9 +92,7 @@ function addNodes(scrape: Scrape, view: View, now_ms: number): void {
     const engine_version = node.Description?.Engine?.EngineVersion ?? '';
     scrape.add('shoal_node_info', 1, { ...labels, version: shoalVersionOf(node), engine_version });
     const end_ms = Date.parse(node.CertificateExpiry);
-    if (!Number.isNaN(end_ms)) {
-      scrape.add('shoal_node_certificate_remaining_days', (end_ms - now_ms) / day_ms, labels);
-    }
+    if (!Number.isNaN(end_ms)) addRemaining(scrape, 'node', end_ms - now_ms, labels);
   }
 }
 
@@ -120,27 +121,28 @@ function countAddresses({ NetworksAttachments: attachments }: Task, addresses: M
 }
 
 /** Adds the services' own addresses to `addresses`. */
-async function addServices(scrape: Scrape, view: View, addresses: Map<string, number>): Promise<void> {
+async function addServices(
+  scrape: Scrape,
+  view: View,
+  judge: (service: Service) => Judgement,
+  addresses: Map<string, number>,
+): Promise<void> {
   let counted = 0;
   for (const service of [...view.list('Service')]) {
     const name = { service: service.Spec?.Name ?? '' };
-    const { RunningTasks, DesiredTasks, CompletedTasks } = countServiceTasks(view, service);
-    if (service.CanaryStatus)
-      scrape.add('shoal_service_canary_state', 1, { ...name, state: service.CanaryStatus.State });
-    const total = service.Spec?.Mode?.ReplicatedJob?.TotalCompletions ?? Number.POSITIVE_INFINITY;
-    const runs = service.ScheduleStatus?.Runs.map((run) => observedRun(service, run, view.tasksOfService(service.ID)));
-    const isBetweenRuns = runs?.every(({ State }) => State !== 'running') ?? false;
-    const remaining = isBetweenRuns ? 0 : Math.max(0, total - CompletedTasks); // a job that is done is to have none
-    if (runs !== undefined) {
-      const lastRun = runs.findLast(({ State }) => State !== 'running' && State !== 'skipped')?.State ?? '';
-      const hasFailed = lastRun === 'failed' || lastRun === 'missed' || failsAgainAndAgain(view, service);
-      scrape.add('shoal_service_last_run_failed', hasFailed ? 1 : 0, name);
-    }
+    const judgement = judge(service);
+    const { IsUp, Ready, Desired, Update } = judgement.health;
+    const { RunningTasks, DesiredTasks } = countServiceTasks(view, service);
+    const remaining = isJob(service.Spec?.Mode) ? Desired - Ready : Desired; // a job that is done is to have none
+    scrape.add('shoal_service_up', Number(IsUp), name);
     scrape.add('shoal_service_desired_replicas', Math.min(DesiredTasks, remaining), name);
     scrape.add('shoal_service_running_replicas', RunningTasks, name);
-    addAutoscaling(scrape, service);
-    const state = service.UpdateStatus?.State ?? '';
-    if (state !== '') scrape.add('shoal_service_update_state', 1, { ...name, state });
+    if (Update) scrape.add('shoal_service_update_state', 1, { ...name, state: Update.State });
+    for (const [metric, { read }] of featureGauges) {
+      const value = read(service, judgement);
+      if (typeof value === 'number') scrape.add(metric, value, name);
+      else if (value !== undefined) scrape.add(metric, 1, { ...name, state: value });
+    }
     for (const { NetworkID, Addr } of service.Endpoint?.VirtualIPs ?? []) {
       if (!looksLikeIPv6(Addr)) increase(addresses, NetworkID);
     }
@@ -149,23 +151,6 @@ async function addServices(scrape: Scrape, view: View, addresses: Map<string, nu
     counted = 0;
     await yieldToEventLoop();
   }
-}
-
-function addAutoscaling(scrape: Scrape, { Spec, ScaleStatus }: Service): void {
-  const policy = scalePolicyOf(Spec);
-  if (policy === undefined) return;
-  const service = Spec?.Name ?? '';
-  scrape.add('shoal_service_min_replicas', policy.min, { service });
-  scrape.add('shoal_service_max_replicas', policy.max, { service });
-  if (ScaleStatus !== null) scrape.add('shoal_service_scale_state', 1, { service, state: ScaleStatus.State });
-}
-
-/** Whether tasks of the job's current iteration have failed three times: with the default restart policy such a run never ends. */
-function failsAgainAndAgain(view: View, { ID, JobStatus }: Service): boolean {
-  const tasks = [...view.tasksOfService(ID)].filter(
-    ({ JobIteration, Status }) => JobIteration?.Index === JobStatus?.JobIteration?.Index && Status?.State === 'failed',
-  );
-  return tasks.length >= 3;
 }
 
 /** The IPv4 addresses that a network has for services and tasks. */

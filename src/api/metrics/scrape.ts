@@ -1,6 +1,6 @@
 import { Counter, Gauge, Registry } from 'prom-client';
 import type { MetricLabels } from '../../model/metrics/metrics.js';
-import { type ScrapedMetric, type ScrapedMetricName, scrapedMetrics } from './scraped-metrics.js';
+import { type ScrapedMetricName, scrapedMetrics } from './scraped-metrics.js';
 import { SeriesLimit } from './series-limit.js';
 
 interface Series {
@@ -13,7 +13,7 @@ export class Scrape {
   private readonly metrics = new Map<ScrapedMetricName, { limit: SeriesLimit; series: Map<string, Series> }>();
 
   add(name: ScrapedMetricName, value: number, given: MetricLabels = {}): void {
-    const description: ScrapedMetric = scrapedMetrics[name];
+    const description = scrapedMetrics[name]!;
     let metric = this.metrics.get(name);
     if (metric === undefined) {
       metric = { limit: new SeriesLimit(description), series: new Map() };
@@ -30,7 +30,7 @@ export class Scrape {
   text(): Promise<string> {
     const registry = new Registry();
     for (const [name, { series }] of this.metrics) {
-      const { type, help, labels = [] }: ScrapedMetric = scrapedMetrics[name];
+      const { type, help, labels = [] } = scrapedMetrics[name]!;
       const options = { name, help, labelNames: labels, registers: [registry] };
       const metric = type === 'counter' ? new Counter(options) : new Gauge(options);
       for (const one of series.values()) metric.inc(one.labels, one.value);

@@ -1,3 +1,4 @@
+import { featureStatuses } from '../../manager/status/judge-service.js';
 import type { MetricDescription } from '../../model/metrics/event-metrics.js';
 
 /** A metric that is computed when it is read. */
@@ -16,8 +17,13 @@ const gauge = (help: string, labels: readonly string[] = [], openLabels = labels
 const byState = (help: string) => gauge(help, ['state'], []);
 const ofService = (help: string) => gauge(help, ['service']);
 
+/** What features measure of each service. */
+export const featureGauges = featureStatuses
+  .flatMap(({ gauges = {} }) => Object.entries(gauges))
+  .map(([name, described]) => [name as string & { isOfFeature: true }, described] as const);
+
 /** By name. Those of `swarm_*`, `engine_*` and `process_*` are Docker's. */
-export const scrapedMetrics = {
+const coreMetrics = {
   swarm_node_manager: gauge('Whether this node is a manager or not'),
   swarm_node_info: gauge('Information related to the swarm', ['swarm_id', 'node_id']),
   swarm_manager_leader: gauge('Indicates if this manager node is a leader'),
@@ -64,25 +70,21 @@ export const scrapedMetrics = {
     combine: 'minimum',
   },
   shoal_root_certificate_remaining_days: gauge("Days until the cluster's root certificate ends"),
+  shoal_node_certificate_remaining_seconds: {
+    ...gauge("Seconds until a node's certificate ends", ['node_id', 'node']),
+    combine: 'minimum',
+  },
+  shoal_root_certificate_remaining_seconds: gauge("Seconds until the cluster's root certificate ends"),
+  shoal_problems: gauge(
+    'What needs attention, as `shoal status` lists it',
+    ['code', 'severity', 'service', 'node'],
+    ['service', 'node'],
+  ),
+  shoal_service_up: { ...ofService('Whether a service has all its replicas, or needs none now'), combine: 'minimum' },
   shoal_service_desired_replicas: ofService('Tasks that a service is to have'),
   shoal_service_running_replicas: ofService('Tasks of a service that run, without those on lost nodes'),
-  shoal_service_last_run_failed: ofService(
-    'Whether the last run of a service with a schedule failed or was missed, or the present one has failed three times',
-  ),
-  shoal_service_min_replicas: ofService('The fewest replicas that autoscaling may give a service'),
-  shoal_service_max_replicas: ofService('The most replicas that autoscaling may give a service'),
-  shoal_service_scale_state: gauge(
-    'Autoscaled services by their state: active, idle, at-maximum or unmeasured',
-    ['service', 'state'],
-    ['service'],
-  ),
   shoal_service_update_state: gauge(
     'Services by the state of their last update; none for a service that was never updated',
-    ['service', 'state'],
-    ['service'],
-  ),
-  shoal_service_canary_state: gauge(
-    'Services that have had canaries, by the state of the last ones',
     ['service', 'state'],
     ['service'],
   ),
@@ -106,4 +108,14 @@ export const scrapedMetrics = {
   ]),
 } as const satisfies Record<string, ScrapedMetric>;
 
-export type ScrapedMetricName = keyof typeof scrapedMetrics;
+export type ScrapedMetricName = keyof typeof coreMetrics | (typeof featureGauges)[number][0];
+
+export const scrapedMetrics: Readonly<Record<string, ScrapedMetric>> = {
+  ...coreMetrics,
+  ...Object.fromEntries(
+    featureGauges.map(([name, { help, isState }]) => [
+      name,
+      isState ? gauge(help, ['service', 'state'], ['service']) : ofService(help),
+    ]),
+  ),
+};

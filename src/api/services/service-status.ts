@@ -1,7 +1,8 @@
 import { isBeingMoved } from '../../manager/reconcile/placement/rebalancing.js';
+import { runsOnLiveNode } from '../../manager/status/service-slots.js';
 import { isJob } from '../../model/service/service-mode.js';
 import { stateOrder } from '../../model/task/task-states.js';
-import type { PlacementStatus, Service, ServiceStatus, Task } from '../../model/types.js';
+import type { PlacementStatus, Service, ServiceStatus } from '../../model/types.js';
 import type { View } from '../../store/view.js';
 
 /** The numbers of running and desired tasks of a service, for `service ls` (swarmkit controlapi ListServiceStatuses). */
@@ -12,19 +13,12 @@ export function countServiceTasks(view: View, service: Service): ServiceStatus {
   let [running, completed, desired] = [0, 0, 0];
   for (const task of view.tasksOfService(service.ID)) {
     if (isJob(mode) && (task.JobIteration?.Index ?? 0) !== iteration) continue;
-    if (isRunning(view, task)) running++;
+    if (runsOnLiveNode(view, task)) running++;
     const isDone = isJob(mode) && task.Status?.State === 'complete';
     if (isDone) completed++;
     else if (stateOrder(task.DesiredState) <= desiredUpTo) desired++;
   }
   return { RunningTasks: running, DesiredTasks: desiredTasks(service) ?? desired, CompletedTasks: completed };
-}
-
-/** The state of a task on a lost node is unknown, so it does not count as running. */
-function isRunning(view: View, task: Task): boolean {
-  if (task.Status?.State !== 'running') return false;
-  const node = view.get('Node', task.NodeID);
-  return node !== undefined && node.Status?.State !== 'down';
 }
 
 /** Undefined of a global service or job: one a node that it has been given a task on, and that has not completed. */
@@ -38,7 +32,7 @@ function desiredTasks({ Spec }: Service): number | undefined {
 export function placementStatusOf(view: View, service: Service): PlacementStatus | null {
   const [Moving, Preempted]: [string[], string[]] = [[], []];
   for (const task of view.tasksOfService(service.ID)) {
-    if (isBeingMoved(task) && isRunning(view, task)) Moving.push(task.Name);
+    if (isBeingMoved(task) && runsOnLiveNode(view, task)) Moving.push(task.Name);
     if (task.NodeID === '' && task.PredecessorPreemptedBy !== '') Preempted.push(task.Name);
   }
   return Moving.length + Preempted.length === 0 ? null : { Moving, Preempted };

@@ -77,12 +77,12 @@ export function UpdateStatus({ update }: Pick<ServiceRow, 'update'>) {
   return <Status tone={tone}>{words}</Status>;
 }
 
-/** `2 of 3` */
-export function Replicas({ running, desired }: { running: number; desired: number }) {
-  const tone = running >= desired ? (desired === 0 ? 'idle' : 'good') : running === 0 ? 'bad' : 'warning';
+/** `2 of 3`, or why a service needs none. */
+export function Replicas({ health: { State, IsUp, Ready, Desired, Message } }: Pick<ServiceRow, 'health'>) {
+  const tone = IsUp ? (Desired === 0 ? 'idle' : Ready < Desired ? 'busy' : 'good') : Ready === 0 ? 'bad' : 'warning';
   return (
-    <Status tone={tone}>
-      {running} of {desired}
+    <Status tone={tone} title={Message ?? State}>
+      {Message === undefined ? `${Ready} of ${Desired}` : State}
     </Status>
   );
 }

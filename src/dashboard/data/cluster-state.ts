@@ -1,19 +1,9 @@
-import type {
-  ClusterStatus,
-  LiveRows,
-  LiveTable,
-  LiveUpdate,
-  NodeRow,
-  ServiceRow,
-  TaskRow,
-} from '../../api/dashboard/live-data.js';
+import type { ClusterStatus, LiveRows, LiveTable, LiveUpdate, TaskRow } from '../../api/dashboard/live-data.js';
 import type { ClusterEvent } from '../../manager/event-store/cluster-events.js';
-import { monitor_ms_default } from '../../model/service/policy-defaults.js';
+import type { ClusterSummary } from '../../model/status/report.js';
 
-const tables: readonly LiveTable[] = ['nodes', 'services', 'tasks', 'networks', 'secrets', 'configs'];
+const tables: readonly LiveTable[] = ['nodes', 'services', 'tasks', 'networks', 'secrets', 'configs', 'problems'];
 const events_max = 2_000;
-/** Older failures say nothing about how a service runs now. */
-export const recentFailure_ms = 15 * 60_000;
 
 interface Content {
   tables: { [table in LiveTable]: Map<string, LiveRows[table]> };
@@ -34,8 +24,7 @@ export class ClusterState {
   /** Whether everything has arrived once. */
   isLoaded = false;
   status: ClusterStatus | undefined;
-  /** Whether a task may soon count as a replica, although no row changes. */
-  isSettling = false;
+  summary: ClusterSummary | undefined;
   private shown = emptyContent();
   /** Filled while the page shows the old state: after a lost connection everything is sent anew. */
   private next: Content | undefined;
@@ -52,19 +41,14 @@ export class ClusterState {
       }
     }
     if (update.cluster) this.status = update.cluster;
+    if (update.summary) this.summary = update.summary;
     if (update.events) target.events = [...target.events, ...update.events].slice(-events_max);
     if (update.isComplete && this.next) {
       this.shown = this.next;
       this.next = undefined;
       this.isLoaded = true;
     }
-    this.expire();
-  }
-
-  /** Makes everything be computed anew that depends on the time. */
-  expire(): void {
     this.derived.clear();
-    this.isSettling = false;
     this.revision++;
   }
 
@@ -77,11 +61,11 @@ export class ClusterState {
     return id === undefined ? undefined : this.shown.tables[table].get(id);
   }
 
-  /** All rows, by name; tasks in no particular order. */
+  /** All rows, by name; tasks and problems in no particular order. */
   list<T extends LiveTable>(table: T): readonly LiveRows[T][] {
     return this.derive(`list ${table}`, () => {
       const rows = [...this.shown.tables[table].values()];
-      if (table === 'tasks') return rows;
+      if (table === 'tasks' || table === 'problems') return rows;
       return (rows as { name: string }[]).sort((a, b) => compareTexts(a.name, b.name)) as LiveRows[T][];
     });
   }
@@ -117,49 +101,6 @@ export class ClusterState {
   isRunning(task: TaskRow): boolean {
     return task.state === 'running' && this.get('nodes', task.node)?.state !== 'down';
   }
-
-  /**
-   * Whether the task counts as one of the replicas that run. Where others before it failed again and again, it does once it has run for as long as
-   * updates watch new tasks: otherwise a service that cannot run looks complete for a moment after each start.
-   */
-  isReplica(service: ServiceRow, task: TaskRow): boolean {
-    if (!this.isRunning(task) || task.desired !== 'running') return false;
-    const now_ms = Date.now();
-    // Clocks differ: where this browser's is far behind, the task must not be missing for as long.
-    if (Math.abs(now_ms - Date.parse(task.since)) >= (service.monitor_ms ?? monitor_ms_default)) return true;
-    const failures = this.tasksInPlaceOf(task).filter(
-      ({ state, specVersion, since }) =>
-        state === 'failed' && specVersion === task.specVersion && now_ms - Date.parse(since) < recentFailure_ms,
-    );
-    if (failures.length < 2) return true;
-    this.isSettling = true;
-    return false;
-  }
-
-  /** Whether tasks before these may have been there that the cluster no longer remembers. */
-  isHistoryFull(task: TaskRow): boolean {
-    const limit = this.status?.taskHistory ?? -1;
-    return limit >= 0 && this.tasksInPlaceOf(task).length >= limit;
-  }
-
-  /** The task, and those before it in its slot; of a service with one task on each node, on its node. */
-  private tasksInPlaceOf({ service, slot, node }: TaskRow): readonly TaskRow[] {
-    return this.tasksOfService(service).filter(
-      (task) => task.slot === slot && (slot !== undefined || task.node === node),
-    );
-  }
-
-  replicas(service: ServiceRow): { running: number; desired: number } {
-    const tasks = this.tasksOfService(service.id).filter(({ iteration }) => iteration === service.iteration);
-    const running = tasks.filter((task) => this.isReplica(service, task)).length;
-    const completed = tasks.filter(({ state }) => state === 'complete').length;
-    const isJob = service.iteration !== undefined;
-    const wanted = tasks.filter(({ desired, state }) => isWanted(desired) && state !== 'complete').length;
-    return {
-      running: isJob ? completed : running,
-      desired: service.replicas ?? (isJob ? wanted + completed : wanted),
-    };
-  }
 }
 
 /** Names with numbers in the order that people expect: node-2 before node-10. */
@@ -169,10 +110,6 @@ export const compareTexts = (a: string, b: string): number => collator.compare(a
 /** Whether the task is to run, or to be prepared. */
 export function isWanted(desired: string): boolean {
   return desired === 'running' || desired === 'ready' || desired === 'complete';
-}
-
-export function nodeIsUsable(node: NodeRow): boolean {
-  return node.state === 'ready' && node.availability === 'active';
 }
 
 function groupTasks(

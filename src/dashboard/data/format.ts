@@ -12,10 +12,7 @@ export function numberText(value: number): string {
   return String(Math.round(value * 100) / 100);
 }
 
-/** `1 task`, `2 tasks` */
-export function countOf(count: number, noun: string, plural = `${noun}s`): string {
-  return `${count.toLocaleString('en')} ${count === 1 ? noun : plural}`;
-}
+export { countOf } from '../../model/wording.js';
 
 const steps: readonly (readonly [string, number])[] = [
   ['d', 86_400],

@@ -21,16 +21,9 @@ export function useCluster(): ClusterState {
 
 const retry_ms_min = 500;
 const retry_ms_max = 5_000;
-const settling_ms = 1_000;
 
 /** Follows the cluster's state, over lost connections, until `signal` is aborted. */
 export async function followCluster(signal: AbortSignal): Promise<void> {
-  const timer = setInterval(() => {
-    if (!cluster.value.isSettling) return;
-    cluster.value.expire();
-    cluster.notify();
-  }, settling_ms);
-  signal.addEventListener('abort', () => clearInterval(timer));
   let retry_ms = retry_ms_min;
   while (!signal.aborted) {
     try {

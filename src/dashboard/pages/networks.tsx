@@ -85,7 +85,8 @@ function Endpoints({ service, isHostMode }: { service: ServiceRow; isHostMode: b
     .tasksOfService(service.id)
     .filter((task) => cluster.isRunning(task) && task.desired === 'running');
   const nodes = [...new Set(running.map(({ node }) => cluster.get('nodes', node)?.name ?? ''))].sort();
-  if (nodes.length === 0) return <span class="muted">no task runs: requests are refused</span>;
+  if (nodes.length === 0)
+    return <span class="muted">no task runs: {service.health.Message ?? 'requests are refused'}</span>;
   return (
     <>
       {running.length === 1 ? '1 task' : `${running.length} tasks`} on {nodes.join(', ')}
@@ -126,7 +127,7 @@ function NetworkDetails({ id }: { id: string }) {
               sortBy: ({ name }) => name,
               render: (service) => <a href={pageAddress('services', service.id)}>{service.name}</a>,
             },
-            { title: 'Replicas', render: (service) => <Replicas {...cluster.replicas(service)} /> },
+            { title: 'Replicas', render: (service) => <Replicas health={service.health} /> },
             {
               title: 'Also reaches',
               isWide: true,

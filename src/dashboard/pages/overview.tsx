@@ -1,23 +1,17 @@
 import type { ComponentChildren } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
+import { type ClusterSummary, type Problem, worstFirst } from '../../model/status/report.js';
 import { announce } from '../components/announcer.js';
 import { Page, Section } from '../components/page.js';
 import { Status, type Tone } from '../components/status.js';
-import { type ClusterState, nodeIsUsable } from '../data/cluster-state.js';
+import type { ClusterState } from '../data/cluster-state.js';
 import { countOf } from '../data/format.js';
 import { useCluster } from '../data/live-connection.js';
-import { findClusterProblems, type Problem } from '../data/problems.js';
 import { pageAddress } from '../data/route.js';
-import { findServiceProblems } from '../data/service-problems.js';
 import { LastLines } from '../service/logs/last-lines.js';
 
 function problemsOf(cluster: ClusterState): readonly Problem[] {
-  return cluster.derive('problems', () => {
-    const now_ms = Date.now();
-    return [...findClusterProblems(cluster, now_ms), ...findServiceProblems(cluster, now_ms)].sort(
-      (a, b) => Number(b.tone === 'bad') - Number(a.tone === 'bad'),
-    );
-  });
+  return cluster.derive('problems', () => cluster.list('problems').toSorted(worstFirst));
 }
 
 const problems_max = 50;
@@ -42,12 +36,12 @@ export function OverviewPage() {
   useAnnouncedProblems(problems);
   return (
     <Page title="Overview">
-      <Summary cluster={cluster} />
+      {cluster.summary && <Summary {...cluster.summary} />}
       <Section title={problems.length === 0 ? 'Nothing needs your attention' : 'Needs your attention'}>
         {problems.length > 0 && (
           <ul class="problems">
             {problems.slice(0, problems_max).map((problem, at) => (
-              <ProblemItem key={problem.key} problem={problem} isFirst={at < openLogs_max} />
+              <ProblemItem key={problem.ID} problem={problem} isFirst={at < openLogs_max} />
             ))}
           </ul>
         )}
@@ -62,17 +56,20 @@ export function OverviewPage() {
 }
 
 function ProblemItem({ problem, isFirst }: { problem: Problem; isFirst: boolean }) {
-  const { tone, title, details, action, remedy, command, address, failedTask } = problem;
+  const { Severity, Message, Details, Remedy, Command, Facts } = problem;
+  const tone = Severity === 'error' ? 'bad' : 'warning';
+  const address = addressOf(problem);
+  const failedTask = Facts.task;
   const [showsLog, setShowsLog] = useState(isFirst);
   return (
     <li class={tone}>
       <h3>
-        <Status tone={tone}>{address === undefined ? title : <a href={address}>{title}</a>}</Status>
+        <Status tone={tone}>{address === undefined ? Message : <a href={address}>{Message}</a>}</Status>
       </h3>
-      {details && <p>{details}</p>}
-      {remedy !== '' && (
+      {Details && <p>{Details}</p>}
+      {Remedy !== '' && (
         <p class="muted">
-          {action && <a href={address}>{action}</a>} {remedy} {command && <code>{command}</code>}
+          {Remedy} {Command && <code>{Command}</code>}
         </p>
       )}
       {failedTask !== undefined && showsLog && <LastLines task={failedTask} />}
@@ -85,29 +82,27 @@ function ProblemItem({ problem, isFirst }: { problem: Problem; isFirst: boolean 
   );
 }
 
-function Summary({ cluster }: { cluster: ClusterState }) {
-  const nodes = cluster.list('nodes');
-  const usable = nodes.filter(nodeIsUsable).length;
-  const services = cluster.list('services');
-  const complete = services.filter((service) => {
-    const { running, desired } = cluster.replicas(service);
-    return running >= desired;
-  }).length;
-  const running = cluster.list('tasks').filter((task) => cluster.isRunning(task)).length;
-  const stacks = new Set(services.flatMap(({ stack }) => stack ?? [])).size;
+/** The page of what it is about. */
+function addressOf({ Facts: { serviceID, nodeID, managers, versions } }: Problem): string | undefined {
+  if (serviceID) return pageAddress('services', serviceID);
+  if (nodeID) return pageAddress('nodes', nodeID);
+  return managers || versions ? pageAddress('nodes') : undefined;
+}
+
+function Summary({ Nodes, NodesActive, Services, ServicesUp, TasksRunning, Stacks }: ClusterSummary) {
   return (
     <ul class="summary">
-      <Figure address={pageAddress('nodes')} title="Nodes" tone={usable === nodes.length ? 'good' : 'warning'}>
-        {usable} <small>of {nodes.length} take tasks</small>
+      <Figure address={pageAddress('nodes')} title="Nodes" tone={NodesActive === Nodes ? 'good' : 'warning'}>
+        {NodesActive} <small>of {Nodes} take tasks</small>
       </Figure>
-      <Figure address={pageAddress('stacks')} title="Services" tone={complete === services.length ? 'good' : 'warning'}>
-        {complete} <small>of {services.length} complete</small>
+      <Figure address={pageAddress('stacks')} title="Services" tone={ServicesUp === Services ? 'good' : 'warning'}>
+        {ServicesUp} <small>of {Services} are up</small>
       </Figure>
       <Figure address={pageAddress('nodes')} title="Tasks" tone="good">
-        {running.toLocaleString('en')} <small>running</small>
+        {TasksRunning.toLocaleString('en')} <small>running</small>
       </Figure>
       <Figure address={pageAddress('stacks')} title="Stacks" tone="good">
-        {stacks}
+        {Stacks}
       </Figure>
     </ul>
   );
@@ -126,10 +121,10 @@ function Figure(props: { address: string; title: string; tone: Tone; children: C
 
 /** Lets a screen reader say which problems are new. */
 function useAnnouncedProblems(problems: readonly Problem[]): void {
-  const known = useRef(new Set(problems.map(({ key }) => key)));
+  const known = useRef(new Set(problems.map(({ ID }) => ID)));
   useEffect(() => {
-    const added = problems.filter(({ key }) => !known.current.has(key));
-    if (added.length > 0) announce(added.map(({ title }) => title).join('. '));
-    known.current = new Set(problems.map(({ key }) => key));
+    const added = problems.filter(({ ID }) => !known.current.has(ID));
+    if (added.length > 0) announce(added.map(({ Message }) => Message).join('. '));
+    known.current = new Set(problems.map(({ ID }) => ID));
   }, [problems]);
 }

@@ -80,7 +80,6 @@ function StackDetails({ name }: { name: string }) {
 }
 
 function ServiceTable({ services }: { services: readonly ServiceRow[] }) {
-  const cluster = useCluster();
   return (
     <Table<ServiceRow>
       label="Services"
@@ -101,8 +100,8 @@ function ServiceTable({ services }: { services: readonly ServiceRow[] }) {
         {
           title: 'Replicas',
           width: 110,
-          sortBy: (service) => missingShare(cluster.replicas(service)),
-          render: (service) => <Replicas {...cluster.replicas(service)} />,
+          sortBy: ({ health }) => (health.IsUp ? 1 : health.Ready / health.Desired),
+          render: (service) => <Replicas health={service.health} />,
         },
         { title: 'Image', isSecondary: true, sortBy: ({ image }) => image, render: ({ image }) => image },
         {
@@ -116,7 +115,7 @@ function ServiceTable({ services }: { services: readonly ServiceRow[] }) {
           width: 150,
           isSecondary: true,
           sortBy: ({ mode }) => mode,
-          render: ({ mode, nextRun }) => (nextRun ? <NextRun time={nextRun} /> : mode),
+          render: ({ mode, health }) => (health.NextStart ? <NextRun time={health.NextStart} /> : mode),
         },
       ]}
     />
@@ -130,6 +129,3 @@ function NextRun({ time }: { time: string }) {
     </>
   );
 }
-
-const missingShare = ({ running, desired }: { running: number; desired: number }) =>
-  desired === 0 ? 1 : running / desired;

@@ -51,7 +51,7 @@ export function ServicePage({ path: [id = '', part = ''] }: { path: readonly str
     <Page
       title={service.name}
       parents={[{ title: stack ?? 'Services', address: pageAddress('stacks', ...(stack ? [stack] : [])) }]}
-      aside={<Replicas {...cluster.replicas(service)} />}
+      aside={<Replicas health={service.health} />}
     >
       <ServiceActions service={service} details={details} />
       <nav class="tabs" aria-label="Parts of this page">

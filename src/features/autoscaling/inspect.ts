@@ -1,6 +1,6 @@
 import { section } from '../../cli/base/output/section.js';
-import { shortTime } from '../../cli/service/output/convergence.js';
 import type { Service } from '../../model/api-types.js';
+import { shortTime } from '../../model/wording.js';
 import { describeScaleLabels, isAutoscaled } from './labels.js';
 
 export function describeAutoscaling({ Spec, ScaleStatus: status }: Service): string[] {

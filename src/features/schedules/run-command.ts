@@ -4,12 +4,12 @@ import { booleanFlag } from '../../cli/base/command-line/flag.js';
 import type { CommandContext } from '../../cli/base/context.js';
 import { CliError } from '../../cli/base/errors.js';
 import { detach, quiet } from '../../cli/service/flags/scalar-flags.js';
-import { shortTime } from '../../cli/service/output/convergence.js';
 import { waitForService } from '../../cli/service/output/progress.js';
 import { getService, postUpdate } from '../../cli/service/requests.js';
 import type { Service, Task } from '../../model/api-types.js';
 import { isJob } from '../../model/service/service-mode.js';
 import { isFinal } from '../../model/task/task-states.js';
+import { shortTime } from '../../model/wording.js';
 
 const replaceFlag = booleanFlag('replace', 'Stop a run that is in progress');
 

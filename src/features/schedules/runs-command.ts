@@ -2,9 +2,10 @@ import type { CommandSpec } from '../../cli/base/command-line/command.js';
 import { CliError } from '../../cli/base/errors.js';
 import { formatList, type ListFormat, listFormatFlag } from '../../cli/base/output/list-format.js';
 import { formatDuration } from '../../cli/base/output/units.js';
-import { describeNextRun, shortTime } from '../../cli/service/output/convergence.js';
 import { getService } from '../../cli/service/requests.js';
 import type { ScheduledRun } from '../../model/api-types.js';
+import { describeNextRun } from '../../model/status/rollout.js';
+import { shortTime } from '../../model/wording.js';
 
 const listing: ListFormat<ScheduledRun> = {
   table: ['Planned', 'Started', 'Duration', 'State', 'Message'],
@@ -36,6 +37,6 @@ export const serviceRuns: CommandSpec = {
         `${reference} has no schedule; give it one with: shoal service update --schedule "0 3 * * *" ${reference}`,
       );
     context.out.write(await formatList(listing, [...(status.Runs ?? [])].reverse(), values));
-    if (!values.has(listFormatFlag)) context.out.write(`\n${describeNextRun(service)}\n`);
+    if (!values.has(listFormatFlag)) context.out.write(`\n${describeNextRun(status.NextRun)}\n`);
   },
 };

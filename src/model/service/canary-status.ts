@@ -42,24 +42,23 @@ export function canaryProgress({
   CanaryStatus: status,
   UpdateStatus,
   Spec,
-}: ApiType<Service>): { text: string; awaitsUser: boolean } | undefined {
+}: Service | ApiType<Service>): { Message: string; AwaitsUser?: true } | undefined {
   if (!status || UpdateStatus?.State !== 'updating' || Spec?.Mode?.Replicated?.Replicas === 0) return undefined;
   const counts = describeCanaryRequests(status);
   switch (status.State) {
     case 'starting':
-      return { text: 'canaries are starting', awaitsUser: false };
+      return { Message: 'canaries are starting' };
     case 'observing':
       return {
-        text: `canaries get ${status.Share ?? 0}% of new connections; ${status.Message || counts}`,
-        awaitsUser: false,
+        Message: `canaries get ${status.Share ?? 0}% of new connections; ${status.Message || counts}`,
       };
     case 'passed':
       return {
-        text: `canaries have passed (${counts}); to go on: shoal service promote ${Spec?.Name}`,
-        awaitsUser: true,
+        Message: `canaries have passed (${counts}); to go on: shoal service promote ${Spec?.Name}`,
+        AwaitsUser: true,
       };
     case 'failed':
-      return { text: status.Message ?? '', awaitsUser: false };
+      return { Message: status.Message ?? '' };
     default:
       return undefined;
   }

@@ -156,6 +156,7 @@ export function addSampleCluster(backend: MemoryBackend): void {
       State: 'pending',
       Timestamp: ago(6),
       Err: 'no suitable node (insufficient resources on 3 nodes; 2 nodes not available for new tasks)',
+      Reasons: [{ Code: 'resources' }],
     },
   };
   service({

@@ -27,7 +27,6 @@ const start_ms = Date.parse('2030-01-01T00:00:00Z');
 export class ReconcileHarness {
   now = start_ms;
   readonly random: Random;
-  readonly proposer = new LocalProposer();
   /** Nodes whose worker does nothing (it hangs, or is cut off). */
   readonly unresponsiveNodes = new Set<string>();
   /** What becomes of a task that was told to start; running, if it says nothing. */
@@ -35,7 +34,11 @@ export class ReconcileHarness {
   /** How many of the plans so far did something. */
   plans = 0;
 
-  constructor(seed = 1, swarm: SwarmSpecInit = {}) {
+  constructor(
+    seed = 1,
+    swarm: SwarmSpecInit = {},
+    readonly proposer = new LocalProposer(),
+  ) {
     this.random = seededRandom(seed);
     this.commit([
       { Action: 'create', Cluster: { ID: 'cluster', FeatureLevel: newestLevel, Spec: { Name: 'default', ...swarm } } },

@@ -3,10 +3,11 @@ import fc from 'fast-check';
 import { mergeByKey, mergeEnv, mergeHosts, mergeMap, mergeSorted } from '../../../src/cli/service/flags/merge.js';
 import { mergeMounts } from '../../../src/cli/service/flags/mounts.js';
 import { formatPorts, imageWithoutDigest } from '../../../src/cli/service/ls.js';
-import { measureProgress } from '../../../src/cli/service/output/convergence.js';
+import { progressLines } from '../../../src/cli/service/output/convergence.js';
 import { mergeCapabilities, parseCapability } from '../../../src/model/service/capabilities.js';
 import { normaliseImageName } from '../../../src/model/service/image-name.js';
 import { mergePorts, parsePublish, portKey } from '../../../src/model/service/port-syntax.js';
+import { measureRollout } from '../../../src/model/status/rollout.js';
 
 const name = fc.constantFrom('A', 'B', 'C', 'D');
 const names = fc.array(name);
@@ -212,18 +213,22 @@ describe('convergence', () => {
     ...more,
   });
   const nodes = new Set(['n1']);
+  const measureProgress = (of: object, tasks: readonly object[], up: ReadonlySet<string>, rollback = false) => {
+    const rollout = measureRollout(of, tasks, (id) => up.has(id));
+    return { converged: rollout.IsReached, lines: progressLines(rollout, new Map(), rollback) };
+  };
 
   it('is reached when every slot has a running task on an available node', () => {
     const all = [task(1, 'running'), task(2, 'running')];
-    assert.ok(measureProgress(service(2), all, nodes, new Map(), false).converged);
-    assert.ok(!measureProgress(service(3), all, nodes, new Map(), false).converged);
-    assert.ok(!measureProgress(service(2), all, new Set(), new Map(), false).converged);
-    assert.ok(measureProgress(service(0), [], nodes, new Map(), false).converged);
+    assert.ok(measureProgress(service(2), all, nodes).converged);
+    assert.ok(!measureProgress(service(3), all, nodes).converged);
+    assert.ok(!measureProgress(service(2), all, new Set()).converged);
+    assert.ok(measureProgress(service(0), [], nodes).converged);
     const leaving = [task(1, 'running', { DesiredState: 'shutdown' })];
-    assert.ok(!measureProgress(service(1), leaving, nodes, new Map(), false).converged);
+    assert.ok(!measureProgress(service(1), leaving, nodes).converged);
   });
 
-  it('of a job counts the tasks of its current iteration from slot 0, like Docker’s client', () => {
+  it('of a job counts its tasks from slot 0, like Docker’s client', () => {
     const job = {
       Spec: { Mode: { ReplicatedJob: { TotalCompletions: 3, MaxConcurrent: 2 } } },
       JobStatus: { JobIteration: { Index: 1 } },
@@ -231,10 +236,10 @@ describe('convergence', () => {
     const run = (Slot: number, State: string, Index = 1, Err = '') =>
       task(Slot, State, { JobIteration: { Index }, Status: { State, Err } });
     const told = (...runs: ReturnType<typeof run>[]) => {
-      const { lines, converged } = measureProgress(job, runs, nodes, new Map(), false);
+      const { lines, converged } = measureProgress(job, runs, nodes);
       return [converged, ...lines.map(({ id, text }) => `${id}: ${text.trim()}`)];
     };
-    assert.deepEqual(told(run(0, 'complete', 0), run(0, 'failed', 1, 'no'), run(0, 'running'), run(1, 'complete')), [
+    assert.deepEqual(told(run(0, 'failed', 1, 'no'), run(0, 'running'), run(1, 'complete')), [
       false,
       'job progress: 1 out of 3 complete',
       'active tasks: 1 out of 2 tasks',
@@ -248,14 +253,14 @@ describe('convergence', () => {
   it('of a global job counts one task per node', () => {
     const job = { Spec: { Mode: { GlobalJob: {} } }, JobStatus: { JobIteration: {} } };
     const run = (NodeID: string, State: string) => task(0, State, { NodeID, JobIteration: {} });
-    assert.ok(!measureProgress(job, [], nodes, new Map(), false).converged);
-    assert.ok(!measureProgress(job, [run('n1', 'complete'), run('n2', 'starting')], nodes, new Map(), false).converged);
-    assert.ok(measureProgress(job, [run('n1', 'complete'), run('n2', 'complete')], nodes, new Map(), false).converged);
+    assert.ok(!measureProgress(job, [], nodes).converged);
+    assert.ok(!measureProgress(job, [run('n1', 'complete'), run('n2', 'starting')], nodes).converged);
+    assert.ok(measureProgress(job, [run('n1', 'complete'), run('n2', 'complete')], nodes).converged);
   });
 
   it('counts the new task of a slot, not the replaced one', () => {
     const both = [task(1, 'running', { DesiredState: 'shutdown' }), task(1, 'preparing')];
-    const { lines, converged } = measureProgress(service(1), both, nodes, new Map(), false);
+    const { lines, converged } = measureProgress(service(1), both, nodes);
     assert.ok(!converged);
     assert.deepEqual(
       lines.map(({ id, text }) => `${id}: ${text.trim()}`),
@@ -265,18 +270,18 @@ describe('convergence', () => {
 
   it('shows errors, and a limited number of lines', () => {
     const failed = [task(1, 'rejected', { Status: { State: 'rejected', Err: 'No such image: x' } })];
-    assert.equal(measureProgress(service(1), failed, nodes, new Map(), false).lines[1]?.text, 'No such image: x');
+    assert.equal(measureProgress(service(1), failed, nodes).lines[1]?.text, 'No such image: x');
     const many = Array.from({ length: 30 }, (_none, at) => task(at + 1, 'running'));
-    assert.equal(measureProgress(service(30), many, nodes, new Map(), false).lines.length, 1);
-    const back = measureProgress(service(1), [task(1, 'running')], nodes, new Map(), true).lines;
+    assert.equal(measureProgress(service(30), many, nodes).lines.length, 1);
+    const back = measureProgress(service(1), [task(1, 'running')], nodes, true).lines;
     assert.equal(back[0]?.text, 'rolling back update: 1 out of 1 tasks');
   });
 
   it('of a global service depends on the nodes that have tasks', () => {
     const global = { Spec: { Mode: { Global: {} } } };
     const on = (NodeID: string, State: string) => ({ ...task(0, State), NodeID });
-    assert.equal(measureProgress(global, [], nodes, new Map(), false).lines[0]?.text, 'waiting for new tasks');
+    assert.equal(measureProgress(global, [], nodes).lines[0]?.text, 'waiting for new tasks');
     const tasks = [on('n1', 'running'), on('gone', 'running')];
-    assert.ok(measureProgress(global, tasks, nodes, new Map(), false).converged);
+    assert.ok(measureProgress(global, tasks, nodes).converged);
   });
 });

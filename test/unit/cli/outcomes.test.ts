@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
-import { CurrentTasks } from '../../../src/manager/reconcile/updates/current-tasks.js';
-import type { ServiceSpecInit, Task } from '../../../src/model/types.js';
+import { judgeRollout } from '../../../src/manager/status/judge-service.js';
+import type { ServiceSpecInit } from '../../../src/model/types.js';
 import { cli } from '../../helpers/cli.js';
 import { type FakeDaemon, type Recorded, startFakeDaemon } from '../../helpers/fake-daemon.js';
 import { ScheduledHarness } from '../../helpers/manager/scheduled-harness.js';
@@ -29,14 +29,9 @@ describe('a command that waits', () => {
         const ScheduleStatus = service.ScheduleStatus && { Runs: world.runs(service.Spec!.Name) };
         return { ...service, ScheduleStatus };
       },
-      'GET /tasks': ({ query }: Recorded) => {
-        const filters = JSON.parse(query.filters ?? '');
-        const service = find(Object.keys(filters.service)[0]!);
-        const current = new CurrentTasks(world.store);
-        const tasks = world.tasks(service.Spec!.Name).map((task) => ({ ...task, Status: task.Status ?? {} }));
-        return tasks.filter((task) => !filters['_up-to-date'] || current.has(service, task as Task));
-      },
-      'GET /nodes': () => [...world.store.list('Node')],
+      'GET /shoal/rollouts': ({ query }: Recorded) => [
+        judgeRollout({ view: world.store, service: find(query.service!), now_ms: world.now }),
+      ],
     });
   });
   afterEach(() => daemon.close());

@@ -11,6 +11,7 @@ interface FakeTask {
   DesiredState?: string;
 }
 
+/** The daemon is one of 0.2.0. What only a present one can tell is in test/unit/api/system/status.test.ts. */
 describe('stack deploy waits', () => {
   let daemon: FakeDaemon;
   /** The tasks of the service by the number of earlier looks at them. */
@@ -37,7 +38,7 @@ describe('stack deploy waits', () => {
           Slot: 1,
           CreatedAt: `2026-05-04T12:00:0${at}Z`,
           DesiredState,
-          Status: { State, Err },
+          Status: { State, Err, Timestamp: ID },
         })),
       'GET /tasks/*': (_: Recorded, response: ServerResponse) => {
         const line = Buffer.from('no database\n');
@@ -82,18 +83,6 @@ describe('stack deploy waits', () => {
     assert.equal(code, 1);
     assert.match(err, /Last lines of s_web\.1:\n {2}no database\n\ns_web: 0 out of 1 tasks: exit 4\n/);
     assert.equal(out.match(/exit/g)?.length, 2, 'an error that differs in numbers only is shown once, and in the end');
-  });
-
-  it('no longer once a task keeps failing of which the cluster keeps no history', async () => {
-    tasksAt = (look) => [{ ID: `t${look}`, State: look % 2 ? 'running' : 'starting' }];
-    const { code, err } = await deploy();
-    assert.equal(code, 1);
-    assert.match(err, /^s_web: . out of 1 tasks: a task keeps failing, .* --task-history-limit 5\n/);
-  });
-
-  it('no longer once a task is not restarted', async () => {
-    tasksAt = (look) => (look === 0 ? [{ ID: 't0', State: 'starting' }] : failedTasks(1));
-    assert.equal((await deploy()).code, 1);
   });
 
   it('no longer once a service was removed', async () => {

@@ -1,11 +1,10 @@
-import type { Node, Service, Task } from '../../../model/api-types.js';
-import { isJob } from '../../../model/service/service-mode.js';
-import { objectPath } from '../../base/client/client.js';
+import type { Service } from '../../../model/api-types.js';
+import type { Rollout } from '../../../model/status/rollout.js';
 import type { CommandContext } from '../../base/context.js';
 import { CliError, DaemonError } from '../../base/errors.js';
 import { createProgressLines, type ProgressLines, silentLines } from '../../base/output/progress-lines.js';
-import { isBetweenRuns, measureProgress, monitorPeriod_ms, type SlotPositions } from './convergence.js';
-import { describeAwaitedNodes, findFinalFailure, getTasks, hasRunToItsEnd, nodeWait_ms } from './outcome.js';
+import { progressLines, type SlotPositions } from './convergence.js';
+import { getRollouts, nodeWait_ms } from './rollouts.js';
 
 const poll_ms = 200;
 
@@ -59,63 +58,52 @@ class ConvergenceWatcher {
 
   async run(): Promise<void> {
     for (;;) {
-      const [service, tasks, activeNodes] = await this.fetchState().catch((thrown: unknown) =>
-        this.failWithHint(thrown),
-      );
-      const isUpdated = this.isUpdateFinished(service);
-      const failure = await findFinalFailure(this.context.client, service, tasks, activeNodes).catch(
-        (thrown: unknown) => this.failWithHint(thrown),
-      );
-      if (failure !== undefined)
-        throw new CliError(`${isJob(service.Spec?.Mode) ? 'job' : 'service'} failed: ${failure.reason}`);
+      const rollout = await this.fetchRollout();
+      const { Mode, IsReached, MonitorMilliseconds: monitor_ms, FinalFailure, Waiting } = rollout;
+      const isJob = Mode.endsWith('job');
+      const isUpdated = this.isUpdateFinished(rollout);
+      if (FinalFailure) throw new CliError(`${isJob ? 'job' : 'service'} failed: ${FinalFailure.Message}`);
       if (isUpdated) return;
-      const monitor_ms = monitorPeriod_ms(service);
       const now_ms = this.context.clock.monotonic();
       // Of a global service only the tasks that are updated already are counted.
-      const isHalfway = Boolean(service.Spec?.Mode?.Global) && service.UpdateStatus?.State === 'updating';
+      const isHalfway = Mode === 'global' && rollout.Update?.State === 'updating';
       if (this.#convergedAt_ms !== undefined && now_ms - this.#convergedAt_ms >= monitor_ms && !isHalfway) {
         this.failIfRolledBack();
         this.lines.show({ id: 'verify', text: `Service ${this.id} converged` });
         if (this.#message !== '') this.lines.show({ id: 'rollback', text: this.#message });
         return;
       }
-      this.#sawRun ||= service.ScheduleStatus != null && !isBetweenRuns(service);
-      const progress = measureProgress(service, tasks, activeNodes, this.#slots, this.#rollback);
-      for (const line of progress.lines) this.lines.show(line);
-      if (progress.awaitsUser) return;
-      const converged = progress.converged || hasRunToItsEnd(service, tasks, activeNodes);
-      if (!isJob(service.Spec?.Mode)) this.verify(converged, monitor_ms, now_ms);
-      else if (this.isJobFinished(service, converged)) return;
-      this.failIfNodesStayAway(describeAwaitedNodes(service, tasks), now_ms);
+      this.#sawRun ||= rollout.Runs?.some(({ State }) => State === 'running') ?? false;
+      for (const line of progressLines(rollout, this.#slots, this.#rollback)) this.lines.show(line);
+      if (rollout.Note?.AwaitsUser) return;
+      if (!isJob) this.verify(IsReached, monitor_ms, now_ms);
+      else if (this.isJobFinished(rollout)) return;
+      this.failIfNodesStayAway(Waiting?.For === 'own-node' ? Waiting.Message : undefined, now_ms);
       await this.context.sleep(poll_ms, this.interrupted);
       if (this.interrupted.aborted) {
-        if (!converged) this.reportBackground();
+        if (!IsReached) this.reportBackground();
         return;
       }
     }
   }
 
-  private fetchState(): Promise<[Service, Task[], Set<string>]> {
-    const { client } = this.context;
-    return Promise.all([
-      client.get<Service>(objectPath('services', this.id)),
-      getTasks(client, this.id, true),
-      client
-        .get<Node[]>('/nodes')
-        .then((nodes) => new Set(nodes.filter((node) => node.Status?.State !== 'down').map((node) => node.ID ?? ''))),
-    ]);
+  private fetchRollout(): Promise<Rollout> {
+    return getRollouts(this.context.client, { service: this.id }).then(
+      ([rollout]) => rollout!,
+      (thrown: unknown) => this.failWithHint(thrown),
+    );
   }
 
   /** Throws if its scheduled run did not complete. */
-  private isJobFinished({ ScheduleStatus: schedule }: Service, converged: boolean): boolean {
-    const started = schedule?.Runs?.filter(({ StartedAt }) => StartedAt) ?? [];
+  private isJobFinished({ Runs, IsReached }: Rollout): boolean {
+    const started = Runs?.filter(({ StartedAt }) => StartedAt) ?? [];
     const iteration = this.change.before?.JobStatus?.JobIteration?.Index ?? Number.POSITIVE_INFINITY;
     const own = started.find(({ Iteration = 0 }) => Iteration > iteration);
-    if (own ? own.State === 'running' : !converged) return false;
+    if (own ? own.State === 'running' : !IsReached) return false;
     const run = own ?? (this.#sawRun ? started.at(-1) : undefined);
     if (run?.State === 'failed') throw new CliError(`the run failed: ${run.Message ?? ''}`);
     if (run?.State === 'replaced') throw new CliError('the run was replaced by a later one before it was complete');
-    if (run !== undefined || !schedule) this.lines.message('job complete');
+    if (run !== undefined || !Runs) this.lines.message('job complete');
     return true;
   }
 
@@ -133,7 +121,7 @@ class ConvergenceWatcher {
   }
 
   /** Whether the current update is finished. */
-  private isUpdateFinished({ UpdateStatus: status }: Service): boolean {
+  private isUpdateFinished({ Update: status }: Rollout): boolean {
     switch (status?.State) {
       case 'updating':
         this.#rollback = false;

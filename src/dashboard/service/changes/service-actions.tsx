@@ -87,8 +87,8 @@ export function ServiceActions({ service, details }: { service: ServiceRow; deta
   );
 }
 
-function isStoppedByFailures({ update }: ServiceRow): boolean {
-  return update?.state === 'paused' && !/by a user$/.test(update.message ?? '');
+function isStoppedByFailures({ health: { Update } }: ServiceRow): boolean {
+  return Update?.State === 'paused' && !Update.IsByUser;
 }
 
 /** Changes that need no more than the user's consent. `title` is followed by the service's name. */

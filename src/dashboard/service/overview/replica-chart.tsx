@@ -3,7 +3,6 @@ import type { ServiceRow } from '../../../api/dashboard/live-data.js';
 import type { ReplicaCount } from '../../../api/dashboard/replica-count.js';
 import { requestJSON } from '../../data/api.js';
 import { agoText } from '../../data/format.js';
-import { useCluster } from '../../data/live-connection.js';
 
 const hour_ms = 60 * 60 * 1000;
 /** What is known must be worth looking at. */
@@ -18,7 +17,7 @@ interface History {
 
 /** The number of replicas in the last hour, and how many there were to be. */
 export function ReplicaChart({ service }: { service: ServiceRow }) {
-  const { running } = useCluster().replicas(service);
+  const running = service.health.Ready;
   const [history, setHistory] = useState<History>();
   useEffect(() => {
     const load = () =>

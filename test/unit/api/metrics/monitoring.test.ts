@@ -73,7 +73,9 @@ describe('monitoring', () => {
     assert.equal(series.get('shoal_tasks_waiting{reason="resources"}'), 1);
     assert.equal(series.get('shoal_tasks_waiting{reason="platform"}'), 0);
     assert.equal(series.get('shoal_network_free_addresses{network="back"}'), 3); // 8, without both ends, the gateway and two in use
-    assert.ok(series.get('shoal_root_certificate_remaining_days')! > 1000);
+    const days = series.get('shoal_root_certificate_remaining_days')!;
+    assert.ok(days > 1000);
+    assert.equal(series.get('shoal_root_certificate_remaining_seconds')! / 86_400, days);
   });
 
   it('reports services whose last run failed', async () => {
@@ -171,7 +173,7 @@ describe('monitoring', () => {
     fixture.backend.initCluster();
     assert.equal((await scrape()).has('shoal_backup_failed'), false);
     const time = new Date(Date.now() - 3_600_000).toISOString();
-    Object.assign(fixture.backend, { lastBackup: { time, failure: 'no space left' } });
+    Object.assign(fixture.backend, { lastBackup: { time, failure: 'no space left', interval_ms: 86_400_000 } });
     const series = await scrape();
     assert.equal(series.get('shoal_backup_failed'), 1);
     assert.ok(series.get('shoal_backup_age_seconds')! >= 3_600);

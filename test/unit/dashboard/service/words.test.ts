@@ -5,13 +5,7 @@ import { commandLine } from '../../../../src/dashboard/data/format.js';
 import { timelineOf } from '../../../../src/dashboard/data/timeline.js';
 import { describePreview, hasInterruption } from '../../../../src/dashboard/service/changes/preview-words.js';
 import { rollbackLabel, rollbackWarning } from '../../../../src/dashboard/service/changes/rollback.js';
-import { findShortages } from '../../../../src/dashboard/service/overview/shortage.js';
 import { describeSpecChange } from '../../../../src/dashboard/service/overview/spec-change.js';
-import {
-  describeCulprit,
-  describeMessage,
-  findCulprit,
-} from '../../../../src/dashboard/service/overview/update-failure.js';
 
 const since = '2030-01-01T10:00:00Z';
 const node = (name: string, state = 'ready'): NodeRow => ({
@@ -30,6 +24,7 @@ const web: ServiceRow = {
   image: 'web:2',
   mode: 'replicated',
   replicas: 3,
+  health: { ID: 'web', Name: 'web', State: 'running', IsUp: true, Ready: 3, Desired: 3, Shortages: [] },
   createdAt: since,
   updatedAt: since,
 };
@@ -57,92 +52,7 @@ function clusterOf(shown: ServiceRow, tasks: readonly TaskRow[]): ClusterState {
   return cluster;
 }
 
-function shortagesOf(tasks: readonly TaskRow[], service: Partial<ServiceRow> = {}): string[] {
-  const shown = { ...web, ...service };
-  const cluster = clusterOf(shown, tasks);
-  return findShortages(cluster, shown).map(
-    ({ tasks: names, reason, advice }) => `${names.join(', ')}: ${reason}${advice && ` | ${advice}`}`,
-  );
-}
-
 describe('the page of a service says in words', () => {
-  const running = [1, 2].map((slot) => task(slot, 'running', { node: 'node-1' }));
-
-  it('which volume a replica waits for, and does not advise another node or image', () => {
-    for (const [state, error, text] of [
-      [
-        'pending',
-        'waits for node2, which has the volume data (insufficient resources); to start',
-        /only where its data/,
-      ],
-      ['pending', 'waits, because no node has all of its volumes: a is on node1', /on different nodes/],
-      ['pending', 'waits, because the volume data has disappeared from node2: bring it back', /disk is mounted/],
-      ['pending', 'no suitable node (the external volume data does not exist on node1: create it)', /volume ls/],
-      ['pending', 'no suitable node (the volume data on node1, node2 has other options than the service', /volume ls/],
-      ['starting', 'waits for the container web.3.x to stop, which has the volume data', /web\.3\.x to stop/],
-      ['rejected', 'the volume registry has disappeared from this node', /disk is mounted/],
-    ] as const)
-      assert.match(shortagesOf([...running, task(3, state, { error })])[0]!, text);
-  });
-
-  it('why replicas are missing, and what helps', () => {
-    const lacking = { error: 'no suitable node (insufficient resources on 2 nodes)' };
-    assert.match(
-      shortagesOf([running[0]!, task(2, 'pending', lacking), task(3, 'pending', lacking)])[0]!,
-      /^web\.2, web\.3: waiting for a node: no suitable node \(insufficient .*\) \| Each task reserves more/,
-    );
-    const stopped = { desired: 'shutdown', node: 'node-1' };
-    const failed = [
-      { ...task(3, 'failed', { ...stopped, exitCode: 137 }), id: 'a' },
-      { ...task(3, 'failed', { ...stopped, exitCode: 1, since: '2030-01-01T09:00:00Z' }), id: 'b' },
-      task(3, 'ready', { node: 'node-1', desired: 'ready' }),
-    ];
-    assert.deepEqual(shortagesOf([...running, ...failed]), [
-      'web.3: failed 2 times, last with exit code 137 | It was killed, mostly because it used more memory than its limit allows.',
-    ]);
-    const missing = task(3, 'rejected', { node: 'node-1', error: 'No such image: web:2' });
-    assert.match(shortagesOf([...running, missing])[0]!, /^web\.3: failed: No such image: web:2 \| Check the name/);
-    assert.deepEqual(shortagesOf([...running, task(3, 'preparing', { node: 'node-1' })]), [
-      'web.3: getting the image on node-1',
-    ]);
-    assert.match(
-      shortagesOf([...running, task(3, 'running', { node: 'node-2' })])[0]!,
-      /^web\.3: on node-2, which is down/,
-    );
-    assert.deepEqual(shortagesOf(running, { update: { state: 'paused' } }), [
-      '1 task: not started, because the update is paused',
-    ]);
-    assert.deepEqual(shortagesOf([...running, task(3, 'running', { node: 'node-1' })]), []);
-  });
-
-  it('which task stopped an update, also when the named one has left the history', () => {
-    const id = 'uj7e2zff'.padEnd(25, '0');
-    const message = `update paused due to failure or early termination of task ${id}`;
-    const paused: ServiceRow = { ...web, update: { state: 'paused', startedAt: since, message } };
-    const failed = task(1, 'failed', { image: 'web:2', exitCode: 3, desired: 'shutdown' });
-    const earlier = { ...failed, id: 'earlier', since: '2030-01-01T09:00:00Z', exitCode: 9 };
-    const culpritOf = (service: ServiceRow, tasks: readonly TaskRow[]) => {
-      const cluster = clusterOf(service, tasks);
-      const culprit = findCulprit(cluster, service);
-      return culprit && describeCulprit(cluster, culprit);
-    };
-    assert.equal(
-      culpritOf(paused, [failed, { ...failed, id, slot: 2, exitCode: 4 }]),
-      'web.2 of web:2 failed with exit code 4',
-    );
-    assert.equal(culpritOf(paused, [earlier, failed]), 'web.1 of web:2 failed with exit code 3');
-    assert.equal(culpritOf(paused, [earlier]), undefined);
-    const byUser = { ...paused, update: { state: 'paused', message: 'update paused by a user' } };
-    assert.equal(culpritOf(byUser, [failed]), undefined);
-    const rolledBack = { ...web, image: 'web:1', update: { state: 'rollback_completed', startedAt: since } };
-    assert.equal(culpritOf(rolledBack, [failed]), 'web.1 of web:2 failed with exit code 3');
-
-    assert.equal(describeMessage(message, true), '');
-    assert.match(describeMessage(message, false), /^A new task failed or ended early, .*history\.$/);
-    assert.equal(describeMessage(`${message}; start-first is not possible`, true), 'Start-first is not possible.');
-    assert.equal(describeMessage('update paused by a user', false), 'Update paused by a user.');
-  });
-
   it('where each argument of a command ends', () => {
     assert.equal(commandLine(['sh', '-c', 'exit 3', '', "it's"]), `sh -c 'exit 3' '' 'it'\\''s'`);
   });

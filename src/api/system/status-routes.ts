@@ -1,0 +1,38 @@
+import { judgeRollout } from '../../manager/status/judge-service.js';
+import { ShoalError } from '../../model/errors.js';
+import { stackLabel } from '../../model/service/stack-label.js';
+import { type Api, type RequestContext, requireManager } from '../http/request-context.js';
+import { sendJSON, sendJSONList } from '../http/response.js';
+import type { Route } from '../http/router.js';
+import { resolveReference } from '../objects/resolve-reference.js';
+import { filledBoard, managerFacts } from './status.js';
+
+export const statusRoutes: readonly Route[] = [
+  { method: 'GET', pattern: '/shoal/status', access: 'viewers', handle: status },
+  { method: 'GET', pattern: '/shoal/rollouts', access: 'viewers', handle: rollouts },
+];
+
+/** Without a leader it answers by what this manager has, and says so. */
+async function status(api: Api, context: RequestContext): Promise<void> {
+  const manager = requireManager(api);
+  const current = await manager.read().catch((thrown: unknown) => {
+    if (!(thrown instanceof ShoalError && ['no-leader', 'unavailable'].includes(thrown.code))) throw thrown;
+    return undefined;
+  });
+  const now_ms = api.clock.now();
+  const board = await filledBoard(current ?? manager.view, now_ms);
+  const facts = managerFacts(api.backend, manager, now_ms);
+  const leaderless = new Map([...facts.managers].map(([id, state]) => [id, { ...state, leader: false }]));
+  sendJSON(context, 200, board.report(current ? facts : { ...facts, managers: leaderless }, now_ms));
+}
+
+async function rollouts(api: Api, context: RequestContext): Promise<void> {
+  const manager = requireManager(api);
+  const [reference, stack] = [context.query.get('service'), context.query.get('stack')];
+  if (!reference === !stack) throw new ShoalError('invalid-argument', 'expected either the parameter service or stack');
+  const view = await manager.read();
+  const services = reference
+    ? [resolveReference(view, 'Service', reference)]
+    : [...view.list('Service')].filter(({ Spec }) => Spec?.Labels[stackLabel] === stack);
+  await sendJSONList(context, services, (service) => judgeRollout({ view, service, now_ms: api.clock.now() }));
+}

@@ -1,0 +1,48 @@
+import { abbreviatedList } from '../../model/node/node-names.js';
+import type { Problem, StatusReport } from '../../model/status/report.js';
+import { countOf } from '../../model/wording.js';
+import type { CommandSpec } from '../base/command-line/command.js';
+import { CliError, isUnknownToDaemon } from '../base/errors.js';
+import { inspectFormatFlag } from '../base/output/inspect.js';
+import { parseTemplate } from '../base/output/list-format.js';
+import { oneLine } from '../base/output/table.js';
+
+/** The dashboard's first page. Fails when something needs attention, in any format. */
+export const status: CommandSpec = {
+  usage: '[OPTIONS]',
+  operands: { min: 0, max: 0 },
+  flags: [inspectFormatFlag],
+  async run(context, values) {
+    const format = values.get(inspectFormatFlag) ?? '';
+    const render = format === '' ? describe : format === 'json' ? JSON.stringify : await parseTemplate(format);
+    const report = await context.client.get<StatusReport>('/shoal/status').catch((thrown: unknown) => {
+      if (!isUnknownToDaemon(thrown)) throw thrown;
+      throw new CliError('the daemon has no status: that needs Shoal 0.3.0 or newer there', { cause: thrown });
+    });
+    context.out.write(`${render(report)}\n`);
+    const { length } = report.Problems;
+    if (length > 0) throw new CliError(`${countOf(length, 'problem needs', 'problems need')} your attention`);
+  },
+};
+
+function describe({ Summary, Services, Problems }: StatusReport): string {
+  const others = Services.filter(({ IsUp }) => !IsUp).map(({ Name, State }) => `${Name} (${State})`);
+  const summary = [
+    `Nodes:     ${Summary.NodesActive} of ${Summary.Nodes} take tasks`,
+    `Services:  ${Summary.ServicesUp} of ${Summary.Services} are up${others.length === 0 ? '' : `; not ${abbreviatedList(others)}`}`,
+    `Tasks:     ${Summary.TasksRunning} running`,
+    `Stacks:    ${Summary.Stacks}`,
+  ].join('\n');
+  return [summary, ...(Problems.length === 0 ? ['Nothing needs your attention'] : Problems.map(describeProblem))].join(
+    '\n\n',
+  );
+}
+
+function describeProblem({ Severity, Message, Details, Remedy, Command, Facts }: Problem): string {
+  const commands = [Command, Facts.task ? `shoal service logs --tail 10 ${Facts.task}` : ''];
+  const lines = [`${Severity}: ${Message}`, Details, Remedy, ...commands.map((command) => command && `$ ${command}`)];
+  return lines
+    .filter((line) => line !== '')
+    .map(oneLine)
+    .join('\n  ');
+}

@@ -1,0 +1,45 @@
+import { type FeatureStatus, serviceProblem } from '../../manager/status/judgement.js';
+import { canaryProgress, describeCanaryRequests, openCanariesOf } from '../../model/service/canary-status.js';
+
+export const canariesStatus: FeatureStatus = {
+  judge(found, { service }) {
+    const canaries = openCanariesOf(service);
+    const { Name, Update } = found.health;
+    if (canaries === undefined || Update?.Progress === undefined) return found;
+    const result = canaries.Message || describeCanaryRequests(canaries);
+    if (canaries.State === 'failed' && Update.State === 'paused') {
+      const problem = serviceProblem('canaries-failed', service, {
+        Severity: 'error',
+        Message: `The canaries of ${Name} have failed`,
+        Details: Update.Culprit?.Message ?? result,
+        Remedy: 'Its other tasks are as they were. Roll it back:',
+        Command: `shoal service rollback ${Name}`,
+      });
+      return { ...found, problems: [problem, ...found.problems.filter(({ Code }) => Code !== 'update-paused')] };
+    }
+    if (canaries.State !== 'observing' && canaries.State !== 'passed') return found;
+    const step = canaries.State === 'passed' ? 'have passed, and wait to be promoted' : 'are being observed';
+    const Message = `The canaries ${step}. They get ${canaries.Share}% of new connections; ${result}.`;
+    const health = { ...found.health, Update: { ...Update, Progress: { ...Update.Progress, Message } } };
+    if (canaries.State === 'observing') return { ...found, health };
+    const problem = serviceProblem('promotion-awaited', service, {
+      Severity: 'warning',
+      Message: `The update of ${Name} waits for you`,
+      Details: `Its canaries have passed: ${result}.`,
+      Remedy: 'Look at it, and promote it:',
+      Command: `shoal service promote ${Name}`,
+    });
+    return { ...found, health, problems: [...found.problems, problem] };
+  },
+  rollout(found, { service }) {
+    const Note = canaryProgress(service);
+    return Note === undefined ? found : { ...found, Note, IsReached: false };
+  },
+  gauges: {
+    shoal_service_canary_state: {
+      help: 'Services that have had canaries, by the state of the last ones',
+      isState: true,
+      read: ({ CanaryStatus }) => CanaryStatus?.State,
+    },
+  },
+};

@@ -1,0 +1,88 @@
+import { observedRun } from '../../manager/reconcile/slots/observed-run.js';
+import {
+  atRest,
+  type FeatureStatus,
+  type JudgedService,
+  type Judgement,
+  serviceProblem,
+} from '../../manager/status/judgement.js';
+import { isJob } from '../../model/service/service-mode.js';
+import type { Problem } from '../../model/status/report.js';
+import { describeNextRun, hasTaskFailed } from '../../model/status/rollout.js';
+import type { ScheduledRun } from '../../model/types.js';
+import { scheduleOf } from './schedule.js';
+
+/** With the default restart policy a run whose tasks fail never ends. */
+const failures_max = 3;
+
+export const schedulesStatus: FeatureStatus = {
+  judge(given, of) {
+    const schedule = scheduleOf(of.service);
+    if (schedule === undefined) return given;
+    const runs = runsOf(of);
+    const found = schedule.replicas === undefined ? given : withoutPauseByRun(given);
+    const failure = runProblem(of, runs);
+    // Runs have an outcome of their own.
+    const finalFailure = runs.length === 0 ? found.finalFailure : undefined;
+    const problems = failure
+      ? [failure, ...found.problems.filter(({ Code }) => !ofTasks.includes(Code))]
+      : found.problems;
+    // A service of swarm-cronjob may have tasks that no run has started.
+    const hasEnded = isJob(of.service.Spec?.Mode) || ['stopped', 'complete', 'failed'].includes(found.health.State);
+    const next_ms = schedule.isSuspended ? undefined : schedule.times.next(of.now_ms);
+    const NextStart = next_ms === undefined ? undefined : new Date(next_ms).toISOString();
+    const validUntil_ms = Math.min(found.validUntil_ms, next_ms ?? Number.POSITIVE_INFINITY);
+    const judged = { ...found, health: { ...found.health, NextStart }, finalFailure, problems, validUntil_ms };
+    if (!hasEnded || finalFailure || runs.some(({ State }) => State === 'running')) return judged;
+    const resting = atRest(judged, 'scheduled', describeNextRun(NextStart));
+    return { ...resting, problems: problems.filter(({ Code }) => !ofTasks.includes(Code)) };
+  },
+  rollout(found, of, { health: { State, Message = '', Update } }) {
+    if (scheduleOf(of.service) === undefined) return found;
+    const withRuns = { ...found, Runs: runsOf(of), Update: Update && found.Update };
+    if (State !== 'scheduled') return withRuns;
+    return { ...withRuns, IsReached: true, Waiting: undefined, Note: { Subject: 'schedule', Message } };
+  },
+  gauges: {
+    shoal_service_last_run_failed: {
+      help: 'Whether the last run of a service with a schedule failed or was missed, or the present one has failed three times',
+      read: (service, { problems }) =>
+        scheduleOf(service) && Number(problems.some(({ Code }) => Code === 'run-failed')),
+    },
+  },
+};
+
+/** Problems that the outcome of a run takes the place of. */
+const ofTasks = ['tasks-failing', 'service-failed', 'replicas-missing'];
+
+function runsOf({ view, service }: JudgedService): ScheduledRun[] {
+  return service.ScheduleStatus?.Runs.map((run) => observedRun(service, run, view.tasksOfService(service.ID))) ?? [];
+}
+
+/** The tool swarm-cronjob starts a run by an update, which pauses when the task ends, however well. */
+function withoutPauseByRun(found: Judgement): Judgement {
+  const { State, IsByUser, Culprit } = found.health.Update ?? {};
+  if (State !== 'paused' || IsByUser || (Culprit && Culprit.State !== 'complete')) return found;
+  const problems = found.problems.filter(({ Code }) => Code !== 'update-paused');
+  return { ...found, problems, health: { ...found.health, Update: undefined } };
+}
+
+function runProblem({ view, service }: JudgedService, runs: readonly ScheduledRun[]): Problem | undefined {
+  const last = runs.findLast(({ State }) => State !== 'running' && State !== 'skipped');
+  const { StartedAt } = runs.findLast((run) => run.StartedAt !== '') ?? {};
+  const failed = [...view.tasksOfService(service.ID)]
+    .filter((task) => StartedAt !== undefined && hasTaskFailed(task) && task.CreatedAt >= StartedAt)
+    .sort((a, b) => b.CreatedIndex - a.CreatedIndex);
+  const isStuck = failed.length >= failures_max && runs.some(({ State }) => State === 'running');
+  if (!isStuck && last?.State !== 'failed' && last?.State !== 'missed') return undefined;
+  const name = service.Spec?.Name;
+  const outcome = last?.State === 'missed' ? 'was missed' : 'failed';
+  return serviceProblem('run-failed', service, {
+    Severity: 'error',
+    Message: isStuck ? `The run of ${name} fails again and again` : `The last run of ${name} ${outcome}`,
+    Details: (isStuck ? failed[0]?.Status?.Err : last?.Message) ?? '',
+    Remedy: 'This is over when a run completes. To see its runs:',
+    Command: `shoal service runs ${name}`,
+    Facts: failed[0] ? { task: failed[0].ID } : {},
+  });
+}

@@ -1,0 +1,69 @@
+import type { ReasonCode } from '../../model/reasons/codes.js';
+import { reasonCodeOf } from '../../model/reasons/reasons.js';
+import type { Task } from '../../model/types.js';
+
+const volumeAdvice =
+  'The task needs the volume as the service describes it. The command shoal volume ls shows what the nodes have.';
+const versionAdvice = 'Nodes run versions that are too old for what the service uses. Upgrade them.';
+
+/** What helps a task that waits or has failed. */
+const adviceByCode: Readonly<Partial<Record<ReasonCode, string>>> = {
+  'node-unavailable': 'Nodes are drained, paused or down. Activate one, or start it again.',
+  resources:
+    'Each task reserves more CPU or memory than a node has left. Reserve less, remove other tasks, or add a node.',
+  'shoal-version': versionAdvice,
+  'engine-version': versionAdvice,
+  gpu: 'The service needs a GPU, which no node with room has.',
+  plugin: 'No node has the volume or network plugin that the service needs. Install it.',
+  constraint: 'No node fits the placement constraints of the service. Label a node, or change them.',
+  platform: 'The image was not built for the processors of these nodes. Use one for several platforms.',
+  'host-port': 'The published port is in use on each node that would do. Free it, or publish in ingress mode.',
+  'max-replicas': 'The service allows a limited number of tasks on a node. Allow more, or add a node.',
+  'volume-node': 'The task runs only where its data is. Let that node take it again.',
+  'volumes-apart': 'Its volumes are on different nodes. Copy the data to one, or remove a mount.',
+  'volume-missing': "The node's engine no longer has the volume. Check that its disk is mounted.",
+  'volume-external': volumeAdvice,
+  'volume-unshared': volumeAdvice,
+  'volume-different': volumeAdvice,
+  'volume-in-use': 'Two containers must not write to one volume at once.',
+  dependency: 'It starts once the other service is that far.',
+  'dependency-missing': 'Create that service, or remove the dependency.',
+  'address-in-use': 'Another task has the address that it asks for.',
+  'addresses-exhausted': 'The network has no address left.',
+  'image-unavailable': 'Check the name of the image, and that the nodes may pull it.',
+};
+
+const adviceByExitCode: Readonly<Record<number, string>> = {
+  125: 'The engine could not start its container.',
+  126: 'The command of the container cannot be executed.',
+  127: 'The command of the container does not exist in the image.',
+  137: 'It was killed, mostly because it used more memory than its limit allows.',
+  139: 'It crashed with a memory error.',
+};
+
+export const adviceFor = ({ Status }: Task): string => adviceByCode[reasonCodeOf(Status) ?? 'no-node'] ?? '';
+
+/** What is known about the last of `count` failures of a task. `mayBeMore`: earlier ones are no longer known. */
+export function explainFailure(task: Task, count = 1, mayBeMore = false): { Message: string; Remedy: string } {
+  const times = count > 1 ? `failed ${mayBeMore ? 'at least ' : ''}${count} times, last` : 'failed';
+  const { State, Err = '', ContainerStatus } = task.Status ?? {};
+  const advice = adviceFor(task);
+  if (State === 'rejected' || advice !== '') {
+    const Remedy = advice || 'The engine could not make its container.';
+    return { Message: `${times}: ${Err || 'rejected by its node'}`, Remedy };
+  }
+  const exitCode = ContainerStatus?.ExitCode ?? 0;
+  const cause = exitCode ? `with exit code ${exitCode}` : Err ? `with ${Err}` : 'because it ended';
+  return { Message: `${times} ${cause}`, Remedy: adviceByExitCode[exitCode] ?? 'Its last lines may say why.' };
+}
+
+/** What a task does on its way to run. */
+export const stepWords: Readonly<Record<string, string>> = {
+  new: 'about to get a node',
+  pending: 'waiting for a node',
+  assigned: 'about to start',
+  accepted: 'about to start',
+  preparing: 'getting the image',
+  ready: 'prepared, and waiting for its turn',
+  starting: 'starting, or waiting for the health check',
+};

@@ -1,0 +1,180 @@
+import * as features from '../../features/status.js';
+import { factsOf } from '../../model/reasons/reasons.js';
+import { isJob } from '../../model/service/service-mode.js';
+import type { Problem, ServiceHealth } from '../../model/status/report.js';
+import { hasTaskFailed, measureRollout, type Rollout } from '../../model/status/rollout.js';
+import { isFinal } from '../../model/task/task-states.js';
+import type { Task } from '../../model/types.js';
+import { explainFailure } from './advice.js';
+import { type FeatureStatus, type JudgedService, type Judgement, serviceProblem } from './judgement.js';
+import {
+  isNodeUp,
+  isTaskWanted,
+  runsOnLiveNode,
+  ServiceSlots,
+  type SlotHistory,
+  stateTimeOf,
+} from './service-slots.js';
+import { findShortages } from './shortages.js';
+import { pausedUpdateProblem, reportUpdate } from './update-report.js';
+
+export const featureStatuses: readonly FeatureStatus[] = Object.values(features);
+
+/** Of a service that has all of its replicas: fewer may be chance. */
+const failures_min = 3;
+/** Time enough to get an image, and to become healthy. */
+const start_ms_max = 10 * 60_000;
+/** What a service waits for changes without it. */
+const dependencyCheck_ms = 1_000;
+
+/** Whether the service is up, and what of it needs attention. The one place that says so. */
+export function judgeService(of: JudgedService): Judgement {
+  return judgeSlots(new ServiceSlots(of), []);
+}
+
+/** How far the service has come towards its present spec. */
+export function judgeRollout(of: JudgedService): Rollout {
+  const slots = new ServiceSlots(of);
+  const judgement = judgeSlots(slots, []);
+  const tasks = slots.tasks
+    .filter((task) => slots.hasPresentSpec(task))
+    .map((task) => (task.NodeID === '' ? { ...task, NodeID: task.TargetNodeID } : task));
+  const measured = measureRollout(of.service, tasks, (id) => isNodeUp(of.view, id));
+  // With a task history limit of 0 or 1, only its successor knows of a task that failed.
+  const known = new Set(measured.Failures.map(({ Slot }) => Slot));
+  const forgotten = tasks.flatMap((task) =>
+    known.has(slots.keyOf(task)) ? [] : task.Failures.slice(-1).map(({ At }) => ({ Slot: slots.keyOf(task), At })),
+  );
+  const found = { ...measured, Failures: [...measured.Failures, ...forgotten], FinalFailure: judgement.finalFailure };
+  return featureStatuses.reduce<Rollout>((last, { rollout }) => rollout?.(last, of, judgement) ?? last, found);
+}
+
+/** `dependents`: the services that are judged by this one. */
+function judgeSlots(slots: ServiceSlots, dependents: readonly string[]): Judgement {
+  const { view, service } = slots;
+  const runsToEnd = isJob(service.Spec?.Mode);
+  const Desired = slots.desiredCount();
+  const unfinished = slots.wanted().filter((slot) => !slots.isComplete(slot));
+  const lacking = unfinished.filter((slot) => !slots.isRunning(slot));
+  const completed = slots.wanted().length - unfinished.length;
+  const Ready = Math.min(Desired, completed + (runsToEnd ? 0 : unfinished.length - lacking.length));
+  const Shortages = Ready < Desired ? findShortages(slots, lacking, Desired - Ready) : [];
+  const finalFailure = Ready < Desired ? findFinalFailure(slots, lacking, dependents) : undefined;
+  const worst = finalFailure ? 'failed' : Shortages[0]?.State;
+  const fault = runsToEnd && worst === 'starting' && lacking.length < unfinished.length ? undefined : worst;
+  const health: ServiceHealth = {
+    ID: service.ID,
+    Name: service.Spec?.Name ?? '',
+    State: fault ?? (Desired === 0 ? 'stopped' : completed >= Desired ? 'complete' : 'running'),
+    IsUp: fault === undefined,
+    Ready,
+    Desired,
+    Shortages,
+    Update: reportUpdate(slots),
+  };
+  const isWaiting = (task: Task) => isTaskWanted(task) && task.Status?.State === 'pending' && task.Status.Err !== '';
+  const waiting = finalFailure ? [] : slots.all.map(([task]) => task).filter(isWaiting);
+  const problems = [
+    pausedUpdateProblem(service, health.Update),
+    finalFailure ? finalProblem(slots, finalFailure) : failureProblem(slots, health),
+  ].filter((problem) => problem !== undefined);
+  const isUnexplained = !health.IsUp && problems.length + waiting.length === 0;
+  const found: Judgement = {
+    health,
+    problems: isUnexplained ? overdueProblems(slots, health, lacking) : problems,
+    finalFailure,
+    waiting,
+    runningTasks: [...view.tasksOfService(service.ID)].filter((task) => runsOnLiveNode(view, task)).length,
+    validUntil_ms: slots.validUntil_ms,
+  };
+  return featureStatuses.reduce((last, { judge }) => judge?.(last, slots) ?? last, found);
+}
+
+/** A task that has ended badly and gets no successor, or such a task of a service that this one waits for. */
+function findFinalFailure(
+  slots: ServiceSlots,
+  lacking: readonly SlotHistory[],
+  dependents: readonly string[],
+): Rollout['FinalFailure'] {
+  const { view, service, now_ms } = slots;
+  // An update has an outcome of its own, and replaces tasks of another spec.
+  const isUpdating = ['updating', 'rollback_started'].includes(service.UpdateStatus?.State ?? '');
+  const [task] = lacking.find((slot) => !isUpdating && slots.isAbandoned(slot) && slots.hasPresentSpec(slot[0])) ?? [];
+  if (task !== undefined) {
+    const { State = '', Err } = task.Status ?? {};
+    const what = Err || (isFinal(State) ? `its state is ${State}` : 'its node is down');
+    const isNever = service.Spec?.TaskTemplate?.RestartPolicy?.Condition === 'none';
+    const why = isNever ? 'the restart condition is none' : 'its attempts are used up';
+    const Message = `${what}; task ${task.Name || task.ID} is not restarted: ${why}`;
+    return { Message, Task: { ID: task.ID, Slot: slots.keyOf(task) } };
+  }
+  const awaited = lacking.map(([{ Status }]) => factsOf(Status, 'dependency')).find((facts) => facts !== undefined);
+  const other = awaited && view.byName('Service', awaited.service);
+  if (awaited === undefined || other === undefined || dependents.includes(other.ID)) return undefined;
+  slots.validUntil_ms = Math.min(slots.validUntil_ms, now_ms + dependencyCheck_ms);
+  const theirs = new ServiceSlots({ view, service: other, now_ms });
+  const { finalFailure } = judgeSlots(theirs, [...dependents, service.ID]);
+  // All of its tasks must complete, but one that runs is enough.
+  const isHopeless =
+    awaited.condition === 'completed' ||
+    !finalFailure?.Task ||
+    theirs.wanted().every((slot) => theirs.isAbandoned(slot));
+  if (finalFailure === undefined || !isHopeless) return undefined;
+  return { Message: `waits for ${awaited.service} in vain: ${finalFailure.Message}` };
+}
+
+function finalProblem({ service }: ServiceSlots, { Message, Task }: NonNullable<Rollout['FinalFailure']>): Problem {
+  const name = service.Spec?.Name;
+  return serviceProblem('service-failed', service, {
+    Severity: 'error',
+    Message: `${name} ${Task ? 'has failed' : 'cannot start'}`,
+    Details: Message,
+    Remedy: Task ? 'Mend the cause, and start it again:' : 'Mend the service that it waits for.',
+    ...(Task && { Command: `shoal service update --force ${name}`, Facts: { task: Task.ID } }),
+  });
+}
+
+/** One problem, whether its tasks happen to run now or not. */
+function failureProblem(slots: ServiceSlots, { Name, Shortages: [worst] }: ServiceHealth): Problem | undefined {
+  if (worst?.State === 'failing') {
+    return serviceProblem('tasks-failing', slots.service, {
+      Severity: 'error',
+      Message: `${worst.Tasks} ${worst.Message}`,
+      Remedy: worst.Remedy,
+      Facts: worst.TaskID ? { task: worst.TaskID } : {},
+    });
+  }
+  const failing = slots.all.filter(
+    (slot) => isTaskWanted(slot[0]) && !slots.isComplete(slot) && slots.recentFailures(slot).length > 0,
+  );
+  const count = failing.flatMap((slot) => slots.recentFailures(slot)).length;
+  if (count < failures_min) return undefined;
+  const failed = failing.flatMap((slot) => slot.filter(hasTaskFailed));
+  const [last] = failed.sort((a, b) => (stateTimeOf(a) < stateTimeOf(b) ? 1 : -1));
+  const atLeast = failing.some((slot) => slots.isHistoryFull(slot)) ? 'at least ' : '';
+  return serviceProblem('tasks-failing', slots.service, {
+    Severity: 'warning',
+    Message: `Tasks of ${Name} ended ${atLeast}${count} times within 15 minutes`,
+    Remedy: 'What it wrote last may say why it does not stay up.',
+    ...(last && { Details: `The last one ${explainFailure(last).Message}.`, Facts: { task: last.ID } }),
+  });
+}
+
+/** Replicas that are on their way are no problem, unless they never arrive. */
+function overdueProblems(
+  slots: ServiceSlots,
+  { Name, Shortages }: ServiceHealth,
+  lacking: readonly SlotHistory[],
+): Problem[] {
+  const times = lacking.length === 0 ? [slots.service.UpdatedAt] : lacking.map(([task]) => stateTimeOf(task));
+  if (times.every((time) => slots.isWithin(time, start_ms_max))) return [];
+  return [
+    serviceProblem('replicas-missing', slots.service, {
+      Severity: 'warning',
+      Message: `${Name} has lacked replicas for more than 10 minutes`,
+      Details: Shortages.map(({ Tasks, Message }) => `${Tasks}: ${Message}`).join('; '),
+      Remedy: 'See what its tasks do:',
+      Command: `shoal service ps ${Name}`,
+    }),
+  ];
+}

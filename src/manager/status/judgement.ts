@@ -1,0 +1,59 @@
+import type { Problem, ServiceHealth } from '../../model/status/report.js';
+import type { Rollout } from '../../model/status/rollout.js';
+import type { Service, Task } from '../../model/types.js';
+import type { View } from '../../store/view.js';
+
+/** All that is to be said of one service. */
+export interface Judgement {
+  health: ServiceHealth;
+  problems: readonly Problem[];
+  finalFailure?: Rollout['FinalFailure'];
+  /** Its tasks that cannot get a node. Those of all services that lack the same are one problem. */
+  waiting: readonly Task[];
+  /** Tasks that run, of any spec and also those that are to stop. */
+  runningTasks: number;
+  /** From this time on it may be otherwise, although neither the service nor its tasks and their nodes have changed. */
+  validUntil_ms: number;
+}
+
+/** A service at a time: milliseconds since 1970. */
+export interface JudgedService {
+  view: View;
+  service: Service;
+  now_ms: number;
+}
+
+/** A feature's word on the state of the cluster, listed in src/features/status.ts. All of it is pure. */
+export interface FeatureStatus {
+  /** Amends what was found of a service: its state, its problems. */
+  judge?(found: Judgement, of: JudgedService): Judgement;
+  /** Amends what commands wait for. */
+  rollout?(found: Rollout, of: JudgedService, judgement: Judgement): Rollout;
+  /** Problems of something else than a service. Asked every second while a dashboard is open. */
+  problems?(view: View, now_ms: number): Problem[];
+  /** Metrics of each service that has a value, by their names. With `isState` the value is a text, which becomes the label `state`. */
+  gauges?: Readonly<
+    Record<
+      string,
+      { help: string; isState?: true; read(service: Service, judgement: Judgement): number | string | undefined }
+    >
+  >;
+}
+
+type ProblemWords = Pick<Problem, 'Severity' | 'Message' | 'Remedy'> &
+  Partial<Pick<Problem, 'Details' | 'Command' | 'Facts'>>;
+
+/** `subject` tells it from other problems with the code: an id, never a name or a number that may change. */
+export function newProblem(Code: string, subject: string, words: ProblemWords): Problem {
+  const { Severity, Message, Details = '', Remedy, Command = '', Facts = {} } = words;
+  return { ID: subject === '' ? Code : `${Code}:${subject}`, Code, Severity, Message, Details, Remedy, Command, Facts };
+}
+
+export function serviceProblem(code: string, { ID, Spec }: Service, words: ProblemWords): Problem {
+  return newProblem(code, ID, { ...words, Facts: { service: Spec?.Name ?? '', serviceID: ID, ...words.Facts } });
+}
+
+/** A service that is up, although it has no tasks now. */
+export function atRest(found: Judgement, State: string, Message: string): Judgement {
+  return { ...found, health: { ...found.health, State, Message, IsUp: true, Ready: 0, Desired: 0, Shortages: [] } };
+}

@@ -1,0 +1,151 @@
+import { nodeDisplayName } from '../../model/node/node-names.js';
+import { isGlobal, isJob, totalCompletions } from '../../model/service/service-mode.js';
+import { hasTaskFailed, mayComplete, monitorPeriod_ms } from '../../model/status/rollout.js';
+import { isFinal, isStopRequested } from '../../model/task/task-states.js';
+import type { Service, Task } from '../../model/types.js';
+import type { View } from '../../store/view.js';
+import { isOlder } from '../reconcile/slots/task-state.js';
+import { isInTheFuture, parseTime } from '../reconcile/time.js';
+import { CurrentTasks } from '../reconcile/updates/current-tasks.js';
+import type { JudgedService } from './judgement.js';
+
+/** Older failures say nothing about how a service runs now. */
+const recentFailure_ms = 15 * 60_000;
+
+/** The tasks of one replica, or of one node of a global service: the one that is wanted first, then the newest. */
+export type SlotHistory = readonly [present: Task, ...earlier: Task[]];
+
+export function isNodeUp(view: View, nodeID: string): boolean {
+  const node = view.get('Node', nodeID);
+  return node !== undefined && node.Status?.State !== 'down';
+}
+
+/** The state of a task on a lost node is unknown, so it does not count as running. */
+export const runsOnLiveNode = (view: View, task: Task): boolean =>
+  task.Status?.State === 'running' && isNodeUp(view, task.NodeID);
+
+export const isTaskWanted = ({ DesiredState }: Task): boolean => !isStopRequested(DesiredState);
+
+/** RFC 3339: when its state last changed. */
+export const stateTimeOf = ({ Status, CreatedAt }: Task): string => Status?.AppliedAt || Status?.Timestamp || CreatedAt;
+
+/** The tasks of a service, or of a job's present iteration, by their slots, and what each slot amounts to. */
+export class ServiceSlots implements JudgedService {
+  readonly view: View;
+  readonly service: Service;
+  readonly now_ms: number;
+  readonly tasks: readonly Task[];
+  readonly all: readonly SlotHistory[];
+  /** When the first answer given so far changes by time alone. */
+  validUntil_ms = Number.POSITIVE_INFINITY;
+  readonly #current: CurrentTasks;
+
+  constructor({ view, service, now_ms }: JudgedService) {
+    this.view = view;
+    this.service = service;
+    this.now_ms = now_ms;
+    this.#current = new CurrentTasks(view);
+    const iteration = service.JobStatus?.JobIteration?.Index ?? 0;
+    const isOfRun = ({ JobIteration }: Task) => !isJob(service.Spec?.Mode) || (JobIteration?.Index ?? 0) === iteration;
+    this.tasks = [...view.tasksOfService(service.ID)].filter((task) => isOfRun(task) && task.DesiredState !== 'remove');
+    const slots = new Map<string, [Task, ...Task[]]>();
+    for (const task of this.tasks) {
+      const slot = slots.get(this.keyOf(task));
+      if (slot) slot.push(task);
+      else slots.set(this.keyOf(task), [task]);
+    }
+    const inOrder = (a: Task, b: Task) => Number(isTaskWanted(b)) - Number(isTaskWanted(a)) || (isOlder(a, b) ? 1 : -1);
+    this.all = Array.from(slots.values(), (slot) => slot.sort(inOrder)).sort(
+      ([a], [b]) => a.Slot - b.Slot || (this.keyOf(a) < this.keyOf(b) ? -1 : 1),
+    );
+  }
+
+  keyOf(task: Task): string {
+    return isGlobal(this.service.Spec?.Mode) ? task.NodeID || task.TargetNodeID : String(task.Slot);
+  }
+
+  /** As the command line names it: `web.2`, or `web.node-1` of a global service. */
+  nameOf(task: Task): string {
+    const key = this.keyOf(task);
+    return `${this.service.Spec?.Name}.${isGlobal(this.service.Spec?.Mode) ? this.nodeName(key) : key}`;
+  }
+
+  nodeName(nodeID: string): string {
+    const node = this.view.get('Node', nodeID);
+    return node === undefined ? nodeID : nodeDisplayName(node);
+  }
+
+  hasPresentSpec(task: Task): boolean {
+    return this.#current.has(this.service, task);
+  }
+
+  /** Those that count: a node that no longer has a task of a global service is not to have one. */
+  wanted(): readonly SlotHistory[] {
+    if (!this.service.Spec?.Mode?.Global) return this.all;
+    return this.all.filter((slot) => isTaskWanted(slot[0]) || this.isComplete(slot) || this.isAbandoned(slot));
+  }
+
+  desiredCount(): number {
+    const mode = this.service.Spec?.Mode;
+    if (isGlobal(mode)) return this.wanted().length;
+    return mode?.ReplicatedJob ? totalCompletions(mode.ReplicatedJob) : (mode?.Replicated?.Replicas ?? 1);
+  }
+
+  /** Whether it has run to its end. */
+  isComplete(slot: SlotHistory): boolean {
+    const candidates = isJob(this.service.Spec?.Mode) ? slot : slot.slice(0, 1);
+    return mayComplete(this.service) && candidates.some(({ Status }) => Status?.State === 'complete');
+  }
+
+  /**
+   * Whether a task of it runs, and is to. Where others before it failed again and again, it counts once it has run for as long as updates watch
+   * new tasks: otherwise a service that cannot run looks complete for a moment after each start.
+   */
+  isRunning(slot: SlotHistory): boolean {
+    const task = slot.find((one) => isTaskWanted(one) && runsOnLiveNode(this.view, one));
+    if (task === undefined) return false;
+    return (
+      this.recentFailures(slot, task).length < 2 || !this.isWithin(stateTimeOf(task), monitorPeriod_ms(this.service))
+    );
+  }
+
+  /** When tasks with the spec of `task` have failed in the slot, also those that the history no longer has. */
+  recentFailures(slot: SlotHistory, task = slot[0]): string[] {
+    const known = slot.filter((one) => hasTaskFailed(one) && one.SpecVersion === task.SpecVersion).map(stateTimeOf);
+    const forgotten = task.Failures.map(({ At }) => At).filter((time) => !known.includes(time));
+    return [...known, ...forgotten].filter((time) => this.isWithin(time, recentFailure_ms));
+  }
+
+  /** Whether it may have had tasks that the cluster no longer remembers. */
+  isHistoryFull(slot: SlotHistory): boolean {
+    const limit = this.view.cluster()?.Spec?.Orchestration?.TaskHistoryRetentionLimit ?? -1;
+    return limit >= 0 && slot.length >= limit;
+  }
+
+  /**
+   * Whether its task has ended badly, and gets no successor. The leader stops a task and creates its successor in one step, so a slot whose
+   * newest task was stopped gets no other.
+   */
+  isAbandoned([task]: SlotHistory): boolean {
+    const { Mode, TaskTemplate } = this.service.Spec ?? {};
+    const { State = '', Err } = task.Status ?? {};
+    if (task.DesiredState !== 'shutdown') return false;
+    if (State === 'complete') return !mayComplete(this.service);
+    const isLost = !isNodeUp(this.view, task.NodeID);
+    const { Condition, MaxAttempts } = TaskTemplate?.RestartPolicy ?? {};
+    if (isGlobal(Mode)) {
+      // It also gets no successor while its node takes no tasks.
+      const isLimited = Condition === 'none' || MaxAttempts;
+      if (!isLimited || (Mode?.Global && (isLost || !(hasTaskFailed(task) || Err)))) return false;
+    }
+    return hasTaskFailed(task) || (Condition === 'none' && (isFinal(State) || isLost));
+  }
+
+  /** Whether less than `period_ms` have passed since `time`. */
+  isWithin(time: string, period_ms: number): boolean {
+    const time_ms = parseTime(time) ?? 0;
+    if (time_ms + period_ms <= this.now_ms || isInTheFuture(time_ms, this.now_ms)) return false;
+    this.validUntil_ms = Math.min(this.validUntil_ms, time_ms + period_ms);
+    return true;
+  }
+}

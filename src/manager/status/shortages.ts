@@ -1,0 +1,72 @@
+import { abbreviatedList } from '../../model/node/node-names.js';
+import { isJob } from '../../model/service/service-mode.js';
+import type { Shortage } from '../../model/status/report.js';
+import { hasTaskFailed } from '../../model/status/rollout.js';
+import { countOf } from '../../model/wording.js';
+import { adviceFor, explainFailure, stepWords } from './advice.js';
+import { isNodeUp, isTaskWanted, type ServiceSlots, type SlotHistory } from './service-slots.js';
+
+const worstStates: readonly Shortage['State'][] = ['failing', 'waiting', 'starting'];
+
+/** Why the slots `lacking` have no task that runs, grouped by cause, the worst first. `missing`: how many replicas that service lacks. */
+export function findShortages(slots: ServiceSlots, lacking: readonly SlotHistory[], missing: number): Shortage[] {
+  const found = new Map<string, { cause: Omit<Shortage, 'Tasks'>; names: string[] }>();
+  let unexplained = missing;
+  for (const slot of lacking) {
+    const cause = explainSlot(slots, slot);
+    if (cause === undefined) continue;
+    unexplained--;
+    const same = found.get(cause.Message) ?? { cause, names: [] };
+    found.set(cause.Message, same);
+    same.names.push(slots.nameOf(slot[0]));
+  }
+  const shortages = Array.from(found.values(), ({ cause, names }) => ({ ...cause, Tasks: abbreviatedList(names) }));
+  const { Spec, UpdateStatus } = slots.service;
+  if (unexplained > 0 && !isJob(Spec?.Mode)) {
+    const isPaused = UpdateStatus?.State === 'paused' || UpdateStatus?.State === 'rollback_paused';
+    const Message = isPaused ? 'not started, because the update is paused' : 'not created yet';
+    shortages.push({
+      State: isPaused ? 'waiting' : 'starting',
+      Tasks: countOf(unexplained, 'task'),
+      Message,
+      Remedy: '',
+    });
+  }
+  return shortages.sort((a, b) => worstStates.indexOf(a.State) - worstStates.indexOf(b.State));
+}
+
+/** Undefined if the slot says nothing about it. */
+function explainSlot(slots: ServiceSlots, slot: SlotHistory): Omit<Shortage, 'Tasks'> | undefined {
+  const [present] = slot;
+  const { State = 'new', Err = '' } = present.Status ?? {};
+  const node = slots.nodeName(present.NodeID);
+  const failure = explainFailures(slots, slot);
+  if (!isTaskWanted(present)) {
+    if (hasTaskFailed(present)) return failure && { ...failure, Remedy: 'Its restart policy does not start it again.' };
+    if (!slots.service.Spec?.Mode?.GlobalJob) return undefined;
+    return { State: 'waiting', Message: `waiting for ${node}, which is down or takes no tasks`, Remedy: '' };
+  }
+  if (State === 'pending' && Err !== '')
+    return { State: 'waiting', Message: `waiting for a node: ${Err}`, Remedy: adviceFor(present) };
+  if (State === 'starting' && Err !== '')
+    return { State: 'waiting', Message: `not started: it ${Err}`, Remedy: adviceFor(present) };
+  if (failure !== undefined) return failure;
+  if (State === 'running')
+    return { State: 'starting', Message: `on ${node}, which is down`, Remedy: 'It is replaced on another node.' };
+  const before = slot[1]?.NodeID ?? '';
+  const why = before === '' || isNodeUp(slots.view, before) ? '' : `, after ${slots.nodeName(before)} went down`;
+  return { State: 'starting', Message: `${stepWords[State] ?? State}${node && ` on ${node}`}${why}`, Remedy: '' };
+}
+
+/** Undefined unless the slot's task has failed, or takes the place of one with its spec that has. */
+function explainFailures(slots: ServiceSlots, slot: SlotHistory): Omit<Shortage, 'Tasks'> | undefined {
+  const last = slot.slice(0, 2).find((task) => hasTaskFailed(task) && task.SpecVersion === slot[0].SpecVersion);
+  const count = slots.recentFailures(slot).length;
+  if (last) return { State: 'failing', ...explainFailure(last, count, slots.isHistoryFull(slot)), TaskID: last.ID };
+  if (count === 0 || slot.length > 1) return undefined;
+  return {
+    State: 'failing',
+    Message: count > 1 ? `failed at least ${count} times` : 'failed',
+    Remedy: 'The cluster keeps no failed tasks. To see why: shoal swarm update --task-history-limit 5',
+  };
+}

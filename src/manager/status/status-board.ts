@@ -1,0 +1,112 @@
+import { abbreviatedList } from '../../model/node/node-names.js';
+import { reasonCodeOf } from '../../model/reasons/reasons.js';
+import { stackLabel } from '../../model/service/stack-label.js';
+import { type Problem, type StatusReport, worstFirst } from '../../model/status/report.js';
+import type { Node, Service, Task } from '../../model/types.js';
+import { countOf } from '../../model/wording.js';
+import type { Change, View } from '../../store/view.js';
+import { adviceFor } from './advice.js';
+import { findClusterProblems, type ManagerFacts } from './cluster-problems.js';
+import { featureStatuses, judgeService } from './judge-service.js';
+import { type Judgement, newProblem } from './judgement.js';
+
+/** Answers what is up, and what needs attention. Remembers what it has found of each service, and judges again only what `forget` was told of. */
+export class StatusBoard {
+  readonly #view: View;
+  readonly #judgements = new Map<string, Judgement>();
+
+  constructor(view: View) {
+    this.#view = view;
+  }
+
+  /** Returns the ids of the services that the changes may bear on. */
+  forget(changes: readonly Change[]): Set<string> {
+    const ids = new Set<string>();
+    for (const { kind, id, before, after } of changes) {
+      if (kind === 'Service') ids.add(id);
+      else if (kind === 'Task') ids.add(((after ?? before) as Task).ServiceID);
+      else if (kind === 'Node' && (before as Node)?.Status?.State !== (after as Node)?.Status?.State)
+        for (const { ServiceID } of this.#view.tasksOfNode(id)) ids.add(ServiceID);
+    }
+    for (const id of ids) this.#judgements.delete(id);
+    return ids;
+  }
+
+  /** The ids of the services that time alone may have changed. */
+  outdated(now_ms: number): string[] {
+    return [...this.#judgements].flatMap(([id, { validUntil_ms }]) => (validUntil_ms <= now_ms ? [id] : []));
+  }
+
+  judge(service: Service, now_ms: number): Judgement {
+    const known = this.#judgements.get(service.ID);
+    if (known !== undefined && known.validUntil_ms > now_ms) return known;
+    const judgement = judgeService({ view: this.#view, service, now_ms });
+    this.#judgements.set(service.ID, judgement);
+    return judgement;
+  }
+
+  report(facts: ManagerFacts, now_ms: number): StatusReport {
+    const view = this.#view;
+    const nodes = [...view.list('Node')];
+    const services = [...view.list('Service')];
+    const judgements = services.map((service) => this.judge(service, now_ms));
+    return {
+      Summary: {
+        Nodes: nodes.length,
+        NodesActive: nodes.filter(
+          ({ Spec, Status }) => Status?.State === 'ready' && (Spec?.Availability || 'active') === 'active',
+        ).length,
+        Services: services.length,
+        ServicesUp: judgements.filter(({ health }) => health.IsUp).length,
+        TasksRunning: judgements.reduce((sum, { runningTasks }) => sum + runningTasks, 0),
+        Stacks: new Set(services.flatMap(({ Spec }) => Spec?.Labels[stackLabel] || [])).size,
+      },
+      Problems: [
+        ...findClusterProblems(view, facts, now_ms),
+        ...judgements.flatMap(({ problems }) => problems),
+        ...waitingProblems(judgements),
+        ...featureStatuses.flatMap(({ problems }) => problems?.(view, now_ms) ?? []),
+      ].sort(worstFirst),
+      Services: judgements.map(({ health: { ID, Name, State, IsUp, Ready, Desired } }) => ({
+        ID,
+        Name,
+        State,
+        IsUp,
+        Ready,
+        Desired,
+      })),
+    };
+  }
+}
+
+/** Tasks of any services that wait for the same reason have the same remedy. */
+function waitingProblems(judgements: readonly Judgement[]): Problem[] {
+  const groups = new Map<string, { count: number; services: Map<string, Task> }>();
+  for (const { health, waiting } of judgements) {
+    for (const task of waiting) {
+      const reason = reasonCodeOf(task.Status) ?? 'unknown';
+      const group = groups.get(reason) ?? { count: 0, services: new Map() };
+      groups.set(reason, group);
+      group.count++;
+      group.services.set(health.Name, task);
+    }
+  }
+  return Array.from(groups, ([reason, { count, services }]) => {
+    const names = [...services.keys()].sort();
+    const first = services.get(names[0]!)!;
+    const isAlike = [...services.values()].every(({ Status }) => Status?.Err === first.Status?.Err);
+    const causes = names.slice(0, 3).map((name) => `${name}: ${services.get(name)?.Status?.Err}`);
+    return newProblem('tasks-waiting', reason, {
+      Severity: 'warning',
+      Message: `${countOf(count, 'task')} of ${abbreviatedList(names)} cannot get a node`,
+      Details: isAlike ? (first.Status?.Err ?? '') : causes.join('. '),
+      Remedy: adviceFor(first),
+      Facts: {
+        reason,
+        tasks: String(count),
+        services: names.join(','),
+        ...(names.length === 1 && { serviceID: first.ServiceID }),
+      },
+    });
+  });
+}

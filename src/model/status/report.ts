@@ -1,0 +1,85 @@
+// What the daemon says of the cluster (`GET /shoal/status`), and the dashboard, the metrics and `shoal status` show. src/manager/status/ decides it.
+
+/** Something that a person should look at. Texts that do not apply are empty. */
+export interface Problem {
+  /** `CODE` or `CODE:SUBJECT`: the same on every manager and for as long as the problem lasts, whatever else of it changes. */
+  ID: string;
+  Code: string;
+  /** `error`: something does not work now. `warning`: it will not, unless somebody does something. */
+  Severity: 'error' | 'warning';
+  Message: string;
+  Details: string;
+  /** What to do, as a sentence, and the command for it. */
+  Remedy: string;
+  Command: string;
+  /** Such as `service`, `serviceID`, `node`, `nodeID`, and `task`: one whose last lines may say why. A list is joined by commas. */
+  Facts: Readonly<Record<string, string>>;
+}
+
+/** Whether a service is up. */
+export interface ServiceState {
+  ID: string;
+  Name: string;
+  /** Up: `running`, `complete`, `stopped`, and what features add, such as `idle`. Not up: `starting`, `waiting`, `failing`, `failed`. */
+  State: string;
+  IsUp: boolean;
+  /** Replicas that run or have run to their end; of a job, those that have completed. */
+  Ready: number;
+  Desired: number;
+}
+
+/** Why replicas are missing, and what helps. */
+export interface Shortage {
+  /** The state that it gives the service. */
+  State: 'starting' | 'waiting' | 'failing';
+  /** `web.2, web.3` */
+  Tasks: string;
+  /** Without a verb that depends on their number: `failed with exit code 1` */
+  Message: string;
+  Remedy: string;
+  /** A task that failed, and whose log may say why. */
+  TaskID?: string | undefined;
+}
+
+/** How far the last update or rollback of a service has come. */
+export interface UpdateReport {
+  State: string;
+  StartedAt: string;
+  IsByUser: boolean;
+  /** What the managers say of it beyond its state and its culprit. */
+  Message: string;
+  /** The task whose failure stopped it, or made it roll back. */
+  Culprit?: { TaskID: string; State: string; Message: string } | undefined;
+  /** Until it is over. */
+  Progress?: { Ready: number; Desired: number; Message: string } | undefined;
+}
+
+/** The state with its causes. */
+export interface ServiceHealth extends ServiceState {
+  /** Why it is up without tasks. */
+  Message?: string | undefined;
+  /** RFC 3339: when it next starts tasks by itself. */
+  NextStart?: string | undefined;
+  Shortages: readonly Shortage[];
+  Update?: UpdateReport | undefined;
+}
+
+export interface ClusterSummary {
+  Nodes: number;
+  /** Those that take tasks. */
+  NodesActive: number;
+  Services: number;
+  ServicesUp: number;
+  TasksRunning: number;
+  Stacks: number;
+}
+
+export interface StatusReport {
+  Summary: ClusterSummary;
+  /** Errors first. */
+  Problems: readonly Problem[];
+  Services: readonly ServiceState[];
+}
+
+export const worstFirst = (a: Problem, b: Problem): number =>
+  Number(b.Severity === 'error') - Number(a.Severity === 'error') || (a.ID < b.ID ? -1 : 1);

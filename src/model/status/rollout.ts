@@ -1,0 +1,167 @@
+import type { ApiType } from '../encoding/api-type.js';
+import { hasReason } from '../reasons/reasons.js';
+import { dependenciesOf } from '../service/depends-on.js';
+import { monitor_ms_default } from '../service/policy-defaults.js';
+import { isJob, serviceMode } from '../service/service-mode.js';
+import { byAge, newestTasks, nodesLeftOfRun, slotKeyOf } from '../task/slot-tasks.js';
+import { isFinal, isStopRequested, stateOrder } from '../task/task-states.js';
+import type * as model from '../types.js';
+import { shortTime } from '../wording.js';
+
+// As the managers have them, or as the API of a daemon shows them that is too old to measure a rollout.
+type Service = model.Service | ApiType<model.Service>;
+type Task = model.Task | ApiType<model.Task>;
+
+/** More lines of progress are not helpful. */
+const shownTasks_max = 20;
+
+/** How far a service has come towards its present spec (`GET /shoal/rollouts`): what commands wait for. */
+export interface Rollout {
+  ID: string;
+  Name: string;
+  Mode: ReturnType<typeof serviceMode>;
+  /** Tasks of the present spec that run; of a job, that have completed. */
+  Ready: number;
+  /** Of a global service or job 0 until it has tasks, which are created together. */
+  Desired: number;
+  /** Of a replicated job: tasks in progress, and how many may be. */
+  Active?: { Count: number; Limit: number };
+  /** The present task of each slot or node, unless there are many. */
+  Tasks: readonly { Slot: string; State: string; Err: string; IsEnding: boolean }[];
+  /** Whether it has tasks of the present spec, or needs none. */
+  IsPlanned: boolean;
+  IsReached: boolean;
+  /** How long it must have been reached to count as stable. */
+  MonitorMilliseconds: number;
+  Update?: { State?: string | undefined; Message?: string | undefined } | undefined;
+  /** What a task waits for: any `node`, those of a global job (`own-node`), or something that is on its way (`other`). */
+  Waiting?: { For: 'node' | 'own-node' | 'other'; Message: string } | undefined;
+  /** The last failure of each slot that has had one. The cluster may no longer have the task. */
+  Failures: readonly { Slot: string; At: string; TaskID?: string | undefined; Err?: string | undefined }[];
+  /** Why it will not be reached, however long one waits, and its task whose log tells more. */
+  FinalFailure?: { Message: string; Task?: { ID: string; Slot: string } } | undefined;
+  /** What a feature has to say in place of the numbers. `AwaitsUser`: it goes no further by itself. */
+  Note?: { Subject?: string; Message: string; AwaitsUser?: boolean };
+  /** Of a service that runs again and again, the oldest first. */
+  Runs?: readonly ApiType<model.ScheduledRun>[] | undefined;
+}
+
+/** `tasks` are those of the service's present spec and iteration; one that waits for a certain node has its id. */
+export function measureRollout(service: Service, tasks: readonly Task[], isNodeUp: (id: string) => boolean): Rollout {
+  const { ID = '', Spec, UpdateStatus } = service;
+  const Mode = serviceMode(Spec?.Mode);
+  const isGlobal = Mode.startsWith('global');
+  const isReachable = ({ NodeID }: Task) => !NodeID || isNodeUp(NodeID);
+  const counted = Mode === 'global' ? withoutVacatedNodes(tasks).filter(isReachable) : tasks;
+  const present = isJob(Spec?.Mode)
+    ? latestRuns(tasks, isGlobal)
+    : currentTasks(counted, isGlobal).filter((task) => isReachable(task) && (task.NodeID || !isGlobal));
+  const Ready = present.filter(isJob(Spec?.Mode) ? isComplete : isServing).length;
+  const { Replicated, ReplicatedJob } = Spec?.Mode ?? {};
+  const Desired = isGlobal ? present.length : (ReplicatedJob?.TotalCompletions ?? Replicated?.Replicas ?? 1);
+  const IsPlanned = tasks.length > 0 || (Desired === 0 && !isGlobal);
+  const isCounted = (Desired > 0 || !isGlobal) && (ReplicatedJob ? Ready >= Desired : Ready === Desired);
+  const active = present.filter(({ Status }) => !isFinal(Status?.State ?? ''));
+  const failed = tasks.filter(hasTaskFailed).sort(byAge);
+  return {
+    ID,
+    Name: Spec?.Name ?? '',
+    Mode,
+    Ready,
+    Desired,
+    ...(ReplicatedJob && { Active: { Count: active.length, Limit: ReplicatedJob.MaxConcurrent ?? Desired } }),
+    Tasks: (Desired > shownTasks_max ? [] : present).map((task) => {
+      const { State = '', Err = '' } = task.Status ?? {};
+      return {
+        Slot: slotKeyOf(task, isGlobal),
+        State,
+        Err,
+        IsEnding: isFinal(task.DesiredState ?? '') || isFinal(State),
+      };
+    }),
+    IsPlanned,
+    IsReached: isCounted || hasRunToItsEnd(service, newestTasks(counted, isGlobal), isReachable),
+    MonitorMilliseconds: monitorPeriod_ms(service),
+    Update: UpdateStatus ? { State: UpdateStatus.State, Message: UpdateStatus.Message } : undefined,
+    Waiting: findWaiting(service, tasks),
+    Failures: [...new Map(failed.map((task) => [slotKeyOf(task, isGlobal), task]))].map(([Slot, task]) => ({
+      Slot,
+      At: task.Status?.AppliedAt || task.Status?.Timestamp || '',
+      TaskID: task.ID,
+      Err: task.Status?.Err,
+    })),
+  };
+}
+
+export function describeNextRun(time: string | undefined): string {
+  return time ? `next run at ${shortTime(time)}` : 'no run is planned';
+}
+
+/** How long a service must have run as it should to count as stable. */
+export function monitorPeriod_ms({ Spec }: Service): number {
+  return (Spec?.UpdateConfig?.Monitor || monitor_ms_default * 1e6) / 1e6;
+}
+
+/** Whether a task of the service that completes has done its work, and gets no successor. */
+export function mayComplete({ Spec }: Service): boolean {
+  const condition = Spec?.TaskTemplate?.RestartPolicy?.Condition;
+  return isJob(Spec?.Mode) || condition === 'none' || condition === 'on-failure';
+}
+
+export const hasTaskFailed = ({ Status }: Task): boolean => Status?.State === 'failed' || Status?.State === 'rejected';
+const isComplete = ({ Status }: Task) => Status?.State === 'complete';
+const isServing = ({ DesiredState = '', Status }: Task) => !isFinal(DesiredState) && Status?.State === 'running';
+const bySlot = (a: Task, b: Task) => (a.Slot ?? 0) - (b.Slot ?? 0) || ((a.NodeID ?? '') < (b.NodeID ?? '') ? -1 : 1);
+
+/** Whether a service that is not always restarted has run to its end: each of its tasks has completed, or still runs. */
+function hasRunToItsEnd(service: Service, newest: readonly Task[], isReachable: (task: Task) => boolean): boolean {
+  if (isJob(service.Spec?.Mode) || !mayComplete(service)) return false;
+  const isFine = (task: Task) => isComplete(task) || (task.Status?.State === 'running' && isReachable(task));
+  return newest.length >= (service.Spec?.Mode?.Replicated?.Replicas ?? 1) && newest.every(isFine);
+}
+
+/** The tasks of a global service without those of nodes that were told to stop theirs and get no other, as after a drain. */
+function withoutVacatedNodes(tasks: readonly Task[]): Task[] {
+  const newest = newestTasks(tasks, true);
+  const isUnplaced = newest.some(({ NodeID, DesiredState = '' }) => !NodeID && !isStopRequested(DesiredState)); // it may be the successor
+  const wasStopped = ({ DesiredState = '', Status }: Task) =>
+    isStopRequested(DesiredState) && Status?.State === 'shutdown' && !Status.Err;
+  const vacated = new Set(isUnplaced ? [] : newest.filter(wasStopped).map(({ NodeID }) => NodeID));
+  return tasks.filter(({ NodeID }) => !vacated.has(NodeID));
+}
+
+/** Of each slot or node, in order, the task that has completed, or else the latest. */
+function latestRuns(tasks: readonly Task[], isGlobal: boolean): Task[] {
+  const inOrder = [...newestTasks(tasks, isGlobal), ...tasks.filter(isComplete)];
+  return [...new Map(inOrder.map((task) => [slotKeyOf(task, isGlobal), task])).values()].sort(bySlot);
+}
+
+/** The current task of each slot or node: the one that should run, and of two such tasks the newer, which is in an earlier state. */
+function currentTasks(tasks: readonly Task[], isGlobal: boolean): Task[] {
+  const isBefore = (task: Task, other: Task) =>
+    (stateOrder(task.DesiredState ?? '') - stateOrder(other.DesiredState ?? '') ||
+      stateOrder(task.Status?.State ?? '') - stateOrder(other.Status?.State ?? '')) < 0;
+  const byKey = new Map<string, Task>();
+  for (const task of tasks) {
+    const other = byKey.get(slotKeyOf(task, isGlobal));
+    if (other === undefined || isBefore(task, other)) byKey.set(slotKeyOf(task, isGlobal), task);
+  }
+  return [...byKey.values()].sort(bySlot);
+}
+
+function findWaiting({ Spec }: Service, tasks: readonly Task[]): Rollout['Waiting'] {
+  const { Status: pending } = tasks.find(({ Status }) => Status?.State === 'pending' && Status.Err) ?? {};
+  if (pending) {
+    const isOnItsWay = pending.Reasons?.length
+      ? hasReason(pending, 'dependency', 'dependency-missing', 'namespaces', 'volume-node')
+      : dependenciesOf(Spec?.Labels ?? {}).length > 0;
+    return { For: isOnItsWay ? 'other' : 'node', Message: pending.Err ?? '' };
+  }
+  const nodes = Spec?.Mode?.GlobalJob ? nodesLeftOfRun(tasks) : [];
+  if (nodes.length === 0) return undefined;
+  const Message =
+    nodes.length > 1
+      ? `waits for nodes ${nodes.join(', ')}, which are down or take no tasks`
+      : `waits for node ${nodes[0]}, which is down or takes no tasks`;
+  return { For: 'own-node', Message };
+}

@@ -1,0 +1,9 @@
+/** `1 task`, `2 tasks` */
+export function countOf(count: number, noun: string, plural = `${noun}s`): string {
+  return `${count.toLocaleString('en')} ${count === 1 ? noun : plural}`;
+}
+
+/** A time of the API without fractions of a second. */
+export function shortTime(time: string | undefined): string {
+  return (time ?? '').replace(/\.\d+Z$/, 'Z');
+}

@@ -1,0 +1,245 @@
+import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { ClusterState } from '../../../../src/dashboard/data/cluster-state.js';
+import { systemClock } from '../../../../src/model/async/clock.js';
+import { packageRoot } from '../../../../src/model/package-root.js';
+import { type StatusReport, worstFirst } from '../../../../src/model/status/report.js';
+import { ApiFixture } from '../../../helpers/api-fixture.js';
+import { type CliEnvironment, cli } from '../../../helpers/cli.js';
+import { waitUntil } from '../../../helpers/daemons.js';
+import { startFakeDaemon } from '../../../helpers/fake-daemon.js';
+import { ScheduledHarness } from '../../../helpers/manager/scheduled-harness.js';
+
+/** The real API and the real planner share a store, and time passes for them while a command sleeps. */
+describe('what is up, and what needs attention', () => {
+  let fixture: ApiFixture;
+  let world: ScheduledHarness;
+  let pages: AbortController;
+
+  async function start(TaskHistoryRetentionLimit = 5): Promise<void> {
+    // The stream of the dashboard comes at once.
+    const after = (delay_ms: number, call: () => void) => systemClock.after(delay_ms <= 1_000 ? 5 : delay_ms, call);
+    fixture = new ApiFixture({}, { now: () => world.now, monotonic: () => systemClock.monotonic(), after });
+    const { backend } = fixture;
+    world = new ScheduledHarness(1, { Orchestration: { TaskHistoryRetentionLimit } }, backend.proposer);
+    world.commit([
+      { Action: 'update', Cluster: { ...world.store.cluster(), DefaultAddrPool: ['10.0.0.0/8'], SubnetSize: 24 } },
+    ]);
+    world.addNodes(2);
+    world.taskOutcome = ({ Spec }) => {
+      const [name] = Spec?.ContainerSpec?.Image.split(':') ?? [];
+      return name === 'bad' ? 'failed' : name === 'once' ? 'complete' : 'running';
+    };
+    backend.raftMembers.set('node1', { leader: true, reachable: true, address: '' });
+    Object.assign(backend, { state: 'active', isManager: true });
+    pages = new AbortController();
+    await fixture.addEmptyEngine();
+    await fixture.start();
+  }
+  afterEach(async () => {
+    pages.abort();
+    await fixture.stop();
+  });
+
+  const shoal = (words: readonly string[], more: CliEnvironment = {}) =>
+    cli({ host: `unix://${fixture.socket}` }, words, { onSleep: (delay_ms) => world.pass(delay_ms), ...more });
+  const deploy = (service: string, stack = 's') =>
+    shoal(['stack', 'deploy', '-q', '--resolve-image=never', '-c', '-', stack], {
+      input: `services: {web: {${service}}}`,
+    });
+
+  /** What a page of the dashboard knows, from now on. */
+  function openDashboard(): ClusterState {
+    const state = new ClusterState();
+    const { signal } = pages;
+    void (async () => {
+      let rest = '';
+      for await (const text of fixture.stream('/shoal/live', signal)) {
+        const lines = (rest + text).split('\n');
+        rest = lines.pop()!;
+        for (const line of lines) if (line !== '') state.apply(JSON.parse(line));
+      }
+    })().catch((thrown: unknown) => assert.ok(signal.aborted, String(thrown)));
+    return state;
+  }
+
+  /** Holds the dashboard and the metrics against `shoal status`. Returns the state of the one service, and the codes of all problems. */
+  async function agreedStatus(dashboard: ClusterState): Promise<string[]> {
+    const { code, out } = await shoal(['status', '--format', 'json']);
+    const report: StatusReport = JSON.parse(out);
+    const {
+      Problems,
+      Services: [{ State, IsUp } = assert.fail()],
+    } = report;
+    assert.equal(code, Problems.length === 0 ? 0 : 1);
+    const shown = () =>
+      JSON.stringify({
+        Summary: dashboard.summary,
+        Problems: dashboard.list('problems').toSorted(worstFirst),
+        Services: dashboard
+          .list('services')
+          .map(({ health: { ID, Name, State, IsUp, Ready, Desired } }) => ({ ID, Name, State, IsUp, Ready, Desired })),
+      });
+    await waitUntil(() => shown() === out.trim(), `the dashboard shows ${out}`);
+    const { text } = await fixture.call('GET', '/shoal/metrics');
+    assert.match(text, new RegExp(`^shoal_service_up.service="s_web". ${Number(IsUp)}$`, 'm'));
+    const codes = Problems.map(({ Code }) => Code);
+    assert.deepEqual(
+      Array.from(text.matchAll(/^shoal_problems.code="([^"]+)"/gm), ([, one]) => one),
+      codes,
+    );
+    const rules = readFileSync(join(packageRoot(), 'deploy/monitoring/alerts.yml'), 'utf8');
+    for (const one of codes) assert.ok(rules.includes(one), `an alert rule knows ${one}`);
+    return [State, ...codes];
+  }
+
+  const quickly = 'update_config: {monitor: 1s}';
+  const never = 'restart_policy: {condition: none}';
+  const cronjob = `replicas: 0, ${never}, labels: [swarm.cronjob.enable=true, "swarm.cronjob.schedule=0 * * * * *"]`;
+  const idle = 'replicas: 0, labels: [shoal.scale.min=0, shoal.scale.max=1]';
+  const scheduled = 'labels: ["shoal.schedule=* * * * *"]';
+  for (const [what, service, outcome, expected] of [
+    ['runs', `image: web, deploy: {replicas: 3, ${quickly}}`, /^0 $/, ['running']],
+    ['runs on each node', `image: web, deploy: {mode: global, ${quickly}}`, /^0 $/, ['running']],
+    ['is scaled to 0', `image: web, deploy: {replicas: 0, ${quickly}}`, /^0 $/, ['stopped']],
+    ['is idle', `image: web, ports: ["80:80"], deploy: {${idle}, ${quickly}}`, /^0 $/, ['idle']],
+    ['has run to its end', `image: once, deploy: {${never}, ${quickly}}`, /^0 $/, ['complete']],
+    ['is a job that has completed', 'image: once, deploy: {mode: replicated-job}', /^0 $/, ['complete']],
+    ['is between good runs', `image: once, deploy: {${scheduled}}`, /^0 $/, ['scheduled']],
+    ['is between good runs of swarm-cronjob', `image: once, deploy: {${cronjob}, ${quickly}}`, /^0 $/, ['scheduled']],
+    ['is between failed runs', `image: bad, deploy: {${scheduled}, ${never}}`, /^0 $/, ['scheduled', 'run-failed']],
+    [
+      'keeps failing',
+      'image: bad, deploy: {restart_policy: {delay: 1s}}',
+      /^1 s_web: 0 out of 1/,
+      ['failing', 'tasks-failing'],
+    ],
+    [
+      'is not restarted',
+      `image: bad, deploy: {${never}}`,
+      /^1 s_web: .* is not restarted/,
+      ['failed', 'service-failed'],
+    ],
+    [
+      'is not restarted on any node',
+      `image: bad, deploy: {mode: global, ${never}}`,
+      /^1 s_web: .* is not restarted/,
+      ['failed', 'service-failed'],
+    ],
+    [
+      'fits no node',
+      'image: web, deploy: {placement: {constraints: [node.id==x]}}',
+      /^0 No node can run s_web/,
+      ['waiting', 'tasks-waiting'],
+    ],
+  ] as const) {
+    it(`is the same for a deployment, shoal status, the dashboard and the metrics when a service ${what}`, async () => {
+      await start();
+      const dashboard = openDashboard();
+      const { code, err } = await deploy(service);
+      assert.match(`${code} ${err.replace(/^(?:note|warning):.*\n/gim, '')}`, outcome);
+      world.pass(150_000);
+      assert.deepEqual(await agreedStatus(dashboard), expected);
+    });
+  }
+
+  it('is the same for them through a failed update, its rollback, and the loss of a node', async () => {
+    await start();
+    const dashboard = openDashboard();
+    await deploy(`image: web, deploy: {replicas: 2, ${quickly}}`);
+    const update = await shoal(['service', 'update', '-q', '--no-resolve-image', '--image', 'bad', 's_web']);
+    assert.match(`${update.code} ${update.err}`, /^1 service update paused/);
+    assert.deepEqual(await agreedStatus(dashboard), ['failing', 'tasks-failing', 'update-paused']);
+    assert.equal((await shoal(['service', 'rollback', '-q', 's_web'])).code, 0);
+    assert.deepEqual(await agreedStatus(dashboard), ['running']);
+    world.setNodeState('node2', 'down');
+    assert.deepEqual(await agreedStatus(dashboard), ['starting', 'node-down']);
+    assert.equal((await shoal(['service', 'scale', 's_web=3'])).code, 0);
+    assert.deepEqual(await agreedStatus(dashboard), ['running', 'node-down']);
+  });
+
+  it('changes on the dashboard by time alone', async () => {
+    await start();
+    const dashboard = openDashboard();
+    world.unresponsiveNodes.add('node1').add('node2');
+    world.create('s_web', 1);
+    world.planAll();
+    assert.deepEqual(await agreedStatus(dashboard), ['starting']);
+    world.advanceClock(10 * 60_000);
+    assert.deepEqual(await agreedStatus(dashboard), ['starting', 'replicas-missing']);
+  });
+
+  it('is known of a task that keeps failing where the cluster keeps no history', async () => {
+    await start(0);
+    const { code, err } = await deploy('image: bad, deploy: {restart_policy: {delay: 1s}}');
+    assert.equal(code, 1);
+    assert.match(err, /^s_web: 0 out of 1 tasks: a task keeps failing, .* --task-history-limit 5\n/);
+    assert.deepEqual(await agreedStatus(openDashboard()), ['failing', 'tasks-failing']);
+  });
+
+  describe('by shoal status', () => {
+    beforeEach(async () => {
+      await start();
+      await deploy(`image: web, deploy: {${quickly}}`, 'shop');
+    });
+    const breakOther = () => deploy(`image: bad, deploy: {${never}}`, 'other');
+
+    it('is printed with the remedies, or by a template, and decides the exit code', async () => {
+      const summary = (services: string, stacks: number) =>
+        `Nodes:     2 of 2 take tasks\nServices:  ${services}\nTasks:     1 running\nStacks:    ${stacks}\n\n`;
+      assert.deepEqual(await shoal(['status']), {
+        code: 0,
+        out: `${summary('1 of 1 are up', 1)}Nothing needs your attention\n`,
+        err: '',
+      });
+      await breakOther();
+      assert.deepEqual(await shoal(['status']), {
+        code: 1,
+        out: `${summary('1 of 2 are up; not other_web (failed)', 2)}error: other_web has failed
+  its state is failed; task other_web.1 is not restarted: the restart condition is none
+  Mend the cause, and start it again:
+  $ shoal service update --force other_web
+  $ shoal service logs --tail 10 ${world.tasks('other_web')[0]?.ID}\n`,
+        err: '1 problem needs your attention\n',
+      });
+      const { code, out } = await shoal(['status', '-f', '{{range .Problems}}{{.Code}} {{.Facts.service}}{{end}}']);
+      assert.deepEqual([code, out], [1, 'service-failed other_web\n']);
+    });
+
+    it('is of its own stacks for a token that is limited to them', async () => {
+      await breakOther();
+      const { body } = await fixture.call('POST', '/shoal/tokens/create', { Name: 'ci', Role: 'view', Stack: 'shop' });
+      const get = (path: string) => fixture.call('GET', path, undefined, { Authorization: `Bearer ${body.Token}` });
+      const { text, body: report } = await get('/shoal/status');
+      assert.deepEqual([report.Problems, /shop_web/.test(text), /other/.test(text)], [[], true, false]);
+      const rollouts = (query: string) => get(`/shoal/rollouts?${query}`);
+      assert.deepEqual((await rollouts('stack=other')).body, []);
+      assert.equal((await rollouts('service=other_web')).status, 404);
+      assert.equal((await rollouts('')).status, 400);
+      assert.equal((await rollouts('stack=shop')).body[0].IsReached, true);
+    });
+
+    it('is what the manager last knew when there is no leader', async () => {
+      fixture.backend.hasLeader = false;
+      const { code, out } = await shoal(['status']);
+      assert.equal(code, 1);
+      assert.match(out, /1 of 1 are up.*error: The managers have no leader.*may be outdated/s);
+    });
+
+    it('fails with the reason on a worker, and with a daemon that is locked, older or gone', async () => {
+      const said = async (host = `unix://${fixture.socket}`) => {
+        const { code, out, err } = await cli({ host }, ['status']);
+        assert.deepEqual([code, out], [1, '']);
+        return err;
+      };
+      fixture.backend.isManager = false;
+      assert.match(await said(), /run this command on a manager/);
+      fixture.backend.state = 'locked';
+      assert.match(await said(), /needs to be unlocked/);
+      const older = await startFakeDaemon();
+      assert.match(await said(older.host).finally(() => older.close()), /needs Shoal 0\.3\.0 or newer/);
+      assert.match(await said(older.host), /Cannot connect/);
+    });
+  });
+});
