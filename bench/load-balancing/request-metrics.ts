@@ -2,8 +2,8 @@ import { parseArgs } from 'node:util';
 import { createLogger, transports } from 'winston';
 import { MetricsRegistry } from '../../src/api/metrics/metrics-registry.js';
 import { systemClock } from '../../src/model/async/clock.js';
-import { PortCounters } from '../../src/network/port-metrics/port-counters.js';
 import { systemTools } from '../../src/network/tools/kernel-tools.js';
+import { PortCounters } from '../../src/network/traffic/port-counters.js';
 import { UserSpaceDataPlane } from '../../src/network/user-space/user-space-data-plane.js';
 import { singleNodeKernel } from '../../test/helpers/network/single-node-kernel.js';
 import { median, printTable } from '../figures.js';
@@ -16,7 +16,7 @@ const log = createLogger({ level: 'warn', transports: [new transports.Console()]
 const planes = {
   async kernel(metrics: MetricsRegistry) {
     const kernel = await singleNodeKernel('n1', asked, log);
-    const counters = new PortCounters(systemTools, metrics, log);
+    const counters = new PortCounters(systemTools, metrics, kernel.traffic);
     metrics.onRead('port', () => counters.collect());
     await kernel.publish([route(port, [served])]);
     return () => kernel.close();

@@ -6,8 +6,7 @@ import type { Route } from '../model/types.js';
 //   ingress/      published ports in the kernel; ingress-rules.ts follows a packet through the tables
 //   user-space/   published ports in this process, for traffic that the kernel rules do not cover
 //   overlay/      overlay networks: tunnels, bridges, routes, and rules of virtual IPs
-//   traffic/      counts of requests to each task, for services that ask for them
-//   port-metrics/ connections, requests and their times by published port, for /metrics
+//   traffic/      counts of requests: by task for services that ask for them, by published port for /metrics
 //   encryption/   IPsec for encrypted overlay networks
 //   dns/          the DNS server of overlay networks
 //   firewall/     rules of Docker and of the host's firewall that packets must pass

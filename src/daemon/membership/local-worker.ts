@@ -10,9 +10,9 @@ import { DirectRouting } from '../../network/ingress/direct-routing/direct-routi
 import { probePath } from '../../network/ingress/direct-routing/path-probe.js';
 import { KernelDataPlane } from '../../network/ingress/kernel-data-plane.js';
 import { type IngressSettings, KernelNetworks } from '../../network/kernel/kernel-networks.js';
-import { PortCounters } from '../../network/port-metrics/port-counters.js';
 import { type KernelTools, systemTools } from '../../network/tools/kernel-tools.js';
 import { NodeTraffic } from '../../network/traffic/node-traffic.js';
+import { PortCounters } from '../../network/traffic/port-counters.js';
 import { UserSpaceDataPlane } from '../../network/user-space/user-space-data-plane.js';
 import type { Credentials } from '../../security/credentials.js';
 import type { ServiceHost } from '../../security/identity.js';
@@ -111,8 +111,7 @@ export function startLocalWorker(
       log: networksLog,
     });
   if (kernel !== undefined && parts.metrics !== undefined) {
-    const readsPayload = kernelPlane?.closesKeepAlive === true;
-    const counters = new PortCounters(tools!, parts.metrics, networksLog, { readsPayload });
+    const counters = new PortCounters(tools!, parts.metrics, kernel.traffic);
     parts.metrics.onRead('port', () => counters.collect());
   }
   const ownRoutes = () => {

@@ -26,9 +26,9 @@ export interface ServiceLoad {
 }
 
 export interface RequestCounts {
-  /** Connections, and each further plain HTTP/1 answer on one. */
+  /** Connections, and each further plain HTTP/1 request on one. */
   requests: number;
-  /** Those of them that were refused, or answered with status 5xx. */
+  /** Those of them that were refused, or ended with status 5xx or without one. */
   failed: number;
 }
 

@@ -2,10 +2,10 @@ import { parseIPv4 } from '../../model/network/ip.js';
 import type { Route } from '../../model/types.js';
 import { acceptMark, snatFlag } from '../kernel/identifiers.js';
 import { clientHash, shareMatch } from '../kernel/nft-expressions.js';
-import { connectionCounter, refusalCounter } from '../port-metrics/port-counters.js';
 import { groupByShare } from '../routes/canary-share.js';
 import { servicesWithRanges } from '../routes/port-ranges.js';
 import { formatMark, type RuleChain } from '../tools/nft-ruleset.js';
+import { connectionCounter, refusalCounter } from '../traffic/port-counters.js';
 import { type DnatTarget, dnatTargets, type PeerView } from './dnat-targets.js';
 
 // The chains that pick a task for a published port. A port has a chain of its own, whose rule maps a number to a task's address and port.

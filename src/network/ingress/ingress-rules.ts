@@ -29,7 +29,7 @@ import { startupGraceElements } from './transitions/startup-grace.js';
 //                   at that node's address in the tunnel or, on the same link, at their pair address (direct-routing/)
 //     output        the same for clients on the node itself
 //     forward       accepts redirected packets (kernel/nft-rules.ts)
-//     refusals      counts connections that tasks refuse (port-metrics/)
+//     refusals      counts connections that tasks refuse (traffic/)
 //     postrouting   hides the client's address only where replies would not come back otherwise
 //   On the task's node, when that is another one
 //     apart         gives connections of each peer a connection tracking zone of their own

@@ -31,7 +31,7 @@ export function tunnelOfNetwork(network: Pick<Network, 'Spec'>): Tunnel {
 export const tableName = 'shoal';
 /** A temporary table without hooks: its listing shows how nft formats the desired rules (verify.ts). */
 export const comparisonTableName = 'shoal_compared';
-/** The table that counts requests for metrics (port-metrics/request-rules.ts). */
+/** The table that counts requests (traffic/request-rules.ts). */
 export const requestTableName = 'shoal_requests';
 /** The table with timeouts of connection tracking (half-closed-connections.ts). */
 export const timeoutTableName = 'shoal_timeouts';
@@ -57,6 +57,8 @@ export const answeredFlag = 0x00080000;
 export const requestedFlag = 0x00040000;
 /** Marks a connection whose request is being timed. */
 export const timedFlag = 0x00020000;
+/** Marks a connection with an HTTP/1 request whose task is still to send the status. */
+export const statusDueFlag = 0x00010000;
 /** Identifies our routes on devices that are not ours (`proto`). */
 export const directRouteProtocol = 0x53;
 /** Metric of the fallback route through the tunnel; the direct route has 0, and is preferred. */

@@ -112,7 +112,7 @@ export class KernelNetworks {
       ...options,
       closesKeepAlive: options.ingress?.closesKeepAlive ?? false,
     });
-    this.traffic = new KernelTraffic(options.tools, options.ingress?.closesKeepAlive ?? false);
+    this.traffic = new KernelTraffic(options, options.ingress?.closesKeepAlive ?? false);
     this.hasRoutes = options.ingress === undefined;
     this.syncLoop = new SyncLoop({
       sync: (work) => this.sync(work),
@@ -367,7 +367,7 @@ export class KernelNetworks {
     const reachable = { peers: withoutAddressConflicts(topology.peers, nodeID, observed), networks, services };
     const destinations = dnatDestinations(reachable, localNetworks, this.routes, nodeID, directRouting?.current);
     this.transitions.plan(destinations);
-    this.traffic.plan(destinations, topology, localNetworks);
+    await this.traffic.plan(destinations, topology, localNetworks);
     const { tunnel, rules, balancesPorts } = this.desiredState(topology, observed);
     this.mayNeedCleanup = true;
     if (isResync) await this.beforeRules(localNetworks);
@@ -413,7 +413,7 @@ export class KernelNetworks {
       },
       observed,
     );
-    return { ...desired, rules: this.traffic.addRules(desired.rules) };
+    return { ...desired, rules: this.traffic.withWaitingRules(desired.rules) };
   }
 
   private desiredPolicies(localNetworks: readonly Network[], { ipv4 }: Rulesets): ForwardPolicy[] {
@@ -440,6 +440,7 @@ export class KernelNetworks {
     directRouting?.close();
     await this.changeMonitor.close();
     this.firewall.stopRestoring();
+    await this.traffic.clear();
     const isThere = tools.hasDevice(plainTunnel.device) || tools.hasDevice(encryptedTunnel.device);
     if (!isThere && !this.firewall.mayExist) {
       this.mayNeedCleanup = false;
@@ -456,6 +457,5 @@ export class KernelNetworks {
     this.mayNeedCleanup = false;
     this.lastState = undefined;
     this.transitions.clear();
-    this.traffic.clear();
   }
 }

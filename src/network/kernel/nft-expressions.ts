@@ -17,7 +17,7 @@ export const anyTunnel = `{ ${tunnelNames.join(', ')} }`;
 export const ourConnections = (flags: number, mask: number) =>
   `ct mark & ${formatMark(markMask + mask)} == ${formatMark(acceptMark + flags)}`;
 
-/** Statements that change one flag of a connection's mark. */
+/** Statements that change flags of a connection's mark. */
 export const setFlag = (flag: number) => `ct mark set ct mark | ${formatMark(flag)}`;
 export const clearFlag = (flag: number) => `ct mark set ct mark & ${formatMark(~flag >>> 0)}`;
 
@@ -54,7 +54,5 @@ export const payloadAt = (from_bytes: number, count: number) => `@ih,${from_byte
 export const payloadHas = (from_bytes: number, text: string) =>
   `${payloadAt(from_bytes, text.length)} == ${hexOf(text)}`;
 
-/** Matches packets that begin an HTTP/1 response. */
-export const isHttpResponse = payloadHas(0, 'HTTP/1.');
-/** Matches those of them whose status begins with this digit. */
-export const hasStatusClass = (digit: string) => payloadHas('HTTP/1.1 '.length, digit);
+/** Matches packets with at least this much payload. */
+export const hasPayload = (count_bytes: number) => `${payloadAt(count_bytes - 1, 1)} <= 0xff`;

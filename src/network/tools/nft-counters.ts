@@ -1,4 +1,4 @@
-import { counterIncrease } from '../../model/metrics/counter-increase.js';
+import { counterIncreases } from '../../model/metrics/counter-increase.js';
 import { tableName } from '../kernel/identifiers.js';
 import type { KernelTools } from './kernel-tools.js';
 import type { Ruleset } from './nft-ruleset.js';
@@ -22,6 +22,6 @@ export class NftCounters {
     const listed = listing === '' ? [] : (JSON.parse(listing) as { nftables: ListedCounter[] }).nftables;
     const { last } = this;
     this.last = new Map(listed.flatMap(({ counter }) => (counter ? [[counter.name, counter.packets]] : [])));
-    return new Map([...this.last].map(([name, packets]) => [name, counterIncrease(last.get(name), packets)]));
+    return counterIncreases(last, this.last);
   }
 }

@@ -6,17 +6,21 @@ export interface NftListing {
   sets: ReadonlyMap<string, ReadonlySet<string>>;
   /** Rules by chain, as nft formats them. */
   chains: ReadonlyMap<string, readonly string[]>;
+  /** Packets by named counter. */
+  counters: Map<string, number>;
 }
 
 /** Parses nft's listing of one table. */
 export function parseNftListing(text: string): NftListing {
   const sets = new Map<string, Set<string>>();
   const chains = new Map<string, string[]>();
-  for (const [, kind, name = '', body = ''] of text.matchAll(/^\t(set|map|chain) (\S+) \{\n(.*?)^\t\}$/gms)) {
+  const counters = new Map<string, number>();
+  for (const [, kind, name = '', body = ''] of text.matchAll(/^\t(set|map|chain|counter) (\S+) \{\n(.*?)^\t\}$/gms)) {
     if (kind === 'chain') chains.set(name, rulesIn(body));
+    else if (kind === 'counter') counters.set(name, Number(/packets (\d+)/.exec(body)?.[1] ?? 0));
     else sets.set(name, elementsIn(body));
   }
-  return { sets, chains };
+  return { sets, chains, counters };
 }
 
 function rulesIn(body: string): string[] {

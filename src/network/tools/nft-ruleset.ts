@@ -42,8 +42,8 @@ export function renderRuleset({ family, counters, sets, chains }: Ruleset, name 
 }
 
 /** Commands that turn `before` into `after` in one transaction; '' if they are equal. Both must have the same sets. */
-export function renderChange(before: Ruleset, after: Ruleset): string {
-  const table = `${after.family} ${tableName}`;
+export function renderChange(before: Ruleset, after: Ruleset, ofTable = tableName): string {
+  const table = `${after.family} ${ofTable}`;
   // A rule or an element may refer to any chain or counter, so new ones are added first, and stale ones removed last.
   const [countersBefore, countersAfter] = [before.counters ?? noCounters, after.counters ?? noCounters];
   const lines = [...countersAfter]

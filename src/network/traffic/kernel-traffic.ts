@@ -1,72 +1,96 @@
-import type { Network, TaskTraffic } from '../../model/types.js';
+import type { Logger } from 'winston';
+import type { Network, NetworkService, TaskTraffic } from '../../model/types.js';
 import type { Destinations } from '../ingress/dnat-targets.js';
 import type { NetworkTopology } from '../routes/network-table.js';
 import { listConnections } from '../tools/conntrack.js';
 import type { KernelTools } from '../tools/kernel-tools.js';
 import { NftCounters } from '../tools/nft-counters.js';
 import type { Rulesets } from '../tools/nft-tables.js';
-import { type CountedTraffic, trafficCounters, withCountingRules } from './counting-rules.js';
 import type { RecentTraffic, TrafficSource } from './node-traffic.js';
+import { type CountedTraffic, requestRuleset, taskCounters } from './request-rules.js';
+import { RequestTable } from './request-table.js';
+import { waitingCounter, withWaitingRules } from './waiting-rules.js';
 
 /** The traffic that the kernel balances, to published ports and virtual IPs: decides what its rules count, and reads that. */
 export class KernelTraffic implements TrafficSource {
   private counted: CountedTraffic;
+  /** Virtual IPs without a task, whose clients are to wait for one. */
+  private awaited: readonly NetworkService[] = [];
+  private hasRules = false;
   private hasIPv6Table = false;
-  private readonly ipv4: NftCounters;
-  private readonly ipv6: NftCounters;
+  private readonly requests: Record<4 | 6, RequestTable>;
+  private readonly waiting: Record<4 | 6, NftCounters>;
 
   constructor(
-    private readonly tools: KernelTools,
+    private readonly options: { tools: KernelTools; log: Logger },
     readsPayload: boolean,
   ) {
-    this.counted = { destinations: new Map(), awaited: [], readsPayload };
-    this.ipv4 = new NftCounters(tools, 'ip');
-    this.ipv6 = new NftCounters(tools, 'ip6');
+    this.counted = { destinations: new Map(), countsPorts: false, readsPayload };
+    this.requests = { 4: new RequestTable('ip', options), 6: new RequestTable('ip6', options) };
+    this.waiting = { 4: new NftCounters(options.tools, 'ip'), 6: new NftCounters(options.tools, 'ip6') };
   }
 
-  /** Call before the rules for these destinations are made. */
-  plan(destinations: Destinations, { services }: NetworkTopology, localNetworks: readonly Network[]): void {
-    this.counted = {
-      ...this.counted,
-      destinations: new Map([...destinations].filter(([, { countedFor }]) => countedFor !== undefined)),
-      awaited: [...services.values()].filter(
-        ({ StartsOnDemand, NetworkID, Endpoints }) =>
-          StartsOnDemand &&
-          localNetworks.some(({ ID }) => ID === NetworkID) &&
-          !Endpoints.some(({ Serving }) => Serving),
-      ),
-    };
+  /** Call before the rules for these destinations are made, so that their first requests count. Never rejects. */
+  plan(destinations: Destinations, { services }: NetworkTopology, localNetworks: readonly Network[]): Promise<void> {
+    this.hasRules = true;
+    this.awaited = [...services.values()].filter(
+      ({ StartsOnDemand, NetworkID, Endpoints }) =>
+        StartsOnDemand && localNetworks.some(({ ID }) => ID === NetworkID) && !Endpoints.some(({ Serving }) => Serving),
+    );
+    return this.count({ destinations: new Map([...destinations].filter(([, to]) => to.countedFor !== undefined)) });
   }
 
-  /** Call once the rules are removed. */
-  clear(): void {
-    this.counted = { ...this.counted, destinations: new Map(), awaited: [] };
+  /** Call when the rules are removed. Never rejects. */
+  clear(): Promise<void> {
+    this.hasRules = false;
+    this.awaited = [];
+    return this.count({ destinations: new Map(), countsPorts: false });
   }
 
-  addRules({ ipv4, ipv6 }: Rulesets): Rulesets {
+  withWaitingRules({ ipv4, ipv6 }: Rulesets): Rulesets {
     this.hasIPv6Table = ipv6 !== undefined;
-    return { ipv4: withCountingRules(ipv4, this.counted), ipv6: ipv6 && withCountingRules(ipv6, this.counted) };
+    return { ipv4: withWaitingRules(ipv4, this.awaited), ipv6: ipv6 && withWaitingRules(ipv6, this.awaited) };
+  }
+
+  /** See RequestTable. Ports are counted from the first call on, so that a node that nobody watches spends nothing on them. */
+  async takePortCounts(): Promise<Map<string, number>> {
+    if (this.hasRules && !this.counted.countsPorts) await this.count({ countsPorts: true });
+    return this.requests[4].takePortCounts();
   }
 
   /** Throws what the tools throw. */
   async takeTraffic(openConnectionsOf: ReadonlySet<string>): Promise<RecentTraffic> {
-    if (this.counted.destinations.size + this.counted.awaited.length === 0) return { tasks: [], awaited: [] };
+    const awaited = await this.takeAwaited();
+    if (this.counted.destinations.size === 0) return { tasks: [], awaited };
     const open = await this.openConnections(openConnectionsOf);
-    const ipv6 = this.hasIPv6Table ? await this.ipv6.increases() : undefined;
-    const ipv4 = await this.ipv4.increases();
-    const count = (name: string) => (ipv4.get(name) ?? 0) + (ipv6?.get(name) ?? 0);
+    const ipv6 = await this.requests[6].takeTaskCounts();
+    const ipv4 = await this.requests[4].takeTaskCounts();
+    const count = (name: string) => (ipv4.get(name) ?? 0) + (ipv6.get(name) ?? 0);
     const tasks = new Map<string, TaskTraffic>();
     for (const { taskID, countedFor = '' } of this.counted.destinations.values()) {
       tasks.set(taskID, {
         ServiceID: countedFor,
         TaskID: taskID,
-        Requests: count(trafficCounters.requests(taskID)),
-        Failed: count(trafficCounters.failed(taskID)),
+        Requests: count(taskCounters.requests(taskID)),
+        Failed: count(taskCounters.failed(taskID)),
         OpenConnections: open.get(taskID) ?? 0,
       });
     }
-    const awaited = this.counted.awaited.map(({ ServiceID }) => ServiceID);
-    return { tasks: [...tasks.values()], awaited: awaited.filter((id) => count(trafficCounters.waiting(id)) > 0) };
+    return { tasks: [...tasks.values()], awaited };
+  }
+
+  private async count(change: Partial<CountedTraffic>): Promise<void> {
+    const counted = { ...this.counted, ...change };
+    this.counted = counted;
+    await Promise.all(([4, 6] as const).map((family) => this.requests[family].apply(requestRuleset(counted, family))));
+  }
+
+  private async takeAwaited(): Promise<string[]> {
+    if (this.awaited.length === 0) return [];
+    const ipv6 = this.hasIPv6Table ? await this.waiting[6].increases() : undefined;
+    const ipv4 = await this.waiting[4].increases();
+    const isAwaited = (id: string) => [ipv4, ipv6].some((packets) => packets?.get(waitingCounter(id)));
+    return this.awaited.map(({ ServiceID }) => ServiceID).filter(isAwaited);
   }
 
   /** By task. */
@@ -76,7 +100,7 @@ export class KernelTraffic implements TrafficSource {
     );
     const addresses = new Set([...wanted.keys()].map((destination) => destination.split(' ')[1] ?? destination));
     const open = new Map<string, number>();
-    for (const { protocol, state, address, port, selector } of await listConnections(this.tools, addresses)) {
+    for (const { protocol, state, address, port, selector } of await listConnections(this.options.tools, addresses)) {
       // One with a zone came through another node, which counts it.
       if (selector.includes('--orig-zone') || state.startsWith('SYN')) continue;
       const taskID = (wanted.get(`${protocol} ${address} ${port}`) ?? wanted.get(address))?.taskID;

@@ -1,9 +1,8 @@
 import type { Clock } from '../../model/async/clock.js';
-import type { PortMetrics } from '../port-metrics/port-metrics.js';
-import { RequestMeter } from '../port-metrics/request-meter.js';
+import type { PortMetrics } from '../traffic/port-metrics.js';
+import { RequestMeter } from '../traffic/request-meter.js';
 import type { BalancedEndpoint, EndpointSelector, EndpointSession } from './endpoint-selector.js';
 import { HttpConnectionClose } from './http-connection-close.js';
-import { statusClassOf } from './route-traffic.js';
 import { closedStream, type TcpStream, type TcpStreamEvents, type TcpTransport } from './transport/tcp-transport.js';
 
 /** What a connection needs from the port that accepted it. */
@@ -46,7 +45,6 @@ export class ProxiedConnection implements EndpointSession {
   private began_ms = 0;
   /** When the client began to wait for a task to start. */
   private waitingSince_ms: number | undefined;
-  private hasHttpAnswer = false;
   private readonly requests: RequestMeter;
   /** When the state `dialing` or `leaving` times out. */
   private deadline_ms = 0;
@@ -60,7 +58,10 @@ export class ProxiedConnection implements EndpointSession {
     private readonly host: ProxiedConnectionHost,
     accepted: TcpStream,
   ) {
-    this.requests = new RequestMeter(host.metrics);
+    this.requests = new RequestMeter(
+      host.metrics,
+      () => this.endpoint && host.selector.traffic.of(this.endpoint.address.taskID),
+    );
     this.client = new Side(this, accepted);
     this.server = new Side(this, closedStream);
     this.client.other = this.server;
@@ -195,29 +196,24 @@ export class ProxiedConnection implements EndpointSession {
     if (this.state !== 'open') return undefined;
     this.lastActivity_ms = this.host.clock.monotonic();
     this.isAwaitingResponse = side === this.client;
-    if (side === this.server) this.countAnswer(bytes);
-    else this.requests.fromClient(this.lastActivity_ms);
+    if (side === this.server) this.requests.fromTask(bytes, this.lastActivity_ms);
+    else this.requests.fromClient(bytes, this.lastActivity_ms);
     if (this.httpClose === undefined) return bytes;
     if (this.isAwaitingResponse) return this.httpClose.fromClient(bytes);
     this.httpClose.fromServer(bytes);
     return bytes;
   }
 
-  /** The connection itself was counted for its first request. */
-  private countAnswer(bytes: Uint8Array): void {
-    const counts = this.host.selector.traffic.of(this.endpoint!.address.taskID);
-    if (counts === undefined && !this.requests.isRequested) return;
-    const statusClass = statusClassOf(bytes);
-    this.requests.fromTask(statusClass, this.lastActivity_ms);
-    if (counts === undefined || statusClass === undefined) return;
-    if (this.hasHttpAnswer) counts.requests += 1;
-    if (statusClass === '5') counts.failed += 1;
-    this.hasHttpAnswer = true;
+  /** A side has reset the connection, or is lost. */
+  failed(side: Side): void {
+    if (side === this.server) this.requests.endedByTask();
+    this.reset();
   }
 
   /** A side has sent its FIN. */
   readEnded(side: Side): void {
     const { other } = side;
+    if (side === this.server) this.requests.endedByTask();
     // If this was the last open direction, closing sends the FIN to the other side, too.
     const isLast = side.writeFinished && !other.isBlocked;
     if (this.state === 'open' && !isLast) other.stream.end();
@@ -274,6 +270,6 @@ class Side implements TcpStreamEvents {
   }
 
   failed(): void {
-    this.connection.reset();
+    this.connection.failed(this);
   }
 }

@@ -1,13 +1,8 @@
 import type { Route } from '../../model/types.js';
 import type { RecentTraffic } from '../traffic/node-traffic.js';
+import type { TaskCounts } from '../traffic/request-meter.js';
 
-/** What a route has sent to one task since that was last read. */
-export interface TaskCounts {
-  requests: number;
-  failed: number;
-}
-
-/** Counts the traffic of one route in user space, as traffic/counting-rules.ts does in the kernel. */
+/** Counts the traffic of one route in user space, as traffic/kernel-traffic.ts does in the kernel. */
 export class RouteTraffic {
   private route: Route | undefined;
   private counts = new Map<string, TaskCounts>();
@@ -53,12 +48,4 @@ export class RouteTraffic {
     }
     return recent;
   }
-}
-
-const firstByteOfAnswer = 'H'.charCodeAt(0);
-
-/** The first digit of the status, if these bytes begin a final HTTP/1 answer. */
-export function statusClassOf(bytes: Uint8Array): string | undefined {
-  if (bytes[0] !== firstByteOfAnswer) return undefined;
-  return /^HTTP\/1\.\d ([2-5])/.exec(String.fromCharCode(...bytes.subarray(0, 'HTTP/1.1 2'.length)))?.[1];
 }

@@ -1,6 +1,6 @@
 import { isIPv6 } from 'node:net';
 import type { Clock } from '../../model/async/clock.js';
-import { PortMetrics } from '../port-metrics/port-metrics.js';
+import { PortMetrics } from '../traffic/port-metrics.js';
 import type { BalancedEndpoint, EndpointSelector } from './endpoint-selector.js';
 import { ProxiedConnection, type ProxiedConnectionHost } from './proxied-connection.js';
 import { isUnsupportedFamily, type PortSettings, type PublishedPort } from './published-port.js';

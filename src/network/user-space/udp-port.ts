@@ -1,7 +1,7 @@
 import type { RemoteInfo } from 'node:dgram';
 import { isIPv6 } from 'node:net';
 import { unmappedIPv4 } from '../../model/network/ip.js';
-import { PortMetrics } from '../port-metrics/port-metrics.js';
+import { PortMetrics } from '../traffic/port-metrics.js';
 import type { EndpointSelector } from './endpoint-selector.js';
 import { isUnsupportedFamily, type PortSettings, type PublishedPort } from './published-port.js';
 import { UdpFlow, type UdpFlowHost } from './udp-flow.js';

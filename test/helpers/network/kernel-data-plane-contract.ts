@@ -4,8 +4,8 @@ import { createLogger } from 'winston';
 import { systemClock } from '../../../src/model/async/clock.js';
 import { KernelDataPlane } from '../../../src/network/ingress/kernel-data-plane.js';
 import { startupGrace_ms } from '../../../src/network/ingress/transitions/startup-grace.js';
-import { PortCounters } from '../../../src/network/port-metrics/port-counters.js';
 import { systemTools } from '../../../src/network/tools/kernel-tools.js';
+import { PortCounters } from '../../../src/network/traffic/port-counters.js';
 import { UserSpaceDataPlane } from '../../../src/network/user-space/user-space-data-plane.js';
 import { dataPlaneContract } from './data-plane-contract.js';
 import { halfClosedContract } from './half-closed-contract.js';
@@ -35,7 +35,7 @@ async function create() {
     await kernel.refresh();
     return result;
   };
-  return { plane, sources: [userSpace, kernel.traffic] };
+  return { plane, kernel, sources: [userSpace, kernel.traffic] };
 }
 
 describe('the kernel data plane', () => {
@@ -49,14 +49,50 @@ describe('the ports of a range', () => portRangeContract({ asked, servers }));
 
 describe('answers over UDP in user space', () => udpAddressesContract([asked, servers]));
 
-describe('traffic in the kernel', () => trafficContract(create, { asked, servers }));
+describe('traffic in the kernel', () => {
+  let made: Awaited<ReturnType<typeof create>>;
+  const make = async () => {
+    made = await create();
+    return made;
+  };
+  const { publishEcho, connect, counts } = trafficContract(make, { asked, servers });
+
+  for (const action of ['delete', 'flush']) {
+    it(`is not reported as none after "nft ${action} table", and is counted again`, async () => {
+      await publishEcho();
+      await systemTools.run('nft', [action, 'table', 'ip', 'shoal_requests']);
+      await assert.rejects(counts(), /requests were not counted/);
+      await connect().echo(httpResponse(500));
+      assert.deepEqual(await counts(), [[1, 1, 1]]);
+    });
+  }
+
+  it('is counted once, for its task and its port, also across the first reading of metrics', async () => {
+    const { plane, kernel } = made;
+    await publishEcho();
+    const client = connect();
+    await client.echo(httpResponse(500));
+    await kernel.traffic.takePortCounts();
+    await client.echo(httpResponse(200), httpResponse(503));
+    const ofPort = [...(await kernel.traffic.takePortCounts())].filter(([key]) => key.startsWith('re'));
+    assert.deepEqual(ofPort.map(([key, count]) => `${key.split(' ')[0]} ${count}`).sort(), [
+      'requests 2',
+      'responses_2xx 1',
+      'responses_5xx 1',
+    ]);
+    assert.deepEqual(await counts(), [[3, 2, 1]]);
+    await plane.close();
+    assert.doesNotMatch(await systemTools.run('nft', ['list', 'tables']), /shoal/);
+  });
+});
 
 describe('metrics of requests in the kernel', () => {
   const { connect, value, close } = requestMetricsContract(
     async (metrics) => {
-      const counters = new PortCounters(systemTools, metrics, log);
+      const { plane, kernel } = await create();
+      const counters = new PortCounters(systemTools, metrics, kernel.traffic);
       metrics.onRead('port', () => counters.collect());
-      return (await create()).plane;
+      return plane;
     },
     { asked, servers },
   );

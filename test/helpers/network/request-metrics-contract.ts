@@ -67,6 +67,11 @@ export function requestMetricsContract(
     assert.equal(await value('response_seconds_count'), 7);
   });
 
+  it('counts a response whose status comes in a packet of its own', async () => {
+    await (await connect()).echo('HTTP/1.1 ', '500 X\r\n\r\n', 'HTTP/1.1 ', '200 X\r\n\r\n');
+    assert.deepEqual([await value('requests_total'), await responses()], [2, [1, 0, 0, 1]]);
+  });
+
   it('takes a body after an interim response, and the messages of a WebSocket, for part of their request', async () => {
     await (await connect()).echo(httpResponse(100), httpResponse(201), httpResponse(101), 'a frame', 'another');
     assert.deepEqual([await value('requests_total'), await responses()], [2, [1, 0, 0, 0]]);

@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import type { Socket } from 'node:net';
 import { systemClock } from '../../../src/model/async/clock.js';
 import type { Route } from '../../../src/model/types.js';
 import type { DataPlane } from '../../../src/network/data-plane.js';
@@ -7,11 +8,11 @@ import { freePort, TestClient, TestServer, until } from '../net.js';
 import { route } from './data-plane-contract.js';
 import { httpResponse } from './request-metrics-contract.js';
 
-/** How every data plane counts traffic, and holds the clients of a service that starts on demand. */
+/** How every data plane counts traffic, and holds the clients of a service that starts on demand. Returns what further tests of one of them need. */
 export function trafficContract(
   make: () => Promise<{ plane: DataPlane; sources: TrafficSource[] }>,
   { asked, servers } = { asked: '127.0.0.1', servers: '127.0.0.1' },
-): void {
+) {
   let plane: DataPlane;
   let traffic: NodeTraffic;
   let published: number;
@@ -44,11 +45,58 @@ export function trafficContract(
   const counts = async () =>
     (await read()).Tasks.map(({ Requests, Failed, OpenConnections }) => [Requests, Failed, OpenConnections]);
 
-  it('counts each final HTTP answer on a kept connection, and those with 5xx as failed', async () => {
+  it('counts each HTTP request on a kept connection, and those with 5xx as failed', async () => {
     await publish([echo.port]);
-    await connect().echo(...[200, 100, 404, 503, 500].map(httpResponse), 'a body');
+    await connect().echo(...[200, 100].map(httpResponse), 'a body', ...[404, 503, 500].map(httpResponse));
     assert.deepEqual(await counts(), [[4, 2, 1]]);
   });
+
+  it('reads a status wherever its line is cut', async () => {
+    await publish([echo.port]);
+    const cuts = Array.from('HTTP/1.1 500', (_, at) => at + 1);
+    const responses = [httpResponse(500), httpResponse(200), 'HTTP/1.0 502 X\r\n\r\n'];
+    for (const text of responses) for (const cut of cuts) await connect().echo(text.slice(0, cut), text.slice(cut, 16));
+    assert.equal((await counts())[0]![1], 2 * cuts.length);
+    await connect().echo(...'HTTP/1.1 5');
+    assert.equal((await counts())[0]![1], 2 * cuts.length + 1);
+  });
+
+  it('reads a status that comes together with an interim response', async () => {
+    await publish([echo.port]);
+    await connect().echo(`HTTP/1.1 100 Continue\r\n\r\n${httpResponse(500)}`);
+    assert.deepEqual(await counts(), [[1, 1, 1]]);
+  });
+
+  const get = 'GET / HTTP/1.1\r\n\r\n';
+  const endings: [string, string, (socket: Socket) => void, number][] = [
+    ['closes instead of answering HTTP', get, (socket) => socket.once('data', () => socket.end()), 1],
+    ['resets instead of answering HTTP', get, (socket) => socket.once('data', () => socket.resetAndDestroy()), 1],
+    ['closes within the status line', get, (socket) => socket.once('data', () => socket.end('HTTP/1.1 ')), 1],
+    ['answers 503 before it has a request', '', (socket) => socket.end(httpResponse(503)), 1],
+    ['closes after 500', get, (socket) => socket.once('data', () => socket.end(httpResponse(500))), 1],
+    ['closes after 200', get, (socket) => socket.once('data', () => socket.end(httpResponse(200))), 0],
+    ['closes without answering another protocol', 'a line\n', (socket) => socket.once('data', () => socket.end()), 0],
+    [
+      'answers another protocol with a number',
+      'EHLO a\n',
+      (socket) => socket.once('data', () => socket.end('550 ')),
+      0,
+    ],
+  ];
+  for (const [what, request, serve, failed] of endings) {
+    it(`counts ${failed === 0 ? 'no' : 'one'} failure of a task that ${what}`, async () => {
+      const server = await TestServer.start(serve, servers);
+      try {
+        await publish([server.port]);
+        const { socket } = connect();
+        socket.write(request);
+        await until(() => socket.readableEnded || socket.destroyed);
+        assert.deepEqual((await counts())[0]!.slice(0, 2), [1, failed]);
+      } finally {
+        server.end();
+      }
+    });
+  }
 
   it('counts the connections of other protocols, and goes on when endpoints change', async () => {
     await publish([echo.port]);
@@ -96,4 +144,6 @@ export function trafficContract(
     await until(() => client.socket.destroyed);
     assert.equal(client.error, 'ECONNRESET');
   });
+
+  return { publishEcho: () => publish([echo.port]), connect, counts };
 }

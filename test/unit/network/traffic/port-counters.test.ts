@@ -1,8 +1,7 @@
 import assert from 'node:assert/strict';
-import { createLogger } from 'winston';
 import { MetricsRegistry } from '../../../../src/api/metrics/metrics-registry.js';
-import { PortCounters } from '../../../../src/network/port-metrics/port-counters.js';
 import type { KernelTools } from '../../../../src/network/tools/kernel-tools.js';
+import { PortCounters } from '../../../../src/network/traffic/port-counters.js';
 
 describe('connections that the kernel forwards', () => {
   it('are counted by port, also after the table was replaced, and none while there is no table', async () => {
@@ -15,7 +14,7 @@ describe('connections that the kernel forwards', () => {
       },
     } as unknown as KernelTools;
     const metrics = new MetricsRegistry();
-    const ports = new PortCounters(tools, metrics, createLogger({ silent: true }));
+    const ports = new PortCounters(tools, metrics, { takePortCounts: async () => new Map() });
     metrics.onRead('port', () => ports.collect());
     const read = async () => {
       const text = await metrics.text();

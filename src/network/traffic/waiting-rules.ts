@@ -1,0 +1,23 @@
+import type { NetworkService } from '../../model/types.js';
+import type { Ruleset } from '../tools/nft-ruleset.js';
+
+/** The name of the counter of packets from clients that wait for a task of the service. */
+export const waitingCounter = (serviceID: string) => `waiting_${serviceID}`;
+
+/** Has the clients of these virtual IPs, which have no task, wait for one. */
+export function withWaitingRules(rules: Ruleset, awaited: readonly NetworkService[]): Ruleset {
+  if (awaited.length === 0) return rules;
+  const counters = new Set(rules.counters);
+  const chains = new Map(rules.chains);
+  for (const [key, verdict] of rules.sets.get('virtual')?.elements ?? []) {
+    const address = key.split(' . ')[1];
+    const service = awaited.find(({ VirtualIP, VirtualIP6 }) => address === VirtualIP || address === VirtualIP6);
+    if (service === undefined) continue;
+    const counter = waitingCounter(service.ServiceID);
+    counters.add(counter);
+    // In place of the rule that picks a task. Without an answer the client repeats its SYN, until there is one.
+    const wait = `meta l4proto { tcp, udp } counter name "${counter}" drop`;
+    chains.set(verdict.replace('goto ', ''), { hook: '', rules: [wait] });
+  }
+  return { ...rules, counters, chains };
+}
