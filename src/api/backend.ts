@@ -1,7 +1,7 @@
 import type { Duplex } from 'node:stream';
 import type { SwarmUpdate } from '../manager/ca/update-swarm.js';
 import type { NodeImageNames } from '../manager/images/image-offers.js';
-import type { NodeUsageSource } from '../manager/usage/node-usage-client.js';
+import type { UsageWatcher } from '../manager/usage/usage-monitor.js';
 import type { NetworkCheckResult } from '../model/network/network-check.js';
 import type { Actor, Node } from '../model/types.js';
 import type { Commit, Proposer, View } from '../store/view.js';
@@ -116,8 +116,8 @@ export interface ManagerBackend extends Proposer {
   managers(): ReadonlyMap<string, { leader: boolean; reachable: boolean; address: string }>;
   /** A byte stream to the Docker Engine API of any node of the cluster. Throws `unavailable` when it cannot be reached. */
   connectEngineOf(node: Node): Promise<Duplex>;
-  /** How busy a node of the cluster is. Throws `unavailable` if its address is not known. */
-  openUsageOf(node: Node): NodeUsageSource;
+  /** How busy nodes and tasks are, every few seconds; the result stops it. */
+  watchUsage(watcher: UsageWatcher): () => void;
   /** Undefined: nodes are not asked about images, and services are not pinned to them. */
   readonly images?: NodeImageNames | undefined;
   /** Throws when giving the node this role must be refused (the last manager, quorum). Called before a node's spec is written. */

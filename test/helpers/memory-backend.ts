@@ -1,4 +1,5 @@
 import type { Duplex } from 'node:stream';
+import { createLogger } from 'winston';
 import type {
   Backend,
   ContainerNetworks,
@@ -13,6 +14,7 @@ import { connectEngineSocket } from '../../src/daemon/host/engine-socket.js';
 import { openBackup } from '../../src/manager/backup/open-backup.js';
 import { updateSwarm } from '../../src/manager/ca/update-swarm.js';
 import type { NodeUsageSource } from '../../src/manager/usage/node-usage-client.js';
+import { UsageMonitor } from '../../src/manager/usage/usage-monitor.js';
 import { systemClock } from '../../src/model/async/clock.js';
 import { complete } from '../../src/model/encoding/codec.js';
 import { ShoalError } from '../../src/model/errors.js';
@@ -175,6 +177,8 @@ export class MemoryBackend implements Backend {
     throw new ShoalError('unavailable', 'the node is not there');
   };
 
+  private usageMonitor: UsageMonitor | undefined;
+
   private readonly asManager: ManagerBackend = {
     view: this.view,
     read: async () => {
@@ -189,7 +193,16 @@ export class MemoryBackend implements Backend {
     watch: (call: (commit: Commit) => void) => this.proposer.store.watch(call),
     managers: () => this.raftMembers,
     connectEngineOf: (node: Node) => this.connect(node.ID === localNodeID ? '' : node.ID),
-    openUsageOf: ({ ID }) => this.usage(ID),
+    watchUsage: (watcher) => {
+      const log = createLogger({ silent: true });
+      this.usageMonitor ??= new UsageMonitor({
+        view: this.view,
+        connect: ({ ID }) => this.usage(ID),
+        clock: systemClock,
+        log,
+      });
+      return this.usageMonitor.watch(watcher);
+    },
     checkRoleChange: (node, role) => {
       if (role === 'worker' && node.Spec?.Role === 'manager' && this.raftMembers.size === 1) {
         throw new ShoalError('failed-precondition', 'attempting to demote the last manager of the swarm');

@@ -63,7 +63,10 @@ function restrictManager(manager: ManagerBackend, caller: Caller, log: Logger, n
     managers: () => manager.managers(),
     connectEngineOf: (node) => manager.connectEngineOf(node),
     images: manager.images,
-    openUsageOf: (node) => manager.openUsageOf(node),
+    watchUsage({ wants, send }) {
+      const visible = show(manager.view);
+      return manager.watchUsage({ wants: (task) => wants(task) && visible.get('Task', task.ID) !== undefined, send });
+    },
     checkRoleChange: (node, role) => manager.checkRoleChange(node, role),
     async removeNode(node, force) {
       requireAdmin();

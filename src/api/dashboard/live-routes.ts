@@ -4,7 +4,7 @@ import { waitForDrain } from '../http/response.js';
 import type { Route } from '../http/router.js';
 import type { EventLog } from '../system/event-log.js';
 import { ClusterFeed } from './cluster-feed.js';
-import { UsageMonitor } from './usage-monitor.js';
+import type { LoadUpdate } from './live-data.js';
 
 export const liveRoutes: readonly Route[] = [
   { method: 'GET', pattern: '/shoal/live', access: 'viewers', handle: live },
@@ -14,25 +14,17 @@ export const liveRoutes: readonly Route[] = [
 /** Bytes that may wait for a page that does not read; beyond it the page is cut off, and begins anew when it reads again. */
 const backlogMax_bytes = 8 * 1024 * 1024;
 
-interface LiveSources {
-  feed: ClusterFeed;
-  usage: UsageMonitor;
-}
-
 /** Of each server, by what its users may see: shared by all of their pages. */
-const sourcesByServer = new WeakMap<EventLog, Map<string, LiveSources>>();
+const feedsByServer = new WeakMap<EventLog, Map<string, ClusterFeed>>();
 
-function sourcesOf(api: Api, { caller }: RequestContext, manager: ManagerBackend): LiveSources {
-  const sources = sourcesByServer.get(api.events) ?? new Map<string, LiveSources>();
-  sourcesByServer.set(api.events, sources);
-  for (const [key, { feed, usage }] of sources) if (!feed.isUsed && !usage.isUsed) sources.delete(key);
+function feedOf(api: Api, { caller }: RequestContext, manager: ManagerBackend): ClusterFeed {
+  const feeds = feedsByServer.get(api.events) ?? new Map<string, ClusterFeed>();
+  feedsByServer.set(api.events, feeds);
+  for (const [key, feed] of feeds) if (!feed.isUsed) feeds.delete(key);
   const key = `${caller.role} ${caller.stack}`;
-  const found = sources.get(key) ?? {
-    feed: new ClusterFeed(api, manager, caller),
-    usage: new UsageMonitor(manager, api.clock),
-  };
-  sources.set(key, found);
-  return found;
+  const feed = feeds.get(key) ?? new ClusterFeed(api, manager, caller);
+  feeds.set(key, feed);
+  return feed;
 }
 
 function startStream({ response }: RequestContext): void {
@@ -44,7 +36,7 @@ function startStream({ response }: RequestContext): void {
 async function live(api: Api, context: RequestContext): Promise<void> {
   const { response, closed } = context;
   const manager = requireManager(api);
-  const { feed } = sourcesOf(api, context, manager);
+  const feed = feedOf(api, context, manager);
   startStream(context);
   const stop = feed.subscribe((text) => {
     response.write(text);
@@ -63,17 +55,16 @@ async function live(api: Api, context: RequestContext): Promise<void> {
 async function load(api: Api, context: RequestContext): Promise<void> {
   const { response, closed, query } = context;
   const manager = requireManager(api);
-  const { usage } = sourcesOf(api, context, manager);
   const [node, service] = [query.get('node'), query.get('service')];
   startStream(context);
-  const stop = usage.subscribe(
-    ({ NodeID, ServiceID }) => NodeID === node || (ServiceID !== '' && ServiceID === service),
-    (update) => {
+  const stop = manager.watchUsage({
+    wants: ({ NodeID, ServiceID }) => NodeID === node || (ServiceID !== '' && ServiceID === service),
+    send(update: LoadUpdate) {
       if (api.backend.manager() !== manager) response.end();
       else if (response.writableNeedDrain)
         return; // the next one makes up for it
       else response.write(`${JSON.stringify(update)}\n`);
     },
-  );
+  });
   closed.addEventListener('abort', stop);
 }

@@ -1,6 +1,6 @@
 import { Limiter } from '../../model/async/limiter.js';
 import { labelNames } from '../../worker/container/labels.js';
-import { type ControlGroups, controlGroupsOf, readUsage, type TaskUsage } from '../../worker/usage/cgroup-usage.js';
+import { type TaskUsage, usageOfContainer } from '../../worker/usage/cgroup-usage.js';
 import { usageFromStats } from '../../worker/usage/engine-stats.js';
 import { getJSON } from '../engine/engine-request.js';
 import type { EngineRouter } from '../engine/engine-router.js';
@@ -18,13 +18,10 @@ interface ListedContainer {
 
 type Query = <T>(path: string) => Promise<T | undefined>;
 
-/**
- * Processor time and memory of the tasks on this node: from their control groups, which takes no time, or from the engine, which takes a second, where this
- * process does not see them (in a container without the machine's process IDs).
- */
+/** Adds processor time and memory of the tasks on this node to its metrics. */
 export class TaskUsageReader {
-  /** By container; undefined: not seen here. */
-  private groups = new Map<string, ControlGroups | undefined>();
+  /** Of the first process, by container. */
+  private readonly pids = new Map<string, number>();
 
   constructor(private readonly engines: EngineRouter) {}
 
@@ -42,7 +39,7 @@ export class TaskUsageReader {
     if (!Array.isArray(listed)) return;
     const containers = listed.slice(0, seriesMax);
     const running = new Set(containers.map(({ Id }) => Id));
-    for (const id of this.groups.keys()) if (!running.has(id)) this.groups.delete(id);
+    for (const id of this.pids.keys()) if (!running.has(id)) this.pids.delete(id);
     const limiter = new Limiter(requests_max);
     const add = async ({ Id, Labels = {} }: ListedContainer) => {
       const usage = await this.usageOf(Id, query);
@@ -55,15 +52,9 @@ export class TaskUsageReader {
   }
 
   private async usageOf(id: string, query: Query): Promise<TaskUsage | undefined> {
-    if (!this.groups.has(id)) {
-      const pid = (await query<{ State?: { Pid?: number } }>(`/containers/${id}/json`))?.State?.Pid ?? 0;
-      const groups = pid > 0 ? controlGroupsOf(pid) : undefined;
-      // Without the container's id in its path it is another process with this number.
-      this.groups.set(id, [...(groups?.values() ?? [])].some((path) => path.includes(id)) ? groups : undefined);
-    }
-    const groups = this.groups.get(id);
-    return (
-      (groups && readUsage(groups)) ?? usageFromStats(await query(`/containers/${id}/stats?stream=false&one-shot=true`))
-    );
+    const PID = this.pids.get(id) ?? (await query<{ State?: { Pid?: number } }>(`/containers/${id}/json`))?.State?.Pid;
+    if (PID !== undefined) this.pids.set(id, PID);
+    const fromEngine = async () => usageFromStats(await query(`/containers/${id}/stats?stream=false&one-shot=true`));
+    return usageOfContainer({ ID: id, PID: PID ?? 0 }, fromEngine);
   }
 }

@@ -28,6 +28,7 @@ import { waitForRaftStatus } from '../membership/wait-for-raft-status.js';
 import { RaftStore } from '../replicated-store/raft-store.js';
 import { LoadMonitor } from '../usage/load-monitor.js';
 import { type NodeLoadSource, type NodeUsageSource, openNodeUsage } from '../usage/node-usage-client.js';
+import { UsageMonitor, type UsageWatcher } from '../usage/usage-monitor.js';
 import { ClusterClock } from './cluster-clock.js';
 import { applyClusterSettings } from './cluster-settings.js';
 import { dispatcherLeadership, type ManagerState, managerStates } from './manager-states.js';
@@ -107,6 +108,7 @@ export class ManagerRuntime {
   #cancelRecheck = () => {};
   #dispatcher: Dispatcher | undefined;
   readonly #cleanups: (() => void | Promise<void>)[] = [];
+  #usage: UsageMonitor | undefined;
 
   private constructor(options: ManagerOptions, store: Store, { node, close, supportsLevel }: OpenedRaft) {
     this.#options = options;
@@ -170,7 +172,7 @@ export class ManagerRuntime {
     const { metrics } = this.#options;
     if (metrics !== undefined) this.#cleanups.push(countTasks(this.#store, raft, metrics));
 
-    const { connectLoad: connect = (node) => this.openUsageOf(node) } = this.#options;
+    const { connectLoad: connect = (node) => this.#openUsageOf(node) } = this.#options;
     const load = new LoadMonitor({ view: this.#store, connect, ...runtimeOf(this.#options, 'load') });
     this.#cleanups.push(() => load.stop());
 
@@ -294,7 +296,13 @@ export class ManagerRuntime {
     return openEngineTunnel(dialer, { nodeID: node.ID, address: clusterAddressOf(node) }, tunnelTimeout_ms);
   }
 
-  openUsageOf(node: Node): NodeUsageSource & NodeLoadSource {
+  watchUsage(watcher: UsageWatcher): () => void {
+    const connect = (node: Node) => this.#openUsageOf(node);
+    this.#usage ??= new UsageMonitor({ view: this.#store, connect, ...runtimeOf(this.#options, 'load') });
+    return this.#usage.watch(watcher);
+  }
+
+  #openUsageOf(node: Node): NodeUsageSource & NodeLoadSource {
     return openNodeUsage(this.#options.dialer, node.ID, this.#dialAddress(clusterAddressOf(node)));
   }
 

@@ -1,7 +1,7 @@
-import { messageOf } from '../../model/errors.js';
 import type { Runtime } from '../../model/runtime.js';
 import type { LoadReport, LoadRequest, Node, Task } from '../../model/types.js';
 import type { View } from '../../store/view.js';
+import { containerOf, NodePolls, usageByTask } from './node-polls.js';
 import type { NodeLoadSource } from './node-usage-client.js';
 import type { LoadExtra, LoadSource, ServiceLoad } from './service-load.js';
 import { ServiceMeasurement } from './service-measurement.js';
@@ -26,18 +26,15 @@ interface MeasuredService {
   extras: Map<LoadExtra, number>;
 }
 
-interface PolledNode {
-  source?: NodeLoadSource | undefined;
-  isBusy: boolean;
-}
-
 /** Asks all nodes for the load of the services that controllers ask for. While they ask for none, it has no timer and no connection. */
 export class LoadMonitor implements LoadSource {
   private readonly services = new Map<string, MeasuredService>();
-  private readonly nodes = new Map<string, PolledNode>();
+  private readonly nodes: NodePolls<NodeLoadSource>;
   private cancelNext: (() => void) | undefined;
 
-  constructor(private readonly options: LoadMonitorOptions) {}
+  constructor(private readonly options: LoadMonitorOptions) {
+    this.nodes = new NodePolls(options);
+  }
 
   of(serviceID: string, extras: readonly LoadExtra[] = []): ServiceLoad {
     const now_ms = this.options.clock.monotonic();
@@ -50,14 +47,14 @@ export class LoadMonitor implements LoadSource {
     service.askedAt_ms = now_ms;
     for (const extra of extras) service.extras.set(extra, now_ms);
     if (this.cancelNext === undefined) this.poll();
-    return service.measurement.load(this.nodes.keys(), now_ms - this.intervalOf('usual') - late_ms_max);
+    return service.measurement.load(this.nodes.nodeIDs, now_ms - this.intervalOf('usual') - late_ms_max);
   }
 
   stop(): void {
     this.cancelNext?.();
     this.cancelNext = undefined;
     this.services.clear();
-    this.disconnectAllBut(new Set());
+    this.nodes.keepOnly([]);
   }
 
   private intervalOf(kind: keyof typeof interval_ms): number {
@@ -78,10 +75,15 @@ export class LoadMonitor implements LoadSource {
       .flatMap((id) => [...view.tasksOfService(id)])
       .filter(({ Status }) => Status?.State === 'running');
     const nodes = [...view.list('Node')].filter(({ Status }) => Status?.State !== 'down');
-    this.disconnectAllBut(new Set(nodes.map(({ ID }) => ID)));
+    this.nodes.keepOnly(nodes);
     const tasksByNode = new Map(nodes.map(({ ID }): [string, Task[]] => [ID, []]));
     for (const task of tasks) tasksByNode.get(task.NodeID)?.push(task);
-    for (const node of nodes) void this.read(node, request, tasksByNode.get(node.ID)!);
+    for (const node of nodes) {
+      const own = tasksByNode.get(node.ID)!;
+      void this.nodes.ask(node, async (source) =>
+        this.record(node.ID, request, own, await source.readLoad({ ...request, Containers: own.map(containerOf) })),
+      );
+    }
     this.cancelNext = clock.after(this.intervalOf(wanting('waiting').length > 0 ? 'waiting' : 'usual'), () =>
       this.poll(),
     );
@@ -95,34 +97,6 @@ export class LoadMonitor implements LoadSource {
     }
   }
 
-  private disconnectAllBut(nodeIDs: ReadonlySet<string>): void {
-    for (const [id, { source }] of this.nodes) {
-      if (nodeIDs.has(id)) continue;
-      source?.close();
-      this.nodes.delete(id);
-    }
-  }
-
-  /** Never rejects. A node that is slow delays no other. */
-  private async read(node: Node, request: Omit<LoadRequest, 'Containers'>, tasks: readonly Task[]): Promise<void> {
-    const polled = this.nodes.get(node.ID) ?? { isBusy: false };
-    this.nodes.set(node.ID, polled);
-    if (polled.isBusy) return;
-    polled.isBusy = true;
-    try {
-      polled.source ??= this.options.connect(node);
-      const Containers = tasks.map((task) => ({ ID: containerOf(task), PID: task.Status?.ContainerStatus?.PID ?? 0 }));
-      this.record(node.ID, request, tasks, await polled.source.readLoad({ ...request, Containers }));
-    } catch (error) {
-      this.options.log.debug('a node did not report its load', { nodeID: node.ID, reason: messageOf(error) });
-      // Its address or our certificate may have changed.
-      polled.source?.close();
-      polled.source = undefined;
-    } finally {
-      polled.isBusy = false;
-    }
-  }
-
   private record(
     nodeID: string,
     request: Omit<LoadRequest, 'Containers'>,
@@ -130,21 +104,17 @@ export class LoadMonitor implements LoadSource {
     report: LoadReport,
   ): void {
     if (!Number.isFinite(report.Time)) return;
-    const containers = new Map(
-      report.Containers.filter(({ CPUSeconds }) => Number.isFinite(CPUSeconds)).map((usage) => [usage.ID, usage]),
-    );
+    const usage = usageByTask(tasks, report.Containers);
     for (const id of request.ServiceIDs) {
-      const measured = tasks.filter((task) => task.ServiceID === id && containers.has(containerOf(task)));
+      const measured = tasks.filter((task) => task.ServiceID === id && usage.has(task.ID));
       this.services.get(id)?.measurement.add(nodeID, {
         time_s: report.Time,
         receivedAt_ms: this.options.clock.monotonic(),
         traffic: new Map(report.Tasks.filter(({ ServiceID }) => ServiceID === id).map((one) => [one.TaskID, one])),
-        usage: new Map(measured.map((task) => [task.ID, containers.get(containerOf(task))!])),
+        usage: new Map(measured.map(({ ID }) => [ID, usage.get(ID)!])),
         hasOpenConnections: request.OpenConnectionsOf.includes(id),
         isAwaited: report.AwaitedServiceIDs.includes(id),
       });
     }
   }
 }
-
-const containerOf = ({ Status }: Task) => Status?.ContainerStatus?.ContainerID ?? '';

@@ -1,5 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import type { UsageContainer } from '../../model/types.js';
 
 export interface TaskUsage {
   cpu_seconds: number;
@@ -8,7 +9,7 @@ export interface TaskUsage {
 }
 
 /** The control groups of a process, by controller; '' is that of version 2. */
-export type ControlGroups = ReadonlyMap<string, string>;
+type ControlGroups = ReadonlyMap<string, string>;
 
 /** Undefined if the process is in another process ID namespace than this one, or has ended. `proc`: /proc. */
 export function controlGroupsOf(pid: number, proc = '/proc'): ControlGroups | undefined {
@@ -48,4 +49,18 @@ export function readUsage(groups: ControlGroups, root = '/sys/fs/cgroup'): TaskU
   } catch {
     return undefined;
   }
+}
+
+/**
+ * What a container uses: from its control groups, which takes no time, or from the engine, which takes a second, where this process does not see them (in
+ * a container without the machine's process IDs). Undefined if neither knows.
+ */
+export async function usageOfContainer(
+  { ID, PID }: UsageContainer,
+  fromEngine: (id: string) => Promise<TaskUsage | undefined>,
+): Promise<TaskUsage | undefined> {
+  const groups = controlGroupsOf(PID);
+  // Without the container's id in its path it is another process with this number.
+  const isSeen = groups !== undefined && [...groups.values()].some((path) => path.includes(ID));
+  return (isSeen ? readUsage(groups) : undefined) ?? fromEngine(ID).catch(() => undefined);
 }

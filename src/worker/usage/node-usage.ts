@@ -12,7 +12,7 @@ import type {
 } from '../../model/types.js';
 import type { NodeTraffic } from '../../network/traffic/node-traffic.js';
 import { unaryHandler } from '../../security/grpc-calls.js';
-import { type ControlGroups, controlGroupsOf, readUsage, type TaskUsage } from './cgroup-usage.js';
+import { type TaskUsage, usageOfContainer } from './cgroup-usage.js';
 
 const ticksPerSecond = 100; // USER_HZ, the same on all architectures that Node.js runs on
 
@@ -37,25 +37,6 @@ export function readNodeUsage(proc = '/proc'): Omit<NodeUsageReport, 'Containers
 
 const containers_max = 1_000;
 
-/** Reads the control groups of containers, and remembers those of the last call. Undefined for one that this process does not see. */
-function containerUsageReader() {
-  let known = new Map<string, ControlGroups | undefined>();
-  const groupsOf = (id: string, pid: number) => {
-    const groups = known.has(id) ? known.get(id) : controlGroupsOf(pid);
-    // Without the container's id in its path it is another process with this number.
-    return [...(groups?.values() ?? [])].some((path) => path.includes(id)) ? groups : undefined;
-  };
-  return (containers: readonly UsageContainer[]) => {
-    const requested = containers.slice(0, containers_max).filter(({ ID, PID }) => ID !== '' && PID > 0);
-    known = new Map(requested.map(({ ID, PID }) => [ID, groupsOf(ID, PID)]));
-    return [...known].map(([ID, groups]) => ({ ID, usage: groups && readUsage(groups) }));
-  };
-}
-
-function reportedUsage({ ID, usage }: { ID: string; usage: TaskUsage | undefined }): ContainerUsage[] {
-  return usage ? [{ ID, CPUSeconds: usage.cpu_seconds, MemoryBytes: usage.memory_bytes }] : [];
-}
-
 export interface NodeUsageOptions {
   traffic: NodeTraffic;
   /** For containers whose control groups this process does not see, as when it runs in a container itself. */
@@ -64,25 +45,24 @@ export interface NodeUsageOptions {
 }
 
 /** Answers managers how busy this node is, and the containers and services that they name. */
-export function nodeUsageHandlers({ traffic, usageFromEngine, clock }: NodeUsageOptions) {
-  const [readShown, readMeasured] = [containerUsageReader(), containerUsageReader()];
+export function nodeUsageHandlers({ traffic, usageFromEngine = async () => undefined, clock }: NodeUsageOptions) {
+  const readOne = async (container: UsageContainer): Promise<ContainerUsage[]> => {
+    const usage = await usageOfContainer(container, usageFromEngine);
+    return usage ? [{ ID: container.ID, CPUSeconds: usage.cpu_seconds, MemoryBytes: usage.memory_bytes }] : [];
+  };
+  const read = async (containers: readonly UsageContainer[]) => {
+    const requested = containers.slice(0, containers_max).filter(({ ID, PID }) => ID !== '' && PID > 0);
+    return (await Promise.all(requested.map(readOne))).flat();
+  };
   return {
     Read: unaryHandler<NodeUsageRequest, NodeUsageReportInit>(async ({ Containers }) => ({
+      Containers: await read(Containers),
       ...readNodeUsage(),
-      Containers: readShown(Containers).flatMap(reportedUsage),
     })),
-    ReadLoad: unaryHandler<LoadRequest, LoadReport>(async (request) => {
-      const containers = await Promise.all(
-        readMeasured(request.Containers).map(async ({ ID, usage }) => ({
-          ID,
-          usage: usage ?? (await usageFromEngine?.(ID).catch(() => undefined)),
-        })),
-      );
-      return {
-        Time: clock.monotonic() / 1000,
-        Containers: containers.flatMap(reportedUsage),
-        ...(await traffic.read(request)),
-      };
-    }),
+    ReadLoad: unaryHandler<LoadRequest, LoadReport>(async (request) => ({
+      Containers: await read(request.Containers),
+      Time: clock.monotonic() / 1000,
+      ...(await traffic.read(request)),
+    })),
   };
 }

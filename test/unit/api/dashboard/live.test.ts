@@ -119,6 +119,28 @@ describe('the live stream of the dashboard', () => {
     assert.equal((await fixture.call('GET', '/shoal/live')).status, 503);
   });
 
+  it('asks each node over one connection for all pages, and shows who is limited to a stack no task of others', async () => {
+    const usage = sampleUsage(fixture.backend);
+    const connected: string[] = [];
+    fixture.backend.usage = (node) => {
+      connected.push(node);
+      return usage(node);
+    };
+    const token = { Name: 'monitoring', Role: 'view', Stack: 'monitoring' };
+    const { Token } = (await fixture.call('POST', '/shoal/tokens/create', token)).body;
+    const path = `/shoal/live/load?node=${localNodeID}`;
+    const pages = [new OpenPage<LoadUpdate>(fixture, path), new OpenPage<LoadUpdate>(fixture, path, Token)];
+    const { view } = fixture.backend;
+    const stacksOf = ({ updates }: OpenPage<LoadUpdate>) => {
+      const tasks = updates.flatMap((update) => Object.keys(update.tasks).map((id) => view.get('Task', id)!));
+      return new Set(tasks.map(({ ServiceID }) => view.get('Service', ServiceID)!.Spec!.Name.split('_')[0]));
+    };
+    await waitUntil(() => stacksOf(pages[0]!).has('shop') && stacksOf(pages[1]!).size > 0, 'both have loads');
+    for (const page of pages) page.close();
+    assert.deepEqual([...stacksOf(pages[1]!)], ['monitoring']);
+    assert.deepEqual(connected, [...new Set(connected)]);
+  });
+
   it('tells how busy nodes are, and the tasks of the one that is shown', async () => {
     fixture.backend.usage = sampleUsage(fixture.backend);
     const page = new OpenPage<LoadUpdate>(fixture, `/shoal/live/load?node=${localNodeID}`);
