@@ -4,7 +4,7 @@ import { ShoalError } from '../../model/errors.js';
 import type { Random } from '../../model/random.js';
 import { currentEpoch, ipsecUnsupportedReason } from '../../network/encryption/ipsec-capability.js';
 import { canCloseKeepAlive, ingressUnsupportedReason } from '../../network/kernel/kernel-capabilities.js';
-import type { IngressSettings } from '../../network/kernel/kernel-networks.js';
+import type { IngressSettings } from '../../network/kernel/kernel-state.js';
 import { type KernelTools, systemTools } from '../../network/tools/kernel-tools.js';
 import type { DaemonOptions } from '../options.js';
 import { lockKernelNetworking } from './kernel-lock.js';

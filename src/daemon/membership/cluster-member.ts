@@ -3,14 +3,11 @@ import { engineTunnelHandlers } from '../../manager/engine-tunnel/server.js';
 import type { ManagerRuntime } from '../../manager/runtime/manager-runtime.js';
 import { serviceDefinition } from '../../model/encoding/rpc.js';
 import { messageOf, ShoalError } from '../../model/errors.js';
-import { newestLevel, oldestLevel } from '../../model/feature-level.js';
+import { oldestLevel } from '../../model/feature-level.js';
 import type { NetworkCheckResult } from '../../model/network/network-check.js';
 import type { AnnounceResponseInit, ManagerPeer } from '../../model/types.js';
-import { shoalVersion } from '../../model/version.js';
 import { ClusterListener } from '../../security/access/cluster-listener.js';
-import { callOnce, unaryHandler } from '../../security/grpc-calls.js';
-import type { NodeRole } from '../../security/identity.js';
-import { requestRenewal } from '../../security/join/renewal.js';
+import { unaryHandler } from '../../security/grpc-calls.js';
 import { parseJoinToken, rootDigest } from '../../security/join/tokens.js';
 import type { UnmanagedContainers } from '../../worker/networks/unmanaged-containers.js';
 import { splitHostPort } from '../addresses/node-addresses.js';
@@ -25,10 +22,11 @@ import type { LocalWorker } from './local-worker.js';
 import { ManagerLifecycle, type ManagerStartOptions } from './manager-lifecycle.js';
 import { MemberAddresses } from './member-addresses.js';
 import { NodeCertificate } from './node-certificate.js';
+import { RoleChanges } from './role-changes.js';
 import { RoleController } from './role-controller.js';
 
 // The state directory and what managers report go in; a running worker comes out, and a running manager while that is the node's role. The role
-// is that of the node's certificate: `RoleController` renews the certificate and starts or stops the manager until both match the cluster.
+// is that of the node's certificate: `RoleChanges` renews the certificate and starts or stops the manager until both match the cluster.
 
 export interface MemberStartOptions extends ManagerStartOptions {
   /** Opens a node file whose keys are encrypted. */
@@ -43,14 +41,11 @@ export interface MemberStopOptions {
   shutsDown?: boolean;
 }
 
-const joinRaftTimeout_ms = 20_000;
-const checkInterval_ms = 5_000; // timers stop while a machine sleeps, and do not notice when the clock is set
 const roleChangeTimeout_ms = 2_000; // for a role change in progress when the node stops
 
 /** This node as a member of a cluster: its cluster port, its worker and, while it is a manager, its manager. */
 export class ClusterMember {
   readonly #dependencies: DaemonDependencies;
-  readonly #directory: StateDirectory;
   readonly #log: Logger;
   readonly #keyStore: NodeKeyStore;
   readonly #certificate: NodeCertificate;
@@ -58,11 +53,11 @@ export class ClusterMember {
   readonly #stateFile: NodeStateFile;
   readonly #addresses: MemberAddresses;
   readonly #roleController: RoleController;
+  readonly #roleChanges: RoleChanges;
   readonly #managerLifecycle: ManagerLifecycle;
   readonly #managers: KnownManagers;
   readonly #recovery: CertificateRecovery;
   #worker: LocalWorker | undefined;
-  #desiredRole: NodeRole | undefined;
   #rejection = '';
   /** Whether a session has ended, or an attempt to open one has failed. */
   #hasSessionFailed = false;
@@ -73,12 +68,11 @@ export class ClusterMember {
     const { credentials } = certificate;
     this.#keyStore = vault;
     this.#dependencies = parts;
-    this.#directory = directory;
     this.#log = log.child({ part: 'member' });
     this.#certificate = certificate;
     this.#stateFile = new NodeStateFile(directory, state, this.#log);
     this.#addresses = new MemberAddresses(this.#stateFile, parts.configuredAddress ?? '', this.#log);
-    this.#roleController = new RoleController(clock, this.#log, () => this.#reconcile());
+    this.#roleController = new RoleController(clock, this.#log, () => this.#roleChanges.reconcile());
     this.#listener = new ClusterListener({ credentials, clock, log: log.child({ part: 'listener' }) });
     this.#listener.setAuthorizer(workerPeerAuthorizer(this.#stateFile));
     this.#managerLifecycle = new ManagerLifecycle({
@@ -105,6 +99,20 @@ export class ClusterMember {
       managers: this.#managers,
       checkRunning: () => this.#checkRunning(),
       clock,
+      log: this.#log,
+    });
+    this.#roleChanges = new RoleChanges({
+      dependencies: parts,
+      directory,
+      stateFile: this.#stateFile,
+      keyStore: vault,
+      certificate,
+      recovery: this.#recovery,
+      addresses: this.#addresses,
+      managers: this.#managers,
+      managerLifecycle: this.#managerLifecycle,
+      hasSession: () => this.hasSession,
+      checkRunning: () => this.#checkRunning(),
       log: this.#log,
     });
     credentials.onSwap(() => {
@@ -238,7 +246,7 @@ export class ClusterMember {
       raftSilence_ms: (managerID) => this.manager?.raftSilence_ms(managerID),
       events: {
         onRole: (role) => {
-          this.#desiredRole = role;
+          this.#roleChanges.desiredRole = role;
           if (role !== (this.manager === undefined ? 'worker' : 'manager')) this.#roleController.trigger();
         },
         onTrust: (rootsPEM, issuerKey, validAtIndex) => {
@@ -264,43 +272,9 @@ export class ClusterMember {
     });
   }
 
-  /** Brings the certificate and the running parts in line with the node's role; resolves with the time until the next renewal. */
-  async #reconcile(): Promise<number> {
-    const certificate = this.#certificate;
-    const side = this.#managerLifecycle;
-    if (await this.#addresses.haveChanged()) this.#dependencies.onAddressChange?.();
-    if (!(await this.#recovery.recover())) return this.#recovery.retryIn_ms;
-    const isOther = (this.#desiredRole ?? certificate.role) !== certificate.role;
-    await certificate.adoptTrust();
-    this.#checkRunning();
-    if (certificate.isDue || side.wasRemoved || isOther) {
-      await certificate.renew(
-        (request) => this.#managers.callAny((address) => requestRenewal(certificate.credentials, address, request)),
-        () => this.#checkRunning(),
-      );
-    }
-    await this.#checkRaft();
-    if (this.state.role === 'manager' && (certificate.role === 'worker' || side.wasRemoved)) await this.#becomeWorker();
-    if (certificate.role === 'manager' && this.manager === undefined) {
-      if (this.state.role === 'manager' && this.state.raftID > 0) await side.start({});
-      else await this.#becomeManager();
-      await this.#checkRaft();
-    }
-    await this.reportAddress();
-    return Math.min(certificate.dueIn_ms, checkInterval_ms);
-  }
-
   /** Has the Raft group know this manager under its current address. */
-  async reportAddress(): Promise<void> {
-    if (this.#managers.haveFormerAddress(this.hasSession)) await this.#requestMembership();
-  }
-
-  /** Throws when Raft has stopped; the manager is restarted after a delay. */
-  async #checkRaft(): Promise<void> {
-    const { failure, manager } = this.#managerLifecycle;
-    if (failure === '' || manager === undefined) return;
-    await this.#managerLifecycle.stop();
-    throw new ShoalError('internal', failure);
+  reportAddress(): Promise<void> {
+    return this.#roleChanges.reportAddress();
   }
 
   /** To be called after every wait, so that nothing is started after `stop`. */
@@ -308,47 +282,11 @@ export class ClusterMember {
     if (this.#roleController.isStopped) throw new ShoalError('unavailable', 'the node is stopping');
   }
 
-  #managerCallOptions(timeout_ms: number) {
-    return { credentials: this.#certificate.credentials.credentials({ role: 'manager' }), timeout_ms };
-  }
-
-  /** Asks to be a member of the Raft group, at the current address. */
-  #requestMembership() {
-    const { advertiseAddress: Addr, previousRaftID: PreviousRaftID } = this.state;
-    const build = { FeatureLevel: oldestLevel, NewestLevel: newestLevel, Version: shoalVersion() };
-    const request = { Addr, PreviousRaftID, ...build };
-    return this.#managers.callAny((address) =>
-      callOnce('Membership', 'JoinRaft', address, request, this.#managerCallOptions(joinRaftTimeout_ms)),
-    );
-  }
-
-  async #becomeManager(): Promise<void> {
-    const answer = await this.#requestMembership();
-    this.#checkRunning();
-    if (answer.RaftID !== this.state.raftID) {
-      await this.#directory.clearRaft();
-      await this.#dependencies.prepareRaft(this.#directory.raft, await this.#keyStore.sealer());
-    }
-    await this.#stateFile.update({ role: 'manager', raftID: answer.RaftID });
-    await this.#managerLifecycle.start({});
-    this.#log.info('promoted to manager', { raft: answer.RaftID });
-  }
-
   #recordFeatureLevel(level: number): void {
     if (level <= (this.state.featureLevel ?? oldestLevel)) return;
     this.#stateFile.update({ featureLevel: level }).catch((error: unknown) => {
       this.#log.warn('the feature level of the state could not be saved', { level, reason: messageOf(error) });
     });
-  }
-
-  async #becomeWorker(): Promise<void> {
-    await this.#managerLifecycle.stop();
-    const previousRaftID = this.state.raftID || this.state.previousRaftID;
-    await this.#stateFile.update({ role: 'worker', raftID: 0, previousRaftID, featureLevel: undefined });
-    await this.#directory.clearRaft();
-    await this.#managerLifecycle.resign();
-    await this.#keyStore.resetForWorker();
-    this.#log.info('demoted to worker');
   }
 
   /** Unmanaged containers on overlay networks; undefined while the worker does not run. */
