@@ -16,19 +16,17 @@ import { type CommandContext, configFlag } from './base/context.js';
 import { CliError } from './base/errors.js';
 import {
   configCommands,
-  labCommands,
   networkCommands,
   nodeCommands,
-  raftCommands,
   secretCommands,
   serviceCommands,
-  socketCommands,
   stackCommands,
   swarmCommands,
   systemCommands,
   tokenCommands,
   volumeCommands,
 } from './commands.js';
+import { labCommands, raftCommands, socketCommands } from './machine-commands.js';
 
 const hostFlag = listFlag('host', 'Daemon to connect to: unix://, tcp:// or ssh://', (host) => host, {
   short: 'H',

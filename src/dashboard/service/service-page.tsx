@@ -19,6 +19,7 @@ import { Slots } from './overview/slots.js';
 import { describeSpecChange } from './overview/spec-change.js';
 import { UpdateProgress } from './overview/update-progress.js';
 import './service.css';
+import './logs/logs.css';
 import { ShellDialog } from './shell/shell-dialog.js';
 
 const tabs = [
