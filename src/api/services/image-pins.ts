@@ -1,9 +1,9 @@
 import { isDeepStrictEqual } from 'node:util';
 import { chooseAmongNodes, chooseImage, type ImageQuestion } from '../../manager/images/choose-image.js';
 import { taskTemplateOf } from '../../manager/reconcile/service-reconciler.js';
-import { isPausedForMixedImages } from '../../manager/reconcile/updates/mixed-images.js';
 import { differenceBetween } from '../../manager/reconcile/updates/spec-match.js';
 import { complete } from '../../model/encoding/codec.js';
+import { hasReason } from '../../model/reasons/reasons.js';
 import { isMovableName, normaliseImageName } from '../../model/service/image-name.js';
 import { describePin, keyReference, pullPolicyOf } from '../../model/service/image-pin.js';
 import type { ImagePin, PreviewChange, Service, ServiceSpec, TaskSpec } from '../../model/types.js';
@@ -67,7 +67,7 @@ export function imagePinChanges(before: ServiceSpec | null, after: ServiceSpec |
 
 /** Whether an update leaves the tasks for whose different images the last one was paused. They have to be compared again before it is complete. */
 export function keepsMixedImages(current: Service, spec: ServiceSpec): boolean {
-  return isPausedForMixedImages(current) && !replacesTasks(current, spec);
+  return hasReason(current.UpdateStatus, 'mixed-images') && !replacesTasks(current, spec);
 }
 
 /** Without a pin, only its age tells that a task may run an earlier image. */

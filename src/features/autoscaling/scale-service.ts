@@ -1,13 +1,25 @@
 import { isPaused, isUpdating } from '../../manager/reconcile/policy.js';
 import type { ServiceLoad } from '../../manager/usage/service-load.js';
 import { nodeDisplayName } from '../../model/node/node-names.js';
+import { reason } from '../../model/reasons/reasons.js';
 import { asBackgroundWrite } from '../../model/service/background-writes.js';
-import type { ScaleStatus, Service, Task } from '../../model/types.js';
+import type { Reason, ScaleStatus, Service, Task } from '../../model/types.js';
 import type { View } from '../../store/view.js';
 import { type Assessment, assessLoad } from './assess-load.js';
 import { scaleLabels } from './labels.js';
 import type { ScaleHistory } from './scale-history.js';
 import { replicasOf, type ScalePolicy, scaledTo, withinRange } from './scale-policy.js';
+
+declare module '../../model/reasons/codes.js' {
+  interface ReasonFacts {
+    // Autoscaling
+
+    /** The load needs more replicas than this. */
+    'at-maximum': 'max';
+    /** It has no replicas until the next connection. */
+    idle: never;
+  }
+}
 
 /** Between two steps down, unless the policy's delay is shorter: the load of the remaining replicas is measured in between. */
 const stepDown_ms = 30_000;
@@ -47,7 +59,7 @@ export function scaleService(
     Spec: Spec && scaledTo(Spec, To),
     // So that a rollback keeps the number.
     PreviousSpec: PreviousSpec && scaledTo(PreviousSpec, To),
-    ScaleStatus: { ...state, Changes, Reasons: [] },
+    ScaleStatus: { ...state, Changes },
   };
 }
 
@@ -75,18 +87,23 @@ function stateOf(
   { max }: ScalePolicy,
   assessment: Assessment,
   replicas: number,
-): Pick<ScaleStatus, 'State' | 'Message'> {
+): Omit<ScaleStatus, 'Changes'> {
+  const state = (State: string, Message: string, ...Reasons: Reason[]) => ({ State, Message, Reasons });
   if (assessment.replicas > max)
-    return { State: 'at-maximum', Message: `the load needs more replicas than ${scaleLabels.max} allows` };
-  const silent = assessment.silentNodes
-    .flatMap((id) => view.get('Node', id) ?? [])
-    .map(nodeDisplayName)
-    .sort();
-  if (silent.length > 0) {
+    return state(
+      'at-maximum',
+      `the load needs more replicas than ${scaleLabels.max} allows`,
+      reason('at-maximum', { max: String(max) }),
+    );
+  const nodes = assessment.silentNodes.flatMap((id) => view.get('Node', id) ?? []);
+  if (nodes.length > 0) {
+    const silent = nodes.map(nodeDisplayName).sort();
     const names = `${silent.slice(0, namedNodes_max).join(', ')}${silent.length > namedNodes_max ? ' and others' : ''}`;
-    return { State: 'unmeasured', Message: `no figures from ${names}; no replicas are removed meanwhile` };
+    return state(
+      'unmeasured',
+      `no figures from ${names}; no replicas are removed meanwhile`,
+      reason('unmeasured', {}, nodes),
+    );
   }
-  return replicas === 0
-    ? { State: 'idle', Message: 'the next connection starts it' }
-    : { State: 'active', Message: '' };
+  return replicas === 0 ? state('idle', 'the next connection starts it', reason('idle', {})) : state('active', '');
 }

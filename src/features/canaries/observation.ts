@@ -1,5 +1,6 @@
 import { isInTheFuture } from '../../manager/reconcile/time.js';
 import type { RequestCounts, ServiceLoad } from '../../manager/usage/service-load.js';
+import { explained, reason } from '../../model/reasons/reasons.js';
 import { describeCanaryRequests, failedCanaries, promoted } from '../../model/service/canary-status.js';
 import type { CanaryStatus } from '../../model/types.js';
 import type { CanaryPolicy } from './canary-policy.js';
@@ -38,7 +39,7 @@ export class CanaryObservation {
 
   /** The status with the counts so far, and what follows from them. */
   judge(stored: CanaryStatus, policy: CanaryPolicy, now: number): CanaryStatus {
-    const status = { ...stored, ...this.#counts, Message: '' };
+    const status = { ...stored, ...this.#counts, Message: '', Reasons: [] };
     const since = Date.parse(status.ObservedSince);
     if (isInTheFuture(since, now)) return { ...status, ObservedSince: new Date(now).toISOString() };
     const isOver = now - since >= policy.duration_ms;
@@ -47,16 +48,19 @@ export class CanaryObservation {
     // The only other task may have moved between two counts. Its successor has requests in the next one.
     const mayLackOthers = status.OtherRequests === 0 && !isMeasured;
     if (!mayLackOthers && failMoreOften(status, policy.tolerance, isDue ? 'final' : 'early'))
-      return failedCanaries(status, describeCanaryRequests(status));
+      return failedCanaries(status, explained(describeCanaryRequests(status), reason('canary-requests-failed', {})));
     if (isDue || status.State === 'passed') return passedCanaries(status, policy);
     if (!isOver) return status;
-    if (this.#measuredSince === undefined) return { ...status, Message: 'waiting for nodes to report their requests' };
-    return status.Requests < policy.minRequests
-      ? { ...status, Message: `waiting until they have had ${policy.minRequests} requests` }
-      : status;
+    if (this.#measuredSince === undefined)
+      return { ...status, Message: 'waiting for nodes to report their requests', Reasons: [reason('unmeasured', {})] };
+    if (status.Requests >= policy.minRequests) return status;
+    const Reasons = [reason('canary-requests-awaited', { requests: String(policy.minRequests) })];
+    return { ...status, Message: `waiting until they have had ${policy.minRequests} requests`, Reasons };
   }
 }
 
 export function passedCanaries(status: CanaryStatus, { isManual }: CanaryPolicy): CanaryStatus {
-  return isManual ? { ...status, State: 'passed' } : promoted(status, 'they have passed');
+  return isManual
+    ? { ...status, State: 'passed', Reasons: [reason('promotion-awaited', {})] }
+    : promoted(status, 'they have passed');
 }

@@ -2,9 +2,10 @@ import type { Controller, ControllerPlan, FeatureController } from '../../manage
 import { observedRun } from '../../manager/reconcile/slots/observed-run.js';
 import { updateIfUnchanged } from '../../manager/replicated-store/optimistic-updates.js';
 import { isEnabled } from '../../model/feature-level.js';
+import { reason } from '../../model/reasons/reasons.js';
 import { asBackgroundWrite } from '../../model/service/background-writes.js';
 import { isCronjob, isCronjobTool, timezoneOfTool } from '../../model/service/cronjob.js';
-import type { OperationInit, Service } from '../../model/types.js';
+import type { OperationInit, Reason, Service } from '../../model/types.js';
 import type { Change, View } from '../../store/view.js';
 import {
   awaitsUpdate,
@@ -16,6 +17,19 @@ import {
   withoutRun,
 } from './runs.js';
 import { type ServiceSchedule, scheduleOf } from './schedule.js';
+
+declare module '../../model/reasons/codes.js' {
+  interface ReasonFacts {
+    // Runs that were left out
+
+    /** Its deadline had passed. */
+    'run-late': never;
+    /** The run of this time had not ended. */
+    'run-in-progress': 'since';
+    /** An update of its service had not ended. */
+    'update-unfinished': never;
+  }
+}
 
 /** Services in one entry of Raft's log. */
 const operations_max = 500;
@@ -94,12 +108,12 @@ function planService(
   const plannedAt = schedule.times.latest(decided, now);
   if (plannedAt === undefined) return schedule.times.next(Math.max(decided, now));
   const tasks = [...view.tasksOfService(service.ID)];
-  if (now - plannedAt > schedule.deadline_ms) {
-    const Message = 'the cluster could not start it within its deadline';
-    return withoutRun(service, tasks, now, plannedAt, { State: 'missed', Message });
-  }
+  const leaveOut = (State: string, Message: string, why: Reason) =>
+    withoutRun(service, tasks, now, plannedAt, { State, Message, Reasons: [why] });
+  if (now - plannedAt > schedule.deadline_ms)
+    return leaveOut('missed', 'the cluster could not start it within its deadline', reason('run-late', {}));
   if (awaitsUpdate(service, tasks))
-    return withoutRun(service, tasks, now, plannedAt, { State: 'skipped', Message: 'its update was not finished' });
+    return leaveOut('skipped', 'its update was not finished', reason('update-unfinished', {}));
   const room = schedule.overlap === 'skip' ? 1 : runs_max;
   const runsInProgress = ({ ScheduleStatus }: Service) =>
     (ScheduleStatus?.Runs ?? []).filter((run) => observedRun(service, run, tasks).State === 'running');
@@ -108,8 +122,7 @@ function planService(
   if (runs.length >= room) {
     const first = runs[0]!.PlannedAt || runs[0]!.StartedAt;
     const which = runs.length === 1 ? `the run of ${first} was` : `${runs.length} runs, since ${first}, were`;
-    const Message = `${which} still in progress`;
-    return withoutRun(service, tasks, now, plannedAt, { State: 'skipped', Message });
+    return leaveOut('skipped', `${which} still in progress`, reason('run-in-progress', { since: first }));
   }
   return withNextRun(view, cleared, now, { plannedAt, replicas: schedule.replicas });
 }

@@ -78,8 +78,8 @@ export function withFailingRunsEnded(service: Service, tasks: readonly Task[], n
   const failureOf = (run: ScheduledRun) =>
     failureAwaitingNodes(service, run, tasks) ?? (keepsAttempts ? undefined : failureAwaitingRestart(run, tasks));
   const Runs = status.Runs.map((run) => {
-    const Message = run.State === 'running' ? failureOf(run) : undefined;
-    return Message === undefined ? run : { ...run, State: 'failed', EndedAt: rfc3339(now), Message };
+    const why = run.State === 'running' ? failureOf(run) : undefined;
+    return why ? { ...run, State: 'failed', EndedAt: rfc3339(now), Message: why.text, Reasons: why.reasons } : run;
   });
   return { ...service, ScheduleStatus: { ...status, Runs } };
 }
@@ -90,9 +90,9 @@ export function withoutRun(
   tasks: Iterable<Task>,
   now: number,
   plannedAt: number,
-  reason: Pick<ScheduledRun, 'State' | 'Message'>,
+  run: Pick<ScheduledRun, 'State' | 'Message' | 'Reasons'>,
 ): Service {
-  return { ...service, ScheduleStatus: withRun(service, tasks, now, plannedAt, reason) };
+  return { ...service, ScheduleStatus: withRun(service, tasks, now, plannedAt, run) };
 }
 
 function withRun(

@@ -2,7 +2,7 @@
  * The codes of reasons, each with the names of its facts. docs/reference/reasons.md is generated from the comments. Codes and facts are part of the
  * API: a released one keeps its meaning. A fact names nothing of another stack that the sentence beside it does not.
  *
- * A feature adds codes in a file of its own: `declare module '../../model/reasons/codes.js' { interface ReasonFacts { … } }`.
+ * A feature adds codes in its folder: `declare module '../../model/reasons/codes.js' { interface ReasonFacts { … } }`.
  */
 export interface ReasonFacts {
   // Pending tasks: what nodes lack
@@ -101,9 +101,9 @@ export interface ReasonFacts {
 
   // Updates and canaries
 
-  /** This task has failed or ended early. Also of a run. */
+  /** This task has failed or ended early; its own reasons follow. Also of a run. */
   'task-failed': 'task';
-  /** A user has paused it, or rolled it back. */
+  /** A user has paused it. */
   'by-user': never;
   /** The nodes run different images of this name. */
   'mixed-images': 'image';

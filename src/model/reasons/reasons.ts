@@ -1,4 +1,4 @@
-import type { Reason, ReasonInit } from '../types.js';
+import type { Reason, ReasonInit, Task } from '../types.js';
 import type { ReasonCode, ReasonFacts } from './codes.js';
 
 // What waits, is refused or is paused has `Reasons` beside its sentence, the main one first. Programs read the reasons, and only show the sentence.
@@ -29,6 +29,11 @@ export function reason<Code extends ReasonCode>(
 
 export function explained(text: string, ...reasons: Reason[]): Explanation {
   return { text, reasons };
+}
+
+/** For what fails with a task. It keeps the task's own reasons, as the task history may not. */
+export function taskFailure({ ID, Status }: Task, text: string): Explanation {
+  return explained(text, reason('task-failed', { task: ID }), ...(Status?.Reasons ?? []));
 }
 
 /** The code of the main reason. A newer build may have written one that this one does not know. */

@@ -1,4 +1,5 @@
 import type { ApiType } from '../encoding/api-type.js';
+import type { Explanation } from '../reasons/reasons.js';
 import type { CanaryStatus, Reason, Service, TaskSpec } from '../types.js';
 
 /** The status of canaries that hold up an update: they are neither promoted nor taken back. */
@@ -23,11 +24,11 @@ export const untriedCanaries = {
 
 /** From now on they are tasks like any other, and the update goes on. */
 export function promoted(status: CanaryStatus, Message: string): CanaryStatus {
-  return { ...status, State: 'promoted', Message, Share: 0, TaskIDs: [], Slots: [], StableSpec: null };
+  return { ...status, State: 'promoted', Message, Reasons: [], Share: 0, TaskIDs: [], Slots: [], StableSpec: null };
 }
 
-export function failedCanaries(status: CanaryStatus, Message: string): CanaryStatus {
-  return { ...status, State: 'failed', Message, Share: 0 };
+export function failedCanaries(status: CanaryStatus, { text, reasons }: Explanation): CanaryStatus {
+  return { ...status, State: 'failed', Message: text, Reasons: reasons, Share: 0 };
 }
 
 /** `3 of 120 requests to canaries failed, 0 of 1080 to the others` */

@@ -1,3 +1,4 @@
+import { type Explanation, explained, reason, taskFailure } from '../../../model/reasons/reasons.js';
 import { isGlobal } from '../../../model/service/service-mode.js';
 import { completedSlots, nodesLeftOfRun, slotKeyOf } from '../../../model/task/slot-tasks.js';
 import { stateOrder } from '../../../model/task/task-states.js';
@@ -22,24 +23,30 @@ export function observedRun(service: Service, run: ScheduledRun, tasksOfService:
   if (nodesAwaitedBy(service, tasks).length > 0) return run;
   const failed = left.findLast(hasFailed) ?? left.at(-1);
   if (failed === undefined) return run; // the others of its tasks are still to come
-  return { ...run, State: 'failed', EndedAt, Message: failed.Status?.Err || failed.Status?.Message || '' };
+  const { text, reasons } = taskFailure(failed, failed.Status?.Err || failed.Status?.Message || '');
+  return { ...run, State: 'failed', EndedAt, Message: text, Reasons: reasons };
 }
 
 /** Why the run has failed so far, if all that is left of it is to wait for restarts. */
-export function failureAwaitingRestart(run: ScheduledRun, tasksOfService: Iterable<Task>): string | undefined {
+export function failureAwaitingRestart(run: ScheduledRun, tasksOfService: Iterable<Task>): Explanation | undefined {
   const tasks = tasksOfRun(run, tasksOfService);
   const awaitsRestart = (task: Task) => hasFailed(task) || (task.StartAfter !== '' && task.DesiredState === 'ready');
   const left = tasks.filter(isInProgress);
   if (left.length === 0 || !left.every(awaitsRestart)) return undefined;
   // With a short history the task that failed is gone.
   const failed = tasks.findLast(hasFailed) ?? left.find(({ Failures }) => Failures.length > 0);
-  return failed && (failed.Status?.Err || 'a task failed');
+  return failed && taskFailure(failed, failed.Status?.Err || 'a task failed');
 }
 
 /** Why the run is not complete, if all that is left of it is to wait for nodes. */
-export function failureAwaitingNodes(service: Service, run: ScheduledRun, tasks: Iterable<Task>): string | undefined {
-  const [nodeID] = nodesAwaitedBy(service, tasksOfRun(run, tasks));
-  return nodeID && `node ${nodeID} was down or took no tasks until the next run`;
+export function failureAwaitingNodes(
+  service: Service,
+  run: ScheduledRun,
+  tasks: Iterable<Task>,
+): Explanation | undefined {
+  const nodes = nodesAwaitedBy(service, tasksOfRun(run, tasks)).map((ID) => ({ ID }));
+  const text = `node ${nodes[0]?.ID} was down or took no tasks until the next run`;
+  return nodes[0] && explained(text, reason('node-unavailable', {}, nodes));
 }
 
 function nodesAwaitedBy({ Spec }: Service, tasks: readonly Task[]): string[] {

@@ -1,6 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { type CanaryPolicy, canaryPolicyOf } from '../../../features/canaries/canary-policy.js';
 import { isEnabled } from '../../../model/feature-level.js';
+import { explained, reason, taskFailure } from '../../../model/reasons/reasons.js';
 import {
   failedCanaries,
   type OpenCanaries,
@@ -32,7 +33,10 @@ export function prepareCanaries(reconciler: ServiceReconciler): boolean {
   if (!writeStatus(reconciler, status)) return true;
   if (status.State !== 'failed' || status.StableSpec === null || reconciler.service.UpdateStatus?.State === 'paused')
     return false;
-  return stopUpdate(reconciler, `failed canaries: ${status.Message}`);
+  return stopUpdate(
+    reconciler,
+    explained(`failed canaries: ${status.Message}`, reason('canaries-failed', {}), ...status.Reasons),
+  );
 }
 
 /** Call once the plan has created its tasks: routes must know a canary before it runs. */
@@ -107,8 +111,12 @@ function nextStatus(reconciler: ServiceReconciler, open: OpenCanaries, policy: C
   const isRolledBack = service.UpdateStatus?.State.startsWith('rollback');
   if (isRolledBack || (hasChanged && differenceBetween(open.StableSpec, taskTemplate, true) !== 'other')) {
     // They keep their ids, and so get no connections until they are replaced.
-    const reason = open.State !== 'failed' && { State: 'cancelled', Message: 'the update was taken back' };
-    return { ...open, ...reason, Share: 0, Slots: [], StableSpec: null };
+    const cancelled = open.State !== 'failed' && {
+      State: 'cancelled',
+      Message: 'the update was taken back',
+      Reasons: [],
+    };
+    return { ...open, ...cancelled, Share: 0, Slots: [], StableSpec: null };
   }
   if (policy === undefined) return promoted(open, 'the service asks for no canaries any more');
   // A client that spells out defaults changes the version, but not the spec.
@@ -123,7 +131,10 @@ function nextStatus(reconciler: ServiceReconciler, open: OpenCanaries, policy: C
     return { ...status, Slots: status.Slots.filter((number) => reconciler.slots.has(String(number))) };
   const ended = current.find(hasExited);
   if (ended !== undefined)
-    return failedCanaries(status, `task ${ended.ID} ended: ${ended.Status?.Err || ended.Status?.State}`);
+    return failedCanaries(
+      status,
+      taskFailure(ended, `task ${ended.ID} ended: ${ended.Status?.Err || ended.Status?.State}`),
+    );
   return { ...status, Slots: chooseSlots(reconciler, open.Slots, policy) };
 }
 

@@ -1,5 +1,6 @@
 import { isEnabled } from '../../../model/feature-level.js';
 import { isSchedulable } from '../../../model/node/availability.js';
+import { type Explanation, explained, hasReason, reason, taskFailure } from '../../../model/reasons/reasons.js';
 import { openCanariesOf } from '../../../model/service/canary-status.js';
 import { isEndingCronjob } from '../../../model/service/cronjob.js';
 import type { Task, UpdateStatus } from '../../../model/types.js';
@@ -54,26 +55,27 @@ export function checkFailureRatio(reconciler: ServiceReconciler): boolean {
   if (policy.failureAction === 'continue') return false;
   const { failed, attempted } = countFailures(reconciler, policy);
   if (failed.length === 0 || failed.length / attempted <= policy.maxFailureRatio) return false;
-  return stopUpdate(reconciler, `failure or early termination of task ${failed[0]!.ID}`);
+  return stopUpdate(reconciler, taskFailure(failed[0]!, `failure or early termination of task ${failed[0]!.ID}`));
 }
 
 /** Rolls the update back if its failure action says so, and pauses it otherwise. Returns what `checkFailureRatio` does. */
-export function stopUpdate(reconciler: ServiceReconciler, cause: string): boolean {
+export function stopUpdate(reconciler: ServiceReconciler, cause: Explanation): boolean {
   if (!reconciler.plan.mayWriteService()) return true;
   const rollingBack = reconciler.service.UpdateStatus?.State === 'rollback_started';
   if (reconciler.updatePolicy.failureAction === 'rollback' && !rollingBack && canRollBack(reconciler)) {
-    rollBack(reconciler, `update rolled back due to ${cause}`);
+    rollBack(reconciler, cause);
     return true;
   }
   pauseUpdate(reconciler, cause);
   return false;
 }
 
-function pauseUpdate(reconciler: ServiceReconciler, cause: string): void {
+function pauseUpdate(reconciler: ServiceReconciler, cause: Explanation): void {
   const rollingBack = reconciler.service.UpdateStatus?.State === 'rollback_started';
   writeUpdateStatus(reconciler, {
     State: rollingBack ? 'rollback_paused' : 'paused',
-    Message: `${rollingBack ? 'rollback' : 'update'} paused due to ${cause}`,
+    Message: `${rollingBack ? 'rollback' : 'update'} paused due to ${cause.text}`,
+    Reasons: cause.reasons,
   });
 }
 
@@ -221,30 +223,40 @@ function completeUpdate(reconciler: ServiceReconciler): void {
     return;
   }
   const rollingBack = reconciler.service.UpdateStatus?.State === 'rollback_started';
-  const [, reason] = (reconciler.service.UpdateStatus?.Message ?? '').split(stopFirstNote);
   const restart = reconciler.service.UpdateStatus?.Restart;
-  const message = rollingBack ? 'rollback completed' : 'update completed';
+  const note = stopFirstNote(reconciler);
+  const causes = reconciler.service.UpdateStatus?.Reasons.filter(({ Code }) => Code !== 'stop-first') ?? []; // of a rollback
   writeUpdateStatus(reconciler, {
     State: rollingBack ? 'rollback_completed' : 'completed',
     CompletedAt: new Date(reconciler.now).toISOString(),
-    Message: reason === undefined ? message : message + stopFirstNote + reason,
-    ...(restart?.FormerState && { State: restart.FormerState, Message: restart.FormerMessage }),
+    Message: `${rollingBack ? 'rollback' : 'update'} completed${note?.text ?? ''}`,
+    Reasons: [...causes, ...(note?.reasons ?? [])],
+    ...(restart?.FormerState && { State: restart.FormerState, Message: restart.FormerMessage, Reasons: [] }),
     Restart: null,
   });
 }
 
-const stopFirstNote = '; start-first is not possible, tasks stop before their successors start: ';
-
-/** Adds to the update's status that start-first is not possible, and why. */
-function reportStopFirst(reconciler: ServiceReconciler): void {
-  const message = reconciler.service.UpdateStatus?.Message ?? '';
-  if (!reconciler.updatePolicy.startFirst || message.includes(stopFirstNote)) return;
+/** What to add to the update's status where start-first is not possible. */
+function stopFirstNote(reconciler: ServiceReconciler): Explanation | undefined {
+  if (!reconciler.updatePolicy.startFirst) return undefined;
   for (const { live } of reconciler.slots.values()) {
-    const reason = live.find((task) => isUpdateTask(reconciler, task) && task.StopFirstReason !== '')?.StopFirstReason;
-    if (reason === undefined) continue;
-    if (reconciler.plan.mayWriteService()) writeUpdateStatus(reconciler, { Message: message + stopFirstNote + reason });
-    return;
+    const why = live.find((task) => isUpdateTask(reconciler, task) && task.StopFirstReason !== '')?.StopFirstReason;
+    if (why === undefined) continue;
+    return explained(
+      `; start-first is not possible, tasks stop before their successors start: ${why}`,
+      reason('stop-first', {}),
+    );
   }
+  return undefined;
+}
+
+/** Adds it once. Without stored reasons nobody could tell that it was added: then it comes with the completion. */
+function reportStopFirst(reconciler: ServiceReconciler): void {
+  const status = reconciler.service.UpdateStatus;
+  if (!status || hasReason(status, 'stop-first') || !isEnabled('reasons', reconciler.context.view.cluster())) return;
+  const note = stopFirstNote(reconciler);
+  if (note === undefined || !reconciler.plan.mayWriteService()) return;
+  writeUpdateStatus(reconciler, { Message: status.Message + note.text, Reasons: [...status.Reasons, ...note.reasons] });
 }
 
 /** Whether there is a previous spec, and no other service has taken its published ports since. */
@@ -255,7 +267,7 @@ function canRollBack(reconciler: ServiceReconciler): boolean {
 }
 
 /** Of a restart, only that is undone: the user's last update was not at fault. */
-function rollBack(reconciler: ServiceReconciler, Message: string): void {
+function rollBack(reconciler: ServiceReconciler, cause: Explanation): void {
   const { service, now } = reconciler;
   const specs = service.UpdateStatus?.Restart
     ? withForceUpdate(service, forceUpdateOf(service) - 1)
@@ -265,7 +277,12 @@ function rollBack(reconciler: ServiceReconciler, Message: string): void {
         PreviousSpecVersion: 0,
         RegistryAuth: service.PreviousRegistryAuth,
       };
-  const UpdateStatus = { ...updateInProgress(new Date(now).toISOString()), State: 'rollback_started', Message };
+  const UpdateStatus = {
+    ...updateInProgress(new Date(now).toISOString()),
+    State: 'rollback_started',
+    Message: `update rolled back due to ${cause.text}`,
+    Reasons: cause.reasons,
+  };
   reconciler.writeService({ ...specs, UpdateStatus });
 }
 

@@ -53,8 +53,8 @@ export const canaryMutants: readonly Mutant[] = [
   {
     name: 'failed canaries that keep their share',
     file: 'model/service/canary-status.js',
-    find: "'failed', Message, Share: 0",
-    replace: "'failed', Message",
+    find: 'Reasons: reasons, Share: 0',
+    replace: 'Reasons: reasons',
   },
   {
     name: 'a promotion before the time is over',
@@ -71,8 +71,8 @@ export const canaryMutants: readonly Mutant[] = [
   {
     name: 'a promotion that does not wait for the user',
     file: 'features/canaries/observation.js',
-    find: 'return isManual ?',
-    replace: 'return false ?',
+    find: 'return isManual',
+    replace: 'return false',
   },
   {
     name: 'failed requests that count for the other tasks',

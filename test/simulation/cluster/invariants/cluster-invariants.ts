@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { isEnabled } from '../../../../src/model/feature-level.js';
 import { stopGracePeriod_ms } from '../../../../src/model/task/stop-grace-period.js';
 import { isFinal, isLaterState } from '../../../../src/model/task/task-states.js';
 import type { Task } from '../../../../src/model/types.js';
@@ -9,6 +10,7 @@ import type { Host } from '../hosts/host.js';
 import type { Links } from '../network/links.js';
 import { DisplacementInvariants } from './displacements.js';
 import { checkPlacement } from './placement.js';
+import { checkReasons } from './reasons.js';
 import { RollingUpdateInvariants, slotOf } from './rolling-updates.js';
 import { checkScaling } from './scaling.js';
 import { checkAloneOnVolumes, VolumeInvariants } from './volumes.js';
@@ -29,6 +31,7 @@ export class ClusterInvariants {
   readonly rollouts = new RollingUpdateInvariants();
   readonly displacements = new DisplacementInvariants();
   private readonly volumes = new VolumeInvariants();
+  private isUpgraded = false;
   readonly counts = { drains: 0, excused: 0, containers: 0 };
 
   constructor(
@@ -124,6 +127,8 @@ export class ClusterInvariants {
     const { index, changes } = commit;
     checkPlacement(view, commit);
     checkScaling(view, commit);
+    this.isUpgraded ||= !isEnabled('reasons', view.cluster());
+    if (!this.isUpgraded) checkReasons(commit);
     this.rollouts.check(view, commit);
     this.displacements.check(view, commit);
     this.volumes.check(view, commit);
