@@ -5,7 +5,6 @@ import { liveRoutes } from './dashboard/live-routes.js';
 import { replicaRoutes } from './dashboard/replica-routes.js';
 import { shellRoutes } from './dashboard/shell.js';
 import { uiRoutes } from './dashboard/ui-routes.js';
-import { dryRunRoutes } from './dry-runs/several-requests.js';
 import type { Route } from './http/router.js';
 import { logRoutes } from './logs/logs.js';
 import { monitoringRoutes } from './metrics/monitoring-routes.js';
@@ -18,7 +17,6 @@ import { swarmRoutes } from './objects/swarm.js';
 import { taskRoutes } from './objects/tasks.js';
 import { serviceRoutes } from './services/services.js';
 import { updateControlRoutes } from './services/update-control.js';
-import { stackRoutes } from './stacks/stacks.js';
 import { eventRoutes } from './system/events.js';
 import { statusRoutes } from './system/status-routes.js';
 import { systemRoutes } from './system/system.js';
@@ -29,8 +27,6 @@ import { volumeRoutes } from './volumes/volumes.js';
 
 /** Every endpoint that we answer ourselves. */
 export const routes: readonly Route[] = [
-  ...stackRoutes,
-  ...dryRunRoutes,
   ...systemRoutes,
   ...statusRoutes,
   ...eventRoutes,

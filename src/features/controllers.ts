@@ -3,3 +3,4 @@ export { createAutoscalingController } from './autoscaling/controller.js';
 export { createCanaryController } from './canaries/controller.js';
 export { createRebalancingController } from './rebalancing/controller.js';
 export { createScheduleController } from './schedules/controller.js';
+export { createStackHistoryController } from './stacks/controller.js';

@@ -1,3 +1,4 @@
 // The endpoints of features: a list of `Route` each.
 export { canaryRoutes } from './canaries/routes.js';
 export { migrationRoutes } from './migration/routes.js';
+export { stackRoutes } from './stacks/routes.js';

@@ -55,6 +55,8 @@ const features = {
   reasons: 4,
   /** Services remember what tells the leader's own changes from a user's updates. */
   'own-changes': 4,
+  /** The store has the last deployments of stacks. */
+  'stack-history': 4,
 } as const;
 
 /** The level of the cluster's state. A new cluster starts with the newest one. */

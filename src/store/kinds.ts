@@ -55,6 +55,7 @@ export const kinds: { readonly [K in ObjectKind]: Kind<ObjectTypes[K]> } = {
     onlyByAdmins: 'changed',
     conceal: concealVolume,
   },
+  Deployment: { word: 'deployment', hasUniqueName: true, stackOf },
 };
 
 export const objectKinds = Object.keys(kinds) as readonly ObjectKind[];

@@ -28,13 +28,15 @@ export function restrictBackend(backend: Backend, caller: Caller, log: Logger): 
   });
 }
 
+/** Who a change is recorded for. `nodeID`: the node that took the request. */
+export function actorOf({ kind, name }: Caller, view: View, nodeID: string): Actor {
+  return { Kind: kind, Name: kind === 'socket' ? view.get('Node', nodeID)?.Description?.Hostname || nodeID : name };
+}
+
 function restrictManager(manager: ManagerBackend, caller: Caller, log: Logger, nodeID: string): ManagerBackend {
   const isFree = caller.role === 'admin';
   const show = (view: ManagerBackend['view']) => (isFree ? view : new VisibleView(view, caller));
-  const actor = (): Actor => {
-    const hostname = manager.view.get('Node', nodeID)?.Description?.Hostname;
-    return { Kind: caller.kind, Name: caller.kind === 'socket' ? hostname || nodeID : caller.name };
-  };
+  const actor = () => actorOf(caller, manager.view, nodeID);
   const record = (change: string) => log.info('changed through the API', { by: describeCaller(caller), change });
   const requireAdmin = () => authorizeChange(caller, manager.view, [{ Action: 'update', Kind: 'Cluster' }]);
   return {

@@ -25,6 +25,8 @@ export interface Api extends Runtime {
   metrics: MetricsRegistry;
   monitoring: Monitoring;
   access: AccessControl;
+  /** What registries have said of images, by name and login, where several requests are to go by the same answers. */
+  registryDigests?: Map<string, Promise<string | undefined>>;
 }
 
 /** One request and its response. */

@@ -64,21 +64,27 @@ async function create(api: Api, context: RequestContext): Promise<void> {
   const body = await readBody(api, context);
   const request = withClusterDriver(parseBody(body));
   if (!requestsClusterNetwork(request)) return proxyRequest(api, context, api.engines.local, body);
-  const manager = requireManager(api);
+  requireManager(api);
   const spec = networkSpecFromJSON(request);
+  const answer = await createClusterNetwork(api, spec);
+  if (spec.Attachable) await awaitAttachable(api, answer.Id);
+  sendJSON(context, 201, answer);
+}
+
+export async function createClusterNetwork(api: Api, spec: NetworkSpec): Promise<{ Id: string; Warning: string }> {
+  const manager = requireManager(api);
   validateNetworkSpec(spec);
   const ID = newID(api.random);
-  let Warning = '';
   for (let left = attemptsMax; ; left--) {
     const view = wholeView(await manager.read()); // subnets of other stacks are taken, too
     const network = newNetwork(view, ID, spec);
     const { IPAMOptions } = network;
-    Warning = isPerNode({ Spec: spec })
+    const Warning = isPerNode({ Spec: spec })
       ? sharedSubnetWarning(spec)
       : hostOverlapWarning(IPAMOptions, view.list('Node'));
     try {
       await propose(api, manager, [{ Action: 'create', ID, Network: network }]);
-      break;
+      return { Id: ID, Warning: [Warning, ...labelWarnings('network', spec.Labels)].filter(Boolean).join('; ') };
     } catch (error) {
       const isTaken = error instanceof ShoalError && error.code === 'out-of-sequence';
       if (!isTaken) throw error;
@@ -87,13 +93,12 @@ async function create(api: Api, context: RequestContext): Promise<void> {
         throw new ShoalError('forbidden', error.message);
     }
   }
-  // The client's next request may be a container on it, as with Compose.
-  const containers = spec.Attachable ? api.backend.containerNetworks() : undefined;
-  if (containers !== undefined) await poll(api.clock, announcement_ms_max, () => containers.find(ID) !== undefined);
-  sendJSON(context, 201, {
-    Id: ID,
-    Warning: [Warning, ...labelWarnings('network', spec.Labels)].filter(Boolean).join('; '),
-  });
+}
+
+/** Waits until this node knows a new network: the client's next request may be a container on it, as with Compose. */
+export async function awaitAttachable(api: Api, id: string): Promise<void> {
+  const containers = api.backend.containerNetworks();
+  if (containers !== undefined) await poll(api.clock, announcement_ms_max, () => containers.find(id) !== undefined);
 }
 
 /** The object of a new network, with its subnets. Throws when the cluster cannot have it. */

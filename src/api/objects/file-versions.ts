@@ -4,6 +4,7 @@ import { newID } from '../../model/ids.js';
 import type { Random } from '../../model/random.js';
 import { stackLabel } from '../../model/service/stack-label.js';
 import type { Config, ConfigSpec, OperationInit, Secret, SecretSpec } from '../../model/types.js';
+import { restorableSpecs } from '../../store/restorable-specs.js';
 import type { View } from '../../store/view.js';
 import { wholeView } from '../access/visible-view.js';
 import type { ManagerBackend } from '../backend.js';
@@ -40,27 +41,30 @@ export function newVersion(
   file: StoredFile,
   spec: SecretSpec | ConfigSpec,
 ): OperationInit[] {
-  const suffix = `.${Math.max(0, ...earlierVersions(wholeView(view), kind, spec.Name).map(versionNumber)) + 1}`;
-  const Name = `${spec.Name.slice(0, nameLength_max - suffix.length)}${suffix}`;
-  const Labels = { ...file.Spec?.Labels, [versionOfLabel]: spec.Name };
-  const earlier = complete(kind, { ...file, Spec: { ...file.Spec, Name, Labels } });
   const ID = newID(random);
-  return [
-    { Action: 'update', ID: file.ID, ExpectedVersion: file.Version?.Index ?? 0, [kind]: earlier },
-    { Action: 'create', ID, [kind]: { ID, Spec: spec } },
-  ];
+  return [retireVersion(view, kind, file), { Action: 'create', ID, [kind]: { ID, Spec: spec } }];
 }
 
-/** Removes earlier versions that no service uses, nor would use after a rollback. */
+/** Makes the present version an earlier one, which frees its name. */
+export function retireVersion(view: View, kind: Kind, file: StoredFile): OperationInit {
+  const name = file.Spec?.Name ?? '';
+  const suffix = `.${Math.max(0, ...earlierVersions(wholeView(view), kind, name).map(versionNumber)) + 1}`;
+  const Name = `${name.slice(0, nameLength_max - suffix.length)}${suffix}`;
+  const Labels = { ...file.Spec?.Labels, [versionOfLabel]: name };
+  const earlier = complete(kind, { ...file, Spec: { ...file.Spec, Name, Labels } });
+  return { Action: 'update', ID: file.ID, ExpectedVersion: file.Version?.Index ?? 0, [kind]: earlier };
+}
+
+/** Removes earlier versions that no service uses, nor would use after a rollback of it or of its stack. */
 export async function removeUnusedVersions(api: Api, manager: ManagerBackend, kind: Kind, name: string): Promise<void> {
   const view = await manager.read();
   const used = new Set<string>();
-  for (const { Spec, PreviousSpec } of view.list('Service')) {
-    for (const container of [Spec, PreviousSpec].map((spec) => spec?.TaskTemplate?.ContainerSpec)) {
-      for (const { SecretID } of container?.Secrets ?? []) used.add(SecretID);
-      for (const { ConfigID } of container?.Configs ?? []) used.add(ConfigID);
-    }
+  for (const spec of restorableSpecs(wholeView(view))) {
+    const { Secrets = [], Configs = [] } = spec.TaskTemplate?.ContainerSpec ?? {};
+    for (const { SecretID } of Secrets) used.add(SecretID);
+    for (const { ConfigID } of Configs) used.add(ConfigID);
   }
+  for (const { Content } of view.list('Deployment')) for (const { ID } of Content?.[`${kind}s`] ?? []) used.add(ID);
   for (const { ID } of earlierVersions(view, kind, name)) {
     if (used.has(ID)) continue;
     // A service may have begun to use it, or another deployment removed it: then it is not ours to remove.

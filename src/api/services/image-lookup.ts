@@ -31,11 +31,12 @@ export async function askAboutImage(
   { image, own, auth }: { image: string; own: ImagePin | null; auth: string },
 ): Promise<ImageQuestion & { silent: string[] }> {
   const now_ms = api.clock.now();
-  const answers = new Map<string, Promise<string | undefined>>();
+  const answers = api.registryDigests ?? new Map<string, Promise<string | undefined>>();
   const askRegistry = (digest?: string) => {
     const name = digest === undefined ? image : `${repositoryOf(image)}@${digest}`;
-    if (!answers.has(name)) answers.set(name, registryDigest(api, name, auth));
-    return answers.get(name)!;
+    const key = `${name} ${auth}`;
+    if (!answers.has(key)) answers.set(key, registryDigest(api, name, auth));
+    return answers.get(key)!;
   };
   return { ...(await nodes.lookUp(image)), previous: own ?? pinOfOthers(view, image), askRegistry, now_ms };
 }

@@ -3,15 +3,14 @@ import { planStack } from '../../compose/convert/plan.js';
 import { checkStackName } from '../../compose/names.js';
 import { stackServiceName } from '../../model/service/stack-service-name.js';
 import type { CommandSpec } from '../base/command-line/command.js';
-import { booleanFlag, type FlagValues, valueFlag } from '../base/command-line/flag.js';
+import { booleanFlag, type FlagValues } from '../base/command-line/flag.js';
 import { CliError } from '../base/errors.js';
 import { dryRunFlag } from '../base/output/dry-run.js';
-import { parseDuration } from '../base/output/units.js';
-import { carryOut } from './apply/carry-out.js';
-import { decideSteps } from './apply/decide.js';
-import { checkExternalNetwork } from './apply/networks.js';
+import { checkCluster } from './apply/check-cluster.js';
+import { detachFlag, followDeployment, quietFlag, timeoutFlag } from './apply/follow.js';
 import { previewStack } from './apply/preview.js';
-import { waitForStack } from './apply/wait.js';
+import { completeRequest } from './apply/request.js';
+import { sendDeployment } from './apply/send.js';
 import { buildImages } from './build/build-images.js';
 import { type BuildMode, chooseImages } from './build/choose-images.js';
 import { printObjects } from './diff.js';
@@ -19,8 +18,8 @@ import { imageOptionsOf, resolveImageFlag, stackAuthFlag } from './image-flags.j
 import { loadSelectedProject, projectFlags } from './project-flags.js';
 import { checkReading, newReadingFlag } from './readings/guard.js';
 
-// A stack is deployed in steps: compose/ reads, validates and merges the compose files into a `Project`; convert/ turns that into requests of the
-// Docker Engine API; build/ builds images; apply/ decides which requests are needed, sends them, and waits until the services run.
+// src/compose/ reads, validates and merges the compose files, and converts them into specifications; build/ builds images; apply/ sends it all to the
+// daemon, which decides what to change, and waits until the services run.
 
 const buildFlag = {
   ...booleanFlag('build', 'Build the images of all services with "build", also those that exist already'),
@@ -31,23 +30,6 @@ const noBuildFlag = {
   isShoalOnly: true,
 };
 const pruneFlag = booleanFlag('prune', 'Prune services that are no longer referenced');
-const quietFlag = booleanFlag('quiet', 'Suppress progress output', { short: 'q' });
-const detachFlag = booleanFlag('detach', 'Exit immediately instead of waiting for the stack services to converge', {
-  short: 'd',
-});
-const timeoutFlag = {
-  ...valueFlag(
-    'wait-timeout',
-    'duration',
-    'Fail when the services do not run after this time',
-    (text) => parseDuration(text) / 1e6,
-    {
-      defaultText: '10m',
-    },
-  ),
-  isShoalOnly: true,
-};
-const timeout_ms_default = 600_000;
 
 export const stackDeploy: CommandSpec = {
   usage: '[OPTIONS] STACK',
@@ -71,11 +53,11 @@ export const stackDeploy: CommandSpec = {
     const buildMode = buildModeOf(values);
     const { project: selected, names, readings } = await loadSelectedProject(context, values, stack);
     const { project, present } = await chooseImages(context, stack, selected, buildMode);
-    // Everything is read and validated before the first change.
+    // Everything is read and validated before anything is built.
     const plan = await planStack(context, stack, withoutBuildSecrets(project, selected));
     project.notes.print(context, project.services);
     if (!values.get(newReadingFlag)) await checkReading(context, stack, plan, readings);
-    for (const name of plan.networks.external) await checkExternalNetwork(context, name);
+    await checkCluster(context, stack, plan);
     const kept = values.get(pruneFlag) ? names.map((name) => stackServiceName(stack, name)) : undefined;
     const options = { ...imageOptions, kept, built: present };
     const dryRun = values.get(dryRunFlag);
@@ -84,12 +66,8 @@ export const stackDeploy: CommandSpec = {
     const images = await buildImages(context, stack, project, values.get(quietFlag) ?? false);
     const built = new Map(present);
     for (const [name, image] of images) built.set(stackServiceName(stack, name), image);
-    const steps = await decideSteps(context, stack, plan, { ...options, built });
-    const ids = await carryOut(context, stack, plan.project, steps);
-    if (values.get(detachFlag)) return;
-    const unchanged = new Set(steps.flatMap(({ action, existing }) => (action === 'none' && existing?.ID) || []));
-    const quiet = values.get(quietFlag) ?? false;
-    await waitForStack(context, stack, ids, { quiet, timeout_ms: timeoutOf(values), unchanged });
+    const request = await completeRequest(context, stack, plan, { ...options, built });
+    await followDeployment(context, stack, await sendDeployment(context, stack, 'deploy', request), values);
   },
 };
 
@@ -97,9 +75,4 @@ function buildModeOf(values: FlagValues): BuildMode {
   const [builds, buildsNone] = [values.get(buildFlag), values.get(noBuildFlag)];
   if (builds && buildsNone) throw new CliError('--build and --no-build cannot be used together');
   return builds ? 'always' : buildsNone ? 'never' : 'missing';
-}
-
-/** With `--detach=false` there is no limit unless one is set. */
-function timeoutOf(values: FlagValues): number | undefined {
-  return values.get(timeoutFlag) ?? (values.has(detachFlag) ? undefined : timeout_ms_default);
 }

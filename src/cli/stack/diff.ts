@@ -9,7 +9,7 @@ import type { CommandContext } from '../base/context.js';
 import { CliError } from '../base/errors.js';
 import { formatChanges, formatSummary, printPreview } from '../base/output/dry-run.js';
 import { oneLine } from '../base/output/table.js';
-import { checkExternalNetwork } from './apply/networks.js';
+import { checkCluster } from './apply/check-cluster.js';
 import { type ObjectPreview, previewStack } from './apply/preview.js';
 import { chooseImages } from './build/choose-images.js';
 import { imageOptionsOf, resolveImageFlag, stackAuthFlag } from './image-flags.js';
@@ -31,7 +31,7 @@ export const stackDiff: CommandSpec = {
     const { project: selected, names } = await loadSelectedProject(context, values, stack);
     const { project, present } = await chooseImages(context, stack, selected, 'missing');
     const plan = await planStack(context, stack, withoutBuildSecrets(project, selected));
-    for (const name of plan.networks.external) await checkExternalNetwork(context, name);
+    await checkCluster(context, stack, plan);
     const kept = values.get(pruneFlag) ? names.map((name) => stackServiceName(stack, name)) : undefined;
     const options = { ...imageOptionsOf(values), built: present, kept };
     // Remarks on the file and its images are no differences.

@@ -1,6 +1,6 @@
 import { booleanFlag, type FlagValues, textFlag } from '../base/command-line/flag.js';
 import { CliError } from '../base/errors.js';
-import type { ImageOptions } from './apply/services.js';
+import type { ImageOptions } from './apply/request.js';
 
 const resolveModes = ['always', 'changed', 'never'];
 

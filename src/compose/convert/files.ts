@@ -1,10 +1,3 @@
-import type { CommandContext } from '../../cli/base/context.js';
-import {
-  type ReferenceOptions,
-  resolveConfigs,
-  resolveSecrets,
-  type FileReference as ServiceFileReference,
-} from '../../cli/service/flags/file-references.js';
 import type { ServiceSpec } from '../../model/api-types.js';
 import { errorAt, unsetHint } from '../document.js';
 import { readReferencedFile } from '../environment.js';
@@ -112,46 +105,43 @@ export async function readDeclaredContent(
   return Buffer.from(value);
 }
 
-/** Resolves a service's references to names in the cluster. Throws for undeclared ones. */
+/** Sets the secrets and configs of a service in its specification, with their names in place of IDs. Throws for undeclared ones. */
+export function addFileReferences(
+  stack: string,
+  project: Project,
+  [name, service]: readonly [string, ComposeService],
+  spec: ServiceSpec,
+): void {
+  const container = spec.TaskTemplate!.ContainerSpec!;
+  const convert = (kind: FileKind, used?: readonly ComposeFileReference[]) =>
+    convertFileReferences(stack, project, name, kind, used);
+  container.Secrets = convert('secret', service.secrets).map(([id, File]) => ({ File, SecretID: id, SecretName: id }));
+  container.Configs = convert('config', service.configs).map(([id, File]) => ({ File, ConfigID: id, ConfigName: id }));
+  const source = service.credential_spec?.config;
+  if (!source) return;
+  // The config is for the runtime, not a file in the container.
+  const [id] = convert('config', [{ source }])[0]!;
+  container.Configs.push({ Runtime: {}, ConfigID: id, ConfigName: id });
+  container.Privileges = { ...container.Privileges, CredentialSpec: { Config: id } };
+}
+
+/** The name in the cluster of each, and its file in the container. */
 export function convertFileReferences(
   stack: string,
   project: Project,
   name: string,
   kind: FileKind,
   references: readonly ComposeFileReference[] = [],
-): ServiceFileReference[] {
-  const resolved = references.map(
-    ({ source, target, uid = '0', gid = '0', mode = readableByAll }): ServiceFileReference => {
-      const declared = project[`${kind}s`].get(source);
-      if (declared === undefined) {
-        const keys = ['services', name, `${kind}s`];
-        throw errorAt(project.documents, keys, `service ${name}: undefined ${kind} ${JSON.stringify(source)}`);
-      }
-      return { source: objectName(stack, source, declared), target: target || source, uid, gid, mode };
-    },
-  );
-  return resolved.sort((a, b) => (a.source < b.source ? -1 : 1));
-}
-
-/** Sets the secrets and configs of a service in its specification. */
-export async function addFileReferences(
-  context: CommandContext,
-  stack: string,
-  project: Project,
-  [name, service]: readonly [string, ComposeService],
-  spec: ServiceSpec,
-  options: ReferenceOptions = {},
-): Promise<void> {
-  const container = spec.TaskTemplate!.ContainerSpec!;
-  const references = (kind: FileKind, used: readonly ComposeFileReference[] | undefined) =>
-    convertFileReferences(stack, project, name, kind, used);
-  container.Secrets = await resolveSecrets(context, references('secret', service.secrets), options);
-  container.Configs = await resolveConfigs(context, references('config', service.configs), options);
-  const source = service.credential_spec?.config;
-  if (!source) return;
-  // The config is for the runtime, not a file in the container.
-  const [runtimeConfig] = await resolveConfigs(context, references('config', [{ source }]), options);
-  const { ConfigID, ConfigName } = runtimeConfig!;
-  container.Configs.push({ Runtime: {}, ConfigID, ConfigName });
-  container.Privileges = { ...container.Privileges, CredentialSpec: { Config: ConfigID } };
+) {
+  const refuse = (what: string) => errorAt(project.documents, ['services', name, `${kind}s`], what);
+  const targets = new Set<string>();
+  const converted = references.map(({ source, target, uid = '0', gid = '0', mode = readableByAll }) => {
+    const declared = project[`${kind}s`].get(source);
+    if (declared === undefined) throw refuse(`service ${name}: undefined ${kind} ${JSON.stringify(source)}`);
+    const [stored, Name] = [objectName(stack, source, declared), target || source];
+    if (targets.has(Name)) throw refuse(`duplicate ${kind} target for ${stored} not allowed`);
+    targets.add(Name);
+    return [stored, { Name, UID: uid, GID: gid, Mode: mode }] as const;
+  });
+  return converted.sort(([a], [b]) => (a < b ? -1 : 1));
 }

@@ -1,11 +1,12 @@
-import type { ServiceSpec } from '../../model/api-types.js';
+import type { DeployRequest, ServiceSpec } from '../../model/api-types.js';
+import { normaliseImageName } from '../../model/service/image-name.js';
 import { objectName } from '../names.js';
 import type { Project } from '../project.js';
 import type { ComposeService } from '../schema-service.js';
 import type { Surroundings } from '../surroundings.js';
 import { checkFile, checkNetwork, checkService, checkServiceNames } from './check.js';
 import { checkDependencyCircles, inOrderOfStart } from './dependencies.js';
-import { convertFileReferences, convertFiles, type FileKind, type FileSpec } from './files.js';
+import { addFileReferences, convertFiles, type FileKind, type FileSpec } from './files.js';
 import { convertNetworks, type NetworkRequest } from './networks.js';
 import { isPreStartJob } from './pre-start.js';
 import { noteRemarks } from './remarks.js';
@@ -39,11 +40,12 @@ export async function planStack(
   // The jobs of `pre_start` come last: they have no lines of their own, and a mistake is reported for their service.
   const isJob = (name: string) => Number(isPreStartJob(project, name));
   for (const [name, service] of [...project.services].sort(([a], [b]) => isJob(a) - isJob(b))) {
-    convertFileReferences(stack, project, name, 'secret', service.secrets);
-    convertFileReferences(stack, project, name, 'config', service.configs);
     const spec = convertService(stack, project, [name, service]);
     checkService(project, name, spec);
+    addFileReferences(stack, project, [name, service], spec);
     if (!isJob(name)) noteRemarks(project, name, service);
+    const container = spec.TaskTemplate!.ContainerSpec!;
+    container.Image = normaliseImageName(container.Image ?? '');
     specs.set(name, spec);
   }
   const services = inOrderOfStart(project).map((entry): StackPlan['services'][number] => [specs.get(entry[0])!, entry]);
@@ -53,4 +55,10 @@ export async function planStack(
     checkNetwork(project, declared?.[0] ?? 'default', request);
   }
   return { project, files, services, networks };
+}
+
+/** The plan as the daemon takes it. The services are the plan's own specifications, not copies. */
+export function deployRequestOf({ networks, files, services }: StackPlan): DeployRequest {
+  const Services = services.map(([Spec]) => ({ Spec }));
+  return { Networks: networks.own, Secrets: files.secret, Configs: files.config, Services };
 }

@@ -219,7 +219,8 @@ export function checkOperations(view: View, operations: readonly OperationInit[]
   applyOperations(Store.copyOf(view), operations, 'api', now);
 }
 
-function applyOperations(store: Store, operations: readonly OperationInit[], origin: string, now: number): void {
+/** Applies them as one transaction, or throws as the cluster would reject it. */
+export function applyOperations(store: Store, operations: readonly OperationInit[], origin: string, now: number): void {
   const transaction = { Operations: [...operations], Origin: origin, Time: new Date(now).toISOString() };
   const verdict = store.apply(store.index + 1, encodeTransaction(transaction, featureLevelOf(store.cluster())));
   if (!verdict.ok) throw new ShoalError(verdict.code, verdict.message);

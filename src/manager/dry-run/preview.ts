@@ -1,15 +1,6 @@
 import type { Random } from '../../model/random.js';
 import { slotKey } from '../../model/task/task-names.js';
-import type {
-  Node,
-  OperationInit,
-  Preview,
-  PreviewNode,
-  PreviewTask,
-  Service,
-  ServicePreview,
-  Task,
-} from '../../model/types.js';
+import type { Node, OperationInit, Preview, PreviewNode, PreviewTask, Service, Task } from '../../model/types.js';
 import { isDesiredUp } from '../../scheduler/nodes.js';
 import { Store } from '../../store/store.js';
 import type { View } from '../../store/view.js';
@@ -48,18 +39,18 @@ export async function previewChange(
 }
 
 /** What has happened in a settled simulation, which began as `before`. A service that took the name of a removed one has the tasks of both. */
-export function previewsByService(before: View, simulation: ClusterSimulation): ServicePreview[] {
+export function previewsByService(before: View, simulation: ClusterSimulation): Map<string, Preview> {
   const idsByName = new Map<string, string[]>();
   for (const id of simulation.plannedServices) {
     const name = (simulation.store.get('Service', id) ?? before.get('Service', id))?.Spec?.Name;
     if (name !== undefined) idsByName.set(name, [...(idsByName.get(name) ?? []), id]);
   }
   const { batchedFromStep, truncated } = simulation;
-  return [...idsByName].map(([Name, ids]) => {
+  const previews = [...idsByName].map(([name, ids]): [string, Preview] => {
     const tasks = ids.flatMap((id) => rowsOfService(before, id, simulation));
     const steps = [...new Set(tasks.map(({ Step }) => Step))].filter((step) => step > 0).sort((a, b) => a - b);
     const numbers = new Map(steps.map((step, at) => [step, at + 1]));
-    const Preview = {
+    const preview = {
       Changes: [],
       Tasks: tasks.map((task) => ({ ...task, Step: numbers.get(task.Step) ?? 0 })),
       Nodes: nodesOf(tasks),
@@ -68,8 +59,9 @@ export function previewsByService(before: View, simulation: ClusterSimulation): 
       Unfinished: truncated,
       Warnings: warningsOf(simulation, ids),
     };
-    return { Name, Preview };
+    return [name, preview];
   });
+  return new Map(previews);
 }
 
 /** Warnings about updates that cannot complete. */

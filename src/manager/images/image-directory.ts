@@ -13,6 +13,7 @@ import type {
 import type { RaftNode } from '../../raft/node.js';
 import { callOnce, unaryHandler } from '../../security/grpc-calls.js';
 import type { IdentityOf } from '../../security/identity.js';
+import { restorableSpecs } from '../../store/restorable-specs.js';
 import type { ReplicatedStore } from '../replicated-store/replicated-store.js';
 import { ImageDistributions } from './image-distributions.js';
 import { type Holder, ImageOffers, type ImageOffersOptions, offerAddressOf, type Search } from './image-offers.js';
@@ -65,11 +66,8 @@ export class ImageDirectory {
     const add = (spec: TaskSpec | null | undefined) => {
       for (const reference of imageReferences(spec)) needed.add(copyName(reference));
     };
-    for (const { Spec, PreviousSpec, CanaryStatus } of view.list('Service')) {
-      add(CanaryStatus?.StableSpec);
-      add(Spec?.TaskTemplate);
-      add(PreviousSpec?.TaskTemplate);
-    }
+    for (const { TaskTemplate } of restorableSpecs(view)) add(TaskTemplate);
+    for (const { CanaryStatus } of view.list('Service')) add(CanaryStatus?.StableSpec);
     for (const { Spec, Status } of view.list('Task')) if (!isFinal(Status?.State ?? '')) add(Spec);
     return { Names: Names.filter((name) => !needed.has(name)) };
   }

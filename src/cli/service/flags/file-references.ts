@@ -13,11 +13,6 @@ export interface FileReference {
   mode: number;
 }
 
-export interface ReferenceOptions {
-  /** Nothing is looked up: for the dry run of a stack, whose secrets and configs may not exist yet. */
-  namesAsIDs?: boolean;
-}
-
 const readableByAll = 0o444;
 
 /** Parses `--secret` or `--config`: a name, or `source=name,target=file,uid=0,gid=0,mode=0440`. Throws with the field that is wrong. */
@@ -55,9 +50,8 @@ function parseMode(word: string): number {
 export async function resolveSecrets(
   context: CommandContext,
   references: readonly FileReference[],
-  options: ReferenceOptions = {},
 ): Promise<SecretReference[]> {
-  const ids = await resolveIDs(context, 'secret', references, options);
+  const ids = await resolveIDs(context, 'secret', references);
   return references.map((each) => ({
     File: createFileTarget(each),
     SecretID: ids.get(each.source)!,
@@ -69,9 +63,8 @@ export async function resolveSecrets(
 export async function resolveConfigs(
   context: CommandContext,
   references: readonly FileReference[],
-  options: ReferenceOptions = {},
 ): Promise<ConfigReference[]> {
-  const ids = await resolveIDs(context, 'config', references, options);
+  const ids = await resolveIDs(context, 'config', references);
   return references.map((each) => ({
     File: createFileTarget(each),
     ConfigID: ids.get(each.source)!,
@@ -92,7 +85,6 @@ async function resolveIDs(
   context: CommandContext,
   kind: 'secret' | 'config',
   references: readonly FileReference[],
-  { namesAsIDs }: ReferenceOptions,
 ): Promise<Map<string, string>> {
   if (references.length === 0) return new Map();
   const targets = new Set<string>();
@@ -100,7 +92,6 @@ async function resolveIDs(
     if (targets.has(target)) throw new CliError(`duplicate ${kind} target for ${source} not allowed`);
     targets.add(target);
   }
-  if (namesAsIDs) return new Map(references.map(({ source }) => [source, source]));
   const filters = encodeFilters(references.map(({ source }) => ['name', source]));
   const found = await context.client.get<(Secret | Config)[]>(`/${kind}s`, { query: { filters } });
   // The filter matches prefixes, so compare the whole name.

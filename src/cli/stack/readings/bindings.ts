@@ -65,7 +65,7 @@ export function bindingsOfProject(stack: string, project: Project): Bindings {
         networks: convertAttachments(stack, project, name, service).map(({ Target = '' }) => Target),
         files: (['secret', 'config'] as const).flatMap((kind) =>
           convertFileReferences(stack, project, name, kind, service[`${kind}s`]).map(
-            ({ source, target }) => [kind, source, target] as const,
+            ([source, { Name: target }]) => [kind, source, target] as const,
           ),
         ),
       };

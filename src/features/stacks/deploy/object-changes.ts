@@ -1,11 +1,11 @@
-import { complete } from '../../model/encoding/codec.js';
-import { normaliseImageName } from '../../model/service/image-name.js';
-import { networkAttachmentsOf } from '../../model/service/service-networks.js';
-import { withEffectiveDefaults } from '../../model/service/spec-defaults.js';
-import type { Config, NetworkAttachmentConfig, PreviewChange, Secret, Service } from '../../model/types.js';
-import type { View } from '../../store/view.js';
-import { specChanges } from '../objects/dry-run.js';
-import { imagePinChanges } from '../services/image-pins.js';
+import { specChanges } from '../../../api/objects/dry-run.js';
+import { imagePinChanges } from '../../../api/services/image-pins.js';
+import { complete } from '../../../model/encoding/codec.js';
+import { normaliseImageName } from '../../../model/service/image-name.js';
+import { networkAttachmentsOf } from '../../../model/service/service-networks.js';
+import { withEffectiveDefaults } from '../../../model/service/spec-defaults.js';
+import type { Config, NetworkAttachmentConfig, PreviewChange, Secret, Service } from '../../../model/types.js';
+import type { View } from '../../../store/view.js';
 
 // What an update has changed. Where that is nothing, it need not be made.
 

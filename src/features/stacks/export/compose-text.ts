@@ -1,4 +1,4 @@
-import loadYAML from './load-yaml.cjs';
+import loadYAML from '../../../api/stacks/load-yaml.cjs';
 
 // Values as a compose file has them.
 

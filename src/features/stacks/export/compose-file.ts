@@ -1,7 +1,7 @@
-import { exactFieldValue } from '../../model/encoding/int64.js';
-import { normaliseImageName } from '../../model/service/image-name.js';
-import { imageLabel, stackLabel } from '../../model/service/stack-label.js';
-import { stackServiceName } from '../../model/service/stack-service-name.js';
+import { exactFieldValue } from '../../../model/encoding/int64.js';
+import { normaliseImageName } from '../../../model/service/image-name.js';
+import { imageLabel, stackLabel } from '../../../model/service/stack-label.js';
+import { stackServiceName } from '../../../model/service/stack-service-name.js';
 import type {
   ContainerSpec,
   HealthConfig,
@@ -10,8 +10,8 @@ import type {
   Privileges,
   Service,
   ServiceSpec,
-} from '../../model/types.js';
-import type { View } from '../../store/view.js';
+} from '../../../model/types.js';
+import type { View } from '../../../store/view.js';
 import { describeDeploy } from './compose-deploy.js';
 import { composeText, durationText, type Fields, pairs, withoutEmpty } from './compose-text.js';
 

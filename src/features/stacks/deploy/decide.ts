@@ -1,0 +1,86 @@
+import { ShoalError } from '../../../model/errors.js';
+import type { DeployStep, NetworkSpec, OperationInit, StackService } from '../../../model/types.js';
+import { objectsOfStack } from '../stack-objects.js';
+import { fileSteps, type WantedFile } from './file-steps.js';
+import { mayRunAgain } from './jobs.js';
+import { networkStep } from './network-step.js';
+import type { Rehearsal, Rehearsed } from './rehearsal.js';
+import { removalStep, serviceStep, withFileIDs } from './service-steps.js';
+
+/** What a stack is to have. */
+export interface WantedStack {
+  networks: readonly NetworkSpec[];
+  files: readonly WantedFile[];
+  services: readonly StackService[];
+  /** The names of the stack's other services that stay; undefined: all do. */
+  keptServices: readonly string[] | undefined;
+  resolvesImages: boolean;
+  /** The number of the deployment that had it; 0 if it is no rollback. */
+  rollsBackTo: number;
+}
+
+/**
+ * Decides what a deployment does with each object, and returns the operations that do it. Throws if a step is refused.
+ *
+ * An update that changes nothing is left out: it would end the way back of a rollback, and run a job again.
+ */
+export async function decideSteps(rehearsal: Rehearsal, stack: string, wanted: WantedStack): Promise<Rehearsed> {
+  const all = await rehearseAll(rehearsal, stack, wanted);
+  const changesAnything = all.some(({ steps }) => steps[0]!.Action !== 'none');
+  const decided: Rehearsed = { steps: [], operations: [] };
+  for (const { steps, operations } of all) {
+    const step = steps[0]!;
+    const isRun = step.Action === 'none' && mayRunAgain(rehearsal.before, step.ID, changesAnything);
+    decided.steps.push(isRun ? { ...step, Action: 'update' } : step, ...steps.slice(1));
+    decided.operations.push(...(step.Action !== 'none' || isRun ? operations : checksOf(rehearsal, step)));
+  }
+  return decided;
+}
+
+async function rehearseAll(rehearsal: Rehearsal, stack: string, wanted: WantedStack): Promise<Rehearsed[]> {
+  const { view } = rehearsal;
+  const all: Rehearsed[] = [];
+  const take = async (what: string, basis: unknown, act: () => Promise<DeployStep[]>) => {
+    all.push(await rehearsal.take(what, basis, act).catch((thrown) => refuse(what, thrown)));
+  };
+  const deployed = new Map(objectsOfStack(view, 'Service', stack).map((one) => [one.Spec!.Name, one]));
+  const kept = new Set([...(wanted.keptServices ?? deployed.keys()), ...wanted.services.map(({ Spec }) => Spec!.Name)]);
+  // First, so that their ports are free.
+  for (const name of [...deployed.keys()].filter((one) => !kept.has(one)).sort()) {
+    const service = deployed.get(name)!;
+    await take(`remove service ${name}`, service, async () => [await removalStep(rehearsal, service)]);
+  }
+  for (const spec of wanted.networks) {
+    const existing = view.byName('Network', spec.Name);
+    await take(`create network ${spec.Name}`, [spec, existing], async () => [
+      await networkStep(rehearsal, stack, spec, existing),
+    ]);
+  }
+  for (const file of wanted.files) {
+    const existing = view.byName(file.kind, file.spec.Name);
+    const what = `${existing ? 'update' : 'create'} ${file.kind.toLowerCase()} ${file.spec.Name}`;
+    await take(what, [file, existing], () => fileSteps(rehearsal, file, existing));
+  }
+  for (const given of wanted.services) {
+    const existing = deployed.get(given.Spec!.Name);
+    const service = withFileIDs(view, given);
+    await take(`${existing ? 'update' : 'create'} service ${given.Spec!.Name}`, [service, existing], async () => [
+      await serviceStep(rehearsal, service, existing, wanted.resolvesImages),
+    ]);
+  }
+  return all;
+}
+
+function refuse(what: string, thrown: unknown): never {
+  if (!(thrown instanceof ShoalError)) throw thrown;
+  throw new ShoalError(thrown.code, `failed to ${what}: ${thrown.message}`, { cause: thrown });
+}
+
+const storedKinds = { network: 'Network', secret: 'Secret', config: 'Config', service: 'Service' } as const;
+
+/** An object needs no change only for as long as nobody else changes it. The leader writes networks all the time, and no user does. */
+function checksOf({ before }: Rehearsal, { Kind: word, ID }: DeployStep): OperationInit[] {
+  const Kind = storedKinds[word as keyof typeof storedKinds];
+  const ExpectedVersion = Kind === 'Network' ? undefined : before.get(Kind, ID)?.Version?.Index;
+  return [{ Action: 'check', Kind, ID, ...(ExpectedVersion !== undefined && { ExpectedVersion }) }];
+}

@@ -1,0 +1,80 @@
+import { actorOf } from '../../../api/access/restricted-backend.js';
+import { type Api, type RequestContext, requireManager } from '../../../api/http/request-context.js';
+import { awaitAttachable } from '../../../api/networks/networks.js';
+import { isDryRun } from '../../../api/objects/dry-run.js';
+import { propose } from '../../../api/objects/propose.js';
+import { complete } from '../../../model/encoding/codec.js';
+import { codeOf, messageOf, ShoalError } from '../../../model/errors.js';
+import type { DeployRequest, DeployResult, OperationInit } from '../../../model/types.js';
+import { fail } from '../../../model/validate/check.js';
+import { encodeTransaction } from '../../../store/transaction-codec.js';
+import type { View } from '../../../store/view.js';
+import { deploymentsOf, HistoryWriter } from '../history/deployments.js';
+import { sizeRefusal } from '../limits.js';
+import { decideSteps, type WantedStack } from './decide.js';
+import { previewSteps } from './preview.js';
+import { asOneTransaction, Rehearsal } from './rehearsal.js';
+
+// A deployment is rehearsed in a copy of the cluster, and what it wrote there is proposed as one entry of Raft's log. The entry has the version of each
+// object that was looked at, so the store rejects it if another writer came first. It has only operations that single requests have too: managers of
+// the previous release apply it.
+
+/** Each decides anew about what another writer has changed, and takes the other steps as they were. */
+const attempts_max = 30;
+/** How the store rejects a transaction. The next rehearsal tells whether there is more to it than a lost race. */
+const rejections: readonly string[] = ['out-of-sequence', 'name-conflict', 'not-found', 'invalid-argument'];
+
+/** What deployments, rollbacks and their dry runs share. `wantedIn` is called for each attempt, with what the caller sees of the cluster. */
+export async function transact(
+  api: Api,
+  context: RequestContext,
+  stack: string,
+  { RequestID, User }: Pick<DeployRequest, 'RequestID' | 'User'>,
+  wantedIn: (view: View) => WantedStack,
+): Promise<DeployResult> {
+  for (const [field, text] of Object.entries({ RequestID, User })) checkShortText(field, text);
+  const manager = requireManager(api);
+  const Author = { ...actorOf(context.caller, manager.view, api.backend.local().nodeID), User };
+  const rehearsal = new Rehearsal(api, context);
+  for (let attempt = 1; ; attempt++) {
+    const view = await manager.read();
+    const applied = deploymentsOf(view, stack).find((one) => RequestID !== '' && one.RequestID === RequestID);
+    if (applied !== undefined && !isDryRun(context)) return complete('DeployResult', applied);
+    const wanted = wantedIn(view);
+    rehearsal.begin(view, wanted.rollsBackTo === 0 ? undefined : wanted.services);
+    const history = new HistoryWriter(rehearsal, stack, api.random);
+    const decided = await decideSteps(rehearsal, stack, wanted);
+    const result = { Number: 0, RolledBackTo: wanted.rollsBackTo, Steps: decided.steps };
+    let operations: OperationInit[] = [];
+    if (decided.steps.some(({ Action }) => Action !== 'none')) {
+      const entry = history.add({ ...result, RequestID, Author });
+      operations = asOneTransaction([...decided.operations, ...entry.operations]);
+      checkDeploymentSize(stack, encodeTransaction({ Operations: operations }).length + envelope_bytes);
+      result.Number = entry.number;
+    }
+    if (isDryRun(context)) return { ...result, Steps: await previewSteps(api, rehearsal, operations, result.Steps) };
+    if (operations.length === 0) return result;
+    try {
+      await propose(api, manager, operations);
+    } catch (thrown) {
+      if (!rejections.includes(codeOf(thrown))) throw thrown;
+      if (attempt < attempts_max) continue;
+      const reason = `others changed it ${attempts_max} times meanwhile (${messageOf(thrown)})`;
+      throw new ShoalError('conflict', `nothing of stack ${stack} was deployed: ${reason}`);
+    }
+    for (const { Network } of operations) if (Network?.Spec?.Attachable) await awaitAttachable(api, Network.ID!);
+    return result;
+  }
+}
+
+/** Time and actor of a transaction. */
+const envelope_bytes = 1024;
+
+function checkShortText(field: string, text: string): void {
+  if (text.length > 128 || /\p{Cc}/u.test(text)) fail(field, 'must be a line of at most 128 characters');
+}
+
+export function checkDeploymentSize(stack: string, size_bytes: number): void {
+  const refusal = sizeRefusal(stack, size_bytes);
+  if (refusal !== undefined) throw new ShoalError('invalid-argument', refusal);
+}

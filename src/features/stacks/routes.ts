@@ -1,0 +1,47 @@
+import { readRequiredJSON } from '../../api/http/request-body.js';
+import { type Api, type RequestContext, requireManager } from '../../api/http/request-context.js';
+import { sendJSON } from '../../api/http/response.js';
+import type { Route } from '../../api/http/router.js';
+import { fromJSON, toJSON } from '../../model/encoding/message-json.js';
+import { ShoalError } from '../../model/errors.js';
+import { deployStack } from './deploy/deploy-stack.js';
+import { checkDeploymentSize } from './deploy/transaction.js';
+import { composeFileOf } from './export/compose-file.js';
+import { shownHistory } from './history/deployments.js';
+import { rollBackStack } from './history/roll-back.js';
+import { deployment_bytes_max } from './limits.js';
+
+const path = '/shoal/stacks/{name}';
+
+export const stackRoutes: readonly Route[] = [
+  { method: 'GET', pattern: `${path}/compose`, access: 'viewers', handle: sendComposeFile },
+  { method: 'GET', pattern: `${path}/history`, access: 'viewers', handle: sendHistory },
+  { method: 'POST', pattern: `${path}/deploy`, access: 'operators', handle: deploy, supportsDryRun: true },
+  { method: 'POST', pattern: `${path}/rollback`, access: 'operators', handle: rollBack, supportsDryRun: true },
+];
+
+async function sendComposeFile(api: Api, context: RequestContext): Promise<void> {
+  const name = context.params.name!;
+  const text = composeFileOf(await requireManager(api).read(), name);
+  if (text === undefined) throw new ShoalError('not-found', `there is no stack ${name}`);
+  context.response.writeHead(200, { 'Content-Type': 'application/yaml', 'Content-Length': Buffer.byteLength(text) });
+  context.response.end(text);
+}
+
+async function sendHistory(api: Api, context: RequestContext): Promise<void> {
+  const view = await requireManager(api).read();
+  sendJSON(context, 200, toJSON('StackHistory', shownHistory(view, context.params.name!)));
+}
+
+async function deploy(api: Api, context: RequestContext): Promise<void> {
+  const stack = context.params.name!;
+  checkDeploymentSize(stack, Number(context.request.headers['content-length'] ?? 0));
+  const limits = { ...api.limits, body_bytes: deployment_bytes_max, body_ms: 4 * api.limits.body_ms };
+  const request = fromJSON('DeployRequest', await readRequiredJSON({ ...api, limits }, context));
+  sendJSON(context, 200, toJSON('DeployResult', await deployStack(api, context, stack, request)));
+}
+
+async function rollBack(api: Api, context: RequestContext): Promise<void> {
+  const request = fromJSON('RollbackRequest', await readRequiredJSON(api, context));
+  sendJSON(context, 200, toJSON('DeployResult', await rollBackStack(api, context, context.params.name!, request)));
+}
