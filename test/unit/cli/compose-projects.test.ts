@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { parseDotenv } from '../../../src/compose/dotenv.js';
 import { type CliEnvironment, cli } from '../../helpers/cli.js';
 import { type FakeDaemon, startFakeDaemon } from '../../helpers/fake-daemon.js';
-import { stackRoutes } from './golden/stacks.js';
+import { deployed, stackRoutes } from './golden/stacks.js';
 
 // How files make one project, and what becomes of keys that Docker's client does not know.
 describe('a compose project', () => {
@@ -17,8 +17,7 @@ describe('a compose project', () => {
     daemon.requests.length = 0;
     const args = ['stack', 'deploy', '-d', '--resolve-image=never', '-c', '/s/c.yml', ...options, 's'];
     const { code, err } = await cli(daemon, args, { ...world, files });
-    // biome-ignore lint/suspicious/noExplicitAny: bodies are looked into
-    const bodies = daemon.requests.filter(({ path }) => path === '/services/create').map(({ body }) => body as any);
+    const bodies = deployed(daemon, 'Services');
     return { code, err, bodies, services: Object.fromEntries(bodies.map((body) => [body.Name.slice(2), body])) };
   };
   const containerOf = (spec: { TaskTemplate: { ContainerSpec: unknown } }) =>
@@ -53,8 +52,7 @@ describe('a compose project', () => {
       };
       const { code, err } = await cli(daemon, ['stack', 'deploy', '-d', ...args, 's'], { files, env });
       assert.equal(code, 0, err);
-      // biome-ignore lint/suspicious/noExplicitAny: the body is looked into
-      const { Image, User } = containerOf(daemon.sent('POST /services/create') as any);
+      const { Image, User } = containerOf(deployed(daemon, 'Services').at(-1));
       return [Image.split(':')[0], User];
     };
     assert.deepEqual(await imageAndUser([]), ['a', 'b']);
@@ -266,7 +264,7 @@ configs: {conf: {content: x}}`,
 
   it('creates secrets and configs from the file itself and from variables', async () => {
     const files = (source: string) => ({ '/s/c.yml': `services: {}\nconfigs:\n  conf: {${source}}` });
-    const sent = () => Buffer.from((daemon.sent('POST /configs/create') as { Data: string }).Data, 'base64').toString();
+    const sent = () => Buffer.from(deployed(daemon, 'Configs').at(-1).Data, 'base64').toString();
     await deploy(files('content: "port $PORT"'), [], { env: { PORT: '80' } });
     assert.equal(sent(), 'port 80');
     await deploy(files('environment: PORT'), [], { env: { PORT: '80' } });

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { type CliEnvironment, type CliResult, cli } from '../../helpers/cli.js';
 import { type FakeDaemon, startFakeDaemon } from '../../helpers/fake-daemon.js';
-import { stackRoutes } from './golden/stacks.js';
+import { deployed, stackRoutes } from './golden/stacks.js';
 
 // What the goldens do not show: where we say more than Docker's client, do more, or refuse.
 describe('a compose file', () => {
@@ -29,12 +29,8 @@ describe('a compose file', () => {
   };
   const deploy = (service: string, world: CliEnvironment = {}, ...more: string[]) =>
     run('deploy', { '/s/c.yml': `services:\n  web:\n    image: web\n    ${service}\n` }, world, ...more);
-  // biome-ignore lint/suspicious/noExplicitAny: bodies are looked into
-  const sent = (): any => daemon.sent('POST /services/create');
-  const names = () =>
-    daemon.requests
-      .filter(({ path }) => path === '/services/create')
-      .map(({ body }) => (body as { Name: string }).Name);
+  const sent = () => deployed(daemon, 'Services').at(-1);
+  const names = () => deployed(daemon, 'Services').map(({ Name }) => Name);
 
   it('may be UTF-8 or UTF-16; other encodings are rejected with the line', async () => {
     const text = 'services:\r\n  web: {image: web, env_file: /s/a.env, hostname: "grün"}\r\n';
@@ -323,7 +319,7 @@ describe('a compose file', () => {
         ],
       ],
     );
-    assert.equal((daemon.sent('POST /networks/create') as { Driver: string }).Driver, 'overlay');
+    assert.equal(deployed(daemon, 'Networks').at(-1).Driver, 'overlay');
   });
 
   it('deploys services with a profile only when it is enabled', async () => {
@@ -356,7 +352,7 @@ describe('a compose file', () => {
       [Image, Env, TTY, Hostname, sent().Mode.Replicated.Replicas],
       ['a:latest', ['STAGE=a'], false, '', 0],
     );
-    assert.equal((daemon.sent('POST /networks/create') as { Attachable: boolean }).Attachable, true);
+    assert.equal(deployed(daemon, 'Networks').at(-1).Attachable, true);
   });
 
   it('is printed with unreplaced variables with --skip-interpolation', async () => {

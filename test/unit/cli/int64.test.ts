@@ -32,7 +32,7 @@ describe('a 64-bit integer above 2^53', () => {
     try {
       const { err } = await cli(daemon, ['stack', 'deploy', '-d', '-c', '-', '--resolve-image=never', 's'], { input });
       assert.equal(err, '');
-      const sent = daemon.requests.find(({ path }) => path === '/services/create')?.text ?? '';
+      const sent = daemon.requests.find(({ path }) => path.endsWith('/deploy'))?.text ?? '';
       assert.match(sent, /"Soft":9223372036854775807,"Hard":9223372036854775807/);
       assert.match(sent, /"Soft":9007199254740993,"Hard":-1/);
       assert.match(

@@ -3,7 +3,7 @@ import { cli } from '../../helpers/cli.js';
 import { CheckedDeployer } from '../../helpers/deployments/checked-deployer.js';
 import { brokenImage, StackCluster } from '../../helpers/deployments/stack-cluster.js';
 import { harmlessIncidents } from '../../helpers/deployments/stack-history.js';
-import { ErrorResponse, startFakeDaemon } from '../../helpers/fake-daemon.js';
+import { type Answer, ErrorResponse, startFakeDaemon } from '../../helpers/fake-daemon.js';
 
 // Small inputs of the kinds that simulation/deployments.test.ts generates. Each deployment is held against its dry run.
 
@@ -163,7 +163,7 @@ describe('a deployment and its dry run', () => {
     const updates = ['update config shop_page', 'update service shop_web'];
     assert.deepEqual(await deployConfig('content: a, template_driver: golang'), updates);
     assert.equal(cluster.store.byName('Config', 'shop_page')?.Spec?.Templating?.Name, 'golang');
-    await deployConfig('content: b');
+    for (let version = 4; version <= 12; version++) await deployConfig(`content: v${version}`);
     assert.deepEqual(await deployConfig('content: c'), ['remove config shop_page.1', ...updates]);
   });
 
@@ -245,50 +245,36 @@ describe('a deployment and its dry run', () => {
     assert.equal(await deployAndSettle(web(3)), 'completed');
   });
 
-  it('tell the daemon not to look an image up again, which it would after a look-up for another service', async () => {
-    const Spec = { Name: 'shop_web', TaskTemplate: {} };
-    const daemon = await startFakeDaemon({
-      'GET /services': [{ ID: 'web', Spec }],
-      'GET /networks': [],
-      'POST /networks/create': {},
-      'POST /services/web/update': {},
-    });
-    write('web: {image: web}');
-    const flags = ['-d', '--resolve-image=changed', '-c', deployer.file];
-    const { err } = await deployer.shoal('-H', daemon.host, 'stack', 'deploy', ...flags, 'shop');
-    await daemon.close();
-    assert.equal(daemon.requests.at(-1)?.query.resolveImage, '0', err);
+  it('look the name of a local image up again only with --resolve-image=always', async () => {
+    await deploy('web: {image: "local:1"}');
+    cluster.pushes++;
+    assert.deepEqual((await deployer.deploy('--resolve-image=changed')).objects, []);
+    assert.deepEqual((await deployer.deploy()).objects, ['update service shop_web']);
   });
 
-  it('deploy untried what a proxy refuses as one request', async () => {
-    const daemon = await startFakeDaemon({
-      'GET /services': [],
-      'GET /networks': [],
-      'GET /shoal/dry-run': { MaxBytes: 2 ** 25 },
-      'POST /shoal/dry-run': new ErrorResponse(413, 'Request Entity Too Large'),
-      'POST /networks/create': {},
-      'POST /services/create': { ID: 'web' },
-    });
+  const runAgainst = async (routes: Record<string, Answer>) => {
+    const daemon = await startFakeDaemon({ 'GET /services': [], 'GET /networks': [], ...routes });
     write('web: {image: web}');
     const run = (...words: string[]) =>
       deployer.shoal('-H', daemon.host, 'stack', ...words, '--resolve-image=never', '-c', deployer.file, 'shop');
-    const [deployed, compared] = [await run('deploy', '-d'), await run('diff')];
+    const results = [await run('deploy', '-d'), await run('diff')];
     await daemon.close();
-    assert.deepEqual([deployed.code, compared.code], [0, 1]);
-    assert.match(deployed.out, /Creating service shop_web/);
-    assert.match(compared.err, /no dry run of stack shop: .* too large for a proxy/);
+    return { results, sent: daemon.requests.filter(({ method }) => method !== 'GET') };
+  };
+
+  it('name a proxy that refuses the size of the request', async () => {
+    const { results } = await runAgainst({
+      'GET /shoal/stacks/shop/history': {},
+      'POST /shoal/stacks/shop/deploy': new ErrorResponse(413, 'Request Entity Too Large'),
+    });
+    for (const { code, err } of results) assert.match(`${code} ${err}`, /^1 the stack is too large for a proxy/);
   });
 
-  it('do not guess what an older daemon would do', async () => {
-    const daemon = await startFakeDaemon({ 'GET /services': [], 'GET /networks': [] });
-    write('web: {image: web}');
-    const { code, err } = await deployer.shoal('-H', daemon.host, 'stack', 'diff', '-c', deployer.file, 'shop');
-    await daemon.close();
-    assert.equal(code, 1);
-    assert.match(err, /no dry run of stack shop: the daemon is older than this command/);
-    assert.deepEqual(
-      daemon.requests.filter(({ method }) => method !== 'GET'),
-      [],
-    );
+  it('send nothing to an older daemon, and say what to do', async () => {
+    for (const status of [404, 403]) {
+      const { results, sent } = await runAgainst({ 'GET /shoal/*': new ErrorResponse(status, 'no') });
+      for (const { code, err } of results) assert.match(`${code} ${err}`, /^1 .* is older than this command.*upgrade/);
+      assert.deepEqual(sent, []);
+    }
   });
 });

@@ -23,11 +23,9 @@ describe('stack deploy waits', () => {
     update = undefined;
     spec = {};
     const service = () => ({ ID: 'web', Spec: { Name: 's_web', ...spec }, UpdateStatus: update });
-    const isCreated = () => daemon.requests.some(({ path }) => path === '/services/create');
+    const isCreated = () => daemon.requests.some(({ path }) => path.endsWith('/deploy'));
     daemon = await startFakeDaemon({
       ...stackRoutes,
-      'POST /services/create': { ID: 'web' },
-      'POST /services/web/update': {},
       'GET /services': () => (isCreated() ? [service()] : []),
       'GET /nodes': [{ ID: 'node', Status: { State: 'ready' } }],
       'GET /tasks': () =>

@@ -117,8 +117,8 @@ describe('a stack', () => {
     const configs = (await api.call('GET', '/configs')).body as { Spec: { Name: string } }[];
     assert.deepEqual(
       configs.map(({ Spec }) => Spec.Name).sort(),
-      ['shop_conf', 'shop_conf.2', 'shop_conf.3'],
-      'no service can return to the first',
+      ['shop_conf', 'shop_conf.1', 'shop_conf.2', 'shop_conf.3'],
+      'the stack can return to each',
     );
   });
 

@@ -140,8 +140,6 @@ describe('the image that a service is pinned to', () => {
       },
     ];
     assert.deepEqual((await update(spec(), '&resolveImage=true&dryRun=true')).Changes, Changes);
-    const Requests = [{ Method: 'POST', Path: '/services/app/update?resolveImage=true', Body: spec() }];
-    assert.deepEqual((await post('/shoal/dry-run', { Requests })).Outcomes[0].Changes, Changes);
     assert.deepEqual([pin(), kept.length], ['a', 1]);
   });
 
@@ -149,8 +147,7 @@ describe('the image that a service is pinned to', () => {
     build('a');
     await create();
     found = [{ ...found[0]!, key: '', namedAt_ms: Date.now() + 1 }];
-    const Requests = [{ Method: 'POST', Path: '/services/app/update?resolveImage=true', Body: spec() }];
-    const [change] = (await post('/shoal/dry-run', { Requests })).Outcomes[0].Changes;
+    const [change] = (await update(spec(), '&resolveImage=true&dryRun=true')).Changes;
     assert.equal(change?.After, '"app:latest (as each node finds it)"');
     await update(spec(), '&resolveImage=true');
     assert.equal(pin(), '');

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { cli } from '../../../helpers/cli.js';
 import { type Answer, ErrorResponse, startFakeDaemon } from '../../../helpers/fake-daemon.js';
-import { stackRoutes } from '../golden/stacks.js';
+import { deployed, stackRoutes } from '../golden/stacks.js';
 
 const builtID = `sha256:${'b'.repeat(64)}`;
 const presentID = `sha256:${'c'.repeat(64)}`;
@@ -47,11 +47,8 @@ describe('the image of a service with `build`', () => {
     const args = ['stack', 'deploy', '-d', '--resolve-image=never', '-c', file, ...flags, 's'];
     const result = await cli(daemon, args, { files: { [file]: text }, env: { KEY: 'x' } });
     await daemon.close();
-    // biome-ignore lint/suspicious/noExplicitAny: the body is looked into
-    const spec = daemon.sent('POST /services/create') as any;
-    const stored = daemon.requests
-      .filter(({ path }) => path === '/secrets/create')
-      .map(({ body }) => (body as { Name: string }).Name);
+    const spec = deployed(daemon, 'Services').at(-1);
+    const stored = deployed(daemon, 'Secrets').map(({ Name }) => Name);
     const isBuilt = daemon.requests.some(({ path }) => path === '/build');
     return { ...result, isBuilt, spec, stored, image: spec?.TaskTemplate.ContainerSpec.Image };
   };

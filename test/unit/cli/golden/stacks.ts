@@ -1,11 +1,13 @@
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
+import type { DeployRequest, DeployResult, ServiceSpec } from '../../../../src/model/api-types.js';
 import { packageRoot } from '../../../../src/model/package-root.js';
-import type { FakeDaemon } from '../../../helpers/fake-daemon.js';
-import { type Answer, ErrorResponse } from '../../../helpers/fake-daemon.js';
+import { type Answer, ErrorResponse, type FakeDaemon, type Recorded } from '../../../helpers/fake-daemon.js';
 import { bodyOf, routes } from './cluster.js';
 
 export const stacksFolder = join(packageRoot(), 'test', 'unit', 'cli', 'golden', 'stacks');
+
+const deployRoute = 'POST /shoal/stacks/s/deploy';
 
 /** A cluster that has nothing of the stack `s` yet, and networks, secrets and configs that are not the stack's. */
 export const stackRoutes: Record<string, Answer> = {
@@ -15,6 +17,15 @@ export const stackRoutes: Record<string, Answer> = {
   'GET /services': [],
   'GET /networks/host': { Id: 'host', Name: 'host', Scope: 'swarm', Driver: 'host' },
   'GET /networks/local': { Id: 'local', Name: 'local', Scope: 'local', Driver: 'bridge' },
+  'GET /shoal/stacks/s/history': { Deployments: [], ChangedServices: [] },
+  [deployRoute]: ({ body }: Recorded): DeployResult => ({
+    Steps: ((body as DeployRequest).Services ?? []).map(({ Spec }) => ({
+      Kind: 'service',
+      Name: Spec?.Name,
+      Action: 'create',
+      ID: Spec?.Name?.replace('s_', ''),
+    })),
+  }),
   'POST /networks/create': { Id: 'new' },
   'POST /secrets/create': { ID: 'new' },
   'POST /configs/create': { ID: 'new' },
@@ -46,8 +57,27 @@ export function stackLines(): string[] {
 export function changesSent(daemon: FakeDaemon): unknown[] {
   return daemon.requests
     .filter(({ method }) => method !== 'GET' && method !== 'HEAD')
-    .map(({ method, path, query, body }) => ({ call: `${method} ${path}`, query, body: bodyOf(body) }))
+    .map(({ method, path, query, body }) => ({ call: `${method} ${path}`, query, body }))
+    .flatMap((change) => (change.call === deployRoute ? asDockerSends(change.body as DeployRequest) : [change]))
+    .map((change) => ({ ...change, body: bodyOf(change.body) }))
     .sort((a, b) => (keyOf(a) < keyOf(b) ? -1 : 1));
+}
+
+/** A request for each object, with the IDs that the secrets and configs have here. */
+function asDockerSends({ Networks = [], Secrets = [], Configs = [], Services = [] }: DeployRequest) {
+  const withIDs = (spec: ServiceSpec | undefined): unknown =>
+    JSON.parse(JSON.stringify(spec), (key, value) => (/^(SecretID|ConfigID|Config)$/.test(key) ? `${value}id` : value));
+  const services = Services.map(({ Spec }) => withIDs(Spec));
+  return Object.entries({ networks: Networks, secrets: Secrets, configs: Configs, services }).flatMap(
+    ([list, bodies]) => bodies.map((body: unknown) => ({ call: `POST /${list}/create`, query: {}, body })),
+  );
+}
+
+/** The objects of a kind in the last deployment of the stack `s`; none if there was none. */
+// biome-ignore lint/suspicious/noExplicitAny: bodies are looked into
+export function deployed(daemon: FakeDaemon, list: 'Networks' | 'Secrets' | 'Configs' | 'Services'): any[] {
+  const request = (daemon.sent(deployRoute) ?? {}) as DeployRequest;
+  return (list === 'Services' ? request.Services?.map(({ Spec }) => Spec) : request[list]) ?? [];
 }
 
 function keyOf({ call, body }: { call: string; body: unknown }): string {
