@@ -29,7 +29,6 @@ export type Preview = ApiType<model.Preview>;
 export type DeployRequest = ApiType<model.DeployRequest>;
 export type DeployResult = ApiType<model.DeployResult>;
 export type DeployStep = ApiType<model.DeployStep>;
-export type Deployment = ApiType<model.Deployment>;
 export type StackHistory = ApiType<model.StackHistory>;
 export type ImportRequest = ApiType<model.ImportRequest>;
 export type ImportResult = ApiType<model.ImportResult>;

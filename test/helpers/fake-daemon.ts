@@ -49,7 +49,7 @@ export async function startFakeDaemon(routes: Record<string, Answer> = {}): Prom
       path: url.pathname.replace(/^\/v1\.\d+/, ''),
       query: Object.fromEntries(url.searchParams),
       headers: incoming.headers,
-      body: text === '' ? undefined : JSON.parse(text),
+      body: text === '' || text.includes('\0') ? undefined : JSON.parse(text), // a build sends an archive
       text,
     };
     requests.push(request);

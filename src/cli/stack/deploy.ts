@@ -7,7 +7,7 @@ import { booleanFlag, type FlagValues } from '../base/command-line/flag.js';
 import { CliError } from '../base/errors.js';
 import { dryRunFlag } from '../base/output/dry-run.js';
 import { checkCluster } from './apply/check-cluster.js';
-import { detachFlag, followDeployment, quietFlag, timeoutFlag } from './apply/follow.js';
+import { detachFlag, followDeployment, noProgressFlag, timeoutFlag } from './apply/follow.js';
 import { previewStack } from './apply/preview.js';
 import { completeRequest } from './apply/request.js';
 import { sendDeployment } from './apply/send.js';
@@ -43,7 +43,7 @@ export const stackDeploy: CommandSpec = {
     newReadingFlag,
     noBuildFlag,
     pruneFlag,
-    quietFlag,
+    noProgressFlag,
     resolveImageFlag,
     timeoutFlag,
   ],
@@ -63,7 +63,7 @@ export const stackDeploy: CommandSpec = {
     const dryRun = values.get(dryRunFlag);
     if (dryRun !== undefined)
       return printObjects(context, await previewStack(context, stack, plan, options), dryRun, true);
-    const images = await buildImages(context, stack, project, values.get(quietFlag) ?? false);
+    const images = await buildImages(context, stack, project, values.get(noProgressFlag) ?? false);
     const built = new Map(present);
     for (const [name, image] of images) built.set(stackServiceName(stack, name), image);
     const request = await completeRequest(context, stack, plan, { ...options, built });

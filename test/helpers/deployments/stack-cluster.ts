@@ -94,7 +94,7 @@ export class StackCluster {
 
   /** `local:1` was built on a worker. */
   #localImages(image: string): NamedImage[] {
-    const [key, namedAt_ms] = [`sha256:${String(this.pushes).padStart(64, 'a')}`, this.pushes + 1];
+    const [key, namedAt_ms] = [`sha256:${String(this.pushes).padEnd(64, 'a')}`, this.pushes + 1];
     const built = { nodeID: 'second', key, platform: 'linux/amd64', digest: '', namedAt_ms, isCopy: false };
     return image === 'local:1' ? [{ ...built, origin: 'local' }] : [];
   }

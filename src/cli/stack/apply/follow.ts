@@ -4,7 +4,7 @@ import type { CommandContext } from '../../base/context.js';
 import { parseDuration } from '../../base/output/units.js';
 import { waitForStack } from './wait.js';
 
-export const quietFlag = booleanFlag('quiet', 'Suppress progress output', { short: 'q' });
+export const noProgressFlag = booleanFlag('quiet', 'Suppress progress output', { short: 'q' });
 export const detachFlag = booleanFlag(
   'detach',
   'Exit immediately instead of waiting for the stack services to converge',
@@ -39,7 +39,7 @@ export async function followDeployment(
   const services = Steps.filter(({ Kind, Action }) => Kind === 'service' && Action !== 'remove');
   const idsOf = (steps: DeployStep[]) => steps.map(({ ID = '' }) => ID);
   await waitForStack(context, stack, idsOf(services), {
-    quiet: values.get(quietFlag) ?? false,
+    quiet: values.get(noProgressFlag) ?? false,
     // With `--detach=false` there is no limit unless one is set.
     timeout_ms: values.get(timeoutFlag) ?? (values.has(detachFlag) ? undefined : timeout_ms_default),
     unchanged: new Set(idsOf(services.filter(({ Action }) => Action === 'none'))),
