@@ -33,7 +33,8 @@ export const schedulesStatus: FeatureStatus = {
     const NextStart = next_ms === undefined ? undefined : new Date(next_ms).toISOString();
     const validUntil_ms = Math.min(found.validUntil_ms, next_ms ?? Number.POSITIVE_INFINITY);
     const judged = { ...found, health: { ...found.health, NextStart }, finalFailure, problems, validUntil_ms };
-    if (!hasEnded || finalFailure || runs.some(({ State }) => State === 'running')) return judged;
+    if (runs.some(({ State }) => State === 'running')) return withStartingAsUp(judged);
+    if (!hasEnded || finalFailure) return judged;
     const resting = atRest(judged, 'scheduled', describeNextRun(NextStart));
     return { ...resting, problems: problems.filter(({ Code }) => !ofTasks.includes(Code)) };
   },
@@ -57,6 +58,12 @@ const ofTasks = ['tasks-failing', 'service-failed', 'replicas-missing'];
 
 function runsOf({ view, service }: JudgedService): ScheduledRun[] {
   return service.ScheduleStatus?.Runs.map((run) => observedRun(service, run, view.tasksOfService(service.ID))) ?? [];
+}
+
+/** To start its tasks is part of every run. */
+function withStartingAsUp(found: Judgement): Judgement {
+  if (found.health.State !== 'starting' || found.problems.length > 0) return found;
+  return { ...found, health: { ...found.health, State: 'running', IsUp: true, Shortages: [] } };
 }
 
 /** The tool swarm-cronjob starts a run by an update, which pauses when the task ends, however well. */

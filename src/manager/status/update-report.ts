@@ -63,7 +63,7 @@ export function pausedUpdateProblem(service: Service, update: UpdateReport | und
     Severity: update.IsByUser ? 'warning' : 'error',
     Message: `The ${isRollback ? 'rollback' : 'update'} of ${name} stopped half-way`,
     Details: update.Culprit?.Message ?? update.Message,
-    Remedy: isRollback ? 'Update it to a version that works.' : 'Let it go on, or roll it back:',
+    Remedy: `Update it to a version that works${isRollback ? '.' : ', or roll it back:'}`,
     Command: isRollback ? '' : `shoal service rollback ${name}`,
     Facts: { state: update.State },
   });

@@ -28,4 +28,17 @@ describe('an autoscaled service in the dashboard', () => {
     await page.getByRole('button', { name: 'Restart', exact: true }).waitFor();
     assert.equal(await page.getByRole('button', { name: 'Scale', exact: true }).count(), 0);
   });
+
+  it('is idle without tasks, and refuses no requests', async () => {
+    const Ports = [{ Protocol: 'tcp', TargetPort: 80, PublishedPort: 8099, PublishMode: 'ingress' }];
+    const Labels = { 'shoal.scale.min': '0', 'shoal.scale.max': '1' };
+    const Spec = smallSpec('sleepy', { Labels, Mode: { Replicated: { Replicas: 0 } }, EndpointSpec: { Ports } });
+    dashboard.api.backend.commit({
+      Operations: [{ Action: 'create', Service: { ID: 'sleepy', Spec, Endpoint: { Ports } } }],
+    });
+    const page = await browser.open(`${dashboard.url}#/networks`);
+    await page.getByRole('row', { name: /8099.*the next connection starts it/ }).waitFor();
+    await page.goto(`${dashboard.url}#/stacks`);
+    await page.getByRole('row', { name: /sleepy idle/ }).waitFor();
+  });
 });

@@ -245,6 +245,31 @@ describe('the status of a cluster', () => {
     assert.deepEqual([health().State, health().Update, titles()], ['scheduled', undefined, []]);
   });
 
+  for (const [kind, labels, Mode] of [
+    ['a scheduled job', { 'shoal.schedule': '* * * * *' }, { ReplicatedJob: {} }],
+    [
+      'a service of swarm-cronjob',
+      { 'swarm.cronjob.enable': 'true', 'swarm.cronjob.schedule': '0 * * * * *' },
+      { Replicated: { Replicas: 0 } },
+    ],
+  ] as const) {
+    it(`has ${kind} up at each step of its good runs`, () => {
+      world.declare('web', labels, {
+        Mode,
+        TaskTemplate: { ContainerSpec: { Image: 'job' }, RestartPolicy: { Condition: 'none' } },
+      });
+      const seen = new Set<string>();
+      world.store.watch(() => seen.add(health().IsUp ? titles().join() : health().State));
+      for (const _ of [1, 2, 3]) {
+        world.pass(61_000);
+        world.finish(world.running('web')[0]!);
+      }
+      assert.deepEqual([...seen], ['']);
+      world.pass(1);
+      assert.equal(health().State, 'scheduled');
+    });
+  }
+
   it('judges again only the services that a change bears on', () => {
     for (const name of ['node1', 'node2'])
       world.create(name, 1, { TaskTemplate: { Placement: { Constraints: [`node.id==${name}`] } } });
