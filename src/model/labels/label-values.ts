@@ -47,7 +47,7 @@ export const numberLike = (form: RegExp, min: number, max: number, expected: str
 
 export function integerFrom(min: number, max = Number.MAX_VALUE): ValueParser<number> {
   const range = max === Number.MAX_VALUE ? `, ${min} or more` : ` from ${min} to ${max}`;
-  return numberLike(/^(?:-\d+|\d{1,20})$/, min, max, `a whole number${range}`);
+  return numberLike(/^-?\d+$/, min, max, `a whole number${range}`);
 }
 
 /** In milliseconds. */
