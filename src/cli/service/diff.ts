@@ -2,6 +2,7 @@ import type { CommandSpec } from '../base/command-line/command.js';
 import { textFlag } from '../base/command-line/flag.js';
 import { CliError } from '../base/errors.js';
 import { dryRunFlag, dryRunQuery, formatChanges, formatSummary } from '../base/output/dry-run.js';
+import { printWarnings } from '../base/output/warnings.js';
 import * as scalars from './flags/scalar-flags.js';
 import { getService, previewUpdate } from './requests.js';
 import { buildUpdate, serviceUpdate } from './update.js';
@@ -28,5 +29,6 @@ export const serviceDiff: CommandSpec = {
     if (form === 'json') context.out.write(`${JSON.stringify(changes, undefined, 4)}\n`);
     else if (changes.length === 0) context.out.write('No changes.\n');
     else context.out.write(`${formatChanges(changes)}${formatSummary(preview)}\n`);
+    printWarnings(context, preview);
   },
 };

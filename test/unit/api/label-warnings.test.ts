@@ -26,8 +26,8 @@ describe('a misspelt label, through the command and the API', () => {
     for (const how of ['--dry-run', '-d']) {
       assertOnce(await said(`service create ${how} --no-resolve-image --name web -l shoal.shedule=x web`), misspelt);
     }
-    for (const how of ['--dry-run', '-d']) {
-      assertOnce(await said(`service update ${how} --container-label-add shoal.priority=5 web`), misplaced);
+    for (const how of ['diff', 'update --dry-run', 'update -d']) {
+      assertOnce(await said(`service ${how} --container-label-add shoal.priority=5 web`), misplaced);
     }
     assert.equal(
       await said('service update -d --label-rm shoal.shedule --container-label-rm shoal.priority web'),
