@@ -33,9 +33,24 @@ const mayImport: Record<string, readonly string[]> = {
   api: ['model', 'template', 'compose', 'store', 'manager', 'worker'],
   daemon: ['model', 'template', 'raft', 'store', 'scheduler', 'network', 'security', 'manager', 'worker', 'api'],
   lab: ['model'],
-  features: [],
   cli: ['model', 'template', 'compose', 'daemon', 'lab'],
   dashboard: ['model', 'manager', 'api'], // in the browser: their types, and what uses nothing of Node.js
+};
+
+/** The lists in src/features/, and the layer of each. The files of a feature have the layers of the lists that lead to them. */
+const layerOfList: Record<string, string> = {
+  'labels.ts': 'model',
+  'settings.ts': 'model',
+  'validation.ts': 'model',
+  'status.ts': 'manager',
+  'planning.ts': 'manager',
+  'controllers.ts': 'manager',
+  'node.ts': 'worker',
+  'routes.ts': 'api',
+  'service-writes.ts': 'api',
+  'commands.ts': 'cli',
+  'inspect.ts': 'cli',
+  'panels.tsx': 'dashboard',
 };
 
 function sourcesBelow(folder: string): string[] {
@@ -103,30 +118,65 @@ function exportsOf(file: string): string[] {
 const fromRoot = (path: string) => relative(root, path);
 const folderOf = (path: string) => relative(src, path).split('/')[0] as string;
 
+const inFeatures = (path: string) => relative(join(src, 'features'), path);
+/** The name of the feature that a file belongs to; undefined for the core and the lists. */
+const featureOf = (path: string) => /^([\w-]+)\//.exec(inFeatures(path))?.[1];
+/** Of the core and the lists. */
+const layerOf = (path: string) => layerOfList[inFeatures(path)] ?? folderOf(path);
+
+/** The files of features that a list leads to. */
+function filesOfList(list: string): string[] {
+  const reached = new Set(importsOf(join(src, 'features', list)));
+  for (const file of reached) for (const source of importsOf(file).filter(featureOf)) reached.add(source);
+  return [...reached];
+}
+
+const listsOf = (layer: string) => Object.keys(layerOfList).filter((list) => layerOfList[list] === layer);
+
+/** What the file imports although its layer may not. */
+function importsFromAbove(file: string, layer: string): string[] {
+  return importsOf(file)
+    .filter((target) => !featureOf(target) && ![layer, ...(mayImport[layer] ?? [])].includes(layerOf(target)))
+    .map((target) => `${fromRoot(file)} (${layer}) imports ${fromRoot(target)}`);
+}
+
 describe('the structure of the sources', () => {
   const files = sourcesBelow(src);
 
-  it('has only folders that the layout knows', () => {
-    const unknown = new Set(files.map(folderOf).filter((folder) => mayImport[folder] === undefined));
-    assert.deepEqual([...unknown], []);
+  const core = files.filter((file) => !featureOf(file));
+
+  it('has only folders and lists of features that the layout knows', () => {
+    const unknown = core.filter((file) => mayImport[layerOf(file)] === undefined);
+    assert.deepEqual(unknown.map(fromRoot), []);
   });
 
   it('imports one way', () => {
-    const wrong = files.flatMap((file) =>
-      importsOf(file)
-        .filter(
-          (target) =>
-            ![file, target].some((one) => folderOf(one) === 'features') &&
-            folderOf(target) !== folderOf(file) &&
-            !mayImport[folderOf(file)]?.includes(folderOf(target)),
-        )
-        .map((target) => `${relative(root, file)} imports ${relative(root, target)}`),
+    assert.deepEqual(
+      core.flatMap((file) => importsFromAbove(file, layerOf(file))),
+      [],
+    );
+  });
+
+  it('does so in features', () => {
+    const wrong = Object.entries(layerOfList).flatMap(([list, layer]) =>
+      filesOfList(list).flatMap((file) => importsFromAbove(file, layer)),
     );
     assert.deepEqual(wrong, []);
   });
 
+  it('reaches a feature only through the lists, from the core as from another feature', () => {
+    const wrong = files
+      .filter((file) => !(inFeatures(file) in layerOfList))
+      .flatMap((file) =>
+        importsOf(file)
+          .filter((target) => featureOf(target) && featureOf(target) !== featureOf(file))
+          .map((target) => `${fromRoot(file)} imports ${fromRoot(target)}`),
+      );
+    assert.deepEqual(wrong, []);
+  });
+
   it('loads no package for a command that only the daemon needs', () => {
-    const commands = files.filter((file) => fromRoot(file).startsWith('src/cli/'));
+    const commands = [...files.filter((file) => folderOf(file) === 'cli'), ...listsOf('cli').flatMap(filesOfList)];
     assert.deepEqual([...packagesLoadedBy(commands)].sort(), ['commander', 'croner', 'protobufjs', 'yaml']); // all but the first for stacks
   });
 
@@ -154,7 +204,7 @@ describe('the structure of the sources', () => {
       'src/scheduler/',
       'src/raft/core/',
       'src/manager/reconcile/',
-      'src/features/autoscaling/scale-',
+      ...listsOf('manager').flatMap(filesOfList).map(fromRoot),
       'src/manager/controllers/',
       'src/manager/status/',
     ];

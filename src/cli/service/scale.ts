@@ -1,4 +1,4 @@
-import { isAutoscaled, replicasFollowLoad } from '../../features/autoscaling/labels.js';
+import { isAutoscaled, replicasFollowLoad } from '../../features/settings.js';
 import type { Service, ServiceSpec } from '../../model/api-types.js';
 import { cloneExact } from '../../model/encoding/int64.js';
 import type { CommandSpec } from '../base/command-line/command.js';

@@ -1,4 +1,4 @@
-import { canaryLabels } from '../../features/canaries/labels.js';
+import { canaryLabels } from '../../features/settings.js';
 import type { PortConfig, ServiceSpec, TaskSpec, UpdateConfig } from '../../model/api-types.js';
 import { requiredPlatform } from '../../model/node/platforms.js';
 import { dependsOnLabel, formatDependencies } from '../../model/service/depends-on.js';

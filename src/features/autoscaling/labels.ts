@@ -1,10 +1,9 @@
-import { labelGroup, labelRow } from '../../model/labels/label-row.js';
+import { countsTraffic, labelGroup, labelRow, type TrafficOptions } from '../../model/labels/label-row.js';
 import { durationFrom, integerFrom, numberLike } from '../../model/labels/label-values.js';
 import { isIngressPort } from '../../model/service/published-ports.js';
 import { serviceMode, tasksMax } from '../../model/service/service-mode.js';
 import { networkAttachmentsOf } from '../../model/service/service-networks.js';
-import type { Route, ServiceSpec } from '../../model/types.js';
-import { canaryLabels } from '../canaries/labels.js';
+import type { ServiceSpec } from '../../model/types.js';
 import { cpuTarget, memoryTarget } from './resource-targets.js';
 
 type Labels = Readonly<Record<string, string>>;
@@ -27,6 +26,7 @@ export const scaleLabels = labelGroup('max', {
     help: 'Fewest replicas of autoscaling; 0 stops the service while it has no clients',
     default: '1',
     conflict: minConflict,
+    traffic: startsOnDemand,
   }),
   max: labelRow('shoal.scale.max', integerFrom(1), {
     flag: 'scale-max',
@@ -53,12 +53,14 @@ export const scaleLabels = labelGroup('max', {
     help: 'Target of requests a second for each replica',
     example: '100',
     conflict: balancerConflict,
+    traffic: countsTraffic,
   }),
   connections: labelRow('shoal.scale.connections', integerFrom(1), {
     flag: 'scale-connections',
     help: 'Target of open connections for each replica',
     example: '100',
     conflict: balancerConflict,
+    traffic: countsTraffic,
   }),
   downDelay: labelRow('shoal.scale.down-delay', durationFrom('5s'), {
     flag: 'scale-down-delay',
@@ -71,6 +73,11 @@ export const scaleLabels = labelGroup('max', {
     default: '30s',
   }),
 });
+
+function startsOnDemand(labels: Labels): TrafficOptions | undefined {
+  const mayStop = isAutoscaled(labels) && scaleLabels.min.read(labels) === 0;
+  return mayStop ? { CountsTraffic: true, StartsOnDemand: true } : undefined;
+}
 
 function minConflict(min: number, spec: ServiceSpec): string | undefined {
   const max = scaleLabels.max.read(spec.Labels) ?? 1;
@@ -109,12 +116,4 @@ export const replicasFollowLoad = `the number of replicas follows the load; to s
 
 export function isAutoscaled(labels: Labels): boolean {
   return labels[scaleLabels.max.name] !== undefined;
-}
-
-const labelsThatNeedCounts = [scaleLabels.requests, scaleLabels.connections, canaryLabels.replicas];
-
-/** What the nodes' balancers do for a service besides balancing; nothing for most. */
-export function trafficOptions(labels: Labels): Pick<Route, 'CountsTraffic' | 'StartsOnDemand'> {
-  if (isAutoscaled(labels) && scaleLabels.min.read(labels) === 0) return { CountsTraffic: true, StartsOnDemand: true };
-  return labelsThatNeedCounts.some(({ name }) => labels[name] !== undefined) ? { CountsTraffic: true } : {};
 }

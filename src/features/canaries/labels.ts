@@ -1,4 +1,4 @@
-import { labelGroup, labelRow } from '../../model/labels/label-row.js';
+import { countsTraffic, labelGroup, labelRow } from '../../model/labels/label-row.js';
 import { durationFrom, integerFrom, numberLike, oneOf } from '../../model/labels/label-values.js';
 import { serviceMode } from '../../model/service/service-mode.js';
 
@@ -13,6 +13,7 @@ export const canaryLabels = labelGroup('replicas', {
     example: '1',
     guide: 'canaries.md',
     level: 3,
+    traffic: countsTraffic,
     conflict: (_, { Mode }) =>
       serviceMode(Mode) === 'replicated'
         ? undefined

@@ -1,4 +1,4 @@
-import { isScheduledJob } from '../../features/schedules/labels.js';
+import { isScheduledJob } from '../../features/settings.js';
 import { monitor_ms_default, restartDelay_ms_default } from '../../model/service/policy-defaults.js';
 import type { Service, UpdateConfig, UpdateStatus } from '../../model/types.js';
 

@@ -1,6 +1,6 @@
 import type { AccessRole } from '../access/roles.js';
 import { messageOf, ShoalError } from '../errors.js';
-import type { ServiceSpec } from '../types.js';
+import type { Route, ServiceSpec } from '../types.js';
 import { quotedValue } from '../validate/check.js';
 import type { ValueParser } from './label-values.js';
 
@@ -10,6 +10,11 @@ export type LabelMap = Readonly<Record<string, string>>;
 
 /** What can have labels. `file`: a secret or config. */
 export type LabelPlace = 'service' | 'node' | 'cluster' | 'network' | 'container' | 'engine' | 'image' | 'file';
+
+export type TrafficOptions = Pick<Route, 'CountsTraffic' | 'StartsOnDemand'>;
+
+/** `traffic` of a label that needs a service's requests and connections to be counted. */
+export const countsTraffic = (): TrafficOptions => ({ CountsTraffic: true });
 
 /** A label that a request adds or changes. */
 export interface LabelChange<T> {
@@ -55,6 +60,8 @@ export interface LabelDescription<T> {
   main?: string;
   /** A label of another program that does as well as `main`. */
   otherMain?: string;
+  /** What nodes' balancers do for a service with these labels, among which this one is. */
+  traffic?(labels: LabelMap): TrafficOptions | undefined;
   /** Why a valid value cannot take effect in this service; undefined if it can. */
   conflict?(value: T, spec: ServiceSpec, name: string): string | undefined;
   /** Why an unknown name that is close to this one is refused; undefined for names that only get a warning. */

@@ -10,7 +10,7 @@ import { priorityLabel, strategyLabel } from '../service/placement-labels.js';
 import { discoveryLabel } from '../service/proxy-discovery.js';
 import { balancerLabels, portLabels } from '../service/shoal-labels.js';
 import { volumeOverlapLabel } from '../volume/overlap.js';
-import { type LabelMap, type LabelPlace, type LabelRow, ownLabel } from './label-row.js';
+import { type LabelMap, type LabelPlace, type LabelRow, ownLabel, type TrafficOptions } from './label-row.js';
 
 // All labels `shoal.*`. Validation, warnings, feature levels, rights, flags, completion and docs/reference/labels.md follow from these rows.
 // Most commands load them, so no row may import a package.
@@ -55,4 +55,11 @@ export function knownLabels(place: LabelPlace, labels: LabelMap): { row: LabelRo
   return rowsOn(place).flatMap((row) =>
     ours.filter(([name]) => isNameOf(row, name)).map(([name, text]) => ({ row, name, text })),
   );
+}
+
+const trafficRows = labelTable.filter(({ traffic }) => traffic !== undefined);
+
+/** What the nodes' balancers do for a service besides balancing; nothing for most. */
+export function trafficOptions(labels: LabelMap): TrafficOptions {
+  return Object.assign({}, ...trafficRows.map((row) => row.name in labels && row.traffic?.(labels)));
 }

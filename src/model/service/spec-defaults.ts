@@ -1,4 +1,4 @@
-import { isScheduledJob } from '../../features/schedules/labels.js';
+import { isScheduledJob } from '../../features/settings.js';
 import { complete } from '../encoding/codec.js';
 import { stopGracePeriod_ms_default } from '../task/stop-grace-period.js';
 import type { ServiceMode, ServiceSpec, SwarmSpec, UpdateConfig } from '../types.js';

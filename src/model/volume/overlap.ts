@@ -1,4 +1,4 @@
-import { scheduleLabels } from '../../features/schedules/labels.js';
+import { scheduleLabels } from '../../features/settings.js';
 import { labelRow } from '../labels/label-row.js';
 import { oneOf } from '../labels/label-values.js';
 import { type Explanation, explained, hasReason, reason } from '../reasons/reasons.js';

@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
-import { trafficOptions } from '../../features/autoscaling/labels.js';
+import { trafficOptions } from '../../model/labels/label-table.js';
 import { addressPart, looksLikeIPv6, parseIPv4 } from '../../model/network/ip.js';
 import { knownTunnelSubnets, legacyTunnelSubnet } from '../../model/network/tunnel-subnet.js';
 import { externalLinksOf } from '../../model/service/external-links.js';

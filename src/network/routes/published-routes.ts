@@ -1,4 +1,4 @@
-import { trafficOptions } from '../../features/autoscaling/labels.js';
+import { trafficOptions } from '../../model/labels/label-table.js';
 import { isPublishedInIngress, publishedPortKey } from '../../model/service/published-ports.js';
 import { isSticky, keepsHttpUntouched, takesBusyPorts, usesSourceNat } from '../../model/service/shoal-labels.js';
 import type { PortConfig, Route, RouteEndpoint, Service, Task, TaskAddress } from '../../model/types.js';

@@ -1,7 +1,7 @@
 import { isJob } from '../../../model/service/service-mode.js';
 import type { PreviewChange, Service, ServiceSpec, Task } from '../../../model/types.js';
 import type { View } from '../../../store/view.js';
-import { isScheduledJob } from '../../schedules/labels.js';
+import { isScheduledJob } from '../../settings.js';
 
 /**
  * Whether an unchanged object is a job that is to run again: each if the deployment changes anything, since a migration belongs to the new version of

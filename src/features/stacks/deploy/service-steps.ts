@@ -6,7 +6,7 @@ import { isJob } from '../../../model/service/service-mode.js';
 import type { DeployStep, OperationInit, Service, ServiceSpec, StackService } from '../../../model/types.js';
 import { referencedNetworkIDs } from '../../../store/networks.js';
 import type { View } from '../../../store/view.js';
-import { isScheduledJob } from '../../schedules/labels.js';
+import { isScheduledJob } from '../../settings.js';
 import { answerInner } from './inner-request.js';
 import { onlyEndsCronjobRun } from './jobs.js';
 import { serviceChanges } from './object-changes.js';

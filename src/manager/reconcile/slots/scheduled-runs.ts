@@ -1,5 +1,5 @@
-import { isScheduledJob } from '../../../features/schedules/labels.js';
-import { scheduleOf } from '../../../features/schedules/schedule.js';
+import { scheduleOf } from '../../../features/planning.js';
+import { isScheduledJob } from '../../../features/settings.js';
 import { isEndingCronjob } from '../../../model/service/cronjob.js';
 import type { ScheduledRun, Service, Task } from '../../../model/types.js';
 import type { View } from '../../../store/view.js';

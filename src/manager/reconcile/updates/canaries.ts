@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
-import { type CanaryPolicy, canaryPolicyOf } from '../../../features/canaries/canary-policy.js';
+import { type CanaryPolicy, canaryPolicyOf } from '../../../features/planning.js';
 import { isEnabled } from '../../../model/feature-level.js';
 import { explained, reason, taskFailure } from '../../../model/reasons/reasons.js';
 import {

@@ -1,6 +1,6 @@
-import { trafficOptions } from '../../../../src/features/autoscaling/labels.js';
 import type { NodeLoadSource } from '../../../../src/manager/usage/node-usage-client.js';
 import { ShoalError } from '../../../../src/model/errors.js';
+import { trafficOptions } from '../../../../src/model/labels/label-table.js';
 import type { LoadReport, LoadRequest, Service, Task } from '../../../../src/model/types.js';
 import type { View } from '../../../../src/store/view.js';
 import type { World } from '../../world.js';

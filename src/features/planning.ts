@@ -1,0 +1,3 @@
+// What the planning of tasks (manager/reconcile/) reads of features.
+export { type CanaryPolicy, canaryPolicyOf } from './canaries/canary-policy.js';
+export { scheduleOf } from './schedules/schedule.js';

@@ -1,0 +1,4 @@
+// What other code asks about a service's labels of a feature. Commands load this, so nothing here may import a package.
+export { isAutoscaled, replicasFollowLoad } from './autoscaling/labels.js';
+export { canaryLabels } from './canaries/labels.js';
+export { isScheduledJob, scheduleLabels } from './schedules/labels.js';
