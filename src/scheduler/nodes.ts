@@ -1,18 +1,9 @@
 import { isActive, isSchedulable } from '../model/node/availability.js';
 import { gpuKindOf } from '../model/service/container-options/gpus.js';
-import { isFinal, stateOrder } from '../model/task/task-states.js';
+import { isFinal } from '../model/task/task-states.js';
 import type { GenericResource, Node, Task } from '../model/types.js';
 import { type Demand, demandOf, type GenericDemand } from './demand.js';
 import { GenericResourcePool } from './generic-resource-pool.js';
-
-const running = stateOrder('running');
-
-/** Whether the task should run, now or once it may start; for a task of a job, until it has ended. */
-export function isDesiredUp(task: Pick<Task, 'DesiredState' | 'Status'>): boolean {
-  const desired = stateOrder(task.DesiredState);
-  if (task.DesiredState === 'complete') return !isFinal(task.Status?.State ?? '');
-  return desired >= 0 && desired <= running;
-}
 
 /** A node with its free resources, updated while a batch of tasks is placed. */
 export class Candidate {

@@ -7,8 +7,8 @@ import {
 import { forceUpdateOf, withForceUpdate, withRestart } from '../../manager/reconcile/updates/own-changes.js';
 import { complete } from '../../model/encoding/codec.js';
 import { isJob, totalCompletions } from '../../model/service/service-mode.js';
+import { isDesiredUp } from '../../model/task/task-states.js';
 import type { ScheduledRun, ScheduleStatus, Service, Task } from '../../model/types.js';
-import { isDesiredUp } from '../../scheduler/nodes.js';
 import type { View } from '../../store/view.js';
 import { scheduleOf } from './schedule.js';
 

@@ -6,8 +6,8 @@ import { forceUpdateOf, withForceUpdate } from '../../manager/reconcile/updates/
 import { comparableTaskSpec } from '../../model/service/comparable-spec.js';
 import { cronjobLabels, isCronjob, isEndingCronjob } from '../../model/service/cronjob.js';
 import { isJob } from '../../model/service/service-mode.js';
+import { isDesiredUp } from '../../model/task/task-states.js';
 import type { JobStatus, Service, ServiceSpec, UpdateStatus } from '../../model/types.js';
-import { isDesiredUp } from '../../scheduler/nodes.js';
 import type { View } from '../../store/view.js';
 import { isScheduledJob, scheduleLabels } from './labels.js';
 import { newScheduleStatus, restartedStatus, withNextRun } from './runs.js';

@@ -1,7 +1,7 @@
 import type { Random } from '../../model/random.js';
 import { slotKey } from '../../model/task/task-names.js';
+import { isDesiredUp } from '../../model/task/task-states.js';
 import type { Node, OperationInit, Preview, PreviewNode, PreviewTask, Service, Task } from '../../model/types.js';
-import { isDesiredUp } from '../../scheduler/nodes.js';
 import { Store } from '../../store/store.js';
 import type { View } from '../../store/view.js';
 import { isUpdating } from '../reconcile/policy.js';

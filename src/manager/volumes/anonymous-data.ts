@@ -1,8 +1,8 @@
 import { volumePlacementLabel, volumePlacementOf } from '../../model/service/local-volumes.js';
+import { isDesiredUp } from '../../model/task/task-states.js';
 import { joinedNames } from '../../model/text.js';
 import type { Service, ServiceSpec, Task, TaskMount } from '../../model/types.js';
 import { isGeneratedName } from '../../model/volume/storage.js';
-import { isDesiredUp } from '../../scheduler/nodes.js';
 import type { View } from '../../store/view.js';
 import { differenceBetween } from '../reconcile/updates/spec-match.js';
 import { anonymousMountsOf, namedMountsOf } from './task-volumes.js';

@@ -1,8 +1,8 @@
 import { ShoalError } from '../../model/errors.js';
 import { isEnabled } from '../../model/feature-level.js';
 import { waitsForData } from '../../model/reasons/reasons.js';
+import { isDesiredUp } from '../../model/task/task-states.js';
 import type { OperationInit, Service, Volume } from '../../model/types.js';
-import { isDesiredUp } from '../../scheduler/nodes.js';
 import type { View } from '../../store/view.js';
 import { mountsOfCompanions } from './companions.js';
 import { currentData, type ReplicaData, volumeLocationID, volumeOfData, writeLocation } from './replica-data.js';

@@ -1,9 +1,8 @@
 import { isDeepStrictEqual } from 'node:util';
 import { stackLabel } from '../../model/service/stack-label.js';
-import { isFinal } from '../../model/task/task-states.js';
+import { isDesiredUp, isFinal } from '../../model/task/task-states.js';
 import type { OperationInit, Task, Volume, VolumeDescription, VolumeOwner, VolumeReport } from '../../model/types.js';
 import { nameOfVolume, storageOf } from '../../model/volume/storage.js';
-import { isDesiredUp } from '../../scheduler/nodes.js';
 import type { View } from '../../store/view.js';
 import { currentData, hasRun, volumeOfData, writeLocation } from './replica-data.js';
 import { namedVolumesOf, volumeNamesByNode } from './task-volumes.js';

@@ -1,3 +1,5 @@
+import type { Task } from '../types.js';
+
 /**
  * Task states in Docker's order (swarmkit api/types.proto TaskState). A task's observed state only moves forward.
  * `ready`: prepared, and waiting to be started. Everything after `running` is final.
@@ -41,4 +43,11 @@ export function isStopRequested(desiredState: string): boolean {
 
 export function isLaterState(next: string, state: string): boolean {
   return stateOrder(next) > stateOrder(state);
+}
+
+/** Whether the task should run, now or once it may start; for a task of a job, until it has ended. */
+export function isDesiredUp(task: Pick<Task, 'DesiredState' | 'Status'>): boolean {
+  const desired = stateOrder(task.DesiredState);
+  if (task.DesiredState === 'complete') return !isFinal(task.Status?.State ?? '');
+  return desired >= 0 && desired <= running;
 }

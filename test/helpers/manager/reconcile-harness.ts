@@ -4,7 +4,7 @@ import { complete } from '../../../src/model/encoding/codec.js';
 import { buildLabels, newestLevel } from '../../../src/model/feature-level.js';
 import { newID } from '../../../src/model/ids.js';
 import { type Random, seededRandom } from '../../../src/model/random.js';
-import { isFinal } from '../../../src/model/task/task-states.js';
+import { isDesiredUp, isFinal } from '../../../src/model/task/task-states.js';
 import type {
   Node,
   NodeInit,
@@ -18,7 +18,6 @@ import type {
   TaskStatusInit,
   TransactionInit,
 } from '../../../src/model/types.js';
-import { isDesiredUp } from '../../../src/scheduler/nodes.js';
 import { LocalProposer } from '../local-proposer.js';
 
 const start_ms = Date.parse('2030-01-01T00:00:00Z');

@@ -1,4 +1,4 @@
-import { sizeRefusal } from '../../../features/stacks/limits.js';
+import { sizeRefusal } from '../../../features/settings.js';
 import type { DeployResult, StackHistory } from '../../../model/api-types.js';
 import { messageOf } from '../../../model/errors.js';
 import { newID } from '../../../model/ids.js';

@@ -1,4 +1,4 @@
-import { isDesiredUp } from '../../../scheduler/nodes.js';
+import { isDesiredUp } from '../../../model/task/task-states.js';
 import type { ServiceReconciler } from '../service-reconciler.js';
 import type { Slot } from '../slots/slot.js';
 import { isTaskEnded } from '../slots/task-state.js';

@@ -1,7 +1,8 @@
 import { priorityOf } from '../../../model/service/placement-labels.js';
 import { serviceSlotKey } from '../../../model/task/task-names.js';
+import { isDesiredUp } from '../../../model/task/task-states.js';
 import type { Node, Task } from '../../../model/types.js';
-import { Candidate, isDesiredUp } from '../../../scheduler/nodes.js';
+import { Candidate } from '../../../scheduler/nodes.js';
 import type { View } from '../../../store/view.js';
 import { isOlder, isPreempted, isTaskEnded, isTaskRunning } from '../slots/task-state.js';
 

@@ -9,9 +9,9 @@ import {
 } from '../../../model/service/depends-on.js';
 import { isGlobal, isJob, totalCompletions } from '../../../model/service/service-mode.js';
 import { completedSlots, slotKeyOf } from '../../../model/task/slot-tasks.js';
+import { isDesiredUp } from '../../../model/task/task-states.js';
 import type { Service, Task } from '../../../model/types.js';
 import { constraintMatcher } from '../../../scheduler/filters.js';
-import { isDesiredUp } from '../../../scheduler/nodes.js';
 import type { View } from '../../../store/view.js';
 import { isUpdating } from '../policy.js';
 import type { ServiceReconciler } from '../service-reconciler.js';

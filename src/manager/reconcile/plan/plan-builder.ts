@@ -1,3 +1,4 @@
+import { isDesiredUp } from '../../../model/task/task-states.js';
 import type {
   Network,
   OperationInit,
@@ -7,7 +8,6 @@ import type {
   TaskStatus,
   TransactionInit,
 } from '../../../model/types.js';
-import { isDesiredUp } from '../../../scheduler/nodes.js';
 import {
   bytes_max,
   operations_max,

@@ -1,6 +1,6 @@
 import { stopGracePeriod_ms } from '../../../model/task/stop-grace-period.js';
+import { isDesiredUp } from '../../../model/task/task-states.js';
 import type { Task } from '../../../model/types.js';
-import { isDesiredUp } from '../../../scheduler/nodes.js';
 import { overlapReason, reportedOverlapReason } from '../../volumes/overlap.js';
 import { discoveryTime_ms } from '../networking/discovering-proxies.js';
 import { awaitsDisplacedTasks } from '../placement/priorities.js';

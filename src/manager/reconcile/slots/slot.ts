@@ -1,5 +1,5 @@
+import { isDesiredUp } from '../../../model/task/task-states.js';
 import type { Task } from '../../../model/types.js';
-import { isDesiredUp } from '../../../scheduler/nodes.js';
 import type { ClusterNodes } from '../placement/cluster-nodes.js';
 import { isOlder, isTaskEnded, isTaskRunning } from './task-state.js';
 

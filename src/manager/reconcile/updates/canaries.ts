@@ -9,8 +9,8 @@ import {
   promoted,
   untriedCanaries,
 } from '../../../model/service/canary-status.js';
+import { isDesiredUp } from '../../../model/task/task-states.js';
 import type { CanaryStatus, Task } from '../../../model/types.js';
-import { isDesiredUp } from '../../../scheduler/nodes.js';
 import { exclusiveVolumeOf } from '../../volumes/overlap.js';
 import { hasExited } from '../restarts/restart-attempts.js';
 import type { ServiceReconciler } from '../service-reconciler.js';
