@@ -6,8 +6,8 @@ import { type AddressBlock, formatBlock, overlap, parseBlocks, parseCIDR, prefix
 
 // The subnet of the nodes' addresses on the tunnels between them, and of the addresses for direct routing between two nodes.
 
-/** A unique local prefix (RFC 4193) whose forty bits spell "Shoal". */
-export const tunnelBlock6 = parseCIDR('fd53:686f:616c::/48')!.block;
+/** fd53:686f:616c::/48, a unique local prefix (RFC 4193) whose forty bits spell "Shoal". Not parsed: the first IPv6 address would cost commands 5 ms. */
+export const tunnelBlock6: AddressBlock = { first: 0xfd53_686f_616cn << 80n, bits: 48 };
 
 /** The subnet of clusters that were initialised before it could be chosen. Tailscale, WARP and some clouds use addresses of it. */
 export const legacyTunnelSubnet = '100.96.0.0/14';
