@@ -1,3 +1,4 @@
+import { isOutOfSequence } from '../../manager/replicated-store/optimistic-updates.js';
 import { hostOverlapWarning } from '../../manager/ipam/host-subnets.js';
 import { allocateSubnets } from '../../manager/ipam/subnet-allocator.js';
 import { poll } from '../../model/async/poll.js';
@@ -86,8 +87,7 @@ export async function createClusterNetwork(api: Api, spec: NetworkSpec): Promise
       await propose(api, manager, [{ Action: 'create', ID, Network: network }]);
       return { Id: ID, Warning: [Warning, ...labelWarnings('network', spec.Labels)].filter(Boolean).join('; ') };
     } catch (error) {
-      const isTaken = error instanceof ShoalError && error.code === 'out-of-sequence';
-      if (!isTaken) throw error;
+      if (!isOutOfSequence(error)) throw error;
       const requested = (spec.IPAMOptions?.Configs ?? []).filter(({ Subnet }) => Subnet !== '');
       if (requested.length === IPAMOptions.Configs.length || left === 0)
         throw new ShoalError('forbidden', error.message);

@@ -1,8 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import { chooseAmongNodes, chooseImage, type ImageQuestion } from '../../manager/images/choose-image.js';
-import { taskTemplateOf } from '../../manager/reconcile/service-reconciler.js';
-import { differenceBetween } from '../../manager/reconcile/updates/spec-match.js';
-import { complete } from '../../model/encoding/codec.js';
+import { replacesTasks } from '../../manager/reconcile/updates/replaces-tasks.js';
 import { hasReason } from '../../model/reasons/reasons.js';
 import { isMovableName, normaliseImageName } from '../../model/service/image-name.js';
 import { describePin, keyReference, pullPolicyOf } from '../../model/service/image-pin.js';
@@ -75,14 +73,6 @@ function hasTaskFromBefore(view: View, service: Service | undefined, time_ms: nu
   return [...view.tasksOfService(service?.ID ?? '')].some(
     ({ Status }) => Status?.State === 'running' && Date.parse(Status.RunningAt) < time_ms,
   );
-}
-
-function replacesTasks(current: Service, Spec: ServiceSpec): boolean {
-  const [before, after] = [current.Spec, Spec].map((spec) => {
-    const template = taskTemplateOf({ ...current, Spec: spec }, null);
-    return complete('TaskSpec', { ...template, EndpointPorts: spec?.EndpointSpec?.Ports ?? [] });
-  }) as [TaskSpec, TaskSpec];
-  return differenceBetween(before, after, after.LogDriver === null) === 'other';
 }
 
 /** A policy that pulls again and again asks for whatever the registry has at the time: `always` even in place of a local image. */

@@ -1,6 +1,6 @@
 import * as features from '../../features/service-writes.js';
 import { updateInProgress } from '../../manager/reconcile/policy.js';
-import { updateIfUnchanged } from '../../manager/replicated-store/optimistic-updates.js';
+import { isOutOfSequence, updateIfUnchanged } from '../../manager/replicated-store/optimistic-updates.js';
 import { anonymousDataOfUpdate } from '../../manager/volumes/anonymous-data.js';
 import { giveUpVolumes } from '../../manager/volumes/give-up.js';
 import { overlapWarnings } from '../../manager/volumes/overlap.js';
@@ -45,7 +45,7 @@ import { countServiceTasks, placementStatusOf } from './service-status.js';
 import { specForVersion } from './spec-for-version.js';
 import { rejectLocalNetworks, resolveSpecReferences } from './spec-references.js';
 import { withStackDefaults } from './stack-defaults.js';
-import { mayHaveMetBackgroundWrite, rollbackTarget } from './update-control.js';
+import { rollbackTarget } from './update-control.js';
 
 /** Attempts when a referenced secret or config is removed concurrently, or a generated name is taken. */
 const attemptsMax = 5;
@@ -167,7 +167,7 @@ async function update(api: Api, context: RequestContext): Promise<void> {
       await propose(api, manager, [...operations, ...checks]);
       break;
     } catch (thrown) {
-      if (attemptsLeft <= 1 || !(mayHaveMetBackgroundWrite(thrown) || isReferenceRemoved(thrown, checks))) throw thrown;
+      if (attemptsLeft <= 1 || !(isOutOfSequence(thrown) || isReferenceRemoved(thrown, checks))) throw thrown;
     }
   }
   sendJSON(context, 200, { Warnings });

@@ -1,5 +1,5 @@
 import { updateInProgress } from '../../manager/reconcile/policy.js';
-import { updateIfUnchanged } from '../../manager/replicated-store/optimistic-updates.js';
+import { isOutOfSequence, updateIfUnchanged } from '../../manager/replicated-store/optimistic-updates.js';
 import { timestamp } from '../../model/async/clock.js';
 import { complete } from '../../model/encoding/codec.js';
 import { ShoalError } from '../../model/errors.js';
@@ -36,11 +36,6 @@ export const updateControlRoutes: readonly Route[] = [
 
 const attempts_max = 5;
 
-/** Whether a proposed update may have been rejected only because the leader wrote the service in the same moment. The next attempt finds out. */
-export function mayHaveMetBackgroundWrite(thrown: unknown): boolean {
-  return thrown instanceof ShoalError && thrown.code === 'out-of-sequence';
-}
-
 /** Handles a request that changes the state of a service's update, and nothing else. */
 export function changeUpdate(next: (service: Service, now: string) => Partial<Service>): Handler {
   return async (api, context) => {
@@ -60,7 +55,8 @@ export function changeUpdate(next: (service: Service, now: string) => Partial<Se
         await propose(api, manager, [operation]);
         break;
       } catch (thrown) {
-        if (attemptsLeft <= 1 || !mayHaveMetBackgroundWrite(thrown)) throw thrown;
+        // The leader may have written the service in the same moment. The next attempt finds out.
+        if (attemptsLeft <= 1 || !isOutOfSequence(thrown)) throw thrown;
       }
     }
     sendEmpty(context, 200);

@@ -6,6 +6,7 @@ import { ShoalError } from '../../model/errors.js';
 import { abbreviatedList, abbreviatedNodeList } from '../../model/node/node-names.js';
 import { takeoverLabel } from '../../model/service/import-hold.js';
 import { volumePlacementOf } from '../../model/service/local-volumes.js';
+import { isGlobal } from '../../model/service/service-mode.js';
 import type { Node, Service, ServiceInit, Volume } from '../../model/types.js';
 import { differsFromRequest, isExternalVolume, isSameDriver } from '../../model/volume/requests.js';
 import {
@@ -45,9 +46,10 @@ export function checkVolumes(caller: Caller, visible: View, service: ServiceInit
     for (const one of findings) if (one !== undefined) warnings.add(one.text);
   };
   if (current === undefined) report(companionClashes(view, spec), true);
+  let data: ReadonlyMap<string, ReplicaData> | undefined;
   for (const names of mountedNamesOf(view, spec)) {
     const earlier = known.filter(({ key }) => key === names.key);
-    const check = new MountCheck(view, names);
+    const check = new MountCheck(view, names, () => (data ??= currentData(view)));
     report([volumeClash(view, names)], earlier.length === 0);
     report(check.otherOptions(earlier), true);
     const remarks = isExternalVolume(names.mount, spec.Labels)
@@ -74,6 +76,8 @@ class MountCheck {
   constructor(
     private readonly view: View,
     private readonly names: MountedNames,
+    /** Takes a pass over all tasks, which the mounts of a service share. */
+    private readonly currentData: () => ReadonlyMap<string, ReplicaData>,
   ) {
     const { Name, Labels, Mode } = names.spec;
     const nodes = [...view.list('Node')].filter((node) => names.mayBeOn(node));
@@ -81,7 +85,7 @@ class MountCheck {
     this.#volumes = names.volumes().filter(({ IsMissing }) => !IsMissing);
     this.#name = names.mount.Source;
     this.#service = Name;
-    this.#isGlobal = Boolean(Mode?.Global || Mode?.GlobalJob);
+    this.#isGlobal = isGlobal(Mode);
     this.#followsVolumes = volumePlacementOf(Labels) !== 'ignore';
   }
 
@@ -163,7 +167,7 @@ class MountCheck {
     );
     const allowed = copies.filter(({ NodeID }) => this.#nodes.has(NodeID));
     if (copies.length === 0) return undefined;
-    const allData = [...currentData(this.view).values()];
+    const allData = [...this.currentData().values()];
     const data = allData.filter(({ source }) => source === this.#name);
     const recorded = copies.filter((volume) => data.some((one) => volumeOfData(this.view, one) === volume));
     if (allowed.length === 0) {
@@ -199,7 +203,7 @@ class MountCheck {
         one.NodeID === '' && one.ServiceName === this.#service && one.Volume === this.#name && one.Slot <= replicas,
     );
     if (freed.length === 0 || !this.#followsVolumes) return undefined;
-    const data = currentData(this.view);
+    const data = this.currentData();
     const tasks = freed.filter(({ ID }) => data.get(ID)?.nodeID === '').map(({ Slot }) => `${this.#service}.${Slot}`);
     if (tasks.length === 0) return undefined;
     return `the volume ${this.#name} of ${abbreviatedList(tasks.sort())} was removed or given up: new tasks get an empty one, or another that a node has`;

@@ -1,11 +1,11 @@
-import { isTemplatedMount } from '../../manager/volumes/task-volumes.js';
+import { expandedMount, isTemplatedMount, namedMountsOf } from '../../manager/volumes/task-volumes.js';
 import { complete } from '../../model/encoding/codec.js';
 import { parseConstraints, satisfies } from '../../model/node/constraints.js';
+import { isGlobal } from '../../model/service/service-mode.js';
 import type { Mount, Node, ServiceSpec, Volume } from '../../model/types.js';
 import { hasTemplate } from '../../model/validate/check.js';
-import { isNamedVolume, nameOfVolume } from '../../model/volume/storage.js';
+import { nameOfVolume } from '../../model/volume/storage.js';
 import type { View } from '../../store/view.js';
-import { expandTaskMount } from '../../template/task-templates.js';
 
 const anyID = '[0-9a-z]{25}';
 const exampleID = '0'.repeat(25);
@@ -45,7 +45,7 @@ export class MountedNames {
     readonly mount: Mount,
   ) {
     const nodes = this.isTemplate ? [...view.list('Node')] : [];
-    this.example = this.isTemplate ? (this.#expand(mount, nodes[0])?.Source ?? mount.Source) : mount.Source;
+    this.example = this.isTemplate ? this.#expand(mount, nodes[0]).Source : mount.Source;
     this.#pattern = this.isTemplate ? this.#patternOf(nodes) : undefined;
     this.isPredictable = !this.isTemplate || this.#pattern !== undefined;
     const labels = !this.isPredictable && mount.Source.includes('Labels') ? JSON.stringify(spec.Labels) : '';
@@ -80,11 +80,10 @@ export class MountedNames {
   mountOf(volume: Volume): Mount {
     if (!isTemplatedMount(this.mount)) return this.mount;
     const slot = Number(this.#pattern?.exec(nameOfVolume(volume))?.groups?.TaskSlot) || volume.Owner?.Slot;
-    return this.#expand(this.mount, this.view.get('Node', volume.NodeID), slot) ?? this.mount;
+    return this.#expand(this.mount, this.view.get('Node', volume.NodeID), slot);
   }
 
-  /** Undefined if the template fails: the node rejects such a task, with the reason. */
-  #expand(mount: Mount, node: Node | undefined, slot = 0): Mount | undefined {
+  #expand(mount: Mount, node: Node | undefined, slot = 0): Mount {
     const { Name, Labels, Mode } = this.spec;
     const task = complete('Task', {
       ID: exampleID,
@@ -92,13 +91,9 @@ export class MountedNames {
       ServiceName: Name,
       ServiceLabels: Labels,
       NodeID: node?.ID ?? exampleID,
-      Slot: Mode?.Global || Mode?.GlobalJob ? 0 : slot || 1,
+      Slot: isGlobal(Mode) ? 0 : slot || 1,
     });
-    try {
-      return expandTaskMount(task, mount, node?.Description ?? undefined);
-    } catch {
-      return undefined;
-    }
+    return expandedMount(this.view, task, mount);
   }
 
   /** A placeholder that is repeated refers to its first value, so that no source makes matching slow. */
@@ -109,8 +104,8 @@ export class MountedNames {
       if (at % 2 === 0) return escaped(part);
       const action = part.trim();
       if (constant.test(action)) {
-        const value = this.#expand(complete('Mount', { Source: `{{${action}}}` }), undefined)?.Source;
-        return value && escaped(value);
+        const value = this.#expand(complete('Mount', { Source: `{{${action}}}` }), undefined).Source;
+        return value === `{{${action}}}` ? undefined : escaped(value);
       }
       const [values, group] = [placeholders.get(action), action.replaceAll('.', '')];
       if (seen.has(action)) return values && `\\k<${group}>`;
@@ -123,6 +118,5 @@ export class MountedNames {
 
 /** One for each mount of a named volume. */
 export function mountedNamesOf(view: View, spec: ServiceSpec | null | undefined): MountedNames[] {
-  const mounts = spec?.TaskTemplate?.ContainerSpec?.Mounts.filter(isNamedVolume) ?? [];
-  return mounts.map((mount) => new MountedNames(view, spec!, mount));
+  return namedMountsOf(spec?.TaskTemplate).map((mount) => new MountedNames(view, spec!, mount));
 }

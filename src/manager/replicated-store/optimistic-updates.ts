@@ -1,5 +1,13 @@
 import { ShoalError } from '../../model/errors.js';
-import type { ClusterInit, NetworkInit, NodeInit, OperationInit, ServiceInit, TaskInit } from '../../model/types.js';
+import type {
+  ClusterInit,
+  NetworkInit,
+  NodeInit,
+  OperationInit,
+  ServiceInit,
+  TaskInit,
+  VolumeInit,
+} from '../../model/types.js';
 
 interface Updatable {
   Cluster: ClusterInit;
@@ -7,11 +15,17 @@ interface Updatable {
   Network: NetworkInit;
   Service: ServiceInit;
   Task: TaskInit;
+  Volume: VolumeInit;
 }
 
 /** Writes the object, unless it has changed since it was read: then the transaction is rejected with `out-of-sequence`. */
 export function updateIfUnchanged<K extends keyof Updatable>(kind: K, object: Updatable[K]): OperationInit {
   return { Action: 'update', ID: object.ID ?? '', ExpectedVersion: object.Version?.Index ?? 0, [kind]: object };
+}
+
+/** Whether a write was rejected because what it had read has changed. */
+export function isOutOfSequence(thrown: unknown): thrown is ShoalError {
+  return thrown instanceof ShoalError && thrown.code === 'out-of-sequence';
 }
 
 const attempts_max = 5; // each reads again; another change would have to come first every time
@@ -22,8 +36,7 @@ export async function retryOnConflict<T>(attempt: () => Promise<T>): Promise<T> 
     try {
       return await attempt();
     } catch (error) {
-      const isConflict = error instanceof ShoalError && error.code === 'out-of-sequence';
-      if (!isConflict || count === attempts_max) throw error;
+      if (!isOutOfSequence(error) || count === attempts_max) throw error;
     }
   }
 }

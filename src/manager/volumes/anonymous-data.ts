@@ -4,16 +4,14 @@ import { joinedNames } from '../../model/text.js';
 import type { Service, ServiceSpec, Task, TaskMount } from '../../model/types.js';
 import { isGeneratedName } from '../../model/volume/storage.js';
 import type { View } from '../../store/view.js';
-import { differenceBetween } from '../reconcile/updates/spec-match.js';
+import { replacesTasks } from '../reconcile/updates/replaces-tasks.js';
 import { anonymousMountsOf, namedMountsOf } from './task-volumes.js';
 
 // `docker compose up` hands a container's anonymous volumes to its successor. A task's successor gets empty ones, as in Docker's Swarm mode.
 
 /** For an update to the specification, if that replaces tasks. */
 export function anonymousDataOfUpdate(view: View, current: Service, spec: ServiceSpec): string[] {
-  const [before, after] = [current.Spec?.TaskTemplate, spec.TaskTemplate];
-  if (!before || !after || differenceBetween(before, after, false) !== 'other') return [];
-  return warningOf(view, spec, [...view.tasksOfService(current.ID)]);
+  return replacesTasks(current, spec) ? warningOf(view, spec, [...view.tasksOfService(current.ID)]) : [];
 }
 
 /** For a drain of the node. */

@@ -4,11 +4,12 @@ import { waitsForData } from '../../model/reasons/reasons.js';
 import { isDesiredUp } from '../../model/task/task-states.js';
 import type { OperationInit, Service, Volume } from '../../model/types.js';
 import type { View } from '../../store/view.js';
+import { updateIfUnchanged } from '../replicated-store/optimistic-updates.js';
 import { mountsOfCompanions } from './companions.js';
 import { currentData, type ReplicaData, volumeLocationID, volumeOfData, writeLocation } from './replica-data.js';
 import { namedMountsOf } from './task-volumes.js';
 import { copiesFor, volumesFor } from './unused-copies.js';
-import { removeVolume, updateVolume } from './volume-operations.js';
+import { removeVolume } from './volume-operations.js';
 
 /**
  * Gives up the data that tasks of the service wait for, so that they start on any node with empty volumes. Other services that used the same data,
@@ -52,7 +53,9 @@ export function giveUpVolumes(view: View, service: Service): OperationInit[] {
   }
   return [
     ...[...givenUp].map((data) => writeLocation(view, { ...data, nodeID: '' })),
-    ...[...copies].map((one) => (one.IsMissing ? removeVolume(one) : updateVolume({ ...one, IsGivenUp: true }))),
+    ...[...copies].map((one) =>
+      one.IsMissing ? removeVolume(one) : updateIfUnchanged('Volume', { ...one, IsGivenUp: true }),
+    ),
   ];
 }
 

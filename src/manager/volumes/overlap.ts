@@ -3,9 +3,9 @@ import { isJob } from '../../model/service/service-mode.js';
 import { containerName } from '../../model/task/task-names.js';
 import type { Mount, ServiceSpec, Task } from '../../model/types.js';
 import { allowsOverlap, isHeldBack, volumeOverlapLabel } from '../../model/volume/overlap.js';
-import { isNamedVolume, nameOfVolume, requestedStorageOf, storageOf } from '../../model/volume/storage.js';
+import { requestedStorageOf, storageOf } from '../../model/volume/storage.js';
 import type { View } from '../../store/view.js';
-import { namedVolumesOf } from './task-volumes.js';
+import { namedMountsOf, namedVolumesOf } from './task-volumes.js';
 
 const reasonFor = (volume: string) => `two tasks must not use the writable local volume ${volume} at once`;
 
@@ -46,10 +46,6 @@ export function exclusiveVolumeOf(view: View, spec: ServiceSpec): string | undef
   return mounts.find((mount) => !isOfOneTask(mount) && isExclusive(mount) && !isShared(view, mount, running))?.Source;
 }
 
-function namedMountsOf(spec: Task['Spec']): Mount[] {
-  return (spec?.ContainerSpec?.Mounts ?? []).filter(isNamedVolume);
-}
-
 function isOfOneTask({ Source }: Mount): boolean {
   return /\{\{[^}]*\.Task\.(?:ID|Name)\b/.test(Source);
 }
@@ -58,7 +54,7 @@ function isOfOneTask({ Source }: Mount): boolean {
 function isShared(view: View, mount: Mount, running: readonly Task[]): boolean {
   const used = running.flatMap((task) => namedVolumesOf(view, task)).filter(({ source }) => source === mount.Source);
   if (used.length > 0) return used.every(({ storage }) => storage === 'shared');
-  const named = [...view.list('Volume')].filter((volume) => nameOfVolume(volume) === mount.Source);
+  const named = [...view.volumesNamed(mount.Source)];
   if (named.length === 0) return requestedStorageOf(mount) === 'shared';
   return named.every(({ Description }) => Description !== null && storageOf(Description) === 'shared');
 }

@@ -2,9 +2,10 @@ import { isEnabled } from '../../model/feature-level.js';
 import type { Node, OperationInit } from '../../model/types.js';
 import { nameOfVolume } from '../../model/volume/storage.js';
 import type { View } from '../../store/view.js';
+import { updateIfUnchanged } from '../replicated-store/optimistic-updates.js';
 import { currentData, type ReplicaData, volumeOfData, writeLocation } from './replica-data.js';
 import { reportsVolumes } from './task-volumes.js';
-import { removeVolume, updateVolume } from './volume-operations.js';
+import { removeVolume } from './volume-operations.js';
 
 // A machine that joins again, after `swarm leave` or a restore, is another node, and has its volumes still.
 
@@ -52,7 +53,10 @@ export function followRejoinedNodes(view: View): OperationInit[] {
       if (found === undefined || found.IsMissing || taken.has(found.ID)) continue;
       taken.add(found.ID);
       const { Description } = found;
-      operations.push(removeVolume(found), updateVolume({ ...former, NodeID, Description, IsMissing: false }));
+      operations.push(
+        removeVolume(found),
+        updateIfUnchanged('Volume', { ...former, NodeID, Description, IsMissing: false }),
+      );
     }
   }
   return operations;

@@ -4,9 +4,10 @@ import { isDesiredUp, isFinal } from '../../model/task/task-states.js';
 import type { OperationInit, Task, Volume, VolumeDescription, VolumeOwner, VolumeReport } from '../../model/types.js';
 import { nameOfVolume, storageOf } from '../../model/volume/storage.js';
 import type { View } from '../../store/view.js';
+import { updateIfUnchanged } from '../replicated-store/optimistic-updates.js';
 import { currentData, hasRun, volumeOfData, writeLocation } from './replica-data.js';
 import { namedVolumesOf, volumeNamesByNode } from './task-volumes.js';
-import { removeVolume, updateVolume } from './volume-operations.js';
+import { removeVolume } from './volume-operations.js';
 
 /** The operations that make the store agree with a node's report; none if it does. */
 export function applyVolumeReport(
@@ -30,7 +31,7 @@ export function applyVolumeReport(
     }
     const [IsGivenUp, IsUnwritten] = [known.IsGivenUp && !user?.isRunning, known.IsUnwritten && !user?.hasRun];
     const volume = { ...known, Description, Owner, IsMissing: false, IsGivenUp, IsUnwritten };
-    if (!isDeepStrictEqual(volume, known)) operations.push(updateVolume(volume));
+    if (!isDeepStrictEqual(volume, known)) operations.push(updateIfUnchanged('Volume', volume));
   }
   return operations;
 }
@@ -46,7 +47,8 @@ function operationsOnAbsent(view: View, nodeID: string, report: VolumeReport): O
     if (present.has(name)) continue;
     if (removedNames.has(name)) removed.add(volume);
     if (removed.has(volume) || !hadData(volume)) operations.push(removeVolume(volume));
-    else if (!volume.IsMissing && !report.IsIncomplete) operations.push(updateVolume({ ...volume, IsMissing: true }));
+    else if (!volume.IsMissing && !report.IsIncomplete)
+      operations.push(updateIfUnchanged('Volume', { ...volume, IsMissing: true }));
   }
   if (removed.size === 0) return operations;
   const givenUp = [...currentData(view).values()].filter((data) => {

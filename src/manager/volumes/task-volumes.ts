@@ -94,7 +94,8 @@ export function isTemplatedMount(mount: Mount): boolean {
   return found;
 }
 
-function expandedMount(view: View, task: Task, mount: Mount): Mount {
+/** The mount as it is written if its template fails. */
+export function expandedMount(view: View, task: Task, mount: Mount): Mount {
   if (!isTemplatedMount(mount)) return mount;
   try {
     return expandTaskMount(task, mount, view.get('Node', task.NodeID)?.Description ?? undefined);

@@ -1,6 +1,7 @@
 import { abbreviatedNodeList } from '../../model/node/node-names.js';
 import { explained, reason } from '../../model/reasons/reasons.js';
 import { takeoverLabel } from '../../model/service/import-hold.js';
+import { isGlobal } from '../../model/service/service-mode.js';
 import type { Mount, Node, Service, Volume } from '../../model/types.js';
 import { differsFromRequest, isExternalVolume, isSameDriver } from '../../model/volume/requests.js';
 import { isGeneratedName, nameOfVolume, requestedDriverOf, storageOf } from '../../model/volume/storage.js';
@@ -110,7 +111,7 @@ class VolumeJudge {
     const { service, hasCurrentData } = this.request;
     const { Name, Mode } = service.Spec ?? {};
     if (hasCurrentData(volume)) return true;
-    if (!Mode?.Global && !Mode?.GlobalJob) return false;
+    if (!isGlobal(Mode)) return false;
     const isOwn = volume.Owner?.ServiceName === Name && !volume.IsUnwritten;
     return isOwn || this.#isTakenOver() || this.#usedVolumes().includes(volume);
   }

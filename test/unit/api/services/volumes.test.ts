@@ -59,12 +59,13 @@ describe('a service with a local volume, through the API', () => {
       await warningsOf('/services/db', { ...spec, Labels: { a: 'b' } }),
       await warningsOf('/nodes/node', { Role: 'worker', Availability: 'drain' }, '&dryRun=true'),
       await warningsOf('/services/db', forced(1), '&dryRun=true'),
+      await warningsOf('/services/db', { ...spec, EndpointSpec: { Ports: [{ TargetPort: 80 }] } }, '&dryRun=true'),
       await warningsOf('/services/db', forced(1)),
       await warningsOf('/services/db', { ...forced(2), Labels: { 'shoal.volume.placement': 'ignore' } }),
     ];
     assert.deepEqual(
       warnings.map(({ length }) => length),
-      [0, 1, 1, 1, 0],
+      [0, 1, 1, 1, 1, 0],
     );
   });
 
