@@ -1,5 +1,6 @@
 import { createReadStream } from 'node:fs';
 import { type Agent, type RequestOptions, request } from 'node:http';
+import { text as textOf } from 'node:stream/consumers';
 import { urlToHttpOptions } from 'node:url';
 
 /** Whether an engine or daemon responds to `GET /_ping` on a unix socket. */
@@ -33,17 +34,10 @@ export function daemonVersion(socketPath: string): Promise<string | undefined> {
 export function uploadFile(socketPath: string, path: string, file: string): Promise<void> {
   return new Promise((resolve, reject) => {
     const call = request({ socketPath, path, method: 'POST' }, (response) => {
-      let text = '';
-      response.setEncoding('utf8');
-      response.on('data', (chunk: string) => {
-        text += chunk;
-      });
-      response.on('error', reject);
-      response.on('end', () =>
-        response.statusCode === 200 && !text.includes('"error"')
-          ? resolve()
-          : reject(new Error(`POST ${path}: ${text.trim()}`)),
-      );
+      textOf(response).then((text) => {
+        if (response.statusCode === 200 && !text.includes('"error"')) resolve();
+        else reject(new Error(`POST ${path}: ${text.trim()}`));
+      }, reject);
     });
     call.on('error', reject);
     createReadStream(file).on('error', reject).pipe(call);
@@ -57,17 +51,10 @@ export function httpGet(target: string | RequestOptions, agent: Agent | false): 
   const options = typeof target === 'string' ? urlToHttpOptions(new URL(target)) : target;
   return new Promise((resolve, reject) => {
     const call = request({ ...options, agent, timeout: answer_ms_max }, (response) => {
-      let text = '';
-      response.setEncoding('utf8');
-      response.on('data', (chunk: string) => {
-        text += chunk;
-      });
-      response.on('error', reject);
-      response.on('end', () =>
-        response.statusCode === 200
-          ? resolve(text)
-          : reject(new Error(`status ${response.statusCode}`, { cause: response })),
-      );
+      textOf(response).then((text) => {
+        if (response.statusCode === 200) resolve(text);
+        else reject(new Error(`status ${response.statusCode}`, { cause: response }));
+      }, reject);
     });
     call.on('timeout', () => call.destroy(new Error('request timed out')));
     call.on('error', reject);

@@ -28,9 +28,6 @@ export class LabLayout {
   get stateFile() {
     return join(this.directory, 'lab.json');
   }
-  get imageFile() {
-    return join(this.directory, 'image.tar');
-  }
   /** Network namespace of the bridge that connects the hosts. */
   get bridgeNamespace() {
     return `${this.name}-switch`;

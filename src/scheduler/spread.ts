@@ -1,3 +1,4 @@
+import { groupBy } from '../model/collections.js';
 import { labelValue } from '../model/node/constraints.js';
 import type { Node, TaskSpec } from '../model/types.js';
 import { GrowingHeap } from './heap.js';
@@ -93,14 +94,7 @@ export class SpreadTree {
       tasks: members.reduce((sum, member) => sum + member.tasks, 0),
     };
     if (isInnermost) return branch;
-    const groups = new Map<string, Candidate[]>();
-    for (const member of members) {
-      const value = descriptor(member.node);
-      const alike = groups.get(value);
-      if (alike === undefined) groups.set(value, [member]);
-      else alike.push(member);
-    }
-    for (const [value, alike] of groups) {
+    for (const [value, alike] of groupBy(members, ({ node }) => descriptor(node))) {
       const child = this.#grow(alike, depth + 1, branch);
       byValue.set(value, child);
       branch.children.push(child);

@@ -1,3 +1,4 @@
+import { compareCodeUnits, splitPair } from '../model/text.js';
 import type { NodeDescription } from '../model/types.js';
 import type { EngineInfo } from './engine/engine.js';
 
@@ -14,21 +15,12 @@ export function nodeDescription(hostname: string, info: EngineInfo | undefined):
     },
     Engine: {
       EngineVersion: info?.version ?? '',
-      Labels: Object.fromEntries((info?.labels ?? []).map(labelOf)),
-      Plugins: plugins.sort((a, b) => compare(a.Type, b.Type) || compare(a.Name, b.Name)),
+      Labels: Object.fromEntries((info?.labels ?? []).map(splitPair)),
+      Plugins: plugins.sort((a, b) => compareCodeUnits(a.Type, b.Type) || compareCodeUnits(a.Name, b.Name)),
     },
     TLSInfo: null,
     Encryption: null,
     HostNetwork: null,
     Tunnel: null,
   };
-}
-
-function labelOf(text: string): [string, string] {
-  const at = text.indexOf('=');
-  return at < 0 ? [text, ''] : [text.slice(0, at), text.slice(at + 1)];
-}
-
-function compare(a: string, b: string): number {
-  return a < b ? -1 : a > b ? 1 : 0;
 }

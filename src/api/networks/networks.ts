@@ -1,6 +1,6 @@
-import { isOutOfSequence } from '../../manager/replicated-store/optimistic-updates.js';
 import { hostOverlapWarning } from '../../manager/ipam/host-subnets.js';
 import { allocateSubnets } from '../../manager/ipam/subnet-allocator.js';
+import { isOutOfSequence } from '../../manager/replicated-store/optimistic-updates.js';
 import { poll } from '../../model/async/poll.js';
 import { ShoalError } from '../../model/errors.js';
 import { isEnabled, levelOf, versionOfLevel } from '../../model/feature-level.js';

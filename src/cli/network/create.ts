@@ -1,17 +1,12 @@
+import { splitPair } from '../../model/text.js';
 import type { CommandSpec } from '../base/command-line/command.js';
 import { booleanFlag, listFlag, textFlag } from '../base/command-line/flag.js';
 import { parseLabel } from '../base/output/labels.js';
 import { groupBySubnet } from './ipam.js';
 
-/** `key=value`; the value may be left out. */
-function pair(word: string): [string, string] {
-  const equals = word.indexOf('=');
-  return equals < 0 ? [word, ''] : [word.slice(0, equals), word.slice(equals + 1)];
-}
-
 const none = { defaultText: 'map[]', kind: 'map' } as const;
 const attachable = booleanFlag('attachable', 'Enable manual container attachment');
-const further = listFlag('aux-address', 'Auxiliary IPv4 or IPv6 addresses used by Network driver', pair, none);
+const further = listFlag('aux-address', 'Auxiliary IPv4 or IPv6 addresses used by Network driver', splitPair, none);
 const configFrom = textFlag('config-from', 'The network from which to copy the configuration', { values: 'network' });
 const configOnly = booleanFlag('config-only', 'Create a configuration only network');
 const driver = textFlag('driver', 'Driver to manage the Network', {
@@ -24,11 +19,11 @@ const ingress = booleanFlag('ingress', 'Create swarm routing-mesh network');
 const internal = booleanFlag('internal', 'Restrict external access to the network');
 const range = listFlag('ip-range', 'Allocate container ip from a sub-range', String, { kind: 'strings' });
 const ipamDriver = textFlag('ipam-driver', 'IP Address Management Driver', { defaultText: '"default"' });
-const ipamOption = listFlag('ipam-opt', 'Set IPAM driver specific options', pair, none);
+const ipamOption = listFlag('ipam-opt', 'Set IPAM driver specific options', splitPair, none);
 const ipv4 = booleanFlag('ipv4', 'Enable or disable IPv4 address assignment', { defaultText: 'true' });
 const ipv6 = booleanFlag('ipv6', 'Enable or disable IPv6 address assignment');
 const label = listFlag('label', 'Set metadata on a network', parseLabel);
-const option = listFlag('opt', 'Set driver specific options', pair, { short: 'o', ...none });
+const option = listFlag('opt', 'Set driver specific options', splitPair, { short: 'o', ...none });
 const scope = textFlag('scope', "Control the network's scope", { values: ['swarm', 'local'] });
 const subnet = listFlag('subnet', 'Subnet in CIDR format that represents a network segment', String, {
   kind: 'strings',

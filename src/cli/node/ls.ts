@@ -1,5 +1,6 @@
 import type { Node } from '../../model/api-types.js';
 import { shoalVersionOf } from '../../model/feature-level.js';
+import { capital } from '../../model/text.js';
 import { encodeFilters, filterFlag } from '../base/client/filter.js';
 import type { CommandSpec } from '../base/command-line/command.js';
 import { formatList, type ListFormat, listFormatFlag, quietFlag } from '../base/output/list-format.js';
@@ -13,12 +14,10 @@ interface Row {
   trustRoot: string | undefined;
 }
 
-const title = (word: string | undefined) => (word === undefined ? '' : word.charAt(0).toUpperCase() + word.slice(1));
-
 export function managerStatus(node: Node): string {
   const status = node.ManagerStatus;
   if (status === undefined || status === null) return '';
-  return status.Leader ? 'Leader' : title(status.Reachability);
+  return status.Leader ? 'Leader' : capital(status.Reachability);
 }
 
 function tlsStatus(root: string | undefined, trustRoot: string | undefined): string {
@@ -37,8 +36,8 @@ export const nodeListing: ListFormat<Row> = {
       cell: ({ node, isSelf }) => `${node.ID} ${isSelf ? '*' : ' '}`,
     },
     { name: 'Hostname', header: 'HOSTNAME', value: ({ node }) => node.Description?.Hostname ?? '' },
-    { name: 'Status', header: 'STATUS', value: ({ node }) => title(node.Status?.State) },
-    { name: 'Availability', header: 'AVAILABILITY', value: ({ node }) => title(node.Spec?.Availability) },
+    { name: 'Status', header: 'STATUS', value: ({ node }) => capital(node.Status?.State) },
+    { name: 'Availability', header: 'AVAILABILITY', value: ({ node }) => capital(node.Spec?.Availability) },
     { name: 'ManagerStatus', header: 'MANAGER STATUS', value: ({ node }) => managerStatus(node) },
     {
       name: 'EngineVersion',

@@ -1,7 +1,6 @@
 import type { Node } from '../../model/api-types.js';
+import { capital } from '../../model/text.js';
 import { formatBytes, formatCpus, formatTime } from '../base/output/units.js';
-
-const capital = (word: string | undefined) => (word ? word.charAt(0).toUpperCase() + word.slice(1) : '');
 
 /** Formats a node as `docker node inspect --pretty` does. */
 export function describeNode(node: Node): string {

@@ -1,4 +1,5 @@
 import { homedir } from 'node:os';
+import { capital } from '../../model/text.js';
 import { DockerCommand } from '../base/command-line/command.js';
 import type { Flag } from '../base/command-line/flag.js';
 import { exitCodes } from '../base/errors.js';
@@ -90,7 +91,7 @@ const withoutHome = (path: string) => path.replace(homedir(), '~');
 function exampleList(examples: readonly CommandExample[]): string {
   if (examples.length === 0) return '';
   const blocks = examples.map(({ command, comment }) => {
-    const explanation = markup(capitalised(comment));
+    const explanation = markup(capital(comment));
     return ['.PP', ...(comment === '' ? [] : [paragraph(`${explanation}:`)]), '.RS 4', verbatim(command), '.RE'].join(
       '\n',
     );
@@ -99,9 +100,7 @@ function exampleList(examples: readonly CommandExample[]): string {
 }
 
 const definitions = (table: DocumentedTable) =>
-  table.map(({ term, meaning }) => item(markup(term), `${markup(capitalised(meaning))}.`)).join('\n');
-
-const capitalised = (text: string) => text.slice(0, 1).toUpperCase() + text.slice(1);
+  table.map(({ term, meaning }) => item(markup(term), `${markup(capital(meaning))}.`)).join('\n');
 
 /** Roff of a page's text: code is bold, links are their text. */
 function markup(text: string): string {

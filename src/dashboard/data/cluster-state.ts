@@ -1,5 +1,6 @@
 import type { ClusterStatus, LiveRows, LiveTable, LiveUpdate, TaskRow } from '../../api/dashboard/live-data.js';
 import type { ClusterEvent } from '../../manager/event-store/cluster-events.js';
+import { groupBy } from '../../model/collections.js';
 import type { ClusterSummary } from '../../model/status/report.js';
 
 const tables: readonly LiveTable[] = ['nodes', 'services', 'tasks', 'networks', 'secrets', 'configs', 'problems'];
@@ -116,15 +117,8 @@ function groupTasks(
   tasks: readonly TaskRow[],
   keyOf: (task: TaskRow) => string | undefined,
   compare: (a: TaskRow, b: TaskRow) => number,
-): Map<string, TaskRow[]> {
-  const groups = new Map<string, TaskRow[]>();
-  for (const task of tasks) {
-    const key = keyOf(task);
-    if (key === undefined) continue;
-    const group = groups.get(key);
-    if (group) group.push(task);
-    else groups.set(key, [task]);
-  }
+): Map<string | undefined, TaskRow[]> {
+  const groups = groupBy(tasks, keyOf);
   for (const group of groups.values()) group.sort(compare);
   return groups;
 }

@@ -1,6 +1,6 @@
 import type { ApiType } from '../../model/encoding/api-type.js';
 import { parseJSON } from '../../model/encoding/exact-json.js';
-import type { Node, Preview, Service, Task } from '../../model/types.js';
+import type { Node, Preview, Service } from '../../model/types.js';
 import { request } from '../data/api.js';
 
 // Objects as the API has them, with all that the live rows leave out.
@@ -8,7 +8,6 @@ import { request } from '../data/api.js';
 export type ServiceObject = ApiType<Service>;
 export type SpecObject = NonNullable<ServiceObject['Spec']>;
 export type NodeObject = ApiType<Node>;
-export type TaskObject = ApiType<Task>;
 export type PreviewObject = ApiType<Preview>;
 
 /** Integers that a double would round are bigints, so that an object can be sent back as it was. */

@@ -1,3 +1,4 @@
+import { groupBy } from '../../model/collections.js';
 import type { Random } from '../../model/random.js';
 import { slotKey } from '../../model/task/task-names.js';
 import { isDesiredUp } from '../../model/task/task-states.js';
@@ -85,10 +86,7 @@ function rowsOfService(before: View, id: string, simulation: ClusterSimulation):
   const created = [...changedTasks.values()].filter(
     (task) => task.ServiceID === id && before.get('Task', task.ID) === undefined,
   );
-  const slots = new Map<string, Task[]>();
-  for (const task of [...[...before.tasksOfService(id)].filter(isDesiredUp), ...created]) {
-    slots.set(slotKey(task), [...(slots.get(slotKey(task)) ?? []), task]);
-  }
+  const slots = groupBy([...[...before.tasksOfService(id)].filter(isDesiredUp), ...created], slotKey);
   const sorted = [...slots].sort(([a, [x]], [b, [y]]) => x!.Slot - y!.Slot || (a < b ? -1 : 1));
   return sorted.flatMap(([key, tasks]) =>
     successions(before, tasks, simulation).map(([from, to]) =>

@@ -1,6 +1,7 @@
 import type protobuf from 'protobufjs';
 import { ShoalError } from '../errors.js';
 import { reason } from '../reasons/reasons.js';
+import { compareCodeUnits } from '../text.js';
 import { complete, type MessageName, type MessageTypes, messageType } from './codec.js';
 import { exactFieldValue, setInteger } from './int64.js';
 
@@ -189,7 +190,7 @@ function writeField(field: FieldShape, value: unknown): unknown {
   if (field.form === 'map') {
     // Sorted by key, as Go's encoder does: the same object always gives the same text.
     const entries = Object.entries((value ?? {}) as Readonly<Record<string, unknown>>).sort(([a], [b]) =>
-      a < b ? -1 : a > b ? 1 : 0,
+      compareCodeUnits(a, b),
     );
     if (entries.length === 0 && !field.always) return undefined;
     return Object.fromEntries(entries.map(([key, item]) => [key, writeOne(field, item)]));

@@ -1,4 +1,5 @@
 import { ShoalError } from '../errors.js';
+import { splitPair } from '../text.js';
 import { parseBytes, parseDuration } from '../units.js';
 import { quotedValue } from '../validate/check.js';
 
@@ -81,12 +82,6 @@ export function parseJSONValue(text: string): unknown {
   } catch {
     throw new Error('is not valid JSON');
   }
-}
-
-/** Splits `key=value`; the value is '' without an equals sign. */
-export function splitPair(item: string): [string, string] {
-  const equals = item.indexOf('=');
-  return equals < 0 ? [item, ''] : [item.slice(0, equals), item.slice(equals + 1)];
 }
 
 export function parsePairs(text: string): Record<string, string> {

@@ -21,8 +21,6 @@ export const taskStates = [
   'orphaned',
 ] as const;
 
-export type TaskState = (typeof taskStates)[number];
-
 const ranks = new Map<string, number>(taskStates.map((state, rank) => [state, rank]));
 
 /** The position of a state in Docker's order; -1 for an unknown one. */

@@ -1,6 +1,6 @@
+import { compareCodeUnits } from '../../model/text.js';
 import type { Network, NetworkPeer, NetworkService, Route, Routes } from '../../model/types.js';
 import type { NetworkTopology } from './network-table.js';
-import { compareIDs } from './published-routes.js';
 
 /** The routes and networks that a node should have: the sum of the session's messages, by kind and id. */
 export class DesiredRoutes {
@@ -79,5 +79,5 @@ function withEndpointChanges<T>(item: T, { Endpoints, RemovedTaskIDs }: Endpoint
   const replaced = new Set(RemovedTaskIDs);
   for (const { TaskID } of Endpoints) replaced.add(TaskID);
   const kept = (item as { Endpoints: EndpointOf<T>[] }).Endpoints.filter(({ TaskID }) => !replaced.has(TaskID));
-  return { ...item, Endpoints: [...kept, ...Endpoints].sort((a, b) => compareIDs(a.TaskID, b.TaskID)) };
+  return { ...item, Endpoints: [...kept, ...Endpoints].sort((a, b) => compareCodeUnits(a.TaskID, b.TaskID)) };
 }

@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
+import { compareCodeUnits } from '../../model/text.js';
 import type { NetworkEndpoint, NetworkService, NetworkServiceChange } from '../../model/types.js';
-import { compareIDs } from './published-routes.js';
 
 /** Changes of services on networks since they were last taken. */
 export interface NetworkServiceChanges {
@@ -102,14 +102,14 @@ export class NetworkServiceTable {
 function serviceWithEndpoints(item: ServiceEntry): NetworkService {
   item.withEndpoints ??= {
     ...item.withoutEndpoints,
-    Endpoints: [...item.endpoints.values()].sort((a, b) => compareIDs(a.TaskID, b.TaskID)),
+    Endpoints: [...item.endpoints.values()].sort((a, b) => compareCodeUnits(a.TaskID, b.TaskID)),
   };
   return item.withEndpoints;
 }
 
 function endpointChange(ID: string, { endpoints }: ServiceEntry, taskIDs: ReadonlySet<string>): NetworkServiceChange {
   const change: NetworkServiceChange = { ID, Endpoints: [], RemovedTaskIDs: [] };
-  for (const taskID of [...taskIDs].sort(compareIDs)) {
+  for (const taskID of [...taskIDs].sort(compareCodeUnits)) {
     const endpoint = endpoints.get(taskID);
     if (endpoint === undefined) change.RemovedTaskIDs.push(taskID);
     else change.Endpoints.push(endpoint);

@@ -2,27 +2,7 @@ import { trafficOptions } from '../../model/labels/label-table.js';
 import { isPublishedInIngress, publishedPortKey } from '../../model/service/published-ports.js';
 import { isSticky, keepsHttpUntouched, takesBusyPorts, usesSourceNat } from '../../model/service/shoal-labels.js';
 import type { PortConfig, Route, RouteEndpoint, Service, Task, TaskAddress } from '../../model/types.js';
-import type { View } from '../../store/view.js';
 import { canaryShareOf } from './canary-share.js';
-
-/**
- * The routes of `view`: one for each ingress port of each service, in order of id. Its endpoints are the tasks that run, are to keep running, and have
- * an address for the port, in order of task id.
- * If two services claim one port (the store rejects that, but a plan may lag behind it), the one with the lower id gets it.
- */
-export function publishedRoutes(view: View): Route[] {
-  const routes = new Map<string, Route>();
-  for (const service of view.list('Service')) {
-    let tasks: Task[] | undefined;
-    for (const [id, port] of portsByRouteID(service)) {
-      const owner = routes.get(id);
-      if (owner !== undefined && owner.ServiceID <= service.ID) continue;
-      tasks ??= sortByID(view.tasksOfService(service.ID));
-      routes.set(id, buildRoute(service, id, port, tasks));
-    }
-  }
-  return [...routes.values()].sort((a, b) => compareIDs(a.ID, b.ID));
-}
 
 /** The ingress ports of a service that have been given a published port, by route id. Of two with the same id the first counts. */
 export function portsByRouteID(service: Service): Map<string, PortConfig> {
@@ -80,11 +60,6 @@ export function endpointOf(task: Task, protocol: string, targetPort: number): Ro
   return { TaskID: task.ID, NodeID: task.NodeID, Host, Port, ContainerAddress, LocalOnly };
 }
 
-/** The order of ids everywhere in routes: by code unit, the same on every machine. */
-export function compareIDs(a: string, b: string): number {
-  return a < b ? -1 : a > b ? 1 : 0;
-}
-
 function addressOf(task: Task, protocol: string, targetPort: number): TaskAddress | undefined {
   if (!isServing(task)) return undefined;
   const { Addresses } = task.Status;
@@ -104,8 +79,4 @@ const addressIndexes = new WeakMap<readonly TaskAddress[], Map<string, TaskAddre
 
 function protocolOf(protocol: string): string {
   return protocol === '' ? 'tcp' : protocol; // Docker's default
-}
-
-function sortByID(tasks: Iterable<Task>): Task[] {
-  return [...tasks].sort((a, b) => compareIDs(a.ID, b.ID));
 }

@@ -1,7 +1,8 @@
 import { isDeepStrictEqual } from 'node:util';
+import { compareCodeUnits } from '../../model/text.js';
 import type { PortConfig, Route, RouteChange, Service, Task } from '../../model/types.js';
 import type { Commit, View } from '../../store/view.js';
-import { buildRoute, compareIDs, endpointOf, isServing, portsByRouteID } from './published-routes.js';
+import { buildRoute, endpointOf, isServing, portsByRouteID } from './published-routes.js';
 
 /** Changes of the routes since they were last taken. */
 export interface RouteChanges {
@@ -20,7 +21,8 @@ interface PublishedService {
 }
 
 /**
- * `publishedRoutes`, kept up to date commit by commit. `takeChanges` costs as much as what has changed, however many endpoints a route has;
+ * A route for each ingress port of each service, kept up to date commit by commit; of two services that claim one port, that with the lower id gets it.
+ * `takeChanges` costs as much as what has changed, however many endpoints a route has;
  * a commit that affects no route, such as most status reports, costs only a check of each of its changes.
  */
 export class RouteTable {
@@ -47,7 +49,7 @@ export class RouteTable {
   /** All current routes, in order of id. Callers get later changes from `takeChanges`. */
   routes(): Route[] {
     this.wasRead = true;
-    return [...this.claimants.keys()].sort(compareIDs).flatMap((id) => this.currentRoute(id, true) ?? []);
+    return [...this.claimants.keys()].sort(compareCodeUnits).flatMap((id) => this.currentRoute(id, true) ?? []);
   }
 
   get size(): number {
@@ -66,7 +68,7 @@ export class RouteTable {
   takeChanges(): RouteChanges {
     const changes: RouteChanges = { changed: [], endpointChanges: [], removed: [] };
     const whole = new Set<string>();
-    for (const id of [...this.changedRoutes].sort(compareIDs)) {
+    for (const id of [...this.changedRoutes].sort(compareCodeUnits)) {
       const head = this.currentRoute(id, false);
       if (head === undefined) {
         if (this.lastTaken.delete(id) || this.wasRead) changes.removed.push(id);
@@ -83,7 +85,7 @@ export class RouteTable {
           changes.endpointChanges.push(this.endpointChange(head, taskIDs));
       }
     }
-    changes.endpointChanges.sort((a, b) => compareIDs(a.ID, b.ID));
+    changes.endpointChanges.sort((a, b) => compareCodeUnits(a.ID, b.ID));
     this.changedRoutes.clear();
     this.changedTasks.clear();
     this.wasRead = false;
@@ -140,17 +142,17 @@ export class RouteTable {
 
   /** Undefined if no service claims the route; includes endpoints only if `whole`. */
   private currentRoute(id: string, whole: boolean): Route | undefined {
-    const owner = [...(this.claimants.get(id) ?? [])].sort(compareIDs)[0];
+    const owner = [...(this.claimants.get(id) ?? [])].sort(compareCodeUnits)[0];
     const entry = owner === undefined ? undefined : this.services.get(owner);
     if (owner === undefined || entry === undefined) return undefined;
     const tasks = whole ? [...(this.serving.get(owner)?.values() ?? [])] : [];
-    tasks.sort((a, b) => compareIDs(a.ID, b.ID));
+    tasks.sort((a, b) => compareCodeUnits(a.ID, b.ID));
     return buildRoute(entry.service, id, entry.ports.get(id)!, tasks);
   }
 
   private endpointChange({ ID, ServiceID, Protocol, TargetPort }: Route, taskIDs: ReadonlySet<string>): RouteChange {
     const change: RouteChange = { ID, Endpoints: [], RemovedTaskIDs: [] };
-    for (const taskID of [...taskIDs].sort(compareIDs)) {
+    for (const taskID of [...taskIDs].sort(compareCodeUnits)) {
       const task = this.serving.get(ServiceID)?.get(taskID);
       const endpoint = task && endpointOf(task, Protocol, TargetPort);
       if (endpoint === undefined) change.RemovedTaskIDs.push(taskID);

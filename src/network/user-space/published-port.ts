@@ -1,3 +1,4 @@
+import { isIPv6 } from 'node:net';
 import type { Clock } from '../../model/async/clock.js';
 import type { Metrics } from '../../model/metrics/metrics.js';
 import type { Random } from '../../model/random.js';
@@ -37,6 +38,27 @@ export interface PublishedPort {
   resetAll(): void;
   /** Number of open connections or flows. */
   readonly openCount: number;
+}
+
+/** Has `listen` called for each of the addresses, or throws the system's error and stops the port. IPv6 addresses are skipped on a machine without IPv6. */
+export async function listenOnAll(
+  port: PublishedPort,
+  addresses: readonly string[],
+  listen: (address: string) => Promise<void>,
+): Promise<void> {
+  const missing: unknown[] = [];
+  try {
+    for (const address of addresses) {
+      await listen(address).catch((error) => {
+        if (!isIPv6(address) || !isUnsupportedFamily(error)) throw error;
+        missing.push(error);
+      });
+    }
+    if (missing.length === addresses.length) throw missing.at(-1);
+  } catch (error) {
+    await port.stop();
+    throw error;
+  }
 }
 
 /** Whether the machine lacks the address or its family: binding `::` on a machine without IPv6 is no conflict. */

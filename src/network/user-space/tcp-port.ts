@@ -1,9 +1,8 @@
-import { isIPv6 } from 'node:net';
 import type { Clock } from '../../model/async/clock.js';
 import { PortMetrics } from '../traffic/port-metrics.js';
 import type { BalancedEndpoint, EndpointSelector } from './endpoint-selector.js';
 import { ProxiedConnection, type ProxiedConnectionHost } from './proxied-connection.js';
-import { isUnsupportedFamily, type PortSettings, type PublishedPort } from './published-port.js';
+import { listenOnAll, type PortSettings, type PublishedPort } from './published-port.js';
 import type { TcpListener, TcpStream, TcpTransport } from './transport/tcp-transport.js';
 
 /** A published TCP port. */
@@ -30,24 +29,11 @@ export class TcpPort implements PublishedPort, ProxiedConnectionHost {
     this.metrics = new PortMetrics('tcp', settings.metrics);
   }
 
-  /** Listens on all of the addresses, or throws the system's error and listens on none. IPv6 addresses are skipped on a machine without IPv6. */
-  async listen(addresses: readonly string[], port: number): Promise<void> {
+  listen(addresses: readonly string[], port: number): Promise<void> {
     this.metrics.setPort(port);
-    try {
-      let missing: unknown;
-      for (const address of addresses) {
-        try {
-          this.listeners.push(await this.transport.listen(address, port, (wire) => this.accept(wire)));
-        } catch (error) {
-          if (!isIPv6(address) || !isUnsupportedFamily(error)) throw error;
-          missing = error;
-        }
-      }
-      if (this.listeners.length === 0) throw missing;
-    } catch (error) {
-      await this.stop();
-      throw error;
-    }
+    return listenOnAll(this, addresses, async (address) => {
+      this.listeners.push(await this.transport.listen(address, port, (wire) => this.accept(wire)));
+    });
   }
 
   get openCount(): number {

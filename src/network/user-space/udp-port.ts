@@ -1,9 +1,8 @@
 import type { RemoteInfo } from 'node:dgram';
-import { isIPv6 } from 'node:net';
 import { unmappedIPv4 } from '../../model/network/ip.js';
 import { PortMetrics } from '../traffic/port-metrics.js';
 import type { EndpointSelector } from './endpoint-selector.js';
-import { isUnsupportedFamily, type PortSettings, type PublishedPort } from './published-port.js';
+import { listenOnAll, type PortSettings, type PublishedPort } from './published-port.js';
 import { UdpFlow, type UdpFlowHost } from './udp-flow.js';
 import { UdpListener } from './udp-listener.js';
 
@@ -21,27 +20,14 @@ export class UdpPort implements PublishedPort, UdpFlowHost {
     this.metrics = new PortMetrics('udp', settings.metrics);
   }
 
-  /** See `TcpPort.listen`. */
-  async listen(addresses: readonly string[], port: number): Promise<void> {
+  listen(addresses: readonly string[], port: number): Promise<void> {
     this.metrics.setPort(port);
-    try {
-      let missing: unknown;
-      for (const address of addresses) {
-        try {
-          const listener: UdpListener = await UdpListener.open(address, port, this.settings, (datagram, from, to) =>
-            this.receive(listener, datagram, from, to),
-          );
-          this.listeners.push(listener);
-        } catch (error) {
-          if (!isIPv6(address) || !isUnsupportedFamily(error)) throw error;
-          missing = error;
-        }
-      }
-      if (this.listeners.length === 0) throw missing;
-    } catch (error) {
-      await this.stop();
-      throw error;
-    }
+    return listenOnAll(this, addresses, async (address) => {
+      const listener: UdpListener = await UdpListener.open(address, port, this.settings, (datagram, from, to) =>
+        this.receive(listener, datagram, from, to),
+      );
+      this.listeners.push(listener);
+    });
   }
 
   followAddresses(): void {

@@ -1,7 +1,7 @@
 // The certificate authority. In: signing requests. Out: certificates that contain the identity a manager has determined.
 
 import 'reflect-metadata';
-import { createPublicKey, randomBytes, type X509Certificate } from 'node:crypto';
+import { createPublicKey, randomBytes, type webcrypto, type X509Certificate } from 'node:crypto';
 import { isIP } from 'node:net';
 import * as x509 from '@peculiar/x509';
 import { ShoalError } from '../../model/errors.js';
@@ -83,6 +83,34 @@ async function requestedKey(requestPEM: string): Promise<x509.PublicKey> {
   }
 }
 
+interface CertificateContent {
+  subject: x509.X509CertificateCreateParamsName;
+  publicKey: x509.PublicKey | webcrypto.CryptoKey;
+  /** Besides the identifiers of both keys. */
+  extensions: x509.Extension[];
+}
+
+/** The certificate expires at `end_ms`, and no later than the root. PEM. */
+async function sign(authority: Authority, content: CertificateContent, now_ms: number, end_ms: number) {
+  const root = new x509.X509Certificate(authority.certificatePEM);
+  const { key, algorithm } = await signingKey(authority.keyPEM);
+  const certificate = await x509.X509CertificateGenerator.create({
+    ...content,
+    serialNumber: newSerial(),
+    issuer: root.subjectName,
+    notBefore: new Date(now_ms - backdate_ms),
+    notAfter: new Date(Math.min(end_ms, root.notAfter.getTime())),
+    signingAlgorithm: algorithm,
+    signingKey: key,
+    extensions: [
+      ...content.extensions,
+      await x509.AuthorityKeyIdentifierExtension.create(root.publicKey),
+      await x509.SubjectKeyIdentifierExtension.create(content.publicKey),
+    ],
+  });
+  return certificate.toString('pem');
+}
+
 /**
  * Signs a node's request. Only the key is taken from the request, all else from `identity`. The certificate expires no later than the root.
  * Throws `invalid-argument` if the request is invalid or not signed by its own key.
@@ -94,32 +122,22 @@ export async function signNodeCertificate(
   validity: { now_ms: number; expiry_ms: number },
 ): Promise<string> {
   const publicKey = await requestedKey(requestPEM);
-  const root = new x509.X509Certificate(authority.certificatePEM);
-  const end = Math.min(validity.now_ms + validity.expiry_ms, root.notAfter.getTime());
-  const { key, algorithm } = await signingKey(authority.keyPEM);
-  const certificate = await x509.X509CertificateGenerator.create({
-    serialNumber: newSerial(),
-    subject: [{ O: [identity.clusterID] }, { OU: [certificateRole(identity.role)] }, { CN: [identity.nodeID] }],
-    issuer: root.subjectName,
-    notBefore: new Date(validity.now_ms - backdate_ms),
-    notAfter: new Date(end),
-    signingAlgorithm: algorithm,
-    publicKey,
-    signingKey: key,
-    extensions: [
-      new x509.BasicConstraintsExtension(false, undefined, true),
-      new x509.KeyUsagesExtension(x509.KeyUsageFlags.digitalSignature, true),
-      new x509.ExtendedKeyUsageExtension([x509.ExtendedKeyUsage.serverAuth, x509.ExtendedKeyUsage.clientAuth]),
-      new x509.SubjectAlternativeNameExtension([
-        { type: 'dns', value: certificateRole(identity.role) },
-        { type: 'dns', value: identity.nodeID },
-        { type: 'dns', value: indexAltName(identity.validAtIndex) },
-      ]),
-      await x509.AuthorityKeyIdentifierExtension.create(root.publicKey),
-      await x509.SubjectKeyIdentifierExtension.create(publicKey),
-    ],
-  });
-  return certificate.toString('pem');
+  const subject: x509.JsonName = [
+    { O: [identity.clusterID] },
+    { OU: [certificateRole(identity.role)] },
+    { CN: [identity.nodeID] },
+  ];
+  const extensions = [
+    new x509.BasicConstraintsExtension(false, undefined, true),
+    new x509.KeyUsagesExtension(x509.KeyUsageFlags.digitalSignature, true),
+    new x509.ExtendedKeyUsageExtension([x509.ExtendedKeyUsage.serverAuth, x509.ExtendedKeyUsage.clientAuth]),
+    new x509.SubjectAlternativeNameExtension([
+      { type: 'dns', value: certificateRole(identity.role) },
+      { type: 'dns', value: identity.nodeID },
+      { type: 'dns', value: indexAltName(identity.validAtIndex) },
+    ]),
+  ];
+  return sign(authority, { subject, publicKey, extensions }, validity.now_ms, validity.now_ms + validity.expiry_ms);
 }
 
 /**
@@ -131,30 +149,18 @@ export async function createServerCertificate(
   hosts: readonly string[],
   validity: { now_ms: number; expiry_ms: number },
 ): Promise<{ certificatePEM: string; keyPEM: string }> {
-  const keys = await generateKeyPair();
-  const root = new x509.X509Certificate(authority.certificatePEM);
-  const { key, algorithm } = await signingKey(authority.keyPEM);
-  const certificate = await x509.X509CertificateGenerator.create({
-    serialNumber: newSerial(),
-    subject: [{ CN: [hosts[0] ?? ''] }],
-    issuer: root.subjectName,
-    notBefore: new Date(validity.now_ms - backdate_ms),
-    notAfter: new Date(Math.min(validity.now_ms + validity.expiry_ms, root.notAfter.getTime())),
-    signingAlgorithm: algorithm,
-    publicKey: keys.publicKey,
-    signingKey: key,
-    extensions: [
-      new x509.BasicConstraintsExtension(false, undefined, true),
-      new x509.KeyUsagesExtension(x509.KeyUsageFlags.digitalSignature, true),
-      new x509.ExtendedKeyUsageExtension([x509.ExtendedKeyUsage.serverAuth]),
-      new x509.SubjectAlternativeNameExtension(
-        hosts.map((value) => ({ type: isIP(value) === 0 ? ('dns' as const) : ('ip' as const), value })),
-      ),
-      await x509.AuthorityKeyIdentifierExtension.create(root.publicKey),
-      await x509.SubjectKeyIdentifierExtension.create(keys.publicKey),
-    ],
-  });
-  return { certificatePEM: certificate.toString('pem'), keyPEM: await exportKey(keys.privateKey) };
+  const { publicKey, privateKey } = await generateKeyPair();
+  const extensions = [
+    new x509.BasicConstraintsExtension(false, undefined, true),
+    new x509.KeyUsagesExtension(x509.KeyUsageFlags.digitalSignature, true),
+    new x509.ExtendedKeyUsageExtension([x509.ExtendedKeyUsage.serverAuth]),
+    new x509.SubjectAlternativeNameExtension(
+      hosts.map((value) => ({ type: isIP(value) === 0 ? ('dns' as const) : ('ip' as const), value })),
+    ),
+  ];
+  const content = { subject: [{ CN: [hosts[0] ?? ''] }], publicKey, extensions };
+  const certificatePEM = await sign(authority, content, validity.now_ms, validity.now_ms + validity.expiry_ms);
+  return { certificatePEM, keyPEM: await exportKey(privateKey) };
 }
 
 /**
@@ -162,25 +168,12 @@ export async function createServerCertificate(
  * first of the two.
  */
 export async function crossSign(old: Authority, newRootPEM: string, now_ms: number): Promise<string> {
-  const [issuer, subject] = [new x509.X509Certificate(old.certificatePEM), new x509.X509Certificate(newRootPEM)];
-  const { key, algorithm } = await signingKey(old.keyPEM);
-  const certificate = await x509.X509CertificateGenerator.create({
-    serialNumber: newSerial(),
-    subject: subject.subjectName,
-    issuer: issuer.subjectName,
-    notBefore: new Date(now_ms - backdate_ms),
-    notAfter: new Date(Math.min(issuer.notAfter.getTime(), subject.notAfter.getTime())),
-    signingAlgorithm: algorithm,
-    publicKey: subject.publicKey,
-    signingKey: key,
-    extensions: [
-      new x509.BasicConstraintsExtension(true, 0, true),
-      new x509.KeyUsagesExtension(x509.KeyUsageFlags.keyCertSign | x509.KeyUsageFlags.cRLSign, true),
-      await x509.SubjectKeyIdentifierExtension.create(subject.publicKey),
-      await x509.AuthorityKeyIdentifierExtension.create(issuer.publicKey),
-    ],
-  });
-  return certificate.toString('pem');
+  const { subjectName: subject, publicKey, notAfter } = new x509.X509Certificate(newRootPEM);
+  const extensions = [
+    new x509.BasicConstraintsExtension(true, 0, true),
+    new x509.KeyUsagesExtension(x509.KeyUsageFlags.keyCertSign | x509.KeyUsageFlags.cRLSign, true),
+  ];
+  return sign(old, { subject, publicKey, extensions }, now_ms, notAfter.getTime());
 }
 
 /** Throws `invalid-argument` unless the user's root is exactly one valid, self-signed CA certificate, and `keyPEM` its key or ''. */

@@ -1,4 +1,5 @@
 import { isIPv4 } from 'node:net';
+import { groupBy } from '../../model/collections.js';
 import { ShoalError } from '../../model/errors.js';
 import { portsNetwork } from '../../model/network/per-node-networks.js';
 import { engineBindings_max, isIngressPort } from '../../model/service/published-ports.js';
@@ -66,12 +67,6 @@ export const targetOf = (port: Pick<PortConfig, 'TargetPort' | 'Protocol'>) => `
 /** The task's ingress ports by target; a target may be published several times. */
 export function ingressTargets(task: Task): Map<string, PortConfig[]> {
   return groupBy((task.Spec?.EndpointPorts ?? []).filter(isIngressPort), targetOf);
-}
-
-function groupBy<T>(items: readonly T[], keyOf: (item: T) => string): Map<string, T[]> {
-  const groups = new Map<string, T[]>();
-  for (const item of items) if (!groups.get(keyOf(item))?.push(item)) groups.set(keyOf(item), [item]);
-  return groups;
 }
 
 const kernelForwards = ({ acceptsTunnelTraffic = false, address }: NodeReachability) =>

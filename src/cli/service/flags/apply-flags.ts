@@ -9,6 +9,7 @@ import {
 } from '../../../model/service/port-syntax.js';
 import { isJob } from '../../../model/service/service-mode.js';
 import { publishedAddresses } from '../../../model/service/shoal-labels.js';
+import { splitPair } from '../../../model/text.js';
 import type { Flag, FlagValues } from '../../base/command-line/flag.js';
 import type { CommandContext } from '../../base/context.js';
 import { CliError } from '../../base/errors.js';
@@ -122,11 +123,7 @@ function applyLogDriver(task: TaskSpec, values: FlagValues): void {
   const words = (values.get(scalars.logOpt) ?? []).filter((word) => word !== '');
   if (!name && words.length === 0) return;
   const before: TaskSpec['LogDriver'] = name ? { Name: name } : (task.LogDriver ?? { Name: '' });
-  const given = words.map((word): [string, string] => {
-    const equals = word.indexOf('=');
-    return equals < 0 ? [word, ''] : [word.slice(0, equals), word.slice(equals + 1)];
-  });
-  const options = mergeMap(before.Options, [], given);
+  const options = mergeMap(before.Options, [], words.map(splitPair));
   task.LogDriver = Object.keys(options).length === 0 ? before : { ...before, Options: options };
 }
 

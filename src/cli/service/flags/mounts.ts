@@ -2,6 +2,7 @@ import { resolve } from 'node:path';
 import type { Mount } from '../../../model/api-types.js';
 import { bindRecursions } from '../../../model/service/bind-recursions.js';
 import { splitKeyValues } from '../../../model/shell-words.js';
+import { splitPair } from '../../../model/text.js';
 import { parseBoolean } from '../../base/command-line/flag.js';
 import { parseBytes } from '../../base/output/units.js';
 
@@ -133,8 +134,7 @@ function checkForcedReadOnly(mount: Mount): void {
 }
 
 function keyed(value: string): Record<string, string> {
-  const equals = value.indexOf('=');
-  return equals < 0 ? { [value]: '' } : { [value.slice(0, equals)]: value.slice(equals + 1) };
+  return Object.fromEntries([splitPair(value)]);
 }
 
 /** Removes mounts by target and adds others, which replace those at the same target. */

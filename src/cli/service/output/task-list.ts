@@ -1,5 +1,6 @@
 import type { Node, PortConfig, Service, Task } from '../../../model/api-types.js';
 import { formatHostIPs } from '../../../model/service/port-syntax.js';
+import { capital } from '../../../model/text.js';
 import { booleanFlag, type FlagValues } from '../../base/command-line/flag.js';
 import type { CommandContext } from '../../base/context.js';
 import { formatList, type ListFormat, listFormatFlag } from '../../base/output/list-format.js';
@@ -58,10 +59,6 @@ export const taskListing: ListFormat<Row> = {
     { name: 'Ports', header: 'PORTS', value: ({ task }) => hostPorts(task.Status?.PortStatus?.Ports ?? []) },
   ],
 };
-
-function capital(word: string): string {
-  return word.charAt(0).toUpperCase() + word.slice(1);
-}
 
 function hostPorts(ports: readonly PortConfig[]): string {
   return ports

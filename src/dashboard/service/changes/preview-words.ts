@@ -1,3 +1,4 @@
+import { groupBy } from '../../../model/collections.js';
 import { countOf } from '../../data/format.js';
 import type { PreviewObject } from '../api-objects.js';
 
@@ -49,16 +50,6 @@ function onNodes(tasks: readonly PreviewedTask[], field: 'FromNode' | 'ToNode'):
   const names = [...new Set(tasks.map((task) => task[field] ?? ''))].filter(Boolean).sort();
   if (names.length === 0 || names.length > 4) return '';
   return ` on ${new Intl.ListFormat('en').format(names)}`;
-}
-
-function groupBy<T>(items: readonly T[], keyOf: (item: T) => string): Map<string, T[]> {
-  const groups = new Map<string, T[]>();
-  for (const item of items) {
-    const group = groups.get(keyOf(item));
-    if (group) group.push(item);
-    else groups.set(keyOf(item), [item]);
-  }
-  return groups;
 }
 
 /** Whether the service does not answer for a while: its only task stops before the successor starts. */

@@ -2,6 +2,7 @@ import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
 import type { ServiceRow } from '../../../api/dashboard/live-data.js';
 import { concealValue } from '../../../model/access/secret-text.js';
+import { splitPair } from '../../../model/text.js';
 import { Facts, Section } from '../../components/page.js';
 import { bytesText, commandLine, countOf, numberText } from '../../data/format.js';
 import { useCluster } from '../../data/live-connection.js';
@@ -110,8 +111,7 @@ function Environment({ variables }: { variables: readonly string[] }) {
     <List
       title="Environment"
       items={variables.map((variable) => {
-        const equals = variable.indexOf('=');
-        const [name, value] = equals < 0 ? [variable, ''] : [variable.slice(0, equals), variable.slice(equals + 1)];
+        const [name, value] = splitPair(variable);
         const isSecret = concealValue(name, value) !== value;
         return [
           name,

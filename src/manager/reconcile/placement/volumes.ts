@@ -1,3 +1,4 @@
+import { groupBy } from '../../../model/collections.js';
 import { isEnabled } from '../../../model/feature-level.js';
 import { volumePlacementOf } from '../../../model/service/local-volumes.js';
 import type { Mount, Task, TaskSpec, Volume } from '../../../model/types.js';
@@ -99,14 +100,7 @@ export class VolumePlacement {
   }
 
   #dataOf(serviceName: string, source: string): readonly ReplicaData[] {
-    if (this.#dataByUse === undefined) {
-      this.#dataByUse = new Map();
-      for (const data of this.#currentData()) {
-        const key = `${data.source}/${data.replica.serviceName}`;
-        if (!this.#dataByUse.has(key)) this.#dataByUse.set(key, []);
-        this.#dataByUse.get(key)!.push(data);
-      }
-    }
+    this.#dataByUse ??= groupBy(this.#currentData(), (data) => `${data.source}/${data.replica.serviceName}`);
     return this.#dataByUse.get(`${source}/${serviceName}`) ?? [];
   }
 

@@ -9,9 +9,9 @@ import {
   parseSize,
   parseSwapLimit,
   parseTruth,
-  splitPair,
   type ValueParser,
 } from '../../labels/label-values.js';
+import { splitPair } from '../../text.js';
 import { parseDeviceRequests } from './device-requests.js';
 import { parseDeviceRates, parseDeviceRules, parseDevices, parseDeviceWeights } from './devices.js';
 import type { EngineHostOptions, EngineOptions } from './engine-options.js';

@@ -1,5 +1,6 @@
-import { parseJSONValue, splitPair } from '../../labels/label-values.js';
+import { parseJSONValue } from '../../labels/label-values.js';
 import { splitKeyValues } from '../../shell-words.js';
+import { splitPair } from '../../text.js';
 import type { DeviceRequest } from './engine-options.js';
 
 const gpu = 'gpu';

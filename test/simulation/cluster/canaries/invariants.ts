@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { isLaterState } from '../../../../src/model/task/task-states.js';
 import type { Service, Task, TaskSpec } from '../../../../src/model/types.js';
-import { publishedRoutes } from '../../../../src/network/routes/published-routes.js';
 import type { View } from '../../../../src/store/view.js';
+import { publishedRoutes } from '../../../helpers/network/published-routes.js';
 
 export const duration_ms = 30_000;
 export const share_percent = 20;

@@ -1,9 +1,9 @@
 import { isDeepStrictEqual } from 'node:util';
 import { isLaterState } from '../../../../src/model/task/task-states.js';
 import type { Node, Service, Task } from '../../../../src/model/types.js';
-import { publishedRoutes } from '../../../../src/network/routes/published-routes.js';
 import { objectKinds } from '../../../../src/store/kinds.js';
 import type { View } from '../../../../src/store/view.js';
+import { publishedRoutes } from '../../../helpers/network/published-routes.js';
 import type { Cluster } from '../cluster.js';
 import { taskOf } from '../hosts/engine.js';
 import { isJob } from '../workload/service-features.js';

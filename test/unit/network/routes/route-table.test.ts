@@ -3,10 +3,10 @@ import fc from 'fast-check';
 import { complete } from '../../../../src/model/encoding/codec.js';
 import type { Service, Task } from '../../../../src/model/types.js';
 import { DesiredRoutes } from '../../../../src/network/routes/desired-routes.js';
-import { publishedRoutes } from '../../../../src/network/routes/published-routes.js';
 import { RouteTable } from '../../../../src/network/routes/route-table.js';
 import type { ObjectKind, ObjectTypes } from '../../../../src/store/kinds.js';
 import type { Change, Commit, View } from '../../../../src/store/view.js';
+import { publishedRoutes } from '../../../helpers/network/published-routes.js';
 
 /** As much of a store as routes read. */
 class Objects implements View {
