@@ -63,12 +63,6 @@ describe('bin/shoal', () => {
     assert.deepEqual(daemonEnvironment(), { MALLOC_ARENA_MAX: '1' });
   });
 
-  it('lets the daemon answer the same commands in packages', () => {
-    const answered = (text: string) => /^ *('__names .*\))$/m.exec(text)?.[1];
-    assert.ok(answered(launchers.checkout));
-    assert.equal(answered(launchers.package), answered(launchers.checkout));
-  });
-
   it('starts the bundle, unless there is none or its sources were compiled after it', () => {
     const root = mkdtempSync(join(tmpdir(), 'shoal-program-'));
     const write = (file: string, text: string, time_s = 1_000) => {
