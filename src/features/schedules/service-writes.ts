@@ -61,15 +61,13 @@ export function withNextIteration(
       ScheduleStatus: scheduleOf(after) && !hasOtherTimes(before, after) ? before.ScheduleStatus : null,
     };
     if (!isCronjob(after.Spec)) return service;
-    const isBetweenRuns =
-      isEndingCronjob(after.Spec) &&
-      service.JobStatus === null &&
-      ![...view.tasksOfService(after.ID)].some(isDesiredUp);
+    const ends = service.JobStatus === null ? isEndingCronjob(after.Spec) : !isForced;
+    const isBetweenRuns = ends && ![...view.tasksOfService(after.ID)].some(isDesiredUp);
     return {
       ...(isForced ? withKeptRollback(service, before) : service),
       ...(isRollback && withForceUpdate(service, forceUpdateOf(before))), // another one would be a run
       ...(after.Spec?.Mode?.Replicated?.Replicas === 0 && { ImportedRun: undefined }), // scaling it up again runs it
-      ...(isBetweenRuns && { UpdateStatus: completedUpdate(now) }),
+      ...(isBetweenRuns && { UpdateStatus: completedUpdate(now), JobStatus: service.JobStatus && before.JobStatus }),
     };
   }
   const service: Service = {

@@ -37,6 +37,8 @@ function serviceProblem(pair: ServicePair, isUnderWay: boolean): string | undefi
   const { name, docker, shoal } = pair;
   if (shoal !== undefined && !shoal.isHeld && !(isUnderWay && hasMoved(pair)))
     return `both clusters have a service of this name. Remove one: shoal service rm ${name}, or docker service rm ${name}`;
+  if (pair.method !== 'job' && docker.spec.Labels?.['shoal.schedule'] !== undefined)
+    return `it always runs, and its label would make it a scheduled job: docker service update --label-rm shoal.schedule ${name}`;
   if (docker.unfinishedUpdate === 'paused')
     return `its update is paused. Finish it, or go back to what works: docker service rollback ${name}`;
   const replicas = docker.spec.Mode?.Replicated?.Replicas ?? Number.POSITIVE_INFINITY;

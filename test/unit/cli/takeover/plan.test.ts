@@ -351,6 +351,11 @@ describe('a takeover of services that a cluster starts by itself', () => {
     assert.deepEqual(world.docker.service('nightly').Spec, nightly);
   });
 
+  it('refuses a running service that would get tasks only by its schedule here', () => {
+    const world = new SimulatedTakeover([{ ...plain, Labels: { 'shoal.schedule': '@daily' } }]);
+    assert.match(problems(world), /^service nightly: it always runs, .* --label-rm shoal\.schedule nightly$/);
+  });
+
   it('takes autoscaling from a service for as long as it is limited, and waits for the tasks of an idle one', () => {
     const world = new SimulatedTakeover([api]);
     finish(world, forward);

@@ -312,10 +312,11 @@ describe('a service with a schedule', () => {
       });
     const imageOfRollback = () => cluster.service('old').PreviousSpec?.TaskTemplate?.ContainerSpec?.Image;
 
-    for (const Mode of [spec.Mode, { Global: {} }]) {
+    for (const Mode of [spec.Mode, { Global: {} }, { ReplicatedJob: {} }]) {
       it(`takes no run for an update, and no update for a run: ${Object.keys(Mode)}`, () => {
         cluster.taskOutcome = () => 'complete';
         cluster.declare('old', labels, { ...spec, Mode });
+        cluster.settleNow();
         cluster.pass(hour + minute);
         const count = cluster.tasks('old').length;
         setImage('job:2');
