@@ -17,7 +17,7 @@ const gauge = (help: string, labels: readonly string[] = [], openLabels = labels
 const byState = (help: string) => gauge(help, ['state'], []);
 const ofService = (help: string) => gauge(help, ['service']);
 
-/** What features measure of each service. */
+/** What features measure of each service. Their names get a type of their own, so that a misspelt name of the core still does not compile. */
 export const featureGauges = featureStatuses
   .flatMap(({ gauges = {} }) => Object.entries(gauges))
   .map(([name, described]) => [name as string & { isOfFeature: true }, described] as const);
