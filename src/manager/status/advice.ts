@@ -1,6 +1,9 @@
+import { constrainedValue } from '../../model/node/constraints.js';
+import { nodeDisplayName } from '../../model/node/node-names.js';
 import type { ReasonCode } from '../../model/reasons/codes.js';
-import { reasonCodeOf } from '../../model/reasons/reasons.js';
+import { hasReason, reasonCodeOf } from '../../model/reasons/reasons.js';
 import type { Task } from '../../model/types.js';
+import type { View } from '../../store/view.js';
 
 const volumeAdvice =
   'The task needs the volume as the service describes it. The command shoal volume ls shows what the nodes have.';
@@ -13,6 +16,7 @@ const adviceByCode: Readonly<Partial<Record<ReasonCode, string>>> = {
     'Each task reserves more CPU or memory than a node has left. Reserve less, remove other tasks, or add a node.',
   'shoal-version': versionAdvice,
   'engine-version': versionAdvice,
+  privileges: 'Allow them on the nodes that may run it, by that label.',
   gpu: 'The service needs a GPU, which no node with room has.',
   plugin: 'No node has the volume or network plugin that the service needs. Install it.',
   constraint: 'No node fits the placement constraints of the service. Label a node, or change them.',
@@ -26,6 +30,7 @@ const adviceByCode: Readonly<Partial<Record<ReasonCode, string>>> = {
   'volume-unshared': volumeAdvice,
   'volume-different': volumeAdvice,
   'volume-in-use': 'Two containers must not write to one volume at once.',
+  'port-in-use': 'Another program or container of the node has the port. Free it, or publish another.',
   dependency: 'It starts once the other service is that far.',
   'dependency-missing': 'Create that service, or remove the dependency.',
   'address-in-use': 'Another task has the address that it asks for.',
@@ -41,13 +46,37 @@ const adviceByExitCode: Readonly<Record<number, string>> = {
   139: 'It crashed with a memory error.',
 };
 
-export const adviceFor = ({ Status }: Task): string => adviceByCode[reasonCodeOf(Status) ?? 'no-node'] ?? '';
+function adviceByReason({ Status }: Task): string {
+  // The node with its data may be fine, and its volume not.
+  const code = hasReason(Status, 'volume-missing') ? 'volume-missing' : reasonCodeOf(Status);
+  return (code && adviceByCode[code]) ?? '';
+}
+
+/** What helps a task that waits. */
+export function adviceFor(view: View, task: Task): string {
+  return `${explainConstraints(view, task)} ${adviceByReason(task)}`.trim();
+}
+
+/** Which constraints a pending task's nodes fail, and what they have instead: `node.labels.disk==ssd fails on a (hdd), b (not set) and 2 more.` */
+function explainConstraints(view: View, { Status }: Task): string {
+  const unmet = Status?.Reasons.filter(({ Code }) => Code === 'constraint') ?? [];
+  const sentences = unmet.map(({ Facts: { constraint = '' }, NodeIDs, NodeCount }) => {
+    const key = constraint.split(/[=!]=/, 1)[0]!.trim();
+    const nodes = NodeIDs.flatMap((id) => view.get('Node', id) ?? []);
+    if (nodes.some((node) => constrainedValue(node, key) === undefined))
+      return `${constraint} fails: nodes have no ${key}.`;
+    const shown = nodes.map((node) => `${nodeDisplayName(node)} (${constrainedValue(node, key) || 'not set'})`).sort();
+    const others = NodeCount > shown.length ? ` and ${NodeCount - shown.length} more` : '';
+    return `${constraint} fails on ${shown.join(', ')}${others}.`;
+  });
+  return sentences.join(' ');
+}
 
 /** What is known about the last of `count` failures of a task. `mayBeMore`: earlier ones are no longer known. */
 export function explainFailure(task: Task, count = 1, mayBeMore = false): { Message: string; Remedy: string } {
   const times = count > 1 ? `failed ${mayBeMore ? 'at least ' : ''}${count} times, last` : 'failed';
   const { State, Err = '', ContainerStatus } = task.Status ?? {};
-  const advice = adviceFor(task);
+  const advice = adviceByReason(task);
   if (State === 'rejected' || advice !== '') {
     const Remedy = advice || 'The engine could not make its container.';
     return { Message: `${times}: ${Err || 'rejected by its node'}`, Remedy };

@@ -47,9 +47,9 @@ function explainSlot(slots: ServiceSlots, slot: SlotHistory): Omit<Shortage, 'Ta
     return { State: 'waiting', Message: `waiting for ${node}, which is down or takes no tasks`, Remedy: '' };
   }
   if (State === 'pending' && Err !== '')
-    return { State: 'waiting', Message: `waiting for a node: ${Err}`, Remedy: adviceFor(present) };
+    return { State: 'waiting', Message: `waiting for a node: ${Err}`, Remedy: adviceFor(slots.view, present) };
   if (State === 'starting' && Err !== '')
-    return { State: 'waiting', Message: `not started: it ${Err}`, Remedy: adviceFor(present) };
+    return { State: 'waiting', Message: `not started: it ${Err}`, Remedy: adviceFor(slots.view, present) };
   if (failure !== undefined) return failure;
   if (State === 'running')
     return { State: 'starting', Message: `on ${node}, which is down`, Remedy: 'It is replaced on another node.' };

@@ -28,6 +28,9 @@ export class StatusBoard {
       else if (kind === 'Node' && (before as Node)?.Status?.State !== (after as Node)?.Status?.State)
         for (const { ServiceID } of this.#view.tasksOfNode(id)) ids.add(ServiceID);
     }
+    // Why a task waits is told with the labels of nodes.
+    if (changes.some(({ kind }) => kind === 'Node'))
+      for (const [id, { waiting }] of this.#judgements) if (waiting.length > 0) ids.add(id);
     for (const id of ids) this.#judgements.delete(id);
     return ids;
   }
@@ -64,7 +67,7 @@ export class StatusBoard {
       Problems: [
         ...findClusterProblems(view, facts, now_ms),
         ...judgements.flatMap(({ problems }) => problems),
-        ...waitingProblems(judgements),
+        ...waitingProblems(view, judgements),
         ...featureStatuses.flatMap(({ problems }) => problems?.(view, now_ms) ?? []),
       ].sort(worstFirst),
       Services: judgements.map(({ health: { ID, Name, State, IsUp, Ready, Desired } }) => ({
@@ -80,7 +83,7 @@ export class StatusBoard {
 }
 
 /** Tasks of any services that wait for the same reason have the same remedy. */
-function waitingProblems(judgements: readonly Judgement[]): Problem[] {
+function waitingProblems(view: View, judgements: readonly Judgement[]): Problem[] {
   const groups = new Map<string, { count: number; services: Map<string, Task> }>();
   for (const { health, waiting } of judgements) {
     for (const task of waiting) {
@@ -100,7 +103,7 @@ function waitingProblems(judgements: readonly Judgement[]): Problem[] {
       Severity: 'warning',
       Message: `${countOf(count, 'task')} of ${abbreviatedList(names)} cannot get a node`,
       Details: isAlike ? (first.Status?.Err ?? '') : causes.join('. '),
-      Remedy: adviceFor(first),
+      Remedy: adviceFor(view, first),
       Facts: {
         reason,
         tasks: String(count),

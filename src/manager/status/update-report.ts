@@ -1,4 +1,4 @@
-import { factsOf, hasReason } from '../../model/reasons/reasons.js';
+import { factsOf, hasReason, reasonCodeOf } from '../../model/reasons/reasons.js';
 import type { Problem, UpdateReport } from '../../model/status/report.js';
 import { hasTaskFailed } from '../../model/status/rollout.js';
 import type { Service, Task, UpdateStatus } from '../../model/types.js';
@@ -9,12 +9,14 @@ import { isTaskWanted, runsOnLiveNode, type ServiceSlots, stateTimeOf } from './
 export function reportUpdate(slots: ServiceSlots): UpdateReport | undefined {
   const update = slots.service.UpdateStatus;
   if (!update?.State) return undefined;
-  const { State, StartedAt, Message, Reasons } = update;
+  const { State, StartedAt, Message } = update;
   const isStopped = State !== 'updating' && State !== 'completed';
   const task = isStopped ? findCulprit(slots, update) : undefined;
   const image = task?.Spec?.ContainerSpec?.Image.replace(/(?<=.)@sha256:.*/, '');
   const saysMore =
-    Reasons.some(({ Code }) => Code !== 'task-failed') || (isStopped && State !== 'rollback_completed' && !task);
+    hasReason(update, 'stop-first') ||
+    (reasonCodeOf(update) ?? 'task-failed') !== 'task-failed' ||
+    (isStopped && State !== 'rollback_completed' && !task);
   return {
     State,
     StartedAt,

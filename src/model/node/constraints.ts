@@ -43,29 +43,31 @@ export function satisfies(node: Node, constraints: readonly Constraint[]): boole
 }
 
 function satisfiesOne(node: Node, constraint: Constraint): boolean {
-  const key = constraint.key.toLowerCase();
-  const description = node.Description;
-  switch (key) {
+  const actual = constrainedValue(node, constraint.key);
+  if (actual === undefined) return false;
+  return constraint.key.toLowerCase() === 'node.ip' ? addressHolds(constraint, actual) : holds(constraint, actual);
+}
+
+/** What a constraint with this key is compared with; undefined for an unknown key. */
+export function constrainedValue({ ID, Spec, Status, Description }: Node, key: string): string | undefined {
+  const lowerKey = key.toLowerCase();
+  switch (lowerKey) {
     case 'node.id':
-      return holds(constraint, node.ID);
+      return ID;
     case 'node.hostname':
-      return holds(constraint, description?.Hostname ?? '');
+      return Description?.Hostname ?? '';
     case 'node.role':
-      return holds(constraint, node.Spec?.Role ?? '');
+      return Spec?.Role ?? '';
     case 'node.ip':
-      return addressHolds(constraint, node.Status?.Addr ?? '');
+      return Status?.Addr ?? '';
     case 'node.platform.os':
-      return holds(constraint, description?.Platform?.OS ?? '');
+      return Description?.Platform?.OS ?? '';
     case 'node.platform.arch':
-      return holds(constraint, description?.Platform?.Architecture ?? '');
+      return Description?.Platform?.Architecture ?? '';
   }
-  if (key.startsWith(nodeLabels)) {
-    return holds(constraint, labelValue(node.Spec?.Labels, constraint.key.slice(nodeLabels.length)));
-  }
-  if (key.startsWith(engineLabels)) {
-    return holds(constraint, labelValue(description?.Engine?.Labels, constraint.key.slice(engineLabels.length)));
-  }
-  return false;
+  if (lowerKey.startsWith(nodeLabels)) return labelValue(Spec?.Labels, key.slice(nodeLabels.length));
+  if (lowerKey.startsWith(engineLabels)) return labelValue(Description?.Engine?.Labels, key.slice(engineLabels.length));
+  return undefined;
 }
 
 /** A missing label counts as empty. Names come from users, so inherited properties such as `constructor` must not match. */

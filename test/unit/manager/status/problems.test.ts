@@ -101,6 +101,22 @@ describe('the status of a cluster', () => {
     assert.match(Remedy, /Label a node/);
   });
 
+  it('explains a constraint by what the nodes have now', () => {
+    world.setNode('node1', { Labels: { disk: 'hdd' } });
+    world.create('web', 1, { TaskTemplate: { Placement: { Constraints: ['node.labels.disk == ssd'] } } });
+    world.settle();
+    const board = new StatusBoard(world.store);
+    world.store.watch(({ changes }) => board.forget(changes));
+    const remedy = () => board.judge(world.service('web'), world.now).health.Shortages[0]!.Remedy;
+    assert.match(remedy(), /^node.labels.disk == ssd fails on node1 \(hdd\), node2 \(not set\).*\. No node fits/);
+    assert.equal(problems()[0]?.Remedy, remedy());
+    world.setNode('node1', { Labels: { disk: 'SDD' } });
+    assert.match(remedy(), /on node1 \(SDD\)/);
+    world.create('api', 1, { TaskTemplate: { Placement: { Constraints: ['node.label.disk==ssd'] } } });
+    world.settle();
+    assert.match(problems()[0]!.Remedy, /^node.label.disk==ssd fails: nodes have no node.label.disk\./);
+  });
+
   it('has an update that cannot get a node, although the service is up', () => {
     world.create('web', 1, { UpdateConfig: { Order: 'start-first' } });
     world.settle();

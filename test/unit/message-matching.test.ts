@@ -1,0 +1,45 @@
+import assert from 'node:assert/strict';
+import { readdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { packageRoot } from '../../src/model/package-root.js';
+
+const sentence = String.raw`(?:\b(?:Err|Message|message)|\.(?:answer|error|Reason|StopFirstReason)|messageOf\(\w+\))`;
+const matching = new RegExp(
+  [
+    String.raw`${sentence}(?: \?\? '')?\)?\??\.(?:startsWith|endsWith|includes|match)\(`,
+    String.raw`${sentence}(?: \?\? '')?\)?\.split\((?!'\\n')`,
+    String.raw`\.(?:test|exec)\([\w.?]*${sentence}`,
+    String.raw`${sentence} [!=]== (?:'[^']|\w+(?:Text|Message)\b)`,
+  ].join('|'),
+);
+
+/** Whose texts they read, which have no codes. */
+const readersOfOthers: Readonly<Record<string, string>> = {
+  'api/volumes/engine-usage.ts': 'the engine',
+  'cli/swarm/init.ts': "Docker's Swarm mode",
+  'compose/document.ts': 'the parser of YAML',
+  'features/migration/import/read-swarm.ts': "Docker's Swarm mode",
+  'features/migration/takeover/run-steps.ts': "Docker's Swarm mode",
+  'manager/event-store/redis-event-store.ts': 'Redis',
+  'worker/engine/docker-engine.ts': 'the engine',
+  'worker/networks/engine-bridges.ts': 'the engine',
+  'worker/secrets/assigned-data.ts': "Go's form of errors in templates",
+  'worker/tasks/outside-changes.ts': 'the engine',
+  'worker/tasks/task-container.ts': 'the engine',
+  'worker/tasks/task-end.ts': 'the engine',
+  'worker/tasks/task-image.ts': 'the engine',
+};
+
+describe('a message', () => {
+  it('is matched only where the text of another program enters: our own have reasons', () => {
+    const src = join(packageRoot(), 'src');
+    const matchers = readdirSync(src, { recursive: true, encoding: 'utf8' })
+      .filter((name) => /\.tsx?$/.test(name))
+      .filter((name) =>
+        readFileSync(join(src, name), 'utf8')
+          .split('\n')
+          .some((line) => !line.includes('typeof ') && matching.test(line)),
+      );
+    assert.deepEqual(matchers.sort(), Object.keys(readersOfOthers).sort());
+  });
+});
