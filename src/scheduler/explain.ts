@@ -2,6 +2,8 @@ import { type Explanation, explained, reason } from '../model/reasons/reasons.js
 import type { PlacementFilter } from './filters.js';
 import type { Candidate } from './nodes.js';
 
+/** A spec may have any number of constraints, and each of its waiting tasks stores the reasons. */
+const reasons_max = 10;
 const noNode = explained('no suitable node', reason('no-node', {}));
 
 /** Why no node can take a task, counted by reason, the most frequent first: what Docker writes into the task's error. */
@@ -33,6 +35,6 @@ function failuresOf(
   if (found.length === 0) return undefined;
   return {
     text: found.map(({ filter, nodes }) => filter.text(nodes.length)).join('; '),
-    reasons: found.flatMap(({ filter, nodes }) => filter.reasons(nodes)),
+    reasons: found.flatMap(({ filter, nodes }) => filter.reasons(nodes)).slice(0, reasons_max),
   };
 }

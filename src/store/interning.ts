@@ -1,5 +1,6 @@
+import { isDeepStrictEqual } from 'node:util';
 import { taskStates } from '../model/task/task-states.js';
-import type { Task } from '../model/types.js';
+import type { Reason, Task } from '../model/types.js';
 
 // Most parts of a hundred thousand tasks are equal, and are stored once. This saves most of their memory, and most of the garbage
 // collector's work while tasks are created and change by the thousand.
@@ -40,6 +41,8 @@ function labelsOf(labels: Record<string, string>): Record<string, string> {
  */
 export class TaskInterner {
   private readonly texts = new StringPool();
+  /** Tasks that wait for the same come one after the other. */
+  private lastReasons: Reason[] = [];
 
   /** For a task that was just decoded from an entry or a snapshot. */
   intern(task: Task): void {
@@ -68,7 +71,9 @@ export class TaskInterner {
     Status.AppliedAt = texts.intern(Status.AppliedAt);
     Status.RunningAt = texts.intern(Status.RunningAt);
     Status.Timestamp = texts.intern(Status.Timestamp);
-    Status.Reasons = itemsOf(Status.Reasons);
+    if (Status.Reasons.length > 0 && !isDeepStrictEqual(Status.Reasons, this.lastReasons))
+      this.lastReasons = Status.Reasons;
+    Status.Reasons = Status.Reasons.length > 0 ? this.lastReasons : itemsOf(Status.Reasons);
     Status.Addresses = itemsOf(Status.Addresses);
   }
 }

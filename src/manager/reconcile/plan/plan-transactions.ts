@@ -16,10 +16,11 @@ export const operations_max = 2000;
 export const bytes_max = 2 * 2 ** 20;
 const taskOverhead_bytes = 300;
 const failure_bytes = 60;
+const reason_bytes = 200;
 
 /** Approximate size of a task in an entry, without its spec: an entry holds each spec once (src/store/transaction-codec.ts). */
-export function taskBytes({ Failures }: Task): number {
-  return taskOverhead_bytes + Failures.length * failure_bytes;
+export function taskBytes({ Failures, Status }: Task): number {
+  return taskOverhead_bytes + Failures.length * failure_bytes + (Status?.Reasons.length ?? 0) * reason_bytes;
 }
 
 /** Changes to an existing task. */

@@ -20,6 +20,16 @@ describe('the services endpoint', () => {
   };
   const versionOf = async (id: string) => (await api.call('GET', `/services/${id}`)).body.Version.Index;
 
+  it('names the wrong field of a refused spec as data', async () => {
+    const { body } = await api.call('POST', '/services/create', {
+      Name: 'web',
+      TaskTemplate: { ContainerSpec: { Image: '' } },
+    });
+    const [{ Code, Facts }] = body.Reasons;
+    assert.deepEqual([body.code, Code], ['invalid-argument', 'invalid-field']);
+    assert.match(Facts.field, /^(Spec\.)?TaskTemplate\.ContainerSpec\.Image$/);
+  });
+
   it('creates a service and shows it in Docker’s shape', async () => {
     const { status, body, headers } = await api.call('POST', '/v1.41/services/create', smallSpec('web'));
     assert.equal(status, 201);

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { newestLevel, featureLevelOf } from '../../../../../src/model/feature-level.js';
+import { featureLevelOf, newestLevel } from '../../../../../src/model/feature-level.js';
 import type { ServiceSpecInit } from '../../../../../src/model/types.js';
 import { mounting, VolumeHarness, volumeMount } from '../../../../helpers/manager/volume-harness.js';
 
@@ -43,6 +43,15 @@ describe('the reasons of a pending task', () => {
     cluster.create('other', 20);
     cluster.settle();
     assert.equal(cluster.desiredUp('web')[0], task);
+  });
+
+  it('are at most ten, and stored once for tasks that wait for the same', () => {
+    const others = Array.from({ length: 12 }, (_, at) => cluster.addNode(`other${at}`).ID);
+    const Constraints = [...others, 'node1', 'node2', 'node3'].map((id) => `node.id!=${id}`);
+    cluster.create('web', 2, { TaskTemplate: { Placement: { Constraints } } });
+    assert.equal(reasonsOf('web').length, 10);
+    const [first, second] = cluster.desiredUp('web');
+    assert.equal(first!.Status!.Reasons, second!.Status!.Reasons);
   });
 
   it('name the volume, the node that has it, and why that does not take the task', () => {

@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { reason } from '../../../../../src/model/reasons/reasons.js';
 import { isUpToDate } from '../../../../../src/model/service/background-writes.js';
 import type { ServiceSpecInit, Task, UpdateConfigInit } from '../../../../../src/model/types.js';
 import { ReconcileHarness } from '../../../../helpers/manager/reconcile-harness.js';
@@ -219,6 +220,7 @@ describe('a rolling update', () => {
     const failed = world.tasks('web').find((task) => task.Status?.State === 'failed')!;
     assert.equal(status()?.State, 'paused');
     assert.equal(status()?.Message, `update paused due to failure or early termination of task ${failed.ID}`);
+    assert.deepEqual(status()?.Reasons, [reason('task-failed', { task: failed.ID })]);
     assert.equal(old().length, 2);
   });
 
