@@ -15,6 +15,7 @@ const { metafile, outputFiles } = await build({
     shoal: 'dist/src/cli/main.js',
     'http-client': 'dist/src/lab/http-client.js', // a program of its own, in the client's network namespace
     'interim-dns': 'dist/src/network/dns/interim-program.js', // answers names while a daemon restarts
+    'read-compose': 'dist/src/features/stacks/pasted/reader-program.js', // reads pasted text for a daemon
   },
   outdir: folder,
   outExtension: { '.js': '.cjs' },
@@ -70,7 +71,8 @@ for (const { path, text } of outputFiles) {
   write(name, `${url}${code}//# sourceMappingURL=${name}.map\n`);
   write(`${name}.map`, map);
 }
-for (const name of ['shoal', 'http-client', 'interim-dns']) write(`${name}.js`, `import './${name}.cjs';\n`);
+for (const name of ['shoal', 'http-client', 'interim-dns', 'read-compose'])
+  write(`${name}.js`, `import './${name}.cjs';\n`);
 
 const licences = 'third-party-licences.txt';
 const dashboard = await buildDashboard(join(folder, 'ui'));

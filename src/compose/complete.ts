@@ -2,7 +2,7 @@ import type { PortConfig } from '../model/api-types.js';
 import { formatDuration } from '../model/units.js';
 import { errorAt } from './document.js';
 import { noteDifference, type Project, resolveProjectPath } from './project.js';
-import type { Model } from './schema.js';
+import type { ComposeVolume, Model } from './schema.js';
 import { type ComposeService, startedFirst, type WrittenService } from './schema-service.js';
 import type { Folders } from './surroundings.js';
 import { RefusedValue } from './validators.js';
@@ -34,6 +34,11 @@ export function completeService(project: Project, name: string, written: Written
 }
 
 /** A volume that is a folder of the node may name it by a relative path. */
+export function relativeDeviceOf({ driver, driver_opts: options }: ComposeVolume): string | undefined {
+  const device = options?.get('device');
+  return driver === 'local' && options?.get('o') === 'bind' && !device?.startsWith('/') ? device : undefined;
+}
+
 export function withAbsoluteDevices(
   volumes: Model['volumes'],
   folders: Folders,
@@ -41,12 +46,11 @@ export function withAbsoluteDevices(
 ): Model['volumes'] {
   const resolved = new Map(volumes);
   for (const [name, volume] of volumes) {
-    const { driver, driver_opts: options } = volume;
-    const device = options?.get('device');
-    if (driver !== 'local' || options?.get('o') !== 'bind' || device === undefined || device.startsWith('/')) continue;
+    const device = relativeDeviceOf(volume);
+    if (device === undefined) continue;
     resolved.set(name, {
       ...volume,
-      driver_opts: new Map(options).set('device', resolveProjectPath(device, folders)),
+      driver_opts: new Map(volume.driver_opts).set('device', resolveProjectPath(device, folders)),
     });
     onChange?.(name);
   }

@@ -35,7 +35,7 @@ export class ComposeDocument {
   /** Tags that mean nothing to Compose. */
   readonly unknownTags: readonly { tag: string; line: number }[];
   /** Variables that are not set, and have no default, with the keys of the text that they stand in. */
-  readonly #unset: { keys: readonly string[]; variable: string }[] = [];
+  readonly unset: { keys: readonly string[]; variable: string }[] = [];
 
   private constructor(
     readonly file: string,
@@ -90,12 +90,12 @@ export class ComposeDocument {
   }
 
   addUnset(variable: string, keys: readonly string[]): void {
-    this.#unset.push({ keys, variable });
+    this.unset.push({ keys, variable });
   }
 
   /** The unset variables in the text at `keys`, and in what is below it, unless that is a whole service. */
   unsetAt(keys: readonly string[]): string[] {
-    return this.#unset
+    return this.unset
       .filter((one) => keys.every((key, at) => one.keys[at] === key))
       .filter((one) => keys.length > 2 || one.keys.length === keys.length)
       .map(({ variable }) => variable);

@@ -120,10 +120,16 @@ async function resolveLabels(
   return new Map([...labels, ...(service.labels ?? [])]);
 }
 
+/** The file that a security option names, if any. */
+export function seccompFileOf(option: string): string | undefined {
+  const [, path = ''] = /^seccomp[:=](.*)$/s.exec(option) ?? [];
+  return ['', 'unconfined', 'builtin'].includes(path) || path.startsWith('{') ? undefined : path;
+}
+
 /** The nodes do not have the file of a seccomp profile, so its content is sent. */
 async function withSeccompProfile(context: EnvFileContext, directory: string, option: string): Promise<string> {
-  const [, path = ''] = /^seccomp[:=](.*)$/s.exec(option) ?? [];
-  if (path === '' || ['unconfined', 'builtin'].includes(path) || path.startsWith('{')) return option;
+  const path = seccompFileOf(option);
+  if (path === undefined) return option;
   const file = resolve(directory, path);
   const profile = await readReferencedFile(context, file);
   try {

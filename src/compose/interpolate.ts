@@ -14,6 +14,8 @@ export interface Variables {
   missing(variable: string, keys: readonly string[]): void;
   /** Called where `docker stack` makes another text of it. */
   differs?(text: string, keys: readonly string[]): void;
+  /** How a variable is set, if not as for the client. */
+  remedy?: string | undefined;
 }
 
 /** Looks up variables in `environment`, whatever their names are. */
@@ -94,7 +96,8 @@ class Template {
     const reason = this.replaced(rest);
     const text = `required variable ${variable} is missing a value${reason === '' ? '' : `: ${reason}`}`;
     if (this.keys === undefined) throw new ComposeError(`${text}; set it in the environment`);
-    throw new FieldError(this.keys, `${this.keys.join('.')}: ${text}; set it in the environment or in .env`);
+    const { remedy = 'set it in the environment or in .env' } = this.variables;
+    throw new FieldError(this.keys, `${this.keys.join('.')}: ${text}; ${remedy}`);
   }
 
   #missing(variable: string): string {

@@ -36,6 +36,19 @@ export interface LoadOptions {
   profiles?: readonly string[] | undefined;
   /** Used instead of Compose's rules for `extends`. */
   extend?: typeof extendService;
+  restrictions?: Restrictions;
+}
+
+/** Refuses what files must not have, by throwing, before that is followed up. */
+export interface Restrictions {
+  /** How a variable is set. */
+  remedy: string;
+  /** A file whose variables are replaced. */
+  checkVariables(document: ComposeDocument): void;
+  /** A file by itself, before it is merged with what it includes and extends. */
+  checkFile(document: ComposeDocument, file: ReturnType<typeof composeFile>): void;
+  /** All files together, before other files are read and paths are resolved. */
+  checkMerged(project: Project, services: Model['services']): void;
 }
 
 /**
@@ -45,11 +58,18 @@ export interface LoadOptions {
 export async function loadProject(
   context: Surroundings,
   files: readonly string[],
-  { skipInterpolation = false, envFiles, projectName, profiles, extend = extendService }: LoadOptions = {},
+  {
+    skipInterpolation = false,
+    envFiles,
+    projectName,
+    profiles,
+    extend = extendService,
+    restrictions,
+  }: LoadOptions = {},
 ): Promise<Project> {
   if (files.length === 0) throw new ComposeError('Specify a Compose file (with --compose-file)');
   const directory = dirname(resolve(context.directory, files[0]!));
-  const loader = new ProjectLoader(context, skipInterpolation, extend);
+  const loader = new ProjectLoader(context, skipInterpolation, extend, restrictions);
   const variables = await readProjectEnvironment(loader, directory, context.env, envFiles);
   const documents = await loader.parse(files);
   const [first] = documents;
@@ -69,6 +89,7 @@ export async function loadProject(
     extensions: Object.assign({}, ...loader.documents.map(({ root }) => plainExtensions(root))),
     notes: loader.notes,
   };
+  restrictions?.checkMerged(project, services);
   project.volumes = withAbsoluteDevices(project.volumes, project, (key) =>
     noteDifference(project, ['volumes', key, 'driver_opts', 'device'], differences.relativeDevice),
   );
@@ -102,6 +123,7 @@ class ProjectLoader implements ServiceFileContext {
     private readonly context: Surroundings,
     private readonly skipInterpolation: boolean,
     private readonly extend: typeof extendService,
+    private readonly restrictions: Restrictions | undefined,
   ) {}
 
   get env(): Surroundings['env'] {
@@ -169,6 +191,7 @@ class ProjectLoader implements ServiceFileContext {
     const read = withPlace(document, () =>
       composeFile(this.#interpolated(document, environment), this.#fieldPath(document)),
     );
+    this.restrictions?.checkFile(document, read);
     let included = modelOf({});
     for (const entry of read.include ?? []) {
       const next = await this.#include(entry, scope, including).catch((thrown) => failAt(document, thrown));
@@ -240,6 +263,7 @@ class ProjectLoader implements ServiceFileContext {
     for (const key of sections) {
       if (Object.hasOwn(root, key)) root[key] = this.#replaceVariables(document, root[key], [key], environment);
     }
+    this.restrictions?.checkVariables(document);
     return root;
   }
 
@@ -260,7 +284,7 @@ class ProjectLoader implements ServiceFileContext {
       this.missing(document.file, name);
       document.addUnset(name, at);
     };
-    return interpolate(value, { lookUp, missing, differs: note }, keys);
+    return interpolate(value, { lookUp, missing, differs: note, remedy: this.restrictions?.remedy }, keys);
   }
 }
 

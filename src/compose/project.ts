@@ -45,3 +45,14 @@ export function isOfProfiles({ profiles = [] }: ComposeService, requested: reado
 export function noteDifference({ notes, documents }: Project, keys: readonly string[], text: string): void {
   notes.add(text, keys, placeOf(documents, keys));
 }
+
+/** Keeps the services without a profile and those with a requested one; `skipped` are the others. */
+export function selectProfiles(
+  project: Project,
+  requested: readonly string[],
+): { project: Project; skipped: string[] } {
+  const services = [...project.services];
+  const isSelected = ([, service]: (typeof services)[number]) => isOfProfiles(service, requested);
+  const skipped = services.filter((entry) => !isSelected(entry)).map(([name]) => name);
+  return { project: { ...project, services: new Map(services.filter(isSelected)) }, skipped };
+}

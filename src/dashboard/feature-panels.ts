@@ -19,5 +19,9 @@ export interface PageEntry {
 export interface FeaturePanels {
   /** On the first page of each service. */
   Service?: ComponentType<{ service: ServiceRow; details: ServiceObject }>;
+  /** On the page of each stack. */
+  Stack?: ComponentType<{ stack: string }>;
+  /** Beside the title of that page; without `stack`, of the list of all. */
+  StackAction?: ComponentType<{ stack?: string | undefined }>;
   pages?: readonly PageEntry[];
 }

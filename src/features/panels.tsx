@@ -1,3 +1,4 @@
 // The parts of features in the dashboard: `FeaturePanels` each.
 export { autoscalingPanels } from './autoscaling/panel.js';
 export { schedulePanels } from './schedules/panel.js';
+export { stackPanels } from './stacks/panel.js';

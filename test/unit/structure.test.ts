@@ -22,7 +22,7 @@ const src = join(root, 'src');
 const mayImport: Record<string, readonly string[]> = {
   model: [],
   template: ['model'],
-  compose: ['model', 'template', 'cli'],
+  compose: ['model', 'template'],
   raft: ['model'],
   store: ['model', 'raft'], // the store is the state machine that Raft's interface asks for
   scheduler: ['model'],
@@ -220,6 +220,12 @@ describe('the structure of the sources', () => {
     );
   });
 
+  it('lets compose files reach the disk and the environment through their surroundings only', () => {
+    const reached = /'(node:)?(fs|os|child_process)[/']|\bprocess\.[a-z]/;
+    const wrong = files.filter((file) => folderOf(file) === 'compose' && reached.test(readFileSync(file, 'utf8')));
+    assert.deepEqual(wrong.map(fromRoot), []);
+  });
+
   it('leaves no note for later in the sources', () => {
     const wrong = files.filter((file) => /\b(TODO|FIXME|XXX|HACK)\b|not implemented/i.test(readFileSync(file, 'utf8')));
     assert.deepEqual(
@@ -261,6 +267,7 @@ describe('the structure of the sources', () => {
       'cli/reference/write',
       'lab/load-generator',
       'lab/http-client',
+      'features/stacks/pasted/reader-program',
       'network/dns/interim-program',
     ].map((name) => `src/${name}.ts`);
     programs.push('src/dashboard/main.tsx');

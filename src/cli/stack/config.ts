@@ -3,10 +3,10 @@ import { planStack } from '../../compose/convert/plan.js';
 import { withPreStartJobs } from '../../compose/convert/pre-start.js';
 import { loadProject } from '../../compose/load.js';
 import { printProject } from '../../compose/print.js';
-import { requestedProfiles } from '../../compose/project.js';
+import { requestedProfiles, selectProfiles } from '../../compose/project.js';
 import type { CommandSpec } from '../base/command-line/command.js';
 import { booleanFlag } from '../base/command-line/flag.js';
-import { composeFilesOf, envFileFlag, profileFlag, projectFlags, selectProfiles } from './project-flags.js';
+import { composeFilesOf, envFileFlag, profileFlag, projectFlags } from './project-flags.js';
 import { surroundingsOf } from './surroundings.js';
 
 const skipInterpolationFlag = booleanFlag('skip-interpolation', 'Skip interpolation and output only merged config');

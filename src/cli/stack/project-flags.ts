@@ -1,6 +1,6 @@
 import { keysWithPreStartJobs, withPreStartJobs } from '../../compose/convert/pre-start.js';
 import { loadProject } from '../../compose/load.js';
-import { isOfProfiles, type Project, requestedProfiles } from '../../compose/project.js';
+import { type Project, requestedProfiles, selectProfiles } from '../../compose/project.js';
 import { type FlagValues, listFlag } from '../base/command-line/flag.js';
 import type { CommandContext } from '../base/context.js';
 import { type FormerReading, formerReadings, type Reload, withRepeatableInput } from './readings/former-readings.js';
@@ -65,15 +65,4 @@ export async function loadSelectedProject(
     names: keysWithPreStartJobs(loaded),
     readings: () => formerReadings(repeatable, loaded, options.envFiles ?? [], reload),
   };
-}
-
-/** Keeps the services without a profile and those with a requested one; `skipped` are the others. */
-export function selectProfiles(
-  project: Project,
-  requested: readonly string[],
-): { project: Project; skipped: string[] } {
-  const services = [...project.services];
-  const isSelected = ([, service]: (typeof services)[number]) => isOfProfiles(service, requested);
-  const skipped = services.filter((entry) => !isSelected(entry)).map(([name]) => name);
-  return { project: { ...project, services: new Map(services.filter(isSelected)) }, skipped };
 }

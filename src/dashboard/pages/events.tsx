@@ -32,12 +32,13 @@ export function EventsPage() {
             title: 'What happened',
             isWide: true,
             render: ({ text, isProblem, by }) => (
-              <span title={by ? `${text} by ${by}` : text}>
+              <span title={text}>
                 {isProblem ? <Status tone="bad">{text}</Status> : text}
-                {by && <span class="muted"> by {by}</span>}
+                {by && <span class="on-phone muted">by {by}</span>}
               </span>
             ),
           },
+          { title: 'By', isSecondary: true, sortBy: ({ by }) => by ?? '', render: ({ by }) => by },
         ]}
       />
     </Page>

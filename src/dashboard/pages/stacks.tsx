@@ -1,5 +1,5 @@
 import type { ServiceRow } from '../../api/dashboard/live-data.js';
-import { ComposeFile } from '../components/compose-file.js';
+import * as features from '../../features/panels.js';
 import { Empty, Facts, Page, Section } from '../components/page.js';
 import { SearchBox, useSearch } from '../components/search-box.js';
 import { Replicas, UpdateStatus } from '../components/status.js';
@@ -8,6 +8,9 @@ import { DayAndTime } from '../components/time.js';
 import { compareTexts } from '../data/cluster-state.js';
 import { useCluster } from '../data/live-connection.js';
 import { pageAddress } from '../data/route.js';
+import type { FeaturePanels } from '../feature-panels.js';
+
+const panels = Object.entries<FeaturePanels>(features);
 
 export function StacksPage({ path: [stack] }: { path: readonly string[] }) {
   return stack === undefined ? <StackList /> : <StackDetails name={stack} />;
@@ -21,7 +24,15 @@ function StackList() {
     (a, b) => Number(a === '') - Number(b === '') || compareTexts(a, b),
   );
   return (
-    <Page title="Services" aside={<SearchBox label="Search services" />}>
+    <Page
+      title="Services"
+      aside={
+        <>
+          <StackActions />
+          <SearchBox label="Search services" />
+        </>
+      }
+    >
       {names.length === 0 && (
         <Empty>{cluster.list('services').length === 0 ? <FirstService /> : 'No service matches.'}</Empty>
       )}
@@ -36,6 +47,10 @@ function StackList() {
       ))}
     </Page>
   );
+}
+
+function StackActions({ stack }: { stack?: string }) {
+  return <>{panels.map(([key, { StackAction }]) => StackAction && <StackAction key={key} stack={stack} />)}</>;
 }
 
 function FirstService() {
@@ -53,7 +68,11 @@ function StackDetails({ name }: { name: string }) {
   const networks = cluster.list('networks').filter(ofStack);
   const files = [...cluster.list('secrets'), ...cluster.list('configs')].filter(ofStack);
   return (
-    <Page title={name} parents={[{ title: 'Services', address: pageAddress('stacks') }]}>
+    <Page
+      title={name}
+      parents={[{ title: 'Services', address: pageAddress('stacks') }]}
+      aside={services.length > 0 && <StackActions stack={name} />}
+    >
       <Facts
         facts={[
           [
@@ -74,7 +93,7 @@ function StackDetails({ name }: { name: string }) {
       <Section title="Services">
         <ServiceTable services={services} />
       </Section>
-      <ComposeFile stack={name} />
+      {panels.map(([key, { Stack }]) => Stack && <Stack key={key} stack={name} />)}
     </Page>
   );
 }
@@ -112,7 +131,7 @@ function ServiceTable({ services }: { services: readonly ServiceRow[] }) {
         },
         {
           title: 'Runs',
-          width: 150,
+          width: 215,
           isSecondary: true,
           sortBy: ({ mode }) => mode,
           render: ({ mode, health }) => (health.NextStart ? <NextRun time={health.NextStart} /> : mode),

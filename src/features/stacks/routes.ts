@@ -10,11 +10,13 @@ import { composeFileOf } from './export/compose-file.js';
 import { shownHistory } from './history/deployments.js';
 import { rollBackStack } from './history/roll-back.js';
 import { deployment_bytes_max } from './limits.js';
+import { deployText } from './pasted/deploy-text.js';
 
 const path = '/shoal/stacks/{name}';
 
 export const stackRoutes: readonly Route[] = [
   { method: 'GET', pattern: `${path}/compose`, access: 'viewers', handle: sendComposeFile },
+  { method: 'POST', pattern: `${path}/compose`, access: 'operators', handle: deployText, supportsDryRun: true },
   { method: 'GET', pattern: `${path}/history`, access: 'viewers', handle: sendHistory },
   { method: 'POST', pattern: `${path}/deploy`, access: 'operators', handle: deploy, supportsDryRun: true },
   { method: 'POST', pattern: `${path}/rollback`, access: 'operators', handle: rollBack, supportsDryRun: true },

@@ -5,7 +5,8 @@ import { describePreview, hasInterruption } from './preview-words.js';
 const tasksShown_max = 200;
 
 /** What a dry run has found: the changed fields, what happens in words, and each task on demand. `service`: the changed one, by name. */
-export function PreviewDetails({ preview, service = '' }: { preview: PreviewObject; service?: string | undefined }) {
+export function PreviewDetails(props: { preview: PreviewObject; service?: string | undefined; hasTasks?: boolean }) {
+  const { preview, service = '', hasTasks = true } = props;
   const { Changes: changes = [], Tasks: tasks = [], Warnings: warnings = [] } = preview;
   const affected = tasks.filter(({ Action }) => Action !== 'keep');
   return (
@@ -29,9 +30,7 @@ export function PreviewDetails({ preview, service = '' }: { preview: PreviewObje
         </table>
       )}
       <ul class="consequences">
-        {describePreview(preview, service).map((sentence) => (
-          <li key={sentence}>{sentence}</li>
-        ))}
+        {hasTasks && describePreview(preview, service).map((sentence) => <li key={sentence}>{sentence}</li>)}
         {hasInterruption(preview, service) && (
           <li class="warning">It has one task only, so it does not answer while that is replaced.</li>
         )}

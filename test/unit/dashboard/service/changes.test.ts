@@ -90,7 +90,7 @@ describe('changes in the dashboard', () => {
     await setLabel('through the socket');
     await alice.getByText(/ago by socket of node-1$/).waitFor();
     await alice.goto(`${dashboard.url}#/events?search=alice`);
-    await alice.getByRole('row', { name: /whoami.* by alice/ }).waitFor();
+    await alice.getByRole('row', { name: /whoami.* alice/ }).waitFor();
     await alice.close();
   });
 

@@ -1,15 +1,13 @@
 import { useState } from 'preact/hooks';
-import { request } from '../data/api.js';
-import { Section } from './page.js';
+import { Section } from '../../../dashboard/components/page.js';
+import { loadComposeFile } from './requests.js';
 
 /** What the stack consists of now, as a compose file: loaded when it is opened. */
 export function ComposeFile({ stack }: { stack: string }) {
   const [text, setText] = useState('');
   const load = (event: Event) => {
     if (!(event.currentTarget as HTMLDetailsElement).open) return;
-    request('GET', `/shoal/stacks/${encodeURIComponent(stack)}/compose`)
-      .then((response) => response.text())
-      .then(setText, (error: Error) => setText(error.message));
+    loadComposeFile(stack).then(setText, (error: Error) => setText(error.message));
   };
   return (
     <Section title="Compose file">

@@ -1,0 +1,124 @@
+import { useEffect, useState } from 'preact/hooks';
+import { Section } from '../../../dashboard/components/page.js';
+import { Table } from '../../../dashboard/components/table.js';
+import { DayAndTime } from '../../../dashboard/components/time.js';
+import { requestJSON } from '../../../dashboard/data/api.js';
+import { actorText } from '../../../dashboard/data/format.js';
+import { useCluster } from '../../../dashboard/data/live-connection.js';
+import { mayAct } from '../../../dashboard/data/session.js';
+import type { ApiType } from '../../../model/encoding/api-type.js';
+import type { Deployment, StackHistory } from '../../../model/types.js';
+import { deployingRole, stackPath, type TriedChange, tryChange } from './requests.js';
+import { StepsDialog } from './steps-dialog.js';
+
+type ShownDeployment = ApiType<Deployment>;
+
+/** A stack's last deployments, each with the way back to it. */
+export function History({ stack }: { stack: string }) {
+  const [problem, setProblem] = useState('');
+  const [shown, setShown] = useState<{ number: number; tried: TriedChange }>();
+  const history = useHistory(stack);
+  if (history === undefined) return null;
+  const { Deployments: deployments = [], ChangedServices: changed = [] } = history;
+  const tryRollback = (To: number) => {
+    setProblem('');
+    tryChange(stack, 'rollback', { To }).then(
+      (tried) => setShown({ number: To, tried }),
+      (error: Error) => setProblem(error.message),
+    );
+  };
+  const rollback = (deployment: ShownDeployment) =>
+    deployment === deployments.at(-1) && changed.length === 0 ? (
+      <span class="muted">current</span>
+    ) : (
+      <button type="button" class="small" onClick={() => tryRollback(deployment.Number ?? 0)}>
+        Roll back
+      </button>
+    );
+  return (
+    <Section title="History">
+      {changed.length > 0 && (
+        <p class="muted">Changed in another way since the last deployment: {changed.join(', ')}</p>
+      )}
+      <Table<ShownDeployment>
+        label="Deployments, the newest first"
+        rows={[...deployments].reverse()}
+        keyOf={({ ID = '' }) => ID}
+        empty="No deployment is recorded. Those by docker stack deploy are not."
+        columns={[
+          { title: 'No.', render: ({ Number: number }) => number },
+          { title: 'When', isSecondary: true, render: ({ CreatedAt = '' }) => <DayAndTime time={CreatedAt} /> },
+          { title: 'Who', isSecondary: true, render: authorOf },
+          { title: 'What', isWide: true, render: (deployment) => <Summary deployment={deployment} /> },
+          { title: '', isHidden: !mayAct(deployingRole), render: rollback },
+        ]}
+      />
+      <p role="alert" class="problem">
+        {problem}
+      </p>
+      {shown && (
+        <StepsDialog
+          title={`Roll ${stack} back to deployment ${shown.number}`}
+          tried={shown.tried}
+          action="Roll back"
+          onDone={() => setShown(undefined)}
+          onClose={() => setShown(undefined)}
+        />
+      )}
+    </Section>
+  );
+}
+
+/** Read anew whenever an object of the stack changes. */
+function useHistory(stack: string): ApiType<StackHistory> | undefined {
+  const cluster = useCluster();
+  const ofStack = (row: { stack?: string }) => row.stack === stack;
+  const state = [
+    ...cluster
+      .list('services')
+      .filter(ofStack)
+      .map(({ version }) => version),
+    ...[...cluster.list('networks'), ...cluster.list('secrets'), ...cluster.list('configs')]
+      .filter(ofStack)
+      .map(({ id }) => id),
+  ].join();
+  const [history, setHistory] = useState<ApiType<StackHistory>>();
+  useEffect(() => {
+    let isOutdated = false;
+    requestJSON<ApiType<StackHistory>>('GET', stackPath(stack, 'history')).then(
+      (loaded) => !isOutdated && setHistory(loaded),
+      () => undefined, // the connection's state is shown by the frame of the page
+    );
+    return () => {
+      isOutdated = true;
+    };
+  }, [stack, state]);
+  return history;
+}
+
+function authorOf({ Author }: ShownDeployment): string {
+  if (!Author) return '';
+  const { Kind = '', Name = '', User } = Author;
+  return User ? `${User} (${actorText({ Kind, Name })})` : actorText({ Kind, Name });
+}
+
+const doneWords = { create: 'created', update: 'updated', replace: 'replaced', remove: 'removed' };
+
+/** On a phone also with when and who, whose columns have no room there. */
+function Summary({ deployment }: { deployment: ShownDeployment }) {
+  const { Author, RolledBackTo, Steps = [], CreatedAt = '' } = deployment;
+  const parts = Object.entries(doneWords).flatMap(([action, word]) => {
+    const names = Steps.filter(({ Action }) => Action === action).map(({ Name }) => Name);
+    return names.length === 0 ? [] : `${word} ${names.join(', ')}`;
+  });
+  const done = `${RolledBackTo ? `back to ${RolledBackTo}: ` : ''}${parts.join('; ')}`;
+  const text = Author ? done : 'as the first recorded deployment found it';
+  return (
+    <span title={text}>
+      <span class="on-phone muted">
+        <DayAndTime time={CreatedAt} /> {authorOf(deployment)}
+      </span>
+      {text}
+    </span>
+  );
+}

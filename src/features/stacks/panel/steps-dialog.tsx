@@ -1,0 +1,110 @@
+import { imageLabel } from '../../../model/service/stack-label.js';
+import { useState } from 'preact/hooks';
+import { announce } from '../../../dashboard/components/announcer.js';
+import { Dialog } from '../../../dashboard/components/dialog.js';
+import { Status, type Tone } from '../../../dashboard/components/status.js';
+import { PreviewDetails } from '../../../dashboard/service/changes/preview-details.js';
+import type { ShownResult, TriedChange } from './requests.js';
+
+type ShownStep = NonNullable<ShownResult['Steps']>[number];
+
+const actions: Readonly<Record<string, readonly [string, Tone]>> = {
+  create: ['is created', 'good'],
+  update: ['is updated', 'busy'],
+  replace: ['is removed and created anew', 'warning'],
+  remove: ['is removed', 'bad'],
+  affect: ['stays as it is, but not its tasks', 'warning'],
+  none: ['stays as it is', 'idle'],
+};
+
+const isChange = ({ Action }: ShownStep) => Action !== 'none' && Action !== 'affect';
+
+/** What users determine of a dry run; where tasks go may differ from one moment to the next. */
+const essenceOf = ({ Steps = [] }: ShownResult) =>
+  JSON.stringify(Steps.filter(isChange).map(({ Kind, Name, Action, Changes }) => [Kind, Name, Action, Changes]));
+
+const changedMeanwhile = 'The stack has changed in the meantime. This is what would happen now:';
+
+export const bringIntoView = (element: Element | null) => element?.scrollIntoView({ block: 'nearest' });
+
+/** Shows what the dry run has found, and makes the change once the user agrees. */
+export function StepsDialog(props: {
+  title: string;
+  tried: TriedChange;
+  /** What the button says. */
+  action: string;
+  /** What speaks against the change; '' for nothing. */
+  warning?: string;
+  onDone: () => void;
+  onClose: () => void;
+}) {
+  const [tried, setTried] = useState(props.tried);
+  const [problem, setProblem] = useState('');
+  const [isSending, setSending] = useState(false);
+  const { Steps: steps = [], Warnings: warnings = [] } = tried.result;
+  const apply = async () => {
+    setSending(true);
+    setProblem('');
+    try {
+      const now = await tried.repeat();
+      if (essenceOf(now.result) === essenceOf(tried.result)) {
+        await tried.apply();
+        announce(`${props.title}: begun`);
+        return props.onDone();
+      }
+      setTried(now);
+      setProblem(changedMeanwhile);
+    } catch (error) {
+      setProblem((error as Error).message);
+    }
+    setSending(false);
+  };
+  const isQuiet = ({ Action, Warnings = [] }: ShownStep) => Action === 'none' && Warnings.length === 0;
+  const unchanged = steps.filter(isQuiet).map(({ Name }) => Name);
+  const changesAnything = steps.some(isChange);
+  const buttons = (
+    <>
+      <button type="button" onClick={props.onClose}>
+        Cancel
+      </button>
+      <button type="button" class="primary" disabled={isSending || !changesAnything} onClick={apply}>
+        {props.action}
+      </button>
+    </>
+  );
+  return (
+    <Dialog title={props.title} onClose={props.onClose} actions={buttons}>
+      <div class="change">
+        {problem !== '' && (
+          <p role="alert" class="problem" ref={bringIntoView}>
+            {problem}
+          </p>
+        )}
+        {[props.warning, ...warnings].filter(Boolean).map((warning) => (
+          <p key={warning} class="change-warning stack-message">
+            {warning}
+          </p>
+        ))}
+        {!changesAnything && <p>Nothing would change.</p>}
+        {steps.map((step) => !isQuiet(step) && <Step key={`${step.Kind} ${step.Name}`} step={step} />)}
+        {changesAnything && unchanged.length > 0 && <p class="muted">Unchanged: {unchanged.join(', ')}</p>}
+      </div>
+    </Dialog>
+  );
+}
+
+function Step({ step }: { step: ShownStep }) {
+  const { Kind, Name, Action = '', Image, Changes = [], Warnings = [], WaitsFor = [], Preview } = step;
+  const hasOtherImage = Changes.some(({ Field }) => Field?.endsWith('.Image'));
+  const changes = Changes.filter(({ Field }) => !(hasOtherImage && Field?.includes(imageLabel))); // it says the same
+  const [words, tone] = actions[Action] ?? [Action, 'idle'];
+  return (
+    <article class="stack-step" aria-label={`${Kind} ${Name}`}>
+      <Status tone={tone}>
+        {Kind} <b>{Name}</b> {words}
+      </Status>
+      {Action === 'create' && Image && <p class="muted">{[Image, ...WaitsFor].join('; ')}</p>}
+      <PreviewDetails preview={{ ...Preview, Changes: changes, Warnings }} service={Name} hasTasks={Kind === 'service'} />
+    </article>
+  );
+}
