@@ -1,15 +1,18 @@
 import {
+  Composer,
+  type CST,
   type Document,
   type DocumentOptions,
   isAlias,
   isMap,
   isScalar,
   isSeq,
+  Lexer,
   LineCounter,
   type Node,
   type Pair,
   type ParseOptions,
-  parseAllDocuments,
+  Parser,
   parseDocument,
   type SchemaOptions,
   visit,
@@ -82,8 +85,7 @@ export class ComposeDocument {
       const [key = ''] = /^[^\s:,}]+/.exec(text.slice(wrong.pos[0])) ?? [];
       throw errorAt(wrong.pos[0], `mapping key ${JSON.stringify(key)} is defined more than once`);
     }
-    if (wrong !== undefined && /call stack/.test(wrong.message)) throw depthError(file);
-    if (wrong !== undefined) throw errorAt(wrong.pos[0], wrong.message.split(' at line ')[0]!);
+    if (wrong !== undefined) throw errorAt(wrong.pos[0], wrong.message);
     return documents
       .filter(({ contents }) => contents !== null && !(isScalar(contents) && contents.value === null))
       .map((document) => new ComposeDocument(file, document, lines, noBreakSpaceHint(text)));
@@ -179,10 +181,20 @@ export function failAt(document: ComposeDocument, thrown: unknown): never {
 
 function parse(text: string, file: string): [Document[], LineCounter] {
   const lineCounter = new LineCounter();
-  const documents = withDepthErrors(file, () => parseAllDocuments(text, { ...parseOptions, lineCounter }));
-  const all: Document[] = Array.isArray(documents) ? documents : []; // an empty file has no document
-  for (const document of all) acceptKeys(document);
-  return [all, lineCounter];
+  const documents = [...new Composer(parseOptions).compose(tokensOf(text, file, lineCounter))];
+  for (const document of documents) acceptKeys(document);
+  return [documents, lineCounter];
+}
+
+/** Stops at the first level that is too deep: what follows is recursive, and V8 does not always survive the end of its stack. */
+function* tokensOf(text: string, file: string, lines: LineCounter): Generator<CST.Token> {
+  const parser = new Parser(lines.addNewLine);
+  lines.addNewLine(0);
+  for (const lexeme of new Lexer().lex(text)) {
+    yield* parser.next(lexeme);
+    if (parser.stack.length > depth_max + 2) throw depthError(file); // with the document and a value
+  }
+  yield* parser.end();
 }
 
 const isNumber = /:(?:int|float)$/;
@@ -229,7 +241,7 @@ function readDocument(document: Document, file: string, hint: string): unknown {
   }
 }
 
-/** The parser is recursive: thousands of levels would overflow the stack. */
+/** Aliases can nest values so deeply that the stack overflows. */
 function withDepthErrors<T>(file: string, read: () => T): T {
   try {
     return read();

@@ -109,7 +109,12 @@ function ComposeText({ initial }: { initial: string }) {
       <label for={id}>Compose file</label>
       <div class="numbered">
         <div aria-hidden="true">
-          <pre ref={numbers}>{text.split('\n').map((_, at) => at + 1).join('\n')}</pre>
+          <pre ref={numbers}>
+            {text
+              .split('\n')
+              .map((_, at) => at + 1)
+              .join('\n')}
+          </pre>
         </div>
         <textarea
           id={id}

@@ -1,9 +1,9 @@
-import { imageLabel } from '../../../model/service/stack-label.js';
 import { useState } from 'preact/hooks';
 import { announce } from '../../../dashboard/components/announcer.js';
 import { Dialog } from '../../../dashboard/components/dialog.js';
 import { Status, type Tone } from '../../../dashboard/components/status.js';
 import { PreviewDetails } from '../../../dashboard/service/changes/preview-details.js';
+import { imageLabel } from '../../../model/service/stack-label.js';
 import type { ShownResult, TriedChange } from './requests.js';
 
 type ShownStep = NonNullable<ShownResult['Steps']>[number];
@@ -104,7 +104,11 @@ function Step({ step }: { step: ShownStep }) {
         {Kind} <b>{Name}</b> {words}
       </Status>
       {Action === 'create' && Image && <p class="muted">{[Image, ...WaitsFor].join('; ')}</p>}
-      <PreviewDetails preview={{ ...Preview, Changes: changes, Warnings }} service={Name} hasTasks={Kind === 'service'} />
+      <PreviewDetails
+        preview={{ ...Preview, Changes: changes, Warnings }}
+        service={Name}
+        hasTasks={Kind === 'service'}
+      />
     </article>
   );
 }
