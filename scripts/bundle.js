@@ -47,7 +47,7 @@ const { metafile, outputFiles } = await build({
 });
 
 // CommonJS, which esbuild does not divide by itself: Node.js starts it in two thirds of the time. An import of node:http from a module reads
-// all that it exports, and so loads fetch and WebSocket.
+// all that it exports, and so loads fetch and WebSocket. A start-up snapshot cannot contain node:http, and costs more than it saves.
 const written = new Set();
 const write = (name, text) => {
   writeFileSync(join(folder, name), text);

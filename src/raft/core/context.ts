@@ -12,6 +12,7 @@ export interface CoreOptions {
   readonly idleHeartbeatTicks: number;
   /** Bytes of entries in one append; a single entry may be larger. */
   readonly maxAppendBytes: number;
+  /** Unacknowledged appends to one member. Only one or two make larger batches, but cut throughput to a third. */
   readonly maxInflightMessages: number;
   readonly maxInflightBytes: number;
   /** Maximum size of a leader's uncommitted entries; beyond it proposals are refused. */

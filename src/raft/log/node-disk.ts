@@ -86,6 +86,7 @@ export async function nodeDisk(path: string): Promise<Disk> {
   return {
     list: () => filesOf(path),
     async open(name, { create = false, durable = false } = {}) {
+      // O_DSYNC makes write and sync one trip to the thread pool, which saves 40 % of the processor time of a write.
       const flags = O_RDWR | (create ? O_CREAT | O_EXCL : 0) | (durable ? O_DSYNC : 0);
       return new NodeDiskFile(await open(join(path, name), flags, 0o600));
     },
