@@ -266,51 +266,6 @@ export const configCommands: readonly CommandEntry[] = [
   },
 ];
 
-export const stackCommands: readonly CommandEntry[] = [
-  {
-    name: 'config',
-    summary: 'Outputs the final config file, after doing merges and interpolations',
-    load: () => import('./stack/config.js').then((m) => m.stackConfig),
-  },
-  {
-    name: 'deploy',
-    aliases: ['up'],
-    summary: 'Deploy a new stack or update an existing stack',
-    load: () => import('./stack/deploy.js').then((m) => m.stackDeploy),
-  },
-  {
-    name: 'diff',
-    summary: 'Show what deploying a stack would change',
-    isShoalOnly: true,
-    load: () => import('./stack/diff.js').then((m) => m.stackDiff),
-  },
-  {
-    name: 'export',
-    summary: 'Print a compose file that deploys a stack as it is now',
-    isShoalOnly: true,
-    load: () => import('./stack/export.js').then((m) => m.stackExport),
-  },
-  {
-    name: 'logs',
-    summary: 'Fetch the logs of all services of a stack',
-    isShoalOnly: true,
-    load: () => import('./stack/logs.js').then((m) => m.stackLogs),
-  },
-  { name: 'ls', aliases: ['list'], summary: 'List stacks', load: () => import('./stack/ls.js').then((m) => m.stackLs) },
-  { name: 'ps', summary: 'List the tasks in the stack', load: () => import('./stack/ps.js').then((m) => m.stackPs) },
-  {
-    name: 'rm',
-    aliases: ['remove', 'down'],
-    summary: 'Remove one or more stacks',
-    load: () => import('./stack/rm.js').then((m) => m.stackRm),
-  },
-  {
-    name: 'services',
-    summary: 'List the services in the stack',
-    load: () => import('./stack/services.js').then((m) => m.stackServices),
-  },
-];
-
 export const systemCommands: readonly CommandEntry[] = [
   {
     name: 'dial-stdio',

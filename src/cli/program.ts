@@ -20,7 +20,6 @@ import {
   nodeCommands,
   secretCommands,
   serviceCommands,
-  stackCommands,
   swarmCommands,
   systemCommands,
   tokenCommands,
@@ -114,7 +113,7 @@ export function createProgram(contextFor: ContextFactory): DockerCommand {
   root.addCommand(group('secret', 'Manage Swarm secrets', secretCommands));
   root.addCommand(group('service', 'Manage Swarm services', serviceCommands));
   root.addCommand(shoalOnly(group('socket', "Manage this machine's API socket", socketCommands)));
-  root.addCommand(group('stack', 'Manage Swarm stacks', stackCommands));
+  root.addCommand(group('stack', 'Manage Swarm stacks', []));
   root.addCommand(
     lazy({
       name: 'status',
@@ -146,7 +145,7 @@ export function createProgram(contextFor: ContextFactory): DockerCommand {
   for (const { group: name, summary, commands } of Object.values<FeatureCommands>(features)) {
     if (name !== undefined && summary !== undefined) root.addCommand(shoalOnly(group(name, summary, [])));
     const parent = name === undefined ? root : root.commands.find((one) => one.name() === name)!;
-    for (const entry of commands) parent.addCommand(lazy({ ...entry, isShoalOnly: summary === undefined }));
+    for (const entry of commands) parent.addCommand(lazy({ isShoalOnly: summary === undefined, ...entry }));
   }
   root.action(() => {
     if (root.values.get(versionFlag)) out.write(`Shoal version ${shoalVersion()}\n`);

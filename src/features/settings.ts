@@ -2,4 +2,3 @@
 export { isAutoscaled, replicasFollowLoad } from './autoscaling/labels.js';
 export { canaryLabels } from './canaries/labels.js';
 export { isScheduledJob, scheduleLabels } from './schedules/labels.js';
-export { sizeRefusal } from './stacks/limits.js';

@@ -71,7 +71,7 @@ const differences: readonly (readonly [string, string])[] = [
   ],
   [
     '`stack deploy`',
-    'waits until the stack runs, and fails when a task keeps failing; Docker’s returns at once, as with `--detach`',
+    'applies all of a stack or nothing, keeps a [history](../guide/compose.md#history-and-rollback), waits until the stack runs, and fails when a task keeps failing; Docker’s returns at once, as with `--detach`',
   ],
   [
     'secrets and configs of a stack whose content changed',

@@ -7,7 +7,13 @@ import { CheckedDeployer } from '../helpers/deployments/checked-deployer.js';
 import { commonFeatures, composeFeatures, droppedFeatures, labelFeatures } from '../helpers/deployments/features.js';
 import { GeneratedStack } from '../helpers/deployments/generated-stack.js';
 import { StackCluster } from '../helpers/deployments/stack-cluster.js';
-import { assertAsIfNew, driftIncidents, harmlessIncidents, letHappen } from '../helpers/deployments/stack-history.js';
+import {
+  assertAsIfNew,
+  driftIncidents,
+  harmlessIncidents,
+  letHappen,
+  meaningOfStack,
+} from '../helpers/deployments/stack-history.js';
 
 /** All features are dealt out among this many seeds. `DEPLOYMENT_SEEDS=500` runs more of them. */
 const round = 8;
@@ -16,6 +22,8 @@ const seeds = Math.max(round, Number(process.env.DEPLOYMENT_SEEDS ?? 0));
 const notable = [10];
 const versions = 4;
 const features = { ...labelFeatures, ...commonFeatures, ...droppedFeatures, ...composeFeatures };
+
+const lastNumber = ({ cluster }: CheckedDeployer) => [...cluster.store.list('Deployment')].at(-1)!.Number;
 
 describe('generated stacks', () => {
   const storedLabels = new Set<string>();
@@ -27,6 +35,8 @@ describe('generated stacks', () => {
     const dealt = Object.keys(features).filter((_, at) => at % round === seed % round);
     const stack = new GeneratedStack(random, features, dealt);
     const resolve = `--resolve-image=${['always', 'never'][random.below(2)]}`;
+    /** What the stack was after each deployment, by its number. */
+    const meanings = new Map<number, unknown>();
     const note = (what: readonly string[]) => {
       for (const one of what) seen.add(one);
       log(what.join(', '));
@@ -44,16 +54,22 @@ describe('generated stacks', () => {
       note([...tasks.map((line) => line.split(' ')[0]!), ...(warnings.length > 0 ? ['warning'] : [])]);
       for (const { Spec } of deployer.cluster.services()) for (const label in Spec!.Labels) storedLabels.add(label);
       await assertAsIfNew(deployer, flags);
+      meanings.set(lastNumber(deployer), meaningOfStack(deployer.cluster));
       await deployer.deployUnchanged(...flags);
       const incidents = await letHappen(harmlessIncidents, deployer, random);
       note(incidents);
       if (incidents.length > 0) await deployer.deployUnchanged(...flags);
       note(await letHappen(driftIncidents, deployer, random));
     }
+    const [number, meaning] = [...meanings][random.below(meanings.size)]!;
+    log(`rollback to ${number}`);
+    const { isRefused, warnings } = await deployer.rollBack(`--to=${number}`);
+    assert.ok(!isRefused, warnings.join('\n'));
+    assert.deepEqual(meaningOfStack(deployer.cluster), meaning);
   }
 
   for (const seed of new Set([...Array.from({ length: seeds }, (_, at) => at + 1), ...notable])) {
-    it(`are deployed as their dry runs say, and not changed by a second deployment: seed ${seed}`, async () => {
+    it(`are deployed as their dry runs say, not changed by a second deployment, and rolled back: seed ${seed}`, async () => {
       const cluster = await new StackCluster(seed).start();
       const story: string[] = [];
       try {

@@ -4,10 +4,10 @@ import { Readable } from 'node:stream';
 import { isDeepStrictEqual } from 'node:util';
 import { parse } from 'yaml';
 import type { CommandContext } from '../../../src/cli/base/context.js';
-import { surroundingsOf } from '../../../src/cli/stack/surroundings.js';
 import { loadProject } from '../../../src/compose/load.js';
 import { printProject } from '../../../src/compose/print.js';
 import type { Project } from '../../../src/compose/project.js';
+import { surroundingsOf } from '../../../src/features/stacks/cli/surroundings.js';
 import { tryRun } from '../../../src/lab/run.js';
 import type { Reading } from './judge.js';
 

@@ -5,10 +5,10 @@ import { homedir, tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { promisify } from 'node:util';
 import type { CommandContext } from '../../../src/cli/base/context.js';
-import { surroundingsOf } from '../../../src/cli/stack/surroundings.js';
 import { loadProject } from '../../../src/compose/load.js';
 import type { Project } from '../../../src/compose/project.js';
 import { requestedProfiles, selectProfiles } from '../../../src/compose/project.js';
+import { surroundingsOf } from '../../../src/features/stacks/cli/surroundings.js';
 import { ShoalError } from '../../../src/model/errors.js';
 import { differencesOf } from './models.js';
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { ObjectPreview } from '../../../src/cli/stack/apply/preview.js';
+import type { ObjectPreview } from '../../../src/features/stacks/cli/apply/preview.js';
 import { namespaceService } from '../../../src/model/service/container-options/shared-namespaces.js';
 import { dependenciesOf } from '../../../src/model/service/depends-on.js';
 import { slotKey } from '../../../src/model/task/task-names.js';
@@ -25,6 +25,8 @@ export interface Effects {
   warnings: string[];
 }
 
+type Outcome = Effects & { isRefused: boolean; previews: ObjectPreview[] };
+
 /** Deploys the stack `shop`, and holds each deployment against its dry run. */
 export class CheckedDeployer {
   readonly file: string;
@@ -42,15 +44,23 @@ export class CheckedDeployer {
   }
 
   /** Throws unless what happens is what was announced. */
-  async deploy(...flags: string[]): Promise<Effects & { isRefused: boolean; previews: ObjectPreview[] }> {
+  deploy(...flags: string[]): Promise<Outcome> {
+    return this.#check(['stack', 'deploy', '--detach', '-c', this.file, ...flags, 'shop']);
+  }
+
+  rollBack(...flags: string[]): Promise<Outcome> {
+    return this.#check(['stack', 'rollback', '--detach', ...flags, 'shop']);
+  }
+
+  async #check(command: readonly string[]): Promise<Outcome> {
     const { store } = this.cluster;
-    const command = ['stack', 'deploy', '--detach', '-c', this.file, ...flags, 'shop'];
     const { index } = store;
     const dryRun = await this.shoal(...command, '--dry-run=json');
     assert.equal(store.index, index, 'the dry run changed something');
     const previews: ObjectPreview[] = dryRun.code === 0 ? JSON.parse(dryRun.out) : [];
     const recorder = new Recorder(this.cluster);
     const real = await this.shoal(...command);
+    assert.ok(recorder.entries <= 1, `it took ${recorder.entries} entries`);
     assert.equal(real.code, dryRun.code, `${dryRun.err}\n${real.err}`);
     if (real.code !== 0) assert.equal(store.index, index, `changed something before it was refused: ${real.err}`);
     this.cluster.settle();
@@ -132,6 +142,8 @@ function announcedEffects(previews: readonly ObjectPreview[], err: string): Effe
 
 /** Finds out from the store alone what happens from now on. */
 class Recorder {
+  /** That requests have caused. */
+  entries = 0;
   /** Kind and name of each object, by ID. */
   readonly #before: ReadonlyMap<string, string>;
   readonly #written = new Set<string>();
@@ -158,6 +170,7 @@ class Recorder {
   }
 
   #record({ changes, origin }: Commit): void {
+    if (origin === 'api') this.entries++;
     for (const { kind, id, before, after } of changes) {
       if (origin === 'api') for (const set of [this.#written, this.#concerned]) set.add(id);
       if (kind !== 'Task') continue;
@@ -187,12 +200,14 @@ class Recorder {
     const objects: string[] = [];
     for (const [id, name] of after) {
       if (this.#before.has(id)) {
-        if (this.#written.has(id) && this.#before.get(id) === name) objects.push(`update ${name}`);
+        // A rollback gives an earlier version of a secret or config its name again.
+        const hasName = this.#before.get(id) === name || !/\.\d+$/.test(name);
+        if (this.#written.has(id) && hasName) objects.push(`update ${name}`);
       } else if (!namesBefore.has(name)) objects.push(`create ${name}`);
       // New content of a secret or config is a new object with its name.
       else objects.push(`${name.startsWith('service') ? 'replace' : 'update'} ${name}`);
     }
-    for (const name of namesBefore) if (!namesAfter.has(name)) objects.push(`remove ${name}`);
+    for (const [id, name] of this.#before) if (!after.has(id) && !namesAfter.has(name)) objects.push(`remove ${name}`);
     const waiting = [...this.#created].flatMap((id) => store.get('Task', id) ?? []).filter(isWaiting);
     const unfinished = this.cluster
       .services()

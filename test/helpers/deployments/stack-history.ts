@@ -127,3 +127,7 @@ function meaningOf({ store }: StackCluster, { Spec }: Service): unknown {
     return key === 'Target' ? (store.get('Network', value)?.Spec?.Name ?? value) : value;
   });
 }
+
+export function meaningOfStack(cluster: StackCluster): unknown {
+  return Object.fromEntries(cluster.services().map((service) => [service.Spec!.Name, meaningOf(cluster, service)]));
+}

@@ -8,7 +8,6 @@ import {
   nodeCommands,
   secretCommands,
   serviceCommands,
-  stackCommands,
   swarmCommands,
 } from '../../../src/cli/commands.js';
 import { createLabelFlags, updateLabelFlags } from '../../../src/cli/service/flags/label-flags.js';
@@ -81,7 +80,6 @@ describe('invalid input', () => {
     secret: secretCommands,
     config: configCommands,
     service: serviceCommands,
-    stack: stackCommands,
   };
   const ofFeatures = Object.values(features).flatMap(({ group, commands }) =>
     group ? [[group, commands] as const] : [],

@@ -2,9 +2,9 @@ import assert from 'node:assert/strict';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { CommandContext } from '../../../src/cli/base/context.js';
-import { surroundingsOf } from '../../../src/cli/stack/surroundings.js';
 import { planStack } from '../../../src/compose/convert/plan.js';
 import { loadProject } from '../../../src/compose/load.js';
+import { surroundingsOf } from '../../../src/features/stacks/cli/surroundings.js';
 import { withFiles } from '../../helpers/compose-judge/judge.js';
 
 /** The service's `keys` are in line 4, and `rest` begins in line 5. */

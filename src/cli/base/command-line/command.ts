@@ -176,7 +176,7 @@ export interface CommandEntry extends CommandTitle {
   load(): Promise<CommandSpec>;
 }
 
-/** A feature's line in src/features/commands.ts. Docker has none of these commands. */
+/** A feature's line in src/features/commands.ts. Docker has only those of these commands that say `isShoalOnly: false`. */
 export interface FeatureCommands {
   /** Such as `service`; undefined: they follow `shoal` itself. */
   group?: string;

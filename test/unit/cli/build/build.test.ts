@@ -3,8 +3,8 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
-import { packBuildContext } from '../../../../src/cli/stack/build/build-context.js';
-import { BuildOutput } from '../../../../src/cli/stack/build/build-output.js';
+import { packBuildContext } from '../../../../src/features/stacks/cli/build/build-context.js';
+import { BuildOutput } from '../../../../src/features/stacks/cli/build/build-output.js';
 import { encode } from '../../../../src/model/encoding/codec.js';
 import { readTar } from '../../../../src/worker/images/read-tar.js';
 

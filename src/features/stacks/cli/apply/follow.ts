@@ -1,0 +1,61 @@
+import { booleanFlag, type FlagValues, valueFlag } from '../../../../cli/base/command-line/flag.js';
+import type { CommandContext } from '../../../../cli/base/context.js';
+import { parseDuration } from '../../../../cli/base/output/units.js';
+import type { DeployResult, DeployStep } from '../../../../model/api-types.js';
+import { waitForStack } from './wait.js';
+
+export const noProgressFlag = booleanFlag('quiet', 'Suppress progress output', { short: 'q' });
+export const detachFlag = booleanFlag(
+  'detach',
+  'Exit immediately instead of waiting for the stack services to converge',
+  {
+    short: 'd',
+  },
+);
+export const timeoutFlag = {
+  ...valueFlag(
+    'wait-timeout',
+    'duration',
+    'Fail when the services do not run after this time',
+    (text) => parseDuration(text) / 1e6,
+    { defaultText: '10m' },
+  ),
+  isShoalOnly: true,
+};
+const timeout_ms_default = 600_000;
+
+/** Prints what a deployment has done, and waits for its services as the flags say. */
+export async function followDeployment(
+  context: CommandContext,
+  stack: string,
+  { Steps = [] }: DeployResult,
+  values: FlagValues,
+): Promise<void> {
+  for (const step of Steps) {
+    context.out.write(describeStep(step));
+    for (const warning of step.Warnings ?? []) context.err.write(`${warning}\n`);
+  }
+  if (values.get(detachFlag)) return;
+  const services = Steps.filter(({ Kind, Action }) => Kind === 'service' && Action !== 'remove');
+  const idsOf = (steps: DeployStep[]) => steps.map(({ ID = '' }) => ID);
+  await waitForStack(context, stack, idsOf(services), {
+    quiet: values.get(noProgressFlag) ?? false,
+    // With `--detach=false` there is no limit unless one is set.
+    timeout_ms: values.get(timeoutFlag) ?? (values.has(detachFlag) ? undefined : timeout_ms_default),
+    unchanged: new Set(idsOf(services.filter(({ Action }) => Action === 'none'))),
+  });
+}
+
+/** In the words of Docker's client, which is silent about secrets and configs that exist. */
+function describeStep({ Kind, Name, Action = '', ID }: DeployStep): string {
+  const [removing, creating] = [`Removing ${Kind} ${Name}\n`, `Creating ${Kind} ${Name}\n`];
+  if (Kind !== 'service') return Action === 'create' ? creating : '';
+  const texts: Record<string, string> = {
+    create: creating,
+    remove: removing,
+    replace: `${removing}${creating}`,
+    update: `Updating service ${Name} (id: ${ID})\n`,
+    none: `Service ${Name} is up to date (id: ${ID})\n`,
+  };
+  return texts[Action] ?? '';
+}

@@ -1,0 +1,89 @@
+import { objectPath } from '../../../../cli/base/client/client.js';
+import type { CommandContext } from '../../../../cli/base/context.js';
+import { CliError, DaemonError, DaemonUnreachableError } from '../../../../cli/base/errors.js';
+import { dryRunQuery } from '../../../../cli/base/output/dry-run.js';
+import type { DeployResult, StackHistory } from '../../../../model/api-types.js';
+import { messageOf } from '../../../../model/errors.js';
+import { newID } from '../../../../model/ids.js';
+import { systemRandom } from '../../../../model/random.js';
+import { sizeRefusal } from '../../limits.js';
+
+type Change = 'deploy' | 'rollback';
+
+/** Time for an election, or for the daemon to start again. */
+const patience_ms = 60_000;
+const pause_ms = 1_000;
+
+const pathOf = (stack: string, part: string) => `/shoal${objectPath('stacks', stack, part)}`;
+
+/** Throws if the daemon is too old for deployments. It passes what it does not know to its engine, which is for admins only. */
+export function getHistory({ client }: CommandContext, stack: string): Promise<StackHistory> {
+  return client.get<StackHistory>(pathOf(stack, 'history')).catch((thrown: unknown) => {
+    const isUnknown = thrown instanceof DaemonError && [403, 404].includes(thrown.status);
+    if (!isUnknown) throw thrown;
+    throw new CliError(
+      `the daemon at ${client.host} is older than this command, and takes no stack as a whole: upgrade it ("shoal upgrade"), or use the shoal command of its version, or "docker stack deploy"`,
+    );
+  });
+}
+
+export function tryDeployment(
+  context: CommandContext,
+  stack: string,
+  change: Change,
+  body: object,
+): Promise<DeployResult> {
+  checkSize(stack, body);
+  return context.client
+    .post(pathOf(stack, change), { query: dryRunQuery, body })
+    .catch(explainProxyLimit) as Promise<DeployResult>;
+}
+
+/** Sends a deployment until it is known whether it was applied. The daemon tells by its ID that it has had it before. */
+export async function sendDeployment(
+  context: CommandContext,
+  stack: string,
+  change: Change,
+  request: object,
+): Promise<DeployResult> {
+  const { env, clock } = context;
+  const User = (env.SUDO_USER || env.USER || env.LOGNAME || '').replace(/\p{Cc}/gu, '').slice(0, 64);
+  const body = { ...request, RequestID: newID(systemRandom), User };
+  checkSize(stack, body);
+  let deadline_ms: number | undefined;
+  for (;;) {
+    try {
+      return await context.client.post<DeployResult>(pathOf(stack, change), { body });
+    } catch (thrown) {
+      const wasSent = deadline_ms !== undefined || !(thrown instanceof DaemonUnreachableError);
+      if (!wasSent || !leavesOutcomeOpen(thrown)) explainProxyLimit(thrown);
+      if (deadline_ms === undefined)
+        context.err.write(`${messageOf(thrown).split('\n')[0]}\nAsking again whether the deployment is applied.\n`);
+      deadline_ms ??= clock.monotonic() + patience_ms;
+      if (clock.monotonic() >= deadline_ms) {
+        throw new CliError(
+          `${messageOf(thrown)}\nEither all of the deployment is applied, or nothing: "shoal stack history ${stack}" will tell.`,
+        );
+      }
+      await context.sleep(pause_ms);
+    }
+  }
+}
+
+/** No answer, no leader, or a proxy's word that it got none. */
+function leavesOutcomeOpen(thrown: unknown): boolean {
+  return thrown instanceof DaemonError ? [502, 503, 504].includes(thrown.status) : thrown instanceof CliError;
+}
+
+/** The daemon would close the connection while it is still being sent. */
+function checkSize(stack: string, body: object): void {
+  const refusal = sizeRefusal(stack, Buffer.byteLength(JSON.stringify(body)));
+  if (refusal !== undefined) throw new CliError(refusal);
+}
+
+function explainProxyLimit(thrown: unknown): never {
+  if (!(thrown instanceof DaemonError && thrown.status === 413)) throw thrown;
+  throw new CliError(
+    'the stack is too large for a proxy before the daemon: its services, secrets and configs are one request. Raise the limit of the proxy',
+  );
+}

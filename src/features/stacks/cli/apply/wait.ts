@@ -1,0 +1,210 @@
+import { objectPath } from '../../../../cli/base/client/client.js';
+import type { CommandContext } from '../../../../cli/base/context.js';
+import { CliError } from '../../../../cli/base/errors.js';
+import { createProgressLines, silentLines } from '../../../../cli/base/output/progress-lines.js';
+import { progressLines, type SlotPositions } from '../../../../cli/service/output/convergence.js';
+import { readLogFrames } from '../../../../cli/service/output/log-frames.js';
+import { getRollouts, nodeWait_ms } from '../../../../cli/service/output/rollouts.js';
+import type { Rollout } from '../../../../model/status/rollout.js';
+
+/** Less often after a while: a long wait needs no quick answer. */
+const pollInterval_ms = (elapsed_ms: number) => (elapsed_ms < 30_000 ? 300 : 2_000);
+/** A service whose tasks failed this often in one slot does not just wait for another one. */
+const failures_max = 5;
+/** The leader creates tasks at once. Without any after this time, another program does, later. */
+const firstTask_ms = 3_000;
+/** And this often: on a busy machine the leader is late, as the answers are. */
+const firstTaskLooks = 10;
+const logLines = 10;
+
+export interface WaitOptions {
+  quiet: boolean;
+  /** Undefined: until everything runs, or fails. */
+  timeout_ms: number | undefined;
+  /** IDs of the services that the deployment left as they were. A rollback of one has led to what the file says, and is no failure. */
+  unchanged?: ReadonlySet<string>;
+}
+
+/**
+ * Shows the progress of a stack until its services have run for the monitoring period of their updates, and jobs have completed. Ctrl-C stops the display
+ * only. Throws `CliError` when an update was rolled back or paused, a task keeps failing or is not restarted, a service was removed, or the time is over, after printing the last lines of the logs.
+ */
+export async function waitForStack(
+  context: CommandContext,
+  stack: string,
+  ids: readonly string[],
+  options: WaitOptions,
+): Promise<void> {
+  if (ids.length === 0) return;
+  const interrupt = new AbortController();
+  const stopListening = context.onInterrupt(() => interrupt.abort());
+  try {
+    await new StackWatcher(context, stack, ids, options, interrupt.signal).run();
+  } finally {
+    stopListening();
+  }
+}
+
+/** What is remembered of a service between two looks at it. */
+class WatchedService {
+  name = '';
+  readonly slots: SlotPositions = new Map();
+  /** The last failure of each slot, and how many it has had since the deployment. Undefined before the first look. */
+  failures: Map<string, { at: string; count: number }> | undefined;
+  isRollingBack = false;
+  /** Since when (milliseconds of the monotonic clock) it runs as it should, or waits for a node. */
+  runningSince: number | undefined;
+  unplacedSince: number | undefined;
+  /** The last reason why a task did not run. */
+  reason = '';
+}
+
+interface Verdict {
+  state: 'done' | 'progressing' | 'unplaced' | 'failed';
+  text: string;
+  /** Of which the log tells more. */
+  failedTask?: { ID: string; Slot: string } | undefined;
+}
+
+class StackWatcher {
+  readonly #services: ReadonlyMap<string, WatchedService>;
+  readonly #startedAt: number;
+
+  constructor(
+    private readonly context: CommandContext,
+    private readonly stack: string,
+    ids: readonly string[],
+    private readonly options: WaitOptions,
+    private readonly interrupted: AbortSignal,
+  ) {
+    this.#services = new Map(ids.map((id) => [id, new WatchedService()]));
+    this.#startedAt = context.clock.monotonic();
+  }
+
+  async run(): Promise<void> {
+    const { context, options } = this;
+    const lines = options.quiet ? silentLines : createProgressLines(context.out);
+    let looks = 0;
+    for (;;) {
+      const all = await getRollouts(context.client, { stack: this.stack });
+      const services = all.filter(({ ID }) => this.#services.has(ID));
+      const now = context.clock.monotonic();
+      this.#checkNoneRemoved(services);
+      const verdicts = services.map((service) => [service.Name, this.#follow(service, now)] as const);
+      for (const [name, { text }] of verdicts) lines.show({ id: name, text });
+      const failed = verdicts.filter(([, { state }]) => state === 'failed');
+      if (failed.length > 0) return await this.#fail(failed);
+      if (verdicts.every(([, { state }]) => state === 'done')) return;
+      const elapsed_ms = now - this.#startedAt;
+      const isPlanned =
+        services.some(({ IsPlanned, Desired }) => IsPlanned && Desired > 0) ||
+        services.every(({ IsPlanned, IsReached }) => IsPlanned || IsReached);
+      looks += 1;
+      const isLate = elapsed_ms >= firstTask_ms && looks >= firstTaskLooks;
+      if (!isPlanned && options.timeout_ms !== undefined && isLate) return this.#leave('No task was created yet.');
+      const waiting = verdicts.filter(([, { state }]) => state === 'unplaced').map(([name]) => name);
+      if (waiting.length > 0 && verdicts.every(([, { state }]) => state === 'done' || state === 'unplaced')) {
+        return this.#leave(`No node can run ${waiting.join(', ')} now.`);
+      }
+      if (options.timeout_ms !== undefined && elapsed_ms >= options.timeout_ms) {
+        const late = verdicts.filter(([, { state }]) => state !== 'done').map(([name]) => name);
+        throw new CliError(
+          `not running after ${Math.round(elapsed_ms / 1000)} seconds: ${late.join(', ')}\n${this.#hint()}`,
+        );
+      }
+      await context.sleep(pollInterval_ms(elapsed_ms), this.interrupted);
+      if (this.interrupted.aborted) return this.#leave('');
+    }
+  }
+
+  #checkNoneRemoved(services: readonly Rollout[]): void {
+    for (const [id, watched] of this.#services) {
+      const service = services.find(({ ID }) => ID === id);
+      if (service === undefined) throw new CliError(`service ${watched.name || id} was removed during the deployment`);
+      watched.name = service.Name;
+    }
+  }
+
+  /** Whether to wait on, by what the daemon says and for how long it has said so. */
+  #follow(rollout: Rollout, now: number): Verdict {
+    const { ID, Mode, IsReached, FinalFailure, Waiting } = rollout;
+    const watched = this.#services.get(ID)!;
+    const { State: state = '', Message: message = '' } = rollout.Update ?? {};
+    const update = (this.options.unchanged?.has(ID) && asUpdate[state]) || state;
+    const { most, error, failedTask } = countFailures(watched, rollout);
+    if (update === 'rollback_started') watched.isRollingBack = true;
+    if (['paused', 'rollback_paused', 'rollback_completed'].includes(update))
+      return { state: 'failed', text: `${update.replace('_', ' ')}: ${message}`, failedTask };
+    if (FinalFailure) return { state: 'failed', text: FinalFailure.Message, failedTask: FinalFailure.Task };
+    const text = progressLines(rollout, watched.slots, watched.isRollingBack)[0]?.text ?? '';
+    if (rollout.Note?.AwaitsUser || (IsReached && Mode.endsWith('job'))) return { state: 'done', text };
+    if (IsReached) {
+      watched.runningSince ??= now;
+      const hasLasted = now - watched.runningSince >= rollout.MonitorMilliseconds;
+      return { state: hasLasted && update !== 'updating' && !watched.isRollingBack ? 'done' : 'progressing', text };
+    }
+    watched.runningSince = undefined;
+    if (most >= failures_max)
+      return { state: 'failed', text: `${text}: ${error || watched.reason || unknownReason}`, failedTask };
+    if (Waiting === undefined) {
+      watched.unplacedSince = undefined;
+      // Errors with port numbers or times differ each time, and are shown once.
+      if (error !== '' && withoutNumbers(error) !== withoutNumbers(watched.reason)) watched.reason = error;
+      return { state: 'progressing', text: error === '' ? text : `${text}: ${watched.reason}` };
+    }
+    watched.unplacedSince = Waiting.For === 'other' ? undefined : (watched.unplacedSince ?? now);
+    const isUnplaced = now - (watched.unplacedSince ?? now) >= nodeWait_ms;
+    return { state: isUnplaced ? 'unplaced' : 'progressing', text: `${text}: ${Waiting.Message}` };
+  }
+
+  /** Prints the last lines that the failed tasks logged. */
+  async #fail(failed: readonly (readonly [string, Verdict])[]): Promise<never> {
+    for (const [name, { failedTask }] of failed) {
+      if (failedTask === undefined) continue;
+      const log = await this.#lastLines(failedTask.ID).catch((thrown: unknown) => {
+        if (!(thrown instanceof CliError)) throw thrown;
+        return ''; // a task without a container has no log
+      });
+      if (log !== '') this.context.err.write(`\nLast lines of ${name}.${failedTask.Slot}:\n${log}\n`);
+    }
+    const reasons = failed.map(([name, { text }]) => `${name}: ${text}`);
+    throw new CliError(`${reasons.join('\n')}\n${this.#hint()}`);
+  }
+
+  async #lastLines(id: string): Promise<string> {
+    const query = { stdout: true, stderr: true, tail: String(logLines) };
+    const stream = await this.context.client.stream(objectPath('tasks', id, 'logs'), { query });
+    const lines: string[] = [];
+    for await (const { payload } of readLogFrames(stream)) lines.push(payload.toString('utf8'));
+    return lines.join('').replace(/^(?=.)/gm, '  ');
+  }
+
+  #leave(reason: string): void {
+    const words = [reason, 'The deployment continues in the background.', this.#hint()];
+    this.context.err.write(`${words.filter((one) => one !== '').join(' ')}\n`);
+  }
+
+  #hint(): string {
+    return `To see its tasks: shoal stack ps ${this.stack}`;
+  }
+}
+
+/** The most failures that a slot has had since the first look, and what is known of the last one. */
+function countFailures(watched: WatchedService, { Failures }: Rollout) {
+  watched.failures ??= new Map(Failures.map(({ Slot, At }) => [Slot, { at: At, count: 0 }]));
+  const seen = watched.failures;
+  for (const { Slot, At } of Failures) {
+    const { at, count = 0 } = seen.get(Slot) ?? {};
+    if (At !== at) seen.set(Slot, { at: At, count: count + 1 });
+  }
+  const recent = Failures.filter(({ Slot }) => seen.get(Slot)!.count > 0).sort((a, b) => (a.At < b.At ? 1 : -1));
+  const { Slot = '', TaskID, Err: error = '' } = recent[0] ?? {};
+  const most = [...seen.values()].reduce((highest, { count }) => Math.max(highest, count), 0);
+  return { most, error, failedTask: TaskID === undefined ? undefined : { ID: TaskID, Slot } };
+}
+
+const asUpdate: Readonly<Record<string, string>> = { rollback_started: 'updating', rollback_completed: 'completed' };
+const unknownReason =
+  'a task keeps failing, and the cluster keeps no failed tasks: to see why, shoal swarm update --task-history-limit 5';
+
+const withoutNumbers = (text: string): string => text.replace(/\d+/g, '0');

@@ -1,0 +1,119 @@
+import { createReadStream } from 'node:fs';
+import { lstat, readdir, readFile, readlink } from 'node:fs/promises';
+import { join, relative, resolve, sep } from 'node:path';
+import { PassThrough, type Readable } from 'node:stream';
+import { pipeline } from 'node:stream/promises';
+import { CliError } from '../../../../cli/base/errors.js';
+import { tarSize } from '../../../../model/encoding/tar-size.js';
+import { fileErrorMessage } from '../../../../model/text-files.js';
+
+/** What the context is sent with when its Dockerfile is not one of its files. */
+const addedDockerfile = '.dockerfile.shoal';
+
+export interface BuildContext {
+  /** As the engine takes it. */
+  archive: Readable;
+  /** The name of the Dockerfile within it. */
+  dockerfile: string;
+}
+
+/**
+ * Packs a directory without what its .dockerignore names. `dockerfile` is a path relative to it; `inline` is the content of one instead. Throws `CliError`
+ * if a file cannot be read; errors of later ones end the archive.
+ */
+export async function packBuildContext(
+  directory: string,
+  dockerfile: string,
+  inline: string | undefined,
+): Promise<BuildContext> {
+  const path = resolve(directory, dockerfile);
+  const isInside = inline === undefined && !relative(directory, path).startsWith('..');
+  const content = inline ?? (await readText(path));
+  const name = isInside ? relative(directory, path).split(sep).join('/') : addedDockerfile;
+  const ignoreFile =
+    (await readIfExists(`${path}.dockerignore`)) ?? (await readIfExists(join(directory, '.dockerignore')));
+  const isIgnored = await createFilter(ignoreFile ?? '', name);
+  const added: Record<string, string> = isInside
+    ? {}
+    : { [addedDockerfile]: content, '.dockerignore': `${ignoreFile ?? ''}\n${addedDockerfile}\n` };
+  const names = await listFiles(directory, isIgnored);
+  return { archive: await pack(directory, names, added), dockerfile: name };
+}
+
+async function readText(path: string): Promise<string> {
+  return readFile(path, 'utf8').catch((thrown: unknown) => {
+    throw new CliError(fileErrorMessage(path, thrown), { cause: thrown });
+  });
+}
+
+async function readIfExists(path: string): Promise<string | undefined> {
+  return readFile(path, 'utf8').catch((thrown: NodeJS.ErrnoException) => {
+    if (thrown.code === 'ENOENT') return undefined;
+    throw new CliError(fileErrorMessage(path, thrown), { cause: thrown });
+  });
+}
+
+interface Filter {
+  ignores(path: string): boolean;
+  /** Whether files in an ignored folder may be wanted all the same. */
+  hasExceptions: boolean;
+}
+
+/** The Dockerfile and .dockerignore are always sent: the engine needs them. */
+async function createFilter(patterns: string, dockerfile: string): Promise<Filter> {
+  const { default: library } = await import('@balena/dockerignore');
+  const rules = library.default({ ignorecase: false }).add(patterns);
+  const isNeeded = (path: string) =>
+    path === dockerfile || path === '.dockerignore' || dockerfile.startsWith(`${path}/`);
+  return {
+    ignores: (path) => !isNeeded(path) && rules.ignores(path),
+    hasExceptions: /^\s*!/m.test(patterns),
+  };
+}
+
+/** Folders before what is in them, in the same order everywhere. */
+async function listFiles(directory: string, filter: Filter, folder = ''): Promise<string[]> {
+  const path = join(directory, folder);
+  const entries = await readdir(path, { withFileTypes: true }).catch((thrown: unknown) => {
+    throw new CliError(fileErrorMessage(path, thrown), { cause: thrown });
+  });
+  const found: string[] = [];
+  for (const entry of entries.sort((a, b) => (a.name < b.name ? -1 : 1))) {
+    const name = folder === '' ? entry.name : `${folder}/${entry.name}`;
+    const isIgnored = filter.ignores(name);
+    if (!isIgnored) found.push(name);
+    if (entry.isDirectory() && (!isIgnored || filter.hasExceptions))
+      found.push(...(await listFiles(directory, filter, name)));
+  }
+  return found;
+}
+
+async function pack(
+  directory: string,
+  names: readonly string[],
+  added: Readonly<Record<string, string>>,
+): Promise<Readable> {
+  const { default: tar } = await import('tar-stream');
+  const archive = tar.pack();
+  const write = async () => {
+    for (const [name, content] of Object.entries(added))
+      archive.entry({ name, mode: 0o644, mtime: new Date(0) }, content);
+    for (const name of names) {
+      if (Object.hasOwn(added, name)) continue;
+      const path = join(directory, name);
+      const stats = await lstat(path);
+      const header = { name, mode: stats.mode & 0o7777, mtime: stats.mtime };
+      if (stats.isDirectory()) archive.entry({ ...header, type: 'directory' });
+      else if (stats.isSymbolicLink()) archive.entry({ ...header, type: 'symlink', linkname: await readlink(path) });
+      else if (stats.isFile() && stats.size === 0) archive.entry(header, '');
+      else if (stats.isFile()) {
+        const end = stats.size - 1; // a log that grows meanwhile
+        await pipeline(createReadStream(path, { end }), archive.entry({ ...header, ...tarSize(stats.size) }));
+      }
+    }
+    archive.finalize();
+  };
+  const output = new PassThrough();
+  write().catch((error: Error) => output.destroy(new CliError(`build context: ${error.message}`, { cause: error })));
+  return archive.pipe(output);
+}

@@ -1,0 +1,81 @@
+import type { UntypedServiceImplementation } from '@grpc/grpc-js';
+import type { Client } from '../../../../cli/base/client/client.js';
+import { decode, encode, type MessageName } from '../../../../model/encoding/codec.js';
+import type { BuildSecretRequest, RegistryLoginRequest } from '../../../../model/types.js';
+
+export interface BuildSessionOptions {
+  /** The login of a registry, by its host. */
+  login: (host: string) => Promise<{ username: string; password: string } | undefined>;
+  /** The content of a secret, by its ID in the Dockerfile. */
+  secret: (id: string) => Promise<Uint8Array | undefined>;
+}
+
+/** Methods that BuildKit calls, with the types of their messages here. */
+const methods = {
+  login: ['/moby.filesync.v1.Auth/Credentials', 'RegistryLoginRequest', 'RegistryLogin'],
+  secret: ['/moby.buildkit.secrets.v1.Secrets/GetSecret', 'BuildSecretRequest', 'BuildSecret'],
+  health: ['/grpc.health.v1.Health/Check', 'HealthRequest', 'HealthStatus'],
+} as const satisfies Record<string, readonly [path: string, request: MessageName, response: MessageName]>;
+
+const serving = 1;
+
+/**
+ * Opens the connection over which BuildKit asks its client for logins and secrets. Without one it pulls no image, not even a public one. Returns the ID to
+ * name in the build.
+ */
+export async function openBuildSession(
+  client: Client,
+  { login, secret }: BuildSessionOptions,
+): Promise<{ id: string; close(): void }> {
+  const [{ default: grpc }, { randomUUID }] = await Promise.all([import('@grpc/grpc-js'), import('node:crypto')]);
+  const id = randomUUID();
+  const socket = await client.upgrade('/session', 'h2c', {
+    'X-Docker-Expose-Session-Uuid': id,
+    'X-Docker-Expose-Session-Name': 'shoal',
+    'X-Docker-Expose-Session-Grpc-Method': Object.values(methods).map(([path]) => path),
+  });
+  const definition = Object.fromEntries(
+    Object.entries(methods).map(([name, [path, request, response]]) => [
+      name,
+      {
+        path,
+        requestStream: false,
+        responseStream: false,
+        requestSerialize: (value: object) => Buffer.from(encode(request, value)),
+        requestDeserialize: (bytes: Buffer) => decode(request, bytes),
+        responseSerialize: (value: object) => Buffer.from(encode(response, value)),
+        responseDeserialize: (bytes: Buffer) => decode(response, bytes),
+      },
+    ]),
+  );
+  const answer =
+    <Request>(handle: (request: Request) => Promise<object>) =>
+    (call: { request: Request }, respond: (error: object | null, response?: object) => void) => {
+      handle(call.request).then(
+        (response) => respond(null, response),
+        (error: Error) => respond({ code: grpc.status.NOT_FOUND, details: error.message }),
+      );
+    };
+  const handlers: UntypedServiceImplementation = {
+    health: answer(async () => ({ Status: serving })),
+    login: answer(async ({ Host }: RegistryLoginRequest) => {
+      const found = await login(Host);
+      return found === undefined ? {} : { Username: found.username, Secret: found.password };
+    }),
+    secret: answer(async ({ ID }: BuildSecretRequest) => {
+      const Data = await secret(ID);
+      if (Data === undefined) throw new Error(`secret ${ID} is not among build.secrets`);
+      return { Data };
+    }),
+  };
+  const server = new grpc.Server();
+  server.addService(definition, handlers);
+  server.createConnectionInjector(grpc.ServerCredentials.createInsecure()).injectConnection(socket);
+  return {
+    id,
+    close() {
+      server.forceShutdown();
+      socket.destroy();
+    },
+  };
+}

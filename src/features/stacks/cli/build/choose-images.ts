@@ -1,0 +1,105 @@
+import { existsSync } from 'node:fs';
+import { resolve } from 'node:path';
+import { encodeFilters } from '../../../../cli/base/client/filter.js';
+import type { CommandContext } from '../../../../cli/base/context.js';
+import { findInRegistry, findOnEngine, isImageName, type RegistryImage } from '../../../../cli/service/find-image.js';
+import { registryAuthFor } from '../../../../cli/service/pin-image.js';
+import { builtImageName, stackFilter } from '../../../../compose/names.js';
+import type { Project } from '../../../../compose/project.js';
+import { type ComposeBuild, isRemoteContext } from '../../../../compose/schema-build.js';
+import type { ComposeService } from '../../../../compose/schema-service.js';
+import type { Node, Task } from '../../../../model/api-types.js';
+import { isPlatform } from '../../../../model/node/platforms.js';
+import { normaliseImageName } from '../../../../model/service/image-name.js';
+import { stackServiceName } from '../../../../model/service/stack-service-name.js';
+import { type BuiltImage, defaultDockerfile } from './build-images.js';
+
+/** Which services with `build` are built: all, none, or those whose image is not to be had otherwise. */
+export type BuildMode = 'always' | 'never' | 'missing';
+
+export interface ImageChoice {
+  /** Without `build` where an existing image is used. */
+  project: Project;
+  /** Builds that the engine of the daemon's node has already, by the name of their service in the cluster. */
+  present: Map<string, BuiltImage>;
+}
+
+/** Decides which images are built, as `docker compose up` does. Changes nothing. */
+export async function chooseImages(
+  context: CommandContext,
+  stack: string,
+  project: Project,
+  mode: BuildMode,
+): Promise<ImageChoice> {
+  const services = new Map(project.services);
+  const present: ImageChoice['present'] = new Map();
+  if (mode === 'always') return { project, present };
+  for (const [name, service] of project.services) {
+    const { build, ...others } = service;
+    if (build === undefined) continue;
+    if (mode === 'missing' && (!service.image || service.pull_policy === 'build')) continue;
+    const image = service.image || builtImageName(stack, name);
+    const found = await findImage(context, stack, normaliseImageName(image), service);
+    if (found === undefined && mode === 'missing' && hasSources(project, build)) continue;
+    if (typeof found === 'object') present.set(stackServiceName(stack, name), found);
+    // No registry has a build, and without `build` nothing can be built.
+    if (typeof found === 'object' || others.pull_policy === 'build') delete others.pull_policy;
+    services.set(name, { ...others, image });
+  }
+  return { project: { ...project, services }, present };
+}
+
+/** Where a service's image can be had: a build on the engine of the daemon's node, or elsewhere. */
+async function findImage(
+  context: CommandContext,
+  stack: string,
+  image: string,
+  { pull_policy: policy, platform }: ComposeService,
+): Promise<BuiltImage | 'elsewhere' | undefined> {
+  if (!isImageName(image)) return 'elsewhere'; // the daemon says what is wrong with it
+  const isInRegistry = async () => {
+    const found = await findInRegistry(context, image, await registryAuthFor(context, image), policy === 'always');
+    return found === 'local' || (found !== undefined && (await canRun(context, found, platform)));
+  };
+  if (policy === 'always' && (await isInRegistry())) return 'elsewhere';
+  const { id, origin, isStackBuild, platform: built } = (await findOnEngine(context, image)) ?? {};
+  if (id && (origin === 'built' || (origin === 'unknown' && isStackBuild)))
+    return { reference: image.includes('@') ? image : `${image}@${id}`, platform: built };
+  if (id || (await runsInStack(context, stack, image))) return 'elsewhere';
+  return !['always', 'never'].includes(policy ?? '') && (await isInRegistry()) ? 'elsewhere' : undefined;
+}
+
+/** Whether an image of a registry is for the platform of its service; without one, for that of any node. */
+async function canRun(
+  context: CommandContext,
+  { Platforms }: RegistryImage,
+  platform: string | undefined,
+): Promise<boolean> {
+  const offered = (Platforms ?? []).map(({ os = '', architecture = '' }) => ({ OS: os, Architecture: architecture }));
+  if (offered.length === 0) return true;
+  const [OS = '', Architecture = ''] = (platform ?? '').split('/');
+  const needed = platform
+    ? [{ OS, Architecture }]
+    : (await context.client.get<Node[]>('/nodes'))
+        .flatMap(({ Description }) => Description?.Platform ?? [])
+        .map((one) => ({ OS: one.OS ?? '', Architecture: one.Architecture ?? '' }));
+  return needed.length === 0 || needed.some((one) => offered.some((other) => isPlatform(other, one)));
+}
+
+/** Then a node has the image, and others get it from there. */
+async function runsInStack(context: CommandContext, stack: string, image: string): Promise<boolean> {
+  const filters = encodeFilters([stackFilter(stack), ['desired-state', 'running']]);
+  const tasks = await context.client.get<Task[]>('/tasks', { query: { filters } });
+  return tasks.some(({ Spec, Status }) => {
+    const used = Spec?.ContainerSpec?.Image ?? '';
+    return Status?.State === 'running' && (used === image || used.startsWith(`${image}@`));
+  });
+}
+
+/** Whether the files of a build are on this machine. A production host may have the compose file alone. */
+function hasSources({ directory }: Project, build: ComposeBuild): boolean {
+  const { context = '.', dockerfile = defaultDockerfile, dockerfile_inline: inline } = build;
+  if (isRemoteContext(context)) return true;
+  const folder = resolve(directory, context);
+  return existsSync(inline === undefined ? resolve(folder, dockerfile) : folder);
+}

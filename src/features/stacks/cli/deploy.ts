@@ -1,0 +1,78 @@
+import type { CommandSpec } from '../../../cli/base/command-line/command.js';
+import { booleanFlag, type FlagValues } from '../../../cli/base/command-line/flag.js';
+import { CliError } from '../../../cli/base/errors.js';
+import { dryRunFlag } from '../../../cli/base/output/dry-run.js';
+import { withoutBuildSecrets } from '../../../compose/convert/files.js';
+import { planStack } from '../../../compose/convert/plan.js';
+import { checkStackName } from '../../../compose/names.js';
+import { stackServiceName } from '../../../model/service/stack-service-name.js';
+import { checkCluster } from './apply/check-cluster.js';
+import { detachFlag, followDeployment, noProgressFlag, timeoutFlag } from './apply/follow.js';
+import { previewStack } from './apply/preview.js';
+import { completeRequest } from './apply/request.js';
+import { sendDeployment } from './apply/send.js';
+import { buildImages } from './build/build-images.js';
+import { type BuildMode, chooseImages } from './build/choose-images.js';
+import { printObjects } from './diff.js';
+import { imageOptionsOf, resolveImageFlag, stackAuthFlag } from './image-flags.js';
+import { loadSelectedProject, projectFlags } from './project-flags.js';
+import { checkReading, newReadingFlag } from './readings/guard.js';
+
+// src/compose/ reads, validates and merges the compose files, and converts them into specifications; build/ builds images; apply/ sends it all to the
+// daemon, which decides what to change, and waits until the services run.
+
+const buildFlag = {
+  ...booleanFlag('build', 'Build the images of all services with "build", also those that exist already'),
+  isShoalOnly: true,
+};
+const noBuildFlag = {
+  ...booleanFlag('no-build', 'Build no image, even if it is missing'),
+  isShoalOnly: true,
+};
+const pruneFlag = booleanFlag('prune', 'Prune services that are no longer referenced');
+
+export const stackDeploy: CommandSpec = {
+  usage: '[OPTIONS] STACK',
+  operands: { min: 1, max: 1 },
+  flags: [
+    ...projectFlags,
+    stackAuthFlag,
+    buildFlag,
+    detachFlag,
+    dryRunFlag,
+    newReadingFlag,
+    noBuildFlag,
+    pruneFlag,
+    noProgressFlag,
+    resolveImageFlag,
+    timeoutFlag,
+  ],
+  async run(context, values, [stack = '']) {
+    checkStackName(stack);
+    const imageOptions = imageOptionsOf(values);
+    const buildMode = buildModeOf(values);
+    const { project: selected, names, readings } = await loadSelectedProject(context, values, stack);
+    const { project, present } = await chooseImages(context, stack, selected, buildMode);
+    // Everything is read and validated before anything is built.
+    const plan = await planStack(context, stack, withoutBuildSecrets(project, selected));
+    project.notes.print(context, project.services);
+    if (!values.get(newReadingFlag)) await checkReading(context, stack, plan, readings);
+    await checkCluster(context, stack, plan);
+    const kept = values.get(pruneFlag) ? names.map((name) => stackServiceName(stack, name)) : undefined;
+    const options = { ...imageOptions, kept, built: present };
+    const dryRun = values.get(dryRunFlag);
+    if (dryRun !== undefined)
+      return printObjects(context, await previewStack(context, stack, plan, options), dryRun, true);
+    const images = await buildImages(context, stack, project, values.get(noProgressFlag) ?? false);
+    const built = new Map(present);
+    for (const [name, image] of images) built.set(stackServiceName(stack, name), image);
+    const request = await completeRequest(context, stack, plan, { ...options, built });
+    await followDeployment(context, stack, await sendDeployment(context, stack, 'deploy', request), values);
+  },
+};
+
+function buildModeOf(values: FlagValues): BuildMode {
+  const [builds, buildsNone] = [values.get(buildFlag), values.get(noBuildFlag)];
+  if (builds && buildsNone) throw new CliError('--build and --no-build cannot be used together');
+  return builds ? 'always' : buildsNone ? 'never' : 'missing';
+}

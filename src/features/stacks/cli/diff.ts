@@ -1,0 +1,84 @@
+import { PassThrough } from 'node:stream';
+import type { CommandSpec } from '../../../cli/base/command-line/command.js';
+import { booleanFlag, textFlag } from '../../../cli/base/command-line/flag.js';
+import type { CommandContext } from '../../../cli/base/context.js';
+import { CliError } from '../../../cli/base/errors.js';
+import { formatChanges, formatSummary, printPreview } from '../../../cli/base/output/dry-run.js';
+import { oneLine } from '../../../cli/base/output/table.js';
+import { withoutBuildSecrets } from '../../../compose/convert/files.js';
+import { planStack } from '../../../compose/convert/plan.js';
+import { checkStackName } from '../../../compose/names.js';
+import { stackServiceName } from '../../../model/service/stack-service-name.js';
+import { checkCluster } from './apply/check-cluster.js';
+import { type ObjectPreview, previewStack } from './apply/preview.js';
+import { chooseImages } from './build/choose-images.js';
+import { imageOptionsOf, resolveImageFlag, stackAuthFlag } from './image-flags.js';
+import { loadSelectedProject, projectFlags } from './project-flags.js';
+
+const formatFlag = textFlag('format', 'Format the output ("text", "json")', { defaultText: '"text"' });
+const pruneFlag = booleanFlag('prune', 'Show the services too that --prune would remove');
+
+/** Prints the changes to the objects of a stack, and the number of affected tasks. */
+export const stackDiff: CommandSpec = {
+  usage: '[OPTIONS] STACK',
+  operands: { min: 1, max: 1 },
+  flags: [...projectFlags, formatFlag, pruneFlag, resolveImageFlag, stackAuthFlag],
+  async run(context, values, [stack = '']) {
+    checkStackName(stack);
+    const form = values.get(formatFlag) ?? 'text';
+    if (form !== 'text' && form !== 'json')
+      throw new CliError(`invalid format ${JSON.stringify(form)}: use text, json`);
+    const { project: selected, names } = await loadSelectedProject(context, values, stack);
+    const { project, present } = await chooseImages(context, stack, selected, 'missing');
+    const plan = await planStack(context, stack, withoutBuildSecrets(project, selected));
+    await checkCluster(context, stack, plan);
+    const kept = values.get(pruneFlag) ? names.map((name) => stackServiceName(stack, name)) : undefined;
+    const options = { ...imageOptionsOf(values), built: present, kept };
+    // Remarks on the file and its images are no differences.
+    const previews = await previewStack({ ...context, err: new PassThrough().resume() }, stack, plan, options);
+    printObjects(context, previews, form, false);
+  },
+};
+
+const signs = { create: '+', update: '~', replace: '±', remove: '-', affect: '~', build: '*', none: ' ' } as const;
+const explanations: Partial<Record<ObjectPreview['action'], string>> = {
+  replace: 'is removed and created anew, with another ID: a service cannot become a job, nor a job a service',
+  affect: 'is not changed itself; its tasks are, because of another service',
+  build: 'is built first; if it turns out otherwise than the deployed one, the tasks of the service are replaced',
+};
+
+/** One line for each object that changes, followed by what changes in it. `withTasks`: and by a service's tasks, step by step. */
+export function printObjects(
+  context: CommandContext,
+  previews: readonly ObjectPreview[],
+  form: 'text' | 'json',
+  withTasks: boolean,
+): void {
+  for (const { action, preview, warnings = preview?.Warnings ?? [] } of previews) {
+    if (action === 'none') for (const warning of warnings) context.err.write(`${warning}\n`);
+  }
+  const changed = previews.filter(({ action }) => action !== 'none');
+  if (form === 'json') {
+    context.out.write(`${JSON.stringify(changed, undefined, 4)}\n`);
+    return;
+  }
+  if (changed.length === 0) context.out.write('No changes.\n');
+  for (const one of changed) printObject(context, one, withTasks);
+}
+
+function printObject(context: CommandContext, object: ObjectPreview, withTasks: boolean): void {
+  const { kind, name, action, preview, changes = [], added = [], waitsFor = [] } = object;
+  const printLines = (lines: readonly string[]) => context.out.write(lines.map((line) => `  ${line}\n`).join(''));
+  context.out.write(`${signs[action]} ${kind} ${name}\n`);
+  const isJobRun = action === 'update' && preview?.Changes?.length === 0;
+  const explanation = isJobRun ? 'is a job, and runs again' : explanations[action];
+  printLines([...(explanation === undefined ? [] : [explanation]), ...added.map((one) => `+ ${one}`), ...waitsFor]);
+  if (preview !== undefined && withTasks) {
+    printPreview(context, preview, 'text');
+    return;
+  }
+  // That the content of a secret or config is new goes without saying.
+  context.out.write(formatChanges(preview?.Changes ?? changes.filter(({ Field }) => Field !== 'Data')));
+  if (preview !== undefined && (action === 'update' || action === 'affect')) printLines([formatSummary(preview)]);
+  printLines((preview?.Warnings ?? object.warnings ?? []).map((warning) => `Warning: ${oneLine(warning)}`));
+}

@@ -1,0 +1,50 @@
+import type { CommandSpec } from '../../../cli/base/command-line/command.js';
+import { CliError } from '../../../cli/base/errors.js';
+import { formatList, type ListFormat, listFormatFlag } from '../../../cli/base/output/list-format.js';
+import { checkStackName } from '../../../compose/names.js';
+import type { ApiType } from '../../../model/encoding/api-type.js';
+import type { Deployment } from '../../../model/types.js';
+import { shortTime } from '../../../model/wording.js';
+import { summaryOf } from '../history/summary.js';
+import { getHistory } from './apply/send.js';
+
+const listingOf = (stack: string): ListFormat<ApiType<Deployment>> => ({
+  table: ['Number', 'Time', 'By', 'Changes'],
+  id: (deployment) => String(deployment.Number),
+  columns: [
+    { name: 'Number', header: 'NUMBER', value: (deployment) => String(deployment.Number) },
+    { name: 'Time', header: 'TIME', value: ({ CreatedAt }) => shortTime(CreatedAt) },
+    { name: 'By', header: 'BY', value: authorOf },
+    { name: 'Changes', header: 'CHANGES', value: (deployment) => summaryOf(stack, deployment) },
+  ],
+});
+
+/** The user is the client's word, so it never stands in place of what the daemon knows. */
+function authorOf({ Author }: ApiType<Deployment>): string {
+  if (!Author) return '';
+  const { Kind, Name = '', User } = Author;
+  if (Kind === 'socket') return User ? `${User}@${Name}` : Name;
+  return `${Kind} ${Name}${User ? ` (${User})` : ''}`;
+}
+
+export const stackHistory: CommandSpec = {
+  usage: '[OPTIONS] STACK',
+  operands: { min: 1, max: 1 },
+  flags: [listFormatFlag],
+  async run(context, values, [stack = '']) {
+    checkStackName(stack);
+    const { Deployments = [], ChangedServices = [] } = await getHistory(context, stack);
+    const last = Deployments.at(-1);
+    if (last === undefined) {
+      throw new CliError(
+        `no deployment of a stack ${stack} is recorded. Those by "docker stack deploy" are not, nor any before all managers run shoal 0.3.0 or newer`,
+      );
+    }
+    context.out.write(await formatList(listingOf(stack), Deployments, values));
+    if (ChangedServices.length === 0) return;
+    context.err.write(
+      `Changed since, as by "docker stack deploy", "service update" or the rollback of a failed update: ${ChangedServices.join(', ')}\n` +
+        `To undo that: shoal stack rollback --to ${last.Number} ${stack}\n`,
+    );
+  },
+};

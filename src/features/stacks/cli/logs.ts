@@ -1,0 +1,27 @@
+import type { CommandSpec } from '../../../cli/base/command-line/command.js';
+import { CliError } from '../../../cli/base/errors.js';
+import { followFlag, printLogs, serviceLogs } from '../../../cli/service/logs.js';
+import { checkStackName } from '../../../compose/names.js';
+import { getStackServices } from './apply/stack-objects.js';
+
+/** Takes the flags of `service logs`. */
+export const stackLogs: CommandSpec = {
+  usage: '[OPTIONS] STACK',
+  operands: { min: 1, max: 1 },
+  flags: serviceLogs.flags,
+  async run(context, values, [stack = '']) {
+    checkStackName(stack);
+    const services = await getStackServices(context, stack);
+    if (services.length === 0) throw new CliError(`nothing found in stack: ${stack}`);
+    const names = services.map(({ Spec }) => Spec?.Name ?? '').sort();
+    const failures: string[] = [];
+    const print = (name: string) =>
+      printLogs(context, values, name).catch((thrown: unknown) => {
+        if (!(thrown instanceof CliError)) throw thrown;
+        failures.push(`${name}: ${thrown.message}`); // the logs of the others are still of use
+      });
+    if (values.get(followFlag)) await Promise.all(names.map(print));
+    else for (const name of names) await print(name);
+    if (failures.length > 0) throw new CliError(failures.join('\n'));
+  },
+};

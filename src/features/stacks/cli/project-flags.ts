@@ -1,0 +1,68 @@
+import { type FlagValues, listFlag } from '../../../cli/base/command-line/flag.js';
+import type { CommandContext } from '../../../cli/base/context.js';
+import { keysWithPreStartJobs, withPreStartJobs } from '../../../compose/convert/pre-start.js';
+import { loadProject } from '../../../compose/load.js';
+import { type Project, requestedProfiles, selectProfiles } from '../../../compose/project.js';
+import { type FormerReading, formerReadings, type Reload, withRepeatableInput } from './readings/former-readings.js';
+import { surroundingsOf } from './surroundings.js';
+
+export const composeFileFlag = {
+  ...listFlag('compose-file', 'Path to a Compose file, or "-" to read from stdin', (path) => path, {
+    short: 'c',
+    values: 'file',
+  }),
+  kind: 'strings',
+  parse: (paths: string, before: string[] = []) => [...before, ...paths.split(',')],
+};
+
+export const profileFlag = {
+  ...listFlag(
+    'profile',
+    'Enable the services of a profile, "*" for all (also set by COMPOSE_PROFILES)',
+    (name) => name,
+  ),
+  kind: 'strings',
+  isShoalOnly: true,
+};
+
+export const envFileFlag = {
+  ...listFlag('env-file', 'Read variables of the Compose file from a file instead of .env', (path) => path),
+  isShoalOnly: true,
+};
+
+/** Flags that select what is deployed. */
+export const projectFlags = [composeFileFlag, envFileFlag, profileFlag];
+
+/** The files of --compose-file, or those that COMPOSE_FILE names. */
+export function composeFilesOf({ env }: CommandContext, values: FlagValues): readonly string[] {
+  const named = (env.COMPOSE_FILE ?? '').split(env.COMPOSE_PATH_SEPARATOR || ':').filter((path) => path !== '');
+  return values.get(composeFileFlag) ?? named;
+}
+
+/**
+ * Loads the project that the flags select for a stack, and says what was left out. `names` are the keys of all services, with those of profiles that are
+ * not enabled; `readings` gives what other tools make of the same files.
+ */
+export async function loadSelectedProject(
+  context: CommandContext,
+  values: FlagValues,
+  stack: string,
+): Promise<{ project: Project; names: string[]; readings: () => Promise<FormerReading[]> }> {
+  const options = { envFiles: values.get(envFileFlag), profiles: values.get(profileFlag), projectName: stack };
+  const repeatable = withRepeatableInput(context);
+  const reload: Reload = (within, others) =>
+    loadProject(surroundingsOf(within), composeFilesOf(context, values), { ...options, ...others });
+  const loaded = await reload(repeatable, {});
+  const { project, skipped } = selectProfiles(loaded, requestedProfiles(loaded, values.get(profileFlag)));
+  if (skipped.length > 0) {
+    context.err.write(`Skipping services of profiles that are not enabled (--profile): ${skipped.join(', ')}\n`);
+  }
+  if (loaded.name !== undefined && loaded.name !== stack) {
+    context.err.write(`Ignoring the project name ${loaded.name} of the file: the stack is named ${stack}\n`);
+  }
+  return {
+    project: withPreStartJobs(project),
+    names: keysWithPreStartJobs(loaded),
+    readings: () => formerReadings(repeatable, loaded, options.envFiles ?? [], reload),
+  };
+}

@@ -1,0 +1,96 @@
+import { objectPath } from '../../../cli/base/client/client.js';
+import { encodeFilters } from '../../../cli/base/client/filter.js';
+import type { CommandSpec } from '../../../cli/base/command-line/command.js';
+import { booleanFlag } from '../../../cli/base/command-line/flag.js';
+import type { CommandContext } from '../../../cli/base/context.js';
+import { CliError } from '../../../cli/base/errors.js';
+import { checkStackName, stackFilter } from '../../../compose/names.js';
+import type { Service, Task } from '../../../model/api-types.js';
+import { getStackConfigs, getStackNetworks, getStackSecrets, getStackServices } from './apply/stack-objects.js';
+
+const detachFlag = booleanFlag('detach', 'Do not wait for stack removal', { short: 'd', defaultText: 'true' });
+const poll_ms = 200;
+
+export const stackRm: CommandSpec = {
+  usage: '[OPTIONS] STACK [STACK...]',
+  operands: { min: 1, max: Number.POSITIVE_INFINITY },
+  flags: [detachFlag],
+  async run(context, values, stacks) {
+    for (const stack of stacks) checkStackName(stack);
+    const failed: string[] = [];
+    for (const stack of stacks) {
+      if (!(await removeStack(context, stack))) failed.push(stack);
+      else if (values.get(detachFlag) === false) await waitUntilRemoved(context, stack);
+    }
+    if (failed.length > 0) {
+      throw new CliError(failed.map((stack) => `Failed to remove some resources from stack: ${stack}`).join('\n'));
+    }
+  },
+};
+
+/** Returns false and prints the errors when something could not be removed. */
+async function removeStack(context: CommandContext, stack: string): Promise<boolean> {
+  const [services, secrets, configs, networks] = await Promise.all([
+    getStackServices(context, stack),
+    getStackSecrets(context, stack),
+    getStackConfigs(context, stack),
+    getStackNetworks(context, stack),
+  ]);
+  if (services.length + secrets.length + configs.length + networks.length === 0) {
+    context.err.write(`Nothing found in stack: ${stack}\n`);
+    return true;
+  }
+  const name = ({ Spec }: { Spec?: { Name?: string | undefined } | undefined }) => Spec?.Name ?? '';
+  const done = [
+    await removeServices(context, services),
+    await removeAll(
+      context,
+      'secret',
+      secrets.map((one) => [one.ID ?? '', name(one)]),
+    ),
+    await removeAll(
+      context,
+      'config',
+      configs.map((one) => [one.ID ?? '', name(one)]),
+    ),
+    await removeAll(
+      context,
+      'network',
+      networks.map((one) => [one.Id, one.Name]),
+    ),
+  ];
+  return done.every(Boolean);
+}
+
+export function removeServices(context: CommandContext, services: readonly Service[]): Promise<boolean> {
+  return removeAll(
+    context,
+    'service',
+    services.map(({ ID, Spec }) => [ID ?? '', Spec?.Name ?? '']),
+  );
+}
+
+async function removeAll(
+  context: CommandContext,
+  kind: string,
+  things: readonly (readonly [string, string])[],
+): Promise<boolean> {
+  let isDone = true;
+  for (const [id, name] of [...things].sort(([, a], [, b]) => (a < b ? -1 : 1))) {
+    context.out.write(`Removing ${kind} ${name}\n`);
+    try {
+      await context.client.delete(objectPath(`${kind}s`, id));
+    } catch (thrown) {
+      if (!(thrown instanceof CliError)) throw thrown;
+      context.err.write(`Failed to remove ${kind} ${id}: ${thrown.message}\n`);
+      isDone = false;
+    }
+  }
+  return isDone;
+}
+
+/** Waits until the stack has no tasks. */
+async function waitUntilRemoved(context: CommandContext, stack: string): Promise<void> {
+  const query = { filters: encodeFilters([stackFilter(stack)]) };
+  while ((await context.client.get<Task[]>('/tasks', { query })).length > 0) await context.sleep(poll_ms);
+}

@@ -1,0 +1,21 @@
+import type { ApiType } from '../../../model/encoding/api-type.js';
+import type { Deployment } from '../../../model/types.js';
+
+const doneWords = { create: 'created', update: 'updated', replace: 'replaced', remove: 'removed' };
+
+/** Such as `back to 3: updated secret key, web (shop:2); removed old`. */
+export function summaryOf(stack: string, { Author, RolledBackTo, Steps = [] }: ApiType<Deployment>): string {
+  if (!Author) return 'as the first recorded deployment found it';
+  // Earlier versions of secrets and configs are removed by the way.
+  const shown = Steps.filter(({ Kind, Action }) => Kind === 'service' || Action !== 'remove');
+  const parts = Object.entries(doneWords).flatMap(([action, word]) => {
+    const objects = shown.filter(({ Action }) => Action === action);
+    const names = objects.map(({ Kind, Name = '', Image }) => {
+      const name = Name.startsWith(`${stack}_`) ? Name.slice(stack.length + 1) : Name;
+      if (Kind !== 'service') return `${Kind} ${name}`;
+      return Image ? `${name} (${Image.replace(/@.*/, '')})` : name;
+    });
+    return names.length === 0 ? [] : `${word} ${names.join(', ')}`;
+  });
+  return `${RolledBackTo ? `back to ${RolledBackTo}: ` : ''}${parts.join('; ')}`;
+}
