@@ -2,6 +2,7 @@ import { isPaused, isUpdating } from '../../manager/reconcile/policy.js';
 import {
   failureAwaitingNodes,
   failureAwaitingRestart,
+  hasFailed,
   observedRun,
 } from '../../manager/reconcile/slots/observed-run.js';
 import { forceUpdateOf, withForceUpdate, withRestart } from '../../manager/reconcile/updates/own-changes.js';
@@ -50,10 +51,13 @@ export function withNextRun(view: View, service: Service, now: number, run: NewR
     const JobStatus = { JobIteration: { Index: Iteration }, LastExecution: rfc3339(now) };
     return { ...service, JobStatus, ScheduleStatus: { ...status, Iteration } };
   }
-  // What swarm-cronjob does: the service gets its replicas, and all tasks are replaced. Where none runs, nothing is left of an update either.
+  // What swarm-cronjob does: the service gets its replicas, and all tasks are replaced.
+  // An update stays paused for as long as its version fails.
+  const fails = (task: Task) => task.SpecVersion === service.SpecVersion && hasFailed(task);
+  const isDisproved = isPaused(service.UpdateStatus) && !tasks.some(fails);
   const renewed = tasks.some(isDesiredUp)
     ? withRestart(view, service, 'by its schedule', now)
-    : { ...withForceUpdate(service, forceUpdateOf(service) + 1), ...(isUnfinished(service) && { UpdateStatus: null }) };
+    : { ...withForceUpdate(service, forceUpdateOf(service) + 1), ...(isDisproved && { UpdateStatus: null }) };
   const Spec = renewed.Spec!;
   const Mode = Spec.Mode?.Replicated ? { ...Spec.Mode, Replicated: { Replicas: run.replicas ?? 1 } } : Spec.Mode;
   return { ...service, ...renewed, Spec: { ...Spec, Mode }, ScheduleStatus: status };

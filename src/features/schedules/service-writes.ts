@@ -56,9 +56,9 @@ export function withNextIteration(
   if (!isScheduledJob(labels)) {
     const next = wasScheduled ? before.JobStatus : iterationStatus(iteration === undefined ? 0 : iteration + 1, now);
     const service = {
-      ...after,
+      ...withReplicasOfRuns(after, before, isRollback),
       JobStatus: isJob(after.Spec?.Mode) ? next : null,
-      ScheduleStatus: scheduleOf(after) && !hasOtherTimes(before, after) ? before.ScheduleStatus : null,
+      ScheduleStatus: scheduleOf(after) && !hasOtherTimes(before, after) ? withEndedRuns(view, before) : null,
     };
     if (!isCronjob(after.Spec)) return service;
     const ends = service.JobStatus === null ? isEndingCronjob(after.Spec) : !isForced;
@@ -88,15 +88,33 @@ function completedUpdate(now: number): UpdateStatus {
   return { ...updateInProgress(at), State: 'completed', CompletedAt: at, Message: 'it applies from the next run on' };
 }
 
-/** A run that a user or the tool swarm-cronjob asks for, with no other change, keeps the rollback. */
-function withKeptRollback(after: Service, before: Service): Service {
+function differsOnlyInRun(after: Service, before: Service): boolean {
   const apartFromRun = ({ Spec }: Service) => {
     const { 'swarm.cronjob.scaledown': _, ...Labels } = Spec!.Labels;
     const Mode = { ...Spec!.Mode, Replicated: null };
     return { ...Spec, Labels, Mode, TaskTemplate: comparableTaskSpec({ ...Spec!.TaskTemplate!, ForceUpdate: 0 }) };
   };
-  if (!isDeepStrictEqual(apartFromRun(after), apartFromRun(before))) return after;
+  return isDeepStrictEqual(apartFromRun(after), apartFromRun(before));
+}
+
+/** A run that a user or the tool swarm-cronjob asks for, with no other change, keeps the rollback. */
+function withKeptRollback(after: Service, before: Service): Service {
+  if (!differsOnlyInRun(after, before)) return after;
   return { ...after, PreviousSpec: withForceUpdate(before, forceUpdateOf(after)).PreviousSpec };
+}
+
+/** Runs of swarm-cronjob set the replicas. The 0 of a compose file would remove the latest run with its logs, and those of a rollback start one. */
+function withReplicasOfRuns(after: Service, before: Service, isRollback: boolean): Service {
+  const { Spec } = after;
+  if (!isEndingCronjob(Spec) || !isEndingCronjob(before.Spec) || !Spec?.Mode?.Replicated) return after;
+  const keeps = isRollback || (Spec.Mode.Replicated.Replicas === 0 && !differsOnlyInRun(after, before));
+  return keeps ? { ...after, Spec: { ...Spec, Mode: before.Spec!.Mode } } : after;
+}
+
+/** How a run has ended follows from its tasks, which an update may remove. */
+function withEndedRuns(view: View, service: Service): Service['ScheduleStatus'] {
+  const { ScheduleStatus: status, ID } = service;
+  return status && { ...status, Runs: status.Runs.map((run) => observedRun(service, run, view.tasksOfService(ID))) };
 }
 
 function hasOtherTimes(before: Service, after: Service): boolean {
@@ -114,7 +132,7 @@ function changesSchedule(before: ServiceSpec | null, after: ServiceSpec): boolea
 
 /** The service with the times of its runs, and how they went. */
 function withScheduleStatus(service: Service, view: View, now: number): Service {
-  const { ScheduleStatus } = service;
+  const ScheduleStatus = withEndedRuns(view, service);
   const schedule = scheduleOf(service);
   if (ScheduleStatus === null || schedule === undefined) return { ...service, ScheduleStatus: null };
   const next = schedule.isSuspended ? undefined : schedule.times.next(now);
@@ -124,7 +142,6 @@ function withScheduleStatus(service: Service, view: View, now: number): Service 
       ...ScheduleStatus,
       Timezone: schedule.timezone,
       NextRun: next === undefined ? '' : new Date(next).toISOString(),
-      Runs: ScheduleStatus.Runs.map((run) => observedRun(service, run, view.tasksOfService(service.ID))),
     },
   };
 }

@@ -15,7 +15,7 @@ export class ScheduledHarness extends ReconcileHarness {
     this.commit([{ Action: 'create', Service: { ID: newID(this.random), Spec, ...statusOfNewJob(Spec, this.now) } }]);
   }
 
-  change(name: string, change: (spec: ServiceSpecInit) => void): void {
+  change(name: string, change: (spec: ServiceSpecInit) => void, isRollback = false): void {
     const before = this.service(name);
     const given = complete('ServiceSpec', before.Spec!);
     change(given);
@@ -25,7 +25,7 @@ export class ScheduledHarness extends ReconcileHarness {
       PreviousSpec: before.Spec,
       UpdateStatus: null,
     };
-    this.commit([{ Action: 'update', Service: withNextIteration(this.store, after, before, this.now, false) }]);
+    this.commit([{ Action: 'update', Service: withNextIteration(this.store, after, before, this.now, isRollback) }]);
   }
 
   /** Time passes, and what is due happens. */

@@ -10,6 +10,8 @@ export function observedRun(service: Service, run: ScheduledRun, tasksOfService:
   const isReplicatedJob = Boolean(service.Spec?.Mode?.ReplicatedJob);
   if (isReplicatedJob && run.Completions === 0) return { ...run, State: 'complete', EndedAt: run.StartedAt };
   const tasks = tasksOfRun(run, tasksOfService);
+  if (tasks.length === 0 && service.Spec?.Mode?.Replicated?.Replicas === 0)
+    return { ...run, State: 'replaced', EndedAt: service.UpdatedAt, Message: 'the service was scaled to 0' };
   if (tasks.length === 0 || tasks.some(isInProgress)) return run;
   const global = isGlobal(service.Spec?.Mode);
   const completed = completedSlots(tasks, global);
@@ -60,7 +62,7 @@ function tasksOfRun(run: ScheduledRun, tasksOfService: Iterable<Task>): Task[] {
   );
 }
 
-const hasFailed = ({ Status }: Task): boolean => Status?.State === 'failed' || Status?.State === 'rejected';
+export const hasFailed = ({ Status }: Task): boolean => Status?.State === 'failed' || Status?.State === 'rejected';
 
 /** Also a task that failed, until it is decided whether another one follows it. */
 function isInProgress({ DesiredState, Status }: Task): boolean {

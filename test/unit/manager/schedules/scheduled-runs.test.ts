@@ -355,6 +355,57 @@ describe('a service with a schedule', () => {
       assert.deepEqual([cluster.running('old').length, cluster.service('old').UpdateStatus], [1, null]);
     });
 
+    it('keeps an update paused for as long as its runs fail', () => {
+      cluster.declare('old', labels, spec);
+      cluster.pass(hour + minute);
+      cluster.taskOutcome = () => 'failed';
+      setImage('job:2');
+      cluster.pass(2 * hour);
+      assert.deepEqual(
+        [cluster.history('old').at(-1), cluster.service('old').UpdateStatus?.State],
+        ['03:00 failed', 'paused'],
+      );
+    });
+
+    const skipping = { ...labels, 'swarm.cronjob.skip-running': 'true' };
+    const setReplicas = (Replicas: number, Image: string, isRollback = false) =>
+      cluster.change(
+        'old',
+        (changed) => {
+          changed.Mode = { Replicated: { Replicas } };
+          changed.TaskTemplate!.ContainerSpec!.Image = Image;
+        },
+        isRollback,
+      );
+
+    it('keeps its last run when a file with no replicas is deployed', () => {
+      cluster.taskOutcome = () => 'complete';
+      cluster.declare('old', skipping, spec);
+      cluster.pass(hour + minute);
+      setReplicas(0, 'job:2');
+      cluster.pass(hour);
+      assert.deepEqual(cluster.history('old'), ['01:00 complete', '02:00 complete']);
+      assert.deepEqual(cluster.images(cluster.tasks('old')), ['job:1', 'job:2']);
+    });
+
+    for (const [outcome, state] of [
+      ['complete', 'complete'],
+      ['running', 'replaced'],
+    ] as const) {
+      it(`has its next run after it was scaled to 0 with a ${outcome} one, and none by a rollback`, () => {
+        cluster.taskOutcome = () => outcome;
+        cluster.declare('old', skipping, spec);
+        cluster.pass(hour + minute);
+        setReplicas(0, 'job:1');
+        cluster.pass(minute);
+        setReplicas(1, 'job:1', true);
+        cluster.pass(minute);
+        assert.deepEqual(cluster.tasks('old'), []);
+        cluster.pass(hour);
+        assert.deepEqual(cluster.history('old'), [`01:00 ${state}`, `02:00 ${outcome}`]);
+      });
+    }
+
     it('is restarted by its update settings if it always runs, and not while an update is paused', () => {
       const always = { Mode: { Replicated: { Replicas: 3 } }, UpdateConfig: { Parallelism: 1, Delay: minute * 1e6 } };
       cluster.declare('old', { ...labels, 'swarm.cronjob.replicas': '3' }, always);
