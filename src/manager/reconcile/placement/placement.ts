@@ -23,6 +23,7 @@ import { parseTime } from '../time.js';
 import { canariesAwaitedBy } from '../updates/canary-slots.js';
 import { awaitedDependency } from './dependencies.js';
 import { displaceTasks, occupantsOf, preemptorOf, withPreemptor } from './priorities.js';
+import { isBeingMoved } from './rebalancing.js';
 import { recentFailures } from './recent-failures.js';
 import { namespaceTask } from './shared-namespaces.js';
 import { VolumePlacement } from './volumes.js';
@@ -156,7 +157,7 @@ function groupsOf(
         slot: slot.number,
         targetNodeID: reconciler.isGlobal ? slot.nodeID : unplacedTask.namespaceTask?.NodeID,
         preferredNodeID: newTask?.preferredNodeID,
-        replaces: runningTask ?? (newTask && slot.stopping.at(-1)),
+        replaces: runningTask ?? (newTask && slot.stopping.findLast((one) => !isBeingMoved(one))), // that is not waited for
         startFirst: startsFirst(reconciler, task, runningTask)
           ? { awaitsDownNodes: awaitsNodeUntil(task) > reconciler.now }
           : undefined,

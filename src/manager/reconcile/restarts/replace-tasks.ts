@@ -52,13 +52,13 @@ export function mustRelocate({ context, nodes, specMatch }: ServiceReconciler, t
   );
 }
 
-/** Moves the task to a node with fewer tasks. It stays if its successor gets no node, or fails. */
+/** Moves the task to a node with fewer tasks. It stays if its successor gets no other node, or fails. */
 function moveTask(reconciler: ServiceReconciler, slot: Slot, task: Task): void {
   const successor = slot.live.find((other) => other !== task && isKept(reconciler, other));
   const hasFailed = slot.ended.some(
     ({ ReplacesTaskID, CreatedAt }) => ReplacesTaskID === task.ID && CreatedAt >= task.UpdatedAt, // not of an earlier attempt
   );
-  if (hasFailed || successor?.NodeID === '') {
+  if (hasFailed || successor?.NodeID === '' || successor?.NodeID === task.NodeID) {
     reconciler.plan.changeTask(task, { Rebalancing: 'failed' });
     if (successor !== undefined) reconciler.stopTask(slot, successor, 'remove');
   } else if (successor === undefined) reconciler.createTask(slot, { replaces: task });

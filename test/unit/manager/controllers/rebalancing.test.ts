@@ -209,6 +209,41 @@ describe('rebalancing', () => {
     assert.equal(ran.min, 6);
   });
 
+  /** Two tasks that fill their node, one of which is to move to an empty one. */
+  const beginMove = (): Task => {
+    const TaskTemplate = { Resources: { Reservations: { NanoCPUs: 1e9 } } };
+    const Description = { Resources: { NanoCPUs: 2e9 } };
+    cluster.addNode('node1', { Description });
+    start('web', 2, { ...web, TaskTemplate });
+    cluster.addNode('node2', { Description });
+    for (const transaction of controller.plan(cluster.store, cluster.now, cluster.random).transactions)
+      cluster.apply(transaction);
+    return cluster.tasks().find(({ Rebalancing }) => Rebalancing === 'moving')!;
+  };
+
+  it('keeps a task where it is if the room that it was to move to is gone', () => {
+    const { ID } = beginMove();
+    cluster.setResources('node2', { NanoCPUs: 0 });
+    settle();
+    assert.ok(cluster.running().some((task) => task.ID === ID));
+    assert.deepEqual(ran, { min: 2, max: 2 });
+  });
+
+  it('gives no other task the room of one that has moved, while that finishes its connections', () => {
+    beginMove();
+    cluster.unresponsiveNodes.add('node1');
+    cluster.settleNow();
+    cluster.setNodeState('node2', 'down');
+    cluster.settleNow();
+    assert.deepEqual(
+      cluster
+        .desiredUp()
+        .map(({ NodeID }) => NodeID)
+        .sort(),
+      ['', 'node1'],
+    );
+  });
+
   it('tries again once the nodes have changed and time has passed', () => {
     cluster.addNodes(1);
     start('web', 4);
