@@ -12,7 +12,8 @@ export function asBackgroundWrite(service: Service, At: string): Service {
 export function asPlannedWrite(before: Service, after: Service, At: string): Service {
   const changed = (Object.keys(after) as (keyof Service)[]).filter((field) => after[field] !== before[field]);
   const isProgress =
-    changed.every((field) => ['Endpoint', 'UpdateStatus', 'StartedSpecVersion'].includes(field)) &&
+    changed.every((field) => ['Endpoint', 'UpdateStatus', 'StartedSpecVersion', 'CanaryStatus'].includes(field)) &&
+    !(changed.includes('CanaryStatus') && after.CanaryStatus?.State === 'failed') &&
     !(changed.includes('UpdateStatus') && after.UpdateStatus?.State.endsWith('paused'));
   return isProgress ? asBackgroundWrite(after, At) : { ...after, BackgroundWrites: null };
 }

@@ -150,9 +150,9 @@ describe('canaries', () => {
     );
   });
 
-  it('outdate the version that a client has read by their verdict, not by their counts', () => {
+  it('outdate the version that a client has read by their verdict, not by their start or their counts', () => {
     start(2);
-    deploy();
+    cluster.setImage('web', 'web:2');
     const read = cluster.service('web').Version!.Index;
     pass(30, 1);
     assert.ok(status().Requests > 0 && isUpToDate(cluster.service('web'), read));
