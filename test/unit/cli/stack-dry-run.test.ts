@@ -44,12 +44,15 @@ describe('a deployment and its dry run', () => {
     assert.deepEqual([code, err], [0, '']);
   });
 
-  it('say that they continue a paused update', async () => {
+  it('say that they continue a paused update, and keep its rollback', async () => {
     await deploy('web: {image: web}');
     write(`web: {image: "${brokenImage}", restart: "no"}`);
     await stack('deploy', '-d');
     cluster.settle();
     assert.match((await stack('diff')).out, /^~ service shop_web\n {2}- UpdateStatus.State: "paused"\n/);
+    await stack('deploy', '-d');
+    assert.notEqual(service('web').UpdateStatus?.State, 'paused');
+    assert.match(service('web').PreviousSpec!.TaskTemplate!.ContainerSpec!.Image, /^web:latest@/);
   });
 
   it('run a job again with a changed stack, and not with the same', async () => {

@@ -67,8 +67,19 @@ export async function serviceStep(
   const step = { Kind: 'service', Name: spec.Name, ID: after.ID, Image, Warnings };
   if (before === undefined) return complete('DeployStep', { ...step, Action: isReplaced ? 'replace' : 'create' });
   const Changes = serviceChanges(rehearsal.view, before, after);
-  const isSame = Changes.length === 0 || onlyEndsCronjobRun(spec, Changes);
+  const ofSpec = Changes.filter(({ Field }) => Field !== 'UpdateStatus.State');
+  const hasSameSpec = ofSpec.length === 0 || onlyEndsCronjobRun(spec, ofSpec);
+  const isSame = hasSameSpec && ofSpec.length === Changes.length;
+  if (hasSameSpec && !isSame) await keepRollback(rehearsal, before, after);
   return complete('DeployStep', isSame ? { ...step, Action: 'none' } : { ...step, Action: 'update', Changes });
+}
+
+/** A paused update goes on, and is no further one: a rollback still leads to what was there before it. */
+function keepRollback({ api }: Rehearsal, before: Service, after: Service): Promise<void> {
+  const { Spec, PreviousSpec, PreviousRegistryAuth } = before;
+  return propose(api, requireManager(api), [
+    { Action: 'update', ID: after.ID, Service: { ...after, Spec, PreviousSpec, PreviousRegistryAuth } },
+  ]);
 }
 
 const imageOf = (service: Service | undefined) => service?.Spec?.TaskTemplate?.ContainerSpec?.Image ?? '';
