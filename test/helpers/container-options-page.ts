@@ -6,42 +6,48 @@ import {
 
 const inCell = (text: string) => text.replaceAll('|', '\\|');
 
-function row({ name, flag, kind, help, engineField, engineMajor }: ContainerOption): string {
-  const version = engineMajor === undefined ? '' : `; Docker Engine ${engineMajor} or newer`;
-  const field = engineField === '' ? 'the node itself' : `\`${engineField}\``;
-  return `| \`${name}\` | \`--${flag}${kind === '' ? '' : ` ${kind}`}\` | ${inCell(help)}${version} | ${field} |`;
+/** Docker's manual explains the option: the engine gets it as it is, and services add no values or conditions. */
+const isAsInDocker = ({ engineField, engineMajor, help }: ContainerOption) =>
+  engineField !== '' && engineMajor === undefined && !/service:|replica/.test(help);
+
+const names = ({ name, flag }: ContainerOption) => `| \`${name}\` | \`--${flag}\` |`;
+
+function explained(option: ContainerOption): string {
+  const version = option.engineMajor === undefined ? '' : `; Docker Engine ${option.engineMajor} or newer`;
+  return `${names(option)} ${inCell(option.help)}${version} |`;
 }
 
 /** docs/reference/container-options.md */
 export function containerOptionsPage(): string {
-  const refused = [...refusedOptions].map(([label, reason]) => `| \`${label}\` | ${reason} |`);
+  const refused = [...refusedOptions].map(([label, reason]) => `- \`${label}\` ${reason}.`);
   return `# Container options
 
 Generated from the code by \`npm run docs\`.
 
-Options of containers that Docker's service specification has no field for travel as labels of the service, so that every client keeps them. Set them by
-their flag of \`shoal service create\` and \`shoal service update\`, or by the label, also with Docker's client:
+\`shoal service create\` and \`update\` have the flags of \`docker run\` that Docker's services lack. They are stored as labels, which any client can set:
 
     shoal service create --name vpn --device /dev/net/tun --shm-size 256m vpn
     docker service create --name vpn --label shoal.devices=/dev/net/tun --label shoal.shm-size=256m vpn
 
-A label is named after the key of a compose file. A wrong value is refused with the label's name; changing one replaces the tasks. Nodes that do not know
-an option never get a task with it.
+Changing one replaces the tasks. Nodes that do not know an option never get a task with it.
 
-| label | flag | meaning | engine |
-|---|---|---|---|
-${containerOptions.map(row).join('\n')}
+| label | flag | meaning |
+|---|---|---|
+${containerOptions
+  .filter((option) => !isAsInDocker(option))
+  .map(explained)
+  .join('\n')}
+
+These mean the same as for \`docker run\`:
+
+| label | flag |
+|---|---|
+${containerOptions.filter(isAsInDocker).map(names).join('\n')}
 
 ## Values
 
-| kind | form | example |
-|---|---|---|
-| on or off | \`true\`, \`false\` | \`shoal.privileged=true\` |
-| size | bytes, or a number with k, m, g | \`shoal.shm-size=256m\` |
-| list | entries with commas between them; a JSON array if an entry has a comma itself | \`shoal.devices=/dev/kvm,/dev/net/tun\` |
-| map | a list of \`name=value\` | \`shoal.storage-opt=size=10g\` |
-| GPUs | \`all\`, a number, what \`docker run --gpus\` takes, or a JSON array of requests as in a compose file | \`shoal.gpus=[{"driver":"nvidia","count":1,"capabilities":["gpu"]}]\` |
-| hooks | a command line, or a JSON array of hooks as in a compose file | \`shoal.post-start=[{"command":"chown app /data","user":"root"}]\` |
+Labels take the values of their flags, and \`true\` or \`false\` for a switch. Lists have commas between their entries, or are a JSON array if an entry has a comma
+itself. GPUs and hooks may also be a JSON array as in a compose file: \`shoal.post-start=[{"command":"chown app /data","user":"root"}]\`.
 
 In \`service update\`, lists have flags that end in \`-add\` and \`-rm\`; an empty value removes another option (\`--runtime ""\`).
 
@@ -52,11 +58,11 @@ The options of one network are [labels](labels.md#networks-of-a-service) with it
 
 ## Privileged containers
 
-Some options let a container take over its node. Their tasks run only on nodes that allow it; elsewhere they wait, and \`shoal service ps\` shows why.
+Tasks with options that could take over their node wait for a node that allows them, by \`shoal daemon --allow-privileged\` or by a label:
 
     shoal node update --label-add shoal.allow-privileged=true NODE
 
-does it for one node, and \`shoal daemon --allow-privileged\` for the node that it runs on. These need it:
+These options need that:
 
 - \`shoal.privileged\`, \`shoal.devices\`, \`shoal.device-cgroup-rules\`
 - \`host\` as \`shoal.pid\`, \`shoal.ipc\`, \`shoal.uts\`, \`shoal.userns-mode\` or \`shoal.cgroup\`
@@ -73,8 +79,6 @@ such nodes. Otherwise any node may get them: add a placement constraint.
 
 ## Refused
 
-| label | reason |
-|---|---|
 ${refused.join('\n')}
 `;
 }

@@ -20,14 +20,17 @@ function valuesOf({ parse, example, default: usual }: LabelRow): string {
 
 function line(row: LabelRow): string {
   const { name, flag, help, guide, level, role, guardedChange } = row;
-  const needs = [level && versionOfLevel(level), role && `${code(role)}${guardedChange ? ' for some values' : ''}`];
+  const needs = [
+    level && versionOfLevel(level),
+    role && `${code(role)}${guardedChange ? ' for some values' : ''}`,
+  ].filter(Boolean);
   const label = guide === undefined ? code(name) : `[${code(name)}](${posix.join('../guide', guide)})`;
-  const cells = [label, flag ? code(`--${flag}`) : '', valuesOf(row), help, needs.filter(Boolean).join(', ')];
-  return `| ${cells.join(' | ')} |`;
+  const names = flag ? `${label}, ${code(`--${flag}`)}` : label;
+  return `| ${names} | ${valuesOf(row)} | ${help}${needs.length > 0 ? ` (needs ${needs.join(', ')})` : ''} |`;
 }
 
 const table = (rows: readonly LabelRow[]) =>
-  ['| label | flag | values | effect | needs |', '|---|---|---|---|---|', ...rows.map(line)].join('\n');
+  ['| label, flag | values | effect |', '|---|---|---|', ...rows.map(line)].join('\n');
 
 const places: Partial<Record<LabelPlace, string>> = { file: 'secret, config', engine: "node's engine" };
 
@@ -37,21 +40,22 @@ export function labelsPage(): string {
     (row) => !containerOptionOf(row.name) && !networkOptionLabels.some((one) => one === row),
   );
   const own = labelTable.filter(({ isOwn }) => isOwn);
+  const ownRow = (place: LabelPlace) => {
+    const names = own.filter(({ on }) => on === place).map(({ name }) => code(name));
+    return `| ${places[place] ?? place} | ${names.join(', ')} |`;
+  };
   return `# Labels
 
 Generated from the code by \`npm run docs\`.
 
-What Docker's API has no field for is requested by labels, so that Docker's client, SDKs and compose files can use it. A wrong value is refused with the
-label's name. An unknown \`shoal.*\` label, or one in the wrong place, gets a warning with the nearest known name; Docker's client shows it only for
-\`service create\`, \`service update\` and the services that \`stack deploy\` updates.
+Labels request what Docker's API has no field for, so that every client can use it. A wrong value is refused. An unknown or misplaced \`shoal.*\` label gets a
+warning, which \`docker stack deploy\` shows only for services that it updates.
 
-Defaults are bold. A flag with an empty value removes its label. "Needs" is the version of all managers, and the role of an
-access token.
+Defaults are bold, and a flag with an empty value removes its label. Some labels need a version on all managers, or a role of access tokens.
 
 ## Services
 
-Set them on the service (\`--label\`; in compose files \`deploy: labels:\`), not on its containers. [Container options](container-options.md) such as
-\`shoal.privileged\` have a page of their own.
+Set them on the service (in compose files under \`deploy: labels:\`), not on its containers. [Container options](container-options.md) have their own page.
 
 ${table(ofServices)}
 
@@ -67,16 +71,16 @@ ${table(rowsOn('node'))}
 
 ## Cluster
 
-The flags are those of \`swarm init\` and \`swarm update\`. Clusters created with 0.1 rebalance only with the label.
+The flags are those of \`swarm init\` and \`swarm update\`.
 
 ${table(rowsOn('cluster'))}
 
 ## Labels that Shoal sets
 
-Do not change them: the daemon finds its containers and networks by them. Containers of tasks also have Docker's \`com.docker.swarm.…\`.
+Do not change these, since the daemon finds its objects by them.
 
-| label | on | says |
-|---|---|---|
-${own.map(({ name, on, help }) => `| ${code(name)} | ${places[on] ?? on} | ${help} |`).join('\n')}
+| on | labels |
+|---|---|
+${[...new Set(own.map(({ on }) => on))].map(ownRow).join('\n')}
 `;
 }

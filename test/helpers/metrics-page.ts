@@ -11,20 +11,16 @@ const descriptions: Readonly<Record<string, MetricDescription>> = {
   ),
 };
 
-function tableOf(isListed: (name: string) => boolean): string {
-  const rows = Object.entries(descriptions)
-    .filter(([name]) => isListed(name))
-    .sort(([a], [b]) => (a < b ? -1 : 1))
-    .map(([name, { type, labels = [], help }]) => {
-      const listed = labels.map((label) => `\`${label}\``).join(', ');
-      return `| \`${name}\` | ${type} | ${listed} | ${help.replace(/\.$/, '')} |`;
-    });
-  return `| metric | type | labels | meaning |\n|---|---|---|---|\n${rows.join('\n')}`;
+const sorted = Object.entries(descriptions).sort(([a], [b]) => (a < b ? -1 : 1));
+
+function row([name, { type, labels = [], help }]: [string, MetricDescription]): string {
+  const series = labels.length === 0 ? name : `${name}{${labels.join(',')}}`;
+  return `| \`${series}\` | ${type} | ${help.replace(/\.$/, '')} |`;
 }
 
 /** docs/reference/metrics.md */
 export function metricsPage(): string {
-  const isOwn = (name: string) => name.startsWith('shoal_');
+  const isOwn = ([name]: [string, MetricDescription]) => name.startsWith('shoal_');
   return `# Metrics
 
 Generated from the code by \`npm run docs\`. [Monitoring](../guide/monitoring.md) says how to switch them on.
@@ -34,13 +30,17 @@ label value \`${otherLabel}\` (of remaining times and of being up, the least). E
 
 ## Shoal's own
 
-${tableOf(isOwn)}
+| metric | type | meaning |
+|---|---|---|
+${sorted.filter(isOwn).map(row).join('\n')}
 
 ## Docker's
 
-Names, types, labels and buckets are those of \`dockerd --metrics-addr\`. \`engine_daemon_container_actions_seconds\` and \`engine_daemon_image_actions_seconds\` cover what
-Shoal does at the engine; the engine's own metrics address has the rest.
+These have the types, labels and buckets of \`dockerd --metrics-addr\`. Actions cover only what Shoal does at the engine.
 
-${tableOf((name) => !isOwn(name))}
+${sorted
+  .filter((metric) => !isOwn(metric))
+  .map(([name]) => `- \`${name}\``)
+  .join('\n')}
 `;
 }

@@ -18,13 +18,13 @@ function declarations(): string[] {
 function rows(): string[] {
   const lines = declarations();
   return lines.flatMap((line, at) => {
-    if (line.startsWith('// ')) return `| **${line.slice(3)}** | | |`;
+    if (line.startsWith('// ')) return `| **${line.slice(3)}** | |`;
     const [, code, facts = ''] = /^'?([a-z-]+)'?: (.*);$/.exec(line) ?? [];
     if (code === undefined) return [];
     const meaning = /^\/\*\* (.*) \*\/$/.exec(lines[at - 1] ?? '')?.[1];
     if (meaning === undefined) throw new Error(`the reason ${code} needs a comment of one line`);
-    const names = facts === 'never' ? '' : facts.replaceAll("'", '`').replaceAll(' |', ',');
-    return `| \`${code}\` | ${names} | ${meaning} |`;
+    const names = facts === 'never' ? '' : ` (${facts.replaceAll("'", '`').replaceAll(' |', ',')})`;
+    return `| \`${code}\`${names} | ${meaning} |`;
   });
 }
 
@@ -42,8 +42,8 @@ in waiting tasks. The main one is first. None are stored until all managers run 
 
 \`NodeIDs\` has at most five of the nodes that it is true of. Facts are strings; lists are joined by commas.
 
-| code | facts | meaning |
-|---|---|---|
+| code (facts) | meaning |
+|---|---|
 ${rows().join('\n')}
 
 ## Refusals

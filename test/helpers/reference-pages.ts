@@ -6,6 +6,7 @@ import { createContext } from '../../src/cli/base/context.js';
 import { exitCodes } from '../../src/cli/base/errors.js';
 import { daemonFlags } from '../../src/cli/daemon.js';
 import { createProgram } from '../../src/cli/program.js';
+import { labelTable } from '../../src/model/labels/label-table.js';
 import { packageRoot } from '../../src/model/package-root.js';
 import { compatibilityPage } from './compatibility.js';
 import { composePage } from './compose-page.js';
@@ -46,9 +47,9 @@ function flagTable(flags: readonly Flag<unknown>[]): string {
     .sort((a, b) => (a.name < b.name ? -1 : 1))
     .map(({ name, short, kind, defaultText, usage }) => {
       const names = `\`--${name}${kind === '' ? '' : ` ${kind}`}\`${short === undefined ? '' : `, \`-${short}\``}`;
-      return `| ${names} | ${defaultText === undefined ? '' : `\`${defaultText.replaceAll('"', '')}\``} | ${inCell(usage)} |`;
+      return `| ${names} | ${inCell(usage)}${defaultText === undefined ? '' : ` (default \`${defaultText.replaceAll('"', '')}\`)`} |`;
     });
-  return `| flag | default | meaning |\n|---|---|---|\n${rows.join('\n')}`;
+  return `| flag | meaning |\n|---|---|\n${rows.join('\n')}`;
 }
 
 function daemonPage(): string {
@@ -56,36 +57,37 @@ function daemonPage(): string {
 
 Generated from the code by \`npm run docs\`.
 
-Runs on every node, as root unless it is to be without overlay networks and published ports in the kernel. The [systemd unit](../guide/install.md#debian-package) takes flags
-from \`SHOAL_FLAGS\` in \`/etc/default/shoal\`.
+The [systemd unit](../guide/install.md#debian-package) takes these flags from \`SHOAL_FLAGS\`. Without root, a daemon has no overlay networks and balances ports in user space.
 
 ${flagTable(daemonFlags)}
-
-The daemon writes its log to standard error, one JSON object a line. SIGTERM stops it; containers keep running, and the next daemon
-[takes over](../internals/data-path.md#restarts-of-the-daemon).
 `;
+}
+
+/** Flags that Shoal adds to Docker's commands, each once with its commands. Those that set labels are on the pages of the labels. */
+function addedFlagRows(commands: readonly DocumentedCommand[]): string[] {
+  const labelFlags = new Set(labelTable.flatMap(({ flag }) => (flag ? [flag, `${flag}-add`, `${flag}-rm`] : [])));
+  const byUsage = new Map<string, { names: Set<string>; paths: string[] }>();
+  for (const { path, spec } of commands.filter(({ isShoalOnly }) => !isShoalOnly)) {
+    for (const { name, usage, isShoalOnly, shoalUsage = isShoalOnly ? usage : undefined } of spec.flags) {
+      if (shoalUsage === undefined || labelFlags.has(name)) continue;
+      const { names, paths } = byUsage.get(shoalUsage) ?? { names: new Set<string>(), paths: [] };
+      byUsage.set(shoalUsage, { names: names.add(`\`--${name}\``), paths: [...paths, `\`${path}\``] });
+    }
+  }
+  return [...byUsage].map(
+    ([usage, { names, paths }]) => `| ${[...names].join(', ')} | ${paths.join(', ')} | ${inCell(usage)} |`,
+  );
 }
 
 function commandsPage(commands: readonly DocumentedCommand[]): string {
   const own = commands
-    .filter(({ isShoalOnly }) => isShoalOnly)
-    .map(({ path, summary }) => `| \`shoal ${path}\` | ${summary} |`);
-  const flags = commands
-    .filter(({ isShoalOnly }) => !isShoalOnly)
-    .flatMap(({ path, spec }) =>
-      spec.flags
-        .filter(({ isShoalOnly, shoalUsage }) => isShoalOnly || shoalUsage !== undefined)
-        .map(
-          ({ name, kind, usage, shoalUsage }) =>
-            `| \`shoal ${path}\` | \`--${name}${kind === '' ? '' : ` ${kind}`}\` | ${inCell(shoalUsage ?? usage)} |`,
-        ),
-    );
+    .filter(({ isShoalOnly, path }) => isShoalOnly && !path.startsWith('lab '))
+    .map(({ path, summary }) => `| \`${path}\` | ${summary} |`);
   return `# Commands beyond Docker's
 
 Generated from the code by \`npm run docs\`.
 
-\`shoal config\`, \`info\`, \`network\`, \`node\`, \`secret\`, \`service\`, \`stack\`, \`swarm\` and \`version\` take the commands, flags and output formats of \`docker\`. This page has what is
-added; \`shoal COMMAND --help\` shows it apart as well.
+\`shoal\` takes the commands, flags and output formats of \`docker\` that concern a cluster. This page lists what it adds; \`shoal COMMAND --help\` has the details.
 
 ## Commands
 
@@ -93,11 +95,15 @@ added; \`shoal COMMAND --help\` shows it apart as well.
 |---|---|
 ${own.join('\n')}
 
+\`shoal lab --help\` lists the commands for [test clusters](../guide/tour.md).
+
 ## Flags of Docker's commands
 
-| command | flag | meaning |
+Flags that set [labels](labels.md) and [container options](container-options.md) are listed with those.
+
+| flag | of | meaning |
 |---|---|---|
-${flags.join('\n')}
+${addedFlagRows(commands).join('\n')}
 
 ## Exit codes
 
