@@ -28,6 +28,7 @@ import { acceptKeys, toStandardYAML } from './yaml-dialect.js';
 const size_max_bytes = 4 * 1024 * 1024;
 /** Number of values after alias expansion; enough for ten thousand services. */
 const values_max = 1_000_000;
+const characters_max = 16 * size_max_bytes;
 const depth_max = 100;
 
 /** A parsed compose file, or one of its YAML documents, with the line numbers of its parts. */
@@ -255,25 +256,38 @@ function depthError(file: string): ComposeError {
   return new ComposeError(`yaml: the file is nested too deeply: the maximum is ${depth_max} levels (${file})`);
 }
 
+interface Size {
+  values: number;
+  characters: number;
+  depth: number;
+}
+
 /** Rejects alias bombs. Aliases share their objects, so each is measured once. */
 function checkSize(root: object, file: string): void {
-  const measured = new Map<object, { values: number; depth: number }>();
-  const measure = (value: unknown): { values: number; depth: number } => {
-    if (typeof value !== 'object' || value === null) return { values: 1, depth: 0 };
+  const measured = new Map<object, Size>();
+  const measure = (value: unknown): Size => {
+    if (typeof value !== 'object' || value === null)
+      return { values: 1, characters: typeof value === 'string' ? value.length : 0, depth: 0 };
     let known = measured.get(value);
     if (known === undefined) {
       const parts = Object.values(value).map(measure);
       known = {
         values: parts.reduce((sum, { values }) => sum + values, 1),
+        characters: parts.reduce((sum, { characters }) => sum + characters, 0),
         depth: parts.reduce((most, { depth }) => Math.max(most, depth), 0) + 1,
       };
       measured.set(value, known);
     }
     return known;
   };
-  const { values, depth } = measure(root);
+  const { values, characters, depth } = measure(root);
   if (depth > depth_max) throw depthError(file);
   if (values > values_max) {
     throw new ComposeError(`yaml: aliases expand to ${values} values, the maximum is ${values_max} (${file})`);
+  }
+  if (characters > characters_max) {
+    throw new ComposeError(
+      `yaml: aliases expand to ${characters} characters, the maximum is ${characters_max} (${file})`,
+    );
   }
 }

@@ -55,6 +55,20 @@ describe('the dashboard of a cluster', function () {
     await page.getByRole('row', { name: /web.*3 of 3/ }).waitFor();
   });
 
+  it('deploys pasted text, whose exported file then changes nothing', async () => {
+    await show('deploy');
+    await page.getByLabel('Name of the stack').fill('blog');
+    const file = 'services: {app: {image: "shoal/web:1", secrets: [key]}}\nsecrets: {key: {environment: KEY}}';
+    await page.getByLabel('Compose file').fill(file);
+    await page.getByLabel('Variables').fill('KEY=hidden');
+    await page.getByRole('button', { name: 'Show what it would do' }).click();
+    await page.getByRole('dialog').getByRole('button', { name: 'Deploy' }).click();
+    await page.getByRole('row', { name: /blog_app.*1 of 1/ }).waitFor();
+    await page.getByRole('link', { name: 'Edit' }).click();
+    await page.getByRole('button', { name: 'Show what it would do' }).click();
+    await page.getByText('Nothing would change.').waitFor();
+  });
+
   it('shows how busy each node is', async () => {
     await show('nodes');
     for (const { name } of lab().hosts) {

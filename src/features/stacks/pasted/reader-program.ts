@@ -8,7 +8,8 @@ import type { ReaderAnswer } from './reader.js';
 
 // Reads one pasted compose file for a daemon (reader.ts). What goes back is limited, as the daemon has to parse it.
 
-const request_bytes_max = 4 * 1024 * 1024;
+/** Some hundred services. One range of ports can be four times that, and takes a manager seconds. */
+const request_bytes_max = 1024 * 1024;
 const message_max = 2_000;
 const warnings_max = 50;
 
@@ -19,7 +20,9 @@ async function read(task: PastedStack): Promise<ReaderAnswer> {
   const Kept = keys.map((key) => stackServiceName(task.stack, key));
   const request = stringifyJSON(withExactIntegers({ ...deployRequestOf(plan), Kept }));
   if (request.length <= request_bytes_max) return { request, warnings: warnings.slice(0, warnings_max).map(shortened) };
-  return { refusal: `the text expands to ${request.length} bytes, above the limit of ${request_bytes_max}` };
+  return {
+    refusal: `the text expands to ${request.length} bytes, above the limit of ${request_bytes_max}: deploy with "shoal stack deploy"`,
+  };
 }
 
 process.once('message', async (task: PastedStack) => {

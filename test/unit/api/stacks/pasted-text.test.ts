@@ -107,6 +107,12 @@ describe('POST /shoal/stacks/{name}/compose', () => {
     ['no text', { Compose: ['a'] }, /Compose.*must be a string/],
     ['too much text', { Compose: `#${'a'.repeat(600_000)}` }, /above the limit of 524288/],
     ['aliases that expand', { Compose: `x-0: &a0 a\n${aliases}` }, /aliases expand to/],
+    [
+      'aliases of a long text',
+      { Compose: `x-a: &a ${'a'.repeat(100_000)}\nx-b: [${'*a,'.repeat(700)}]` },
+      /characters/,
+    ],
+    ['ports that expand', { Compose: fileWith('ports: ["1-15000:1-15000"]') }, /expands to \d+ bytes/],
     ['depth', { Compose: `a: ${'['.repeat(20_000)}${']'.repeat(20_000)}` }, /nested too deeply/],
     ['variables that expand', { Compose: fileWith('user: $A28'), Variables: `A0=a\n${doubled}` }, /MiB of memory/],
   ];
