@@ -62,6 +62,10 @@ function shownSpec(view: View, { Spec }: Service) {
   }
   if (!container) return spec;
   container.Image = normaliseImageName(container.Image);
+  for (const { VolumeOptions: options } of container.Mounts) {
+    const driver = options?.DriverConfig;
+    if (options && driver?.Name === '' && Object.keys(driver.Options).length === 0) options.DriverConfig = null;
+  }
   container.Secrets = sorted(container.Secrets.map((one) => ({ ...one, SecretID: '' })));
   container.Configs = sorted(container.Configs.map((one) => ({ ...one, ConfigID: '' })));
   return spec;

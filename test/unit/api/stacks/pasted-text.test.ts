@@ -73,7 +73,13 @@ describe('POST /shoal/stacks/{name}/compose', () => {
     writeFileSync(join(api.folder, 'key'), 'hidden');
     const keys =
       'secrets: [k]\n    configs: [c]\n    environment: [PRICE=$$5]\n    ulimits: {core: 9223372036854775807}';
-    writeFileSync(path, fileWith(keys, '  db: {image: d}\nsecrets: {k: {file: key}}\nconfigs: {c: {content: text}}'));
+    writeFileSync(
+      path,
+      fileWith(
+        keys,
+        '  db: {image: d, volumes: [v:/v]}\nvolumes: {v: {driver_opts: {}}}\nsecrets: {k: {file: key}}\nconfigs: {c: {content: text}}',
+      ),
+    );
     for (const args of [
       ['stack', 'deploy', '-d', '-c', path, 'kept'],
       ['service', 'update', '-d', '--image', 'd:2', 'kept_db'],
@@ -126,7 +132,10 @@ describe('POST /shoal/stacks/{name}/compose', () => {
 
   it('gives up on a text that takes too long, and lets only a few wait', async () => {
     const clock = Object.assign(Object.create(systemClock), {
-      after: (_: number, call: () => void) => systemClock.after(0, call),
+      after: (_: number, call: () => void) => {
+        call();
+        return () => {};
+      },
     });
     const task = { stack: 's', compose: fileWith('tty: true'), variables: '' };
     const read = () => readPasted(task, clock, new AbortController().signal).catch(({ message }) => message);
