@@ -125,13 +125,13 @@ function ServiceTable({ services }: { services: readonly ServiceRow[] }) {
         { title: 'Image', isSecondary: true, sortBy: ({ image }) => image, render: ({ image }) => image },
         {
           title: 'Ports',
-          width: 130,
+          width: 100,
           isSecondary: true,
           render: ({ ports = [] }) => ports.map(({ published }) => published).join(', '),
         },
         {
           title: 'Runs',
-          width: 215,
+          width: 200,
           isSecondary: true,
           sortBy: ({ mode }) => mode,
           render: ({ mode, health }) => (health.NextStart ? <NextRun time={health.NextStart} /> : mode),

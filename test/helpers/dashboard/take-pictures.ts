@@ -13,9 +13,9 @@ interface Picture {
 }
 
 const pictures: readonly Picture[] = [
-  { file: 'overview.png', page: 'overview', colorScheme: 'light', height: 628 },
-  { file: 'overview-dark.png', page: 'overview', colorScheme: 'dark', height: 628 },
-  { file: 'nodes.png', page: 'nodes', colorScheme: 'light', height: 290 },
+  { file: 'overview.png', page: 'overview', colorScheme: 'light', height: 618 },
+  { file: 'overview-dark.png', page: 'overview', colorScheme: 'dark', height: 618 },
+  { file: 'nodes.png', page: 'nodes', colorScheme: 'light', height: 330 },
 ];
 
 const dashboard = await new SampleDashboard().start();
