@@ -17,9 +17,9 @@ export function withoutFormerEntries(named: readonly Node[]): readonly Node[] {
 const shown_max = 3;
 
 /** The first few names, and how many more there are: `a, b, c and 2 more`. */
-export function abbreviatedList(names: readonly string[]): string {
-  const shown = names.slice(0, shown_max).join(', ');
-  return names.length <= shown_max ? shown : `${shown} and ${names.length - shown_max} more`;
+export function abbreviatedList(names: readonly string[], max = shown_max): string {
+  const shown = names.slice(0, max).join(', ');
+  return names.length <= max ? shown : `${shown} and ${names.length - max} more`;
 }
 
 /** The same of nodes, sorted and each name once. */

@@ -3,7 +3,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Host } from '../../../src/lab/hosts/host.js';
 import type { Lab } from '../../../src/lab/lab.js';
-import { docker, dockerOutput, eventually } from '../lab.js';
+import { docker, dockerOutput, eventually, shoal, shoalOutput } from '../lab.js';
 import { converged, nodesOf, runningOf } from '../service.js';
 import { changeNode } from './change-node.js';
 
@@ -20,7 +20,7 @@ configs:
 `;
 
 /**
- * Uses what a cluster offers, with every second command on another one of the managers, and removes it again. `drained` is a node that runs tasks.
+ * Uses what a cluster offers, with every second command on another one of the managers, and removes it again. The first manager is an older one; `drained` is a node that runs tasks.
  */
 export async function useInFull(lab: Lab, managers: readonly [Host, Host], drained: Host): Promise<void> {
   let turn = 0;
@@ -53,6 +53,14 @@ export async function useInFull(lab: Lab, managers: readonly [Host, Host], drain
   );
   await converged(managers[0], 'used', 3, ({ Spec }) => Spec.ContainerSpec.Image.startsWith('shoal/web:2'));
   await converged(managers[1], 'whole_site', 2);
+
+  // One entry with a new version of the config and the update of its service, which the older managers apply too.
+  writeFileSync(join(folder, 'page.txt'), 'another page');
+  const deploy = ['stack', 'deploy', '-d', '--resolve-image=never', '-c', join(folder, 'stack.yaml'), 'whole'];
+  assert.match((await shoal(managers[0], ...deploy)).stderr, /is older than this command/);
+  assert.match(await shoalOutput(managers[1], ...deploy), /^Updating service whole_site/);
+  const page = await dockerOutput(managers[0], 'config', 'inspect', '--format', '{{.ID}}', 'whole_page');
+  await converged(managers[0], 'whole_site', 2, ({ Spec }) => JSON.stringify(Spec).includes(page));
 
   await changeNode(next(), drained, 'update', '--availability', 'drain', '--label-add', 'disk=ssd');
   const { ID } = (await nodesOf(managers[1])).find(({ Description }) => Description.Hostname === drained.name)!;

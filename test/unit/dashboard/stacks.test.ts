@@ -53,7 +53,7 @@ describe('stacks in the dashboard', () => {
     await dialog().getByLabel('service blog_web').getByText('1 task will start').waitFor();
     assert.equal(imageOf('blog_web'), undefined);
     await dialog().getByRole('button', { name: 'Deploy' }).click();
-    await page.getByRole('row', { name: /^1 .*UTC alice created .*blog_web/ }).waitFor();
+    await page.getByRole('row', { name: /^1 .*UTC alice created .*web \(/ }).waitFor();
     assert.equal(imageOf('blog_web'), 'web:1');
   });
 
@@ -78,7 +78,7 @@ describe('stacks in the dashboard', () => {
     await dialog().getByText('somebody', { exact: true }).waitFor();
     assert.equal(imageOf('blog_web'), 'web:1');
     await dialog().getByRole('button', { name: 'Deploy' }).click();
-    await page.getByRole('row', { name: /^2 .*updated blog_web; removed blog_cache/ }).waitFor();
+    await page.getByRole('row', { name: /^2 .*updated web.*; removed cache/ }).waitFor();
     assert.deepEqual([imageOf('blog_web'), imageOf('blog_cache')], ['web:2', undefined]);
   });
 

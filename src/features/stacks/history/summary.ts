@@ -1,6 +1,8 @@
 import type { ApiType } from '../../../model/encoding/api-type.js';
+import { abbreviatedList } from '../../../model/node/node-names.js';
 import type { Deployment } from '../../../model/types.js';
 
+const names_max = 8;
 const doneWords = { create: 'created', update: 'updated', replace: 'replaced', remove: 'removed' };
 
 /** Such as `back to 3: updated secret key, web (shop:2); removed old`. */
@@ -15,7 +17,7 @@ export function summaryOf(stack: string, { Author, RolledBackTo, Steps = [] }: A
       if (Kind !== 'service') return `${Kind} ${name}`;
       return Image ? `${name} (${Image.replace(/@.*/, '')})` : name;
     });
-    return names.length === 0 ? [] : `${word} ${names.join(', ')}`;
+    return names.length === 0 ? [] : `${word} ${abbreviatedList(names, names_max)}`;
   });
   return `${RolledBackTo ? `back to ${RolledBackTo}: ` : ''}${parts.join('; ')}`;
 }

@@ -8,6 +8,7 @@ import { useCluster } from '../../../dashboard/data/live-connection.js';
 import { mayAct } from '../../../dashboard/data/session.js';
 import type { ApiType } from '../../../model/encoding/api-type.js';
 import type { Deployment, StackHistory } from '../../../model/types.js';
+import { summaryOf } from '../history/summary.js';
 import { deployingRole, stackPath, type TriedChange, tryChange } from './requests.js';
 import { StepsDialog } from './steps-dialog.js';
 
@@ -49,7 +50,7 @@ export function History({ stack }: { stack: string }) {
           { title: 'No.', render: ({ Number: number }) => number },
           { title: 'When', isSecondary: true, render: ({ CreatedAt = '' }) => <DayAndTime time={CreatedAt} /> },
           { title: 'Who', isSecondary: true, render: authorOf },
-          { title: 'What', isWide: true, render: (deployment) => <Summary deployment={deployment} /> },
+          { title: 'What', isWide: true, render: (deployment) => <Summary stack={stack} deployment={deployment} /> },
           { title: '', isHidden: !mayAct(deployingRole), render: rollback },
         ]}
       />
@@ -102,17 +103,10 @@ function authorOf({ Author }: ShownDeployment): string {
   return User ? `${User} (${actorText({ Kind, Name })})` : actorText({ Kind, Name });
 }
 
-const doneWords = { create: 'created', update: 'updated', replace: 'replaced', remove: 'removed' };
-
 /** On a phone also with when and who, whose columns have no room there. */
-function Summary({ deployment }: { deployment: ShownDeployment }) {
-  const { Author, RolledBackTo, Steps = [], CreatedAt = '' } = deployment;
-  const parts = Object.entries(doneWords).flatMap(([action, word]) => {
-    const names = Steps.filter(({ Action }) => Action === action).map(({ Name }) => Name);
-    return names.length === 0 ? [] : `${word} ${names.join(', ')}`;
-  });
-  const done = `${RolledBackTo ? `back to ${RolledBackTo}: ` : ''}${parts.join('; ')}`;
-  const text = Author ? done : 'as the first recorded deployment found it';
+function Summary({ stack, deployment }: { stack: string; deployment: ShownDeployment }) {
+  const { CreatedAt = '' } = deployment;
+  const text = summaryOf(stack, deployment);
   return (
     <span title={text}>
       <span class="on-phone muted">
