@@ -71,10 +71,12 @@ export function checkSubnetFree(staged: StagedChanges, network: Network): void {
     for (const { block: taken } of subnetsOf(other)) {
       const subnet = subnets.find((one) => overlap(one, taken));
       if (subnet === undefined) continue;
-      reject(
-        'out-of-sequence',
-        `invalid pool request: Pool overlaps with other one on this address space: ${formatBlock(subnet)} with ${formatBlock(taken)} of network ${other.Spec?.Name}`,
-      );
+      const overlaps = `invalid pool request: Pool overlaps with other one on this address space: ${formatBlock(subnet)} with ${formatBlock(taken)}`;
+      reject('out-of-sequence', `${overlaps} of network ${other.Spec?.Name}`, {
+        kind: 'Network',
+        ids: [other.ID],
+        messageWithout: `${overlaps} of another stack`,
+      });
     }
   }
 }

@@ -1,4 +1,5 @@
-import type { ApplyResult } from './view.js';
+import { ShoalError } from '../model/errors.js';
+import type { ApplyResult, Mentions } from './view.js';
 
 export type Rejection = Omit<Extract<ApplyResult, { ok: false }>, 'ok' | 'operation'>;
 
@@ -9,6 +10,16 @@ export class TransactionRejected extends Error {
   }
 }
 
-export const reject = (code: Rejection['code'], message: string): never => {
-  throw new TransactionRejected({ code, message });
+export const reject = (code: Rejection['code'], message: string, mentions?: Mentions): never => {
+  throw new TransactionRejected({ code, message, ...(mentions && { mentions }) });
 };
+
+/** A rejection, for whoever has proposed the transaction. */
+export class RejectionError extends ShoalError {
+  readonly mentions: Mentions | undefined;
+
+  constructor({ code, message, mentions }: Rejection) {
+    super(code, message);
+    this.mentions = mentions;
+  }
+}

@@ -212,10 +212,12 @@ function checkFileUnused(
   if (users.length === 0) return;
   const names = users.map((service) => service.Spec?.Name ?? service.ID).join(', ');
   const word = users.length > 1 ? 'services' : 'service';
-  reject(
-    'invalid-argument',
-    `rpc error: code = InvalidArgument desc = ${kind.toLowerCase()} '${file.Spec?.Name}' is in use by the following ${word}: ${names}`,
-  );
+  const inUse = `rpc error: code = InvalidArgument desc = ${kind.toLowerCase()} '${file.Spec?.Name}' is in use by`;
+  reject('invalid-argument', `${inUse} the following ${word}: ${names}`, {
+    kind: 'Service',
+    ids: users.map(({ ID }) => ID),
+    messageWithout: `${inUse} services of other stacks`,
+  });
 }
 
 function fileIDs(service: Service, kind: 'Secret' | 'Config'): string[] {
@@ -273,9 +275,11 @@ function checkUnique(staged: StagedChanges, kind: ObjectKind, object: ObjectType
     if (owner === undefined || owner === object.ID) continue;
     const number = port.slice(port.indexOf('/') + 1);
     const by = staged.get('Service', owner)?.Spec?.Name;
-    reject(
-      'invalid-argument',
-      `rpc error: code = InvalidArgument desc = port '${number}' is already in use by service '${by}' (${owner}) as an ingress port`,
-    );
+    const inUse = `rpc error: code = InvalidArgument desc = port '${number}' is already in use by`;
+    reject('invalid-argument', `${inUse} service '${by}' (${owner}) as an ingress port`, {
+      kind: 'Service',
+      ids: [owner],
+      messageWithout: `${inUse} another stack as an ingress port`,
+    });
   }
 }

@@ -5,6 +5,8 @@ import type { NamedKind, ObjectKind, ObjectTypes } from './kinds.js';
 export interface View {
   /** Raft index of the last applied entry. */
   readonly index: number;
+  /** Of a view that hides objects: the one with all of them. */
+  readonly all?: View;
   get<K extends ObjectKind>(kind: K, id: string): ObjectTypes[K] | undefined;
   /** Finds an object by Spec.Name, which tasks do not have. Service, network, secret and config names are unique. */
   byName<K extends NamedKind>(kind: K, name: string): ObjectTypes[K] | undefined;
@@ -49,8 +51,16 @@ export type ApplyResult =
       ok: false;
       code: 'out-of-sequence' | 'name-conflict' | 'not-found' | 'invalid-argument';
       message: string;
+      mentions?: Mentions;
       operation: number;
     };
+
+/** Other objects that a rejection names, and its message for those who may not see them all. */
+export interface Mentions {
+  kind: ObjectKind;
+  ids: readonly string[];
+  messageWithout: string;
+}
 
 /** Applies transactions: through Raft in production, directly to the store in unit tests. */
 export interface Proposer {

@@ -1,5 +1,5 @@
-import { ShoalError } from '../../src/model/errors.js';
 import type { TransactionInit } from '../../src/model/types.js';
+import { RejectionError } from '../../src/store/rejection.js';
 import { Store } from '../../src/store/store.js';
 import { encodeTransaction } from '../../src/store/transaction-codec.js';
 import type { Proposer } from '../../src/store/view.js';
@@ -18,7 +18,7 @@ export class LocalProposer implements Proposer {
       this.store.index + 1,
       encodeTransaction({ Time: '2026-01-01T00:00:00.000Z', ...transaction }, level),
     );
-    if (!verdict.ok) throw new ShoalError(verdict.code, verdict.message);
+    if (!verdict.ok) throw new RejectionError(verdict);
     return { index: verdict.index };
   }
 }

@@ -1,5 +1,6 @@
-import { ShoalError } from '../../src/model/errors.js';
+import type { ShoalError } from '../../src/model/errors.js';
 import type { TransactionInit } from '../../src/model/types.js';
+import { RejectionError } from '../../src/store/rejection.js';
 import { Store } from '../../src/store/store.js';
 import { encodeTransaction } from '../../src/store/transaction-codec.js';
 import type { ApplyResult, Proposer } from '../../src/store/view.js';
@@ -41,7 +42,7 @@ export class TestLog {
         waiting.set(this.entries.push(encodeTransaction(transaction)), resolve);
         for (const other of this.catchUps) other();
       });
-      if (!verdict.ok) throw new ShoalError(verdict.code, verdict.message);
+      if (!verdict.ok) throw new RejectionError(verdict);
       return { index: verdict.index };
     };
     const member: LogMember = {

@@ -1,8 +1,10 @@
 import type { ClusterEvent } from '../../manager/event-store/cluster-events.js';
 import { matchesStack } from '../../model/access/roles.js';
 import { ShoalError } from '../../model/errors.js';
+import { withoutPreemptor } from '../../model/task/preemption.js';
 import type { Task, Volume } from '../../model/types.js';
 import { kinds, type NamedKind, type ObjectKind, type ObjectTypes } from '../../store/kinds.js';
+import { RejectionError } from '../../store/rejection.js';
 import type { Change, Commit, View } from '../../store/view.js';
 import type { Caller } from './caller.js';
 
@@ -91,7 +93,8 @@ export class VisibleView implements View {
 
   private show<K extends ObjectKind>(kind: K, object: ObjectTypes[K] | undefined): ObjectTypes[K] | undefined {
     if (object === undefined || !this.isVisible(kind, object)) return undefined;
-    return (this.caller.role === 'view' && kinds[kind].conceal?.(object)) || object;
+    const shown = kind === 'Task' ? (withoutHiddenPreemptors(this, object as Task) as ObjectTypes[K]) : object;
+    return (this.caller.role === 'view' && kinds[kind].conceal?.(shown)) || shown;
   }
 
   private isVisible<K extends ObjectKind>(kind: K, object: ObjectTypes[K]): boolean {
@@ -115,14 +118,17 @@ export function withAllVolumes(view: View): View {
   return view instanceof VisibleView ? new VisibleView(view.all, view.caller, true) : view;
 }
 
+/** The task without the names of services that it made room for, where the caller does not see those. */
+export function withoutHiddenPreemptors(view: View, task: Task): Task {
+  if (!(view instanceof VisibleView) || view.caller.stack === '') return task;
+  const preemptors = [task.PreemptedBy, task.PredecessorPreemptedBy];
+  return preemptors.filter((name) => name !== '' && !view.byName('Service', name)).reduce(withoutPreemptor, task);
+}
+
 /** The store's error on a rejected change, without the names of services and networks that the caller does not see. */
 export function withoutHiddenNames(view: View, error: unknown): unknown {
-  if (!(error instanceof ShoalError && view instanceof VisibleView) || view.caller.stack === '') return error;
-  const message = error.message
-    .replace(/ by service '[^']*' \((\w+)\)/, (text, id) => (view.get('Service', id) ? text : ' by another stack'))
-    .replace(/ of network (\S+)$/, (text, name) => (view.byName('Network', name) ? text : ' of another stack'))
-    .replace(/ by the following services?: (.+)$/, (text, names: string) =>
-      names.split(', ').every((name) => view.byName('Service', name)) ? text : ' by services of other stacks',
-    );
-  return new ShoalError(error.code, message);
+  if (!(error instanceof RejectionError && view instanceof VisibleView) || error.mentions === undefined) return error;
+  const { kind, ids, messageWithout } = error.mentions;
+  const isAllowed = view.caller.stack === '' || ids.every((id) => view.get(kind, id) !== undefined);
+  return isAllowed ? error : new ShoalError(error.code, messageWithout);
 }

@@ -1,10 +1,10 @@
 import { yieldToEventLoop } from '../../model/async/yield-to-event-loop.js';
 import { complete } from '../../model/encoding/codec.js';
-import { ShoalError } from '../../model/errors.js';
 import { featureLevelOf } from '../../model/feature-level.js';
 import type { Random } from '../../model/random.js';
 import { isFinal, stateOrder } from '../../model/task/task-states.js';
 import type { OperationInit, Service, Task, UpdateConfig } from '../../model/types.js';
+import { RejectionError } from '../../store/rejection.js';
 import { Store } from '../../store/store.js';
 import { encodeTransaction } from '../../store/transaction-codec.js';
 import type { Commit, View } from '../../store/view.js';
@@ -44,7 +44,8 @@ export class ClusterSimulation {
   readonly #longRuns = new Map<string, 'running' | 'ending'>();
   readonly #schedule: ControllerSchedule;
   readonly #random: Random;
-  #now: number;
+  /** The simulated time. */
+  now: number;
   #activeTasks = new Set<string>();
   #scannedTasks = 0;
 
@@ -52,7 +53,7 @@ export class ClusterSimulation {
   constructor(view: View, now: number, random: Random) {
     this.store = Store.copyOf(view);
     this.#random = random;
-    this.#now = now;
+    this.now = now;
     // Only what follows from the change is planned. Which managers take part in Raft does not change.
     const controllers = createControllers({ raftStatus: () => undefined, upToDate: view });
     this.#schedule = new ControllerSchedule(controllers, false);
@@ -71,7 +72,7 @@ export class ClusterSimulation {
       const hasMoved = this.#advanceTasks();
       if (!hasPlanned && !hasMoved) {
         const wake = this.#schedule.nextWakeAt({ withPeriodic: false });
-        if (wake !== undefined) this.#now = Math.max(this.#now, wake);
+        if (wake !== undefined) this.now = Math.max(this.now, wake);
         else if (!this.#endLongRuns()) return;
       }
       const steps = this.batchedFromStep === 0 ? plans : plans - steps_max;
@@ -90,7 +91,7 @@ export class ClusterSimulation {
     const planned = new Set<Controller>();
     let hasPlanned = false;
     for (;;) {
-      const controller = this.#schedule.next(this.#now);
+      const controller = this.#schedule.next(this.now);
       if (controller === undefined || planned.has(controller)) return hasPlanned;
       planned.add(controller);
       hasPlanned = this.#plan(controller) || hasPlanned;
@@ -98,7 +99,7 @@ export class ClusterSimulation {
   }
 
   #plan(controller: Controller): boolean {
-    const { transactions, wakeAt, services } = controller.plan(this.store, this.#now, this.#random);
+    const { transactions, wakeAt, services } = controller.plan(this.store, this.now, this.#random);
     this.#schedule.recordPlan(controller, wakeAt);
     for (const id of services ?? []) {
       const isNew = !this.plannedServices.has(id);
@@ -129,7 +130,7 @@ export class ClusterSimulation {
       const task = this.store.get('Task', id);
       const State = task === undefined ? undefined : this.#nextState(task);
       if (State === undefined) continue;
-      const Timestamp = new Date(this.#now).toISOString();
+      const Timestamp = new Date(this.now).toISOString();
       operations.push({ Action: 'observe', Task: { ID: id, Status: { ...task!.Status, State, Timestamp } } });
     }
     if (operations.length > 0) this.#commit(operations, 'dispatcher');
@@ -171,7 +172,7 @@ export class ClusterSimulation {
   }
 
   #commit(operations: readonly OperationInit[], origin: string): void {
-    applyOperations(this.store, operations, origin, this.#now);
+    applyOperations(this.store, operations, origin, this.now);
   }
 
   #recordCommit(commit: Commit): void {
@@ -223,5 +224,5 @@ export function checkOperations(view: View, operations: readonly OperationInit[]
 export function applyOperations(store: Store, operations: readonly OperationInit[], origin: string, now: number): void {
   const transaction = { Operations: [...operations], Origin: origin, Time: new Date(now).toISOString() };
   const verdict = store.apply(store.index + 1, encodeTransaction(transaction, featureLevelOf(store.cluster())));
-  if (!verdict.ok) throw new ShoalError(verdict.code, verdict.message);
+  if (!verdict.ok) throw new RejectionError(verdict);
 }

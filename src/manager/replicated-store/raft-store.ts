@@ -3,6 +3,7 @@ import { featureLevelOf } from '../../model/feature-level.js';
 import type { Metrics } from '../../model/metrics/metrics.js';
 import type { TransactionInit } from '../../model/types.js';
 import type { RaftNode } from '../../raft/node.js';
+import { RejectionError } from '../../store/rejection.js';
 import { encodeTransaction } from '../../store/transaction-codec.js';
 import type { ApplyResult, View } from '../../store/view.js';
 import type { ReplicatedStore } from './replicated-store.js';
@@ -33,7 +34,7 @@ export class RaftStore implements ReplicatedStore {
     const { index, result } = await this.#raft.propose(data, term);
     replicated?.();
     const verdict = result as ApplyResult; // what the store's `apply` returned for it
-    if (!verdict.ok) throw new ShoalError(verdict.code, verdict.message);
+    if (!verdict.ok) throw new RejectionError(verdict);
     written?.();
     return { index };
   }

@@ -2,6 +2,7 @@ import { isEnabled } from '../../../model/feature-level.js';
 import { type Explanation, explained, reason } from '../../../model/reasons/reasons.js';
 import { priorityOf } from '../../../model/service/placement-labels.js';
 import { isGlobal } from '../../../model/service/service-mode.js';
+import { preemptionNote } from '../../../model/task/preemption.js';
 import type { Task } from '../../../model/types.js';
 import type { Candidate } from '../../../scheduler/nodes.js';
 import { endsAnyway, type Occupant, type Occupants } from '../../../scheduler/preemption.js';
@@ -87,9 +88,5 @@ export function preemptorOf(view: View, { ReplacesTaskID, PredecessorPreemptedBy
 export function withPreemptor({ view }: ReconcileContext, task: Task, why: Explanation): Explanation {
   const service = preemptorOf(view, task);
   if (!service) return why;
-  return explained(
-    `${why.text}; made room for ${service}, which has a higher priority`,
-    ...why.reasons,
-    reason('preempted', {}),
-  );
+  return explained(why.text + preemptionNote(service), ...why.reasons, reason('preempted', {}));
 }
