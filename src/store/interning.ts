@@ -1,4 +1,4 @@
-import { isDeepStrictEqual } from 'node:util';
+import { areSameReasons } from '../model/reasons/reasons.js';
 import { taskStates } from '../model/task/task-states.js';
 import type { Reason, Task } from '../model/types.js';
 
@@ -71,7 +71,7 @@ export class TaskInterner {
     Status.AppliedAt = texts.intern(Status.AppliedAt);
     Status.RunningAt = texts.intern(Status.RunningAt);
     Status.Timestamp = texts.intern(Status.Timestamp);
-    if (Status.Reasons.length > 0 && !isDeepStrictEqual(Status.Reasons, this.lastReasons))
+    if (Status.Reasons.length > 0 && !areSameReasons(Status.Reasons, this.lastReasons))
       this.lastReasons = Status.Reasons;
     Status.Reasons = Status.Reasons.length > 0 ? this.lastReasons : itemsOf(Status.Reasons);
     Status.Addresses = itemsOf(Status.Addresses);

@@ -155,7 +155,7 @@ async function update(api: Api, context: RequestContext): Promise<void> {
     }
     const operations: OperationInit[] = [
       updateIfUnchanged('Service', { ...service, BackgroundWrites: null }),
-      ...(startsEmpty ? giveUpVolumes(withAllVolumes(view), current) : []),
+      ...(startsEmpty ? giveUpVolumes(withAllVolumes(view), current, api.clock.now()) : []),
     ];
     warnings.push(...checkVolumes(context.caller, view, service, rollback !== ''));
     warnings.push(...anonymousDataOfUpdate(view, current, service.Spec!));

@@ -60,7 +60,7 @@ async function printCostOfDrain(context: CommandContext, preview: () => Promise<
   const { Tasks: tasks, Warnings: warnings } = await preview().catch((): Preview => ({}));
   for (const warning of warnings ?? []) context.err.write(`${oneLine(warning)}\n`);
   for (const task of tasks ?? []) {
-    // During an upgrade there are no reasons to choose by.
+    // A daemon of 0.2.0 gives no reasons to choose by.
     const isHeld = !task.Reasons || waitsForData(task) || hasReason(task, 'namespaces');
     if (task.Action === 'wait' && task.FromNodeID && isHeld)
       context.err.write(`${task.Name} ${oneLine(task.Reason ?? '')}\n`);

@@ -87,6 +87,7 @@ export function reconcile(
     wakeAt: earliestOf(plan.wakeTimes.values()),
     wakeTimes: plan.wakeTimes,
     unplaced: plan.unplaced,
+    unstoredReasons: plan.unstoredReasons,
     awaitingProgress: plan.awaitingProgress,
     awaitedServices: plan.awaitedServices,
     nodesWithinCapacity: context.nodes.nodesWithinCapacity(),

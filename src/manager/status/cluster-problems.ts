@@ -1,6 +1,6 @@
 import { shoalVersionOf } from '../../model/feature-level.js';
 import { nodeDisplayName } from '../../model/node/node-names.js';
-import { hasReason } from '../../model/reasons/reasons.js';
+import { hasReason, reasonCodeOf } from '../../model/reasons/reasons.js';
 import type { Problem } from '../../model/status/report.js';
 import type { Node } from '../../model/types.js';
 import { countOf } from '../../model/wording.js';
@@ -79,7 +79,9 @@ const factsOfNode = (node: Node) => ({ node: nodeDisplayName(node), nodeID: node
 function downProblem(node: Node): Problem | undefined {
   const { State, Message = '' } = node.Status ?? {};
   if (State !== 'down' && State !== 'disconnected') return undefined;
-  const isEngine = hasReason(node.Status, 'engine-failed');
+  // Where no reasons are stored, silence is known, and the only other cause is the engine.
+  const isEngine =
+    hasReason(node.Status, 'engine-failed') || (Message !== '' && reasonCodeOf(node.Status) === undefined);
   return newProblem('node-down', node.ID, {
     Severity: 'error',
     Message: `${nodeDisplayName(node)} is ${State}`,

@@ -4,6 +4,7 @@ import { hasTaskFailed, mayComplete, monitorPeriod_ms } from '../../model/status
 import { isFinal, isStopRequested } from '../../model/task/task-states.js';
 import type { Service, Task } from '../../model/types.js';
 import type { View } from '../../store/view.js';
+import { withReasons } from '../reconcile/placement/unstored-reasons.js';
 import { isOlder } from '../reconcile/slots/task-state.js';
 import { isInTheFuture, parseTime } from '../reconcile/time.js';
 import { CurrentTasks } from '../reconcile/updates/current-tasks.js';
@@ -47,7 +48,9 @@ export class ServiceSlots implements JudgedService {
     this.#current = new CurrentTasks(view);
     const iteration = service.JobStatus?.JobIteration?.Index ?? 0;
     const isOfRun = ({ JobIteration }: Task) => !isJob(service.Spec?.Mode) || (JobIteration?.Index ?? 0) === iteration;
-    this.tasks = [...view.tasksOfService(service.ID)].filter((task) => isOfRun(task) && task.DesiredState !== 'remove');
+    this.tasks = [...view.tasksOfService(service.ID)]
+      .filter((task) => isOfRun(task) && task.DesiredState !== 'remove')
+      .map((task) => withReasons(view, task, now_ms));
     const slots = new Map<string, [Task, ...Task[]]>();
     for (const task of this.tasks) {
       const slot = slots.get(this.keyOf(task));

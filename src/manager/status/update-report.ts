@@ -33,7 +33,7 @@ export function reportUpdate(slots: ServiceSlots): UpdateReport | undefined {
 
 function findCulprit({ view, service, tasks }: ServiceSlots, update: UpdateStatus): Task | undefined {
   const named = factsOf(update, 'task-failed')?.task;
-  if (named === undefined && update.Reasons.length > 0) return undefined;
+  if (named === undefined && reasonCodeOf(update) !== undefined) return undefined;
   // Where the named one has left the history, another one of the same spec has failed for the same reason.
   const isSuspect = (task: Task) =>
     update.State.endsWith('paused')
@@ -65,7 +65,7 @@ export function pausedUpdateProblem(service: Service, update: UpdateReport | und
     Severity: update.IsByUser ? 'warning' : 'error',
     Message: `The ${isRollback ? 'rollback' : 'update'} of ${name} stopped half-way`,
     Details: update.Culprit?.Message ?? update.Message,
-    Remedy: `Update it to a version that works${isRollback ? '.' : ', or roll it back:'}`,
+    Remedy: `${update.IsByUser ? 'Continue it in the dashboard' : 'Update it to a version that works'}${isRollback ? '.' : ', or roll it back:'}`,
     Command: isRollback ? '' : `shoal service rollback ${name}`,
     Facts: { state: update.State },
   });

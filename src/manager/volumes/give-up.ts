@@ -4,6 +4,7 @@ import { waitsForData } from '../../model/reasons/reasons.js';
 import { isDesiredUp } from '../../model/task/task-states.js';
 import type { OperationInit, Service, Volume } from '../../model/types.js';
 import type { View } from '../../store/view.js';
+import { withReasons } from '../reconcile/placement/unstored-reasons.js';
 import { updateIfUnchanged } from '../replicated-store/optimistic-updates.js';
 import { mountsOfCompanions } from './companions.js';
 import { currentData, type ReplicaData, volumeLocationID, volumeOfData, writeLocation } from './replica-data.js';
@@ -15,7 +16,7 @@ import { removeVolume } from './volume-operations.js';
  * Gives up the data that tasks of the service wait for, so that they start on any node with empty volumes. Other services that used the same data,
  * and have no task running with it, follow them. Throws `failed-precondition` if no task waits.
  */
-export function giveUpVolumes(view: View, service: Service): OperationInit[] {
+export function giveUpVolumes(view: View, service: Service, now_ms: number): OperationInit[] {
   const serviceName = service.Spec?.Name ?? '';
   const waiting = [...view.tasksOfService(service.ID)].filter((task) => task.NodeID === '' && isDesiredUp(task));
   const companions = mountsOfCompanions(view).get(serviceName) ?? [];
@@ -45,7 +46,9 @@ export function giveUpVolumes(view: View, service: Service): OperationInit[] {
     if (volume !== undefined) copies.delete(volume); // it is the data of another replica
   }
   if (givenUp.size + copies.size === 0 || !isEnabled('volume-locations', view.cluster())) {
-    const reason = waiting.find(({ Status }) => Status?.Err && !waitsForData(Status))?.Status?.Err;
+    const reason = waiting
+      .map((task) => withReasons(view, task, now_ms))
+      .find(({ Status }) => Status?.Err && !waitsForData(Status))?.Status?.Err;
     const text = reason
       ? `${serviceName} has no data to give up, and its tasks wait for something else: ${reason}`
       : `no task of ${serviceName} waits for a volume`;

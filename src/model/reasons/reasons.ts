@@ -2,20 +2,35 @@ import type { Reason, ReasonInit, Task } from '../types.js';
 import type { ReasonCode, ReasonFacts } from './codes.js';
 
 // What waits, is refused or is paused has `Reasons` beside its sentence, the main one first. Programs read the reasons, and only show the sentence.
-// What an older build wrote has none, and none is stored before feature level 4: every reader needs an answer for that.
+// What an older build wrote has none, and none is stored before feature level 4: every reader needs an answer for that. For pending tasks it is
+// `withReasons` (manager/reconcile/placement/unstored-reasons.ts).
+
+const nodeIDs_max = 5;
 
 export type FactsOf<Code extends ReasonCode> = Readonly<Record<ReasonFacts[Code], string>>;
 
 /** A status, as stored or as the API shows it. */
-export type HasReasons = { readonly Reasons?: readonly ReasonInit[] | undefined } | null | undefined;
+export type HasReasons =
+  | { readonly Reasons?: readonly ReasonInit[] | undefined; readonly Message?: string | undefined }
+  | null
+  | undefined;
+
+/** At feature level 3 these stored messages are the only record of their reasons, which cannot be found again. They must not be reworded. */
+const reasonsAtLevel3: ReadonlyMap<string | undefined, readonly Reason[]> = new Map([
+  ['heartbeat failure', [reason('node-silent', {})]],
+  ['update paused by a user', [reason('by-user', {})]],
+  ['rollback paused by a user', [reason('by-user', {})]],
+]);
+
+function reasonsOf(status: HasReasons): readonly ReasonInit[] {
+  return status?.Reasons?.length ? status.Reasons : (reasonsAtLevel3.get(status?.Message) ?? []);
+}
 
 /** A sentence for users, and the same as data. */
 export interface Explanation {
   readonly text: string;
   readonly reasons: Reason[];
 }
-
-const nodeIDs_max = 5;
 
 /** `nodes`: all that it is true of, in any order. */
 export function reason<Code extends ReasonCode>(
@@ -31,6 +46,18 @@ export function explained(text: string, ...reasons: Reason[]): Explanation {
   return { text, reasons };
 }
 
+/** Asked for each pending task in each plan, where `isDeepStrictEqual` takes almost as long as the rest. */
+export function areSameReasons(some: readonly Reason[], others: readonly Reason[]): boolean {
+  return some.length === others.length && some.every((one, at) => isSameReason(one, others[at]!));
+}
+
+function isSameReason(a: Reason, b: Reason): boolean {
+  if (a.Code !== b.Code || a.NodeCount !== b.NodeCount || a.NodeIDs.length !== b.NodeIDs.length) return false;
+  for (const name in a.Facts) if (a.Facts[name] !== b.Facts[name]) return false;
+  for (const name in b.Facts) if (a.Facts[name] === undefined) return false;
+  return a.NodeIDs.every((id, at) => id === b.NodeIDs[at]);
+}
+
 /** For what fails with a task. It keeps the task's own reasons, as the task history may not. */
 export function taskFailure({ ID, Status }: Task, text: string): Explanation {
   return explained(text, reason('task-failed', { task: ID }), ...(Status?.Reasons ?? []));
@@ -38,12 +65,12 @@ export function taskFailure({ ID, Status }: Task, text: string): Explanation {
 
 /** The code of the main reason. A newer build may have written one that this one does not know. */
 export function reasonCodeOf(status: HasReasons): ReasonCode | undefined {
-  return status?.Reasons?.[0]?.Code as ReasonCode | undefined;
+  return reasonsOf(status)[0]?.Code as ReasonCode | undefined;
 }
 
 /** The facts of the first reason with this code; undefined if there is none. */
 export function factsOf<Code extends ReasonCode>(status: HasReasons, code: Code): FactsOf<Code> | undefined {
-  const found = status?.Reasons?.find(({ Code }) => Code === code);
+  const found = reasonsOf(status).find(({ Code }) => Code === code);
   return found && ((found.Facts ?? {}) as FactsOf<Code>);
 }
 

@@ -1,7 +1,7 @@
 import type { Plan } from '../../../src/manager/reconcile/plan/plan.js';
 import { reconcile } from '../../../src/manager/reconcile/reconcile.js';
 import { complete } from '../../../src/model/encoding/codec.js';
-import { buildLabels, newestLevel } from '../../../src/model/feature-level.js';
+import { buildLabels, featureLevelOf, newestLevel } from '../../../src/model/feature-level.js';
 import { newID } from '../../../src/model/ids.js';
 import { type Random, seededRandom } from '../../../src/model/random.js';
 import { isDesiredUp, isFinal } from '../../../src/model/task/task-states.js';
@@ -54,6 +54,14 @@ export class ReconcileHarness {
 
   apply(transaction: TransactionInit): void {
     this.proposer.commit(transaction);
+  }
+
+  /** As if a manager of 0.2.0 took part: what needs a higher level is not stored, until the level is raised. */
+  lowerFeatureLevel(): void {
+    const { ID, Spec } = this.store.cluster()!;
+    this.commit([{ Action: 'remove', Kind: 'Cluster', ID }]);
+    this.commit([{ Action: 'create', Cluster: { ID, Spec, FeatureLevel: 3 } }]);
+    this.apply = (transaction) => this.proposer.commit(transaction, featureLevelOf(this.store.cluster()));
   }
 
   // ---- what users and managers do

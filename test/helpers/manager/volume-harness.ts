@@ -50,7 +50,7 @@ export class VolumeHarness extends ReconcileHarness {
   }
 
   startEmpty(name: string): void {
-    this.commit(giveUpVolumes(this.store, this.service(name)));
+    this.commit(giveUpVolumes(this.store, this.service(name), this.now));
   }
 
   override removeNode(id: string): void {

@@ -29,7 +29,5 @@ export const silentNode: NodeState = {
 
 /** Whether the node is down because of missing heartbeats, and not because of its engine. */
 export function isMarkedSilent(status: NodeStatus | null | undefined): boolean {
-  if (status?.State !== 'down') return false;
-  // Managers of 0.2.0 tell each other by Docker's message alone.
-  return status.Reasons.length === 0 ? status.Message === silentNode.Message : hasReason(status, 'node-silent');
+  return status?.State === 'down' && hasReason(status, 'node-silent');
 }

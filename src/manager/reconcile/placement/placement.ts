@@ -1,8 +1,7 @@
-import { isDeepStrictEqual } from 'node:util';
 import { isEnabled } from '../../../model/feature-level.js';
 import { isEncrypted } from '../../../model/network/encrypted-networks.js';
 import { isPerNode } from '../../../model/network/per-node-networks.js';
-import { type Explanation, explained, reason } from '../../../model/reasons/reasons.js';
+import { areSameReasons, type Explanation, explained, reason } from '../../../model/reasons/reasons.js';
 import { namespaceService } from '../../../model/service/container-options/shared-namespaces.js';
 import { isBinpacked, priorityOf } from '../../../model/service/placement-labels.js';
 import { isNetworkAttachment } from '../../../model/task/network-attachment.js';
@@ -268,8 +267,9 @@ export function assignedStatus(context: ReconcileContext, stopFirstReason = ''):
 
 /** Records why a stored task cannot get a node or an address, if that is news. */
 export function keepPending(context: ReconcileContext, task: Task, why: Explanation): void {
-  const storable = isEnabled('reasons', context.view.cluster()) ? why.reasons : task.Status?.Reasons;
-  if (task.Status?.Err !== why.text || !isDeepStrictEqual(task.Status.Reasons, storable))
+  const isStored = isEnabled('reasons', context.view.cluster());
+  if (!isStored) context.plan.unstoredReasons.set(task.ID, why.reasons);
+  if (task.Status?.Err !== why.text || (isStored && !areSameReasons(task.Status.Reasons, why.reasons)))
     context.plan.setStatus(task, pendingStatus(context, why));
 }
 

@@ -2,6 +2,7 @@ import { isDesiredUp } from '../../../model/task/task-states.js';
 import type {
   Network,
   OperationInit,
+  Reason,
   Service,
   Task,
   TaskSpec,
@@ -38,6 +39,7 @@ export class PlanBuilder {
   readonly #newTasks = new Map<string, NewTask>();
   readonly wakeTimes = new Map<string, number>();
   readonly unplaced = new Set<string>();
+  readonly unstoredReasons = new Map<string, Reason[]>();
   readonly awaitingProgress = new Set<string>();
   readonly awaitedServices = new Map<string, ReadonlySet<string>>();
   readonly #changes = new Map<string, TaskChange>();

@@ -1,4 +1,4 @@
-import type { TransactionInit } from '../../../model/types.js';
+import type { Reason, TransactionInit } from '../../../model/types.js';
 
 /** What `reconcile` returns: changes to commit, and what the caller has to remember for the next plan. */
 export interface Plan {
@@ -10,6 +10,8 @@ export interface Plan {
   wakeTimes: ReadonlyMap<string, number>;
   /** Services with tasks that no node can take: to be reconciled when a node changes or gets room. */
   unplaced: ReadonlySet<string>;
+  /** Why stored tasks stay pending, by their ids, where the feature level has no place for that. */
+  unstoredReasons: ReadonlyMap<string, Reason[]>;
   /** Services whose next step depends on a successor starting to run: in a rolling update, or to stop the task before it. */
   awaitingProgress: ReadonlySet<string>;
   /** What services with pending tasks wait for, by id: the names of the services they depend on. They are reconciled when one of those changes. */

@@ -250,13 +250,18 @@ function stopFirstNote(reconciler: ServiceReconciler): Explanation | undefined {
   return undefined;
 }
 
-/** Adds it once. Without stored reasons nobody could tell that it was added: then it comes with the completion. */
+/** Adds it once. Where reasons are not stored, that is known only of an update's message: a rollback gets it with its completion. */
 function reportStopFirst(reconciler: ServiceReconciler): void {
   const status = reconciler.service.UpdateStatus;
-  if (!status || hasReason(status, 'stop-first') || !isEnabled('reasons', reconciler.context.view.cluster())) return;
+  if (!status || hasReason(status, 'stop-first')) return;
+  const isUpdate = status.State === 'updating' && !status.Restart;
+  if (!isUpdate && !isEnabled('reasons', reconciler.context.view.cluster())) return;
   const note = stopFirstNote(reconciler);
-  if (note === undefined || !reconciler.plan.mayWriteService()) return;
-  writeUpdateStatus(reconciler, { Message: status.Message + note.text, Reasons: [...status.Reasons, ...note.reasons] });
+  if (note === undefined) return;
+  const { Message: plain } = isUpdate ? updateInProgress('') : status;
+  const Message = plain + note.text;
+  if (Message === status.Message || !reconciler.plan.mayWriteService()) return;
+  writeUpdateStatus(reconciler, { Message, Reasons: [...status.Reasons, ...note.reasons] });
 }
 
 /** Whether there is a previous spec, and no other service has taken its published ports since. */

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import http from 'node:http';
 import { MetricsRegistry } from '../../../../src/api/metrics/metrics-registry.js';
 import { ApiFixture, smallSpec } from '../../../helpers/api-fixture.js';
+import { ReconcileHarness } from '../../../helpers/manager/reconcile-harness.js';
 import { localNodeID } from '../../../helpers/memory-backend.js';
 
 /** The value of each series, by its name and labels as Prometheus reads them. */
@@ -30,6 +31,28 @@ describe('monitoring', () => {
     assert.equal(series.get('swarm_manager_tasks_total{state="running"}'), 0);
     assert.equal(series.get('swarm_raft_transaction_latency_seconds_bucket{le="0.005"}'), 0);
     assert.equal(series.get('engine_daemon_container_actions_seconds_count{action="start"}'), 0);
+  });
+
+  it('knows what tasks wait for, and who has paused an update, beside managers of 0.2.0', async () => {
+    const { backend } = fixture;
+    const world = new ReconcileHarness();
+    world.lowerFeatureLevel();
+    world.addNodes(1);
+    world.create('web', 2, { TaskTemplate: { Placement: { Constraints: ['node.role==manager'] } } });
+    world.settle();
+    world.commit([{ Action: 'update', Service: { ...world.service('web'), UpdateStatus: { State: 'updating' } } }]);
+    backend.initCluster();
+    await backend.proposer.store.restore(world.store.index, world.store.snapshot());
+    const paused = await fixture.call(
+      'POST',
+      `/shoal/services/web/pause?version=${world.service('web').Version!.Index}`,
+    );
+    assert.equal(paused.status, 200, paused.text);
+    const service = backend.view.byName('Service', 'web')!;
+    backend.proposer.commit({ Operations: [{ Action: 'update', Service: service }] }, 3);
+    const series = await scrape();
+    assert.equal(series.get('shoal_tasks_waiting{reason="constraints"}'), 2);
+    assert.equal(series.get('shoal_problems{code="update-paused",severity="warning",service="web",node=""}'), 1);
   });
 
   it('reports replicas, waiting tasks, update states and free addresses', async () => {

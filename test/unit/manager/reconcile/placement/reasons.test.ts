@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { featureLevelOf, newestLevel } from '../../../../../src/model/feature-level.js';
+import { newestLevel } from '../../../../../src/model/feature-level.js';
 import type { ServiceSpecInit } from '../../../../../src/model/types.js';
 import { mounting, VolumeHarness, volumeMount } from '../../../../helpers/manager/volume-harness.js';
 
@@ -94,9 +94,7 @@ describe('the reasons of a pending task', () => {
 
   it('are left out while managers of 0.2.0 take part, and added afterwards', () => {
     const { ID, Spec } = cluster.store.cluster()!;
-    cluster.commit([{ Action: 'remove', Kind: 'Cluster', ID }]);
-    cluster.commit([{ Action: 'create', Cluster: { ID, Spec, FeatureLevel: 3 } }]);
-    cluster.apply = (transaction) => cluster.proposer.commit(transaction, featureLevelOf(cluster.store.cluster()));
+    cluster.lowerFeatureLevel();
     cluster.create('web', 1, constrained);
     assert.deepEqual(reasonsOf('web'), []);
     assert.deepEqual(cluster.reconcile().transactions, []);

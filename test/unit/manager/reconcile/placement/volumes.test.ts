@@ -157,10 +157,13 @@ describe('a service with a local volume', () => {
     const home = start('db');
     cluster.create('backup', 1, mounting([volume('data')]));
     cluster.settle();
-    assert.throws(() => giveUpVolumes(cluster.store, cluster.service('db')), /no task of db waits for a volume/);
+    assert.throws(
+      () => giveUpVolumes(cluster.store, cluster.service('db'), cluster.now),
+      /no task of db waits for a volume/,
+    );
     cluster.setNodeState(home, 'down');
     cluster.settle();
-    cluster.commit(giveUpVolumes(cluster.store, cluster.service('db')));
+    cluster.commit(giveUpVolumes(cluster.store, cluster.service('db'), cluster.now));
     cluster.settle();
     const [next = ''] = nodesOf('db');
     assert.ok(next !== '' && next !== home);
@@ -255,7 +258,7 @@ describe('a service with a local volume', () => {
     cluster.setNodeState(home, 'down');
     cluster.settle();
     assert.deepEqual(reasonsOf('vpn'), [waitingFor(home, 'down', 'vpn')]);
-    cluster.commit(giveUpVolumes(cluster.store, cluster.service('vpn')));
+    cluster.commit(giveUpVolumes(cluster.store, cluster.service('vpn'), cluster.now));
     cluster.settle();
     assert.deepEqual(nodesOf('vpn'), nodesOf('db'));
     assert.equal(nodesOf('db').length, 1);
