@@ -5,6 +5,7 @@ import { isDesiredUp } from '../../model/task/task-states.js';
 import type { Node, OperationInit, Preview, PreviewNode, PreviewTask, Service, Task } from '../../model/types.js';
 import { Store } from '../../store/store.js';
 import type { View } from '../../store/view.js';
+import { withReasons } from '../reconcile/placement/unstored-reasons.js';
 import { isUpdating } from '../reconcile/policy.js';
 import { ClusterSimulation } from './cluster-simulation.js';
 
@@ -39,8 +40,11 @@ export async function previewChange(
   };
 }
 
+/** Takes from a task what the caller must not learn. */
+type Show = (task: Task) => Task;
+
 /** What has happened in a settled simulation, which began as `before`. A service that took the name of a removed one has the tasks of both. */
-export function previewsByService(before: View, simulation: ClusterSimulation): Map<string, Preview> {
+export function previewsByService(before: View, simulation: ClusterSimulation, show: Show): Map<string, Preview> {
   const idsByName = new Map<string, string[]>();
   for (const id of simulation.plannedServices) {
     const name = (simulation.store.get('Service', id) ?? before.get('Service', id))?.Spec?.Name;
@@ -48,7 +52,7 @@ export function previewsByService(before: View, simulation: ClusterSimulation): 
   }
   const { batchedFromStep, truncated } = simulation;
   const previews = [...idsByName].map(([name, ids]): [string, Preview] => {
-    const tasks = ids.flatMap((id) => rowsOfService(before, id, simulation));
+    const tasks = ids.flatMap((id) => rowsOfService(before, id, simulation, show));
     const steps = [...new Set(tasks.map(({ Step }) => Step))].filter((step) => step > 0).sort((a, b) => a - b);
     const numbers = new Map(steps.map((step, at) => [step, at + 1]));
     const preview = {
@@ -79,7 +83,12 @@ function warningsOf({ store, truncated }: ClusterSimulation, serviceIDs: readonl
 }
 
 /** A row for each task that stays, and for each time that one starts or stops: a slot may get several, as when it shares the network of another. */
-function rowsOfService(before: View, id: string, simulation: ClusterSimulation): PreviewTask[] {
+function rowsOfService(
+  before: View,
+  id: string,
+  simulation: ClusterSimulation,
+  show: Show = (task) => task,
+): PreviewTask[] {
   const { store, changedTasks } = simulation;
   const service = store.get('Service', id) ?? before.get('Service', id);
   if (service === undefined) return [];
@@ -90,7 +99,7 @@ function rowsOfService(before: View, id: string, simulation: ClusterSimulation):
   const sorted = [...slots].sort(([a, [x]], [b, [y]]) => x!.Slot - y!.Slot || (a < b ? -1 : 1));
   return sorted.flatMap(([key, tasks]) =>
     successions(before, tasks, simulation).map(([from, to]) =>
-      rowOf(service, `${service.Spec?.Name ?? ''}.${key}`, from, to, simulation),
+      rowOf(service, `${service.Spec?.Name ?? ''}.${key}`, from, to, simulation, show),
     ),
   );
 }
@@ -124,7 +133,8 @@ function rowOf(
   name: string,
   from: Task | undefined,
   to: Task | undefined,
-  { store, startedAt, stoppedAt, stoppedFirst }: ClusterSimulation,
+  { store, now, startedAt, stoppedAt, stoppedFirst }: ClusterSimulation,
+  show: Show,
 ): PreviewTask {
   const nodeName = (id: string) => nameOf(store.get('Node', id));
   const isPending = to !== undefined && isWaiting(to);
@@ -134,7 +144,8 @@ function rowOf(
   const startsFirst = stopped > started && !stoppedFirst.has(from?.ID ?? '');
   const isStopFirstInstead = replaces && orderOf(service) === 'start-first' && (to?.StopFirstReason ?? '') !== '';
   const stopFirstReason = isStopFirstInstead ? `stop-first: ${to?.StopFirstReason}` : '';
-  const preemptor = from && from !== to && store.get('Task', from.ID)?.PreemptedBy;
+  const predecessor = from && from !== to ? store.get('Task', from.ID) : undefined;
+  const preemptor = predecessor && show(predecessor).PreemptedBy;
   const action = isPending ? 'wait' : from === to ? 'keep' : to === undefined ? 'stop' : replaces ? 'replace' : 'start';
   return {
     Service: service.Spec?.Name ?? '',
@@ -147,8 +158,8 @@ function rowOf(
     ToNode: nodeName(to?.NodeID ?? ''),
     Order: action !== 'replace' ? '' : startsFirst ? 'start-first' : 'stop-first',
     Step: action === 'keep' ? 0 : to === undefined ? stopped : started,
-    Reason: isPending ? (to.Status?.Err ?? '') : preemptor ? `makes room for ${preemptor}` : stopFirstReason,
-    Reasons: isPending ? (to.Status?.Reasons ?? []) : [],
+    Reason: isPending ? (show(to).Status?.Err ?? '') : preemptor ? `makes room for ${preemptor}` : stopFirstReason,
+    Reasons: isPending ? (withReasons(store, to, now).Status?.Reasons ?? []) : [],
   };
 }
 

@@ -1,3 +1,4 @@
+import { withoutHiddenPreemptors } from '../../../api/access/visible-view.js';
 import type { Api } from '../../../api/http/request-context.js';
 import { ClusterSimulation } from '../../../manager/dry-run/cluster-simulation.js';
 import { previewsByService } from '../../../manager/dry-run/preview.js';
@@ -21,7 +22,7 @@ export async function previewSteps(
   const simulation = new ClusterSimulation(before, api.clock.now(), api.random);
   simulation.change(operations);
   await simulation.settle();
-  const previews = previewsByService(before, simulation);
+  const previews = previewsByService(before, simulation, (task) => withoutHiddenPreemptors(view, task));
   const created = new Set(steps.filter(({ Action }) => Action === 'create').map(({ Kind, Name }) => `${Kind} ${Name}`));
   const named = new Set(steps.filter(({ Kind }) => Kind === 'service').map(({ Name }) => Name));
   const others = [...previews]

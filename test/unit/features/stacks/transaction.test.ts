@@ -7,6 +7,7 @@ import { ShoalError } from '../../../../src/model/errors.js';
 import type { OperationInit, TransactionInit } from '../../../../src/model/types.js';
 import { ApiFixture } from '../../../helpers/api-fixture.js';
 import { cli } from '../../../helpers/cli.js';
+import { ReconcileHarness } from '../../../helpers/manager/reconcile-harness.js';
 
 const ofStack = (name = 'shop') => ({ Labels: { 'com.docker.stack.namespace': name } });
 const service = (name: string, Image = 'web:1', more: object = {}) => ({
@@ -280,5 +281,32 @@ describe('the deployment of a stack', () => {
     const refused = await deploy({ Services: [{ Spec: { ...web.Spec, EndpointSpec } }] }, headers);
     assert.match(refused.text, /port '80' is already in use by another stack/);
     assert.doesNotMatch(text + refused.text, /bank/);
+  });
+
+  it('tells a limited token that its task made room, and not for whom', async () => {
+    const Resources = { Reservations: { MemoryBytes: 6e8 } };
+    const headers = await token({ Name: 'ci', Role: 'operate', Stack: 'shop' });
+    const stack = { Services: [service('web', 'web', { Resources })] };
+    await deploy(stack, headers);
+    const world = new ReconcileHarness();
+    await world.store.restore(api.backend.view.index, api.backend.proposer.store.snapshot());
+    world.settle();
+    const Labels = { ...ofStack('bank').Labels, 'shoal.priority': '10' };
+    world.create('bank_db', 1, { Labels, TaskTemplate: { Resources } });
+    const answers = async (by: Record<string, string>) => {
+      await api.backend.proposer.store.restore(world.store.index, world.store.snapshot());
+      const more = { Services: [{ Spec: { ...stack.Services[0]!.Spec, Mode: { Replicated: { Replicas: 2 } } } }] };
+      const calls = ['/tasks', '/shoal/status', '/shoal/rollouts?stack=shop'].map((path) =>
+        api.call('GET', path, undefined, by),
+      );
+      return (await Promise.all([deploy(more, by, '?dryRun=true'), ...calls])).map(({ text }) => text);
+    };
+    assert.doesNotMatch((await answers(headers)).join(), /bank/); // about to happen
+    world.settle();
+    for (const text of await answers({})) assert.match(text, /made room for bank_db, /);
+    for (const text of await answers(headers)) {
+      assert.match(text, /made room for another service, /);
+      assert.doesNotMatch(text, /bank/);
+    }
   });
 });
