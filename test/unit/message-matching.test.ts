@@ -17,7 +17,6 @@ const matching = new RegExp(
 const readersOfOthers: Readonly<Record<string, string>> = {
   'api/volumes/engine-usage.ts': 'the engine',
   'cli/swarm/init.ts': "Docker's Swarm mode",
-  'compose/document.ts': 'the parser of YAML',
   'features/migration/import/read-swarm.ts': "Docker's Swarm mode",
   'features/migration/takeover/run-steps.ts': "Docker's Swarm mode",
   'manager/event-store/redis-event-store.ts': 'Redis',
