@@ -79,11 +79,14 @@ export function placeTasks(context: ReconcileContext, reconcilers: readonly Serv
         : overlapReason(context.view, { ...task, NodeID: place.nodeID }, runningTask) || (place.stopFirst?.text ?? '');
     const status = assignedStatus(context, unplacedTask.reconciler.updatePolicy.startFirst ? stopFirstReason : '');
     const ExpectedVolumes = volumes.expectedVolumes(unplacedTask.reconciler, unplacedTask.task, place.nodeID);
+    // Such a move is given up: see moveTask.
+    const movesNowhere = runningTask?.NodeID === place.nodeID && isBeingMoved(runningTask);
     const placement = {
       NodeID: place.nodeID,
       AssignedGenericResources: place.generic,
       NetworksAttachments: attachments,
       ...(ExpectedVolumes.length > 0 && { ExpectedVolumes }),
+      ...(movesNowhere && { DesiredState: 'ready' }),
       ...(stopFirstReason !== '' && { StopFirstReason: stopFirstReason, DesiredState: 'ready' }),
       ...(unplacedTask.namespaceTask && { NamespaceContainer: containerName(unplacedTask.namespaceTask) }),
       ...(place.displaces && { AwaitedTaskIDs: place.displaces.map(({ ID }) => ID), DesiredState: 'ready' }),

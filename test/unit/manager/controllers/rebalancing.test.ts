@@ -229,6 +229,16 @@ describe('rebalancing', () => {
     assert.deepEqual(ran, { min: 2, max: 2 });
   });
 
+  it('starts no successor on the node that a task was to leave', () => {
+    beginMove();
+    cluster.setResources('node1', { NanoCPUs: 4e9 });
+    cluster.setResources('node2', { NanoCPUs: 0 });
+    cluster.plan();
+    assert.equal(cluster.tasks().find(({ ReplacesTaskID }) => ReplacesTaskID !== '')?.DesiredState, 'ready');
+    settle();
+    assert.deepEqual([ran, cluster.tasks().length], [{ min: 2, max: 2 }, 2]);
+  });
+
   it('gives no other task the room of one that has moved, while that finishes its connections', () => {
     beginMove();
     cluster.unresponsiveNodes.add('node1');
