@@ -121,9 +121,14 @@ function nextStatus(reconciler: ServiceReconciler, open: OpenCanaries, policy: C
   if (policy === undefined) return promoted(open, 'the service asks for no canaries any more');
   // A client that spells out defaults changes the version, but not the spec.
   const current = unpromotedTasks(reconciler, open).filter((task) => specMatch.hasPresentSpec(task));
+  // Canaries of an earlier update may have outlived those of the last one, whose verdict is not theirs.
+  const isSuperseded = open.Slots.some((number) => {
+    const newest = reconciler.slots.get(String(number))?.newest;
+    return newest !== undefined && newest.SpecVersion >= open.FirstSpecVersion && !specMatch.hasPresentSpec(newest);
+  });
   const status = {
     ...open,
-    ...(hasChanged && current.length === 0 && untriedCanaries),
+    ...(hasChanged && (current.length === 0 || isSuperseded) && untriedCanaries),
     SpecVersion: service.SpecVersion,
   };
   // A slot that scaling has removed comes back with the stable spec.

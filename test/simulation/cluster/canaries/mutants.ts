@@ -29,7 +29,7 @@ export const canaryMutants: readonly Mutant[] = [
   {
     name: 'a further version that inherits the verdict',
     file: 'manager/reconcile/updates/canaries.js',
-    find: 'hasChanged && current.length === 0',
+    find: 'hasChanged && (current.length === 0 || isSuperseded)',
     replace: 'false',
   },
   {

@@ -64,6 +64,17 @@ describe('canaries', () => {
     assert.equal(images(), 'web:1 web:2');
   });
 
+  it('are observed anew when their version returns after a later one has failed', () => {
+    start(2);
+    deploy();
+    cluster.taskOutcome = () => 'rejected';
+    deploy('web:3');
+    assert.deepEqual([status().State, images()], ['failed', 'web:1 web:2']);
+    cluster.taskOutcome = () => 'running';
+    deploy();
+    assert.deepEqual([status().State, cluster.service('web').UpdateStatus?.State], ['observing', 'updating']);
+  });
+
   it('pass by their health alone where no request comes', () => {
     start(2);
     deploy();
