@@ -1,6 +1,7 @@
 import { parseArgs } from 'node:util';
 import { simulateAutoscaling } from './cluster/autoscaling/scenario.js';
 import { simulateCanaries } from './cluster/canaries/scenario.js';
+import { simulateFeatures } from './cluster/features/scenario.js';
 import { simulateIdle } from './cluster/idle.js';
 import { simulateMoves } from './cluster/moves.js';
 import { simulateProxies } from './cluster/proxies/scenario.js';
@@ -23,6 +24,7 @@ const scenarios = {
   clocks: (seed: number) => simulateCluster(seed, 'clocks'),
   upgrades: (seed: number) => simulateCluster(seed, 'upgrades'),
   rebalancing: (seed: number) => simulateCluster(seed, 'rebalancing'),
+  features: simulateFeatures,
   moves: simulateMoves,
   volumes: simulateVolumes,
   idle: simulateIdle,

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { packageRoot } from '../../src/model/package-root.js';
 import { autoscalingMutants } from './cluster/autoscaling/mutants.js';
 import { canaryMutants } from './cluster/canaries/mutants.js';
+import { featureMutants } from './cluster/features/mutants.js';
 import {
   idleMutants,
   rebalancingMutants,
@@ -35,6 +36,7 @@ const hunts = {
   autoscaling: { mutants: autoscalingMutants, source: 'src', seeds: 20, scenario: 'autoscaling' },
   placement: { mutants: placementMutants, source: 'src', seeds: 100, scenario: 'placement' },
   canaries: { mutants: canaryMutants, source: 'src', seeds: 40, scenario: 'canaries' },
+  features: { mutants: featureMutants, source: 'src', seeds: 100, scenario: 'features' },
   upgrades: { mutants: upgradesMutants, source: 'src', seeds: 60, scenario: 'upgrades' },
   rebalancing: { mutants: rebalancingMutants, source: 'src', seeds: 20, scenario: 'moves' },
   proxies: { mutants: proxyMutants, source: 'src', seeds: 20, scenario: 'proxies' },

@@ -8,10 +8,11 @@ import { newestLevel, oldestLevel } from '../../../src/model/feature-level.js';
 import type { NodeInit } from '../../../src/model/types.js';
 import type { RaftCore } from '../../../src/raft/core/core.js';
 import type { Member } from '../../../src/raft/node.js';
+import type { Commit, View } from '../../../src/store/view.js';
 import { Invariants } from '../raft/invariants.js';
 import { Network } from '../raft/network.js';
 import { processClock, type World } from '../world.js';
-import { Host } from './hosts/host.js';
+import { type Ground, Host } from './hosts/host.js';
 import { ClusterInvariants } from './invariants/cluster-invariants.js';
 import { Links } from './network/links.js';
 import { Rpc } from './network/rpc.js';
@@ -33,6 +34,10 @@ export class Cluster {
   readonly checks: ClusterInvariants;
   readonly invariants = new Invariants();
   failure: unknown;
+  /** Told of each entry once, by the manager that applies it first. What it throws ends the simulation. */
+  onCommit: (commit: Commit, view: View) => void = () => {};
+  private committedIndex = 0;
+  private readonly ground: Ground;
 
   constructor(
     readonly world: World,
@@ -51,7 +56,7 @@ export class Cluster {
     const founders: Member[] = names
       .slice(0, 3)
       .map((name, at) => ({ id: at + 1, nodeID: nodeIDOf(name), address: `${name}:2377` }));
-    const ground = {
+    this.ground = {
       world,
       links: this.links,
       rpc: this.rpc,
@@ -63,17 +68,21 @@ export class Cluster {
       supportsLevel: (level: number) => this.managers.every(({ process }) => (process?.level ?? 0) >= level),
       watched: (host: Host, store: LeveledStateMachine) => this.watched(host, store),
       opened: (_host: Host, manager: NonNullable<Host['manager']>) =>
-        manager.watch((commit) => this.guarded(() => this.checks.committed(commit, manager.view))),
+        manager.watch((commit) => this.guarded(() => this.committed(commit, manager.view))),
       log: (host: Host, alive: () => boolean) => this.log(host, alive),
     };
-    for (const [at, name] of names.entries()) {
-      const witness = (host: Host) => this.checks.witness(host, (error) => this.failed(error));
-      const host = new Host(name, nodeIDOf(name), at < 3 ? at + 1 : 0, ground, witness);
-      host.installed = this.level;
-      this.hosts.push(host);
-    }
+    for (const [at, name] of names.entries()) this.addHost(name, at < 3 ? at + 1 : 0);
     this.managers = this.hosts.slice(0, 3);
     world.check = () => this.check();
+  }
+
+  /** A machine whose daemon does not run yet. `raftID`: 0 of a worker. */
+  addHost(name: string, raftID = 0): Host {
+    const witness = (host: Host) => this.checks.witness(host, (error) => this.failed(error));
+    const host = new Host(name, nodeIDOf(name), raftID, this.ground, witness);
+    host.installed = this.level;
+    this.hosts.push(host);
+    return host;
   }
 
   /** The manager that leads, of several that think so the one of the latest term. */
@@ -96,6 +105,13 @@ export class Cluster {
   heal(): void {
     this.links.heal();
     this.raft.heal();
+  }
+
+  private committed(commit: Commit, view: View): void {
+    this.checks.committed(commit, view);
+    if (commit.index <= this.committedIndex) return;
+    this.committedIndex = commit.index;
+    this.onCommit(commit, view);
   }
 
   private guarded(check: () => void): void {

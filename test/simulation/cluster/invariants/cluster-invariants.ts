@@ -190,7 +190,9 @@ export class ClusterInvariants {
 
 /** A task that moves starts first whatever the order of updates, and a schedule may let runs go on side by side. */
 function isMeantToOverlap(task: Task, earlier: Task): boolean {
-  if (earlier.Rebalancing === 'moving') return task.ReplacesTaskID === earlier.ID;
+  // One that has moved finishes its connections, whatever becomes of its successor.
+  if (earlier.Rebalancing === 'moving')
+    return task.ReplacesTaskID === earlier.ID || earlier.DesiredState === 'shutdown';
   const isOtherRun = task.JobIteration?.Index !== earlier.JobIteration?.Index;
   return isOtherRun && task.ServiceLabels['shoal.schedule.overlap'] === 'allow';
 }

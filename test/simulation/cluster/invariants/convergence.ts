@@ -54,7 +54,8 @@ function servicesLack(view: View): string | undefined {
   return orphan && `task ${orphan.Name} belongs to no service`;
 }
 
-function serviceLacks(view: View, service: Service): string | undefined {
+/** What of the service is not yet as it is declared. */
+export function serviceLacks(view: View, service: Service): string | undefined {
   if (isJob(service.Spec)) return unfinishedJobWork(view, service);
   const isGlobal = service.Spec?.Mode?.Global != null;
   const count = isGlobal ? eligibleNodes(view, service).length : (service.Spec?.Mode?.Replicated?.Replicas ?? 1);

@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { factsOf } from '../../../../src/model/reasons/reasons.js';
 import { slotKey as slotOf } from '../../../../src/model/task/task-names.js';
 import { isFinal, isLaterState } from '../../../../src/model/task/task-states.js';
 import type { Node, Service, Task, TaskSpec } from '../../../../src/model/types.js';
@@ -61,14 +62,14 @@ export function reservedBy(tasks: readonly Task[]): number {
   return tasks.reduce((sum, task) => sum + reserved(task), 0);
 }
 
-/** Without tasks on purpose, now or when the last plan was made. */
-const isSwitchedOff = ({ Spec, PreviousSpec }: Service): boolean =>
-  [Spec, PreviousSpec].some((spec) => spec?.Mode?.Replicated?.Replicas === 0);
+/** Without tasks on purpose, or but for its runs: now or when the last plan was made. */
+const isSwitchedOff = ({ Spec, PreviousSpec, ScheduleStatus }: Service): boolean =>
+  ScheduleStatus !== null || [Spec, PreviousSpec].some((spec) => spec?.Mode?.Replicated?.Replicas === 0);
 
 /** The tasks of the service that this one waits for before its first start; undefined if there is none, or it is switched off. */
 function tasksWaitedFor(view: View, service: Service | undefined): Task[] | undefined {
   const name = service?.Spec?.Labels['shoal.depends-on']?.split(':')[0];
-  if (name === undefined) return undefined;
+  if (name === undefined || service!.StartedSpecVersion > 0) return undefined;
   const awaited = view.byName('Service', name);
   if (awaited === undefined) return [...view.list('Task')].filter((task) => task.ServiceName === name); // it may have been removed just now
   return isSwitchedOff(awaited) ? undefined : [...view.tasksOfService(awaited.ID)];
@@ -81,6 +82,7 @@ export function pendingWithoutReason(view: View, task: Task): string | undefined
   const reason = task.Status?.Err ?? '';
   const homes = nodesWaitedFor(view, task);
   if (homes === undefined && reason.startsWith('waits for ')) {
+    if (factsOf(task.Status, 'dependency')?.condition === 'updated') return undefined; // features/promises/placement.ts looks at that
     const awaited = tasksWaitedFor(view, view.get('Service', task.ServiceID)) ?? [];
     const isThere = awaited.some(
       ({ DesiredState, Status }) => DesiredState === 'running' && Status?.State === 'running',

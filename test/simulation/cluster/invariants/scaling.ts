@@ -13,7 +13,7 @@ export function checkScaling(view: View, { index, changes, origin }: Commit): vo
     if (change.kind !== 'Task' || before.has(change.id)) continue;
     const was = change.before as Task | undefined;
     before.set(change.id, was);
-    if (was === undefined || !isWanted(was)) continue;
+    if (was === undefined || !isWanted(was) || was.Spec?.RestartPolicy?.Condition === 'none') continue;
     const is = view.get('Task', change.id);
     if (is === undefined || !isWanted(is)) shrunk.add(was.ServiceID);
   }

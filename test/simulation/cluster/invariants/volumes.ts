@@ -76,6 +76,7 @@ export class VolumeInvariants {
 /** The task's container has started among those of its host: none of its slot has one of its volumes, whatever trouble there was. */
 export function checkAloneOnVolumes(running: readonly SimulatedContainer[], task: Task | undefined): void {
   if (task === undefined || task.ServiceLabels['shoal.volume.overlap'] === 'allow') return;
+  if (task.ServiceLabels['shoal.schedule.overlap'] === 'allow') return; // its runs are not kept apart
   const own = running.find(({ labels }) => labels[labelNames.taskID] === task.ID);
   const slotOf = ({ name }: SimulatedContainer) => name.slice(0, name.lastIndexOf('.'));
   const namesOf = ({ config }: SimulatedContainer) =>

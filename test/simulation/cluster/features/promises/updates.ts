@@ -1,0 +1,129 @@
+import { serviceLacks } from '../../invariants/convergence.js';
+import {
+  cannotRun,
+  imageOf,
+  isJob,
+  isPaused,
+  isScheduled,
+  labelOf,
+  qualityOf,
+  replicasOf,
+  stateOf,
+  versionOf,
+} from '../versions.js';
+import { isRollbackAfterFailure } from './own-writes.js';
+import { type GuidePromise, hasFailed, isServing, isUnplaced, isWanted, type Moment } from './promise.js';
+
+const failureActionOf = ({ service }: Pick<Moment, 'service'>) => service.Spec?.UpdateConfig?.FailureAction || 'pause';
+
+/** The image of the user's latest update, while that is to be tried by canaries first. */
+function imageOnTrial({ service, past: { update } }: Moment): string | undefined {
+  const isPromoted =
+    service.CanaryStatus?.State === 'promoted' && service.CanaryStatus.SpecVersion >= (update?.index ?? 0);
+  const hasCanaries =
+    labelOf(service, 'shoal.canary.replicas') !== undefined && update?.hadRunningTask && !update.isRollback;
+  return hasCanaries && !isPromoted && versionOf(service.Spec) === update.image ? update.image : undefined;
+}
+
+export const updatePromises: readonly GuidePromise[] = [
+  {
+    says: 'services: an update pauses or rolls back only when its tasks fail',
+    onOwnWrite({ service }, before) {
+      const hasStopped = isRollbackAfterFailure(service, before) || (isPaused(service) && !isPaused(before));
+      return (
+        hasStopped &&
+        qualityOf(versionOf(before.Spec)) === 'good' &&
+        `${versionOf(before.Spec)}: ${service.UpdateStatus?.Message}`
+      );
+    },
+  },
+  {
+    says: 'services: a failed update pauses, rolls back or goes on, as its failure action says',
+    onOwnWrite({ service }, before) {
+      const action = failureActionOf({ service: before });
+      if (isRollbackAfterFailure(service, before)) return action !== 'rollback' && `it is rolled back with ${action}`;
+      const haveCanariesFailed = service.CanaryStatus?.State === 'failed';
+      const mayPause =
+        action === 'pause' || (action === 'continue' ? haveCanariesFailed : before.PreviousSpec === null);
+      return stateOf(service) === 'paused' && !isPaused(before) && !mayPause && `it is paused with ${action}`;
+    },
+    atRest(moment) {
+      const { service, tasks, past } = moment;
+      const { image = '', isRollback } = past.update ?? {};
+      if (isJob(service) || isScheduled(service) || isRollback || versionOf(service.Spec) !== image) return false;
+      const failed = tasks.find((task) => imageOf(task.Spec) === image && hasFailed(task));
+      const goesOn = isPaused(service) || failureActionOf(moment) === 'continue';
+      return (
+        failed && !goesOn && `${failed.Name} of ${image} has failed, and the update is ${stateOf(service) || 'none'}`
+      );
+    },
+  },
+  {
+    says: 'services: an update is completed only of a version that has run',
+    onOwnWrite: ({ service, tasks }, before) =>
+      stateOf(service) === 'completed' &&
+      stateOf(before) !== 'completed' &&
+      failureActionOf({ service }) !== 'continue' &&
+      !isScheduled(service) &&
+      cannotRun(versionOf(service.Spec)) &&
+      tasks.some(isWanted) &&
+      `${versionOf(service.Spec)} is completed`,
+  },
+  {
+    says: 'services: all replicas come to run the present version, or wait for a reason that is true',
+    atRest({ view, service, tasks }) {
+      const image = versionOf(service.Spec);
+      const awaitsUser = isPaused(service) || service.CanaryStatus?.State === 'passed';
+      if (isScheduled(service) || cannotRun(image) || awaitsUser) return false;
+      const stale = tasks.some(isUnplaced)
+        ? undefined
+        : tasks.find((task) => isWanted(task) && imageOf(task.Spec) !== image);
+      return serviceLacks(view, service) ?? (stale && `${stale.Name} has ${imageOf(stale.Spec)}, not ${image}`);
+    },
+  },
+  {
+    says: 'services: a task that runs the present version on an active node is stopped only to move, to make room, or as one too many',
+    onTask({ view, service, tasks }, task, before) {
+      if (before === undefined || !isServing(before) || isWanted(task) || isScheduled(service)) return false;
+      const node = view.get('Node', task.NodeID);
+      const mustLeave = node?.Spec?.Availability === 'drain' || node?.Status?.State !== 'ready';
+      const isDisplaced = task.Rebalancing === 'moving' || task.PreemptedBy !== '';
+      const slots = new Set(tasks.filter(isWanted).map(({ Name }) => Name));
+      const isSurplus = !slots.has(task.Name) && slots.size >= (replicasOf(service) ?? Number.POSITIVE_INFINITY);
+      const hasSuccessor = tasks.some(
+        ({ ReplacesTaskID, CreatedIndex }) => ReplacesTaskID === task.ID && CreatedIndex < view.index,
+      );
+      const isPresent = task.SpecVersion === service.SpecVersion;
+      return isPresent && !mustLeave && !isDisplaced && !isSurplus && !hasSuccessor && `${task.Name} is stopped`;
+    },
+  },
+  {
+    says: 'canaries: until they are promoted, restarts and new replicas get the former version',
+    onTask(moment) {
+      const image = imageOnTrial(moment);
+      const slots = new Set(
+        moment.tasks.filter((task) => isWanted(task) && imageOf(task.Spec) === image).map(({ Slot }) => Slot),
+      );
+      return (
+        slots.size > Number(labelOf(moment.service, 'shoal.canary.replicas')) && `the slots ${[...slots]} have ${image}`
+      );
+    },
+  },
+  {
+    says: 'canaries: they fail when their rate of failed requests is higher than that of the others',
+    onOwnWrite({ service, past }, before) {
+      const { State, StableSpec, ObservedSince = '' } = before.CanaryStatus ?? {};
+      const hasPassed = State === 'observing' && ['passed', 'promoted'].includes(service.CanaryStatus?.State ?? '');
+      const hadTraffic = past.load.requestsPerSecond > 0 && past.load.since < Date.parse(ObservedSince);
+      const isWorse = qualityOf(versionOf(service.Spec)) === 'erring' && qualityOf(imageOf(StableSpec)) === 'good';
+      const isJudged = labelOf(service, 'shoal.canary.replicas') !== undefined;
+      return (
+        isJudged &&
+        hasPassed &&
+        hadTraffic &&
+        isWorse &&
+        `${versionOf(service.Spec)} has passed: ${service.CanaryStatus?.Message}`
+      );
+    },
+  },
+];

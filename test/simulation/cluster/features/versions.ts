@@ -1,0 +1,26 @@
+import type { Service, ServiceSpec, TaskSpec } from '../../../../src/model/types.js';
+
+/** What a version does is the name of its image: it works, cannot be pulled, exits a second after its start, or answers with errors. */
+export type Quality = 'good' | 'missing' | 'crashing' | 'erring';
+
+/** Such as `good:3`. */
+export const imageOf = (spec: TaskSpec | null | undefined) => spec?.ContainerSpec?.Image ?? '';
+export const versionOf = (spec: ServiceSpec | null) => imageOf(spec?.TaskTemplate);
+export const qualityOf = (image: string) => image.split(':')[0] as Quality;
+export const cannotRun = (image: string) => qualityOf(image) === 'missing' || qualityOf(image) === 'crashing';
+
+/** The command of a container, as the simulated engine understands it. `ends`: it is a job's. */
+export function commandOf(image: string, ends: boolean): string {
+  if (qualityOf(image) === 'crashing') return 'sleep 1 exit 1';
+  return ends ? 'trap sleep 4' : 'trap';
+}
+
+export const labelOf = ({ Spec }: Service, name: string) => Spec?.Labels[name];
+export const isCronjob = (service: Service) => labelOf(service, 'swarm.cronjob.enable') === 'true';
+export const isScheduled = (service: Service) => labelOf(service, 'shoal.schedule') !== undefined || isCronjob(service);
+export const isAutoscaled = (service: Service) => labelOf(service, 'shoal.scale.max') !== undefined;
+export const isJob = ({ Spec }: Service) => Boolean(Spec?.Mode?.ReplicatedJob || Spec?.Mode?.GlobalJob);
+export const replicasOf = ({ Spec }: Service) => Spec?.Mode?.Replicated?.Replicas;
+export const stateOf = ({ UpdateStatus }: Service) => UpdateStatus?.State ?? '';
+export const isPaused = (service: Service) => stateOf(service).endsWith('paused');
+export const isUpdating = (service: Service) => ['updating', 'rollback_started'].includes(stateOf(service));
