@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { updateIfUnchanged } from '../../../src/manager/replicated-store/optimistic-updates.js';
 import { complete } from '../../../src/model/encoding/codec.js';
 import { seededRandom } from '../../../src/model/random.js';
+import { reason } from '../../../src/model/reasons/reasons.js';
 import { withStoredDefaults } from '../../../src/model/service/spec-defaults.js';
 import type { ServiceSpecInit, Task } from '../../../src/model/types.js';
 import type { View } from '../../../src/store/view.js';
@@ -64,7 +65,13 @@ class MovesScenario extends ScriptedScenario {
       }),
     );
     await this.pass(15_000);
-    const UpdateStatus = { State: 'paused', StartedAt: '', CompletedAt: '', Message: '' };
+    const UpdateStatus = {
+      State: 'paused',
+      StartedAt: '',
+      CompletedAt: '',
+      Message: '',
+      Reasons: [reason('by-user', {})],
+    };
     await this.propose(() => [updateIfUnchanged('Service', { ...this.stored('paused'), UpdateStatus })]);
     this.isMoving = true;
     await this.setAvailability(this.newHosts, 'active');
