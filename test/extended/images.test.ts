@@ -6,7 +6,7 @@ import type { Host } from '../../src/lab/hosts/host.js';
 import { buildImageArchive, importImage } from '../../src/lab/image.js';
 import type { Lab } from '../../src/lab/lab.js';
 import { packageRoot } from '../../src/model/package-root.js';
-import { docker, dockerOutput, eventually, formCluster, shoal, useTestLab } from '../helpers/lab.js';
+import { docker, dockerOutput, eventually, formCluster, shoal, shoalOutput, useTestLab } from '../helpers/lab.js';
 import { converged, nodesReady, runningOf, tasksOf } from '../helpers/service.js';
 import { releases, useRelease } from '../helpers/upgrades/releases.js';
 
@@ -81,9 +81,14 @@ describe('images that the cluster brought', function () {
     assert.ok(BigInt(loaded.split(' ')[0]!) < BigInt(stopped.split(' ')[0]!), events.join('\n'));
   });
 
-  it('are removed once neither the service nor its rollback needs them', async () => {
+  it('are removed once neither the service nor a rollback needs them', async () => {
     await haveVersions(['one', 'two']);
     await deploy('three');
+    await haveVersions(['one', 'three', 'two']);
+    // To and fro between the last two, until the first has left the stack's history.
+    for (let left = 8; left > 0; left--) {
+      await shoalOutput(hosts()[0], 'stack', 'rollback', ...(left > 1 ? ['--detach'] : []), 'shop');
+    }
     await haveVersions(['three', 'two']);
     const rolledBack = await shoal(hosts()[0], 'service', 'rollback', 'shop_web');
     assert.equal(rolledBack.code, 0, rolledBack.stderr);
