@@ -135,9 +135,10 @@ export class KernelState {
     const reachable = { peers: withoutAddressConflicts(topology.peers, nodeID, observed), networks, services };
     const destinations = dnatDestinations(reachable, localNetworks, this.routes, nodeID, directRouting?.current);
     this.transitions.plan(destinations);
-    await this.traffic.plan(destinations, topology, localNetworks);
-    const desired = this.desiredState(topology, observed);
+    const counting = this.traffic.plan(destinations, topology, localNetworks);
+    const desired = this.desiredState(topology, observed); // before any wait, in which the routes may change
     this.mayNeedCleanup = true;
+    await counting;
     return { ...desired, topology, observed, localNetworks, destinations };
   }
 

@@ -30,7 +30,7 @@ export class KernelTraffic implements TrafficSource {
     this.waiting = { 4: new NftCounters(options.tools, 'ip'), 6: new NftCounters(options.tools, 'ip6') };
   }
 
-  /** Call before the rules for these destinations are made, so that their first requests count. Never rejects. */
+  /** Await it before the rules for these destinations are applied, so that their first requests count. Never rejects. */
   plan(destinations: Destinations, { services }: NetworkTopology, localNetworks: readonly Network[]): Promise<void> {
     this.hasRules = true;
     this.awaited = [...services.values()].filter(

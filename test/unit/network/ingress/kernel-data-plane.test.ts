@@ -22,6 +22,7 @@ class Machine implements KernelTools {
       if (this.hasTimeouts) return '';
       throw new ShoalError('unavailable', 'nft: No such file or directory');
     }
+    if (/^table \w+ shoal_requests\ndelete .*\n$/.test(input)) return ''; // that of a former daemon, on which no traffic depends
     if (command === 'nft' && args[0] === '-f') this.told.push(input);
     if (command === 'conntrack') return this.connections;
     if (command !== 'ip' || !args.includes('addr')) return '';
@@ -58,6 +59,7 @@ describe('the kernel data plane', () => {
   let kernel: KernelNetworks;
   let plane: KernelDataPlane;
   const web = (port: number) => route(port, [{ task: 'a', port: 9 }]);
+  const counted = (port: number, task: string) => route(port, [{ task, port }], { CountsTraffic: true });
   beforeEach(async () => {
     machine = new Machine();
     base = new Listeners();
@@ -95,6 +97,19 @@ describe('the kernel data plane', () => {
       late.publish([web(80)]).then(() => assert.ok(late.isCurrent)),
     ]);
     await late.close();
+  });
+
+  it('makes its rules from the routes that it counts, whatever is published meanwhile', async () => {
+    const run = machine.run.bind(machine);
+    let later: Promise<void> | undefined;
+    machine.run = (command, args, input = '') => {
+      if (input.includes('counter requests_a')) later ??= kernel.publish([counted(80, 'a'), counted(81, 'b')]);
+      return run(command, args, input);
+    };
+    await kernel.publish([counted(80, 'a')]);
+    await later;
+    const first = (text: string) => machine.told.findIndex((told) => told.includes(text));
+    assert.ok(first('requests_b') >= 0 && first('requests_b') < first('pub_tcp_81'));
   });
 
   it('publishes its routes, and leaves a port to the program that has it until that ends', async () => {
