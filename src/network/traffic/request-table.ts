@@ -12,6 +12,8 @@ export class RequestTable {
   private rules: Ruleset | undefined;
   private readonly last = { tasks: new Map<string, number>(), ports: new Map<string, number>() };
   private readonly commands = new SerialQueue();
+  /** There may be a table of a former daemon. */
+  private isUnknown = true;
   private hasWarned = false;
 
   constructor(
@@ -23,7 +25,8 @@ export class RequestTable {
   async apply(rules: Ruleset | undefined): Promise<void> {
     const before = this.rules;
     this.rules = rules;
-    if (before === rules) return;
+    if (before === rules && !this.isUnknown) return;
+    this.isUnknown = false;
     const change = before && rules && renderChange(before, rules, requestTableName);
     if (change === '') return;
     await this.commands.run(() => (change ? this.send(change).catch(() => this.replace(rules)) : this.replace(rules)));
@@ -71,6 +74,7 @@ export class RequestTable {
       await this.send(rules ? renderRuleset(rules, requestTableName) : `${table}\ndelete ${table}\n`);
       for (const counts of Object.values(this.last)) counts.clear();
     } catch (error) {
+      if (rules === undefined) return; // a machine without nft, or without IPv6, has no such table
       if (!this.hasWarned) this.options.log.warn('the kernel cannot count requests', { reason: messageOf(error) });
       this.hasWarned = true;
     }

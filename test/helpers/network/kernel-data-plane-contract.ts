@@ -7,7 +7,8 @@ import { startupGrace_ms } from '../../../src/network/ingress/transitions/startu
 import { systemTools } from '../../../src/network/tools/kernel-tools.js';
 import { PortCounters } from '../../../src/network/traffic/port-counters.js';
 import { UserSpaceDataPlane } from '../../../src/network/user-space/user-space-data-plane.js';
-import { dataPlaneContract } from './data-plane-contract.js';
+import { freePort } from '../net.js';
+import { dataPlaneContract, route } from './data-plane-contract.js';
 import { halfClosedContract } from './half-closed-contract.js';
 import { portRangeContract } from './port-range-contract.js';
 import { httpResponse, requestMetricsContract } from './request-metrics-contract.js';
@@ -66,6 +67,20 @@ describe('traffic in the kernel', () => {
       assert.deepEqual(await counts(), [[1, 1, 1]]);
     });
   }
+
+  it('is not counted on by the table of a former daemon', async () => {
+    await publishEcho();
+    await made.kernel.suspend();
+    const next = await create();
+    try {
+      await next.plane.apply([route(await freePort(), [{ task: 'a', port: 9 }], {}, servers)]);
+      const tables = await systemTools.run('nft', ['list', 'tables']);
+      assert.match(tables, /^table ip shoal$/m);
+      assert.doesNotMatch(tables, /shoal_requests/);
+    } finally {
+      await next.plane.close();
+    }
+  });
 
   it('is counted once, for its task and its port, also across the first reading of metrics', async () => {
     const { plane, kernel } = made;
