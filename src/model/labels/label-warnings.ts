@@ -45,7 +45,7 @@ export function serviceLabelWarnings({ Labels, TaskTemplate }: ServiceSpec): str
   return [...labelWarnings('service', Labels), ...labelWarnings('container', Object.fromEntries(others))];
 }
 
-/** The first of the nearest. Writing a label's flag or its last part instead counts as one typing mistake. */
+/** The first of the nearest. Writing a label's flag, its beginning or its last part instead counts as one typing mistake. */
 function nearestRow(name: string, rows: readonly LabelRow[]): LabelRow {
   const typed = name.slice('shoal.'.length, comparedLength_max).toLowerCase();
   const lastPart = (text: string) => text.slice(text.lastIndexOf('.') + 1);
@@ -56,6 +56,7 @@ function nearestRow(name: string, rows: readonly LabelRow[]): LabelRow {
         known.slice('shoal.'.length),
       ),
       editDistance(typed, flag) + 1,
+      typed.length > 2 && (known.startsWith(`shoal.${typed}`) || flag.startsWith(typed)) ? 1 : Infinity,
       editDistance(lastPart(typed), lastPart(known)) + (typed.includes('.') ? 3 : 1), // the other parts are wrong too
     ),
   );
