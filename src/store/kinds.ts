@@ -19,8 +19,8 @@ interface Kind<T> {
   hasUniqueName?: true;
   /** Whose object it is: callers who are limited to other stacks do not see it. Undefined: everybody's. */
   stackOf?(object: T, service: (id: string) => Service | undefined): string | undefined;
-  /** `seen`: only admins see one. `changed`: only they change one. Otherwise operators do, within their stacks. */
-  onlyByAdmins?: 'seen' | 'changed';
+  /** `seen`: only admins see one. `changed`: only they change one. `false`: operators do too, within their stacks. */
+  onlyByAdmins: 'seen' | 'changed' | false;
   /** The object for those who may only look: without what looks like a secret. */
   conceal?(object: T): T;
 }
@@ -29,7 +29,7 @@ interface Kind<T> {
 export const kinds: { readonly [K in ObjectKind]: Kind<ObjectTypes[K]> } = {
   Cluster: { word: 'cluster', hasUniqueName: true, onlyByAdmins: 'changed' },
   Node: { word: 'node', onlyByAdmins: 'changed' },
-  Service: { word: 'service', hasUniqueName: true, stackOf, conceal: concealService },
+  Service: { word: 'service', hasUniqueName: true, stackOf, onlyByAdmins: false, conceal: concealService },
   Task: {
     word: 'task',
     stackOf({ ServiceID, Spec }, findService) {
@@ -43,10 +43,11 @@ export const kinds: { readonly [K in ObjectKind]: Kind<ObjectTypes[K]> } = {
     word: 'network',
     hasUniqueName: true,
     stackOf: (one) => stackOf(one) || undefined,
+    onlyByAdmins: false,
     conceal: concealLabels,
   },
-  Secret: { word: 'secret', hasUniqueName: true, stackOf, conceal: concealLabels },
-  Config: { word: 'config', hasUniqueName: true, stackOf, conceal: concealConfig },
+  Secret: { word: 'secret', hasUniqueName: true, stackOf, onlyByAdmins: false, conceal: concealLabels },
+  Config: { word: 'config', hasUniqueName: true, stackOf, onlyByAdmins: false, conceal: concealConfig },
   VolumeLocation: { word: 'volume location', onlyByAdmins: 'changed' },
   AccessToken: { word: 'access token', hasUniqueName: true, onlyByAdmins: 'seen' },
   Volume: {
@@ -55,7 +56,7 @@ export const kinds: { readonly [K in ObjectKind]: Kind<ObjectTypes[K]> } = {
     onlyByAdmins: 'changed',
     conceal: concealVolume,
   },
-  Deployment: { word: 'deployment', hasUniqueName: true, stackOf },
+  Deployment: { word: 'deployment', hasUniqueName: true, stackOf, onlyByAdmins: false },
 };
 
 export const objectKinds = Object.keys(kinds) as readonly ObjectKind[];
