@@ -8,3 +8,6 @@ export function stopGracePeriod_ms(spec: TaskSpec | null): number {
   const period_ns = spec?.ContainerSpec?.StopGracePeriod;
   return period_ns === undefined ? stopGracePeriod_ms_default : Math.max(0, period_ns / 1e6);
 }
+
+/** How long the connections of a task that only moved to another node are waited for, and any in the kernel at most. */
+export const drainTime_ms_max = 3_600_000;

@@ -1,4 +1,4 @@
-import { stopGracePeriod_ms } from '../../../model/task/stop-grace-period.js';
+import { drainTime_ms_max, stopGracePeriod_ms } from '../../../model/task/stop-grace-period.js';
 import { isStopRequested } from '../../../model/task/task-states.js';
 import type { Task } from '../../../model/types.js';
 import type { View } from '../../../store/view.js';
@@ -114,12 +114,9 @@ export class DrainGate {
   }
 }
 
-/** Nobody waits for a task that only moved to another node, so its connections may take their time. */
-const movedDrainTime_ms = 3_600_000;
-
-/** How long a task's open connections are waited for. */
+/** How long a task's open connections are waited for. Nobody waits for one that only moved, so they may take their time. */
 function drainTime_ms(task: Task): number {
-  return isBeingMoved(task) && task.DesiredState === 'shutdown' ? movedDrainTime_ms : stopGracePeriod_ms(task.Spec);
+  return isBeingMoved(task) && task.DesiredState === 'shutdown' ? drainTime_ms_max : stopGracePeriod_ms(task.Spec);
 }
 
 /** Whether the task runs, has an address that clients connect to, and is to stop. */

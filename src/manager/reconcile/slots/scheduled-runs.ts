@@ -7,7 +7,7 @@ import type { ServiceReconciler } from '../service-reconciler.js';
 import { observedRun } from './observed-run.js';
 import { isTaskEnded } from './task-state.js';
 
-// A run of a scheduled job is an iteration of it (src/manager/schedules/). Where runs may overlap, an earlier one goes on until it ends. The tasks
+// A run of a scheduled job is an iteration of it (features/schedules/). Where runs may overlap, an earlier one goes on until it ends. The tasks
 // of some that have ended stay, for their logs.
 
 /** Whether the service is only to have tasks once its next run is due. */

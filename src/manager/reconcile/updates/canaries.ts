@@ -20,7 +20,7 @@ import { idleSlotsFirst, stopUpdate } from './rolling-update.js';
 import { differenceBetween } from './spec-match.js';
 
 // An update with canaries is a rolling update of a few slots (CanaryStatus.Slots), which is extended to all once they are promoted. This file chooses
-// the slots and watches that their tasks run; controllers/canaries.ts compares their failed requests, and promotes them.
+// the slots and watches that their tasks run; features/canaries/ compares their failed requests, and promotes them.
 //
 //   starting ⇄ observing → passed (waits for a user) → promoted;  any of the first three → failed | cancelled
 

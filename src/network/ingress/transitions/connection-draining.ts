@@ -3,6 +3,7 @@ import type { Clock } from '../../../model/async/clock.js';
 import { messageOf } from '../../../model/errors.js';
 import { looksLikeIPv6 } from '../../../model/network/ip.js';
 import { formerTasks } from '../../../model/node/restart-window.js';
+import { drainTime_ms_max } from '../../../model/task/stop-grace-period.js';
 import { halfClosedTimeout_s } from '../../kernel/half-closed-connections.js';
 import {
   deleteConnection,
@@ -27,9 +28,7 @@ const datagrams_ms_max = 5_000;
  * stop, so waiting is useless. By then its client was asked to close it, where that is possible (http-keepalive-close.ts).
  */
 const exchanges_max = 4;
-/** Connections are not waited for any longer than this, which is more than any sensible stop grace period. */
-const drainTimeout_ms = 15 * 60_000;
-/** Nor are they if they could not be listed for this long. */
+/** Connections are not waited for if they could not be listed for this long. */
 const unobserved_ms_max = 60_000;
 /** Redirecting a connection starts a process: at most this many for one destination in a scan, otherwise all of them in one call. */
 const singles_max = 8;
@@ -158,7 +157,7 @@ export class ConnectionDraining {
       for (const taskID of await this.redirect([...moves.values()])) busy.add(taskID);
       for (const key of this.activity.keys()) if (!observed.has(key)) this.activity.delete(key);
       this.removeExpired(busy, now);
-      this.setBusy(busy);
+      this.setBusy(this.watchedOf(busy));
       this.isFailing = false;
     } catch (error) {
       if (!this.isFailing) log.warn('could not list the connections of stopping tasks', { reason: messageOf(error) });
@@ -187,7 +186,7 @@ export class ConnectionDraining {
   private removeExpired(busy: ReadonlySet<string>, now: number): void {
     for (const [destination, { taskID, since_ms }] of this.destinations) {
       const isOver = now - since_ms >= scanInterval_ms && !busy.has(taskID);
-      if (isOver || now - since_ms > drainTimeout_ms) this.destinations.delete(destination);
+      if (isOver || now - since_ms > drainTime_ms_max) this.destinations.delete(destination);
     }
   }
 
@@ -196,8 +195,12 @@ export class ConnectionDraining {
     for (const [destination, { since_ms }] of this.destinations) {
       if (now - since_ms >= unobserved_ms_max) this.destinations.delete(destination);
     }
-    const watched = new Set([...this.destinations.values()].map(({ taskID }) => taskID));
-    this.setBusy(new Set([...this.busy].filter((taskID) => watched.has(taskID))));
+    this.setBusy(this.watchedOf(this.busy));
+  }
+
+  /** No later scan would release the others. */
+  private watchedOf(taskIDs: ReadonlySet<string>): Set<string> {
+    return new Set([...this.destinations.values()].map(({ taskID }) => taskID).filter((one) => taskIDs.has(one)));
   }
 
   private setBusy(busy: ReadonlySet<string>): void {

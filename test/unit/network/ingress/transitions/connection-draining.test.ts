@@ -170,6 +170,16 @@ describe('connections to tasks that left rotation', () => {
     assert.deepEqual([...retiring.drainingTasks()].sort(), ['a', 'b']);
   });
 
+  it('count for the hour that a moved task may take, and no longer', async () => {
+    const waiting = new Line(1, '172.17.0.2', 'FIN_WAIT');
+    lines = [waiting];
+    await retiring.destinationsChanged(both, onlyB);
+    await pass(59 * 60_000);
+    assert.deepEqual(retiring.drainingTasks(), ['a']);
+    await pass(2 * 60_000);
+    assert.deepEqual(retiring.drainingTasks(), []);
+  });
+
   it('on which both sides go on talking for two seconds are not waited for: only the server can end them', async () => {
     const steady = new Line(1, '172.17.0.2');
     lines = [steady];
