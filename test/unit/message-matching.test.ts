@@ -8,7 +8,7 @@ const matching = new RegExp(
   [
     String.raw`${sentence}(?: \?\? '')?\)?\??\.(?:startsWith|endsWith|includes|match)\(`,
     String.raw`${sentence}(?: \?\? '')?\)?\.split\((?!'\\n')`,
-    String.raw`\.(?:test|exec)\([\w.?]*${sentence}`,
+    String.raw`\.(?:test|exec)\((?:\(\w+ as Error\))?[\w.?]*${sentence}`,
     String.raw`${sentence} [!=]== (?:'[^']|\w+(?:Text|Message)\b)`,
   ].join('|'),
 );
@@ -17,6 +17,7 @@ const matching = new RegExp(
 const readersOfOthers: Readonly<Record<string, string>> = {
   'api/volumes/engine-usage.ts': 'the engine',
   'cli/swarm/init.ts': "Docker's Swarm mode",
+  'compose/document.ts': 'the parser of YAML',
   'features/migration/import/read-swarm.ts': "Docker's Swarm mode",
   'features/migration/takeover/run-steps.ts': "Docker's Swarm mode",
   'manager/event-store/redis-event-store.ts': 'Redis',
