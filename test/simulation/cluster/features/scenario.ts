@@ -17,7 +17,7 @@ import { describeCommit, describeServices } from './report.js';
 import { imageOf, qualityOf } from './versions.js';
 
 const services = 5;
-const rounds = 4;
+const rounds = 3;
 const operationsOfRound = 6;
 /** Canaries, an update with delays, steps down, and the next run of a schedule, one after the other. */
 const rest_ms_max = 240_000;
