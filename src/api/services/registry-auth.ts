@@ -24,11 +24,7 @@ export function receivedRegistryAuth({ request }: RequestContext): string {
  * previous spec. For callers who are no admins, a login that others have stored stays with its registry: they could name one that records it. Throws
  * `invalid-argument` with Docker's message.
  */
-export function updatedRegistryAuth(
-  context: RequestContext,
-  current: Service,
-  next: ServiceSpec,
-): Pick<Service, 'RegistryAuth' | 'PreviousRegistryAuth'> {
+export function updatedRegistryAuth(context: RequestContext, current: Service, next: ServiceSpec): string {
   const from = context.query.get('registryAuthFrom') ?? '';
   if (!['', 'spec', 'previous-spec'].includes(from)) {
     throw new ShoalError('invalid-argument', `unsupported registryAuthFrom value (${from.slice(0, 100)})`);
@@ -41,10 +37,14 @@ export function updatedRegistryAuth(
       ? [current.PreviousRegistryAuth, current.PreviousSpec]
       : [current.RegistryAuth, current.Spec];
   const mayKeep = context.caller.role === 'admin' || registryOfService(next) === registryOfService(keptFor);
-  return {
-    RegistryAuth: receivedRegistryAuth(context) || (mayKeep ? kept : ''),
-    PreviousRegistryAuth: openCanariesOf(current) ? current.PreviousRegistryAuth : current.RegistryAuth,
-  };
+  return receivedRegistryAuth(context) || (mayKeep ? kept : '');
 }
 
-const registryOfService = (spec: ServiceSpec | null) => registryOf(spec?.TaskTemplate?.ContainerSpec?.Image ?? '');
+/** The credentials for what a rollback leads to after an update of `current`. That is not always its spec: features may keep the one before. */
+export function rollbackRegistryAuth(current: Service, target: ServiceSpec | null): string {
+  const isKept = openCanariesOf(current) !== undefined || imageOf(target) !== imageOf(current.Spec);
+  return isKept ? current.PreviousRegistryAuth : current.RegistryAuth;
+}
+
+const imageOf = (spec: ServiceSpec | null) => spec?.TaskTemplate?.ContainerSpec?.Image ?? '';
+const registryOfService = (spec: ServiceSpec | null) => registryOf(imageOf(spec));

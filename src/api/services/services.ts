@@ -39,7 +39,7 @@ import { checkVolumes } from '../volumes/check-volumes.js';
 import { imagePinChanges, keepImagePin, keepsMixedImages, pinServiceImage } from './image-pins.js';
 import { generateServiceName } from './name-generator.js';
 import { applyNetworkOptions } from './network-options.js';
-import { receivedRegistryAuth, updatedRegistryAuth } from './registry-auth.js';
+import { receivedRegistryAuth, rollbackRegistryAuth, updatedRegistryAuth } from './registry-auth.js';
 import type { ServiceRules, ServiceUpdate } from './service-rules.js';
 import { countServiceTasks, placementStatusOf } from './service-status.js';
 import { specForVersion } from './spec-for-version.js';
@@ -142,7 +142,7 @@ async function update(api: Api, context: RequestContext): Promise<void> {
     if (!isUpToDate(current, version)) throw outOfSequenceError();
     const service =
       rollback === ''
-        ? { ...updatedService(api, view, current, body), ...updatedRegistryAuth(context, current, body) }
+        ? { ...updatedService(api, view, current, body), RegistryAuth: updatedRegistryAuth(context, current, body) }
         : rolledBackService(api, view, current);
     await rejectLocalNetworks(api, view, service.Spec!);
     const warnings = warningsOf(view, service.Spec!);
@@ -151,6 +151,17 @@ async function update(api: Api, context: RequestContext): Promise<void> {
     if (rollback === '') {
       applyNetworkOptions(view, service.Spec!, current.ID);
       warnings.push(...(await pinServiceImage(api, context, view, service, current)));
+      if (imagePinChanges(current.Spec, service.Spec).length > 0) {
+        // Features have chosen the rollback without knowing that the name now stands for another image.
+        const pinned = { ...service, PreviousSpec: rollbackTarget(current, service.Spec!) };
+        service.PreviousSpec = withFeatureRules(pinned, {
+          view,
+          now: api.clock.now(),
+          before: current,
+          given: body,
+        }).PreviousSpec;
+      }
+      service.PreviousRegistryAuth = rollbackRegistryAuth(current, service.PreviousSpec);
       if (keepsMixedImages(current, service.Spec!)) service.UpdateStatus = updateInProgress(timestamp(api.clock));
     }
     const operations: OperationInit[] = [

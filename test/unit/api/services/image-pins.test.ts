@@ -91,6 +91,27 @@ describe('the image that a service is pinned to', () => {
     });
   }
 
+  it('is what a rollback leads to after a forced run has brought a new build', async () => {
+    const job = (A: number, ForceUpdate: number) =>
+      spec(
+        { ContainerSpec: { Image: 'app', Env: [`A=${A}`] }, ForceUpdate },
+        { Labels: { 'shoal.schedule': '@daily' } },
+      );
+    const previous = () => {
+      const { ContainerSpec, ImagePin } = stored().PreviousSpec!.TaskTemplate!;
+      return [...ContainerSpec!.Env, describePin(ImagePin).slice(0, 1)];
+    };
+    build('a');
+    await create(job(1, 0));
+    await update(job(2, 0));
+    await update(job(2, 1));
+    assert.deepEqual(previous(), ['A=1', 'a']);
+    build('b');
+    await update(job(2, 2));
+    assert.deepEqual([pin(), previous()], ['b', ['A=2', 'a']]);
+    assert.equal(stored().ScheduleStatus?.Runs.length, 2);
+  });
+
   it('stays through a second deployment, which says if it leaves a new build out', async () => {
     build('a');
     await create();

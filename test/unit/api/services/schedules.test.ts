@@ -59,6 +59,26 @@ describe('a service with a schedule, through the API', () => {
     assert.notEqual((await shown()).Spec.TaskTemplate.ContainerSpec.Image, 'new');
   });
 
+  it('keeps the credentials of the version that a rollback leads to through a run', async () => {
+    const stored = () => api.backend.view.byName('Service', 'backup')!;
+    const login = (username: string) => Buffer.from(JSON.stringify({ username, password: 'x' })).toString('base64url');
+    const send = async (path: string, registry: string, ForceUpdate = 0) => {
+      const TaskTemplate = { ContainerSpec: { Image: `${registry}.example/backup` }, ForceUpdate };
+      const spec = { Name: 'backup', Labels: { 'shoal.schedule': '@daily' }, TaskTemplate };
+      const answer = await api.call('POST', `/services/${path}`, spec, { 'X-Registry-Auth': login(registry) });
+      assert.ok(answer.status < 300, answer.text);
+    };
+    const path = () => `backup/update?version=${stored().Version?.Index}`;
+    await send('create', 'first');
+    const { RegistryAuth } = stored();
+    await send(path(), 'second');
+    assert.notEqual(stored().RegistryAuth, RegistryAuth);
+    await send(path(), 'second', 1);
+    await send(`${path()}&rollback=previous`, 'second', 1);
+    assert.equal(stored().Spec?.TaskTemplate?.ContainerSpec?.Image, 'first.example/backup');
+    assert.equal(stored().RegistryAuth, RegistryAuth);
+  });
+
   it('takes a time zone beside the labels of swarm-cronjob, and warns of those that it cannot read', async () => {
     const create = (name: string, labels: object) =>
       api.call('POST', '/services/create', {
