@@ -1,275 +1,153 @@
-import type { CommandEntry } from './base/command-line/command.js';
+import { type CommandEntry, entry, shoalEntry } from './base/command-line/command.js';
 
 // The commands that use the API, by group, as listed in help. The module of a command is loaded when it runs and exports a `CommandSpec`: its flags, operands and action.
 
-export const nodeCommands: readonly CommandEntry[] = [
+export const topCommands: readonly CommandEntry[] = [
+  shoalEntry('daemon', 'Run the Shoal daemon', () => import('./daemon.js').then((m) => m.daemon)),
+  shoalEntry('dashboard', 'Open the dashboard in a browser, through the API socket', () =>
+    import('./dashboard/dashboard.js').then((m) => m.dashboard),
+  ),
+  entry('info', 'Display system-wide information', () => import('./system/info.js').then((m) => m.info)),
+  shoalEntry('status', 'Show what needs attention, and exit with 1 if anything does', () =>
+    import('./system/status.js').then((m) => m.status),
+  ),
   {
-    name: 'demote',
-    summary: 'Demote one or more nodes from manager in the swarm',
-    load: () => import('./node/role.js').then((m) => m.nodeDemote),
-  },
-  {
-    name: 'drain',
-    summary: 'Move all tasks away from one or more nodes, and wait until they have left',
+    name: 'upgrade',
+    summary: "Restart this node's daemon from the installed version, while its containers run on",
     isShoalOnly: true,
-    load: () => import('./node/drain.js').then((m) => m.nodeDrain),
+    isLocal: true,
+    load: () => import('./upgrade/upgrade.js').then((m) => m.upgrade),
   },
-  {
-    name: 'inspect',
-    summary: 'Display detailed information on one or more nodes',
-    load: () => import('./node/inspect.js').then((m) => m.nodeInspect),
-  },
-  {
-    name: 'ls',
-    aliases: ['list'],
-    summary: 'List nodes in the swarm',
-    load: () => import('./node/ls.js').then((m) => m.nodeLs),
-  },
-  {
-    name: 'promote',
-    summary: 'Promote one or more nodes to manager in the swarm',
-    load: () => import('./node/role.js').then((m) => m.nodePromote),
-  },
-  {
-    name: 'ps',
-    summary: 'List tasks running on one or more nodes, defaults to current node',
-    load: () => import('./node/ps.js').then((m) => m.nodePs),
-  },
-  {
-    name: 'rm',
-    aliases: ['remove'],
-    summary: 'Remove one or more nodes from the swarm',
-    load: () => import('./node/rm.js').then((m) => m.nodeRm),
-  },
-  { name: 'update', summary: 'Update a node', load: () => import('./node/update.js').then((m) => m.nodeUpdate) },
+  entry('version', 'Show the Shoal version information', () => import('./system/version.js').then((m) => m.version)),
+];
+
+export const nodeCommands: readonly CommandEntry[] = [
+  entry('demote', 'Demote one or more nodes from manager in the swarm', () =>
+    import('./node/role.js').then((m) => m.nodeDemote),
+  ),
+  shoalEntry('drain', 'Move all tasks away from one or more nodes, and wait until they have left', () =>
+    import('./node/drain.js').then((m) => m.nodeDrain),
+  ),
+  entry('inspect', 'Display detailed information on one or more nodes', () =>
+    import('./node/inspect.js').then((m) => m.nodeInspect),
+  ),
+  entry(['ls', 'list'], 'List nodes in the swarm', () => import('./node/ls.js').then((m) => m.nodeLs)),
+  entry('promote', 'Promote one or more nodes to manager in the swarm', () =>
+    import('./node/role.js').then((m) => m.nodePromote),
+  ),
+  entry('ps', 'List tasks running on one or more nodes, defaults to current node', () =>
+    import('./node/ps.js').then((m) => m.nodePs),
+  ),
+  entry(['rm', 'remove'], 'Remove one or more nodes from the swarm', () =>
+    import('./node/rm.js').then((m) => m.nodeRm),
+  ),
+  entry('update', 'Update a node', () => import('./node/update.js').then((m) => m.nodeUpdate)),
 ];
 
 export const swarmCommands: readonly CommandEntry[] = [
-  {
-    name: 'backup',
-    summary: 'Save the state of the swarm to an encrypted file',
-    isShoalOnly: true,
-    load: () => import('./swarm/backup.js').then((m) => m.swarmBackup),
-  },
-  { name: 'ca', summary: 'Display and rotate the root CA', load: () => import('./swarm/ca.js').then((m) => m.swarmCa) },
-  { name: 'init', summary: 'Initialize a swarm', load: () => import('./swarm/init.js').then((m) => m.swarmInit) },
-  {
-    name: 'join',
-    summary: 'Join a swarm as a node and/or manager',
-    load: () => import('./swarm/join.js').then((m) => m.swarmJoin),
-  },
-  {
-    name: 'join-token',
-    summary: 'Manage join tokens',
-    load: () => import('./swarm/join-token.js').then((m) => m.swarmJoinToken),
-  },
-  { name: 'leave', summary: 'Leave the swarm', load: () => import('./swarm/leave.js').then((m) => m.swarmLeave) },
-  {
-    name: 'restore',
-    summary: 'Restore a swarm from a backup, with this node as its manager',
-    isShoalOnly: true,
-    load: () => import('./swarm/backup.js').then((m) => m.swarmRestore),
-  },
-  { name: 'unlock', summary: 'Unlock swarm', load: () => import('./swarm/unlock.js').then((m) => m.swarmUnlock) },
-  {
-    name: 'unlock-key',
-    summary: 'Manage the unlock key',
-    load: () => import('./swarm/unlock.js').then((m) => m.swarmUnlockKey),
-  },
-  { name: 'update', summary: 'Update the swarm', load: () => import('./swarm/update.js').then((m) => m.swarmUpdate) },
+  shoalEntry('backup', 'Save the state of the swarm to an encrypted file', () =>
+    import('./swarm/backup.js').then((m) => m.swarmBackup),
+  ),
+  entry('ca', 'Display and rotate the root CA', () => import('./swarm/ca.js').then((m) => m.swarmCa)),
+  entry('init', 'Initialize a swarm', () => import('./swarm/init.js').then((m) => m.swarmInit)),
+  entry('join', 'Join a swarm as a node and/or manager', () => import('./swarm/join.js').then((m) => m.swarmJoin)),
+  entry('join-token', 'Manage join tokens', () => import('./swarm/join-token.js').then((m) => m.swarmJoinToken)),
+  entry('leave', 'Leave the swarm', () => import('./swarm/leave.js').then((m) => m.swarmLeave)),
+  shoalEntry('restore', 'Restore a swarm from a backup, with this node as its manager', () =>
+    import('./swarm/backup.js').then((m) => m.swarmRestore),
+  ),
+  entry('unlock', 'Unlock swarm', () => import('./swarm/unlock.js').then((m) => m.swarmUnlock)),
+  entry('unlock-key', 'Manage the unlock key', () => import('./swarm/unlock.js').then((m) => m.swarmUnlockKey)),
+  entry('update', 'Update the swarm', () => import('./swarm/update.js').then((m) => m.swarmUpdate)),
 ];
 
 export const networkCommands: readonly CommandEntry[] = [
-  {
-    name: 'create',
-    summary: 'Create a network',
-    load: () => import('./network/create.js').then((m) => m.networkCreate),
-  },
-  {
-    name: 'inspect',
-    summary: 'Display detailed information on one or more networks',
-    load: () => import('./network/inspect.js').then((m) => m.networkInspect),
-  },
-  {
-    name: 'ls',
-    aliases: ['list'],
-    summary: 'List networks',
-    load: () => import('./network/ls.js').then((m) => m.networkLs),
-  },
-  {
-    name: 'prune',
-    summary: 'Remove all unused networks',
-    load: () => import('./network/prune.js').then((m) => m.networkPrune),
-  },
-  {
-    name: 'rm',
-    aliases: ['remove'],
-    summary: 'Remove one or more networks',
-    load: () => import('./network/rm.js').then((m) => m.networkRm),
-  },
-  {
-    name: 'verify',
-    summary: "Check a node's kernel against the cluster state",
-    isShoalOnly: true,
-    load: () => import('./network/verify.js').then((m) => m.networkVerify),
-  },
+  entry('create', 'Create a network', () => import('./network/create.js').then((m) => m.networkCreate)),
+  entry('inspect', 'Display detailed information on one or more networks', () =>
+    import('./network/inspect.js').then((m) => m.networkInspect),
+  ),
+  entry(['ls', 'list'], 'List networks', () => import('./network/ls.js').then((m) => m.networkLs)),
+  entry('prune', 'Remove all unused networks', () => import('./network/prune.js').then((m) => m.networkPrune)),
+  entry(['rm', 'remove'], 'Remove one or more networks', () => import('./network/rm.js').then((m) => m.networkRm)),
+  shoalEntry('verify', "Check a node's kernel against the cluster state", () =>
+    import('./network/verify.js').then((m) => m.networkVerify),
+  ),
 ];
 
 export const serviceCommands: readonly CommandEntry[] = [
-  {
-    name: 'create',
-    summary: 'Create a new service',
-    load: () => import('./service/create.js').then((m) => m.serviceCreate),
-  },
-  {
-    name: 'diff',
-    summary: 'Show the changes that an update would make to a service',
-    isShoalOnly: true,
-    load: () => import('./service/diff.js').then((m) => m.serviceDiff),
-  },
-  {
-    name: 'inspect',
-    summary: 'Display detailed information on one or more services',
-    load: () => import('./service/inspect.js').then((m) => m.serviceInspect),
-  },
-  {
-    name: 'logs',
-    summary: 'Fetch the logs of a service or task',
-    load: () => import('./service/logs.js').then((m) => m.serviceLogs),
-  },
-  {
-    name: 'ls',
-    aliases: ['list'],
-    summary: 'List services',
-    load: () => import('./service/ls.js').then((m) => m.serviceLs),
-  },
-  {
-    name: 'ps',
-    summary: 'List the tasks of one or more services',
-    load: () => import('./service/ps.js').then((m) => m.servicePs),
-  },
-  {
-    name: 'restart',
-    summary: 'Restart the tasks of one or more services, one after the other',
-    isShoalOnly: true,
-    load: () => import('./service/restart.js').then((m) => m.serviceRestart),
-  },
-  {
-    name: 'rm',
-    aliases: ['remove'],
-    summary: 'Remove one or more services',
-    load: () => import('./service/rm.js').then((m) => m.serviceRm),
-  },
-  {
-    name: 'rollback',
-    summary: "Revert changes to a service's configuration",
-    load: () => import('./service/rollback.js').then((m) => m.serviceRollback),
-  },
-  {
-    name: 'scale',
-    summary: 'Scale one or multiple replicated services',
-    load: () => import('./service/scale.js').then((m) => m.serviceScale),
-  },
-  {
-    name: 'update',
-    summary: 'Update a service',
-    load: () => import('./service/update.js').then((m) => m.serviceUpdate),
-  },
+  entry('create', 'Create a new service', () => import('./service/create.js').then((m) => m.serviceCreate)),
+  shoalEntry('diff', 'Show the changes that an update would make to a service', () =>
+    import('./service/diff.js').then((m) => m.serviceDiff),
+  ),
+  entry('inspect', 'Display detailed information on one or more services', () =>
+    import('./service/inspect.js').then((m) => m.serviceInspect),
+  ),
+  entry('logs', 'Fetch the logs of a service or task', () => import('./service/logs.js').then((m) => m.serviceLogs)),
+  entry(['ls', 'list'], 'List services', () => import('./service/ls.js').then((m) => m.serviceLs)),
+  entry('ps', 'List the tasks of one or more services', () => import('./service/ps.js').then((m) => m.servicePs)),
+  shoalEntry('restart', 'Restart the tasks of one or more services, one after the other', () =>
+    import('./service/restart.js').then((m) => m.serviceRestart),
+  ),
+  entry(['rm', 'remove'], 'Remove one or more services', () => import('./service/rm.js').then((m) => m.serviceRm)),
+  entry('rollback', "Revert changes to a service's configuration", () =>
+    import('./service/rollback.js').then((m) => m.serviceRollback),
+  ),
+  entry('scale', 'Scale one or multiple replicated services', () =>
+    import('./service/scale.js').then((m) => m.serviceScale),
+  ),
+  entry('update', 'Update a service', () => import('./service/update.js').then((m) => m.serviceUpdate)),
 ];
 
 export const secretCommands: readonly CommandEntry[] = [
-  {
-    name: 'create',
-    summary: 'Create a secret from a file or STDIN as content',
-    load: () => import('./secrets-and-configs/secret.js').then((m) => m.secretCreate),
-  },
-  {
-    name: 'inspect',
-    summary: 'Display detailed information on one or more secrets',
-    load: () => import('./secrets-and-configs/secret.js').then((m) => m.secretInspect),
-  },
-  {
-    name: 'ls',
-    aliases: ['list'],
-    summary: 'List secrets',
-    load: () => import('./secrets-and-configs/secret.js').then((m) => m.secretLs),
-  },
-  {
-    name: 'rm',
-    aliases: ['remove'],
-    summary: 'Remove one or more secrets',
-    load: () => import('./secrets-and-configs/secret.js').then((m) => m.secretRm),
-  },
+  entry('create', 'Create a secret from a file or STDIN as content', () =>
+    import('./secrets-and-configs/secret.js').then((m) => m.secretCreate),
+  ),
+  entry('inspect', 'Display detailed information on one or more secrets', () =>
+    import('./secrets-and-configs/secret.js').then((m) => m.secretInspect),
+  ),
+  entry(['ls', 'list'], 'List secrets', () => import('./secrets-and-configs/secret.js').then((m) => m.secretLs)),
+  entry(['rm', 'remove'], 'Remove one or more secrets', () =>
+    import('./secrets-and-configs/secret.js').then((m) => m.secretRm),
+  ),
 ];
 
 export const tokenCommands: readonly CommandEntry[] = [
-  {
-    name: 'create',
-    summary: 'Create an access token for the API and the dashboard',
-    load: () => import('./token/create.js').then((m) => m.tokenCreate),
-  },
-  {
-    name: 'inspect',
-    summary: 'Display detailed information on one or more access tokens',
-    load: () => import('./token/tokens.js').then((m) => m.tokenInspect),
-  },
-  {
-    name: 'ls',
-    aliases: ['list'],
-    summary: 'List access tokens',
-    load: () => import('./token/tokens.js').then((m) => m.tokenLs),
-  },
-  {
-    name: 'rm',
-    aliases: ['remove', 'revoke'],
-    summary: 'Revoke one or more access tokens',
-    load: () => import('./token/tokens.js').then((m) => m.tokenRm),
-  },
+  entry('create', 'Create an access token for the API and the dashboard', () =>
+    import('./token/create.js').then((m) => m.tokenCreate),
+  ),
+  entry('inspect', 'Display detailed information on one or more access tokens', () =>
+    import('./token/tokens.js').then((m) => m.tokenInspect),
+  ),
+  entry(['ls', 'list'], 'List access tokens', () => import('./token/tokens.js').then((m) => m.tokenLs)),
+  entry(['rm', 'remove', 'revoke'], 'Revoke one or more access tokens', () =>
+    import('./token/tokens.js').then((m) => m.tokenRm),
+  ),
 ];
 
 export const volumeCommands: readonly CommandEntry[] = [
-  {
-    name: 'inspect',
-    summary: 'Display detailed information on one or more volumes of the cluster',
-    load: () => import('./volume/volumes.js').then((m) => m.volumeInspect),
-  },
-  {
-    name: 'ls',
-    aliases: ['list'],
-    summary: 'List the volumes of all nodes, with their sizes and users',
-    load: () => import('./volume/volumes.js').then((m) => m.volumeLs),
-  },
+  entry('inspect', 'Display detailed information on one or more volumes of the cluster', () =>
+    import('./volume/volumes.js').then((m) => m.volumeInspect),
+  ),
+  entry(['ls', 'list'], 'List the volumes of all nodes, with their sizes and users', () =>
+    import('./volume/volumes.js').then((m) => m.volumeLs),
+  ),
 ];
 
 export const configCommands: readonly CommandEntry[] = [
-  {
-    name: 'create',
-    summary: 'Create a config from a file or STDIN',
-    load: () => import('./secrets-and-configs/config.js').then((m) => m.configCreate),
-  },
-  {
-    name: 'inspect',
-    summary: 'Display detailed information on one or more configs',
-    load: () => import('./secrets-and-configs/config.js').then((m) => m.configInspect),
-  },
-  {
-    name: 'ls',
-    aliases: ['list'],
-    summary: 'List configs',
-    load: () => import('./secrets-and-configs/config.js').then((m) => m.configLs),
-  },
-  {
-    name: 'rm',
-    aliases: ['remove'],
-    summary: 'Remove one or more configs',
-    load: () => import('./secrets-and-configs/config.js').then((m) => m.configRm),
-  },
+  entry('create', 'Create a config from a file or STDIN', () =>
+    import('./secrets-and-configs/config.js').then((m) => m.configCreate),
+  ),
+  entry('inspect', 'Display detailed information on one or more configs', () =>
+    import('./secrets-and-configs/config.js').then((m) => m.configInspect),
+  ),
+  entry(['ls', 'list'], 'List configs', () => import('./secrets-and-configs/config.js').then((m) => m.configLs)),
+  entry(['rm', 'remove'], 'Remove one or more configs', () =>
+    import('./secrets-and-configs/config.js').then((m) => m.configRm),
+  ),
 ];
 
 export const systemCommands: readonly CommandEntry[] = [
-  {
-    name: 'dial-stdio',
-    summary: 'Connect standard input and output to the daemon, for clients that use ssh://',
-    load: () => import('./system/dial-stdio.js').then((m) => m.dialStdio),
-  },
+  entry('dial-stdio', 'Connect standard input and output to the daemon, for clients that use ssh://', () =>
+    import('./system/dial-stdio.js').then((m) => m.dialStdio),
+  ),
 ];

@@ -23,6 +23,7 @@ import {
   swarmCommands,
   systemCommands,
   tokenCommands,
+  topCommands,
   volumeCommands,
 } from './commands.js';
 import { labCommands, raftCommands, socketCommands } from './machine-commands.js';
@@ -82,30 +83,8 @@ export function createProgram(contextFor: ContextFactory): DockerCommand {
       load: () => import('./completion/object-names.js').then((m) => m.objectNames),
     }),
   );
+  for (const entry of topCommands) root.addCommand(lazy(entry));
   root.addCommand(group('config', 'Manage Swarm configs', configCommands));
-  root.addCommand(
-    lazy({
-      name: 'daemon',
-      summary: 'Run the Shoal daemon',
-      isShoalOnly: true,
-      load: () => import('./daemon.js').then((m) => m.daemon),
-    }),
-  );
-  root.addCommand(
-    lazy({
-      name: 'dashboard',
-      summary: 'Open the dashboard in a browser, through the API socket',
-      isShoalOnly: true,
-      load: () => import('./dashboard/dashboard.js').then((m) => m.dashboard),
-    }),
-  );
-  root.addCommand(
-    lazy({
-      name: 'info',
-      summary: 'Display system-wide information',
-      load: () => import('./system/info.js').then((m) => m.info),
-    }),
-  );
   root.addCommand(shoalOnly(group('lab', 'Run a local multi-node test cluster', labCommands)));
   root.addCommand(group('network', 'Manage networks', networkCommands));
   root.addCommand(group('node', 'Manage Swarm nodes', nodeCommands));
@@ -114,33 +93,9 @@ export function createProgram(contextFor: ContextFactory): DockerCommand {
   root.addCommand(group('service', 'Manage Swarm services', serviceCommands));
   root.addCommand(shoalOnly(group('socket', "Manage this machine's API socket", socketCommands)));
   root.addCommand(group('stack', 'Manage Swarm stacks', []));
-  root.addCommand(
-    lazy({
-      name: 'status',
-      summary: 'Show what needs attention, and exit with 1 if anything does',
-      isShoalOnly: true,
-      load: () => import('./system/status.js').then((m) => m.status),
-    }),
-  );
   root.addCommand(group('swarm', 'Manage Swarm', swarmCommands));
   root.addCommand(group('system', 'Serve other programs', systemCommands));
   root.addCommand(shoalOnly(group('token', 'Manage access tokens', tokenCommands)));
-  root.addCommand(
-    lazy({
-      name: 'upgrade',
-      summary: "Restart this node's daemon from the installed version, while its containers run on",
-      isShoalOnly: true,
-      isLocal: true,
-      load: () => import('./upgrade/upgrade.js').then((m) => m.upgrade),
-    }),
-  );
-  root.addCommand(
-    lazy({
-      name: 'version',
-      summary: 'Show the Shoal version information',
-      load: () => import('./system/version.js').then((m) => m.version),
-    }),
-  );
   root.addCommand(shoalOnly(group('volume', 'Show the volumes of the cluster', volumeCommands)));
   for (const { group: name, summary, commands } of Object.values<FeatureCommands>(features)) {
     if (name !== undefined && summary !== undefined) root.addCommand(shoalOnly(group(name, summary, [])));

@@ -1,12 +1,10 @@
-import type { FeatureCommands } from '../../cli/base/command-line/command.js';
+import { type FeatureCommands, shoalEntry } from '../../cli/base/command-line/command.js';
 
 export const canaryCommands: FeatureCommands = {
   group: 'service',
   commands: [
-    {
-      name: 'promote',
-      summary: 'Let an update that waits for its canaries replace all tasks',
-      load: () => import('./promote-command.js').then((m) => m.servicePromote),
-    },
+    shoalEntry('promote', 'Let an update that waits for its canaries replace all tasks', () =>
+      import('./promote-command.js').then((m) => m.servicePromote),
+    ),
   ],
 };

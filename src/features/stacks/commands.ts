@@ -1,71 +1,32 @@
-import type { FeatureCommands } from '../../cli/base/command-line/command.js';
+import { entry, type FeatureCommands, shoalEntry } from '../../cli/base/command-line/command.js';
 
 export const stackCommands: FeatureCommands = {
   group: 'stack',
   commands: [
-    {
-      name: 'config',
-      summary: 'Outputs the final config file, after doing merges and interpolations',
-      isShoalOnly: false,
-      load: () => import('./cli/config.js').then((m) => m.stackConfig),
-    },
-    {
-      name: 'deploy',
-      aliases: ['up'],
-      summary: 'Deploy a new stack or update an existing stack',
-      isShoalOnly: false,
-      load: () => import('./cli/deploy.js').then((m) => m.stackDeploy),
-    },
-    {
-      name: 'diff',
-      summary: 'Show what deploying a stack would change',
-      load: () => import('./cli/diff.js').then((m) => m.stackDiff),
-    },
-    {
-      name: 'export',
-      summary: 'Print a compose file that deploys a stack as it is now',
-      load: () => import('./cli/export.js').then((m) => m.stackExport),
-    },
-    {
-      name: 'history',
-      summary: 'List the last deployments of a stack',
-      load: () => import('./cli/history.js').then((m) => m.stackHistory),
-    },
-    {
-      name: 'logs',
-      summary: 'Fetch the logs of all services of a stack',
-      load: () => import('./cli/logs.js').then((m) => m.stackLogs),
-    },
-    {
-      name: 'ls',
-      aliases: ['list'],
-      summary: 'List stacks',
-      isShoalOnly: false,
-      load: () => import('./cli/ls.js').then((m) => m.stackLs),
-    },
-    {
-      name: 'ps',
-      summary: 'List the tasks in the stack',
-      isShoalOnly: false,
-      load: () => import('./cli/ps.js').then((m) => m.stackPs),
-    },
-    {
-      name: 'rm',
-      aliases: ['remove', 'down'],
-      summary: 'Remove one or more stacks',
-      isShoalOnly: false,
-      load: () => import('./cli/rm.js').then((m) => m.stackRm),
-    },
-    {
-      name: 'rollback',
-      summary: 'Return a stack to an earlier deployment',
-      load: () => import('./cli/rollback.js').then((m) => m.stackRollback),
-    },
-    {
-      name: 'services',
-      summary: 'List the services in the stack',
-      isShoalOnly: false,
-      load: () => import('./cli/services.js').then((m) => m.stackServices),
-    },
+    entry('config', 'Outputs the final config file, after doing merges and interpolations', () =>
+      import('./cli/config.js').then((m) => m.stackConfig),
+    ),
+    entry(['deploy', 'up'], 'Deploy a new stack or update an existing stack', () =>
+      import('./cli/deploy.js').then((m) => m.stackDeploy),
+    ),
+    shoalEntry('diff', 'Show what deploying a stack would change', () =>
+      import('./cli/diff.js').then((m) => m.stackDiff),
+    ),
+    shoalEntry('export', 'Print a compose file that deploys a stack as it is now', () =>
+      import('./cli/export.js').then((m) => m.stackExport),
+    ),
+    shoalEntry('history', 'List the last deployments of a stack', () =>
+      import('./cli/history.js').then((m) => m.stackHistory),
+    ),
+    shoalEntry('logs', 'Fetch the logs of all services of a stack', () =>
+      import('./cli/logs.js').then((m) => m.stackLogs),
+    ),
+    entry(['ls', 'list'], 'List stacks', () => import('./cli/ls.js').then((m) => m.stackLs)),
+    entry('ps', 'List the tasks in the stack', () => import('./cli/ps.js').then((m) => m.stackPs)),
+    entry(['rm', 'remove', 'down'], 'Remove one or more stacks', () => import('./cli/rm.js').then((m) => m.stackRm)),
+    shoalEntry('rollback', 'Return a stack to an earlier deployment', () =>
+      import('./cli/rollback.js').then((m) => m.stackRollback),
+    ),
+    entry('services', 'List the services in the stack', () => import('./cli/services.js').then((m) => m.stackServices)),
   ],
 };

@@ -176,6 +176,17 @@ export interface CommandEntry extends CommandTitle {
   load(): Promise<CommandSpec>;
 }
 
+/** The entry of a command that Docker has too, or of a group that is Shoal's own. `names`: its name, or its name and aliases. */
+export function entry(names: string | string[], summary: string, load: CommandEntry['load']): CommandEntry {
+  const [name, ...aliases] = [names].flat();
+  return { name: name!, aliases, summary, isShoalOnly: false, load };
+}
+
+/** As `entry`, for one that Docker does not have. */
+export function shoalEntry(name: string, summary: string, load: CommandEntry['load']): CommandEntry {
+  return { ...entry(name, summary, load), isShoalOnly: true };
+}
+
 /** A feature's line in src/features/commands.ts. Docker has only those of these commands that say `isShoalOnly: false`. */
 export interface FeatureCommands {
   /** Such as `service`; undefined: they follow `shoal` itself. */
