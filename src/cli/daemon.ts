@@ -195,7 +195,6 @@ export const daemonFlags = [
 /** `shoal daemon` runs until it receives a signal. */
 export const daemon: CommandSpec = {
   usage: '[OPTIONS]',
-  operands: { min: 0, max: 0 },
   flags: daemonFlags,
   async run(_context, values) {
     const backups = backupSettings(values);

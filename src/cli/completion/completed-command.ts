@@ -1,4 +1,4 @@
-import type { DockerCommand } from '../base/command-line/command.js';
+import { type DockerCommand, operandWords } from '../base/command-line/command.js';
 import type { Flag, NamedObject, ValueSource } from '../base/command-line/flag.js';
 
 /** What a shell offers for a flag's value or for an operand. */
@@ -83,7 +83,7 @@ const sources: Readonly<Record<string, CompletedValue['source']>> = {
 /** The operands of a usage line: `[OPTIONS] self|NODE [NODE...]`. */
 function operandsOf(usage: string, isFirstNew: boolean): { value: CompletedValue; isRepeated: boolean }[] {
   const operands: { value: CompletedValue; isRepeated: boolean }[] = [];
-  for (const word of usage.split(' ').filter((each) => each !== '' && each !== '[OPTIONS]')) {
+  for (const word of operandWords(usage)) {
     const title = word.replace(/[[\]()]|\.\.\./g, '');
     const isRepeated = word.includes('...');
     const before = operands.at(-1);

@@ -6,7 +6,6 @@ import { completionScript, shells } from './scripts.js';
 export function completionCommand(program: DockerCommand): CommandSpec {
   return {
     usage: `(${shells.join('|')})`,
-    operands: { min: 1, max: 1 },
     flags: [],
     async run(context, _values, [name]) {
       const shell = shells.find((each) => each === name);

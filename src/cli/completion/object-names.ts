@@ -26,7 +26,6 @@ const readers: Readonly<Record<NamedObject, (client: Client) => Promise<(string 
 /** `shoal __names KIND`, for completion scripts: prints names, a line each. Prints nothing if the daemon does not answer soon. */
 export const objectNames: CommandSpec = {
   usage: Object.keys(readers).join('|'),
-  operands: { min: 1, max: 1 },
   flags: [],
   async run(context, _values, [kind]) {
     const read = readers[kind as NamedObject];

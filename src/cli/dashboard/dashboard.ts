@@ -26,7 +26,6 @@ const managerFlag = listFlag(
 
 export const dashboard: CommandSpec = {
   usage: '[OPTIONS]',
-  operands: { min: 0, max: 0 },
   flags: [managerFlag, noOpenFlag, portFlag],
   async run(context, values) {
     const { client, env, out } = context;

@@ -11,7 +11,6 @@ import { labName, nameFlag, openLab, writeStatus } from './common.js';
 
 export const labDown: CommandSpec = {
   usage: '[OPTIONS]',
-  operands: { min: 0, max: 0 },
   flags: [nameFlag],
   async run({ out }, values) {
     await openLab(values).down();
@@ -21,7 +20,6 @@ export const labDown: CommandSpec = {
 
 export const labStatus: CommandSpec = {
   usage: '[OPTIONS]',
-  operands: { min: 0, max: 0 },
   flags: [nameFlag],
   run: (context, values) => writeStatus(context, openLab(values)),
 };
@@ -29,7 +27,6 @@ export const labStatus: CommandSpec = {
 /** Exits with the exit code of the command. */
 export const labExec: CommandSpec = {
   usage: '[OPTIONS] HOST|client COMMAND [ARG...]',
-  operands: { min: 2, max: Number.POSITIVE_INFINITY },
   flags: [nameFlag],
   optionsFirst: true,
   async run(_context, values, [name, ...words]) {
@@ -55,7 +52,6 @@ const timesFlag = valueFlag(
 
 export const labGet: CommandSpec = {
   usage: '[OPTIONS] URL',
-  operands: { min: 1, max: 1 },
   flags: [nameFlag, timesFlag],
   async run(_context, values, [url]) {
     if (!/^https?:/.test(url as string) || !URL.canParse(url as string)) {
@@ -70,7 +66,6 @@ export const labGet: CommandSpec = {
 function createHostCommand(act: (host: Host) => Promise<void>): CommandSpec {
   return {
     usage: '[OPTIONS] HOST [HOST...]',
-    operands: { min: 1, max: Number.POSITIVE_INFINITY },
     flags: [nameFlag],
     async run({ out }, values, names) {
       const lab = openLab(values);
@@ -82,7 +77,6 @@ function createHostCommand(act: (host: Host) => Promise<void>): CommandSpec {
 
 export const labClock: CommandSpec = {
   usage: '[OPTIONS] OFFSET [HOST...]',
-  operands: { min: 1, max: Number.POSITIVE_INFINITY },
   flags: [nameFlag],
   async run({ out }, values, [offset = '', ...names]) {
     checkClockOffset('OFFSET', offset);
@@ -99,7 +93,6 @@ export const labClock: CommandSpec = {
 /** One host after the other, as an upgrade of a cluster goes. */
 export const labEngine: CommandSpec = {
   usage: '[OPTIONS] VERSION [HOST...]',
-  operands: { min: 1, max: Number.POSITIVE_INFINITY },
   flags: [nameFlag],
   async run({ out }, values, [version = '', ...names]) {
     const engine = parseEngine(version);
@@ -115,7 +108,6 @@ const restartFlag = booleanFlag('restart', 'Restart the daemons, which otherwise
 
 export const labInstall: CommandSpec = {
   usage: '[OPTIONS] FOLDER [HOST...]',
-  operands: { min: 1, max: Number.POSITIVE_INFINITY },
   flags: [nameFlag, restartFlag],
   async run({ out }, values, [word = '', ...names]) {
     const folder = parseInstallation(word);

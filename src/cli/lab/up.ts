@@ -69,7 +69,6 @@ const clockFlag = textFlag('clock', 'Clock offset of the daemons (e.g. "+400d")'
 
 export const labUp: CommandSpec = {
   usage: '[OPTIONS] [HOSTS]',
-  operands: { min: 0, max: 1 },
   flags: [
     nameFlag,
     initFlag,

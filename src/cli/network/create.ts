@@ -32,7 +32,6 @@ const subnet = listFlag('subnet', 'Subnet in CIDR format that represents a netwo
 /** With `-d overlay` the network belongs to the cluster, otherwise to the node's engine. */
 export const networkCreate: CommandSpec = {
   usage: '[OPTIONS] NETWORK',
-  operands: { min: 1, max: 1 },
   flags: [
     attachable,
     further,

@@ -8,7 +8,6 @@ const verbose = booleanFlag('verbose', 'Verbose output for diagnostics', { short
 
 export const networkInspect: CommandSpec = {
   usage: '[OPTIONS] NETWORK [NETWORK...]',
-  operands: { min: 1, max: Number.POSITIVE_INFINITY },
   flags: [inspectFormatFlag, verbose],
   run: (context, values, references) =>
     inspectObjects<Network>(context, values, references, {

@@ -37,7 +37,6 @@ const listing: ListFormat<Row> = {
 
 export const networkLs: CommandSpec = {
   usage: '[OPTIONS]',
-  operands: { min: 0, max: 0 },
   flags: [
     { ...filterFlag, usage: 'Provide filter values (e.g. "driver=bridge")' },
     listFormatFlag,

@@ -8,7 +8,6 @@ const force = booleanFlag('force', 'Do not prompt for confirmation', { short: 'f
 
 export const networkPrune: CommandSpec = {
   usage: '[OPTIONS]',
-  operands: { min: 0, max: 0 },
   flags: [{ ...filterFlag, short: undefined, usage: 'Provide filter values (e.g. "until=<timestamp>")' }, force],
   async run(context, values) {
     if (!values.get(force) && !(await isConfirmed(context))) return;

@@ -7,7 +7,6 @@ const force = booleanFlag('force', 'Do not error if the network does not exist',
 
 export const networkRm: CommandSpec = {
   usage: 'NETWORK [NETWORK...]',
-  operands: { min: 1, max: Number.POSITIVE_INFINITY },
   flags: [force],
   run: (context, values, references) =>
     forEachReference(references, async (reference) => {

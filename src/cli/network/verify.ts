@@ -4,7 +4,6 @@ import { CliError } from '../base/errors.js';
 /** Checks the node that the command is connected to. */
 export const networkVerify: CommandSpec = {
   usage: '',
-  operands: { min: 0, max: 0 },
   flags: [],
   async run(context) {
     const { Revision, Differences, Delays } = await context.client.get<{

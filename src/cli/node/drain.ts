@@ -22,7 +22,6 @@ const quietFlag = booleanFlag('quiet', 'Suppress progress output', { short: 'q' 
 /** Drains nodes and waits until they run no task, so that the machines can be stopped. */
 export const nodeDrain: CommandSpec = {
   usage: '[OPTIONS] NODE [NODE...]',
-  operands: { min: 1, max: Number.POSITIVE_INFINITY },
   flags: [timeoutFlag, detachFlag, quietFlag],
   async run(context, values, references) {
     const drained = ({ Spec }: Node) => ({ ...Spec, Availability: 'drain' });

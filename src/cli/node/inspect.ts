@@ -5,7 +5,6 @@ import { getNode, resolveSelf } from './common.js';
 
 export const nodeInspect: CommandSpec = {
   usage: '[OPTIONS] self|NODE [NODE...]',
-  operands: { min: 1, max: Number.POSITIVE_INFINITY },
   flags: [inspectFormatFlag, prettyFlag],
   run: (context, values, references) =>
     inspectObjects<Node>(context, values, references, {

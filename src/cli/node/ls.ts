@@ -56,7 +56,6 @@ export const nodeListing: ListFormat<Row> = {
 
 export const nodeLs: CommandSpec = {
   usage: '[OPTIONS]',
-  operands: { min: 0, max: 0 },
   flags: [filterFlag, listFormatFlag, quietFlag],
   async run(context, values) {
     const query = { filters: encodeFilters(values.get(filterFlag) ?? []) };

@@ -7,7 +7,6 @@ import { getNode, resolveSelf } from './common.js';
 
 export const nodePs: CommandSpec = {
   usage: '[OPTIONS] [NODE...]',
-  operands: { min: 0, max: Number.POSITIVE_INFINITY },
   flags: [filterFlag, taskFormatFlag, noResolveFlag, noTruncFlag, taskQuietFlag],
   async run(context, values, references) {
     const ids = new Set<string>();

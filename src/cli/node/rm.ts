@@ -8,7 +8,6 @@ const forceFlag = booleanFlag('force', 'Force remove a node from the swarm', { s
 
 export const nodeRm: CommandSpec = {
   usage: '[OPTIONS] NODE [NODE...]',
-  operands: { min: 1, max: Number.POSITIVE_INFINITY },
   flags: [forceFlag],
   async run(context, values, references) {
     await forEachReference(references, async (reference) => {

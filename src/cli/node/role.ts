@@ -5,7 +5,6 @@ import { updateNodes } from './common.js';
 function createRoleCommand(role: 'manager' | 'worker', already: string, done: string): CommandSpec {
   return {
     usage: 'NODE [NODE...]',
-    operands: { min: 1, max: Number.POSITIVE_INFINITY },
     flags: [],
     async run(context, _values, references) {
       for (const reference of references) {

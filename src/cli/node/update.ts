@@ -19,7 +19,6 @@ const roleFlag = textFlag('role', 'Role of the node ("worker", "manager")', { va
 
 export const nodeUpdate: CommandSpec = {
   usage: '[OPTIONS] NODE',
-  operands: { min: 1, max: 1 },
   flags: [availabilityFlag, labelAddFlag, labelRmFlag, roleFlag, dryRunFlag],
   async run(context, values, references) {
     const role = values.get(roleFlag)?.toLowerCase();

@@ -17,7 +17,6 @@ const toFlag = valueFlag('to', 'uint', 'Index of the last entry to display', par
 /** Prints every record of the log in write order; with --from or --to, only entries. */
 export const raftDump: CommandSpec = {
   usage: '[OPTIONS]',
-  operands: { min: 0, max: 0 },
   flags: [stateDirFlag, fromFlag, toFlag],
   async run(context, values) {
     const state = await openRaftState(context, values);

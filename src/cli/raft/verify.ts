@@ -9,7 +9,6 @@ const quietFlag = booleanFlag('quiet', 'Only display errors', { short: 'q' });
 /** Exits with 1 and prints the recovery steps when a manager could not start from this log. */
 export const raftVerify: CommandSpec = {
   usage: '[OPTIONS]',
-  operands: { min: 0, max: 0 },
   flags: [stateDirFlag, quietFlag],
   async run(context, values) {
     const state = await openRaftState(context, values);

@@ -65,7 +65,6 @@ export function createLsCommand(kind: 'secret' | 'config'): CommandSpec {
   };
   return {
     usage: '[OPTIONS]',
-    operands: { min: 0, max: 0 },
     flags: [filterFlag, listFormatFlag, quietFlag],
     async run(context, values) {
       const query = { filters: encodeFilters(values.get(filterFlag) ?? []) };
@@ -81,7 +80,6 @@ export function createLsCommand(kind: 'secret' | 'config'): CommandSpec {
 export function createInspectCommand(kind: 'secret' | 'config', message: MessageName): CommandSpec {
   return {
     usage: `[OPTIONS] ${kind.toUpperCase()} [${kind.toUpperCase()}...]`,
-    operands: { min: 1, max: Number.POSITIVE_INFINITY },
     flags: [inspectFormatFlag, prettyFlag],
     run: (context, values, references) =>
       inspectObjects<SecretOrConfig>(context, values, references, {
@@ -108,7 +106,6 @@ function describe(object: SecretOrConfig, kind: 'secret' | 'config'): string {
 export function createRmCommand(kind: 'secret' | 'config'): CommandSpec {
   return {
     usage: `${kind.toUpperCase()} [${kind.toUpperCase()}...]`,
-    operands: { min: 1, max: Number.POSITIVE_INFINITY },
     flags: [],
     run: (context, _values, references) =>
       forEachReference(references, async (reference) => {

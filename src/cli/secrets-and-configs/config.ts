@@ -12,7 +12,6 @@ const labels = labelFlag('Config labels');
 
 export const configCreate: CommandSpec = {
   usage: '[OPTIONS] CONFIG file|-',
-  operands: { min: 2, max: 2 },
   flags: [labels, templateDriverFlag],
   async run(context, values, [name, path = '-']) {
     const template = values.get(templateDriverFlag) ?? '';

@@ -15,7 +15,6 @@ const labels = labelFlag('Secret labels');
 
 export const secretCreate: CommandSpec = {
   usage: '[OPTIONS] SECRET [file|-]',
-  operands: { min: 1, max: 2 },
   flags: [driverFlag, labels, templateDriverFlag],
   async run(context, values, [name, path]) {
     const driver = values.get(driverFlag) ?? '';

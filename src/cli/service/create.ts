@@ -43,7 +43,6 @@ function parseMode(word: string): NonNullable<ServiceSpec['Mode']> {
  */
 export const serviceCreate: CommandSpec = {
   usage: '[OPTIONS] IMAGE [COMMAND] [ARG...]',
-  operands: { min: 1, max: Number.POSITIVE_INFINITY },
   optionsFirst: true,
   flags: [nameFlag, modeFlag, ...scalars.scalarFlags, ...createListFlags, ...createLabelFlags, dryRunFlag],
   async run(context, values, [image = '', ...args]) {

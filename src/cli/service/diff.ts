@@ -16,7 +16,6 @@ const ofUpdateOnly: readonly string[] = [dryRunFlag.name, scalars.detach.name, s
 /** Takes the flags of `service update` and prints the changes to the spec and the number of affected tasks. */
 export const serviceDiff: CommandSpec = {
   usage: '[OPTIONS] SERVICE',
-  operands: { min: 1, max: 1 },
   flags: [...serviceUpdate.flags.filter(({ name }) => !ofUpdateOnly.includes(name)), formatFlag],
   async run(context, values, [reference = '']) {
     const form = values.get(formatFlag) ?? 'text';

@@ -7,7 +7,6 @@ import { inspectFormatFlag, inspectObjects, prettyFlag } from '../base/output/in
 
 export const serviceInspect: CommandSpec = {
   usage: '[OPTIONS] SERVICE [SERVICE...]',
-  operands: { min: 1, max: Number.POSITIVE_INFINITY },
   flags: [inspectFormatFlag, prettyFlag],
   run: (context, values, references) =>
     inspectObjects<Service>(context, values, references, {

@@ -35,7 +35,6 @@ const timestampsFlag = booleanFlag('timestamps', 'Show timestamps', { short: 't'
 
 export const serviceLogs: CommandSpec = {
   usage: '[OPTIONS] SERVICE|TASK',
-  operands: { min: 1, max: 1 },
   flags: [
     detailsFlag,
     followFlag,

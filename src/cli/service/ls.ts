@@ -84,7 +84,6 @@ export function formatPorts(ports: readonly PortConfig[]): string {
 
 export const serviceLs: CommandSpec = {
   usage: '[OPTIONS]',
-  operands: { min: 0, max: 0 },
   flags: [filterFlag, listFormatFlag, quietFlag],
   async run(context, values) {
     await printServices(context, values, encodeFilters(values.get(filterFlag) ?? []));

@@ -8,7 +8,6 @@ import { noResolveFlag, noTruncFlag, printTasks, taskFormatFlag, taskQuietFlag }
 
 export const servicePs: CommandSpec = {
   usage: '[OPTIONS] SERVICE [SERVICE...]',
-  operands: { min: 1, max: Number.POSITIVE_INFINITY },
   flags: [filterFlag, taskFormatFlag, noResolveFlag, noTruncFlag, taskQuietFlag],
   async run(context, values, references) {
     const { ids, missing } = await findServices(context, references);

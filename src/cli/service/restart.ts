@@ -8,7 +8,6 @@ import { getService, postUpdate } from './requests.js';
 /** Replaces the tasks of services one after the other, as their update policies say. */
 export const serviceRestart: CommandSpec = {
   usage: '[OPTIONS] SERVICE [SERVICE...]',
-  operands: { min: 1, max: Number.POSITIVE_INFINITY },
   flags: [detach, quiet],
   run: (context, values, references) =>
     forEachReference(references, async (reference) => {

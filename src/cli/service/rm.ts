@@ -6,7 +6,6 @@ import { dryRunFlag, dryRunQuery, printPreview } from '../base/output/dry-run.js
 
 export const serviceRm: CommandSpec = {
   usage: 'SERVICE [SERVICE...]',
-  operands: { min: 1, max: Number.POSITIVE_INFINITY },
   flags: [dryRunFlag],
   async run(context, values, references) {
     const dryRun = values.get(dryRunFlag);

@@ -6,7 +6,6 @@ import { getService, postUpdate, previewUpdate } from './requests.js';
 
 export const serviceRollback: CommandSpec = {
   usage: '[OPTIONS] SERVICE',
-  operands: { min: 1, max: 1 },
   flags: [detach, quiet, dryRunFlag],
   async run(context, values, [reference = '']) {
     const service = await getService(context, reference);

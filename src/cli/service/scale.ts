@@ -29,7 +29,6 @@ function parseScale(word: string): { reference: string; replicas: number } {
 /** Scales the services one by one, then waits for all of them. Continues after failures and reports them at the end. */
 export const serviceScale: CommandSpec = {
   usage: 'SERVICE=REPLICAS [SERVICE=REPLICAS...]',
-  operands: { min: 1, max: Number.POSITIVE_INFINITY },
   flags: [detach, dryRunFlag],
   async run(context, values, words) {
     const failures: string[] = [];

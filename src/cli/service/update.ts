@@ -34,7 +34,6 @@ function withoutDefault(flag: Flag<unknown>): Flag<unknown> {
 
 export const serviceUpdate: CommandSpec = {
   usage: '[OPTIONS] SERVICE',
-  operands: { min: 1, max: 1 },
   flags: [
     imageFlag,
     argsFlag,

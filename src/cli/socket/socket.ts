@@ -20,7 +20,6 @@ const dropIn = '/etc/systemd/system/docker.socket.d/shoal.conf';
 function socketCommand(act: (context: CommandContext, socket: string) => Promise<void>): CommandSpec {
   return {
     usage: '',
-    operands: { min: 0, max: 0 },
     flags: [],
     async run(context) {
       try {

@@ -30,7 +30,6 @@ interface Content {
 
 export const swarmBackup: CommandSpec = {
   usage: '[OPTIONS] FILE',
-  operands: { min: 1, max: 1 },
   flags: [passphraseFlag],
   async run(context, values, [name = '']) {
     await checkBackupFile(name);
@@ -92,7 +91,6 @@ function check(context: CommandContext, file: string, passphrase: string): Promi
 
 export const swarmRestore: CommandSpec = {
   usage: '[OPTIONS] FILE',
-  operands: { min: 1, max: 1 },
   flags: [passphraseFlag, listenFlag, advertiseFlag, dataPathFlag],
   async run(context, values, [file = '']) {
     await checkRegular(file, { mayBeMissing: false }); // it is read twice

@@ -18,7 +18,6 @@ const quietFlag = booleanFlag('quiet', 'Suppress progress output', { short: 'q' 
 
 export const swarmCa: CommandSpec = {
   usage: '[OPTIONS]',
-  operands: { min: 0, max: 0 },
   flags: [caCertFlag, caKeyFlag, rotateFlag, detachFlag, quietFlag, certExpiryFlag, externalCaFlag],
   async run(context, values) {
     const swarm = await context.client.get<Swarm>('/swarm');

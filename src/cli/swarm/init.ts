@@ -46,7 +46,6 @@ const maskFlag = valueFlag(
 
 export const swarmInit: CommandSpec = {
   usage: '[OPTIONS]',
-  operands: { min: 0, max: 0 },
   flags: [
     listenFlag,
     advertiseFlag,

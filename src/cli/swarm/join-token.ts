@@ -13,7 +13,6 @@ type Role = 'worker' | 'manager';
 
 export const swarmJoinToken: CommandSpec = {
   usage: '[OPTIONS] (worker|manager)',
-  operands: { min: 1, max: 1 },
   flags: [quietFlag, rotateFlag],
   async run(context, values, [role]) {
     if (role !== 'worker' && role !== 'manager') throw new CliError(`unknown role ${role}: use worker or manager`);

@@ -15,7 +15,6 @@ const tokenFlag = textFlag('token', 'Token for entry into the swarm');
 
 export const swarmJoin: CommandSpec = {
   usage: '[OPTIONS] HOST:PORT',
-  operands: { min: 1, max: 1 },
   flags: [listenFlag, advertiseFlag, dataPathFlag, tokenFlag, availabilityFlag],
   async run(context, values, [remote]) {
     const availability = values.get(availabilityFlag);

@@ -5,7 +5,6 @@ const forceFlag = booleanFlag('force', 'Force this node to leave the swarm, igno
 
 export const swarmLeave: CommandSpec = {
   usage: '[OPTIONS]',
-  operands: { min: 0, max: 0 },
   flags: [forceFlag],
   async run(context, values) {
     await context.client.post('/swarm/leave', { query: { force: values.get(forceFlag) || undefined } });

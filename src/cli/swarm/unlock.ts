@@ -11,7 +11,6 @@ const rotateFlag = booleanFlag('rotate', 'Rotate unlock key');
 
 export const swarmUnlock: CommandSpec = {
   usage: '',
-  operands: { min: 0, max: 0 },
   flags: [],
   async run(context) {
     const { Swarm } = await context.client.get<Info>('/info');
@@ -24,7 +23,6 @@ export const swarmUnlock: CommandSpec = {
 
 export const swarmUnlockKey: CommandSpec = {
   usage: '[OPTIONS]',
-  operands: { min: 0, max: 0 },
   flags: [quietFlag, rotateFlag],
   async run(context, values) {
     const isQuiet = values.get(quietFlag) ?? false;

@@ -7,7 +7,6 @@ import { printUnlockKey } from './unlock.js';
 
 export const swarmUpdate: CommandSpec = {
   usage: '[OPTIONS]',
-  operands: { min: 0, max: 0 },
   flags: [...specFlags, dryRunFlag],
   needsFlag: true,
   async run(context, values) {

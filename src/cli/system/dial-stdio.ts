@@ -3,7 +3,6 @@ import type { CommandSpec } from '../base/command-line/command.js';
 /** What `-H ssh://…` runs on the other machine: standard input and output become one connection to the daemon. */
 export const dialStdio: CommandSpec = {
   usage: '',
-  operands: { min: 0, max: 0 },
   flags: [],
   async run({ client, input, out }) {
     const connection = await client.connect();

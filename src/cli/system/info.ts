@@ -31,7 +31,6 @@ export interface Info {
 
 export const info: CommandSpec = {
   usage: '[OPTIONS]',
-  operands: { min: 0, max: 0 },
   flags: [inspectFormatFlag],
   async run(context, values) {
     const format = values.get(inspectFormatFlag) ?? '';

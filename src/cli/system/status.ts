@@ -10,7 +10,6 @@ import { oneLine } from '../base/output/table.js';
 /** The dashboard's first page. Fails when something needs attention, in any format. */
 export const status: CommandSpec = {
   usage: '[OPTIONS]',
-  operands: { min: 0, max: 0 },
   flags: [inspectFormatFlag],
   async run(context, values) {
     const format = values.get(inspectFormatFlag) ?? '';

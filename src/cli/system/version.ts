@@ -16,7 +16,6 @@ export interface ServerVersion {
 /** Without a daemon it prints the client's version and fails. */
 export const version: CommandSpec = {
   usage: '[OPTIONS]',
-  operands: { min: 0, max: 0 },
   flags: [inspectFormatFlag],
   async run(context, values) {
     const format = values.get(inspectFormatFlag) ?? '';

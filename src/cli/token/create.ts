@@ -29,7 +29,6 @@ const descriptionFlag = textFlag('description', 'Who uses it, and what for');
 
 export const tokenCreate: CommandSpec = {
   usage: '[OPTIONS] TOKEN',
-  operands: { min: 1, max: 1 },
   flags: [descriptionFlag, expiresFlag, roleFlag, stackFlag],
   async run(context, values, [name]) {
     const role = values.get(roleFlag);

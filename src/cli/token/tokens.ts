@@ -35,7 +35,6 @@ const listing: ListFormat<Row> = {
 
 export const tokenLs: CommandSpec = {
   usage: '[OPTIONS]',
-  operands: { min: 0, max: 0 },
   flags: [listFormatFlag, quietFlag],
   async run(context, values) {
     const now_ms = context.clock.now();
@@ -49,7 +48,6 @@ export const tokenLs: CommandSpec = {
 
 export const tokenInspect: CommandSpec = {
   usage: '[OPTIONS] TOKEN [TOKEN...]',
-  operands: { min: 1, max: Number.POSITIVE_INFINITY },
   flags: [inspectFormatFlag],
   run: (context, values, references) =>
     inspectObjects<AccessToken>(context, values, references, {
@@ -60,7 +58,6 @@ export const tokenInspect: CommandSpec = {
 
 export const tokenRm: CommandSpec = {
   usage: 'TOKEN [TOKEN...]',
-  operands: { min: 1, max: Number.POSITIVE_INFINITY },
   flags: [],
   run: (context, _values, references) =>
     forEachReference(references, async (reference) => {

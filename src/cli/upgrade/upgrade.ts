@@ -44,7 +44,6 @@ interface Report {
 /** Restarts this node's daemon from the installed files, while its containers and connections go on. */
 export const upgrade: CommandSpec = {
   usage: '[OPTIONS]',
-  operands: { min: 0, max: 0 },
   flags: [checkFlag, forceFlag, formatFlag, quietFlag, timeoutFlag],
   async run(context, values) {
     const format = values.get(inspectFormatFlag) ?? '';

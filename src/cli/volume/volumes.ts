@@ -84,7 +84,6 @@ async function listVolumes(context: CommandContext, filters: readonly Filter[], 
 
 export const volumeLs: CommandSpec = {
   usage: '[OPTIONS]',
-  operands: { min: 0, max: 0 },
   flags: [filterFlag, listFormatFlag, noSizeFlag, quietFlag],
   async run(context, values) {
     const filters = values.get(filterFlag) ?? [];
@@ -97,7 +96,6 @@ export const volumeLs: CommandSpec = {
 
 export const volumeInspect: CommandSpec = {
   usage: '[OPTIONS] VOLUME [VOLUME...]',
-  operands: { min: 1, max: Number.POSITIVE_INFINITY },
   flags: [inspectFormatFlag, nodeFlag, noSizeFlag],
   async run(context, values, references) {
     const [node, usage] = [values.get(nodeFlag), !values.get(noSizeFlag)];

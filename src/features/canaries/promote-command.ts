@@ -12,7 +12,6 @@ const forceFlag = booleanFlag('force', 'Promote canaries that have failed, or do
 
 export const servicePromote: CommandSpec = {
   usage: '[OPTIONS] SERVICE',
-  operands: { min: 1, max: 1 },
   flags: [detach, dryRunFlag, forceFlag, quiet],
   async run(context, values, [reference = '']) {
     const {

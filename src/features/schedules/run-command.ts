@@ -15,7 +15,6 @@ const replaceFlag = booleanFlag('replace', 'Stop a run that is in progress');
 
 export const serviceRun: CommandSpec = {
   usage: '[OPTIONS] SERVICE',
-  operands: { min: 1, max: 1 },
   flags: [detach, quiet, replaceFlag],
   async run(context, values, [reference = '']) {
     const service = await getService(context, reference);

@@ -27,7 +27,6 @@ function durationOf({ StartedAt = '', EndedAt = '' }: ScheduledRun): string {
 
 export const serviceRuns: CommandSpec = {
   usage: '[OPTIONS] SERVICE',
-  operands: { min: 1, max: 1 },
   flags: [listFormatFlag],
   async run(context, values, [reference = '']) {
     const service = await getService(context, reference);

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parse } from 'yaml';
+import { operandRange } from '../../../src/cli/base/command-line/command.js';
 import type { Flag } from '../../../src/cli/base/command-line/flag.js';
 import {
   configCommands,
@@ -87,7 +88,8 @@ describe('invalid input', () => {
   for (const [group, entries] of [...Object.entries(groups), ...ofFeatures]) {
     for (const entry of entries.filter(({ name }) => group !== 'service' || !['create', 'update'].includes(name))) {
       it(`every option of ${group} ${entry.name} accepts or explains any value`, async () => {
-        const { flags, operands } = await entry.load();
+        const { flags, usage } = await entry.load();
+        const operands = operandRange(usage);
         const given = Array.from({ length: Math.max(operands.min, operands.max === 1 ? 1 : 0) }, () => 'n');
         for (const flag of flags) await check([group, entry.name], flag, given);
       });

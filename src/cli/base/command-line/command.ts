@@ -20,11 +20,10 @@ export interface CommandTitle {
 /** A command: its arguments, flags and action. */
 export interface CommandSpec {
   /**
-   * The usage line after the command's name. Shells complete operands by it: names for SERVICE, NODE and so on, paths for FILE and FOLDER,
-   * words in lower case as they are.
+   * The usage line after the command's name. It decides how many operands there may be: `[NODE]` is optional, `[NODE...]` any number.
+   * Shells complete operands by it: names for SERVICE, NODE and so on, paths for FILE and FOLDER, words in lower case as they are.
    */
   readonly usage: string;
-  readonly operands: { readonly min: number; readonly max: number };
   readonly flags: readonly Flag<unknown>[];
   /** Arguments after the first operand are not parsed as flags, such as the command of `service create`. */
   readonly optionsFirst?: boolean;
@@ -109,7 +108,7 @@ export function createCommand(title: CommandTitle, spec: CommandSpec, context: (
   command.operandsUsage = spec.usage;
   command.optionsFirst = spec.optionsFirst ?? false;
   command.action(async () => {
-    checkOperandCount(command, spec);
+    checkOperandCount(command);
     if (spec.needsFlag && command.values.names().length === 0) command.help();
     await spec.run(context(), command.values, command.args);
   });
@@ -154,8 +153,20 @@ export async function loadCommands(group: DockerCommand): Promise<DockerCommand[
   return [group, ...(await Promise.all(below)).flat()];
 }
 
-function checkOperandCount(command: DockerCommand, spec: CommandSpec): void {
-  const { min, max } = spec.operands;
+/** The operands of a usage line, as they are written there. */
+export function operandWords(usage: string): string[] {
+  return usage.split(' ').filter((word) => word !== '' && word !== '[OPTIONS]');
+}
+
+/** How many operands a usage line allows. */
+export function operandRange(usage: string): { min: number; max: number } {
+  const words = operandWords(usage);
+  const min = words.filter((word) => !word.startsWith('[')).length;
+  return { min, max: usage.includes('...') ? Number.POSITIVE_INFINITY : words.length };
+}
+
+function checkOperandCount(command: DockerCommand): void {
+  const { min, max } = operandRange(command.operandsUsage);
   const count = command.args.length;
   if (count >= min && count <= max) return;
   const plural = (n: number) => `${n} argument${n === 1 ? '' : 's'}`;

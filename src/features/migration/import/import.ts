@@ -79,7 +79,6 @@ export function onDifferenceOf(values: FlagValues): string {
 
 export const swarmImport: CommandSpec = {
   usage: '[OPTIONS]',
-  operands: { min: 0, max: 0 },
   flags: [...sourceFlags, dryRunFlag, formatFlag, startFlag, outputFlag, passphraseFlag],
   async run(context, values) {
     const onDifference = onDifferenceOf(values);

@@ -64,7 +64,6 @@ const socketMountFlag = textFlag(
 
 export const swarmTakeover: CommandSpec = {
   usage: '[OPTIONS] [NAME...]',
-  operands: { min: 0, max: Number.POSITIVE_INFINITY },
   flags: [
     ...sourceFlags,
     dryRunFlag,

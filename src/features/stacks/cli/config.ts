@@ -15,7 +15,6 @@ const anyName = 's';
 
 export const stackConfig: CommandSpec = {
   usage: '[OPTIONS]',
-  operands: { min: 0, max: 0 },
   flags: [...projectFlags, skipInterpolationFlag],
   async run(context, values) {
     const skipInterpolation = values.get(skipInterpolationFlag) ?? false;

@@ -33,7 +33,6 @@ const pruneFlag = booleanFlag('prune', 'Prune services that are no longer refere
 
 export const stackDeploy: CommandSpec = {
   usage: '[OPTIONS] STACK',
-  operands: { min: 1, max: 1 },
   flags: [
     ...projectFlags,
     stackAuthFlag,

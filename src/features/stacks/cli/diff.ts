@@ -21,7 +21,6 @@ const pruneFlag = booleanFlag('prune', 'Show the services too that --prune would
 /** Prints the changes to the objects of a stack, and the number of affected tasks. */
 export const stackDiff: CommandSpec = {
   usage: '[OPTIONS] STACK',
-  operands: { min: 1, max: 1 },
   flags: [...projectFlags, formatFlag, pruneFlag, resolveImageFlag, stackAuthFlag],
   async run(context, values, [stack = '']) {
     checkStackName(stack);

@@ -4,7 +4,6 @@ import { checkStackName } from '../../../compose/names.js';
 
 export const stackExport: CommandSpec = {
   usage: 'STACK',
-  operands: { min: 1, max: 1 },
   flags: [],
   async run(context, _values, [stack = '']) {
     checkStackName(stack);

@@ -29,7 +29,6 @@ function authorOf({ Author }: ApiType<Deployment>): string {
 
 export const stackHistory: CommandSpec = {
   usage: '[OPTIONS] STACK',
-  operands: { min: 1, max: 1 },
   flags: [listFormatFlag],
   async run(context, values, [stack = '']) {
     checkStackName(stack);

@@ -7,7 +7,6 @@ import { getStackServices } from './apply/stack-objects.js';
 /** Takes the flags of `service logs`. */
 export const stackLogs: CommandSpec = {
   usage: '[OPTIONS] STACK',
-  operands: { min: 1, max: 1 },
   flags: serviceLogs.flags,
   async run(context, values, [stack = '']) {
     checkStackName(stack);

@@ -21,7 +21,6 @@ const listing: ListFormat<Stack> = {
 
 export const stackLs: CommandSpec = {
   usage: '[OPTIONS]',
-  operands: { min: 0, max: 0 },
   flags: [listFormatFlag],
   async run(context, values) {
     const query = { filters: encodeFilters([['label', stackLabel]]) };

@@ -8,7 +8,6 @@ import type { Task } from '../../../model/api-types.js';
 
 export const stackPs: CommandSpec = {
   usage: '[OPTIONS] STACK',
-  operands: { min: 1, max: 1 },
   flags: [filterFlag, listFormatFlag, noResolveFlag, noTruncFlag, taskQuietFlag],
   async run(context, values, [stack = '']) {
     checkStackName(stack);

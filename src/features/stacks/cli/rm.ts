@@ -13,7 +13,6 @@ const poll_ms = 200;
 
 export const stackRm: CommandSpec = {
   usage: '[OPTIONS] STACK [STACK...]',
-  operands: { min: 1, max: Number.POSITIVE_INFINITY },
   flags: [detachFlag],
   async run(context, values, stacks) {
     for (const stack of stacks) checkStackName(stack);

@@ -20,7 +20,6 @@ const toFlag = valueFlag(
 
 export const stackRollback: CommandSpec = {
   usage: '[OPTIONS] STACK',
-  operands: { min: 1, max: 1 },
   flags: [detachFlag, dryRunFlag, noProgressFlag, toFlag, timeoutFlag],
   async run(context, values, [stack = '']) {
     checkStackName(stack);

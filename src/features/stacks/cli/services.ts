@@ -6,7 +6,6 @@ import { checkStackName, stackFilter } from '../../../compose/names.js';
 
 export const stackServices: CommandSpec = {
   usage: '[OPTIONS] STACK',
-  operands: { min: 1, max: 1 },
   flags: [filterFlag, listFormatFlag, quietFlag],
   async run(context, values, [stack = '']) {
     checkStackName(stack);
