@@ -1,6 +1,7 @@
 import type http from 'node:http';
 import type { Duplex } from 'node:stream';
 import type { Clock } from '../../model/async/clock.js';
+import { waitAtMost } from '../../model/async/pause.js';
 import { ShoalError } from '../../model/errors.js';
 import { type Connect, getJSON, openRequest, waitForResponse } from '../engine/engine-request.js';
 
@@ -101,13 +102,7 @@ export class ExecSession {
   /** Resolves with the promise, or after the time that a process has to end. */
   #waitFor(ended: Promise<void>): Promise<void> {
     const isOver = this.stream.readableEnded || this.stream.destroyed;
-    return new Promise((resolve) => {
-      const cancel = this.clock.after(isOver ? poll_ms : hangUpTimeout_ms, resolve);
-      void ended.then(() => {
-        cancel();
-        resolve();
-      });
-    });
+    return waitAtMost(this.clock, isOver ? poll_ms : hangUpTimeout_ms, (end) => ended.then(end));
   }
 
   /** Signals all processes that have the mark, by the shell's own commands alone: an image may have no others. */

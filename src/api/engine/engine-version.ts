@@ -1,4 +1,5 @@
 import type { Clock } from '../../model/async/clock.js';
+import { waitAtMost } from '../../model/async/pause.js';
 import { minorMax } from '../http/api-version.js';
 import { type Connect, getJSON } from './engine-request.js';
 
@@ -48,12 +49,7 @@ export class EngineVersion {
 
   /** The same, but undefined instead of a wait beyond `patience_ms` or an error. */
   async pingWithin(timeout_ms: number): Promise<EnginePing | undefined> {
-    let cancel = () => {};
-    const timedOut = new Promise<void>((resolve) => {
-      cancel = this.clock.after(timeout_ms, resolve);
-    });
-    await Promise.race([this.ping().catch(() => undefined), timedOut]);
-    cancel();
+    await waitAtMost(this.clock, timeout_ms, (end) => this.ping().then(end, end));
     return this.last;
   }
 

@@ -1,4 +1,5 @@
 import type { Clock } from '../../model/async/clock.js';
+import { waitAtMost } from '../../model/async/pause.js';
 import type { LogMessage } from './log-parser.js';
 
 /** A message together with what it came from. */
@@ -92,12 +93,6 @@ export class LogMerge<S> {
   }
 
   private waitForChange(within_ms: number | undefined): Promise<void> {
-    return new Promise((resolve) => {
-      const cancel = within_ms === undefined ? undefined : this.clock.after(within_ms, resolve);
-      this.wake = () => {
-        cancel?.();
-        resolve();
-      };
-    });
+    return waitAtMost(this.clock, within_ms, (end) => (this.wake = end));
   }
 }

@@ -1,5 +1,6 @@
 import type { ClientRequest, IncomingMessage } from 'node:http';
 import { type Clock, timestamp } from '../../model/async/clock.js';
+import { waitAtMost } from '../../model/async/pause.js';
 import { errorStream, stderrStream } from '../../model/encoding/log-frames.js';
 import { messageOf, ShoalError } from '../../model/errors.js';
 import { isFinal } from '../../model/task/task-states.js';
@@ -68,13 +69,7 @@ export class TaskLog {
       }
       const after = await this.task();
       if (!this.options.follow || after === undefined || isFinal(after.Status?.State ?? '')) return;
-      await new Promise<void>((resolve) => {
-        const cancel = this.clock.after(retry_ms, resolve);
-        this.wake = () => {
-          cancel();
-          resolve();
-        };
-      });
+      await waitAtMost(this.clock, retry_ms, (end) => (this.wake = end));
     }
   }
 

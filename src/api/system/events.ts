@@ -1,5 +1,6 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { ClusterEvent } from '../../manager/event-store/cluster-events.js';
+import { waitAtMost } from '../../model/async/pause.js';
 import { ShoalError } from '../../model/errors.js';
 import { isVisibleEvent } from '../access/visible-view.js';
 import { sendSafeRequest } from '../engine/engine-request.js';
@@ -70,15 +71,7 @@ async function openEngineEvents(api: Api, context: RequestContext): Promise<Inco
 async function waitForEnd({ clock }: Api, { closed }: RequestContext, until: number | undefined): Promise<void> {
   const left_ms = until === undefined ? undefined : until / 1e6 - clock.now();
   if (left_ms !== undefined && left_ms <= 0) return;
-  await new Promise<void>((resolve) => {
-    const cancel = left_ms === undefined ? () => {} : clock.after(left_ms, resolve);
-    const end = () => {
-      cancel();
-      resolve();
-    };
-    if (closed.aborted) end();
-    else closed.addEventListener('abort', end);
-  });
+  if (!closed.aborted) await waitAtMost(clock, left_ms, (end) => closed.addEventListener('abort', end));
 }
 
 function eventKey(event: ClusterEvent): string {

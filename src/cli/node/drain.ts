@@ -5,6 +5,7 @@ import type { CommandSpec } from '../base/command-line/command.js';
 import { booleanFlag, valueFlag } from '../base/command-line/flag.js';
 import type { CommandContext } from '../base/context.js';
 import { CliError } from '../base/errors.js';
+import { interruptible } from '../base/interrupt.js';
 import { createProgressLines, type ProgressLines, silentLines } from '../base/output/progress-lines.js';
 import { formatDuration, parseDuration } from '../base/output/units.js';
 import { getNode, updateNodes } from './common.js';
@@ -38,11 +39,9 @@ async function waitForTasks(
   lines: ProgressLines,
   timeout_ms: number,
 ): Promise<void> {
-  const interrupt = new AbortController();
-  const stopListening = context.onInterrupt(() => interrupt.abort());
   const start_ms = context.clock.monotonic();
   const seenDrained = new Set<string>();
-  try {
+  await interruptible(context, async (signal) => {
     for (;;) {
       const left = await Promise.all(references.map((reference) => runningTasks(context, reference, seenDrained)));
       for (const [at, tasks] of left.entries()) {
@@ -58,15 +57,13 @@ async function waitForTasks(
         const time = formatDuration(timeout_ms * 1e6);
         throw new CliError(`after ${time} these tasks still run: ${namesOf(tasks)}. The nodes stay drained.`);
       }
-      await context.sleep(poll_ms, interrupt.signal);
-      if (interrupt.signal.aborted) {
+      await context.sleep(poll_ms, signal);
+      if (signal.aborted) {
         lines.message('The nodes are being drained in the background.');
         return;
       }
     }
-  } finally {
-    stopListening();
-  }
+  });
 }
 
 /** Throws if the node is in `seenDrained`, and is drained no longer. */

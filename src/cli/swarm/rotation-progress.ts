@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto';
 import type { Node, Swarm } from '../../model/api-types.js';
 import type { CommandContext } from '../base/context.js';
+import { interruptible } from '../base/interrupt.js';
 import { createProgressLines, type ProgressLines, silentLines } from '../base/output/progress-lines.js';
 
 const poll_ms = 200;
@@ -21,24 +22,20 @@ const isUp = (node: Node) => node.Status?.State !== 'down';
  */
 export async function waitForRotation(context: CommandContext, quiet: boolean): Promise<Swarm | undefined> {
   const lines = quiet ? silentLines : createProgressLines(context.out);
-  const interrupt = new AbortController();
-  const stopListening = context.onInterrupt(() => interrupt.abort());
-  try {
+  return interruptible(context, async (signal) => {
     for (;;) {
       const [swarm, nodes] = await Promise.all([
         context.client.get<Swarm>('/swarm'),
         context.client.get<Node[]>('/nodes'),
       ]);
       if (showProgress(lines, swarm, nodes)) return swarm;
-      await context.sleep(poll_ms, interrupt.signal);
-      if (!interrupt.signal.aborted) continue;
+      await context.sleep(poll_ms, signal);
+      if (!signal.aborted) continue;
       lines.message('Operation continuing in background.');
       lines.message('Use `shoal node ls --format "{{.Hostname}} {{.Status}} {{.TLSStatus}}"` to check progress.');
       return undefined;
     }
-  } finally {
-    stopListening();
-  }
+  });
 }
 
 /** Returns true when the rotation is complete. */

@@ -1,4 +1,5 @@
 import { timestamp } from '../../model/async/clock.js';
+import { waitAtMost } from '../../model/async/pause.js';
 import { SerialQueue } from '../../model/async/serial-queue.js';
 import { ShoalError } from '../../model/errors.js';
 import type { Runtime } from '../../model/runtime.js';
@@ -183,9 +184,7 @@ export class ControllerRunner {
   /** Waits until a controller is due. */
   async #sleep(now: number): Promise<void> {
     const wakeAt = this.#schedule.nextWakeAt({ withPeriodic: true }) ?? Number.POSITIVE_INFINITY;
-    await this.#wait(Math.min(wakeAt - now, sleep_ms_max), (end) => {
-      this.#endSleep = end;
-    });
+    await waitAtMost(this.#options.clock, Math.min(wakeAt - now, sleep_ms_max), (end) => (this.#endSleep = end));
   }
 
   /**
@@ -194,20 +193,7 @@ export class ControllerRunner {
    */
   async #pause(time_ms: number): Promise<void> {
     if (time_ms <= 0 || this.#stopped) return;
-    await this.#wait(time_ms, (end) => {
-      this.#endPause = end;
-    });
-  }
-
-  /** Resolves after `time_ms`, or once the function that `onStart` is given is called. */
-  #wait(time_ms: number, onStart: (end: () => void) => void): Promise<void> {
-    return new Promise((resolve) => {
-      const cancel = this.#options.clock.after(time_ms, resolve);
-      onStart(() => {
-        cancel();
-        resolve();
-      });
-    });
+    await waitAtMost(this.#options.clock, time_ms, (end) => (this.#endPause = end));
   }
 }
 

@@ -13,3 +13,18 @@ export function pause(clock: Clock, delay_ms: number, signal: AbortSignal): Prom
     if (signal.aborted) end();
   });
 }
+
+/** Resolves after `limit_ms` (undefined: no limit), or once the function that `onStart` is given is called. */
+export function waitAtMost(
+  clock: Clock,
+  limit_ms: number | undefined,
+  onStart: (end: () => void) => void,
+): Promise<void> {
+  return new Promise((resolve) => {
+    const cancel = limit_ms === undefined ? undefined : clock.after(limit_ms, resolve);
+    onStart(() => {
+      cancel?.();
+      resolve();
+    });
+  });
+}

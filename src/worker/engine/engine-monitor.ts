@@ -1,4 +1,5 @@
 import { Backoff } from '../../model/async/backoff.js';
+import { waitAtMost } from '../../model/async/pause.js';
 import { messageOf } from '../../model/errors.js';
 import type { Runtime } from '../../model/runtime.js';
 import type { ContainerEvent, ContainerSummary } from './container.js';
@@ -144,13 +145,7 @@ export class EngineMonitor {
 
   private pause(time_ms: number): Promise<void> {
     if (this.stopped) return Promise.resolve();
-    return new Promise((resolve) => {
-      const cancel = this.options.clock.after(time_ms, resolve);
-      this.cancelWait = () => {
-        cancel();
-        resolve();
-      };
-    });
+    return waitAtMost(this.options.clock, time_ms, (end) => (this.cancelWait = end));
   }
 
   private setError(error: string): void {

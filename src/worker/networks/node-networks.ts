@@ -1,6 +1,7 @@
 // Overlay networks on this node. In: networks and endpoints from the managers, and the tasks that use them. Out: bridges at the engine, addresses for
 // containers. An unmanaged container is one that a user started, not a task of a service.
 
+import { waitAtMost } from '../../model/async/pause.js';
 import { messageOf, ShoalError } from '../../model/errors.js';
 import { isEncrypted } from '../../model/network/encrypted-networks.js';
 import { addressPart, contains, formatIP, looksLikeIPv6, parseIP } from '../../model/network/ip.js';
@@ -150,14 +151,7 @@ export class NodeNetworks {
 
   /** Before this daemon takes over the queries. If the engine does not answer, its first list of containers makes up for it. */
   private loadResolvers(): Promise<void> {
-    return new Promise((resolve) => {
-      const cancel = this.options.clock.after(loadTimeout_ms, resolve);
-      const end = () => {
-        cancel();
-        resolve();
-      };
-      this.containerResolvers.load().then(end, end);
-    });
+    return waitAtMost(this.options.clock, loadTimeout_ms, (end) => this.containerResolvers.load().then(end, end));
   }
 
   /**

@@ -2,6 +2,7 @@
 // manager-selector.ts chooses the manager, connection-attempt.ts is one gRPC stream to it, heartbeats.ts keeps that alive.
 
 import { Backoff } from '../../model/async/backoff.js';
+import { waitAtMost } from '../../model/async/pause.js';
 import { ShoalError } from '../../model/errors.js';
 import type { Runtime } from '../../model/runtime.js';
 import type {
@@ -181,13 +182,9 @@ export class ManagerSession {
     this.isLeaving = true;
     const other = this.current && this.selector.replacementForSelf(this.current.address);
     if (other === undefined) return;
-    await new Promise<void>((resolve) => {
-      const cancel = this.options.clock.after(leaveTimeout_ms, resolve);
+    await waitAtMost(this.options.clock, leaveTimeout_ms, (end) => {
       this.cancelSwitch();
-      this.switchTo(other, () => {
-        cancel();
-        resolve();
-      });
+      this.switchTo(other, end);
     });
   }
 

@@ -1,5 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import { Backoff } from '../../model/async/backoff.js';
+import { waitAtMost } from '../../model/async/pause.js';
 import { messageOf, ShoalError } from '../../model/errors.js';
 import { reason } from '../../model/reasons/reasons.js';
 import type { Runtime } from '../../model/runtime.js';
@@ -144,12 +145,9 @@ export class NodeVolumes {
   }
 
   #pause(time_ms: number, isOver: () => boolean): Promise<void> {
-    return new Promise((resolve) => {
-      const cancel = this.options.clock.after(time_ms, resolve);
+    return waitAtMost(this.options.clock, time_ms, (end) => {
       this.#wake = () => {
-        if (!this.#isStopped && !isOver()) return;
-        cancel();
-        resolve();
+        if (this.#isStopped || isOver()) end();
       };
       this.#wake();
     });

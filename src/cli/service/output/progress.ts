@@ -2,6 +2,7 @@ import type { Service } from '../../../model/api-types.js';
 import type { Rollout } from '../../../model/status/rollout.js';
 import type { CommandContext } from '../../base/context.js';
 import { CliError, DaemonError } from '../../base/errors.js';
+import { interruptible } from '../../base/interrupt.js';
 import { createProgressLines, type ProgressLines, silentLines } from '../../base/output/progress-lines.js';
 import { progressLines, type SlotPositions } from './convergence.js';
 import { getRollouts, nodeWait_ms } from './rollouts.js';
@@ -28,13 +29,7 @@ export async function waitForService(
   change: AwaitedChange = {},
 ): Promise<void> {
   const lines = quiet ? silentLines : createProgressLines(context.out);
-  const interrupt = new AbortController();
-  const stopListening = context.onInterrupt(() => interrupt.abort());
-  try {
-    await new ConvergenceWatcher(context, id, change, lines, interrupt.signal).run();
-  } finally {
-    stopListening();
-  }
+  await interruptible(context, (signal) => new ConvergenceWatcher(context, id, change, lines, signal).run());
 }
 
 class ConvergenceWatcher {

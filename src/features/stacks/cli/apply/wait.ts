@@ -1,6 +1,7 @@
 import { objectPath } from '../../../../cli/base/client/client.js';
 import type { CommandContext } from '../../../../cli/base/context.js';
 import { CliError } from '../../../../cli/base/errors.js';
+import { interruptible } from '../../../../cli/base/interrupt.js';
 import { createProgressLines, silentLines } from '../../../../cli/base/output/progress-lines.js';
 import { progressLines, type SlotPositions } from '../../../../cli/service/output/convergence.js';
 import { readLogFrames } from '../../../../cli/service/output/log-frames.js';
@@ -36,13 +37,7 @@ export async function waitForStack(
   options: WaitOptions,
 ): Promise<void> {
   if (ids.length === 0) return;
-  const interrupt = new AbortController();
-  const stopListening = context.onInterrupt(() => interrupt.abort());
-  try {
-    await new StackWatcher(context, stack, ids, options, interrupt.signal).run();
-  } finally {
-    stopListening();
-  }
+  await interruptible(context, (signal) => new StackWatcher(context, stack, ids, options, signal).run());
 }
 
 /** What is remembered of a service between two looks at it. */
