@@ -1,3 +1,4 @@
+import { once } from 'node:events';
 import { chmodSync, chownSync, lstatSync, readdirSync, rmdirSync, unlinkSync } from 'node:fs';
 import type http from 'node:http';
 import net from 'node:net';
@@ -32,7 +33,7 @@ export type ApiAddress = UnixAddress | { host: string; port: number; tls?: ApiTL
 
 /** Resolves with the address and the actual port. */
 export async function listenTCP(server: http.Server, address: { host: string; port: number }): Promise<ApiAddress> {
-  await listening(server, () => server.listen(address.port, address.host));
+  await once(server.listen(address.port, address.host), 'listening');
   const { address: host, port } = server.address() as net.AddressInfo;
   return { host, port };
 }
@@ -44,7 +45,7 @@ export async function listenTCP(server: http.Server, address: { host: string; po
 export async function listenUnix(server: net.Server, address: UnixAddress, log: Logger): Promise<ApiAddress> {
   const { path, descriptor } = address;
   if (descriptor === undefined) await bind(server, path);
-  else await listening(server, () => server.listen({ fd: descriptor }));
+  else await once(server.listen({ fd: descriptor }), 'listening');
   setSocketAccess(address, log);
   return address;
 }
@@ -60,9 +61,7 @@ async function bind(server: net.Server, path: string): Promise<void> {
   await removeStaleSocket(path);
   const before = process.umask(0o177); // nobody else may connect between the bind and the chmod
   try {
-    await listening(server, () => {
-      server.listen(path);
-    });
+    await once(server.listen(path), 'listening');
   } finally {
     process.umask(before);
   }
@@ -87,17 +86,6 @@ function setSocketGroup({ path, group = process.getegid?.(), mustHaveGroup = fal
     }
     log.warn('could not change the group of the API socket; only its owner can use it', { path, group });
   }
-}
-
-function listening(server: net.Server, listen: () => void): Promise<void> {
-  return new Promise((resolve, reject) => {
-    server.once('error', reject);
-    server.once('listening', () => {
-      server.off('error', reject);
-      resolve();
-    });
-    listen();
-  });
 }
 
 /** Makes room for a socket. Throws as `listenUnix` does. */

@@ -1,4 +1,5 @@
 import { randomBytes, timingSafeEqual } from 'node:crypto';
+import { once } from 'node:events';
 import http from 'node:http';
 import type { AddressInfo } from 'node:net';
 import type { Duplex } from 'node:stream';
@@ -131,10 +132,8 @@ export async function startLocalServer(connections: ManagerConnections, port: nu
     forwardUpgrade(connections, request, socket, head).catch((failure) => endUpgrade(socket, unreachable(failure)));
   });
 
-  await new Promise<void>((resolve, reject) => {
-    server.once('error', reject);
-    server.listen(port, '127.0.0.1', resolve);
-  });
+  await once(server.listen(port, '127.0.0.1'), 'listening');
+  server.on('error', () => {}); // of a single accept
   const { port: actual } = server.address() as AddressInfo;
   cookieName = `shoal-dashboard-${actual}`; // browsers send cookies to all ports of a host
   return {

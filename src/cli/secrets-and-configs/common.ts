@@ -1,3 +1,4 @@
+import { buffer } from 'node:stream/consumers';
 import type { Config, Secret } from '../../model/api-types.js';
 import type { MessageName } from '../../model/encoding/codec.js';
 import { fileErrorMessage } from '../../model/text-files.js';
@@ -33,9 +34,7 @@ async function readInput(context: CommandContext, path: string): Promise<Buffer>
       throw new CliError(`error reading content from ${JSON.stringify(path)}: ${fileErrorMessage(path, thrown)}`);
     });
   }
-  const chunks: Buffer[] = [];
-  for await (const chunk of context.input) chunks.push(Buffer.from(chunk as Buffer));
-  return Buffer.concat(chunks);
+  return buffer(context.input);
 }
 
 interface Row {

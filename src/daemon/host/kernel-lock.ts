@@ -1,3 +1,4 @@
+import { once } from 'node:events';
 import { createServer } from 'node:net';
 
 /** An abstract socket: there is one of the name in each network namespace, and it goes with its process. */
@@ -9,12 +10,9 @@ const lockName = '\0shoal-kernel-networking';
  */
 export function lockKernelNetworking(name = lockName): Promise<boolean> {
   const server = createServer((socket) => socket.destroy());
-  server.unref();
-  return new Promise((resolve) => {
-    server.once('error', () => resolve(false));
-    server.listen(name, () => {
-      server.removeAllListeners('error').on('error', () => {}); // of a single accept
-      resolve(true);
-    });
-  });
+  server.unref().on('error', () => {}); // of a single accept
+  return once(server.listen(name), 'listening').then(
+    () => true,
+    () => false,
+  );
 }

@@ -1,5 +1,7 @@
+import { once } from 'node:events';
 import { closeSync, openSync, unlinkSync } from 'node:fs';
-import { connect, createServer, type Server } from 'node:net';
+import { createServer, type Server } from 'node:net';
+import { isListenedOn } from '../../api/http/listen.js';
 import { messageOf, ShoalError } from '../../model/errors.js';
 import { makeDirectory } from './make-directory.js';
 
@@ -7,23 +9,11 @@ export interface StateLock {
   release(): Promise<void>;
 }
 
-function listen(path: string): Promise<Server> {
-  return new Promise((resolve, reject) => {
-    const server = createServer((socket) => socket.destroy());
-    server.unref();
-    server.once('error', reject);
-    server.listen(path, () => resolve(server));
-  });
-}
-
-function isAlive(path: string): Promise<boolean> {
-  return new Promise((resolve) => {
-    const socket = connect(path, () => {
-      socket.destroy();
-      resolve(true);
-    });
-    socket.once('error', () => resolve(false));
-  });
+async function listen(path: string): Promise<Server> {
+  const server = createServer((socket) => socket.destroy());
+  server.unref().on('error', () => {}); // of a single accept
+  await once(server.listen(path), 'listening');
+  return server;
 }
 
 /**
@@ -45,7 +35,7 @@ export async function lockStateDirectory(directory: string): Promise<StateLock> 
       return await listen(path);
     } catch (error) {
       if ((error as NodeJS.ErrnoException).code !== 'EADDRINUSE') throw error;
-      if (await isAlive(path)) {
+      if (await isListenedOn(path)) {
         throw new ShoalError('failed-precondition', `state directory ${directory} is in use by another shoal daemon`);
       }
       unlinkSync(path); // left by a daemon that was killed
@@ -55,13 +45,10 @@ export async function lockStateDirectory(directory: string): Promise<StateLock> 
   try {
     const server = await open();
     return {
-      release: () =>
-        new Promise((resolve) => {
-          server.close(() => {
-            closeSync(folder);
-            resolve();
-          });
-        }),
+      async release() {
+        await new Promise((resolve) => server.close(resolve));
+        closeSync(folder);
+      },
     };
   } catch (error) {
     closeSync(folder);

@@ -1,4 +1,5 @@
 import { createSocket, type Socket as UdpSocket } from 'node:dgram';
+import { once } from 'node:events';
 import { createServer, type Server, type Socket } from 'node:net';
 import type { Logger } from 'winston';
 import type { Clock } from '../../model/async/clock.js';
@@ -173,13 +174,8 @@ export class DnsServer {
         );
       });
     });
-    await new Promise<void>((resolve, reject) => {
-      server.once('error', reject);
-      server.listen(this.port, host, () => {
-        server.off('error', reject).on('error', () => {});
-        resolve();
-      });
-    });
+    server.on('error', () => {}); // of a single accept
+    await once(server.listen(this.port, host), 'listening');
     return () =>
       new Promise((resolve) => {
         for (const socket of sockets) socket.destroy();

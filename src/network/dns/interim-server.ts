@@ -41,23 +41,15 @@ export function startInterimRelay(gateways: readonly string[], socket = defaultS
 function startProgram(task: InterimTask): Promise<void> {
   const program = join(packageRoot(), 'dist', 'bundle', 'interim-dns.js');
   const child = fork(program, { detached: true, stdio: 'ignore', serialization: 'advanced', execArgv: [] });
+  let timer: NodeJS.Timeout;
   return new Promise<void>((resolve, reject) => {
-    const timer = setTimeout(() => reject(new Error('it takes too long to start')), startTimeout_ms);
-    const settle = (act: () => void) => () => {
-      clearTimeout(timer);
-      act();
-    };
-    child.once('message', settle(resolve));
-    child.once(
-      'error',
-      settle(() => reject(new Error('it could not be started'))),
-    );
-    child.once(
-      'exit',
-      settle(() => reject(new Error('it has ended'))),
-    );
+    timer = setTimeout(() => reject(new Error('it takes too long to start')), startTimeout_ms);
+    child.once('message', () => resolve());
+    child.once('error', () => reject(new Error('it could not be started')));
+    child.once('exit', () => reject(new Error('it has ended')));
     child.send(task);
   }).finally(() => {
+    clearTimeout(timer);
     child.removeAllListeners();
     if (child.connected) child.disconnect();
     child.unref();

@@ -1,4 +1,5 @@
-import type { Socket } from 'node:net';
+import { once } from 'node:events';
+import type { AddressInfo, Socket } from 'node:net';
 import { createServer, type Server as TLSServer, type TLSSocket } from 'node:tls';
 import * as grpc from '@grpc/grpc-js';
 import type { Logger } from 'winston';
@@ -128,20 +129,12 @@ export class ClusterListener implements ServiceHost {
   }
 
   /** Resolves with the port. Throws `unavailable` if the address is in use or not available. */
-  listen(host: string, port: number): Promise<number> {
-    return new Promise((resolve, reject) => {
-      const failed = (error: Error) => {
-        const reason = messageOf(error);
-        reject(new ShoalError('unavailable', `cannot listen on ${host}:${port}: ${reason}`, { cause: error }));
-      };
-      this.#tls.once('error', failed);
-      this.#tls.listen({ host, port }, () => {
-        this.#tls.off('error', failed);
-        this.#tls.on('error', (error) => this.#options.log.error('cluster port failed', { reason: messageOf(error) }));
-        const address = this.#tls.address();
-        resolve(typeof address === 'object' && address !== null ? address.port : port);
-      });
+  async listen(host: string, port: number): Promise<number> {
+    await once(this.#tls.listen({ host, port }), 'listening').catch((cause: unknown) => {
+      throw new ShoalError('unavailable', `cannot listen on ${host}:${port}: ${messageOf(cause)}`, { cause });
     });
+    this.#tls.on('error', (error) => this.#options.log.error('cluster port failed', { reason: messageOf(error) }));
+    return (this.#tls.address() as AddressInfo).port;
   }
 
   addService(definition: grpc.ServiceDefinition, handlers: grpc.UntypedServiceImplementation): void {

@@ -1,3 +1,4 @@
+import { once } from 'node:events';
 import 'reflect-metadata';
 import { request } from 'node:https';
 import { isIP } from 'node:net';
@@ -115,25 +116,20 @@ export async function signWithExternalCA(
 }
 
 /** Resolves if the server at `url` has a certificate from `rootPEM`. */
-function tlsHandshake(url: string, caller: ClientIdentity, rootPEM: string): Promise<void> {
+async function tlsHandshake(url: string, caller: ClientIdentity, rootPEM: string): Promise<void> {
   const { hostname, port } = new URL(url);
   const host = hostname.replace(/^\[|\]$/g, ''); // of an IPv6 address
-  return new Promise((resolve, reject) => {
-    const name = isIP(host) === 0 ? { servername: host } : {};
-    const socket = connect({
-      host,
-      port: Number(port || 443),
-      ...name,
-      ...tlsAs(caller, rootPEM),
-      timeout: handshakeTimeout_ms,
-    });
-    socket.once('timeout', () => socket.destroy(new Error(`no answer within ${handshakeTimeout_ms / 1000} s`)));
-    socket.once('error', reject);
-    socket.once('secureConnect', () => {
-      socket.destroy();
-      resolve();
-    });
+  const name = isIP(host) === 0 ? { servername: host } : {};
+  const socket = connect({
+    host,
+    port: Number(port || 443),
+    ...name,
+    ...tlsAs(caller, rootPEM),
+    timeout: handshakeTimeout_ms,
   });
+  socket.once('timeout', () => socket.destroy(new Error(`no answer within ${handshakeTimeout_ms / 1000} s`)));
+  await once(socket, 'secureConnect');
+  socket.destroy();
 }
 
 /**

@@ -1,3 +1,4 @@
+import { once } from 'node:events';
 import { createServer, isIPv6, type Server } from 'node:net';
 import { getSystemErrorName } from 'node:util';
 import type { LibuvHandles, Request, TcpHandle } from './libuv-handles.js';
@@ -86,15 +87,9 @@ export class LibuvTransport implements TcpTransport {
 
 /** Binds and listens. IPv6 addresses accept IPv6 alone, so that 0.0.0.0 and :: can both be bound. */
 export async function startListening(server: Server, host: string, port: number): Promise<Server> {
-  await new Promise<void>((resolve, reject) => {
-    server.once('error', reject);
-    const at = host === bothFamilies ? {} : { host, ipv6Only: true };
-    server.listen({ ...at, port, backlog, exclusive: true }, () => {
-      server.off('error', reject);
-      server.on('error', () => {}); // a failed accept affects only that connection
-      resolve();
-    });
-  });
+  const at = host === bothFamilies ? {} : { host, ipv6Only: true };
+  server.on('error', () => {}); // a failed accept affects only that connection
+  await once(server.listen({ ...at, port, backlog, exclusive: true }), 'listening');
   return server;
 }
 
