@@ -1,4 +1,5 @@
-import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { existsSync, readdirSync } from 'node:fs';
+import { tryReadFile } from '../model/optional-file.js';
 
 /** Identifies a process by ID and start time, because process IDs are reused. */
 export interface ProcessIdentity {
@@ -8,13 +9,9 @@ export interface ProcessIdentity {
 
 /** Clock ticks since boot at which the process began (proc(5), stat field 22); undefined when it is gone or a zombie. */
 function startTicksOf(pid: number, proc = '/proc'): string | undefined {
-  try {
-    const stat = readFileSync(`${proc}/${pid}/stat`, 'utf8');
-    const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' '); // the process name may contain spaces
-    return fields[0] === 'Z' ? undefined : fields[19];
-  } catch {
-    return undefined;
-  }
+  const stat = tryReadFile(`${proc}/${pid}/stat`) ?? '';
+  const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' '); // the process name may contain spaces
+  return fields[0] === 'Z' ? undefined : fields[19];
 }
 
 export function identifyProcess(pid: number, proc = '/proc'): ProcessIdentity | undefined {
@@ -27,9 +24,7 @@ export function findProcess(words: readonly string[], proc = '/proc'): ProcessId
   const wanted = `\0${words.join('\0')}\0`;
   for (const name of existsSync(proc) ? readdirSync(proc) : []) {
     if (!/^\d+$/.test(name)) continue;
-    try {
-      if (readFileSync(`${proc}/${name}/cmdline`, 'utf8').includes(wanted)) return identifyProcess(Number(name), proc);
-    } catch {} // it has ended
+    if (tryReadFile(`${proc}/${name}/cmdline`)?.includes(wanted)) return identifyProcess(Number(name), proc);
   }
   return undefined;
 }
@@ -49,9 +44,5 @@ export function signalProcess(mark: ProcessIdentity | undefined, name: NodeJS.Si
 }
 
 export function childProcesses(pid: number): number[] {
-  try {
-    return readFileSync(`/proc/${pid}/task/${pid}/children`, 'utf8').split(' ').filter(Boolean).map(Number);
-  } catch {
-    return [];
-  }
+  return (tryReadFile(`/proc/${pid}/task/${pid}/children`) ?? '').split(' ').filter(Boolean).map(Number);
 }

@@ -1,5 +1,5 @@
-import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { tryReadFile } from './optional-file.js';
 import { packageRoot } from './package-root.js';
 import { shoalVersion } from './version.js';
 
@@ -18,9 +18,5 @@ export function installedBuild(): Build {
 
 /** Written by scripts/bundle.js. */
 function bundleID(): string {
-  try {
-    return readFileSync(join(packageRoot(), 'dist', 'bundle', 'build.txt'), 'utf8').trim();
-  } catch {
-    return '';
-  }
+  return tryReadFile(join(packageRoot(), 'dist', 'bundle', 'build.txt'))?.trim() ?? '';
 }

@@ -17,3 +17,12 @@ export function splitPair(item: string): [string, string] {
 export function compareCodeUnits(a: string, b: string): number {
   return a < b ? -1 : a > b ? 1 : 0;
 }
+
+/** Undefined for what is no JSON. */
+export function tryParseJSON(text: string | undefined): unknown {
+  try {
+    return JSON.parse(text ?? '');
+  } catch {
+    return undefined;
+  }
+}

@@ -1,3 +1,5 @@
+import { tryParseJSON } from '../../model/text.js';
+
 /**
  * A request's target with other values for one of its filters; none removes it. Unchanged if it has no such filter, or filters of which the engine
  * says what is wrong with them.
@@ -9,12 +11,7 @@ export async function changeFilter(
 ): Promise<string> {
   const [path, search] = target.split(/\?(.*)/s);
   const query = new URLSearchParams(search);
-  let filters: Record<string, unknown> | null;
-  try {
-    filters = JSON.parse(query.get('filters') || '{}');
-  } catch {
-    return target;
-  }
+  const filters = tryParseJSON(query.get('filters') || '{}') as Record<string, unknown> | null | undefined;
   const given = filters?.[name];
   if (typeof given !== 'object' || given === null) return target;
   // Engines take `["a"]` and `{"a":true}`, but only one of the forms for all filters of a request.

@@ -9,6 +9,7 @@ import { labelWarnings } from '../../model/labels/label-warnings.js';
 import { encryptionUnsupportedReason, requestsEncryption } from '../../model/network/encrypted-networks.js';
 import { driverOf, isOnNodesLink, isPerNode } from '../../model/network/per-node-networks.js';
 import { checkTunnelOverlap } from '../../model/network/tunnel-subnet.js';
+import { tryParseJSON } from '../../model/text.js';
 import type { IPAMOptions, Network, NetworkInit, NetworkSpec } from '../../model/types.js';
 import { validateNetworkSpec } from '../../model/validate/network.js';
 import type { View } from '../../store/view.js';
@@ -63,7 +64,7 @@ interface EngineNetwork {
 
 async function create(api: Api, context: RequestContext): Promise<void> {
   const body = await readBody(api, context);
-  const request = withClusterDriver(parseBody(body));
+  const request = withClusterDriver(tryParseJSON(body.toString('utf8'))); // the engine rejects what is no JSON, with its own message
   if (!requestsClusterNetwork(request)) return proxyRequest(api, context, api.engines.local, body);
   requireManager(api);
   const spec = networkSpecFromJSON(request);
@@ -148,14 +149,6 @@ async function verify(api: Api, context: RequestContext): Promise<void> {
     Differences: differences,
     Delays: { Count: delays.count, Median: Math.round(delays.median_ms), Max: Math.round(delays.max_ms) },
   });
-}
-
-function parseBody(body: Buffer): unknown {
-  try {
-    return JSON.parse(body.toString('utf8'));
-  } catch {
-    return undefined; // the engine rejects it with its own message
-  }
 }
 
 async function list(api: Api, context: RequestContext): Promise<void> {

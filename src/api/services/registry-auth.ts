@@ -1,6 +1,7 @@
 import { ShoalError } from '../../model/errors.js';
 import { openCanariesOf } from '../../model/service/canary-status.js';
 import { registryOf } from '../../model/service/image-name.js';
+import { tryParseJSON } from '../../model/text.js';
 import type { Service, ServiceSpec } from '../../model/types.js';
 import type { RequestContext } from '../http/request-context.js';
 
@@ -11,12 +12,8 @@ import type { RequestContext } from '../http/request-context.js';
 export function receivedRegistryAuth({ request }: RequestContext): string {
   const header = request.headers['x-registry-auth'] ?? '';
   if (typeof header !== 'string' || !/^[\w+/=-]+$/.test(header)) return '';
-  try {
-    const login: unknown = JSON.parse(Buffer.from(header, 'base64').toString('utf8'));
-    return typeof login === 'object' && login !== null && Object.keys(login).length > 0 ? header : '';
-  } catch {
-    return '';
-  }
+  const login = tryParseJSON(Buffer.from(header, 'base64').toString('utf8'));
+  return typeof login === 'object' && login !== null && Object.keys(login).length > 0 ? header : '';
 }
 
 /**

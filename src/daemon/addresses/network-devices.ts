@@ -1,4 +1,5 @@
-import { readFileSync, readlinkSync } from 'node:fs';
+import { readlinkSync } from 'node:fs';
+import { tryReadFile } from '../../model/optional-file.js';
 
 /** Distinguishes the machine's own network devices from those of containers and VPNs. */
 export interface NetworkDevices {
@@ -19,11 +20,7 @@ export const systemDevices: NetworkDevices = {
   },
   defaultRouteDevice(family) {
     const file = family === 'IPv4' ? '/proc/net/route' : '/proc/net/ipv6_route';
-    try {
-      return parseDefaultRouteDevice(readFileSync(file, 'utf8'), family);
-    } catch {
-      return undefined;
-    }
+    return parseDefaultRouteDevice(tryReadFile(file) ?? '', family);
   },
 };
 

@@ -1,5 +1,7 @@
-import { readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { tryReadFile } from '../../model/optional-file.js';
+import { tryParseJSON } from '../../model/text.js';
 import type { HostLayout } from '../layout.js';
 import { isProcessAlive, type ProcessIdentity } from '../processes.js';
 import type { HostOptions } from './host.js';
@@ -34,11 +36,7 @@ export abstract class BaseHost {
 
   /** The host's process, saved for later `shoal lab` commands; undefined when it is not running. */
   protected savedProcess(): ProcessIdentity | undefined {
-    try {
-      return JSON.parse(readFileSync(this.processFile, 'utf8'));
-    } catch {
-      return undefined;
-    }
+    return tryParseJSON(tryReadFile(this.processFile)) as ProcessIdentity | undefined;
   }
 
   protected saveProcess(identity: ProcessIdentity): void {

@@ -1,6 +1,8 @@
-import { mkdirSync, readFileSync, rmSync } from 'node:fs';
+import { mkdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { ShoalError } from '../../model/errors.js';
+import { tryReadFile } from '../../model/optional-file.js';
+import { tryParseJSON } from '../../model/text.js';
 import { answersPing } from '../http.js';
 import type { HostLayout } from '../layout.js';
 import { findProcess, identifyProcess, isProcessAlive, type ProcessIdentity, signalProcess } from '../processes.js';
@@ -137,10 +139,6 @@ export async function removeNodeContainers(stateDirectory: string, engineSocket:
 }
 
 function readNodeID(stateDirectory: string): string | undefined {
-  try {
-    const { nodeID } = JSON.parse(readFileSync(join(stateDirectory, 'node.json'), 'utf8')) as { nodeID?: unknown };
-    return typeof nodeID === 'string' ? nodeID : undefined;
-  } catch {
-    return undefined;
-  }
+  const { nodeID } = (tryParseJSON(tryReadFile(join(stateDirectory, 'node.json'))) ?? {}) as { nodeID?: unknown };
+  return typeof nodeID === 'string' ? nodeID : undefined;
 }

@@ -2,6 +2,7 @@ import { createCipheriv, createDecipheriv, randomBytes, scrypt } from 'node:cryp
 import { promisify } from 'node:util';
 import { deflateRaw, inflateRaw } from 'node:zlib';
 import { ShoalError } from '../../model/errors.js';
+import { tryParseJSON } from '../../model/text.js';
 
 // A backup: one line of JSON that anybody can read, then the cluster's state as a snapshot of the store, in encrypted frames. Each frame is its length
 // (four bytes) and the compressed data, encrypted with AES-256-GCM. The key follows from the passphrase and the header's salt, the nonce from the
@@ -120,12 +121,7 @@ class StreamReader {
 function parseHeader(line: Buffer | undefined): BackupHeader & { salt: string } {
   const notOurs = new ShoalError('invalid-argument', 'this file is not a backup of a Shoal cluster');
   if (line === undefined) throw notOurs;
-  let fields: Record<string, unknown>;
-  try {
-    fields = JSON.parse(line.toString('utf8')) as Record<string, unknown>;
-  } catch {
-    throw notOurs;
-  }
+  const fields = tryParseJSON(line.toString('utf8')) as Record<string, unknown> | undefined;
   if (typeof fields?.shoalBackup !== 'number') throw notOurs;
   const header = fields as unknown as BackupHeader & { shoalBackup: number; salt: string };
   if (header.shoalBackup > format) {

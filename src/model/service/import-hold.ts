@@ -1,3 +1,5 @@
+import { tryParseJSON } from '../text.js';
+
 /**
  * Holds imported services back: at first no node satisfies it. Their owner removes it from a service, or gives the label to a node, which then may run all of
  * them.
@@ -9,9 +11,5 @@ export const takeoverLabel = 'shoal.takeover';
 
 /** Whether a takeover limits the hosts of the service with these labels. A label that is not as a takeover writes it limits nothing. */
 export function hasTakeoverLimit(labels: Readonly<Record<string, string>>): boolean {
-  try {
-    return Array.isArray(JSON.parse(labels[takeoverLabel] ?? '{}')?.hosts);
-  } catch {
-    return false;
-  }
+  return Array.isArray((tryParseJSON(labels[takeoverLabel]) as { hosts?: unknown } | null | undefined)?.hosts);
 }

@@ -3,6 +3,7 @@ import { delimiter, join } from 'node:path';
 import { StringDecoder } from 'node:string_decoder';
 import { Limiter } from '../../model/async/limiter.js';
 import { messageOf, ShoalError } from '../../model/errors.js';
+import { tryReadFile } from '../../model/optional-file.js';
 import { type BackgroundCommand, type BackgroundCommandEvents, startInBackground } from './background-command.js';
 import { PersistentShell } from './persistent-shell.js';
 
@@ -174,13 +175,8 @@ export function createTools(env: NodeJS.ProcessEnv): KernelTools {
 
     hasDevice: (name) => existsSync(`/sys/class/net/${name}`),
 
-    legacyTables: (family) => {
-      try {
-        return readFileSync(`/proc/net/${family}_tables_names`, 'utf8').split('\n');
-      } catch {
-        return []; // a kernel without them
-      }
-    },
+    // A kernel without them has no such file.
+    legacyTables: (family) => tryReadFile(`/proc/net/${family}_tables_names`)?.split('\n') ?? [],
   };
 }
 
@@ -202,9 +198,5 @@ export async function writeSysctl(root: string, path: string, value: string): Pr
 
 /** A value below `root`; undefined if it does not exist. */
 export function readSysctl(root: string, path: string): string | undefined {
-  try {
-    return readFileSync(join(root, path), 'utf8').trim();
-  } catch {
-    return undefined;
-  }
+  return tryReadFile(join(root, path))?.trim();
 }

@@ -1,4 +1,4 @@
-import { readFileSync } from 'node:fs';
+import { tryReadFile } from '../../model/optional-file.js';
 
 const shareOfPort = 0.8;
 
@@ -92,10 +92,6 @@ export class DescriptorBudget {
 
 /** How many descriptors this process may open. If that is unknown: 1024, the lowest usual limit. */
 export function descriptorLimit(): number {
-  try {
-    const line = /^Max open files\s+(\d+|unlimited)/m.exec(readFileSync('/proc/self/limits', 'utf8'));
-    return line?.[1] === undefined ? 1024 : line[1] === 'unlimited' ? 2 ** 20 : Number(line[1]);
-  } catch {
-    return 1024;
-  }
+  const line = /^Max open files\s+(\d+|unlimited)/m.exec(tryReadFile('/proc/self/limits') ?? '');
+  return line?.[1] === undefined ? 1024 : line[1] === 'unlimited' ? 2 ** 20 : Number(line[1]);
 }

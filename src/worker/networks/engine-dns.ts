@@ -2,6 +2,7 @@
 
 import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { tryParseJSON } from '../../model/text.js';
 import { type ResolverSettings, readResolvConf } from '../../network/dns/resolv-conf.js';
 
 /** A container's own settings come first, then the engine's, then the host's; each of the three lists by itself. */
@@ -66,11 +67,7 @@ function flagValues(args: readonly string[], flag: string): string[] {
 
 /** Empty for a file that is missing, or that the engine cannot have started with. */
 function parseConfig(text: string): Record<string, unknown> {
-  try {
-    return { ...JSON.parse(text.replace(/^\uFEFF/, '')) };
-  } catch {
-    return {};
-  }
+  return { ...(tryParseJSON(text.replace(/^\uFEFF/, '')) as object | undefined) };
 }
 
 const stringsIn = (value: unknown): string[] =>

@@ -3,6 +3,7 @@ import type { Duplex, Readable } from 'node:stream';
 import { parseJSON, stringifyJSON } from '../../../model/encoding/exact-json.js';
 import { withExactIntegers, withRoundedIntegers } from '../../../model/encoding/int64.js';
 import type { ErrorCode } from '../../../model/errors.js';
+import { tryParseJSON } from '../../../model/text.js';
 import { CliError, DaemonError, DaemonUnreachableError } from '../errors.js';
 import type { ClientTLS } from './client-tls.js';
 import { defaultPorts, parseHost } from './host-address.js';
@@ -204,15 +205,8 @@ async function readBody(response: IncomingMessage, host: string): Promise<string
 
 function errorFrom(response: Response, body: string): DaemonError {
   const status = response.statusCode ?? 500;
-  let message = body.trim();
-  let code: ErrorCode | undefined;
-  try {
-    const parsed = JSON.parse(body) as { message?: unknown; code?: ErrorCode };
-    if (typeof parsed.message === 'string') message = parsed.message;
-    code = parsed.code;
-  } catch {
-    // not an error of the API: show the body
-  }
+  const { message: given, code } = (tryParseJSON(body) ?? {}) as { message?: unknown; code?: ErrorCode };
+  let message = typeof given === 'string' ? given : body.trim(); // not an error of the API: show the body
   if (message === '') message = `${status} ${response.statusMessage ?? ''}`.trim();
   const error = new DaemonError(status, message, `Error response from daemon: ${withShoalCommands(message)}`);
   return Object.assign(error, { code });

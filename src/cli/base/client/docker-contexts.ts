@@ -1,5 +1,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { tryReadFile } from '../../../model/optional-file.js';
+import { tryParseJSON } from '../../../model/text.js';
 import { fileErrorMessage } from '../../../model/text-files.js';
 import { CliError } from '../errors.js';
 import type { ClientTLS } from './client-tls.js';
@@ -14,11 +16,7 @@ export interface Endpoint {
 
 /** The name that `docker context use` chose; '' for none. A config.json that cannot be read has none, as in Docker. */
 export function currentContextName(folder: string): string {
-  try {
-    return configText(JSON.parse(readFileSync(join(folder, 'config.json'), 'utf8')), 'currentContext');
-  } catch {
-    return '';
-  }
+  return configText(tryParseJSON(tryReadFile(join(folder, 'config.json'))), 'currentContext');
 }
 
 /** Undefined if there is no such context. Throws `CliError` if its files are damaged. */
@@ -27,7 +25,7 @@ export function readContext(folder: string, name: string): Endpoint | undefined 
   const path = join(folder, 'contexts', 'meta', id, 'meta.json');
   const text = readContextFile(name, path);
   if (text === undefined) return undefined;
-  const endpoint = configField(configField(parseOrUndefined(text), 'Endpoints'), 'docker');
+  const endpoint = configField(configField(tryParseJSON(text), 'Endpoints'), 'docker');
   const host = configText(endpoint, 'Host');
   if (host === '') throw new CliError(`context ${JSON.stringify(name)}: ${path} names no Docker endpoint`);
   const [ca, cert, key] = ['ca.pem', 'cert.pem', 'key.pem'].map((file) =>
@@ -44,13 +42,5 @@ function readContextFile(name: string, path: string): string | undefined {
     return readFileSync(path, 'utf8');
   } catch (error) {
     throw new CliError(`context ${JSON.stringify(name)}: ${fileErrorMessage(path, error)}`, { cause: error });
-  }
-}
-
-function parseOrUndefined(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    return undefined;
   }
 }

@@ -1,5 +1,6 @@
 import { parseJSONValue } from '../../labels/label-values.js';
 import { splitWords } from '../../shell-words.js';
+import { tryParseJSON } from '../../text.js';
 
 /** A command that runs in a task's container after its start, or before its stop. */
 export interface ContainerHook {
@@ -23,11 +24,7 @@ export function parseHooks(text: string): ContainerHook[] {
 }
 
 function isJSON(text: string): boolean {
-  try {
-    return typeof JSON.parse(text) === 'object';
-  } catch {
-    return false;
-  }
+  return typeof tryParseJSON(text) === 'object';
 }
 
 function hookOf(entry: unknown): ContainerHook {

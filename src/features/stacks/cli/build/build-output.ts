@@ -1,4 +1,5 @@
 import { decode } from '../../../../model/encoding/codec.js';
+import { tryParseJSON } from '../../../../model/text.js';
 import type { BuildStatus, BuildStep } from '../../../../model/types.js';
 
 interface Message {
@@ -26,12 +27,8 @@ export class BuildOutput {
 
   /** Lines that are no JSON are ignored. */
   add(line: string): void {
-    let message: Message;
-    try {
-      message = JSON.parse(line) as Message;
-    } catch {
-      return;
-    }
+    const message = tryParseJSON(line) as Message | undefined;
+    if (message === undefined) return;
     if (message.error || message.errorDetail)
       this.error = message.errorDetail?.message || message.error || 'no reason given';
     if (typeof message.aux === 'string') this.addStatus(decode('BuildStatus', Buffer.from(message.aux, 'base64')));
