@@ -3,7 +3,7 @@ import type { Duplex } from 'node:stream';
 import type { Clock } from '../../model/async/clock.js';
 import { waitAtMost } from '../../model/async/pause.js';
 import { ShoalError } from '../../model/errors.js';
-import { type Connect, getJSON, openRequest, waitForResponse } from '../engine/engine-request.js';
+import { type Connect, failureMessage, getJSON, openRequest, waitForResponse } from '../engine/engine-request.js';
 
 /** How long a shell has to end after its terminal was hung up, before it is killed. */
 const hangUpTimeout_ms = 2_000;
@@ -178,11 +178,5 @@ async function readText(answer: http.IncomingMessage): Promise<string> {
 }
 
 function engineError(answer: http.IncomingMessage, text: string): ShoalError {
-  let message = text.trim();
-  try {
-    message = String((JSON.parse(text) as { message?: unknown }).message);
-  } catch {
-    // an engine's error is JSON; what is not is shown as it came
-  }
-  return new ShoalError('unavailable', message || `the engine answered ${answer.statusCode}`);
+  return new ShoalError('unavailable', failureMessage(answer, text));
 }

@@ -6,7 +6,7 @@ import { messageOf, ShoalError } from '../../model/errors.js';
 import { isFinal } from '../../model/task/task-states.js';
 import type { Task } from '../../model/types.js';
 import type { ManagerBackend } from '../backend.js';
-import { openRequest, waitForResponse } from '../engine/engine-request.js';
+import { failureMessage, openRequest, waitForResponse } from '../engine/engine-request.js';
 import { type LogMessage, LogParser } from './log-parser.js';
 
 /** What the client asked for, checked. */
@@ -160,9 +160,5 @@ async function responseError(answer: IncomingMessage): Promise<string> {
     text += chunk.toString('utf8');
     if (text.length > 10_000) break;
   }
-  try {
-    return String((JSON.parse(text) as { message?: unknown }).message);
-  } catch {
-    return text.trim() || `the engine answered ${answer.statusCode}`;
-  }
+  return failureMessage(answer, text);
 }
