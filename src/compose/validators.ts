@@ -255,13 +255,13 @@ const pairValue = optional((value, fieldPath) =>
 );
 
 /** A list of `KEY=value` lines or a mapping; null for keys without a value. */
-export function nullableKeyValues(separator = '='): Validator<Map<string, string | null>> {
+export function nullableKeyValues(): Validator<Map<string, string | null>> {
   return (value, fieldPath) => {
     if (!Array.isArray(value))
       return new Map([...mapping(pairValue)(value, fieldPath)].map(([key, one]) => [key, one ?? null]));
     return new Map(
       array(string)(value, fieldPath).map((line): [string, string | null] => {
-        const at = line.indexOf(separator);
+        const at = line.indexOf('=');
         return at < 0 ? [line, null] : [line.slice(0, at), line.slice(at + 1)];
       }),
     );
@@ -269,7 +269,7 @@ export function nullableKeyValues(separator = '='): Validator<Map<string, string
 }
 
 /** Like `nullableKeyValues`, with '' for keys without a value. */
-export function keyValues(separator = '='): Validator<Map<string, string>> {
+export function keyValues(): Validator<Map<string, string>> {
   return (value, fieldPath) =>
-    new Map([...nullableKeyValues(separator)(value, fieldPath)].map(([key, one]) => [key, one ?? '']));
+    new Map([...nullableKeyValues()(value, fieldPath)].map(([key, one]) => [key, one ?? '']));
 }

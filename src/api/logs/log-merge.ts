@@ -13,7 +13,6 @@ interface MergeInput<S> {
   queue: LogMessage[];
   /** When the head of the queue began to wait. */
   since_ms: number;
-  ended: boolean;
   drained: (() => void) | undefined;
 }
 
@@ -35,7 +34,7 @@ export class LogMerge<S> {
 
   /** Adds a log; resolves when it has ended. `batches` must not throw. */
   add(source: S, batches: AsyncIterable<readonly LogMessage[]>): Promise<void> {
-    const slot: MergeInput<S> = { source, queue: [], since_ms: 0, ended: false, drained: undefined };
+    const slot: MergeInput<S> = { source, queue: [], since_ms: 0, drained: undefined };
     this.inputs.add(slot);
     return this.pump(slot, batches);
   }
@@ -57,7 +56,6 @@ export class LogMerge<S> {
       this.wake();
       await drained;
     }
-    slot.ended = true;
     this.inputs.delete(slot);
     this.wake();
   }

@@ -105,15 +105,9 @@ export function matcherOf(removed: readonly PortConfig[]): (port: PortConfig) =>
   return (port) => keys.has(keyOf(port));
 }
 
-/** Removes ports (by target, protocol and mode), then adds others. Throws when two ports use the same published port. */
-export function mergePorts(
-  ports: readonly PortConfig[],
-  removed: readonly PortConfig[] = [],
-  added: readonly PortConfig[] = [],
-): PortConfig[] {
-  const isRemoved = matcherOf(removed);
-  const kept = [...ports.filter((port) => !isRemoved(port)), ...added];
-  const merged = new Map(kept.map((port) => [portKey(port), port]));
+/** The ports in order, each once. Throws when two use the same published port. */
+export function mergePorts(ports: readonly PortConfig[]): PortConfig[] {
+  const merged = new Map(ports.map((port) => [portKey(port), port]));
   const published = new Map<string, PortConfig>();
   for (const port of merged.values()) {
     if (!port.PublishedPort) continue;

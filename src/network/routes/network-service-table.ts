@@ -37,10 +37,6 @@ export class NetworkServiceTable {
     return new Map([...this.entries].map(([id, item]) => [id, serviceWithEndpoints(item)]));
   }
 
-  has(id: string): boolean {
-    return this.entries.has(id);
-  }
-
   hasEndpoints(id: string): boolean {
     return (this.entries.get(id)?.endpoints.size ?? 0) > 0;
   }

@@ -87,8 +87,8 @@ describe('merging lists', () => {
 
   it('rejects two ports with the same published port', () => {
     const [web] = parsePublish('8080:80');
-    assert.throws(() => mergePorts([web!], [], parsePublish('8080:81')), /conflicting port mapping/);
-    assert.deepEqual(mergePorts([web!], [], parsePublish('8080:81/udp')).map(portKey), [
+    assert.throws(() => mergePorts([web!, ...parsePublish('8080:81')]), /conflicting port mapping/);
+    assert.deepEqual(mergePorts([web!, ...parsePublish('8080:81/udp')]).map(portKey), [
       '8080:80/tcp/ingress',
       '8080:81/udp/ingress',
     ]);

@@ -38,9 +38,8 @@ export async function formatList<Row>(
   listing: ListFormat<Row>,
   rows: readonly Row[],
   values: FlagValues,
-  fallback = '',
 ): Promise<string> {
-  const format = values.get(listFormatFlag) ?? fallback;
+  const format = values.get(listFormatFlag) ?? '';
   if (values.get(quietFlag)) {
     if (format === '' || format === 'table') return rows.map((row) => `${listing.id(row)}\n`).join('');
     if (format.startsWith('table ')) return formatWithTemplate(listing, rows, '{{.ID}}');
