@@ -3,10 +3,18 @@ import type { BackupSettings } from '../daemon/scheduled-backups.js';
 import { parseGenericResources } from '../model/node/generic-resources.js';
 import { allowPrivilegedLabel } from '../model/service/container-options/node-requirements.js';
 import type { CommandSpec } from './base/command-line/command.js';
-import { booleanFlag, type FlagValues, listFlag, textFlag, valueFlag } from './base/command-line/flag.js';
+import {
+  booleanFlag,
+  choiceFlag,
+  type FlagValues,
+  integerFlag,
+  listFlag,
+  textFlag,
+  valueFlag,
+} from './base/command-line/flag.js';
 import { CliError } from './base/errors.js';
 import { parseLabel } from './base/output/labels.js';
-import { parseDuration, parseInteger } from './base/output/units.js';
+import { parseDuration } from './base/output/units.js';
 
 const quoted = (value: string) => JSON.stringify(value);
 
@@ -51,16 +59,11 @@ const advertiseFlag = textFlag(
 );
 const publishFlag = textFlag('publish-addr', 'Address to bind published ports to (default all addresses)');
 const planes: readonly DaemonOptions['dataPlane'][] = ['auto', 'kernel', 'user-space'];
-const planeFlag = valueFlag(
+const planeFlag = choiceFlag(
   'data-plane',
-  'string',
   `Load balancer for published ports (${planes.map(quoted).join(', ')}); "auto" prefers the kernel`,
-  (word) => {
-    const plane = planes.find((each) => each === word);
-    if (plane === undefined) throw new Error(`use ${planes.join(', ')}`);
-    return plane;
-  },
-  { defaultText: quoted(defaults.dataPlane), values: planes },
+  planes,
+  defaults.dataPlane,
 );
 const hostnameFlag = textFlag('hostname', "Hostname of the node in the cluster (default the machine's hostname)");
 const labelFlag = listFlag(
@@ -80,15 +83,17 @@ const genericFlag = listFlag(
   'Advertise a user-defined resource ("ssd=3", "gpu=uuid1")',
   (word) => word,
 );
+/** Parses a duration of at least `least` to milliseconds. */
+const atLeast = (least: string) => (word: string) => {
+  const duration_ns = parseDuration(word);
+  if (duration_ns < parseDuration(least)) throw new Error(`at least ${least}`);
+  return duration_ns / 1e6;
+};
 const imageRetentionFlag = valueFlag(
   'image-retention',
   'duration',
   'How long to keep images that the cluster brought to this node, or built, once nothing needs them',
-  (word) => {
-    const retention_ms = parseDuration(word) / 1e6;
-    if (retention_ms < 1_000) throw new Error('at least 1s');
-    return retention_ms;
-  },
+  atLeast('1s'),
   { defaultText: '1h' },
 );
 const eventStoreFlag = textFlag('event-store', 'Redis in which all managers store cluster events (redis://HOST:PORT)', {
@@ -101,20 +106,10 @@ const backupPassphraseFlag = textFlag('backup-passphrase-file', 'File with the p
   kind: 'file',
   values: 'file',
 });
-const backupIntervalFlag = valueFlag(
-  'backup-interval',
-  'duration',
-  'Time between backups',
-  (word) => {
-    const interval_ms = parseDuration(word) / 1e6;
-    if (interval_ms < 60_000) throw new Error('at least 1m');
-    return interval_ms;
-  },
-  { defaultText: '24h' },
-);
-const backupKeepFlag = valueFlag('backup-keep', 'int', 'Number of backups to keep', (word) => parseInteger(word, 1), {
-  defaultText: '7',
+const backupIntervalFlag = valueFlag('backup-interval', 'duration', 'Time between backups', atLeast('1m'), {
+  defaultText: '24h',
 });
+const backupKeepFlag = integerFlag('backup-keep', 'Number of backups to keep', { min: 1, defaultText: '7' });
 const backupCommandFlag = textFlag(
   'backup-command',
   'Program to run with each new backup file, such as to copy it elsewhere',
@@ -140,16 +135,11 @@ function backupSettings(values: FlagValues): BackupSettings | undefined {
   };
 }
 
-const levelFlag = valueFlag(
+const levelFlag = choiceFlag(
   'log-level',
-  'string',
   `Set the logging level (${levels.map(quoted).join(', ')})`,
-  (word) => {
-    const level = levels.find((each) => each === word);
-    if (level === undefined) throw new Error(`use ${levels.join(', ')}`);
-    return level;
-  },
-  { defaultText: quoted(defaults.logLevel), values: levels },
+  levels,
+  defaults.logLevel,
 );
 
 const metricsFlag = textFlag(

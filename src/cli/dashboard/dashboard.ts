@@ -3,20 +3,13 @@ import type { Node } from '../../model/api-types.js';
 import { type Client, createClient } from '../base/client/client.js';
 import { defaultPorts, parseHost } from '../base/client/host-address.js';
 import type { CommandSpec } from '../base/command-line/command.js';
-import { booleanFlag, listFlag, valueFlag } from '../base/command-line/flag.js';
+import { booleanFlag, integerFlag, listFlag } from '../base/command-line/flag.js';
 import { CliError } from '../base/errors.js';
-import { parseInteger } from '../base/output/units.js';
 import { ManagerConnections } from './connection.js';
 import { startLocalServer } from './local-server.js';
 import { hasScreen, openBrowser } from './open-browser.js';
 
-const portFlag = valueFlag(
-  'port',
-  'int',
-  'Port on 127.0.0.1 (default a free one)',
-  (word) => parseInteger(word, 1, 65_535),
-  { short: 'p' },
-);
+const portFlag = integerFlag('port', 'Port on 127.0.0.1 (default a free one)', { min: 1, max: 65_535, short: 'p' });
 const noOpenFlag = booleanFlag('no-open', 'Only print the address, without opening a browser');
 const managerFlag = listFlag(
   'manager',

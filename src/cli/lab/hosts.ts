@@ -4,9 +4,8 @@ import type { Host } from '../../lab/hosts/host.js';
 import { installationVersion, parseInstallation } from '../../lab/hosts/installation.js';
 import { runInteractive } from '../../lab/run.js';
 import type { CommandSpec } from '../base/command-line/command.js';
-import { booleanFlag, valueFlag } from '../base/command-line/flag.js';
+import { booleanFlag, integerFlag } from '../base/command-line/flag.js';
 import { CliError } from '../base/errors.js';
-import { parseInteger } from '../base/output/units.js';
 import { labName, nameFlag, openLab, writeStatus } from './common.js';
 
 export const labDown: CommandSpec = {
@@ -40,15 +39,11 @@ export const labExec: CommandSpec = {
   },
 };
 
-const timesFlag = valueFlag(
-  'times',
-  'int',
-  'Number of requests, each on a new connection',
-  (text) => parseInteger(text, 1, 9999),
-  {
-    defaultText: '1',
-  },
-);
+const timesFlag = integerFlag('times', 'Number of requests, each on a new connection', {
+  min: 1,
+  max: 9999,
+  defaultText: '1',
+});
 
 export const labGet: CommandSpec = {
   usage: '[OPTIONS] URL',

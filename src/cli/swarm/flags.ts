@@ -1,9 +1,9 @@
 import type { SwarmSpec } from '../../model/api-types.js';
 import { defaultClusterPort } from '../../model/node/cluster-port.js';
-import { booleanFlag, type FlagValues, textFlag, valueFlag } from '../base/command-line/flag.js';
+import { booleanFlag, type FlagValues, integerFlag, textFlag, valueFlag } from '../base/command-line/flag.js';
 import { applyLabelFlags, labelFlagsOn } from '../base/command-line/label-flags.js';
 import type { CommandContext } from '../base/context.js';
-import { parseDuration, parseInteger } from '../base/output/units.js';
+import { parseDuration } from '../base/output/units.js';
 import { externalCaFlag, readExternalCAs } from './external-ca.js';
 
 export const availabilities = ['active', 'pause', 'drain'];
@@ -27,41 +27,27 @@ export const certExpiryFlag = valueFlag(
   'cert-expiry',
   'duration',
   'Validity period for node certificates (ns|us|ms|s|m|h)',
-  (word) => parseDuration(word),
-  {
-    defaultText: '2160h0m0s',
-  },
+  parseDuration,
+  { defaultText: '2160h0m0s' },
 );
 const heartbeatFlag = valueFlag(
   'dispatcher-heartbeat',
   'duration',
   'Dispatcher heartbeat period (ns|us|ms|s|m|h)',
-  (word) => parseDuration(word),
-  {
-    defaultText: '5s',
-  },
+  parseDuration,
+  { defaultText: '5s' },
 );
-const maxSnapshotsFlag = valueFlag('max-snapshots', 'uint', 'Number of additional Raft snapshots to retain', (word) =>
-  parseInteger(word, 0),
-);
-const snapshotIntervalFlag = valueFlag(
-  'snapshot-interval',
-  'uint',
-  'Number of log entries between Raft snapshots',
-  (word) => parseInteger(word, 0),
-  {
-    defaultText: '10000',
-  },
-);
-const historyFlag = valueFlag(
-  'task-history-limit',
-  'int',
-  'Task history retention limit',
-  (word) => parseInteger(word, Number.MIN_SAFE_INTEGER),
-  {
-    defaultText: '5',
-  },
-);
+const maxSnapshotsFlag = integerFlag('max-snapshots', 'Number of additional Raft snapshots to retain', {
+  kind: 'uint',
+});
+const snapshotIntervalFlag = integerFlag('snapshot-interval', 'Number of log entries between Raft snapshots', {
+  kind: 'uint',
+  defaultText: '10000',
+});
+const historyFlag = integerFlag('task-history-limit', 'Task history retention limit', {
+  min: Number.MIN_SAFE_INTEGER,
+  defaultText: '5',
+});
 const labelFlags = labelFlagsOn('cluster');
 /** Flags of both `swarm init` and `swarm update`. */
 export const specFlags = [

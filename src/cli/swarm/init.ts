@@ -1,7 +1,6 @@
 import type { CommandSpec } from '../base/command-line/command.js';
-import { booleanFlag, listFlag, valueFlag } from '../base/command-line/flag.js';
+import { booleanFlag, integerFlag, listFlag } from '../base/command-line/flag.js';
 import { CliError } from '../base/errors.js';
-import { parseInteger } from '../base/output/units.js';
 import { externalCaFlag } from './external-ca.js';
 import {
   advertiseFlag,
@@ -20,11 +19,10 @@ import { printUnlockKey } from './unlock.js';
 import { caCertFlag, caKeyFlag, readUserCA } from './user-ca.js';
 
 const forceFlag = booleanFlag('force-new-cluster', 'Force create a new cluster from current state');
-const dataPathPortFlag = valueFlag(
+const dataPathPortFlag = integerFlag(
   'data-path-port',
-  'uint32',
   'Port number to use for data path traffic (1024 - 49151). If no value is set or is set to 0, the default port (4789) is used.',
-  (word) => parseInteger(word, 0, 65535),
+  { kind: 'uint32', max: 65535 },
 );
 const poolFlag = listFlag(
   'default-addr-pool',
@@ -36,13 +34,11 @@ const poolFlag = listFlag(
   { kind: 'ipNetSlice', defaultText: '[]' },
 );
 const defaultSubnetSize = 24;
-const maskFlag = valueFlag(
-  'default-addr-pool-mask-length',
-  'uint32',
-  'default address pool subnet mask length',
-  (word) => parseInteger(word, 0, 2 ** 32 - 1),
-  { defaultText: String(defaultSubnetSize) },
-);
+const maskFlag = integerFlag('default-addr-pool-mask-length', 'default address pool subnet mask length', {
+  kind: 'uint32',
+  max: 2 ** 32 - 1,
+  defaultText: String(defaultSubnetSize),
+});
 
 export const swarmInit: CommandSpec = {
   usage: '[OPTIONS]',

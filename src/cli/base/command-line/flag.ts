@@ -1,4 +1,5 @@
 import { CliError } from '../errors.js';
+import { parseInteger } from '../output/units.js';
 
 /** The objects whose names shells complete. */
 export type NamedObject = 'config' | 'network' | 'node' | 'secret' | 'service' | 'stack' | 'token' | 'volume';
@@ -94,6 +95,25 @@ export function textFlag(
 ): Flag<string> {
   const { kind = 'string', ...rest } = options;
   return { name, kind, usage, parse: (value) => value, ...rest };
+}
+
+/** A whole number from `min` (default 0) to `max`. */
+export function integerFlag(
+  name: string,
+  usage: string,
+  options: FlagOptions<number> & { kind?: string; min?: number; max?: number } = {},
+): Flag<number> {
+  const { kind = 'int', min = 0, max, ...rest } = options;
+  return { name, kind, usage, parse: (word) => parseInteger(word, min, max), ...rest };
+}
+
+/** One of `words`. */
+export function choiceFlag<T extends string>(name: string, usage: string, words: readonly T[], byDefault: T): Flag<T> {
+  const parse = (word: string) => {
+    if (!words.includes(word as T)) throw new Error(`use ${words.join(', ')}`);
+    return word as T;
+  };
+  return { name, kind: 'string', usage, parse, defaultText: `"${byDefault}"`, values: words };
 }
 
 const booleans = new Map([

@@ -1,11 +1,19 @@
-import { booleanFlag, type Flag, listFlag, textFlag, valueFlag } from '../../base/command-line/flag.js';
-import { parseBytes, parseCpus, parseDuration, parseInteger } from '../../base/output/units.js';
+import {
+  booleanFlag,
+  choiceFlag,
+  type Flag,
+  integerFlag,
+  listFlag,
+  textFlag,
+  valueFlag,
+} from '../../base/command-line/flag.js';
+import { parseBytes, parseCpus, parseDuration } from '../../base/output/units.js';
 
 // Flags that are no lists to add to and remove from, shared by `service create` and `service update`.
 // A new one is declared here, added to `scalarFlags`, and applied in apply-flags.ts or apply-container-flags.ts.
 
 const uintFlag = (name: string, usage: string, defaultText?: string) =>
-  valueFlag(name, 'uint', usage, (word) => parseInteger(word, 0), defaultText === undefined ? {} : { defaultText });
+  integerFlag(name, usage, { kind: 'uint', defaultText });
 
 const durationFlag = (name: string, usage: string, defaultText?: string, min_ns = 0) =>
   valueFlag(
@@ -34,19 +42,6 @@ const ratioFlag = (name: string, usage: string) =>
     { defaultText: '0' },
   );
 
-/** A flag with a fixed set of values. */
-const choiceFlag = (name: string, usage: string, words: readonly string[], defaultText: string) =>
-  valueFlag(
-    name,
-    'string',
-    usage,
-    (word) => {
-      if (!words.includes(word)) throw new Error(`use ${words.join(', ')}`);
-      return word;
-    },
-    { defaultText: `"${defaultText}"`, values: words },
-  );
-
 const health_ns_min = 1e6; // minimum of the engine
 
 export const hostname = textFlag('hostname', 'Container hostname');
@@ -66,9 +61,10 @@ export const stopGracePeriod = durationFlag(
 );
 export const isolation = textFlag('isolation', 'Service container isolation mode');
 export const entrypoint = textFlag('entrypoint', 'Overwrite the default ENTRYPOINT of the image', { kind: 'command' });
-export const oomScoreAdj = valueFlag('oom-score-adj', 'int', "Tune host's OOM preferences (-1000 to 1000) ", (word) =>
-  parseInteger(word, -1000, 1000),
-);
+export const oomScoreAdj = integerFlag('oom-score-adj', "Tune host's OOM preferences (-1000 to 1000) ", {
+  min: -1000,
+  max: 1000,
+});
 export const credentialSpec = valueFlag(
   'credential-spec',
   'credential-spec',
@@ -91,9 +87,7 @@ export const logOpt = listFlag('log-opt', 'Logging driver options', (word) => wo
 export const health = {
   cmd: textFlag('health-cmd', 'Command to run to check health'),
   interval: durationFlag('health-interval', 'Time between running the check (ms|s|m|h)', undefined, health_ns_min),
-  retries: valueFlag('health-retries', 'int', 'Consecutive failures needed to report unhealthy', (word) =>
-    parseInteger(word, 0, 2 ** 31 - 1),
-  ),
+  retries: integerFlag('health-retries', 'Consecutive failures needed to report unhealthy', { max: 2 ** 31 - 1 }),
   startInterval: durationFlag(
     'health-start-interval',
     'Time between running the check during the start period (ms|s|m|h)',
@@ -120,9 +114,7 @@ const bytesFlag = (name: string, usage: string) => valueFlag(name, 'bytes', usag
 export const limits = {
   NanoCPUs: cpusFlag('limit-cpu', 'Limit CPUs'),
   MemoryBytes: bytesFlag('limit-memory', 'Limit Memory'),
-  Pids: valueFlag('limit-pids', 'int', 'Limit maximum number of processes (default 0 = unlimited)', (word) =>
-    parseInteger(word, 0),
-  ),
+  Pids: integerFlag('limit-pids', 'Limit maximum number of processes (default 0 = unlimited)'),
 };
 export const reservations = {
   NanoCPUs: cpusFlag('reserve-cpu', 'Reserve CPUs'),

@@ -1,22 +1,17 @@
 import type { CommandSpec } from '../../../cli/base/command-line/command.js';
-import { valueFlag } from '../../../cli/base/command-line/flag.js';
+import { integerFlag } from '../../../cli/base/command-line/flag.js';
 import { dryRunFlag } from '../../../cli/base/output/dry-run.js';
-import { parseInteger } from '../../../cli/base/output/units.js';
 import { checkStackName } from '../../../compose/names.js';
 import { detachFlag, followDeployment, noProgressFlag, timeoutFlag } from './apply/follow.js';
 import { previewsOf } from './apply/preview.js';
 import { getHistory, sendDeployment, tryDeployment } from './apply/send.js';
 import { printObjects } from './diff.js';
 
-const toFlag = valueFlag(
-  'to',
-  'uint',
-  'Number of the deployment in "shoal stack history"',
-  (text) => parseInteger(text, 1),
-  {
-    defaultText: 'the one before the last',
-  },
-);
+const toFlag = integerFlag('to', 'Number of the deployment in "shoal stack history"', {
+  kind: 'uint',
+  min: 1,
+  defaultText: 'the one before the last',
+});
 
 export const stackRollback: CommandSpec = {
   usage: '[OPTIONS] STACK',
