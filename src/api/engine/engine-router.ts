@@ -59,8 +59,6 @@ function openConnections(nodeID: string, connect: Connect, streams: Connect, clo
  */
 export class EngineRouter {
   readonly local: EngineConnections;
-  private readonly backend: Backend;
-  private readonly clock: Clock;
   private readonly remote = new Map<string, EngineConnections>();
   private readonly nodeOfExec = new Map<string, string>();
   /** As reported by nodes. If two tasks claim the same container, one report is false, so requests for that id are routed to neither. */
@@ -70,9 +68,10 @@ export class EngineRouter {
   private indexReady: Promise<void> = Promise.resolve();
   private unwatch: (() => void) | undefined;
 
-  constructor(backend: Backend, clock: Clock) {
-    this.backend = backend;
-    this.clock = clock;
+  constructor(
+    private readonly backend: Backend,
+    private readonly clock: Clock,
+  ) {
     this.local = openConnections(
       '',
       () => backend.connectEngine(),

@@ -17,16 +17,14 @@ export interface EnginePing {
 
 /** An engine's API version and the rest of its ping, refreshed on demand. */
 export class EngineVersion {
-  private readonly connect: Connect;
-  private readonly clock: Clock;
   private last: EnginePing | undefined;
   private lastAt_ms = 0;
   private pending: Promise<EnginePing> | undefined;
 
-  constructor(connect: Connect, clock: Clock) {
-    this.connect = connect;
-    this.clock = clock;
-  }
+  constructor(
+    private readonly connect: Connect,
+    private readonly clock: Clock,
+  ) {}
 
   /** The last response; undefined before the first one. */
   get lastPing(): EnginePing | undefined {

@@ -3,11 +3,7 @@ import type { RequestContext } from './request-context.js';
 
 /** The `filters` query parameter: values by the filter's name. A name with several values matches any of them. */
 export class Filters {
-  private readonly values: ReadonlyMap<string, readonly string[]>;
-
-  constructor(values: ReadonlyMap<string, readonly string[]>) {
-    this.values = values;
-  }
+  constructor(private readonly values: ReadonlyMap<string, readonly string[]>) {}
 
   /** Whether the filter has a value: without one it is as if it were not given. */
   has(name: string): boolean {

@@ -21,16 +21,14 @@ interface MergeInput<S> {
  * that a quiet log does not delay the others for longer. Each log is read only as fast as the merged log is consumed.
  */
 export class LogMerge<S> {
-  private readonly clock: Clock;
-  private readonly timeout_ms: number;
   private readonly inputs = new Set<MergeInput<S>>();
   private isClosed = false;
   private wake: () => void = () => undefined;
 
-  constructor(clock: Clock, timeout_ms: number) {
-    this.clock = clock;
-    this.timeout_ms = timeout_ms;
-  }
+  constructor(
+    private readonly clock: Clock,
+    private readonly timeout_ms: number,
+  ) {}
 
   /** Adds a log; resolves when it has ended. `batches` must not throw. */
   add(source: S, batches: AsyncIterable<readonly LogMessage[]>): Promise<void> {

@@ -27,10 +27,6 @@ const retry_ms = 1_000;
 /** The log of one task, from the engine that has its container. */
 export class TaskLog {
   readonly taskID: string;
-  private readonly manager: ManagerBackend;
-  private readonly clock: Clock;
-  private readonly options: LogQuery;
-  private readonly onFailure: (nodeID: string, reason: string) => void;
   private request: { destroy(): void } | undefined;
   private isStopped = false;
   private lastTimestamp = '';
@@ -39,16 +35,12 @@ export class TaskLog {
 
   constructor(
     task: Task,
-    manager: ManagerBackend,
-    clock: Clock,
-    options: LogQuery,
-    onFailure: (nodeID: string, reason: string) => void,
+    private readonly manager: ManagerBackend,
+    private readonly clock: Clock,
+    private readonly options: LogQuery,
+    private readonly onFailure: (nodeID: string, reason: string) => void,
   ) {
     this.taskID = task.ID;
-    this.manager = manager;
-    this.clock = clock;
-    this.options = options;
-    this.onFailure = onFailure;
   }
 
   stop(): void {

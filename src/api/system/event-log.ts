@@ -4,17 +4,15 @@ import type { ManagerBackend } from '../backend.js';
 
 /** Stores and publishes the cluster's events while this node is a manager. */
 export class EventLog {
-  private readonly now: () => number;
-  private readonly newHistory: () => EventStore;
   private readonly listeners = new Set<(event: ClusterEvent) => void>();
   private manager: ManagerBackend | undefined;
   private history: EventStore | undefined;
   private unwatch: (() => void) | undefined;
 
-  constructor(now: () => number, newHistory: () => EventStore = () => new MemoryEventStore()) {
-    this.now = now;
-    this.newHistory = newHistory;
-  }
+  constructor(
+    private readonly now: () => number,
+    private readonly newHistory: () => EventStore = () => new MemoryEventStore(),
+  ) {}
 
   /** Subscribes to this node's manager after it started, or unsubscribes after it stopped. */
   attachTo(manager: ManagerBackend | undefined): void {
