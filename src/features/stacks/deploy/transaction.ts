@@ -1,3 +1,4 @@
+import { createHash } from 'node:crypto';
 import { actorOf } from '../../../api/access/restricted-backend.js';
 import { type Api, type RequestContext, requireManager } from '../../../api/http/request-context.js';
 import { awaitAttachable } from '../../../api/networks/networks.js';
@@ -5,7 +6,7 @@ import { isDryRun } from '../../../api/objects/dry-run.js';
 import { propose } from '../../../api/objects/propose.js';
 import { complete } from '../../../model/encoding/codec.js';
 import { codeOf, messageOf, ShoalError } from '../../../model/errors.js';
-import type { DeployRequest, DeployResult, OperationInit } from '../../../model/types.js';
+import type { DeployRequest, DeployResult, DeployStep, OperationInit } from '../../../model/types.js';
 import { fail } from '../../../model/validate/check.js';
 import { encodeTransaction } from '../../../store/transaction-codec.js';
 import type { View } from '../../../store/view.js';
@@ -29,7 +30,7 @@ export async function transact(
   api: Api,
   context: RequestContext,
   stack: string,
-  { RequestID, User }: Pick<DeployRequest, 'RequestID' | 'User'>,
+  { RequestID, User, Fingerprint: agreed }: Pick<DeployRequest, 'RequestID' | 'User' | 'Fingerprint'>,
   wantedIn: (view: View) => WantedStack,
 ): Promise<DeployResult> {
   for (const [field, text] of Object.entries({ RequestID, User })) checkShortText(field, text);
@@ -44,6 +45,9 @@ export async function transact(
     rehearsal.begin(view, wanted.rollsBackTo === 0 ? undefined : wanted.services);
     const history = new HistoryWriter(rehearsal, stack, api.random);
     const decided = await decideSteps(rehearsal, stack, wanted);
+    const Fingerprint = fingerprintOf(decided.steps);
+    if (agreed !== '' && agreed !== Fingerprint)
+      throw new ShoalError('conflict', `nothing of stack ${stack} was deployed: it has changed since the dry run`);
     const result = { Number: 0, RolledBackTo: wanted.rollsBackTo, Steps: decided.steps };
     let operations: OperationInit[] = [];
     if (decided.steps.some(({ Action }) => Action !== 'none')) {
@@ -52,8 +56,9 @@ export async function transact(
       checkDeploymentSize(stack, encodeTransaction({ Operations: operations }).length + envelope_bytes);
       result.Number = entry.number;
     }
-    if (isDryRun(context)) return { ...result, Steps: await previewSteps(api, rehearsal, operations, result.Steps) };
-    if (operations.length === 0) return result;
+    if (isDryRun(context))
+      return { ...result, Fingerprint, Steps: await previewSteps(api, rehearsal, operations, result.Steps) };
+    if (operations.length === 0) return complete('DeployResult', result);
     try {
       await propose(api, manager, operations);
     } catch (thrown) {
@@ -63,8 +68,16 @@ export async function transact(
       throw new ShoalError('conflict', `nothing of stack ${stack} was deployed: ${reason}`);
     }
     for (const { Network } of operations) if (Network?.Spec?.Attachable) await awaitAttachable(api, Network.ID!);
-    return result;
+    return complete('DeployResult', result);
   }
+}
+
+/** Without IDs, which each rehearsal draws anew for what it creates. */
+function fingerprintOf(steps: readonly DeployStep[]): string {
+  const changes = steps
+    .filter(({ Action }) => Action !== 'none')
+    .map(({ Kind, Name, Action, Changes }) => [Kind, Name, Action, Changes]);
+  return createHash('sha256').update(JSON.stringify(changes)).digest('hex');
 }
 
 /** Time and actor of a transaction. */

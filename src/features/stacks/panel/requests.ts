@@ -17,7 +17,7 @@ export interface TriedChange {
   result: ShownResult;
   /** Tries it again, on the cluster as it is now. */
   repeat(): Promise<TriedChange>;
-  /** May be called again after an error: the change is made once. */
+  /** May be called again after an error: the change is made once. Refused with `conflict` if it is no longer what the dry run has found. */
   apply(): Promise<ShownResult>;
 }
 
@@ -25,9 +25,11 @@ export interface TriedChange {
 export async function tryChange(stack: string, part: 'compose' | 'rollback', body: object): Promise<TriedChange> {
   const path = stackPath(stack, part);
   const RequestID = crypto.getRandomValues(new Uint32Array(4)).join('-');
+  const result = await requestJSON<ShownResult>('POST', `${path}?dryRun=true`, { body });
   return {
-    result: await requestJSON<ShownResult>('POST', `${path}?dryRun=true`, { body }),
+    result,
     repeat: () => tryChange(stack, part, body),
-    apply: () => requestJSON<ShownResult>('POST', path, { body: { ...body, RequestID } }),
+    apply: () =>
+      requestJSON<ShownResult>('POST', path, { body: { ...body, RequestID, Fingerprint: result.Fingerprint } }),
   };
 }

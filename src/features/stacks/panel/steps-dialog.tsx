@@ -2,6 +2,7 @@ import { useState } from 'preact/hooks';
 import { announce } from '../../../dashboard/components/announcer.js';
 import { Dialog } from '../../../dashboard/components/dialog.js';
 import { Status, type Tone } from '../../../dashboard/components/status.js';
+import { ApiError } from '../../../dashboard/data/api.js';
 import { PreviewDetails } from '../../../dashboard/service/changes/preview-details.js';
 import { imageLabel } from '../../../model/service/stack-label.js';
 import type { ShownResult, TriedChange } from './requests.js';
@@ -18,10 +19,6 @@ const actions: Readonly<Record<string, readonly [string, Tone]>> = {
 };
 
 const isChange = ({ Action }: ShownStep) => Action !== 'none' && Action !== 'affect';
-
-/** What users determine of a dry run; where tasks go may differ from one moment to the next. */
-const essenceOf = ({ Steps = [] }: ShownResult) =>
-  JSON.stringify(Steps.filter(isChange).map(({ Kind, Name, Action, Changes }) => [Kind, Name, Action, Changes]));
 
 const changedMeanwhile = 'The stack has changed in the meantime. This is what would happen now:';
 
@@ -42,21 +39,21 @@ export function StepsDialog(props: {
   const [problem, setProblem] = useState('');
   const [isSending, setSending] = useState(false);
   const { Steps: steps = [], Warnings: warnings = [] } = tried.result;
+  const applyOrTryAgain = async () => {
+    try {
+      await tried.apply();
+    } catch (error) {
+      if (!(error instanceof ApiError && error.code === 'conflict')) throw error;
+      setTried(await tried.repeat());
+      return setProblem(changedMeanwhile);
+    }
+    announce(`${props.title}: begun`);
+    props.onDone();
+  };
   const apply = async () => {
     setSending(true);
     setProblem('');
-    try {
-      const now = await tried.repeat();
-      if (essenceOf(now.result) === essenceOf(tried.result)) {
-        await tried.apply();
-        announce(`${props.title}: begun`);
-        return props.onDone();
-      }
-      setTried(now);
-      setProblem(changedMeanwhile);
-    } catch (error) {
-      setProblem((error as Error).message);
-    }
+    await applyOrTryAgain().catch((error: Error) => setProblem(error.message));
     setSending(false);
   };
   const isQuiet = ({ Action, Warnings = [] }: ShownStep) => Action === 'none' && Warnings.length === 0;

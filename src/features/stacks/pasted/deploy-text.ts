@@ -20,6 +20,7 @@ export async function deployText(api: Api, context: RequestContext): Promise<voi
   const options = {
     RequestID: body.string('RequestID'),
     User: body.string('User'),
+    Fingerprint: body.string('Fingerprint'),
     Prune: body.boolean('Prune'),
   };
   const read = await readPasted({ stack, compose, variables }, api.clock, context.closed);

@@ -143,6 +143,24 @@ describe('the deployment of a stack', () => {
     assert.deepEqual([images(), api.backend.view.count('Deployment')], [['web:1', 'web:1'], 3]);
   });
 
+  it('makes the changes of the dry run whose fingerprint it has, or none; and so does a rollback', async () => {
+    const agreeTo = async (path: string, body: object) => {
+      const { Fingerprint } = (await api.call('POST', `/shoal/stacks/shop/${path}?dryRun=true`, body)).body;
+      return () => api.call('POST', `/shoal/stacks/shop/${path}`, { ...body, Fingerprint, RequestID: Fingerprint });
+    };
+    for (const version of [1, 2]) assert.equal((await (await agreeTo('deploy', whole(version)))()).status, 200);
+    for (const [path, body] of Object.entries({ deploy: whole(3), rollback: {} })) {
+      const send = await agreeTo(path, body);
+      const before = stored('a');
+      const Spec = { ...before.Spec, Labels: { ...before.Spec!.Labels, [path]: 'of somebody else' } };
+      interfere(1, () => [{ Action: 'update', ID: before.ID, Service: { ...before, Spec } }]);
+      const { status, body: answer } = await send();
+      assert.deepEqual([status, answer.code, images()], [409, 'conflict', ['web:2', 'web:2']]);
+    }
+    const send = await agreeTo('rollback', {});
+    for (const _ of ['first', 'again']) assert.deepEqual([(await send()).status, images()], [200, ['web:1', 'web:1']]);
+  });
+
   describe('by the client', () => {
     const run = (text = 'services: {web: {image: web}}') =>
       cli({ host: `unix://${api.socket}` }, ['stack', 'deploy', '-d', '--resolve-image=never', '-c', '-', 'shop'], {
