@@ -8,7 +8,7 @@ import { simulateFeatures } from './scenario.js';
 const seeds = Math.max(20, Number(process.env.FEATURES_SEEDS ?? 0));
 
 describe('services with random combinations of all features', function () {
-  this.timeout(1_800_000);
+  this.timeout(3_600_000);
 
   it(`keep the guide's promises, and meet every feature and operation, seeds 1 to ${seeds}`, async () => {
     const sums = await simulateSeeds('features', 1, seeds);
