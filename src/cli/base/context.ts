@@ -1,4 +1,6 @@
+import { readFile } from 'node:fs/promises';
 import type { Readable, Writable } from 'node:stream';
+import { setTimeout } from 'node:timers/promises';
 import { type Clock, systemClock } from '../../model/async/clock.js';
 import { chooseEndpoint } from './client/choose-endpoint.js';
 import { type Client, createClient } from './client/client.js';
@@ -49,14 +51,8 @@ export function createContext(host: string | undefined, globalFlags: FlagValues 
       client = createClient(endpoint.host, endpoint.tls, { accessToken: env.SHOAL_TOKEN });
       return client;
     },
-    // Loaded when needed: most commands do without.
-    readFile: async (path) => (await import('node:fs/promises')).readFile(path),
-    async sleep(delay_ms, cancel) {
-      const timers = await import('node:timers/promises');
-      await timers
-        .setTimeout(delay_ms, undefined, cancel === undefined ? {} : { signal: cancel })
-        .catch(() => undefined);
-    },
+    readFile,
+    sleep: (delay_ms, signal) => setTimeout(delay_ms, undefined, { signal }).catch(() => undefined),
     onInterrupt(call) {
       process.on('SIGINT', call);
       return () => process.off('SIGINT', call);

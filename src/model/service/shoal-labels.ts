@@ -1,6 +1,6 @@
 import { type LabelMap, labelRow, reachingNode } from '../labels/label-row.js';
 import { oneOf, refuseValue } from '../labels/label-values.js';
-import { type AddressBlock, contains, formatIP, parseCIDR, parseIP } from '../network/ip.js';
+import { contains, formatIP, parseCIDR, parseIP } from '../network/ip.js';
 import type { PortConfig, ServiceSpec } from '../types.js';
 
 // The labels of a service's balancer and of its published ports. The table of all labels is labels/label-table.ts.
@@ -35,8 +35,7 @@ type PublishedPort = Partial<Pick<PortConfig, 'Protocol' | 'PublishedPort' | 'Ta
 
 const portsPrefix = 'shoal.ports.';
 /** Link-local, multicast and reserved addresses: no service can listen on them. */
-const unusableBlocks = ['fe80::/10', 'ff00::/8', '224.0.0.0/3'];
-let unusable: readonly AddressBlock[] | undefined; // parsed when first needed: most commands never need it
+const unusable = ['fe80::/10', 'ff00::/8', '224.0.0.0/3'].map((cidr) => parseCIDR(cidr)!.block);
 
 /**
  * The labels that can set the addresses at which a port is published, the more specific one first. They name the published port, or the target port
@@ -63,7 +62,6 @@ function parseAddresses(text: string): { text: string; address: string | undefin
 export function parseHostAddress(text: string): string | undefined {
   const plain = text.replace(/^\[(.*)\]$/, '$1').replace(/^::ffff:(?=\d+\.)/i, '');
   const address = parseIP(plain);
-  unusable ??= unusableBlocks.map((cidr) => parseCIDR(cidr)!.block);
   return address === undefined || unusable.some((block) => contains(block, address)) ? undefined : formatIP(address);
 }
 

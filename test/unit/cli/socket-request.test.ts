@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { createServer, type Server } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { requestOnSocket } from '../../../src/cli/base/client/socket-request.js';
+import { createClient } from '../../../src/cli/base/client/client.js';
 
 describe('a request to the daemon’s socket', () => {
   let folder: string;
@@ -27,32 +27,32 @@ describe('a request to the daemon’s socket', () => {
       socket.on('error', () => {});
     });
     await new Promise<void>((resolve) => server!.listen(path, resolve));
-    const request = { method: 'POST', path: '/x?y=1', headers: {}, payload: '{}', timeout_ms };
-    let close = () => {};
+    const client = createClient(`unix://${path}`);
     try {
-      return await requestOnSocket(path, request, (socket) => {
-        close = () => socket.destroy();
-      });
+      return await client.post('/x', { query: { y: 1 }, body: {}, timeout_ms });
     } finally {
-      close();
+      client.close();
     }
   };
 
   it('gets the whole answer, in however many parts it comes', async () => {
-    const sized = ['HTTP/1.1 201 Cre', 'ated\r\nContent-Length: 5\r\n\r', '\n{"a"', '}'];
-    assert.deepEqual(await ask(sized), { statusCode: 201, statusMessage: 'Created', body: '{"a"}' });
+    const sized = ['HTTP/1.1 201 Cre', 'ated\r\nContent-Length: 7\r\n\r', '\n{"a"', ':1}'];
+    assert.deepEqual(await ask(sized), { a: 1 });
   });
 
   it('takes an answer without a length as it is when the connection ends', async () => {
-    assert.equal((await ask(['HTTP/1.0 200 OK\r\n\r\nab', 'c'])).body, 'abc');
+    assert.equal(await ask(['HTTP/1.0 200 OK\r\n\r\n"ab', 'c"']), 'abc');
   });
 
   it('fails when the answer is cut off, is none, or does not come', async () => {
-    await assert.rejects(ask(['HTTP/1.1 200 OK\r\nContent-Length: 5\r\n\r\n{"a']), { code: 'ECONNRESET' });
+    await assert.rejects(
+      ask(['HTTP/1.1 200 OK\r\nContent-Length: 5\r\n\r\n{"a']),
+      /closed the connection without a response/,
+    );
     server!.close();
-    await assert.rejects(ask(['HTTP/1.1 200 O']), { code: 'ECONNRESET' });
+    await assert.rejects(ask(['HTTP/1.1 200 O']), /closed the connection without a response/);
     server!.close();
-    await assert.rejects(ask([]), { code: 'ECONNRESET' });
+    await assert.rejects(ask([]), /closed the connection without a response/);
     server!.close();
     await assert.rejects(ask([], { closes: false, timeout_ms: 20 }), /no response/);
   });

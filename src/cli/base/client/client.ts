@@ -7,7 +7,6 @@ import { tryParseJSON } from '../../../model/text.js';
 import { CliError, DaemonError, DaemonUnreachableError } from '../errors.js';
 import type { ClientTLS } from './client-tls.js';
 import { defaultPorts, parseHost } from './host-address.js';
-import { requestOnSocket } from './socket-request.js';
 import type { RemoteProgram } from './ssh/ssh-dialer.js';
 import { socketTransport, sshTransport } from './transport.js';
 
@@ -89,26 +88,11 @@ export function createClient(
     });
   }
 
-  /** Sends a request and reads the whole response. */
-  async function exchange(
-    method: string,
-    path: string,
-    call: RequestOptions = {},
-  ): Promise<Response & { body: string }> {
-    if (!('socketPath' in target) || call.upload !== undefined) {
-      const response = await openRequest(method, path, call);
-      const { statusCode, statusMessage } = response;
-      return { statusCode, statusMessage, body: await readBody(response, host) };
-    }
-    const message = { ...requestMessage(method, path, call), timeout_ms: call.timeout_ms };
-    return requestOnSocket(target.socketPath, message, own).catch((error) => {
-      throw connectionError(host, error);
-    });
-  }
-
-  async function requestJSON<T>(method: string, path: string, call?: RequestOptions): Promise<T> {
-    const response = await exchange(method, path, call);
-    const { body } = response;
+  async function requestJSON<T>(method: string, path: string, call: RequestOptions = {}): Promise<T> {
+    // A new connection to a unix socket costs next to nothing, and a kept one may be closed just as it is used.
+    const once = 'socketPath' in target && call.upload === undefined && { Connection: 'close' };
+    const response = await openRequest(method, path, { ...call, headers: { ...once, ...call.headers } });
+    const body = await readBody(response, host);
     if ((response.statusCode ?? 500) >= 400) throw errorFrom(response, body);
     if (body === '') return undefined as T;
     try {
@@ -159,8 +143,6 @@ export function createClient(
   };
 }
 
-type Response = Pick<IncomingMessage, 'statusCode' | 'statusMessage'>;
-
 function requestMessage(method: string, path: string, call: RequestOptions) {
   const payload = call.body === undefined ? undefined : stringifyJSON(withExactIntegers(call.body));
   return {
@@ -203,7 +185,7 @@ async function readBody(response: IncomingMessage, host: string): Promise<string
   return Buffer.concat(chunks).toString('utf8');
 }
 
-function errorFrom(response: Response, body: string): DaemonError {
+function errorFrom(response: IncomingMessage, body: string): DaemonError {
   const status = response.statusCode ?? 500;
   const { message: given, code } = (tryParseJSON(body) ?? {}) as { message?: unknown; code?: ErrorCode };
   let message = typeof given === 'string' ? given : body.trim(); // not an error of the API: show the body
