@@ -7,3 +7,8 @@ export function countOf(count: number, noun: string, plural = `${noun}s`): strin
 export function shortTime(time: string | undefined): string {
   return (time ?? '').replace(/\.\d+Z$/, 'Z');
 }
+
+/** Without the digest that pins it, which nobody reads. */
+export function shortImage(image: string): string {
+  return image.replace(/(?<=.)@sha256:[0-9a-f]+$/, '');
+}

@@ -220,6 +220,6 @@ function clusterStatus(backend: Backend, { managers, rootCertificateEnd_ms: end_
       isReachable: reachable,
     })),
     ...(end_ms !== undefined && { rootCertificateEnd: new Date(end_ms).toISOString() }),
-    ...(backend.lastBackup && { backup: { ...backend.lastBackup } }),
+    ...(backend.lastBackup && { backup: { time: backend.lastBackup.time } }),
   };
 }

@@ -50,10 +50,6 @@ export interface ServiceRow {
   networks?: readonly string[];
   secrets?: readonly string[];
   configs?: readonly string[];
-  /** What each task reserves. */
-  reservedCPUs?: number;
-  reservedMemory_bytes?: number;
-  update?: { state: string; startedAt?: string };
   /** While they hold up the update. */
   canaries?: { state: string; tasks: readonly string[] } | undefined;
   createdAt: string;
@@ -125,7 +121,7 @@ export interface ClusterStatus {
   /** RFC 3339 */
   rootCertificateEnd?: string;
   /** This manager's scheduled backups, if it makes any; `time` is '' before the first. */
-  backup?: { time: string; failure: string };
+  backup?: { time: string };
 }
 
 /** One line of the stream. */

@@ -1,4 +1,5 @@
 import { isBeingMoved } from '../../manager/reconcile/placement/rebalancing.js';
+import { stateTimeOf } from '../../manager/status/service-slots.js';
 import { levelLabel, shoalVersionOf, versionLabel } from '../../model/feature-level.js';
 import { isEncrypted } from '../../model/network/encrypted-networks.js';
 import { nodeDisplayName } from '../../model/node/node-names.js';
@@ -8,6 +9,7 @@ import { stackLabel } from '../../model/service/stack-label.js';
 import type { ServiceHealth } from '../../model/status/report.js';
 import { isFinal } from '../../model/task/task-states.js';
 import type { Config, Network, Node, Secret, Service, Task } from '../../model/types.js';
+import { shortImage } from '../../model/wording.js';
 import type { ObjectKind, ObjectTypes } from '../../store/kinds.js';
 import type { LiveRows, LiveTable, NetworkRow, NodeRow, ServiceRow, StoredFileRow, TaskRow } from './live-data.js';
 
@@ -68,7 +70,6 @@ function serviceRow(service: Service, health: ServiceHealth): ServiceRow {
   const template = Spec?.TaskTemplate;
   const container = template?.ContainerSpec;
   const { Replicated, ReplicatedJob } = Spec?.Mode ?? {};
-  const reserved = template?.Resources?.Reservations;
   const networks = [...(template?.Networks ?? []), ...(Spec?.Networks ?? [])].map(({ Target }) => Target);
   const mode = serviceMode(Spec?.Mode);
   const canaries = openCanariesOf(service);
@@ -95,13 +96,7 @@ function serviceRow(service: Service, health: ServiceHealth): ServiceRow {
     networks: optionalList([...new Set(networks)]),
     secrets: optionalList((container?.Secrets ?? []).map(({ SecretID }) => SecretID)),
     configs: optionalList((container?.Configs ?? []).map(({ ConfigID }) => ConfigID)),
-    reservedCPUs: reserved?.NanoCPUs ? reserved.NanoCPUs / nano : undefined,
-    reservedMemory_bytes: reserved?.MemoryBytes || undefined,
-    update: health.Update && { state: health.Update.State, startedAt: optional(health.Update.StartedAt) },
-    canaries: canaries && {
-      state: canaries.State,
-      tasks: canaries.TaskIDs,
-    },
+    canaries: canaries && { state: canaries.State, tasks: canaries.TaskIDs },
     createdAt: service.CreatedAt,
     updatedAt: service.UpdatedAt,
     lastChange: service.LastChange ?? undefined,
@@ -118,7 +113,7 @@ function taskRow(task: Task): TaskRow {
     node: optional(task.NodeID),
     state,
     desired: task.DesiredState,
-    since: Status?.AppliedAt || Status?.Timestamp || task.CreatedAt,
+    since: stateTimeOf(task),
     image: optional(shortImage(task.Spec?.ContainerSpec?.Image ?? '')),
     error: optional(Status?.Err),
     isMoved: isBeingMoved(task) || undefined,
@@ -149,11 +144,6 @@ function storedFileRow({ ID, CreatedAt, Spec }: Secret | Config): StoredFileRow 
     createdAt: CreatedAt,
     labels: optionalLabels(Spec?.Labels),
   };
-}
-
-/** Without the digest that pins it. */
-function shortImage(image: string): string {
-  return image.replace(/(?<=.)@sha256:[0-9a-f]+$/, '');
 }
 
 function optional(text: string | undefined): string | undefined {

@@ -69,11 +69,11 @@ const updateWords: Readonly<Record<string, readonly [Tone, string]>> = {
 const rolledBack_ms = 60 * 60 * 1000;
 
 /** What a service's update does, or why the service does not run what it was last told to; nothing after a good one. */
-export function UpdateStatus({ update }: Pick<ServiceRow, 'update'>) {
-  const [tone, words] = updateWords[update?.state ?? ''] ?? [];
+export function UpdateStatus({ health: { Update: update } }: Pick<ServiceRow, 'health'>) {
+  const [tone, words] = updateWords[update?.State ?? ''] ?? [];
   if (update === undefined || tone === undefined) return null;
-  const isOver = update.state === 'rollback_completed';
-  if (isOver && Date.now() - Date.parse(update.startedAt ?? '') > rolledBack_ms) return null;
+  const isOver = update.State === 'rollback_completed';
+  if (isOver && Date.now() - Date.parse(update.StartedAt) > rolledBack_ms) return null;
   return <Status tone={tone}>{words}</Status>;
 }
 

@@ -109,10 +109,10 @@ function ServiceTable({ services }: { services: readonly ServiceRow[] }) {
         {
           title: 'Service',
           sortBy: ({ name }) => name,
-          render: ({ id, name, update }) => (
+          render: ({ id, name, health }) => (
             <span class="name-and-state">
               <a href={pageAddress('services', id)}>{name}</a>
-              <UpdateStatus update={update} />
+              <UpdateStatus health={health} />
             </span>
           ),
         },

@@ -13,7 +13,6 @@ import { ServiceActions } from './changes/service-actions.js';
 import { LogPage } from './logs/log-page.js';
 import { Configuration } from './overview/configuration.js';
 import { ReplicaChart } from './overview/replica-chart.js';
-import { shortImage } from './overview/short-image.js';
 import { Shortages } from './overview/shortages.js';
 import { Slots } from './overview/slots.js';
 import { describeSpecChange } from './overview/spec-change.js';
@@ -86,7 +85,7 @@ function Overview({ service, details }: { service: ServiceRow; details: ServiceO
       <Shortages service={service} />
       <Facts
         facts={[
-          ['Image', <code key="image">{shortImage(service.image)}</code>],
+          ['Image', <code key="image">{service.image}</code>],
           ['Runs as', modes[service.mode]],
           ['Ports', ports],
           [

@@ -2,12 +2,12 @@ import { isPaused, isUpdating } from '../../manager/reconcile/policy.js';
 import {
   failureAwaitingNodes,
   failureAwaitingRestart,
-  hasFailed,
   observedRun,
 } from '../../manager/reconcile/slots/observed-run.js';
 import { forceUpdateOf, withForceUpdate, withRestart } from '../../manager/reconcile/updates/own-changes.js';
 import { complete } from '../../model/encoding/codec.js';
 import { isJob, totalCompletions } from '../../model/service/service-mode.js';
+import { hasTaskFailed } from '../../model/status/rollout.js';
 import { isDesiredUp } from '../../model/task/task-states.js';
 import type { ScheduledRun, ScheduleStatus, Service, Task } from '../../model/types.js';
 import type { View } from '../../store/view.js';
@@ -53,7 +53,7 @@ export function withNextRun(view: View, service: Service, now: number, run: NewR
   }
   // What swarm-cronjob does: the service gets its replicas, and all tasks are replaced.
   // An update stays paused for as long as its version fails.
-  const fails = (task: Task) => task.SpecVersion === service.SpecVersion && hasFailed(task);
+  const fails = (task: Task) => task.SpecVersion === service.SpecVersion && hasTaskFailed(task);
   const isDisproved = isPaused(service.UpdateStatus) && !tasks.some(fails);
   const renewed = tasks.some(isDesiredUp)
     ? withRestart(view, service, 'by its schedule', now)

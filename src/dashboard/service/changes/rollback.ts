@@ -1,8 +1,8 @@
 import type { ServiceRow } from '../../../api/dashboard/live-data.js';
+import { shortImage } from '../../../model/wording.js';
 import type { ClusterState } from '../../data/cluster-state.js';
 import { countOf } from '../../data/format.js';
 import type { ServiceObject } from '../api-objects.js';
-import { shortImage } from '../overview/short-image.js';
 
 /** What going back to the previous specification means: `Roll back to shop/web:2`; '' if there is none. */
 export function rollbackLabel(details: ServiceObject | undefined): string {
@@ -22,7 +22,7 @@ export function rollbackWarning(cluster: ClusterState, service: ServiceRow, deta
     .filter(({ image, state }) => isOtherImage && image === previous && (state === 'failed' || state === 'rejected'));
   const reasons: string[] = [];
   // Any other change of the service removes the state of the rollback.
-  if (service.update?.state.startsWith('rollback')) {
+  if (service.health.Update?.State.startsWith('rollback')) {
     reasons.push(`${service.name} was just rolled back from ${isOtherImage ? previous : 'these settings'}.`);
   }
   if (failures.length > 0) reasons.push(`${countOf(failures.length, 'task')} of ${previous} failed.`);

@@ -27,7 +27,7 @@ interface Action {
   isDangerous?: boolean;
 }
 
-const stateOf = ({ update }: ServiceRow) => update?.state ?? '';
+const stateOf = ({ health }: ServiceRow) => health.Update?.State ?? '';
 
 const isJobRow = ({ mode }: ServiceRow) => mode.endsWith('-job');
 

@@ -6,7 +6,7 @@ import { LastLines } from '../logs/last-lines.js';
 export function Shortages({ service }: { service: ServiceRow }) {
   const { Ready, Desired, Shortages: shortages } = service.health;
   // What an update waits for is said with its progress.
-  const isUpdating = ['updating', 'rollback_started'].includes(service.update?.state ?? '');
+  const isUpdating = ['updating', 'rollback_started'].includes(service.health.Update?.State ?? '');
   if (isUpdating ? shortages.every(({ Remedy }) => Remedy === '') : shortages.length === 0) return null;
   return (
     <section aria-label="Why replicas are missing" class="shortages">

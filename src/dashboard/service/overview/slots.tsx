@@ -11,7 +11,6 @@ import { useCluster } from '../../data/live-connection.js';
 import { pageAddress } from '../../data/route.js';
 import { LastLines } from '../logs/last-lines.js';
 import { ShellButton } from '../shell/shell-dialog.js';
-import { shortImage } from './short-image.js';
 
 /** Slots that are drawn at first: a service may have thousands. */
 const slotsShown = 50;
@@ -90,7 +89,7 @@ function TaskLine(props: { service: ServiceRow; task: TaskRow; isRestart?: boole
         {isFinal(task.state) && ' ago'}
       </span>
       {node && <a href={pageAddress('nodes', node.id)}>{node.name}</a>}
-      {task.image !== undefined && task.image !== service.image && <code>{shortImage(task.image)}</code>}
+      {task.image !== undefined && task.image !== service.image && <code>{task.image}</code>}
       {service.canaries?.tasks.includes(task.id) && <span class="muted">canary</span>}
       {task.isMoved && <span class="muted">{isFinal(task.state) ? 'moved' : 'moves'} to a node with fewer tasks</span>}
       {task.preemptedBy && <span class="muted">made room for {task.preemptedBy}</span>}

@@ -1,5 +1,5 @@
+import { shortImage } from '../../../model/wording.js';
 import type { ServiceObject, SpecObject } from '../api-objects.js';
-import { shortImage } from './short-image.js';
 
 type Part = readonly [name: string, of: (spec: SpecObject) => unknown];
 

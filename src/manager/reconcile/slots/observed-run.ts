@@ -1,5 +1,6 @@
 import { type Explanation, explained, reason, taskFailure } from '../../../model/reasons/reasons.js';
 import { isGlobal } from '../../../model/service/service-mode.js';
+import { hasTaskFailed } from '../../../model/status/rollout.js';
 import { completedSlots, nodesLeftOfRun, slotKeyOf } from '../../../model/task/slot-tasks.js';
 import { stateOrder } from '../../../model/task/task-states.js';
 import type { ScheduledRun, Service, Task } from '../../../model/types.js';
@@ -23,7 +24,7 @@ export function observedRun(service: Service, run: ScheduledRun, tasksOfService:
   if (isReplicatedJob ? completed.size >= run.Completions : left.length === 0)
     return { ...run, State: 'complete', EndedAt };
   if (nodesAwaitedBy(service, tasks).length > 0) return run;
-  const failed = left.findLast(hasFailed) ?? left.at(-1);
+  const failed = left.findLast(hasTaskFailed) ?? left.at(-1);
   if (failed === undefined) return run; // the others of its tasks are still to come
   const { text, reasons } = taskFailure(failed, failed.Status?.Err || failed.Status?.Message || '');
   return { ...run, State: 'failed', EndedAt, Message: text, Reasons: reasons };
@@ -32,11 +33,12 @@ export function observedRun(service: Service, run: ScheduledRun, tasksOfService:
 /** Why the run has failed so far, if all that is left of it is to wait for restarts. */
 export function failureAwaitingRestart(run: ScheduledRun, tasksOfService: Iterable<Task>): Explanation | undefined {
   const tasks = tasksOfRun(run, tasksOfService);
-  const awaitsRestart = (task: Task) => hasFailed(task) || (task.StartAfter !== '' && task.DesiredState === 'ready');
+  const awaitsRestart = (task: Task) =>
+    hasTaskFailed(task) || (task.StartAfter !== '' && task.DesiredState === 'ready');
   const left = tasks.filter(isInProgress);
   if (left.length === 0 || !left.every(awaitsRestart)) return undefined;
   // With a short history the task that failed is gone.
-  const failed = tasks.findLast(hasFailed) ?? left.find(({ Failures }) => Failures.length > 0);
+  const failed = tasks.findLast(hasTaskFailed) ?? left.find(({ Failures }) => Failures.length > 0);
   return failed && taskFailure(failed, failed.Status?.Err || 'a task failed');
 }
 
@@ -61,8 +63,6 @@ function tasksOfRun(run: ScheduledRun, tasksOfService: Iterable<Task>): Task[] {
     run.Iteration === 0 ? Date.parse(CreatedAt) >= startedAt : JobIteration?.Index === run.Iteration,
   );
 }
-
-export const hasFailed = ({ Status }: Task): boolean => Status?.State === 'failed' || Status?.State === 'rejected';
 
 /** Also a task that failed, until it is decided whether another one follows it. */
 function isInProgress({ DesiredState, Status }: Task): boolean {

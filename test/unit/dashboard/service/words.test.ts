@@ -69,7 +69,8 @@ describe('the page of a service says in words', () => {
     const good = task(2, 'failed', { image: 'web:1', desired: 'shutdown' });
     assert.equal(rollbackWarning(clusterOf(service, [good]), service, details), '');
     assert.equal(rollbackWarning(clusterOf(service, [failed, good]), service, details), '1 task of web:2 failed.');
-    const rolledBack = { ...service, update: { state: 'rollback_completed' } };
+    const Update = { State: 'rollback_completed', StartedAt: '', IsByUser: false, Message: '' };
+    const rolledBack = { ...service, health: { ...service.health, Update } };
     assert.equal(
       rollbackWarning(clusterOf(rolledBack, [failed]), rolledBack, details),
       'web was just rolled back from web:2. 1 task of web:2 failed.',
