@@ -52,7 +52,6 @@ export interface ServiceRow {
   configs?: readonly string[];
   /** While they hold up the update. */
   canaries?: { state: string; tasks: readonly string[] } | undefined;
-  createdAt: string;
   updatedAt: string;
   /** By a user; not known of services that were last changed before 0.3.0. */
   lastChange?: UserChange;
@@ -87,7 +86,6 @@ export interface NetworkRow {
   isEncrypted?: boolean;
   isAttachable?: boolean;
   isInternal?: boolean;
-  createdAt: string;
 }
 
 /** A secret or a config, without its value. */
@@ -96,7 +94,6 @@ export interface StoredFileRow {
   name: string;
   stack?: string;
   createdAt: string;
-  labels?: Record<string, string>;
 }
 
 export interface LiveRows {

@@ -97,7 +97,6 @@ function serviceRow(service: Service, health: ServiceHealth): ServiceRow {
     secrets: optionalList((container?.Secrets ?? []).map(({ SecretID }) => SecretID)),
     configs: optionalList((container?.Configs ?? []).map(({ ConfigID }) => ConfigID)),
     canaries: canaries && { state: canaries.State, tasks: canaries.TaskIDs },
-    createdAt: service.CreatedAt,
     updatedAt: service.UpdatedAt,
     lastChange: service.LastChange ?? undefined,
   };
@@ -132,7 +131,6 @@ function networkRow(network: Network): NetworkRow {
     isEncrypted: isEncrypted(network) || undefined,
     isAttachable: Spec?.Attachable || undefined,
     isInternal: Spec?.Internal || undefined,
-    createdAt: network.CreatedAt,
   };
 }
 
@@ -142,7 +140,6 @@ function storedFileRow({ ID, CreatedAt, Spec }: Secret | Config): StoredFileRow 
     name: Spec?.Name ?? '',
     stack: optional(Spec?.Labels[stackLabel]),
     createdAt: CreatedAt,
-    labels: optionalLabels(Spec?.Labels),
   };
 }
 

@@ -25,7 +25,6 @@ const web: ServiceRow = {
   mode: 'replicated',
   replicas: 3,
   health: { ID: 'web', Name: 'web', State: 'running', IsUp: true, Ready: 3, Desired: 3, Shortages: [] },
-  createdAt: since,
   updatedAt: since,
 };
 const task = (slot: number, state: string, more: Partial<TaskRow> = {}): TaskRow => ({
