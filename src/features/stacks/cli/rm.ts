@@ -5,7 +5,7 @@ import { booleanFlag } from '../../../cli/base/command-line/flag.js';
 import type { CommandContext } from '../../../cli/base/context.js';
 import { CliError } from '../../../cli/base/errors.js';
 import { checkStackName, stackFilter } from '../../../compose/names.js';
-import type { Service, Task } from '../../../model/api-types.js';
+import type { Task } from '../../../model/api-types.js';
 import { getStackConfigs, getStackNetworks, getStackSecrets, getStackServices } from './apply/stack-objects.js';
 
 const detachFlag = booleanFlag('detach', 'Do not wait for stack removal', { short: 'd', defaultText: 'true' });
@@ -41,7 +41,11 @@ async function removeStack(context: CommandContext, stack: string): Promise<bool
   }
   const name = ({ Spec }: { Spec?: { Name?: string | undefined } | undefined }) => Spec?.Name ?? '';
   const done = [
-    await removeServices(context, services),
+    await removeAll(
+      context,
+      'service',
+      services.map((one) => [one.ID ?? '', name(one)]),
+    ),
     await removeAll(
       context,
       'secret',
@@ -59,14 +63,6 @@ async function removeStack(context: CommandContext, stack: string): Promise<bool
     ),
   ];
   return done.every(Boolean);
-}
-
-export function removeServices(context: CommandContext, services: readonly Service[]): Promise<boolean> {
-  return removeAll(
-    context,
-    'service',
-    services.map(({ ID, Spec }) => [ID ?? '', Spec?.Name ?? '']),
-  );
 }
 
 async function removeAll(

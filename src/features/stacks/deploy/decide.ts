@@ -3,6 +3,7 @@ import type { DeployStep, NetworkSpec, OperationInit, StackService } from '../..
 import { objectsOfStack } from '../stack-objects.js';
 import { fileSteps, type WantedFile } from './file-steps.js';
 import { mayRunAgain } from './jobs.js';
+import { inOrderOfPorts, releasePorts } from './moved-ports.js';
 import { networkStep } from './network-step.js';
 import type { Rehearsal, Rehearsed } from './rehearsal.js';
 import { removalStep, serviceStep, withFileIDs } from './service-steps.js';
@@ -61,12 +62,15 @@ async function rehearseAll(rehearsal: Rehearsal, stack: string, wanted: WantedSt
     const what = `${existing ? 'update' : 'create'} ${file.kind.toLowerCase()} ${file.spec.Name}`;
     await take(what, [file, existing], () => fileSteps(rehearsal, file, existing));
   }
-  for (const given of wanted.services) {
+  for (const { given, released } of inOrderOfPorts(wanted.services, deployed)) {
     const existing = deployed.get(given.Spec!.Name);
     const service = withFileIDs(view, given);
-    await take(`${existing ? 'update' : 'create'} service ${given.Spec!.Name}`, [service, existing], async () => [
-      await serviceStep(rehearsal, service, existing, wanted.resolvesImages),
-    ]);
+    const what = `${existing ? 'update' : 'create'} service ${given.Spec!.Name}`;
+    await take(what, [service, existing, released], async () => {
+      const step = await serviceStep(rehearsal, service, existing, wanted.resolvesImages);
+      await releasePorts(rehearsal, step.ID, released);
+      return [step];
+    });
   }
   return all;
 }

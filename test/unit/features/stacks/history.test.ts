@@ -114,6 +114,25 @@ describe('the history of a stack', () => {
     assert.ok((await deployer.rollBack('--to=1')).objects.includes('create network shop_default'));
   });
 
+  it('moves a published port to another service, in any order, and back', async () => {
+    const published = () =>
+      cluster
+        .services()
+        .flatMap(({ Spec, Endpoint }) => Endpoint!.Ports.map((one) => `${Spec!.Name} ${one.PublishedPort}`));
+    const deployPorts = async (ports: Record<string, string>) => {
+      const services = Object.entries(ports).map(([name, list]) => `${name}: {image: web, ports: [${list}]}`);
+      deployer.write({ 'compose.yml': `services: {${services.join(', ')}}` });
+      return (await deployer.deploy()).warnings.join();
+    };
+    await deployPorts({ b: '"80:80"', c: '"81:80"' });
+    assert.equal(await deployPorts({ a: '"80:80"', b: '"81:80"', c: '"80"' }), '');
+    assert.deepEqual(published().sort(), ['shop_a 80', 'shop_b 81', 'shop_c 30000']);
+    assert.equal(service('b').PreviousSpec?.EndpointSpec?.Ports[0]?.PublishedPort, 80);
+    assert.deepEqual((await deployer.rollBack()).warnings, []);
+    assert.deepEqual(published().sort(), ['shop_b 80', 'shop_c 81']);
+    assert.match(await deployPorts({ b: '"81:80"', c: '"80:80"' }), /port '80' is already in use by service 'shop_b'/);
+  });
+
   it('leads back to the image that a name stood for on a node', async () => {
     const pin = () => service().Spec!.TaskTemplate!.ImagePin?.Images[0]?.Key;
     await deploy('web: {image: "local:1"}');
