@@ -59,16 +59,16 @@ function checkAddress(view: View, where: string, network: Network, text: string,
 /** Another service or task that has the address, or requests it. */
 function ownerOf(view: View, networkID: string, address: bigint, serviceID: string): string | undefined {
   const isIt = (text: string) => (parseCIDR(text)?.address ?? parseIP(text)) === address;
+  const requestsIt = ({ Target, Addresses }: NetworkAttachmentConfig) => Target === networkID && Addresses.some(isIt);
   for (const { ID, Spec, Endpoint } of view.list('Service')) {
     const isVirtual = Endpoint?.VirtualIPs.some(({ NetworkID, Addr }) => NetworkID === networkID && isIt(Addr));
     if (isVirtual) return `the virtual IP of service ${Spec?.Name}`;
-    const isRequested = networkAttachmentsOf(Spec).some(
-      ({ Target, Addresses }) => Target === networkID && Addresses.some(isIt),
-    );
-    if (ID !== serviceID && isRequested) return `service ${Spec?.Name}`;
+    if (ID !== serviceID && networkAttachmentsOf(Spec).some(requestsIt)) return `service ${Spec?.Name}`;
   }
-  for (const { ID, ServiceID, ServiceName, Status, NetworksAttachments } of view.list('Task')) {
+  for (const { ID, ServiceID, ServiceName, Spec, Status, NetworksAttachments } of view.list('Task')) {
     if ((ServiceID === serviceID && serviceID !== '') || isFinal(Status?.State ?? '')) continue;
+    // Its service has given the address up, so it is on its way out, and the next task waits for that.
+    if (ServiceID !== '' && Spec?.Networks.some(requestsIt)) continue;
     const has = NetworksAttachments.some(({ Network, Addresses }) => Network?.ID === networkID && Addresses.some(isIt));
     if (has) return ServiceName === '' ? 'a container' : `task ${ID} of service ${ServiceName}`;
   }

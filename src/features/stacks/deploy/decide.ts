@@ -2,8 +2,8 @@ import { ShoalError } from '../../../model/errors.js';
 import type { DeployStep, NetworkSpec, OperationInit, StackService } from '../../../model/types.js';
 import { objectsOfStack } from '../stack-objects.js';
 import { fileSteps, type WantedFile } from './file-steps.js';
+import { inOrderOfHandovers, releasePorts } from './handovers.js';
 import { mayRunAgain } from './jobs.js';
-import { inOrderOfPorts, releasePorts } from './moved-ports.js';
 import { networkStep } from './network-step.js';
 import type { Rehearsal, Rehearsed } from './rehearsal.js';
 import { removalStep, serviceStep, withFileIDs } from './service-steps.js';
@@ -62,7 +62,7 @@ async function rehearseAll(rehearsal: Rehearsal, stack: string, wanted: WantedSt
     const what = `${existing ? 'update' : 'create'} ${file.kind.toLowerCase()} ${file.spec.Name}`;
     await take(what, [file, existing], () => fileSteps(rehearsal, file, existing));
   }
-  for (const { given, released } of inOrderOfPorts(wanted.services, deployed)) {
+  for (const { given, released } of inOrderOfHandovers(wanted.services, deployed)) {
     const existing = deployed.get(given.Spec!.Name);
     const service = withFileIDs(view, given);
     const what = `${existing ? 'update' : 'create'} service ${given.Spec!.Name}`;

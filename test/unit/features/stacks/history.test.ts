@@ -133,6 +133,24 @@ describe('the history of a stack', () => {
     assert.match(await deployPorts({ b: '"81:80"', c: '"80:80"' }), /port '80' is already in use by service 'shop_b'/);
   });
 
+  it('moves a fixed address to another service, also from one that is removed, and back', async () => {
+    const lan = 'networks: {lan: {ipam: {config: [{subnet: 10.9.0.0/24}]}}}';
+    const [fixed, any] = ['{ipv4_address: 10.9.0.50}', '{}'].map((one) => `{image: web, networks: {lan: ${one}}}`);
+    const holders = () =>
+      [...cluster.store.list('Task')]
+        .filter(
+          (task) => task.Status?.State === 'running' && task.NetworksAttachments[0]?.Addresses[0] === '10.9.0.50/24',
+        )
+        .map(({ ServiceName }) => ServiceName);
+    await deploy(`a: ${any}, b: ${fixed}`, lan);
+    await deploy(`a: ${fixed}, b: ${any}`, lan);
+    assert.deepEqual(holders(), ['shop_a']);
+    await deploy(`b: ${any}, c: ${fixed}`, lan, '--prune');
+    assert.deepEqual(holders(), ['shop_c']);
+    await deployer.rollBack('--to=1');
+    assert.deepEqual(holders(), ['shop_b']);
+  });
+
   it('leads back to the image that a name stood for on a node', async () => {
     const pin = () => service().Spec!.TaskTemplate!.ImagePin?.Images[0]?.Key;
     await deploy('web: {image: "local:1"}');

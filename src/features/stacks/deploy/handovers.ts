@@ -1,36 +1,43 @@
 import { requireManager } from '../../../api/http/request-context.js';
 import { propose } from '../../../api/objects/propose.js';
+import { parseNetworkOptionLabel } from '../../../model/service/container-options/network-options.js';
 import { isPublishedInIngress, publishedPortKey } from '../../../model/service/published-ports.js';
 import type { Service, StackService } from '../../../model/types.js';
 import type { Rehearsal } from './rehearsal.js';
 
-// A deployment may move a published port from one service to another. Between single requests the leader frees it; within a transaction nobody would.
+// A deployment may move a published port or a fixed address to another service. Between single requests the leader frees a port; within a transaction nobody would.
 
 interface ServiceTurn {
   given: StackService;
-  /** The ports that it leaves to other services. */
+  /** The claims that it leaves to other services. */
   released: string[];
 }
 
-const portsOf = (service: Pick<Service, 'Spec'> | undefined) =>
-  (service?.Spec?.EndpointSpec?.Ports ?? []).filter(isPublishedInIngress).map(publishedPortKey);
+/** What only one service can have: published ports and fixed addresses. */
+function claimsOf(service: Pick<Service, 'Spec'> | undefined): string[] {
+  const { EndpointSpec: endpoint, Labels = {} } = service?.Spec ?? {};
+  const addresses = Object.entries(Labels).filter(([label]) =>
+    /^ipv[46]-address$/.test(parseNetworkOptionLabel(label)?.option ?? ''),
+  );
+  return [...(endpoint?.Ports ?? []).filter(isPublishedInIngress).map(publishedPortKey), ...addresses.map(String)];
+}
 
-/** The services in their order, except that each comes after those whose ports it takes. The store refuses two that take each other's. */
-export function inOrderOfPorts(services: readonly StackService[], deployed: ReadonlyMap<string, Service>) {
+/** The services in their order, except that each comes after those from which it takes something. Two that take from each other are refused later. */
+export function inOrderOfHandovers(services: readonly StackService[], deployed: ReadonlyMap<string, Service>) {
   const holders = new Map<string, ServiceTurn>();
   const turns = services.map((given): ServiceTurn => {
     const turn = { given, released: [] };
-    const kept = new Set(portsOf(given));
-    for (const port of portsOf(deployed.get(given.Spec!.Name))) if (!kept.has(port)) holders.set(port, turn);
+    const kept = new Set(claimsOf(given));
+    for (const claim of claimsOf(deployed.get(given.Spec!.Name))) if (!kept.has(claim)) holders.set(claim, turn);
     return turn;
   });
   const [seen, ordered] = [new Set<ServiceTurn>(), [] as ServiceTurn[]];
   const add = (turn: ServiceTurn | undefined) => {
     if (turn === undefined || seen.has(turn)) return;
     seen.add(turn);
-    for (const port of portsOf(turn.given)) {
-      holders.get(port)?.released.push(port);
-      add(holders.get(port));
+    for (const claim of claimsOf(turn.given)) {
+      holders.get(claim)?.released.push(claim);
+      add(holders.get(claim));
     }
     ordered.push(turn);
   };
