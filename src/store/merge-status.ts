@@ -36,7 +36,7 @@ function addsDetail(current: TaskStatus | null, reported: TaskStatus): boolean {
     JSON.stringify([
       status.Message,
       status.Err,
-      status.State === 'pending' && status.Reasons, // not a node's: older managers pass those on, but do not compare them
+      status.State === 'pending' && status.Reasons, // a node's change with its texts
       status.ContainerStatus,
       status.PortStatus,
       status.Addresses,

@@ -1,3 +1,4 @@
+import type { TaskReport } from '../../model/types.js';
 // The session with a manager. In: status reports and descriptions of the node. Out: assignments, routes, the node's role, trusted roots.
 // manager-selector.ts chooses the manager, connection-attempt.ts is one gRPC stream to it, heartbeats.ts keeps that alive.
 
@@ -110,7 +111,7 @@ export class ManagerSession {
    * reports the differences.
    */
   report(reports: { taskID: string; status: TaskStatus }[]): void {
-    let Reports: { TaskID: string; Status: TaskStatus }[] = [];
+    let Reports: TaskReport[] = [];
     let ports = 0;
     const send = () => {
       if (Reports.length > 0) this.current?.send({ TaskReports: { Reports } });
@@ -119,7 +120,7 @@ export class ManagerSession {
     for (const { taskID, status } of reports) {
       const own = status.Addresses.length + (status.PortStatus?.Ports.length ?? 0);
       if (Reports.length === reportsPerMessage_max || ports + own > portsPerMessage_max) send();
-      Reports.push({ TaskID: taskID, Status: status });
+      Reports.push({ TaskID: taskID, Status: { ...status, Reasons: [] }, Reasons: status.Reasons });
       ports += own;
     }
     send();

@@ -26,11 +26,11 @@ export class StatusReports {
   }
 
   /** Reports on tasks of other nodes are ignored. */
-  addTaskReport(nodeID: string, { TaskID, Status }: TaskReport): void {
+  addTaskReport(nodeID: string, { TaskID, Status, Reasons }: TaskReport): void {
     const { store, clock, log } = this.options;
     const [task, node] = [store.get('Task', TaskID), store.get('Node', nodeID)];
     if (task?.NodeID !== nodeID || node === undefined) return;
-    const seen = validateStatus(Status, task, node, clock);
+    const seen = validateStatus(Status && { ...Status, Reasons }, task, node, clock);
     if (seen !== undefined) this.reports.addTask(TaskID, seen.status, seen.size_bytes);
     else log.warn('ignored an invalid report', { node: nodeID, task: TaskID, state: Status?.State.slice(0, 30) });
   }
