@@ -256,7 +256,8 @@ export class ClusterMember {
           this.#managers.announced = undefined;
           void this.#stateFile.saveManagers(managers, trusted);
           if (this.manager === undefined) this.#listener.closeUnauthorized();
-          if (this.#managers.haveFormerAddress(true)) this.#roleController.trigger();
+          if (this.#managers.haveFormerAddress(true) || this.#managers.seemToLackThisNode())
+            this.#roleController.trigger();
         },
         onConnected: () => {
           this.#rejection = '';

@@ -47,6 +47,11 @@ export class KnownManagers {
     return current.some((one) => one.nodeID === nodeID && one.address !== advertiseAddress);
   }
 
+  /** Whether this node's manager hears from no leader, and is not among the managers that were last reported. */
+  seemToLackThisNode(): boolean {
+    return this.raftStatus()?.leader === 0 && !this.reported().some(({ nodeID }) => nodeID === this.state().nodeID);
+  }
+
   private reported(): { nodeID: string; address: string }[] {
     return this.state().managers.map(({ NodeID, Addr }) => ({ nodeID: NodeID, address: Addr }));
   }

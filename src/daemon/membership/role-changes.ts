@@ -68,7 +68,7 @@ export class RoleChanges {
       );
     }
     await this.#checkRaft();
-    if (this.#state.role === 'manager' && (certificate.role === 'worker' || side.wasRemoved))
+    if (this.#state.role === 'manager' && (certificate.role === 'worker' || (await this.#wasRemoved())))
       await this.#becomeWorker();
     if (certificate.role === 'manager' && side.manager === undefined) {
       if (this.#state.role === 'manager' && this.#state.raftID > 0) await side.start({});
@@ -84,6 +84,16 @@ export class RoleChanges {
     if (this.parts.managers.haveFormerAddress(this.parts.hasSession())) await this.#requestMembership();
   }
 
+  /** A manager that was away when the group removed it is not told so, and it keeps its role if it has been promoted again since. */
+  async #wasRemoved(): Promise<boolean> {
+    const { managerLifecycle, managers, hasSession, checkRunning } = this.parts;
+    if (managerLifecycle.wasRemoved) return true;
+    if (!hasSession() || !managers.seemToLackThisNode()) return false;
+    const { RaftID } = await this.#requestMembership(); // the leader decides: the report may be outdated
+    checkRunning();
+    return RaftID !== this.#state.raftID;
+  }
+
   /** Throws when Raft has stopped; the manager is restarted after a delay. */
   async #checkRaft(): Promise<void> {
     const { failure, manager } = this.parts.managerLifecycle;
@@ -94,9 +104,9 @@ export class RoleChanges {
 
   /** Asks to be a member of the Raft group, at the current address. */
   #requestMembership() {
-    const { advertiseAddress: Addr, previousRaftID: PreviousRaftID } = this.#state;
+    const { advertiseAddress: Addr, previousRaftID: PreviousRaftID, raftID: CurrentRaftID } = this.#state;
     const build = { FeatureLevel: oldestLevel, NewestLevel: newestLevel, Version: shoalVersion() };
-    const request = { Addr, PreviousRaftID, ...build };
+    const request = { Addr, PreviousRaftID, CurrentRaftID, ...build };
     const credentials = this.parts.certificate.credentials.credentials({ role: 'manager' });
     return this.parts.managers.callAny((address) =>
       callOnce('Membership', 'JoinRaft', address, request, { credentials, timeout_ms: joinRaftTimeout_ms }),

@@ -81,14 +81,15 @@ export function membershipHandlers(options: MembershipOptions): MembershipHandle
   }
 
   /** Records the node's address, and a Raft id that was never used unless it has one. The membership controller then adds it to the group. */
-  async function assignRaftID(nodeID: string, address: string, previousRaftID: number): Promise<number> {
+  async function assignRaftID(nodeID: string, request: JoinRaftRequest): Promise<number> {
+    const { Addr: address, PreviousRaftID, CurrentRaftID } = request;
     const { node, cluster } = await readNode(nodeID);
     if (node.Spec?.Role !== 'manager') {
       throw new ShoalError('failed-precondition', `node ${nodeID} is a worker; promote it first`);
     }
-    const isKnown = node.RaftID > 0 && node.RaftID !== previousRaftID;
+    const isKnown = node.RaftID > 0 && node.RaftID !== PreviousRaftID;
     if (isKnown && node.ManagerStatus?.Addr === address) return node.RaftID;
-    const id = isKnown ? node.RaftID : Math.max(cluster.NextRaftID, 2); // the first manager has 1
+    const id = isKnown ? node.RaftID : Math.max(cluster.NextRaftID, CurrentRaftID + 1, 2); // the first manager has 1
     await store.propose({
       Origin: 'membership',
       Time: timestamp(clock),
@@ -105,12 +106,12 @@ export function membershipHandlers(options: MembershipOptions): MembershipHandle
   }
 
   async function join(nodeID: string, request: JoinRaftRequest): Promise<JoinRaftResponseInit> {
-    const { Addr, PreviousRaftID, FeatureLevel: level, NewestLevel: newestLevel, Version: version } = request;
+    const { Addr, FeatureLevel: level, NewestLevel: newestLevel, Version: version } = request;
     checkAddress(Addr);
     const clusterLevel = featureLevelOf((await store.read()).cluster());
     const reason = incompatibility({ level, newestLevel, version }, clusterLevel);
     if (reason !== undefined) throw new ShoalError('failed-precondition', reason);
-    const RaftID = await retryOnConflict(() => assignRaftID(nodeID, Addr, PreviousRaftID));
+    const RaftID = await retryOnConflict(() => assignRaftID(nodeID, request));
     log.info('manager requests to join the Raft group', { node: nodeID, raft: RaftID, address: Addr });
     const isIn = (status: RaftStatus) => status.members.some(({ id, address }) => id === RaftID && address === Addr);
     await waitForRaftStatus(raft, clock, isIn, changeTimeout(`adding node ${nodeID} to the Raft group`));

@@ -37,8 +37,9 @@ for (const agreement of ['Raft', 'agreement without Raft'] as const) {
     const nodeOf = async (asked: Daemon, subject: Daemon): Promise<Node> =>
       (await asked.manager()!.read()).get('Node', subject.local().nodeID)!;
 
-    const setRole = async (asked: Daemon, subject: Daemon, role: string) => {
-      const node = await nodeOf(asked, subject);
+    const setRole = (asked: Daemon, subject: Daemon, role: string) => setRoleOf(asked, subject.local().nodeID, role);
+    const setRoleOf = async (asked: Daemon, nodeID: string, role: string) => {
+      const node = (await asked.manager()!.read()).get('Node', nodeID)!;
       asked.manager()!.checkRoleChange(node, role);
       await asked.manager()!.propose({
         Origin: 'test',
@@ -444,6 +445,27 @@ for (const agreement of ['Raft', 'agreement without Raft'] as const) {
         await joiner.join(joinRequest((await tokens(survivor)).manager, addresses[0]!));
         assert.equal(survivor.manager()!.managers().size, 2);
       });
+
+      const dismissals: Record<string, (survivor: Daemon, absentID: string) => Promise<unknown>> = {
+        'the cluster was reset': (survivor) => survivor.init(initRequest({ forceNewCluster: true })),
+        'it was demoted': (survivor, absentID) => setRoleOf(survivor, absentID, 'worker'),
+      };
+      for (const [what, dismiss] of Object.entries(dismissals)) {
+        it(`take a manager in anew that is promoted again before it has heard that ${what}`, async () => {
+          const { all } = await cluster(what === 'it was demoted' ? 3 : 2, 0);
+          const [survivor, absent] = all as [Daemon, Daemon];
+          const { ID, RaftID } = await nodeOf(survivor, absent);
+          await absent.stop();
+          await dismiss(survivor, ID);
+          await waitUntil(() => !survivor.manager()!.managers().has(ID), 'it is out of the group');
+          await setRoleOf(survivor, ID, 'manager');
+
+          const returned = await daemons.start(daemons.optionsOf(absent));
+          await waitUntil(() => survivor.manager()!.managers().has(ID), 'it is in the group');
+          await waitUntil(async () => returned.manager() !== undefined && (await serves(returned)), 'it serves');
+          assert.ok((await nodeOf(returned, returned)).RaftID > RaftID);
+        });
+      }
     }
   });
 }
