@@ -103,9 +103,12 @@ describe('published ports and networks on a node whose firewall changes', functi
   }
 
   const restartEngine = async () => {
+    const services = ['here', 'hidden', 'lan'];
+    const before = new Set<string>(); // they count as running until the daemon has reached the engine again
+    for (const service of services) before.add((await converged(host(0), service, 1))[0]!.ID);
     await host(0).killEngine();
     await host(0).startEngine();
-    for (const service of ['here', 'hidden', 'lan']) await converged(host(0), service, 1);
+    for (const service of services) await converged(host(0), service, 1, ({ ID }) => !before.has(ID));
   };
 
   const commands: Record<string, string> = {
