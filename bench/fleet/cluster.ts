@@ -147,12 +147,23 @@ export class FleetCluster {
     return found?.ServiceStatus.RunningTasks ?? 0;
   }
 
+  /** Creates a service without tasks whose image has no digest, so that the manager asks every node for it. */
+  async lookUpImage(name: string): Promise<void> {
+    const spec = {
+      Name: name,
+      TaskTemplate: { ContainerSpec: { Image: name } },
+      Mode: { Replicated: { Replicas: 0 } },
+    };
+    const { Warnings } = await this.anyManager.ok('POST', '/services/create', spec);
+    if (Warnings?.length > 0) throw new Error(`not every node answered: ${Warnings[0]}`);
+  }
+
   /** Creates the services, through all managers in turn. */
   createServices(services: number, replicas: number): Promise<void> {
     return this.onAll(services, async (manager, at) => {
       await manager.ok('POST', '/services/create', {
         Name: nameOf(at),
-        TaskTemplate: { ContainerSpec: { Image: 'web' } },
+        TaskTemplate: { ContainerSpec: { Image: `web@sha256:${'0'.repeat(64)}` } },
         Mode: { Replicated: { Replicas: replicas } },
       });
     });

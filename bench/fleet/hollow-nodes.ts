@@ -2,17 +2,19 @@ import winston from 'winston';
 import { raisePriority } from '../../src/daemon/process/priority.js';
 import { systemClock } from '../../src/model/async/clock.js';
 import { StallTolerantClock } from '../../src/model/async/stall-tolerant-clock.js';
-import { serviceClient } from '../../src/model/encoding/rpc.js';
+import { serviceClient, serviceDefinition } from '../../src/model/encoding/rpc.js';
 import { ShoalError } from '../../src/model/errors.js';
 import { systemRandom } from '../../src/model/random.js';
 import type { DataPlane } from '../../src/network/data-plane.js';
+import { ClusterListener } from '../../src/security/access/cluster-listener.js';
 import { Credentials } from '../../src/security/credentials.js';
+import { unaryHandler } from '../../src/security/grpc-calls.js';
 import { joinCluster } from '../../src/security/join/join.js';
 import { NodeWorker } from '../../src/worker/node-worker.js';
 import { HollowEngine } from './hollow-engine.js';
 
 // A process of its own for bench/fleet/run.ts: `count` hollow nodes. Of a node everything is real (its certificate, its connection, its session,
-// its agent with a controller a task) but for the engine, which is simulated and answers at once, and the data plane, which does nothing.
+// its cluster port, its agent with a controller a task) but for the engine, which is simulated and answers at once, and the data plane, which does nothing.
 
 /** The process's one argument, as JSON. */
 export interface HollowNodes {
@@ -59,13 +61,17 @@ async function startNode({ firstNumber, token, managers }: HollowNodes, at: numb
   const credentials = new Credentials(keyPair);
   const engine = new HollowEngine(number);
   engines.push(engine);
-  const address = `10.${(number >> 16) & 255}.${(number >> 8) & 255}.${number & 255}`;
+  const address = `127.1.${(number >> 8) & 255}.${number & 255}`; // managers call it
+  const listener = new ClusterListener({ credentials, clock, log });
+  listener.setAuthorizer({ removalReason: () => undefined, demotionReason: () => undefined });
+  listener.addService({ Offer: serviceDefinition('ImageSource').Offer! }, { Offer: unaryHandler(async () => ({})) });
+  const port = await listener.listen(address, 0);
   new NodeWorker({
     node: {
       id: identity.nodeID,
       hostname: `hollow${number}`,
       address,
-      clusterAddress: `${address}:2377`,
+      clusterAddress: `${address}:${port}`,
       dataPathAddress: '',
     },
     labels: { zone: `z${number % 4}` },

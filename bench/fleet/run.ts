@@ -95,6 +95,9 @@ export async function run(args: string[]): Promise<void> {
     const share = (one: number) => `${((100 * one) / idle.seconds).toFixed(1)} % of a core`;
     record('idle: all managers, all nodes', `${share(idle.leader + idle.followers)}, ${share(idle.nodes)}`);
 
+    await phase('an image name is looked up', () => cluster.lookUpImage('first'), nodes);
+    await phase('another, right after', () => cluster.lookUpImage('second'), nodes);
+
     if (Number(values.cycles) > 0) await recordMemory('everything started once');
     for (let cycle = 1; cycle <= Number(values.cycles); cycle++) {
       await phase(
