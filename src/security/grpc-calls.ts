@@ -85,10 +85,21 @@ export function callOnce<N extends ServiceName, M extends Method<N>>(
   method: M,
   address: string,
   request: RequestOf<Definition<N>[M]>,
-  { credentials, timeout_ms, connect_ms_max = connect_ms_default }: CallOptions,
+  { credentials, ...limits }: CallOptions,
+): Promise<ResponseOf<Definition<N>[M]>> {
+  const client = new grpc.Client(address, credentials, noProxy);
+  return callThrough(service, method, { client, address }, request, limits).finally(() => client.close());
+}
+
+/** The same through a client that the caller closes. */
+export function callThrough<N extends ServiceName, M extends Method<N>>(
+  service: N,
+  method: M,
+  { client, address }: { client: grpc.Client; address: string },
+  request: RequestOf<Definition<N>[M]>,
+  { timeout_ms, connect_ms_max = connect_ms_default }: Omit<CallOptions, 'credentials'>,
 ): Promise<ResponseOf<Definition<N>[M]>> {
   const { path, requestSerialize, responseDeserialize } = serviceDefinition(service)[method]!;
-  const client = new grpc.Client(address, credentials, noProxy);
   const options = { deadline: Date.now() + timeout_ms };
   let connecting: NodeJS.Timeout | undefined;
   return new Promise<ResponseOf<Definition<N>[M]>>((resolve, reject) => {
@@ -100,8 +111,5 @@ export function callOnce<N extends ServiceName, M extends Method<N>>(
       if (failure) reject(errorFromGRPC(failure, address));
       else resolve(response as ResponseOf<Definition<N>[M]>);
     });
-  }).finally(() => {
-    clearTimeout(connecting);
-    client.close();
-  });
+  }).finally(() => clearTimeout(connecting));
 }

@@ -16,9 +16,10 @@ import type { IdentityOf } from '../../security/identity.js';
 import { restorableSpecs } from '../../store/restorable-specs.js';
 import type { ReplicatedStore } from '../replicated-store/replicated-store.js';
 import { ImageDistributions } from './image-distributions.js';
-import { type Holder, ImageOffers, type ImageOffersOptions, offerAddressOf, type Search } from './image-offers.js';
+import { type Holder, type ImageOffers, type ImageOffersOptions, offerAddressOf, type Search } from './image-offers.js';
 
-export interface ImageDirectoryOptions extends ImageOffersOptions {
+export interface ImageDirectoryOptions extends Pick<ImageOffersOptions, 'view' | 'dialer' | 'clock'> {
+  offers: ImageOffers;
   raft: RaftNode;
   store: ReplicatedStore;
   identityOf: IdentityOf;
@@ -32,12 +33,10 @@ const holders_max = 3;
 
 /** Tells nodes where to read the images that their tasks need. The leader answers, because it must know who is reading from whom. */
 export class ImageDirectory {
-  private readonly offers: ImageOffers;
   private readonly distributions: ImageDistributions;
   private readonly searches = new Map<string, { found: Promise<Search>; began_ms: number }>();
 
   constructor(private readonly options: ImageDirectoryOptions) {
-    this.offers = new ImageOffers(options);
     this.distributions = new ImageDistributions(options.clock);
   }
 
@@ -90,7 +89,7 @@ export class ImageDirectory {
     ]);
     const allowed = [...sources].slice(0, holders_max).map(async (sourceID) => {
       const node = this.options.view.get('Node', sourceID);
-      const offer = node && (await this.offers.offer(node, { Image, ImageID, NodeID: nodeID }));
+      const offer = node && (await this.options.offers.offer(node, { Image, ImageID, NodeID: nodeID }));
       const Hostname = node?.Description?.Hostname || sourceID;
       return offer === undefined || offer === 'silent'
         ? []
@@ -112,7 +111,7 @@ export class ImageDirectory {
       if (now_ms - began_ms > shareSearch_ms) this.searches.delete(name);
     const known = this.searches.get(image);
     if (known !== undefined) return known.found;
-    const found = this.offers.search(image);
+    const found = this.options.offers.search(image);
     this.searches.set(image, { found, began_ms: now_ms });
     return found;
   }

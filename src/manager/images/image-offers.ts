@@ -1,10 +1,12 @@
+import type * as grpc from '@grpc/grpc-js';
 import type { Logger } from 'winston';
 import type { Clock } from '../../model/async/clock.js';
 import { Limiter } from '../../model/async/limiter.js';
+import { serviceClient } from '../../model/encoding/rpc.js';
 import { codeOf, messageOf } from '../../model/errors.js';
 import type { ImageOrigin } from '../../model/service/image-origin.js';
 import type { Node, OfferImageRequestInit, OfferImageResponse } from '../../model/types.js';
-import { callOnce } from '../../security/grpc-calls.js';
+import { callThrough } from '../../security/grpc-calls.js';
 import type { Dialer } from '../../security/identity.js';
 import type { View } from '../../store/view.js';
 import type { NamedImage } from './choose-image.js';
@@ -41,10 +43,21 @@ export interface NodeImageNames {
 
 const offerTimeout_ms = 5_000;
 const connect_ms_max = 3_000;
+/** For one image. */
 const concurrentOffers_max = 64;
+/** A deployment asks every node for each of its images, and a handshake costs ten times as much as a question. Longer than a call may take. */
+const keepConnections_ms = 10_000;
+
+/** Undefined if the node runs a build that offers no images. */
+type Answer = OfferImageResponse | 'silent' | undefined;
 
 /** Asks nodes which images they have. */
 export class ImageOffers implements NodeImageNames {
+  /** By image: the questions that wait for their turn, by node. */
+  private readonly queues = new Map<string, { limiter: Limiter; unsent: Map<string, Promise<Answer>> }>();
+  private readonly clients = new Map<string, grpc.Client>();
+  private cancelClosing = () => {};
+
   constructor(private readonly options: ImageOffersOptions) {}
 
   async lookUp(image: string): Promise<{ found: NamedImage[]; silent: string[] }> {
@@ -66,13 +79,25 @@ export class ImageOffers implements NodeImageNames {
     if (node?.Status?.State === 'ready') await this.offer(node, { Image: reference });
   }
 
-  /** Asks all ready nodes. */
+  /** Asks all ready nodes. Searches for one image share the questions that are not sent yet, so no answer is older than the search. */
   async search(image: string): Promise<Search> {
-    const limiter = new Limiter(concurrentOffers_max);
+    const queue = this.queues.get(image) ?? { limiter: new Limiter(concurrentOffers_max), unsent: new Map() };
+    this.queues.set(image, queue);
+    const ask = (node: Node): Promise<Answer> => {
+      if (queue.unsent.has(node.ID)) return queue.unsent.get(node.ID);
+      const answer = queue.limiter.run(async () => {
+        await undefined; // the limiter may start it at once, and it is not in `unsent` yet
+        queue.unsent.delete(node.ID);
+        return this.offer(node, { Image: image });
+      });
+      queue.unsent.set(node.ID, answer);
+      return answer;
+    };
     const nodes = [...this.options.view.list('Node')].filter(({ Status }) => Status?.State === 'ready');
     const holders: Holder[] = [];
     const silent: string[] = [];
-    const offers = await Promise.all(nodes.map((node) => limiter.run(() => this.offer(node, { Image: image }))));
+    const offers = await Promise.all(nodes.map(ask));
+    if (!queue.limiter.isBusy) this.queues.delete(image);
     for (const [at, offer] of offers.entries()) {
       if (offer === 'silent') silent.push(nodes[at]!.ID);
       else if (offer?.ImageID) holders.push({ node: nodes[at]!, offer });
@@ -80,25 +105,37 @@ export class ImageOffers implements NodeImageNames {
     return { holders, silent };
   }
 
-  /** Undefined if the node runs a build that offers no images. */
-  async offer(node: Node, request: OfferImageRequestInit): Promise<OfferImageResponse | 'silent' | undefined> {
+  async offer(node: Node, request: OfferImageRequestInit): Promise<Answer> {
     const { dialer, dialAddress, clock, log } = this.options;
-    const address = offerAddressOf(node);
-    if (address === '') return undefined;
-    const options = { credentials: dialer.credentials({ nodeID: node.ID }), timeout_ms: offerTimeout_ms };
+    if (offerAddressOf(node) === '') return undefined;
+    const address = dialAddress(offerAddressOf(node));
+    const key = `${node.ID} ${address} ${node.Status?.SessionEpoch}`; // a machine that has restarted has not closed its connections
+    const client =
+      this.clients.get(key) ?? serviceClient('ImageSource', address, dialer.credentials({ nodeID: node.ID }));
+    this.clients.set(key, client);
+    this.cancelClosing();
+    this.cancelClosing = clock.after(keepConnections_ms, () => this.close());
     try {
       const sent_ms = clock.now();
-      const offer = await callOnce('ImageSource', 'Offer', dialAddress(address), request, {
-        ...options,
-        connect_ms_max,
-      });
+      const limits = { timeout_ms: offerTimeout_ms, connect_ms_max };
+      const offer = await callThrough('ImageSource', 'Offer', { client, address }, request, limits);
       // A node's clock that is outside the time of the call is off by at least that much.
       const offset_ms = offer.Now === 0 ? 0 : offer.Now - Math.min(Math.max(offer.Now, sent_ms), clock.now());
       return { ...offer, TaggedAt: offer.TaggedAt - offset_ms };
     } catch (error) {
       log.debug('a node does not offer images', { node: node.ID, reason: messageOf(error) });
-      return codeOf(error) === 'unavailable' ? 'silent' : undefined;
+      if (codeOf(error) !== 'unavailable') return undefined;
+      if (this.clients.get(key) === client) this.clients.delete(key);
+      client.close();
+      return 'silent';
     }
+  }
+
+  /** Closes the connections; the next question opens its own. */
+  close(): void {
+    this.cancelClosing();
+    for (const client of this.clients.values()) client.close();
+    this.clients.clear();
   }
 }
 

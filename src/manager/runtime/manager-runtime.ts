@@ -17,7 +17,7 @@ import { ControllerRunner } from '../controllers/runner.js';
 import { Dispatcher, type ManagerAddress } from '../dispatcher/dispatcher.js';
 import { openEngineTunnel } from '../engine-tunnel/client.js';
 import { ImageDirectory } from '../images/image-directory.js';
-import { ImageOffers, type ImageOffersOptions, type NodeImageNames } from '../images/image-offers.js';
+import { ImageOffers } from '../images/image-offers.js';
 import { ManagerAnnouncer } from '../membership/announce-managers.js';
 import { authorizeByState } from '../membership/authorization.js';
 import { demoteLostManagers } from '../membership/demote-lost-managers.js';
@@ -98,6 +98,7 @@ function clusterAddressOf(node: Node): string {
 /** Everything that runs on managers only. */
 export class ManagerRuntime {
   readonly raft: RaftNode;
+  readonly images: ImageOffers;
   readonly #options: ManagerOptions;
   readonly #store: Store;
   readonly #replicated: RaftStore;
@@ -118,6 +119,14 @@ export class ManagerRuntime {
     this.#closeRaft = close;
     this.#supportsLevel = supportsLevel;
     this.#replicated = new RaftStore(node, store, options.metrics);
+    const dialAddress = (address: string) => this.#dialAddress(address);
+    this.images = new ImageOffers({
+      view: store,
+      dialer: options.dialer,
+      dialAddress,
+      ...runtimeOf(options, 'images'),
+    });
+    this.#cleanups.push(() => this.images.close());
   }
 
   /** Restores the state from disk and joins the Raft group. Throws `internal`, naming the file, when it is damaged. */
@@ -147,7 +156,16 @@ export class ManagerRuntime {
     const ofMembership = runtimeOf(this.#options, 'membership');
     this.#serve('Membership', membershipHandlers({ raft, store, dialer, identityOf, ...ofMembership }));
 
-    const images = new ImageDirectory({ ...this.#imageOptions(), raft, store, identityOf });
+    const { clock } = this.#options;
+    const images = new ImageDirectory({
+      offers: this.images,
+      view: this.#store,
+      dialer,
+      clock,
+      raft,
+      store,
+      identityOf,
+    });
     this.#serve('ImageDirectory', images.handlers());
 
     const clusterClock = new ClusterClock(this.#options.clock);
@@ -304,15 +322,6 @@ export class ManagerRuntime {
 
   #openUsageOf(node: Node): NodeUsageSource & NodeLoadSource {
     return openNodeUsage(this.#options.dialer, node.ID, this.#dialAddress(clusterAddressOf(node)));
-  }
-
-  get images(): NodeImageNames {
-    return new ImageOffers(this.#imageOptions());
-  }
-
-  #imageOptions(): ImageOffersOptions {
-    const dialAddress = (address: string) => this.#dialAddress(address);
-    return { view: this.#store, dialer: this.#options.dialer, dialAddress, ...runtimeOf(this.#options, 'images') };
   }
 
   #dialAddress(address: string): string {

@@ -1,0 +1,93 @@
+import assert from 'node:assert/strict';
+import winston from 'winston';
+import { ImageOffers } from '../../../../src/manager/images/image-offers.js';
+import { systemClock } from '../../../../src/model/async/clock.js';
+import { complete } from '../../../../src/model/encoding/codec.js';
+import { serviceDefinition } from '../../../../src/model/encoding/rpc.js';
+import type { Node } from '../../../../src/model/types.js';
+import { ClusterListener } from '../../../../src/security/access/cluster-listener.js';
+import { createAuthority } from '../../../../src/security/certificates/authority.js';
+import { Credentials } from '../../../../src/security/credentials.js';
+import type { View } from '../../../../src/store/view.js';
+import { waitUntil } from '../../../helpers/daemons.js';
+import { ManualClock } from '../../../helpers/manual-clock.js';
+import { issueKeyPair, nodeID } from '../../../helpers/security/certificates.js';
+
+describe('a manager that asks nodes for an image', () => {
+  const log = winston.createLogger({ silent: true });
+  let listener: ClusterListener;
+  let offers: ImageOffers;
+  let clock: ManualClock;
+  let node: Node;
+  /** The one node is listed so many times, each under its own ID. */
+  let nodeCount: number;
+  let connections: number;
+  /** The answers that the node holds back. */
+  let held: (() => void)[] | undefined;
+  let questions: number;
+  let imageID: string;
+
+  beforeEach(async () => {
+    const authority = await createAuthority(Date.now());
+    const manager = new Credentials(await issueKeyPair(authority, nodeID(1), 'manager'));
+    const credentials = new Credentials(await issueKeyPair(authority, nodeID(2), 'worker'));
+    [nodeCount, connections, questions, imageID, held] = [1, 0, 0, 'old', undefined];
+    listener = new ClusterListener({ credentials, clock: systemClock, log });
+    listener.setAuthorizer({ removalReason: () => undefined, demotionReason: () => undefined });
+    const Offer = (_call: unknown, answer: (error: null, response: object) => void) => {
+      questions += 1;
+      const response = { ImageID: imageID };
+      if (held === undefined) answer(null, response);
+      else held.push(() => answer(null, response));
+    };
+    listener.addService({ Offer: serviceDefinition('ImageSource').Offer! }, { Offer });
+    const ClusterAddr = `127.0.0.1:${await listener.listen('127.0.0.1', 0)}`;
+    node = complete('Node', { Status: { State: 'ready', ClusterAddr, SessionEpoch: 1 } });
+    const list = () => Array.from({ length: nodeCount }, (_, at) => ({ ...node, ID: `node${at}` }));
+    const dial = () => {
+      connections += 1;
+      return manager.credentials({ nodeID: nodeID(2) });
+    };
+    clock = new ManualClock();
+    const view = { list } as unknown as View;
+    offers = new ImageOffers({ view, dialer: { credentials: dial }, dialAddress: (address) => address, clock, log });
+  });
+  afterEach(async () => {
+    offers.close();
+    await listener.close();
+  });
+
+  it('uses one connection for the images of a deployment, and closes it afterwards', async () => {
+    for (const image of ['web', 'db', 'web']) assert.equal((await offers.search(image)).holders.length, 1);
+    assert.deepEqual({ connections, questions }, { connections: 1, questions: 3 });
+    await clock.advance(10_000);
+    await offers.search('web');
+    assert.equal(connections, 2);
+  });
+
+  it('connects anew to a node that has restarted, or that did not answer', async () => {
+    await offers.search('web');
+    node = { ...node, Status: { ...node.Status!, SessionEpoch: 2 } };
+    await offers.search('web');
+    assert.equal(connections, 2);
+    await listener.close();
+    for (const _ of [1, 2]) assert.deepEqual((await offers.search('web')).silent, ['node0']);
+    assert.equal(connections, 3);
+  });
+
+  it('shares unsent questions between searches, but no answer from before a search began', async function () {
+    this.timeout(60_000);
+    [nodeCount, held] = [70, []];
+    const first = offers.search('web');
+    await waitUntil(() => questions === 64, 'as many questions are open as may be');
+    imageID = 'new';
+    const later = [offers.search('web'), offers.search('web'), offers.search('web')];
+    const answers = held;
+    held = undefined;
+    for (const answer of answers) answer();
+    assert.equal((await first).holders.length, 70);
+    for (const { holders } of await Promise.all(later))
+      assert.equal(holders.filter(({ offer }) => offer.ImageID === 'new').length, 70);
+    assert.equal(questions, 70 + 64);
+  });
+});
