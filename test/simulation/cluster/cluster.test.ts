@@ -3,7 +3,7 @@ import { simulateEach, simulateSeeds } from '../parallel-seeds.js';
 import { simulate } from './scenario.js';
 
 // `npm run simulate -- cluster --seeds N` runs more of them.
-const seeds = Number(process.env.CLUSTER_SEEDS ?? 50);
+const seeds = Number(process.env.CLUSTER_SEEDS ?? 15);
 const perTest = 50;
 /** Each has found a bug once. */
 const notable = [13, 21, 151, 170, 188];

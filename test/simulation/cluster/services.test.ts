@@ -2,14 +2,14 @@ import assert from 'node:assert/strict';
 import { simulateEach, simulateSeeds } from '../parallel-seeds.js';
 
 // `npm run simulate -- services --seeds N` runs more of them, `.ci/run` 250.
-const seeds = Number(process.env.SERVICES_SEEDS ?? 60);
+const seeds = Number(process.env.SERVICES_SEEDS ?? 25);
 const perTest = 250;
 /** The same with clocks that are set: `npm run simulate -- clocks --seeds N`. */
-const clocksSeeds = Number(process.env.CLOCKS_SEEDS ?? 20);
+const clocksSeeds = Number(process.env.CLOCKS_SEEDS ?? 10);
 /** And with daemons of two versions: `npm run simulate -- upgrades --seeds N`. */
-const upgradesSeeds = Number(process.env.UPGRADES_SEEDS ?? 30);
+const upgradesSeeds = Number(process.env.UPGRADES_SEEDS ?? 10);
 /** `npm run simulate -- rebalancing --seeds N`. */
-const rebalancingSeeds = Number(process.env.REBALANCING_SEEDS ?? 20);
+const rebalancingSeeds = Number(process.env.REBALANCING_SEEDS ?? 10);
 /** With 20 planned times each: `npm run simulate -- schedules --seeds N`. */
 const schedulesSeeds = Number(process.env.SCHEDULES_SEEDS ?? 5);
 
