@@ -37,6 +37,7 @@ import { outOfSequenceError, propose } from '../objects/propose.js';
 import { resolveReference } from '../objects/resolve-reference.js';
 import { checkVolumes } from '../volumes/check-volumes.js';
 import { imagePinChanges, keepImagePin, keepsMixedImages, pinServiceImage } from './image-pins.js';
+import { nextJobStatus } from './job-iterations.js';
 import { generateServiceName } from './name-generator.js';
 import { applyNetworkOptions } from './network-options.js';
 import { receivedRegistryAuth, rollbackRegistryAuth, updatedRegistryAuth } from './registry-auth.js';
@@ -152,7 +153,8 @@ async function update(api: Api, context: RequestContext): Promise<void> {
       applyNetworkOptions(view, service.Spec!, current.ID);
       warnings.push(...(await pinServiceImage(api, context, view, service, current)));
       if (imagePinChanges(current.Spec, service.Spec).length > 0) {
-        // Features have chosen the rollback without knowing that the name now stands for another image.
+        // Features have chosen the rollback without knowing that the name now stands for another image. The pin cannot come first: it asks whether
+        // the replicas change, which they decide, and has nodes keep an image, which a refused update must not.
         const pinned = { ...service, PreviousSpec: rollbackTarget(current, service.Spec!) };
         service.PreviousSpec = withFeatureRules(pinned, {
           view,
@@ -207,7 +209,9 @@ function shownService(api: Api, view: View, stored: Service): Service {
 /** A new service as it is to be stored. */
 export function createdService(api: Api, given: ServiceInit): Service {
   const now = api.clock.now();
-  return featureRules.reduce((service, one) => one.created?.(service, now) ?? service, complete('Service', given));
+  const created = complete('Service', given);
+  created.JobStatus = nextJobStatus(created.Spec, now);
+  return featureRules.reduce((service, one) => one.created?.(service, now) ?? service, created);
 }
 
 function withFeatureRules(after: Service, update: ServiceUpdate): Service {
@@ -240,6 +244,7 @@ export function updatedService(api: Api, view: View, current: Service, body: Ser
     Spec: spec,
     PreviousSpec: rollbackTarget(current, spec),
     UpdateStatus: null,
+    JobStatus: nextJobStatus(spec, api.clock.now(), current),
   });
   return withFeatureRules(updated, { view, now: api.clock.now(), before: current, given: body });
 }
@@ -269,6 +274,7 @@ function rolledBackService(api: Api, view: View, current: Service): Service {
     RegistryAuth: current.PreviousRegistryAuth,
     PreviousRegistryAuth: current.RegistryAuth,
     UpdateStatus: isJob(current.PreviousSpec.Mode) ? null : UpdateStatus, // a job runs again from the start: no rolling update
+    JobStatus: nextJobStatus(current.PreviousSpec, api.clock.now(), current),
   });
   return withFeatureRules(rolledBack, { view, now: api.clock.now(), before: current, given: undefined });
 }

@@ -1,5 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
-import type { ServiceRules } from '../../api/services/service-rules.js';
+import { iterationStatus } from '../../api/services/job-iterations.js';
+import type { ServiceRules, ServiceUpdate } from '../../api/services/service-rules.js';
 import { updateInProgress } from '../../manager/reconcile/policy.js';
 import { observedRun } from '../../manager/reconcile/slots/observed-run.js';
 import { forceUpdateOf, withForceUpdate } from '../../manager/reconcile/updates/own-changes.js';
@@ -7,76 +8,73 @@ import { comparableTaskSpec } from '../../model/service/comparable-spec.js';
 import { cronjobLabels, isCronjob, isEndingCronjob } from '../../model/service/cronjob.js';
 import { isJob } from '../../model/service/service-mode.js';
 import { isDesiredUp } from '../../model/task/task-states.js';
-import type { JobStatus, Service, ServiceSpec, UpdateStatus } from '../../model/types.js';
+import type { Service, ServiceSpec, UpdateStatus } from '../../model/types.js';
 import type { View } from '../../store/view.js';
 import { isScheduledJob, scheduleLabels } from './labels.js';
 import { newScheduleStatus, restartedStatus, withNextRun } from './runs.js';
 import { cronjobWarnings, scheduleOf } from './schedule.js';
 
-// Docker starts the next iteration of a job, which runs it again, with every update. A scheduled job runs when it is due, and by `--force`.
+// A job runs again with every update (api/services/job-iterations.ts). One with a schedule runs when it is due, and by `--force`.
 
 export const scheduleRules: ServiceRules = {
   created: (service, now) => ({ ...service, ...statusOfNewJob(service.Spec!, now) }),
-  updated: (after, { view, before, now, given }) => withNextIteration(view, after, before, now, given === undefined),
+  updated(after, update) {
+    if (isScheduledJob(after.Spec!.Labels)) return updatedScheduledJob(after, update);
+    const service = withoutOwnSchedule(after, update);
+    return isCronjob(after.Spec) ? updatedCronjob(service, update) : service;
+  },
   specWarnings: cronjobWarnings,
   allowsOtherMode: changesSchedule,
   shown: withScheduleStatus,
 };
 
-export function statusOfNewJob(
-  spec: ServiceSpec,
-  now: number,
-): Pick<Service, 'JobStatus' | 'ScheduleStatus' | 'UpdateStatus'> {
+/** What a new service with a schedule has, so that it waits for its first run. */
+export function statusOfNewJob(spec: ServiceSpec, now: number): Partial<Service> {
+  const UpdateStatus = completedUpdate(now);
   if (isScheduledJob(spec.Labels))
-    return {
-      JobStatus: iterationStatus(1, now),
-      ScheduleStatus: newScheduleStatus(now, 0),
-      UpdateStatus: completedUpdate(now),
-    };
-  if (isJob(spec.Mode)) return { JobStatus: iterationStatus(0, now), ScheduleStatus: null, UpdateStatus: null };
-  return { JobStatus: null, ScheduleStatus: null, UpdateStatus: isEndingCronjob(spec) ? completedUpdate(now) : null };
+    return { JobStatus: iterationStatus(1, now), ScheduleStatus: newScheduleStatus(now, 0), UpdateStatus };
+  return isEndingCronjob(spec) && !isJob(spec.Mode) ? { UpdateStatus } : {};
 }
 
-function iterationStatus(iteration: number, now: number): JobStatus {
-  return { JobIteration: { Index: iteration }, LastExecution: new Date(now).toISOString() };
-}
-
-/** `after`, which an update or a rollback has made of `before`, with the iteration that is to run. */
-export function withNextIteration(
-  view: View,
-  after: Service,
-  before: Service,
-  now: number,
-  isRollback: boolean,
-): Service {
-  const labels = after.Spec?.Labels ?? {};
-  const iteration = before.JobStatus?.JobIteration?.Index;
-  const wasScheduled = isScheduledJob(before.Spec?.Labels ?? {});
-  const isForced = !isRollback && forceUpdateOf(after) !== forceUpdateOf(before);
-  if (!isScheduledJob(labels)) {
-    const next = wasScheduled ? before.JobStatus : iterationStatus(iteration === undefined ? 0 : iteration + 1, now);
-    const service = {
-      ...withReplicasOfRuns(after, before, isRollback),
-      JobStatus: isJob(after.Spec?.Mode) ? next : null,
-      ScheduleStatus: scheduleOf(after) && !hasOtherTimes(before, after) ? withEndedRuns(view, before) : null,
-    };
-    if (!isCronjob(after.Spec)) return service;
-    const ends = service.JobStatus === null ? isEndingCronjob(after.Spec) : !isForced;
-    const isBetweenRuns = ends && ![...view.tasksOfService(after.ID)].some(isDesiredUp);
-    return {
-      ...(isForced ? withKeptRollback(service, before) : service),
-      ...(isRollback && withForceUpdate(service, forceUpdateOf(before))), // another one would be a run
-      ...(after.Spec?.Mode?.Replicated?.Replicas === 0 && { ImportedRun: undefined }), // scaling it up again runs it
-      ...(isBetweenRuns && { UpdateStatus: completedUpdate(now), JobStatus: service.JobStatus && before.JobStatus }),
-    };
-  }
+function updatedScheduledJob(after: Service, update: ServiceUpdate): Service {
+  const { view, before, now } = update;
+  const wasScheduled = isScheduledJob(before.Spec!.Labels);
+  const iteration = before.JobStatus?.JobIteration?.Index ?? 0;
   const service: Service = {
     ...after,
-    JobStatus: wasScheduled ? before.JobStatus : iterationStatus((iteration ?? 0) + 1, now),
+    JobStatus: wasScheduled ? before.JobStatus : iterationStatus(iteration + 1, now),
     ScheduleStatus: hasOtherTimes(before, after) ? restartedStatus(before, now) : before.ScheduleStatus,
   };
-  if (isForced && wasScheduled) return withNextRun(view, withKeptRollback(service, before), now);
+  if (wasScheduled && isForced(after, update)) return withNextRun(view, withKeptRollback(service, before), now);
   return { ...service, UpdateStatus: completedUpdate(now) };
+}
+
+/** A job does not run because it has lost its schedule. Runs of swarm-cronjob are remembered for as long as their times stay. */
+function withoutOwnSchedule(after: Service, { view, before }: ServiceUpdate): Service {
+  return {
+    ...after,
+    ...(isScheduledJob(before.Spec!.Labels) && after.JobStatus && { JobStatus: before.JobStatus }),
+    ScheduleStatus: scheduleOf(after) && !hasOtherTimes(before, after) ? withEndedRuns(view, before) : null,
+  };
+}
+
+/** Of a service with the labels of the tool swarm-cronjob. */
+function updatedCronjob(after: Service, update: ServiceUpdate): Service {
+  const { view, before, now } = update;
+  const [isRollback, isRun] = [update.given === undefined, isForced(after, update)];
+  const service = withReplicasOfRuns(after, before, isRollback);
+  const ends = service.JobStatus === null ? isEndingCronjob(after.Spec) : !isRun;
+  const isBetweenRuns = ends && ![...view.tasksOfService(after.ID)].some(isDesiredUp);
+  return {
+    ...(isRun ? withKeptRollback(service, before) : service),
+    ...(isRollback && withForceUpdate(service, forceUpdateOf(before))), // another one would be a run
+    ...(after.Spec?.Mode?.Replicated?.Replicas === 0 && { ImportedRun: undefined }), // scaling it up again runs it
+    ...(isBetweenRuns && { UpdateStatus: completedUpdate(now), JobStatus: service.JobStatus && before.JobStatus }),
+  };
+}
+
+function isForced(after: Service, { before, given }: ServiceUpdate): boolean {
+  return given !== undefined && forceUpdateOf(after) !== forceUpdateOf(before);
 }
 
 /**

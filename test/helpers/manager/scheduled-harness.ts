@@ -1,5 +1,6 @@
+import { nextJobStatus } from '../../../src/api/services/job-iterations.js';
 import { scheduledRunsController } from '../../../src/features/schedules/controller.js';
-import { statusOfNewJob, withNextIteration } from '../../../src/features/schedules/service-writes.js';
+import { scheduleRules, statusOfNewJob } from '../../../src/features/schedules/service-writes.js';
 import { observedRun } from '../../../src/manager/reconcile/slots/observed-run.js';
 import { complete } from '../../../src/model/encoding/codec.js';
 import { newID } from '../../../src/model/ids.js';
@@ -12,20 +13,19 @@ export class ScheduledHarness extends ReconcileHarness {
   declare(name: string, labels: Record<string, string>, spec: ServiceSpecInit = {}): void {
     const given = { TaskTemplate: { ContainerSpec: { Image: 'job:1' } }, ...spec, Name: name, Labels: labels };
     const Spec = withStoredDefaults(complete('ServiceSpec', given));
-    this.commit([{ Action: 'create', Service: { ID: newID(this.random), Spec, ...statusOfNewJob(Spec, this.now) } }]);
+    const status = { JobStatus: nextJobStatus(Spec, this.now), ...statusOfNewJob(Spec, this.now) };
+    this.commit([{ Action: 'create', Service: { ID: newID(this.random), Spec, ...status } }]);
   }
 
   change(name: string, change: (spec: ServiceSpecInit) => void, isRollback = false): void {
     const before = this.service(name);
     const given = complete('ServiceSpec', before.Spec!);
     change(given);
-    const after = {
-      ...before,
-      Spec: withStoredDefaults(complete('ServiceSpec', given)),
-      PreviousSpec: before.Spec,
-      UpdateStatus: null,
-    };
-    this.commit([{ Action: 'update', Service: withNextIteration(this.store, after, before, this.now, isRollback) }]);
+    const Spec = withStoredDefaults(complete('ServiceSpec', given));
+    const JobStatus = nextJobStatus(Spec, this.now, before);
+    const after = { ...before, Spec, PreviousSpec: before.Spec, UpdateStatus: null, JobStatus };
+    const update = { view: this.store, before, now: this.now, given: isRollback ? undefined : given };
+    this.commit([{ Action: 'update', Service: scheduleRules.updated!(after, update) }]);
   }
 
   /** Time passes, and what is due happens. */

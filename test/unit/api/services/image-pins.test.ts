@@ -123,6 +123,15 @@ describe('the image that a service is pinned to', () => {
     assert.equal(stored().SpecVersion, SpecVersion);
   });
 
+  it('says so too where autoscaling sets the replicas of the request aside', async () => {
+    const Labels = { 'shoal.scale.max': '9', 'shoal.scale.cpu': '0.5' };
+    const scaled = (Replicas: number) => spec({}, { Labels, Mode: { Replicated: { Replicas } } });
+    build('a');
+    await create(scaled(5));
+    build('b');
+    assert.match((await update(scaled(1))).Warnings.join(), /node n1 has a newer image app:latest/);
+  });
+
   it('is not added to a service of an earlier version until its tasks are replaced anyway; a deployment tells of a later build', async () => {
     await create();
     build('a');

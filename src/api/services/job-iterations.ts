@@ -1,0 +1,13 @@
+import { isJob } from '../../model/service/service-mode.js';
+import type { JobStatus, Service, ServiceSpec } from '../../model/types.js';
+
+/** `now`: milliseconds since 1970. */
+export function iterationStatus(iteration: number, now: number): JobStatus {
+  return { JobIteration: { Index: iteration }, LastExecution: new Date(now).toISOString() };
+}
+
+/** As in Docker, every update or rollback of a job starts its next iteration, which runs it again. `before`: undefined for a new service. */
+export function nextJobStatus(spec: ServiceSpec | null, now: number, before?: Service): JobStatus | null {
+  const iteration = before?.JobStatus?.JobIteration?.Index;
+  return isJob(spec?.Mode) ? iterationStatus(iteration === undefined ? 0 : iteration + 1, now) : null;
+}
