@@ -199,25 +199,28 @@ describe('the structure of the sources', () => {
     );
   });
 
+  const planning = [
+    'src/scheduler/',
+    'src/raft/core/',
+    'src/manager/reconcile/',
+    ...listsOf('manager').flatMap(filesOfList).map(fromRoot),
+    'src/manager/controllers/',
+  ];
+  const filesWith = (text: RegExp, paths: readonly string[]) =>
+    files
+      .filter((file) => paths.some((path) => fromRoot(file).startsWith(path)) && text.test(readFileSync(file, 'utf8')))
+      .map(fromRoot);
+
   it('keeps time, chance and I/O out of the pure parts', () => {
-    const pure = [
-      'src/scheduler/',
-      'src/raft/core/',
-      'src/manager/reconcile/',
-      ...listsOf('manager').flatMap(filesOfList).map(fromRoot),
-      'src/manager/controllers/',
-      'src/manager/status/',
-    ];
     const reached =
-      /Date\.now|new Date\(\)|Math\.random|setTimeout|setInterval|performance\.now|from 'node:(fs|net|http|child_process|crypto)/;
-    const wrong = files.filter(
-      (file) =>
-        pure.some((folder) => relative(root, file).startsWith(folder)) && reached.test(readFileSync(file, 'utf8')),
-    );
-    assert.deepEqual(
-      wrong.map((file) => relative(root, file)),
-      [],
-    );
+      /Date\.now|new Date\(\)|Math\.random|system(Clock|Random)|setTimeout|setInterval|performance\.now|from 'node:(fs|net|http|child_process|crypto)/;
+    assert.deepEqual(filesWith(reached, [...planning, 'src/manager/status/']), []);
+  });
+
+  it('lets no module that plans remember anything, but what follows from a spec or its labels, which never change', () => {
+    const memory =
+      /^(export )?(let |const \w+(: (?!readonly ).*)? = (\[\]|\{\}|new (?!WeakMap<(TaskSpec|Labels),)(Weak)?(Map|Set)(<.*>)?\(\));)/m;
+    assert.deepEqual(filesWith(memory, planning), []);
   });
 
   it('lets compose files reach the disk and the environment through their surroundings only', () => {

@@ -1,6 +1,6 @@
-import { withReasons } from '../../manager/reconcile/placement/unstored-reasons.js';
 import type { ManagerFacts } from '../../manager/status/cluster-problems.js';
 import type { Judgement } from '../../manager/status/judgement.js';
+import { withReasons } from '../../manager/status/unstored-reasons.js';
 import { yieldToEventLoop } from '../../model/async/yield-to-event-loop.js';
 import { featureLevelOf, shoalVersionOf } from '../../model/feature-level.js';
 import { contains, familyOf, lastAddress, looksLikeIPv6 } from '../../model/network/ip.js';

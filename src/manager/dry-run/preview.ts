@@ -5,8 +5,8 @@ import { isDesiredUp } from '../../model/task/task-states.js';
 import type { Node, OperationInit, Preview, PreviewNode, PreviewTask, Service, Task } from '../../model/types.js';
 import { Store } from '../../store/store.js';
 import type { View } from '../../store/view.js';
-import { withReasons } from '../reconcile/placement/unstored-reasons.js';
 import { isUpdating } from '../reconcile/policy.js';
+import { withReasons } from '../status/unstored-reasons.js';
 import { ClusterSimulation } from './cluster-simulation.js';
 
 /**

@@ -4,11 +4,11 @@ import { hasTaskFailed, mayComplete, monitorPeriod_ms } from '../../model/status
 import { isFinal, isStopRequested } from '../../model/task/task-states.js';
 import type { Service, Task } from '../../model/types.js';
 import type { View } from '../../store/view.js';
-import { withReasons } from '../reconcile/placement/unstored-reasons.js';
 import { isOlder } from '../reconcile/slots/task-state.js';
 import { isInTheFuture, parseTime } from '../reconcile/time.js';
 import { CurrentTasks } from '../reconcile/updates/current-tasks.js';
 import type { JudgedService } from './judgement.js';
+import { withReasons } from './unstored-reasons.js';
 
 /** Older failures say nothing about how a service runs now. */
 const recentFailure_ms = 15 * 60_000;

@@ -3,7 +3,7 @@ import type { ReasonCode, ReasonFacts } from './codes.js';
 
 // What waits, is refused or is paused has `Reasons` beside its sentence, the main one first. Programs read the reasons, and only show the sentence.
 // What an older build wrote has none, and none is stored before feature level 4: every reader needs an answer for that. For pending tasks it is
-// `withReasons` (manager/reconcile/placement/unstored-reasons.ts).
+// `withReasons` (manager/status/unstored-reasons.ts).
 
 const nodeIDs_max = 5;
 

@@ -1,9 +1,9 @@
-import { isEnabled } from '../../../model/feature-level.js';
-import { systemRandom } from '../../../model/random.js';
-import type { Task, TaskStatus } from '../../../model/types.js';
-import type { View } from '../../../store/view.js';
-import type { Plan } from '../plan/plan.js';
-import { reconcile } from '../reconcile.js';
+import { isEnabled } from '../../model/feature-level.js';
+import { seededRandom } from '../../model/random.js';
+import type { Task, TaskStatus } from '../../model/types.js';
+import type { View } from '../../store/view.js';
+import type { Plan } from '../reconcile/plan/plan.js';
+import { reconcile } from '../reconcile/reconcile.js';
 
 // A cluster may stay below the feature level that stores reasons, and its leader may know none. A plan follows from the state alone, so any manager
 // can find those of pending tasks: it plans their services, and commits nothing.
@@ -36,7 +36,8 @@ export function withReasons(view: View, task: Task, now_ms: number): Task {
 
 function findReasons(view: View, now_ms: number): Finding {
   const tasks = [...view.list('Task')].filter(isUnexplained);
-  const plan = reconcile(view, now_ms, systemRandom, new Set(tasks.map(({ ServiceID }) => ServiceID)));
+  const random = seededRandom(2 ** 31); // for the ids of tasks that are never stored
+  const plan = reconcile(view, now_ms, random, new Set(tasks.map(({ ServiceID }) => ServiceID)));
   const statuses = new Set(tasks.map(({ Status }) => Status));
   return { index: view.index, at_ms: now_ms, statuses, reasons: plan.unstoredReasons };
 }
