@@ -27,6 +27,8 @@ export interface Api extends Runtime {
   access: AccessControl;
   /** What registries have said of images, by name and login, where several requests are to go by the same answers. */
   registryDigests?: Map<string, Promise<string | undefined>>;
+  /** Where several requests have one answer: it gets the nodes that were silent about each image, and they warn of none. */
+  silentNodes?: Map<string, readonly string[]>;
 }
 
 /** One request and its response. */

@@ -1,6 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { chooseAmongNodes, chooseImage, type ImageQuestion } from '../../manager/images/choose-image.js';
 import { replacesTasks } from '../../manager/reconcile/updates/replaces-tasks.js';
+import { abbreviatedList } from '../../model/node/node-names.js';
 import { hasReason } from '../../model/reasons/reasons.js';
 import { isMovableName, normaliseImageName } from '../../model/service/image-name.js';
 import { describePin, keyReference, pullPolicyOf } from '../../model/service/image-pin.js';
@@ -46,7 +47,17 @@ export async function pinServiceImage(
   if (!isSame) template.ImagePin = pin;
   if (!isDryRun(context))
     await Promise.all((pin?.Images ?? []).map(({ NodeID, Key }) => nodes.keep(NodeID, keyReference(image, Key))));
-  return warningsAbout(view, image, pin, question);
+  api.silentNodes?.set(image, question.silent);
+  const ofSilence = api.silentNodes ? [] : silenceWarnings(view, new Map([[image, question.silent]]));
+  return [...ofSilence, ...(await warningsAbout(view, image, pin, question))];
+}
+
+/** One for each node. `silent`: the IDs of those that did not answer, by the image that they were asked about. */
+export function silenceWarnings(view: View, silent: ReadonlyMap<string, readonly string[]>): string[] {
+  return Array.from(new Set([...silent.values()].flat()), (id) => {
+    const images = abbreviatedList([...silent.keys()].filter((image) => silent.get(image)!.includes(id)));
+    return `node ${nameOfHolder(view, id)} did not answer: if it has a newer image ${images}, that is not used`;
+  });
 }
 
 /** Clients do not know the pin, so a spec that names the same image keeps it. */
@@ -87,10 +98,10 @@ async function warningsAbout(
   view: View,
   image: string,
   pin: ImagePin | null,
-  { found, silent, askRegistry }: ImageQuestion & { silent: string[] },
+  { found, askRegistry }: ImageQuestion,
 ): Promise<string[]> {
   const name = (nodeID: string) => `node ${nameOfHolder(view, nodeID)}`;
-  const warnings = silent.map((id) => `${name(id)} did not answer: if it has a newer image ${image}, that is not used`);
+  const warnings: string[] = [];
   for (const { nodeID, key } of found)
     if (key === '') warnings.push(`${name(nodeID)} runs its own image ${image} until Shoal is upgraded there`);
   for (const { Platform, IsOutdated } of pin?.Images ?? [])

@@ -1,3 +1,4 @@
+import { silenceWarnings } from '../../../api/services/image-pins.js';
 import { ShoalError } from '../../../model/errors.js';
 import type { DeployStep, NetworkSpec, OperationInit, StackService } from '../../../model/types.js';
 import { objectsOfStack } from '../stack-objects.js';
@@ -35,6 +36,10 @@ export async function decideSteps(rehearsal: Rehearsal, stack: string, wanted: W
     decided.steps.push(isRun ? { ...step, Action: 'update' } : step, ...steps.slice(1));
     decided.operations.push(...(step.Action !== 'none' || isRun ? operations : checksOf(rehearsal, step)));
   }
+  // They are about all services, and follow the last one.
+  const ofSilence = silenceWarnings(rehearsal.view, rehearsal.api.silentNodes!);
+  const last = decided.steps.pop();
+  if (last) decided.steps.push({ ...last, Warnings: [...last.Warnings, ...ofSilence] });
   return decided;
 }
 

@@ -43,7 +43,7 @@ export class Rehearsal {
     readonly context: RequestContext,
   ) {
     // Nodes and registries are asked once: an attempt must be over before the next writer comes.
-    this.#real = { ...api, registryDigests: new Map() };
+    this.#real = { ...api, registryDigests: new Map(), silentNodes: new Map() };
     const { images } = requireManager(api);
     this.#images = images && {
       lookUp: once((image) => images.lookUp(image)),

@@ -70,6 +70,25 @@ describe('the deployment of a stack', () => {
     );
   });
 
+  it('warns once of each node that does not answer, also in a dry run and after a lost race', async () => {
+    const lookUp = async (image: string) => ({ found: [], silent: image === 'db:1' ? ['large', 'small'] : ['large'] });
+    api.backend.images = { lookUp, keep: async () => {} };
+    const Services = [service('a'), service('b'), service('c', 'db:1')];
+    const Spec = { ...Services[2]!.Spec, TaskTemplate: { ContainerSpec: { Image: 'db:0' } } };
+    interfere(1, () => [{ Action: 'create', Service: { ID: 'first', Spec } }]);
+    for (const query of ['?dryRun=true', '']) {
+      const { body } = await deploy({ Services }, {}, query);
+      assert.deepEqual(
+        body.Steps.flatMap(({ Warnings = [] }) => Warnings),
+        [
+          'node large did not answer: if it has a newer image web:1, db:1, that is not used',
+          'node small did not answer: if it has a newer image db:1, that is not used',
+        ],
+      );
+    }
+    assert.equal(stored('c').ID, 'first');
+  });
+
   it('is refused as a single request would be, with the object, and changes nothing', async () => {
     const { index } = api.backend.view;
     const wrong = service('c', 'web:1', { Networks: [{ Target: 'none-such' }] });
