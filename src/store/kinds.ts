@@ -1,4 +1,11 @@
-import { concealConfig, concealLabels, concealService, concealTask, concealVolume } from '../model/access/conceal.js';
+import {
+  concealConfig,
+  concealDeployment,
+  concealLabels,
+  concealService,
+  concealTask,
+  concealVolume,
+} from '../model/access/conceal.js';
 import { stackLabel, stackOf } from '../model/service/stack-label.js';
 import type { Service, SnapshotRecord } from '../model/types.js';
 
@@ -56,7 +63,7 @@ export const kinds: { readonly [K in ObjectKind]: Kind<ObjectTypes[K]> } = {
     onlyByAdmins: 'changed',
     conceal: concealVolume,
   },
-  Deployment: { word: 'deployment', hasUniqueName: true, stackOf, onlyByAdmins: false },
+  Deployment: { word: 'deployment', hasUniqueName: true, stackOf, onlyByAdmins: false, conceal: concealDeployment },
 };
 
 export const objectKinds = Object.keys(kinds) as readonly ObjectKind[];

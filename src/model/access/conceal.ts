@@ -1,4 +1,15 @@
-import type { Config, ContainerSpec, Network, Secret, Service, ServiceSpec, Task, TaskSpec, Volume } from '../types.js';
+import type {
+  Config,
+  ContainerSpec,
+  Deployment,
+  Network,
+  Secret,
+  Service,
+  ServiceSpec,
+  Task,
+  TaskSpec,
+  Volume,
+} from '../types.js';
 import { concealArguments, concealPair, concealValue, isSecretName } from './secret-text.js';
 
 // Specifications often have secrets where none belong: in the environment, in arguments and in labels. Who may only look gets them covered. Who may
@@ -74,6 +85,11 @@ export function concealLabels<T extends Secret | Config | Network>(object: T): T
 /** It has no content then: often it is a file with passwords. */
 export function concealConfig(config: Config): Config {
   return concealLabels({ ...config, Spec: config.Spec && { ...config.Spec, Data: Buffer.alloc(0) } });
+}
+
+/** Its content, which only a rollback needs, has whole specifications and the logins of registries. Warnings may quote a specification. */
+export function concealDeployment(deployment: Deployment): Deployment {
+  return { ...deployment, Content: null, Steps: deployment.Steps.map((step) => ({ ...step, Warnings: [] })) };
 }
 
 export function concealVolume(volume: Volume): Volume {

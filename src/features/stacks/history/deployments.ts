@@ -103,7 +103,8 @@ export function shownHistory(view: View, stack: string): StackHistory {
     ...deployment,
     Steps: deployment.Steps.filter(({ Action }) => Action !== 'none').map((step) => ({ ...step, Warnings: [] })),
   }));
-  const [last, whole] = [Deployments.at(-1)?.Content, wholeView(view)]; // what is covered for the caller would differ
+  const whole = wholeView(view); // what is covered for the caller would differ
+  const last = whole.get('Deployment', Deployments.at(-1)?.ID ?? '')?.Content;
   const isMoreThanScaled = ({ Field }: PreviewChange) => Field !== 'Mode.Replicated.Replicas';
   const ChangedServices = last ? differingServices(whole, [last, contentOf(whole, stack)], isMoreThanScaled) : [];
   return { Deployments, ChangedServices };
