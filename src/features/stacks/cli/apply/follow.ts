@@ -28,11 +28,11 @@ const timeout_ms_default = 600_000;
 export async function followDeployment(
   context: CommandContext,
   stack: string,
-  { Steps = [] }: DeployResult,
+  { Steps = [], RolledBackTo }: DeployResult,
   values: FlagValues,
 ): Promise<void> {
   for (const step of Steps) {
-    context.out.write(describeStep(step));
+    context.out.write(describeStep(step, Boolean(RolledBackTo)));
     for (const warning of step.Warnings ?? []) context.err.write(`${warning}\n`);
   }
   if (values.get(detachFlag)) return;
@@ -46,9 +46,10 @@ export async function followDeployment(
   });
 }
 
-/** In the words of Docker's client, which is silent about secrets and configs that exist. */
-function describeStep({ Kind, Name, Action = '', ID }: DeployStep): string {
+/** In the words of Docker's client, which is silent about secrets and configs that exist. It has no rollback of them. */
+function describeStep({ Kind, Name, Action = '', ID }: DeployStep, isRollback: boolean): string {
   const [removing, creating] = [`Removing ${Kind} ${Name}\n`, `Creating ${Kind} ${Name}\n`];
+  if (Kind !== 'service' && Action === 'update' && isRollback) return `Rolling back ${Kind} ${Name}\n`;
   if (Kind !== 'service') return Action === 'create' ? creating : '';
   const texts: Record<string, string> = {
     create: creating,
