@@ -1,6 +1,10 @@
 import assert from 'node:assert/strict';
+import { VisibleView } from '../../../../src/api/access/visible-view.js';
+import { createStackHistoryController } from '../../../../src/features/stacks/controller.js';
+import { shownHistory } from '../../../../src/features/stacks/history/deployments.js';
 import { createBackup } from '../../../../src/manager/backup/create-backup.js';
 import { openBackup } from '../../../../src/manager/backup/open-backup.js';
+import { seededRandom } from '../../../../src/model/random.js';
 import { restorableSpecs } from '../../../../src/store/restorable-specs.js';
 import { cli } from '../../../helpers/cli.js';
 import { CheckedDeployer } from '../../../helpers/deployments/checked-deployer.js';
@@ -83,6 +87,33 @@ describe('the history of a stack', () => {
     const { text, body } = await cluster.api.call('GET', '/shoal/stacks/shop/history');
     assert.equal(body.Deployments.length, 2);
     for (const hidden of ['hunter', 'aHVudGVy', service().RegistryAuth]) assert.ok(!text.includes(hidden), hidden);
+  });
+
+  it('is without specifications and logins for who may only look, who still learns what has changed since', async () => {
+    logIn('hunter1');
+    await deploy('web: {image: web, environment: {PASSWORD: hunter2}}', '', '--with-registry-auth');
+    const view = new VisibleView(cluster.store, { role: 'view', stack: '' });
+    const [stored, seen] = [cluster.store, view].map((one) => JSON.stringify([...one.list('Deployment')]));
+    for (const hidden of ['hunter2', service().RegistryAuth])
+      assert.deepEqual([stored!.includes(hidden), seen!.includes(hidden)], [true, false], hidden);
+    assert.deepEqual(shownHistory(view, 'shop').ChangedServices, []);
+    await shoal('service', 'update', '-d', '--env-add=A=1', 'shop_web');
+    assert.deepEqual(shownHistory(view, 'shop').ChangedServices, ['shop_web']);
+  });
+
+  it('says which secrets and configs go back', async () => {
+    const files = 'secrets: {key: {file: key}, same: {file: same}}\nconfigs: {conf: {file: key}}';
+    for (const key of ['a', 'b']) {
+      deployer.write({ key, same: 'same' });
+      await deploy('web: {image: web, secrets: [key, same], configs: [conf]}', files);
+    }
+    assert.deepEqual((await shoal('stack', 'rollback', '-d', 'shop')).out.split('\n'), [
+      'Rolling back stack shop to deployment 1',
+      'Rolling back secret shop_key',
+      'Rolling back config shop_conf',
+      `Updating service shop_web (id: ${service().ID})`,
+      '',
+    ]);
   });
 
   it('leads back to the services, secrets and networks of that time, as its dry run says', async () => {
@@ -233,6 +264,42 @@ describe('the history of a stack', () => {
     assert.equal((await shoal('stack', 'rm', 'shop')).code, 0);
     assert.deepEqual([cluster.store.count('Deployment'), cluster.store.count('Secret')], [0, 0]);
     assert.match((await shoal('stack', 'rollback', 'shop')).err, /no deployment of a stack shop is recorded/);
+  });
+
+  it('is removed after a search of all objects only once the stack has lost its services and networks', async () => {
+    await deployKey('a');
+    await shoal('service', 'create', '-d', '--name=other', 'web');
+    const controller = createStackHistoryController({ raftStatus: () => undefined })!;
+    const listed = new Set<string>();
+    const view = new VisibleView(cluster.store, { role: 'admin', stack: '' });
+    view.list = (kind) => {
+      listed.add(kind);
+      return cluster.store.list(kind);
+    };
+    const plan = () => controller.plan(view, 0, seededRandom(1)).transactions;
+    plan();
+    const remove = (Kind: 'Service' | 'Network' | 'Secret', name: string) => {
+      const before = cluster.store.byName(Kind, name)!;
+      cluster.api.backend.commit({ Operations: [{ Action: 'remove', Kind, ID: before.ID }] });
+      if (Kind === 'Service') cluster.settle(); // its tasks go
+      listed.clear();
+      if (!controller.concerns({ kind: Kind, id: before.ID, before }, view)) return 'no plan';
+      return `${plan().length} after ${[...listed]}`;
+    };
+    assert.equal(remove('Service', 'other'), 'no plan');
+    assert.equal(remove('Service', 'shop_web'), '0 after Deployment');
+    assert.equal(remove('Network', 'shop_default'), '0 after Deployment,Service,Network,Secret,Config');
+    assert.match(remove('Secret', 'shop_key'), /^1 /);
+    assert.equal(plan().length, 1, 'a plan that has failed is made again');
+    const ofNewLeader = createStackHistoryController({ raftStatus: () => undefined })!;
+    assert.equal(ofNewLeader.plan(view, 0, seededRandom(1)).transactions.length, 1);
+  });
+
+  it('goes when the last object leaves the stack by its label', async () => {
+    await deploy('web: {image: web, network_mode: host}');
+    assert.equal(cluster.store.count('Deployment'), 1);
+    await shoal('service', 'update', '-d', '--label-rm=com.docker.stack.namespace', 'shop_web');
+    assert.equal(cluster.store.count('Deployment'), 0);
   });
 
   it('is part of a backup', async () => {
