@@ -1,12 +1,15 @@
 import { isDeepStrictEqual } from 'node:util';
 import { iterationStatus } from '../../api/services/job-iterations.js';
 import type { ServiceRules, ServiceUpdate } from '../../api/services/service-rules.js';
+import { findNetwork } from '../../api/services/spec-references.js';
 import { updateInProgress } from '../../manager/reconcile/policy.js';
 import { observedRun } from '../../manager/reconcile/slots/observed-run.js';
 import { forceUpdateOf, withForceUpdate } from '../../manager/reconcile/updates/own-changes.js';
+import { complete } from '../../model/encoding/codec.js';
 import { comparableTaskSpec } from '../../model/service/comparable-spec.js';
 import { cronjobLabels, isCronjob, isEndingCronjob } from '../../model/service/cronjob.js';
 import { isJob } from '../../model/service/service-mode.js';
+import { networkAttachmentsOf } from '../../model/service/service-networks.js';
 import { isDesiredUp } from '../../model/task/task-states.js';
 import type { Service, ServiceSpec, UpdateStatus } from '../../model/types.js';
 import type { View } from '../../store/view.js';
@@ -45,7 +48,7 @@ function updatedScheduledJob(after: Service, update: ServiceUpdate): Service {
     JobStatus: wasScheduled ? before.JobStatus : iterationStatus(iteration + 1, now),
     ScheduleStatus: hasOtherTimes(before, after) ? restartedStatus(before, now) : before.ScheduleStatus,
   };
-  if (wasScheduled && isForced(after, update)) return withNextRun(view, withKeptRollback(service, before), now);
+  if (wasScheduled && isForced(after, update)) return withNextRun(view, withKeptRollback(view, service, before), now);
   return { ...service, UpdateStatus: completedUpdate(now) };
 }
 
@@ -66,7 +69,7 @@ function updatedCronjob(after: Service, update: ServiceUpdate): Service {
   const ends = service.JobStatus === null ? isEndingCronjob(after.Spec) : !isRun;
   const isBetweenRuns = ends && ![...view.tasksOfService(after.ID)].some(isDesiredUp);
   return {
-    ...(isRun ? withKeptRollback(service, before) : service),
+    ...(isRun ? withKeptRollback(view, service, before) : service),
     ...(isRollback && withForceUpdate(service, forceUpdateOf(before))), // another one would be a run
     ...(after.Spec?.Mode?.Replicated?.Replicas === 0 && { ImportedRun: undefined }), // scaling it up again runs it
     ...(isBetweenRuns && { UpdateStatus: completedUpdate(now), JobStatus: service.JobStatus && before.JobStatus }),
@@ -96,9 +99,17 @@ function differsOnlyInRun(after: Service, before: Service): boolean {
 }
 
 /** A run that a user or the tool swarm-cronjob asks for, with no other change, keeps the rollback. */
-function withKeptRollback(after: Service, before: Service): Service {
-  if (!differsOnlyInRun(after, before)) return after;
+function withKeptRollback(view: View, after: Service, before: Service): Service {
+  if (!differsOnlyInRun(withPlainNetworks(view, after), withPlainNetworks(view, before))) return after;
   return { ...after, PreviousSpec: withForceUpdate(before, forceUpdateOf(after)).PreviousSpec };
+}
+
+/** For comparing a request with what is stored: it may have the names of networks, and has their options only in its labels. */
+function withPlainNetworks(view: View, service: Service): Service {
+  const Spec = complete('ServiceSpec', service.Spec!);
+  for (const one of networkAttachmentsOf(Spec))
+    Object.assign(one, { Target: findNetwork(view, one.Target)?.ID ?? one.Target, Addresses: [], Options: {} });
+  return { ...service, Spec };
 }
 
 /** Runs of swarm-cronjob set the replicas. The 0 of a compose file would remove the latest run with its logs, and those of a rollback start one. */

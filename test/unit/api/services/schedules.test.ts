@@ -79,6 +79,29 @@ describe('a service with a schedule, through the API', () => {
     assert.equal(stored().RegistryAuth, RegistryAuth);
   });
 
+  for (const [what, labels] of [
+    ['names its network', {}],
+    ['has a fixed address', { 'shoal.networks.lan.ipv4-address': '10.9.0.50' }],
+  ] as const) {
+    it(`keeps the rollback through a run whose spec ${what}`, async () => {
+      await api.addEmptyEngine();
+      const IPAM = { Config: [{ Subnet: '10.9.0.0/24' }] };
+      await api.call('POST', '/networks/create', { Name: 'lan', Driver: 'overlay', IPAM });
+      const stored = () => api.backend.view.byName('Service', 'backup');
+      const send = async (path: string, Image: string, ForceUpdate: number, Aliases: string[] = []) => {
+        const TaskTemplate = { ContainerSpec: { Image }, ForceUpdate, Networks: [{ Target: 'lan', Aliases }] };
+        const spec = { Name: 'backup', Labels: { 'shoal.schedule': '@daily', ...labels }, TaskTemplate };
+        const answer = await api.call('POST', `/services/${path}?version=${stored()?.Version?.Index}`, spec);
+        assert.ok(answer.status < 300, answer.text);
+        return stored()!.PreviousSpec?.TaskTemplate?.ContainerSpec?.Image;
+      };
+      await send('create', 'old', 0);
+      await send('backup/update', 'new', 0);
+      assert.equal(await send('backup/update', 'new', 1), 'old');
+      assert.equal(await send('backup/update', 'new', 2, ['other']), 'new', 'that is more than a run');
+    });
+  }
+
   it('takes a time zone beside the labels of swarm-cronjob, and warns of those that it cannot read', async () => {
     const create = (name: string, labels: object) =>
       api.call('POST', '/services/create', {
