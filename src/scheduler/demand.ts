@@ -1,3 +1,4 @@
+import { memoized } from '../model/collections.js';
 import { reservedGPUs } from '../model/service/container-options/gpus.js';
 import { isIngressPort } from '../model/service/published-ports.js';
 import type { PortConfig, TaskSpec } from '../model/types.js';
@@ -22,17 +23,11 @@ const none: readonly never[] = [];
 
 const nothing: Demand = { nanoCPUs: 0, memory_bytes: 0, generic: none, hostPorts: none };
 /** Specs are immutable and shared by thousands of tasks, all of which are accounted for in every plan that places anything. */
-const demands = new WeakMap<TaskSpec, Demand>();
+const knownDemand = memoized<TaskSpec, Demand>(readDemand);
 
 /** What `spec` reserves. Limits reserve nothing; a host port of 0 is chosen by the engine and conflicts with none. */
 export function demandOf(spec: TaskSpec | null): Demand {
-  if (spec === null) return nothing;
-  let demand = demands.get(spec);
-  if (demand === undefined) {
-    demand = readDemand(spec);
-    demands.set(spec, demand);
-  }
-  return demand;
+  return spec === null ? nothing : knownDemand(spec);
 }
 
 function readDemand(spec: TaskSpec): Demand {

@@ -1,3 +1,4 @@
+import { getOrAdd } from '../model/collections.js';
 import { nodeDisplayName } from '../model/node/node-names.js';
 import { type Explanation, explained, reason } from '../model/reasons/reasons.js';
 import { namespaceService } from '../model/service/container-options/shared-namespaces.js';
@@ -265,12 +266,10 @@ export class GroupPlacement implements GroupState {
     const { awaitsDownNodes } = request.startFirst;
     const only = this.#onlyNodes(request);
     if (only !== undefined) return this.#willFitOnSome(only, awaitsDownNodes);
-    let expected = this.#expectsRoom.get(awaitsDownNodes);
-    if (expected === undefined) {
-      expected = this.#willFitOnSome(this.#nodePool.candidates, awaitsDownNodes);
-      this.#expectsRoom.set(awaitsDownNodes, expected); // nodes only fill up during a batch
-    }
-    return expected;
+    // Nodes only fill up during a batch.
+    return getOrAdd(this.#expectsRoom, awaitsDownNodes, () =>
+      this.#willFitOnSome(this.#nodePool.candidates, awaitsDownNodes),
+    );
   }
 
   #willFitOnSome(candidates: readonly Candidate[], awaitsDownNodes: boolean): boolean {

@@ -1,3 +1,4 @@
+import { getOrAdd } from '../model/collections.js';
 import { requirementsOfOptions } from '../model/service/container-options/node-requirements.js';
 import { requiredEngineMajor } from '../model/service/engine-requirements.js';
 import type { TaskSpec } from '../model/types.js';
@@ -46,12 +47,7 @@ export class NodeClass {
 
   /** The class's nodes as a tree for this spread; shared like `byTasks`. */
   spreadOver({ key, descriptors }: Spread): SpreadTree {
-    let tree = this.#trees.get(key);
-    if (tree === undefined) {
-      tree = new SpreadTree(this.candidates, descriptors);
-      this.#trees.set(key, tree);
-    }
-    return tree;
+    return getOrAdd(this.#trees, key, () => new SpreadTree(this.candidates, descriptors));
   }
 }
 

@@ -1,3 +1,4 @@
+import { getOrAdd } from '../model/collections.js';
 import { GrowingHeap } from './heap.js';
 import type { Candidate } from './nodes.js';
 import {
@@ -61,9 +62,7 @@ export class SpreadPicker implements NodePicker {
 
   #pick(branch: Branch, preferred: Candidate | undefined, preferredPath: readonly Branch[]): Candidate | undefined {
     if (branch.nodes !== undefined && this.#binpackers !== undefined) {
-      const picker = this.#binpackers.get(branch) ?? new BinpackPicker(branch.members, this.#state);
-      this.#binpackers.set(branch, picker);
-      return picker.next();
+      return getOrAdd(this.#binpackers, branch, () => new BinpackPicker(branch.members, this.#state)).next();
     }
     if (branch.nodes !== undefined) {
       const best = this.#bestNode(branch, branch.nodes);
@@ -88,8 +87,7 @@ export class SpreadPicker implements NodePicker {
   #bestChild(branch: Branch): Branch | undefined {
     const keyOf = (child: Branch) =>
       this.#runningIn(child) * serviceTaskWeight + Math.min(loadOf(child), serviceTaskWeight - 1);
-    const ours = this.#branches.get(branch) ?? new GrowingHeap<Branch>([], keyOf);
-    this.#branches.set(branch, ours);
+    const ours = getOrAdd(this.#branches, branch, () => new GrowingHeap<Branch>([], keyOf));
     for (;;) {
       const known = ours.top();
       if (known !== undefined && this.#full.has(known)) {
@@ -105,8 +103,7 @@ export class SpreadPicker implements NodePicker {
 
   #bestNode(branch: Branch, shared: GrowingHeap<Candidate>): Candidate | undefined {
     const keyOf = (candidate: Candidate) => scoreOf(this.#state, candidate);
-    const ours = this.#nodes.get(branch) ?? new GrowingHeap<Candidate>([], keyOf);
-    this.#nodes.set(branch, ours);
+    const ours = getOrAdd(this.#nodes, branch, () => new GrowingHeap<Candidate>([], keyOf));
     for (;;) {
       const known = ours.top();
       if (known !== undefined && !this.#state.fits(known)) {

@@ -1,3 +1,4 @@
+import { getOrAdd } from '../model/collections.js';
 import { nodeDisplayName } from '../model/node/node-names.js';
 import { type Explanation, explained, reason } from '../model/reasons/reasons.js';
 import { joinedNames } from '../model/text.js';
@@ -142,15 +143,6 @@ export class VolumeLocations {
     const replicas = getOrAdd(services, serviceName, () => new Map<number, VolumeCopy>());
     return getOrAdd(replicas, slot, () => ({ data: undefined, placedOn: '' }));
   }
-}
-
-function getOrAdd<K, V>(map: Map<K, V>, key: K, create: () => V): V {
-  let value = map.get(key);
-  if (value === undefined) {
-    value = create();
-    map.set(key, value);
-  }
-  return value;
 }
 
 function nodeOf({ data, placedOn }: VolumeCopy, nodePool: NodePool): Candidate | undefined {

@@ -1,4 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
+import { getOrAdd } from '../model/collections.js';
 import { isPublishedInIngress, publishedPortKey } from '../model/service/published-ports.js';
 import type { Service, Task, TaskSpec, Volume } from '../model/types.js';
 import { nameOfVolume } from '../model/volume/storage.js';
@@ -106,8 +107,8 @@ export class ObjectTables implements View {
     if (kind === 'Service') for (const port of ingressPortKeys(object as Service)) this.ports.set(port, object.ID);
     if (kind === 'Volume') {
       const volume = object as Volume;
-      groupOf(this.volumesByNode, volume.NodeID).set(volume.ID, volume);
-      groupOf(this.volumesByName, nameOfVolume(volume)).set(volume.ID, volume);
+      getOrAdd(this.volumesByNode, volume.NodeID, () => new Map()).set(volume.ID, volume);
+      getOrAdd(this.volumesByName, nameOfVolume(volume), () => new Map()).set(volume.ID, volume);
     }
     return object;
   }
@@ -129,8 +130,8 @@ export class ObjectTables implements View {
       removeFromGroup(this.byNode, before.NodeID, before.ID);
     }
     this.objects.Task.set(kept.ID, kept);
-    groupOf(this.byService, kept.ServiceID).set(kept.ID, kept);
-    if (kept.NodeID !== '') groupOf(this.byNode, kept.NodeID).set(kept.ID, kept);
+    getOrAdd(this.byService, kept.ServiceID, () => new Map()).set(kept.ID, kept);
+    if (kept.NodeID !== '') getOrAdd(this.byNode, kept.NodeID, () => new Map()).set(kept.ID, kept);
     return kept;
   }
 
@@ -192,15 +193,6 @@ export function nameKey(kind: ObjectKind, object: ObjectTypes[ObjectKind]): stri
 
 function volumeKey(nodeID: string, name: string): string {
   return `Volume/${nodeID}/${name}`;
-}
-
-function groupOf<V>(groups: Map<string, Map<string, V>>, key: string): Map<string, V> {
-  let group = groups.get(key);
-  if (group === undefined) {
-    group = new Map();
-    groups.set(key, group);
-  }
-  return group;
 }
 
 function removeFromGroup<V>(groups: Map<string, Map<string, V>>, key: string, id: string): void {

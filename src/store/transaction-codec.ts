@@ -1,3 +1,4 @@
+import { getOrAdd } from '../model/collections.js';
 import { decode, encode } from '../model/encoding/codec.js';
 import { newestLevel } from '../model/feature-level.js';
 import type { OperationInit, TaskSpecInit, Transaction, TransactionInit } from '../model/types.js';
@@ -11,11 +12,7 @@ export function encodeTransaction({ Operations = [], ...rest }: TransactionInit,
   const operations = Operations.map((operation): OperationInit => {
     const spec = operation.Task?.Spec;
     if (spec == null) return operation;
-    let SpecNumber = numbers.get(spec);
-    if (SpecNumber === undefined) {
-      SpecNumber = numbers.size + 1;
-      numbers.set(spec, SpecNumber);
-    }
+    const SpecNumber = getOrAdd(numbers, spec, () => numbers.size + 1);
     return { ...operation, SpecNumber, Task: { ...operation.Task, Spec: null } };
   });
   const newLevel = Operations.find(({ Cluster }) => Cluster?.FeatureLevel)?.Cluster?.FeatureLevel;

@@ -1,3 +1,4 @@
+import { getOrAdd } from '../../model/collections.js';
 import type { ManagerBackend } from '../backend.js';
 import { type Api, type RequestContext, requireManager } from '../http/request-context.js';
 import { waitForDrain } from '../http/response.js';
@@ -18,13 +19,9 @@ const backlogMax_bytes = 8 * 1024 * 1024;
 const feedsByServer = new WeakMap<EventLog, Map<string, ClusterFeed>>();
 
 function feedOf(api: Api, { caller }: RequestContext, manager: ManagerBackend): ClusterFeed {
-  const feeds = feedsByServer.get(api.events) ?? new Map<string, ClusterFeed>();
-  feedsByServer.set(api.events, feeds);
+  const feeds = getOrAdd(feedsByServer, api.events, () => new Map<string, ClusterFeed>());
   for (const [key, feed] of feeds) if (!feed.isUsed) feeds.delete(key);
-  const key = `${caller.role} ${caller.stack}`;
-  const feed = feeds.get(key) ?? new ClusterFeed(api, manager, caller);
-  feeds.set(key, feed);
-  return feed;
+  return getOrAdd(feeds, `${caller.role} ${caller.stack}`, () => new ClusterFeed(api, manager, caller));
 }
 
 function startStream({ response }: RequestContext): void {

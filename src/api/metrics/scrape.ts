@@ -1,4 +1,5 @@
 import { Counter, Gauge, Registry } from 'prom-client';
+import { getOrAdd } from '../../model/collections.js';
 import type { MetricLabels } from '../../model/metrics/metrics.js';
 import { type ScrapedMetricName, scrapedMetrics } from './scraped-metrics.js';
 import { SeriesLimit } from './series-limit.js';
@@ -14,11 +15,7 @@ export class Scrape {
 
   add(name: ScrapedMetricName, value: number, given: MetricLabels = {}): void {
     const description = scrapedMetrics[name]!;
-    let metric = this.metrics.get(name);
-    if (metric === undefined) {
-      metric = { limit: new SeriesLimit(description), series: new Map() };
-      this.metrics.set(name, metric);
-    }
+    const metric = getOrAdd(this.metrics, name, () => ({ limit: new SeriesLimit(description), series: new Map() }));
     const labels = metric.limit.admit(given);
     const key = Object.values(labels).join('\0');
     const same = metric.series.get(key);

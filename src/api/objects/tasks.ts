@@ -1,4 +1,5 @@
 import { CurrentTasks } from '../../manager/reconcile/updates/current-tasks.js';
+import { memoized } from '../../model/collections.js';
 import { toJSON } from '../../model/encoding/message-json.js';
 import { ShoalError } from '../../model/errors.js';
 import { isGlobal } from '../../model/service/service-mode.js';
@@ -51,18 +52,13 @@ async function list(api: Api, context: RequestContext): Promise<void> {
 }
 
 /** Specs as they are shown: tasks of one service share theirs, which is most of what is to be written of each. */
-const specJSONs = new WeakMap<TaskSpec, Record<string, unknown>>();
+const specToJSON = memoized((spec: TaskSpec) => toJSON('TaskSpec', spec));
 
 /** A task of a global service that waits for room shows the node it is for, as in Docker. */
 function taskToJSON(given: Task): Record<string, unknown> {
   const task = { ...given, NodeID: nodeOf(given) };
   if (task.Spec === null) return withGenericResources(toJSON('Task', task));
-  let spec = specJSONs.get(task.Spec);
-  if (spec === undefined) {
-    spec = toJSON('TaskSpec', task.Spec);
-    specJSONs.set(task.Spec, spec);
-  }
-  return withGenericResources({ ...toJSON('Task', { ...task, Spec: null }), Spec: spec });
+  return withGenericResources({ ...toJSON('Task', { ...task, Spec: null }), Spec: specToJSON(task.Spec) });
 }
 
 /** What Docker's reference calls AssignedGenericResources, its daemon and clients call GenericResources: it is there by both names. */

@@ -1,3 +1,4 @@
+import { memoized } from '../../model/collections.js';
 import { type AddressBlock, formatBlock, overlap, parseBlocks, parseCIDR } from '../../model/network/ip.js';
 import { abbreviatedList, nodeDisplayName } from '../../model/node/node-names.js';
 import type { IPAMOptions, Node, NodeHostNetwork } from '../../model/types.js';
@@ -18,18 +19,12 @@ export function collectHostSubnets(nodes: Iterable<Node>): UsedHostAddresses {
   return { subnets: parseBlocks(subnets), summaryRoutes: parseBlocks(summaryRoutes) };
 }
 
-const parsed = new WeakMap<NodeHostNetwork, readonly AddressBlock[]>();
+const subnetsOfReport = memoized(({ Subnets }: NodeHostNetwork) => parseBlocks(Subnets));
 
 /** The subnets that one node's host uses. Read once for each report: they are compared whenever any node changes. */
 export function subnetsOfHost({ Description }: Node): readonly AddressBlock[] {
   const report = Description?.HostNetwork;
-  if (!report) return [];
-  let subnets = parsed.get(report);
-  if (subnets === undefined) {
-    subnets = parseBlocks(report.Subnets);
-    parsed.set(report, subnets);
-  }
-  return subnets;
+  return report ? subnetsOfReport(report) : [];
 }
 
 /** What a user should know of a network's subnets: where hosts use the same addresses, its tasks do not run. '' when there is nothing. */

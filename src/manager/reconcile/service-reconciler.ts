@@ -1,3 +1,4 @@
+import { getOrAdd } from '../../model/collections.js';
 import { newID } from '../../model/ids.js';
 import { isGlobal, isJob } from '../../model/service/service-mode.js';
 import { networkAttachmentsOf } from '../../model/service/service-networks.js';
@@ -133,12 +134,7 @@ export class ServiceReconciler {
   }
 
   getOrCreateSlot(key: string, number: number, nodeID: string): Slot {
-    let slot = this.slots.get(key);
-    if (slot === undefined) {
-      slot = new Slot(key, number, nodeID);
-      this.slots.set(key, slot);
-    }
-    return slot;
+    return getOrAdd(this.slots, key, () => new Slot(key, number, nodeID));
   }
 
   /** Stops a live task of the slot. Tasks that this plan creates in the slot start only after it has stopped. */

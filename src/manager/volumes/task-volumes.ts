@@ -1,3 +1,4 @@
+import { memoized } from '../../model/collections.js';
 import { complete } from '../../model/encoding/codec.js';
 import { isEnabled, levelOf, supportedLevelOf } from '../../model/feature-level.js';
 import type { Mount, Node, Task, TaskMount, TaskSpec, Volume } from '../../model/types.js';
@@ -83,16 +84,9 @@ export function volumeNamesByNode(view: View, source: string, replica: Replica):
 }
 
 /** Mounts are immutable, and shared by the tasks of a service. */
-const templates = new WeakMap<Mount, boolean>();
-
-export function isTemplatedMount(mount: Mount): boolean {
-  let found = templates.get(mount);
-  if (found === undefined) {
-    found = hasTemplate(JSON.stringify([mount.Source, mount.VolumeOptions?.DriverConfig]));
-    templates.set(mount, found);
-  }
-  return found;
-}
+export const isTemplatedMount = memoized((mount: Mount) =>
+  hasTemplate(JSON.stringify([mount.Source, mount.VolumeOptions?.DriverConfig])),
+);
 
 /** The mount as it is written if its template fails. */
 export function expandedMount(view: View, task: Task, mount: Mount): Mount {

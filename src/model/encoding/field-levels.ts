@@ -1,4 +1,5 @@
 import type protobuf from 'protobufjs';
+import { memoized } from '../collections.js';
 import type { TaskSpec } from '../types.js';
 import { messageType } from './codec.js';
 import { requiredLevelOf } from './protobuf-encoder.js';
@@ -32,14 +33,7 @@ function isSet(field: protobuf.Field, value: unknown): boolean {
   return field.repeated || field.map ? Object.keys(value).length > 0 : Boolean(value);
 }
 
-const levels = new WeakMap<TaskSpec, number>();
-
 /** The feature level that a node's build must support to run tasks of the spec. An older one ignores the image pin, which nobody asked for, and goes by the name. */
-export function requiredLevelOfSpec(spec: TaskSpec): number {
-  let level = levels.get(spec);
-  if (level === undefined) {
-    level = newestField(messageType('TaskSpec'), { ...spec, ImagePin: null }, '')?.level ?? 0;
-    levels.set(spec, level);
-  }
-  return level;
-}
+export const requiredLevelOfSpec = memoized(
+  (spec: TaskSpec): number => newestField(messageType('TaskSpec'), { ...spec, ImagePin: null }, '')?.level ?? 0,
+);

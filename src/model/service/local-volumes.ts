@@ -1,3 +1,4 @@
+import { memoized } from '../collections.js';
 import { labelRow } from '../labels/label-row.js';
 import { oneOf } from '../labels/label-values.js';
 import type { Mount, TaskSpec } from '../types.js';
@@ -18,18 +19,13 @@ export const volumePlacementOf = volumePlacementLabel.read;
 
 const none: readonly string[] = [];
 /** Specs are immutable and shared by the tasks of a service. */
-const known = new WeakMap<TaskSpec, readonly string[]>();
+const knownVolumes = memoized(({ ContainerSpec }: TaskSpec) =>
+  [...new Set(ContainerSpec?.Mounts.filter(isLocalVolume).map(({ Source }) => Source))].sort(),
+);
 
 /** Names of the volumes whose data exists on one node only, sorted; as in the mounts, where they may be templates. */
 export function localVolumesOf(spec: TaskSpec | null): readonly string[] {
-  const mounts = spec?.ContainerSpec?.Mounts ?? [];
-  if (spec === null || mounts.length === 0) return none;
-  let volumes = known.get(spec);
-  if (volumes === undefined) {
-    volumes = [...new Set(mounts.filter(isLocalVolume).map(({ Source }) => Source))].sort();
-    known.set(spec, volumes);
-  }
-  return volumes;
+  return spec?.ContainerSpec?.Mounts?.length ? knownVolumes(spec) : none;
 }
 
 function isLocalVolume(mount: Mount): boolean {

@@ -1,3 +1,4 @@
+import { getOrAdd } from '../../model/collections.js';
 import { contains, parseIP } from '../../model/network/ip.js';
 import { subnetsOf } from '../../model/network/subnets.js';
 import type { NetworkService } from '../../model/types.js';
@@ -122,15 +123,9 @@ export class DnsRecords {
 
   private add(service: NetworkService): void {
     const { NetworkID } = service;
-    let names = this.namesByNetwork.get(NetworkID);
-    if (names === undefined) {
-      names = new NetworkNames();
-      this.namesByNetwork.set(NetworkID, names);
-    }
+    const names = getOrAdd(this.namesByNetwork, NetworkID, () => new NetworkNames());
     for (const holder of names.add(service)) {
-      const networks = this.networksOfContainer.get(holder);
-      if (networks === undefined) this.networksOfContainer.set(holder, new Set([NetworkID]));
-      else networks.add(NetworkID);
+      getOrAdd(this.networksOfContainer, holder, () => new Set()).add(NetworkID);
     }
   }
 

@@ -1,3 +1,4 @@
+import { getOrAdd } from '../../model/collections.js';
 import type { NetworkEndpoint, NetworkService } from '../../model/types.js';
 import { containerKey } from '../routes/network-table.js';
 import { type DnsAddresses, type NameRecord, namesForItself, namesOf } from './service-names.js';
@@ -86,9 +87,7 @@ class NameTable {
   }
 
   add(name: string, record: NameRecord): void {
-    const holders = this.holders.get(name);
-    if (holders === undefined) this.holders.set(name, new Map([[record.service.ID, record]]));
-    else holders.set(record.service.ID, record);
+    getOrAdd(this.holders, name, () => new Map()).set(record.service.ID, record);
   }
 
   remove(name: string, id: string): void {

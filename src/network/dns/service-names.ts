@@ -1,5 +1,6 @@
 // The names of one service on one network, and what each means to whom. Pure functions.
 
+import { getOrAdd } from '../../model/collections.js';
 import type { NetworkEndpoint, NetworkService } from '../../model/types.js';
 
 /** The addresses of a name. */
@@ -86,9 +87,7 @@ function endpointsByName(endpoints: readonly NetworkEndpoint[]): Map<string, Net
   for (const endpoint of endpoints.filter(isStarted)) {
     const { Name, ContainerID, Hostname } = endpoint;
     for (const name of new Set([Name, ContainerID.slice(0, 12), Hostname].map((one) => one.toLowerCase()))) {
-      const known = byName.get(name);
-      if (known !== undefined) known.push(endpoint);
-      else if (name !== '') byName.set(name, [endpoint]);
+      if (name !== '') getOrAdd(byName, name, () => []).push(endpoint);
     }
   }
   return byName;

@@ -1,4 +1,5 @@
 import { isIPv4 } from 'node:net';
+import { getOrAdd } from '../../model/collections.js';
 import type { Network, NetworkPeer, Route, RouteEndpoint, TaskAddress } from '../../model/types.js';
 import { peerPairAddresses, tunnelAddresses } from '../kernel/identifiers.js';
 import { withShare } from '../routes/canary-share.js';
@@ -51,18 +52,15 @@ type PeerPaths = Record<'best' | 'tunnelled', Pick<DnatTarget, 'address' | 'prev
 const knownPaths = new WeakMap<PeerView, Map<string, PeerPaths>>();
 
 function pathsTo(peer: NetworkPeer, view: PeerView): PeerPaths {
-  const known = knownPaths.get(view) ?? new Map<string, PeerPaths>();
-  let paths = known.get(peer.ID);
-  if (paths === undefined) {
+  const known = getOrAdd(knownPaths, view, () => new Map());
+  return getOrAdd(known, peer.ID, () => {
     const { nodeID, peers, direct } = view;
     const pairs = direct?.link.peers.has(peer.ID) ? peerPairAddresses(peers.get(nodeID)!, peer) : [];
     const tunnelled = tunnelAddresses(peer);
     const path = ([address = '', ...previousAddresses]: string[]) => ({ address, previousAddresses });
     const best = direct?.reachable.has(peer.ID) ? [...pairs, ...tunnelled] : [...tunnelled, ...pairs];
-    paths = { best: path(best), tunnelled: path(tunnelled) };
-    knownPaths.set(view, known.set(peer.ID, paths));
-  }
-  return paths;
+    return { best: path(best), tunnelled: path(tunnelled) };
+  });
 }
 
 /** Whether the kernel of a task's node can forward to it what other nodes send to this port. */

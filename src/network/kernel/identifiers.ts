@@ -1,3 +1,4 @@
+import { getOrAdd } from '../../model/collections.js';
 import { isEncrypted } from '../../model/network/encrypted-networks.js';
 import { blockWithPrefix, formatBlock, formatIP, parseCIDR, parseIP } from '../../model/network/ip.js';
 import { portsNetwork } from '../../model/network/per-node-networks.js';
@@ -121,12 +122,7 @@ const bases = new Map<string, bigint>();
 
 /** The first address of a subnet. Cached: there are few subnets, and many addresses in them. */
 function baseOf(subnet: string): bigint {
-  let base = bases.get(subnet);
-  if (base === undefined) {
-    base = (parseCIDR(subnet) ?? parseCIDR(legacyTunnelSubnet)!).block.first;
-    bases.set(subnet, base);
-  }
-  return base;
+  return getOrAdd(bases, subnet, () => (parseCIDR(subnet) ?? parseCIDR(legacyTunnelSubnet)!).block.first);
 }
 
 /** The tunnel address to which other nodes send. It contains the node's number, which has 16 bits. */

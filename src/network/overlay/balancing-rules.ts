@@ -1,5 +1,6 @@
 // Rules that choose the task for a connection to a service's name.
 
+import { getOrAdd } from '../../model/collections.js';
 import type { AddressFamily } from '../../model/network/ip.js';
 import type { NetworkEndpoint, NetworkService } from '../../model/types.js';
 import { aliasesOf } from '../dns/service-names.js';
@@ -24,13 +25,10 @@ const balancing = { 4: new WeakMap<NetworkService, string[]>(), 6: new WeakMap<N
 
 /** Balances over the serving tasks. A packet to a virtual IP that no rule takes continues to `forward`, which rejects it. */
 export function balancingRules(service: NetworkService, family: AddressFamily): string[] {
-  let rules = balancing[family].get(service);
-  if (rules === undefined) {
+  return getOrAdd(balancing[family], service, () => {
     const serving = service.Endpoints.filter((one) => one.Serving && addressOf(one, family) !== '');
-    rules = serving.length > 0 ? toServing(service, serving, family) : toStarting(service, family);
-    balancing[family].set(service, rules);
-  }
-  return rules;
+    return serving.length > 0 ? toServing(service, serving, family) : toStarting(service, family);
+  });
 }
 
 function toServing(

@@ -1,3 +1,4 @@
+import { memoized } from '../../model/collections.js';
 import { looksLikeIPv6 } from '../../model/network/ip.js';
 import { directRouteProtocol, fallbackMetric, isSameTunnelSubnet } from '../kernel/identifiers.js';
 import { noTunnel, type ObservedTunnel } from '../kernel/observed-state.js';
@@ -136,17 +137,8 @@ function forwardingCommands({ peers, via: { device } }: DesiredTunnel, { forward
   ];
 }
 
-const cachedRoutes = new WeakMap<DesiredTunnel, ReadonlyMap<string, string>>();
-
 /** Gateway by destination, '' for a route without one. */
-function routesOf(desired: DesiredTunnel): ReadonlyMap<string, string> {
-  let routes = cachedRoutes.get(desired);
-  if (routes === undefined) {
-    routes = allRoutes(desired);
-    cachedRoutes.set(desired, routes);
-  }
-  return routes;
-}
+const routesOf = memoized(allRoutes);
 
 function allRoutes({
   peers,

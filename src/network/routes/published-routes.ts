@@ -1,3 +1,4 @@
+import { memoized } from '../../model/collections.js';
 import { trafficOptions } from '../../model/labels/label-table.js';
 import { isPublishedInIngress, publishedPortKey } from '../../model/service/published-ports.js';
 import { isSticky, keepsHttpUntouched, takesBusyPorts, usesSourceNat } from '../../model/service/shoal-labels.js';
@@ -65,17 +66,15 @@ function addressOf(task: Task, protocol: string, targetPort: number): TaskAddres
   const { Addresses } = task.Status;
   if (Addresses.length <= searched_max)
     return Addresses.find((address) => protocolOf(address.Protocol) === protocol && address.TargetPort === targetPort);
-  let index = addressIndexes.get(Addresses);
-  if (index === undefined) {
-    index = new Map(Addresses.map((one) => [`${protocolOf(one.Protocol)}/${one.TargetPort}`, one]));
-    addressIndexes.set(Addresses, index);
-  }
-  return index.get(`${protocol}/${targetPort}`);
+  return indexOf(Addresses).get(`${protocol}/${targetPort}`);
 }
 
 /** Of more addresses than this, a task gets an index: each of its ports has a route that looks for one. */
 const searched_max = 16;
-const addressIndexes = new WeakMap<readonly TaskAddress[], Map<string, TaskAddress>>();
+const indexOf = memoized(
+  (addresses: readonly TaskAddress[]) =>
+    new Map(addresses.map((one) => [`${protocolOf(one.Protocol)}/${one.TargetPort}`, one])),
+);
 
 function protocolOf(protocol: string): string {
   return protocol === '' ? 'tcp' : protocol; // Docker's default

@@ -1,4 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
+import { getOrAdd } from '../../model/collections.js';
 import { compareCodeUnits } from '../../model/text.js';
 import type { PortConfig, Route, RouteChange, Service, Task } from '../../model/types.js';
 import type { Commit, View } from '../../store/view.js';
@@ -103,11 +104,7 @@ export class RouteTable {
       this.markTaskChanged(before);
     }
     if (!serves) return;
-    let tasks = this.serving.get(after.ServiceID);
-    if (tasks === undefined) {
-      tasks = new Map();
-      this.serving.set(after.ServiceID, tasks);
-    }
+    const tasks = getOrAdd(this.serving, after.ServiceID, () => new Map());
     const known = tasks.get(after.ID);
     tasks.set(after.ID, after);
     const same = known?.NodeID === after.NodeID && isDeepStrictEqual(known.Status?.Addresses, after.Status.Addresses);

@@ -1,4 +1,5 @@
 import { createHash } from 'node:crypto';
+import { memoized } from '../../model/collections.js';
 import { containerName } from '../../model/task/task-names.js';
 import type { Task, TaskSpec } from '../../model/types.js';
 
@@ -35,16 +36,10 @@ export function containerLabels(task: Task): Record<string, string> {
  * change the hash of running containers.
  */
 export function specHash(spec: TaskSpec | null): string {
-  if (spec === null) return hashOf(null);
-  let hash = hashes.get(spec);
-  if (hash === undefined) {
-    hash = hashOf(spec);
-    hashes.set(spec, hash);
-  }
-  return hash;
+  return spec === null ? hashOf(null) : knownHash(spec);
 }
 
-const hashes = new WeakMap<TaskSpec, string>(); // specs are immutable, and each task needs its hash several times
+const knownHash = memoized<TaskSpec, string>(hashOf); // specs are immutable, and each task needs its hash several times
 
 function hashOf(spec: TaskSpec | null): string {
   const shaping = {

@@ -1,4 +1,5 @@
 import { Backoff } from '../../model/async/backoff.js';
+import { getOrAdd } from '../../model/collections.js';
 import { messageOf } from '../../model/errors.js';
 import type { Runtime } from '../../model/runtime.js';
 import type { KernelNetworks } from '../../network/kernel/kernel-networks.js';
@@ -61,13 +62,10 @@ export class BridgeUsage {
 
   /** Tasks that start together share one creation. */
   createOnce(id: string, create: () => Promise<EngineNetwork[]>): Promise<EngineNetwork[]> {
-    let creation = this.creating.get(id);
-    if (creation === undefined) {
+    return getOrAdd(this.creating, id, () => {
       const removed = this.removing.get(id) ?? Promise.resolve();
-      creation = removed.then(create).finally(() => this.creating.delete(id));
-      this.creating.set(id, creation);
-    }
-    return creation;
+      return removed.then(create).finally(() => this.creating.delete(id));
+    });
   }
 
   removeUnusedLater(): void {

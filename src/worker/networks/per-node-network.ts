@@ -1,3 +1,4 @@
+import { memoized } from '../../model/collections.js';
 import { messageOf, ShoalError } from '../../model/errors.js';
 import { looksLikeIPv6 } from '../../model/network/ip.js';
 import { driverOf, isOnNodesLink, isPerNode, portsNetwork } from '../../model/network/per-node-networks.js';
@@ -78,12 +79,9 @@ export function perNodeEndpoint(task: Task, network: Network): EndpointAddresses
   };
 }
 
-const overlayNetworks = new WeakMap<Networks, Networks>();
 type Networks = ReadonlyMap<string, Network>;
 
 /** The same map for the same networks: the kernel's configuration is read again when it is another. */
-export function withoutPerNode(networks: Networks): Networks {
-  if (!overlayNetworks.has(networks))
-    overlayNetworks.set(networks, new Map([...networks].filter(([, network]) => !isPerNode(network))));
-  return overlayNetworks.get(networks)!;
-}
+export const withoutPerNode = memoized(
+  (networks: Networks): Networks => new Map([...networks].filter(([, network]) => !isPerNode(network))),
+);

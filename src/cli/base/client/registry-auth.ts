@@ -1,7 +1,8 @@
+import { memoized } from '../../../model/collections.js';
 import { encodeRegistryHeader } from '../../../model/encoding/registry-header.js';
 import type { CommandContext } from '../context.js';
 import { credentialsFromHelper, type RegistryCredentials, registriesOfHelper } from './credential-helper.js';
-import { type LoginConfig, readLoginConfig } from './login-config.js';
+import { readLoginConfig } from './login-config.js';
 
 // Finds the login of a registry where Docker's client does: in DOCKER_AUTH_CONFIG, else with the registry's helper or the default one, else in config.json.
 
@@ -10,12 +11,7 @@ type StoredLogin = RegistryCredentials & { serveraddress: string };
 const dockerHubKey = 'https://index.docker.io/v1/';
 
 /** Read once for a command, so that its warnings appear once. */
-const configs = new WeakMap<CommandContext, Promise<LoginConfig>>();
-
-function configOf(context: CommandContext): Promise<LoginConfig> {
-  if (!configs.has(context)) configs.set(context, readLoginConfig(context));
-  return configs.get(context)!;
-}
+const configOf = memoized(readLoginConfig);
 
 /** The X-Registry-Auth header with the credentials that `docker login` stored. Undefined when not logged in. */
 export async function storedRegistryAuth(context: CommandContext, registry: string): Promise<string | undefined> {

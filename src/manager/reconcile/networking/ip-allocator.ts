@@ -1,3 +1,4 @@
+import { getOrAdd } from '../../../model/collections.js';
 import { type AddressFamily, contains, familyOf, lastAddress, parseCIDR, parseIP } from '../../../model/network/ip.js';
 import { isAssignable, type Subnet, segmentsOf, toCIDR } from '../../../model/network/subnets.js';
 import { networkAttachmentsOf } from '../../../model/service/service-networks.js';
@@ -226,9 +227,7 @@ export function recordReleased(view: View, removed: Iterable<Task>, now: number)
     const at = releasedAt(task) ?? now;
     if (now - at >= reuseDelay_ms) continue;
     for (const { networkID, cidr } of addressesOf(task)) {
-      const list = released.get(networkID) ?? [];
-      list.push({ Address: cidr, At: new Date(at).toISOString() });
-      released.set(networkID, list);
+      getOrAdd(released, networkID, () => []).push({ Address: cidr, At: new Date(at).toISOString() });
     }
   }
   return [...released].flatMap(([id, list]) => {

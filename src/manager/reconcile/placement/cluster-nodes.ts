@@ -1,3 +1,4 @@
+import { getOrAdd } from '../../../model/collections.js';
 import { priorityOf } from '../../../model/service/placement-labels.js';
 import { serviceSlotKey } from '../../../model/task/task-names.js';
 import { isDesiredUp } from '../../../model/task/task-states.js';
@@ -38,12 +39,7 @@ export class ClusterNodes {
   /** `usable` for a task without a node (''): it has nothing to leave. */
   condition(nodeID: string): NodeCondition {
     if (nodeID === '') return 'usable';
-    let condition = this.#conditions.get(nodeID);
-    if (condition === undefined) {
-      condition = conditionOf(this.#view.get('Node', nodeID));
-      this.#conditions.set(nodeID, condition);
-    }
-    return condition;
+    return getOrAdd(this.#conditions, nodeID, () => conditionOf(this.#view.get('Node', nodeID)));
   }
 
   /** Whether tasks there can be told to stop. */
@@ -58,11 +54,7 @@ export class ClusterNodes {
    */
   hasCapacityFor(task: Task): boolean {
     if (task.NodeID === '' || this.#knownWithinCapacity?.has(task.NodeID)) return true;
-    let excess = this.#excessTasks.get(task.NodeID);
-    if (excess === undefined) {
-      excess = this.#findExcessTasks(task.NodeID);
-      this.#excessTasks.set(task.NodeID, excess);
-    }
+    const excess = getOrAdd(this.#excessTasks, task.NodeID, () => this.#findExcessTasks(task.NodeID));
     return !excess.has(task.ID);
   }
 

@@ -1,3 +1,4 @@
+import { getOrAdd } from '../../../model/collections.js';
 import { isEnabled } from '../../../model/feature-level.js';
 import { type Explanation, explained, reason } from '../../../model/reasons/reasons.js';
 import { priorityOf } from '../../../model/service/placement-labels.js';
@@ -32,13 +33,10 @@ export function occupantsOf(context: ReconcileContext): Occupants | undefined {
       return lowest;
     },
     on(candidate) {
-      let occupants = known.get(candidate);
-      if (occupants === undefined) {
+      return getOrAdd(known, candidate, () => {
         const tasks = [...view.tasksOfNode(candidate.node.ID)].sort((a, b) => (isOlder(a, b) ? -1 : 1));
-        occupants = tasks.flatMap((task) => occupantOf(context, task) ?? []);
-        known.set(candidate, occupants);
-      }
-      return occupants;
+        return tasks.flatMap((task) => occupantOf(context, task) ?? []);
+      });
     },
   };
 }

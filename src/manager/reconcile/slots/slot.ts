@@ -1,3 +1,4 @@
+import { getOrAdd } from '../../../model/collections.js';
 import { isDesiredUp } from '../../../model/task/task-states.js';
 import type { Task } from '../../../model/types.js';
 import type { ClusterNodes } from '../placement/cluster-nodes.js';
@@ -61,11 +62,7 @@ export function groupBySlot(
     }
     const nodeID = task.NodeID || task.TargetNodeID;
     const key = global ? nodeID : String(task.Slot);
-    let slot = slots.get(key);
-    if (slot === undefined) {
-      slot = new Slot(key, task.Slot, global ? nodeID : '');
-      slots.set(key, slot);
-    }
+    const slot = getOrAdd(slots, key, () => new Slot(key, task.Slot, global ? nodeID : ''));
     if (isDesiredUp(task) || isFailedJobTask(task)) slot.live.push(task);
     else if (mayStillRun(task, nodes)) slot.stopping.push(task);
     else slot.ended.push(task);

@@ -1,3 +1,4 @@
+import { getOrAdd } from '../../../model/collections.js';
 import type { Service, Task } from '../../../model/types.js';
 import type { View } from '../../../store/view.js';
 import { ClusterNodes } from '../placement/cluster-nodes.js';
@@ -17,12 +18,10 @@ export class CurrentTasks {
 
   has(service: Service, task: Task): boolean {
     if (task.Spec === null) return false;
-    let match = this.#matches.get(service.ID);
-    if (match === undefined) {
+    const match = getOrAdd(this.#matches, service.ID, () => {
       const template = taskTemplateOf(service, this.#view.cluster()?.Spec?.TaskDefaults?.LogDriver ?? null);
-      match = new SpecMatch(service, template, this.#nodes);
-      this.#matches.set(service.ID, match);
-    }
+      return new SpecMatch(service, template, this.#nodes);
+    });
     return match.isUpToDate(task);
   }
 }

@@ -1,4 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
+import { getOrAdd } from '../../../model/collections.js';
 import { comparableTaskSpec } from '../../../model/service/comparable-spec.js';
 import type { Node, Service, Task, TaskSpec } from '../../../model/types.js';
 import { constraintMatcher } from '../../../scheduler/filters.js';
@@ -53,29 +54,22 @@ export class SpecMatch {
   }
 
   #differenceOf(task: Task): Difference {
-    let difference = this.#differences.get(task.SpecVersion);
-    if (difference === undefined) {
-      difference = differenceBetween(task.Spec!, this.#template, this.#service.Spec?.TaskTemplate?.LogDriver == null);
-      this.#differences.set(task.SpecVersion, difference);
-    }
-    return difference;
+    return getOrAdd(this.#differences, task.SpecVersion, () =>
+      differenceBetween(task.Spec!, this.#template, this.#service.Spec?.TaskTemplate?.LogDriver == null),
+    );
   }
 
   #satisfies(spec: TaskSpec | null, task: Task): boolean {
     const constraints = spec?.Placement?.Constraints ?? [];
     if (spec === null || constraints.length === 0) return true;
-    let matcher = this.#matchers.get(spec);
-    if (matcher === undefined) {
-      matcher = { matches: constraintMatcher(constraints), known: new Map() };
-      this.#matchers.set(spec, matcher);
-    }
-    let answer = matcher.known.get(task.NodeID);
-    if (answer === undefined) {
+    const matcher = getOrAdd(this.#matchers, spec, () => ({
+      matches: constraintMatcher(constraints),
+      known: new Map(),
+    }));
+    return getOrAdd(matcher.known, task.NodeID, () => {
       const node = this.#nodes.get(task.NodeID);
-      answer = node === undefined || matcher.matches(node);
-      matcher.known.set(task.NodeID, answer);
-    }
-    return answer;
+      return node === undefined || matcher.matches(node);
+    });
   }
 }
 

@@ -1,3 +1,4 @@
+import { memoized } from '../../collections.js';
 import { labelRow } from '../../labels/label-row.js';
 import type { Node, TaskSpec } from '../../types.js';
 import { containerOptionOf } from './container-options.js';
@@ -24,16 +25,7 @@ interface NodeRequirements {
 }
 
 const none: NodeRequirements = { privileged: [], engineMajor: 0, nodeLevel: 0 };
-const requirements = new WeakMap<TaskSpec, NodeRequirements>(); // specs are immutable and shared by many tasks
-
-export function requirementsOfOptions(spec: TaskSpec): NodeRequirements {
-  let found = requirements.get(spec);
-  if (found === undefined) {
-    found = readRequirements(spec);
-    requirements.set(spec, found);
-  }
-  return found;
-}
+export const requirementsOfOptions = memoized(readRequirements); // specs are immutable and shared by many tasks
 
 function readRequirements({ ContainerSpec: container, Networks: networks }: TaskSpec): NodeRequirements {
   const options = Object.entries(container?.OptionLabels ?? {});
