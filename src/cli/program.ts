@@ -1,5 +1,6 @@
 import { CommanderError } from 'commander';
 import * as features from '../features/commands.js';
+import { messageOf } from '../model/errors.js';
 import { shoalVersion } from '../model/version.js';
 import { contextFlag, defaultContext } from './base/client/choose-endpoint.js';
 import { tlsFlags } from './base/client/client-tls.js';
@@ -129,7 +130,7 @@ export async function runCommandLine(args: readonly string[], contextFor: Contex
     return Number(process.exitCode ?? 0); // set by `lab exec` to the exit code of its command
   } catch (thrown) {
     if (thrown instanceof CommanderError) return thrown.exitCode;
-    fallback.err.write(`${thrown instanceof Error ? thrown.message : String(thrown)}\n`);
+    fallback.err.write(`${messageOf(thrown)}\n`);
     return thrown instanceof CliError ? thrown.exitCode : 1;
   } finally {
     context?.close();

@@ -5,6 +5,7 @@ import { differences, formerDifferences } from './differences.js';
 import type { Model } from './schema.js';
 import type { ComposeFileReference, WrittenService } from './schema-service.js';
 import { withoutPart } from './tags.js';
+import { isMapping } from './validators.js';
 
 // Compose's rules for a later file, which are also those of `extends` and `include`: mappings are merged, lists are joined, other values are replaced.
 
@@ -99,7 +100,7 @@ class Merger {
     }
     if (Array.isArray(base) && Array.isArray(over) && !replaced.test(field))
       return this.#lists(base, over, keys, field);
-    if (isObject(base) && isObject(over)) return this.#objects(base, over, keys, field);
+    if (isMapping(base) && isMapping(over)) return this.#objects(base, over, keys, field);
     if (field === 'healthcheck.test' && !isEmpty(over)) this.onDifference(differences.testReplaced, keys);
     if (!isEmpty(over) || isEmpty(base)) return over;
     // Compose refuses these, so they keep the meaning that `docker stack` gives them.
@@ -159,10 +160,6 @@ const stackRules: readonly { fields: RegExp; keyOf: (entry: never) => unknown; t
 ];
 
 type Fields = Record<string, unknown>;
-
-function isObject(value: unknown): value is Fields {
-  return typeof value === 'object' && value !== null && Object.getPrototypeOf(value) === Object.prototype;
-}
 
 function isEmpty(value: unknown): boolean {
   return !value || (Array.isArray(value) && value.length === 0);

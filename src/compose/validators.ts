@@ -1,3 +1,4 @@
+import { messageOf } from '../model/errors.js';
 import { suggest } from '../model/suggestions.js';
 import { ComposeError } from './errors.js';
 import { TypedScalar } from './scalars.js';
@@ -67,7 +68,7 @@ export function invalid(fieldPath: FieldPath, what: string): FieldError {
 }
 
 const unwrap = (value: unknown) => (value instanceof InterpolatedText ? value.text : value);
-const isMapping = (value: unknown): value is Record<string, unknown> =>
+export const isMapping = (value: unknown): value is Record<string, unknown> =>
   typeof value === 'object' && value !== null && Object.getPrototypeOf(value) === Object.prototype;
 
 export const string: Validator<string> = (value, fieldPath) => {
@@ -242,10 +243,7 @@ export function transform<A, B>(read: Validator<A>, convert: (value: A, fieldPat
       return convert(parsed, fieldPath);
     } catch (thrown) {
       if (thrown instanceof FieldError) throw thrown;
-      throw new FieldError(
-        fieldPath.keys,
-        `${fieldPath}: ${thrown instanceof Error ? thrown.message : String(thrown)}`,
-      );
+      throw new FieldError(fieldPath.keys, `${fieldPath}: ${messageOf(thrown)}`);
     }
   };
 }

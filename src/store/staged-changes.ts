@@ -1,6 +1,7 @@
+import { ingressPortKeys } from '../model/service/published-ports.js';
 import type { Service, Task, TaskSpec } from '../model/types.js';
 import { mapsByKind, type ObjectKind, type ObjectTypes } from './kinds.js';
-import { ingressPortKeys, nameKey, type ObjectTables } from './tables.js';
+import { nameKey, type ObjectTables } from './tables.js';
 import type { Change } from './view.js';
 
 /**

@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import { getOrAdd } from '../model/collections.js';
-import { isPublishedInIngress, publishedPortKey } from '../model/service/published-ports.js';
+import { ingressPortKeys } from '../model/service/published-ports.js';
 import type { Service, Task, TaskSpec, Volume } from '../model/types.js';
 import { nameOfVolume } from '../model/volume/storage.js';
 import { TaskInterner } from './interning.js';
@@ -199,12 +199,4 @@ function removeFromGroup<V>(groups: Map<string, Map<string, V>>, key: string, id
   const group = groups.get(key);
   group?.delete(id);
   if (group?.size === 0) groups.delete(key);
-}
-
-/** `protocol/port` of each port a service publishes in ingress mode, requested or allocated. */
-export function ingressPortKeys(service: Service): string[] {
-  const requested = service.Spec?.EndpointSpec?.Ports ?? [];
-  const allocated = service.Endpoint?.Ports ?? [];
-  const keys = [...requested, ...allocated].filter(isPublishedInIngress).map(publishedPortKey);
-  return [...new Set(keys)];
 }

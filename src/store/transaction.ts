@@ -1,12 +1,13 @@
 import { isDeepStrictEqual } from 'node:util';
 import { messageOf, outOfSequenceText } from '../model/errors.js';
+import { ingressPortKeys } from '../model/service/published-ports.js';
 import type { Operation, Service, Transaction } from '../model/types.js';
 import { type ObjectKind, type ObjectTypes, objectKinds } from './kinds.js';
 import { mergeNodeReport, mergeTaskStatus } from './merge-status.js';
 import { allocateNumber, checkNetworkUnused, checkSubnetFree, recordSubnets } from './networks.js';
 import { type Rejection, reject, TransactionRejected } from './rejection.js';
 import { StagedChanges } from './staged-changes.js';
-import { ingressPortKeys, type ObjectTables } from './tables.js';
+import type { ObjectTables } from './tables.js';
 import type { ApplyResult, Change } from './view.js';
 
 /**

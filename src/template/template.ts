@@ -1,3 +1,4 @@
+import { messageOf } from '../model/errors.js';
 import { builtins, type Functions, type TemplateFunction } from './functions.js';
 import { parse } from './parser.js';
 import type { Command, Operand, Pipeline, Statement } from './syntax.js';
@@ -148,7 +149,7 @@ class Run {
       return this.#functions.get(name)!(...args);
     } catch (thrown) {
       if (thrown instanceof TemplateError) throw thrown;
-      return fail(head, `error calling ${name}: ${thrown instanceof Error ? thrown.message : String(thrown)}`);
+      return fail(head, `error calling ${name}: ${messageOf(thrown)}`);
     }
   }
 
@@ -188,7 +189,7 @@ class Run {
         else if (at === names.length - 1) this.#plain(operand, value, args);
       } catch (thrown) {
         if (thrown instanceof TemplateError) throw thrown;
-        throw new TemplateError(thrown instanceof Error ? thrown.message : String(thrown), operand, thrown);
+        throw new TemplateError(messageOf(thrown), operand, thrown);
       }
     }
     return value;

@@ -1,5 +1,5 @@
+import { quoteShellWord } from '../../model/shell-words.js';
 import type { CompletedCommand, CompletedValue } from './completed-command.js';
-import { shellQuoted } from './quoting.js';
 
 /** Also for bash without the package bash-completion. */
 export function bashScript(commands: readonly CompletedCommand[]): string {
@@ -34,14 +34,14 @@ function branch(command: CompletedCommand): string {
     ...(command.optionsFirst && command.commands.length === 0 ? ['options_first=1'] : []),
   ];
   return [
-    `    ${command.paths.map(shellQuoted).join(' | ')})`,
+    `    ${command.paths.map(quoteShellWord).join(' | ')})`,
     ...settings.map((line) => `      ${line}`),
     '      ;;',
   ].join('\n');
 }
 
 const array = (name: string, words: readonly string[]) =>
-  words.length === 0 ? [] : [`${name}=(${words.map(shellQuoted).join(' ')})`];
+  words.length === 0 ? [] : [`${name}=(${words.map(quoteShellWord).join(' ')})`];
 
 const encoded = ({ words, source, suffix }: CompletedValue) =>
   [...words, ...(source === undefined ? [] : [`@${source}${suffix}`])].join(',');

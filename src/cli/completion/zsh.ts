@@ -1,5 +1,5 @@
+import { quoteShellWord } from '../../model/shell-words.js';
 import type { CompletedCommand, CompletedOption, CompletedValue } from './completed-command.js';
-import { shellQuoted } from './quoting.js';
 
 /** A function for each command, which describes it to zsh's `_arguments`. */
 export function zshScript(commands: readonly CompletedCommand[]): string {
@@ -22,7 +22,9 @@ const functionName = (path: string) => ['_shoal', ...path.split(' ').filter((wor
 
 function groupFunction({ paths, commands, options }: CompletedCommand): string {
   const [path = ''] = paths;
-  const items = commands.map(({ names: [name = ''], description }) => `    ${shellQuoted(`${name}:${description}`)}`);
+  const items = commands.map(
+    ({ names: [name = ''], description }) => `    ${quoteShellWord(`${name}:${description}`)}`,
+  );
   const next = `${functionName(path)}_$words[1]`;
   return `${paths.map(functionName).join(' ')}() {
   local curcontext=$curcontext context state state_descr line result=1
@@ -53,7 +55,7 @@ function commandFunction({ paths, options, operands, isLastRepeated, optionsFirs
   const operandSpecs = operands.map((operand, at) => {
     const position = isLastRepeated && at === operands.length - 1 ? '*' : String(at + 1);
     // After a bare message, a word that begins with "-" is not completed as an option.
-    return shellQuoted(`${position}:${valueSpec(operand)}`.replace(/: $/, ':_guard "^-*" text'));
+    return quoteShellWord(`${position}:${valueSpec(operand)}`.replace(/: $/, ':_guard "^-*" text'));
   });
   const specs = [...options.map(optionSpec), ...operandSpecs];
   return `${paths.map(functionName).join(' ')}() {
@@ -66,12 +68,12 @@ function optionSpec({ names, description, value, isList }: CompletedOption): str
   // Of an option that is not repeated, neither name is offered again.
   const exclusion = isList ? '*' : names.length > 1 ? `(${names.join(' ')})` : '';
   const rest = `[${description.replace(/[\\[\]]/g, '\\$&')}]${value === undefined ? '' : `:${valueSpec(value)}`}`;
-  if (names.includes('--help')) return `'(- *)'{${names.join(',')}}${shellQuoted(rest)}`;
+  if (names.includes('--help')) return `'(- *)'{${names.join(',')}}${quoteShellWord(rest)}`;
   // The value follows directly, or is the next word.
   const forms = names.map((name) => (value === undefined ? name : `${name}${name.startsWith('--') ? '=' : '+'}`));
   return forms.length === 1
-    ? shellQuoted(exclusion + forms[0] + rest)
-    : `${shellQuoted(exclusion)}{${forms.join(',')}}${shellQuoted(rest)}`;
+    ? quoteShellWord(exclusion + forms[0] + rest)
+    : `${quoteShellWord(exclusion)}{${forms.join(',')}}${quoteShellWord(rest)}`;
 }
 
 /** A message and an action, with colons before them. */

@@ -1,3 +1,4 @@
+import { messageOf } from '../../model/errors.js';
 import { randomBytes, timingSafeEqual } from 'node:crypto';
 import { once } from 'node:events';
 import http from 'node:http';
@@ -173,7 +174,7 @@ function foreignPageRefusal(request: http.IncomingMessage): Refusal | undefined 
 }
 
 function unreachable(error: unknown): Refusal {
-  return { status: 502, message: `No manager responds: ${error instanceof Error ? error.message : String(error)}` };
+  return { status: 502, message: `No manager responds: ${messageOf(error)}` };
 }
 
 function sendPage(response: http.ServerResponse, status: number, page: string): void {

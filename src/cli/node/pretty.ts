@@ -1,5 +1,6 @@
 import type { Node } from '../../model/api-types.js';
 import { capital } from '../../model/text.js';
+import { sortedLabels } from '../base/output/labels.js';
 import { formatBytes, formatCpus, formatTime } from '../base/output/units.js';
 
 /** Formats a node as `docker node inspect --pretty` does. */
@@ -48,7 +49,7 @@ export function describeNode(node: Node): string {
 }
 
 function labelLines(title: string, labels: Readonly<Record<string, string>> | null | undefined): string[] {
-  const entries = Object.entries(labels ?? {}).sort(([a], [b]) => (a < b ? -1 : 1));
+  const entries = sortedLabels(labels);
   return entries.length === 0 ? [] : [title, ...entries.map(([key, value]) => ` - ${key}=${value}`)];
 }
 

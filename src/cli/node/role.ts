@@ -2,7 +2,7 @@ import type { CommandSpec } from '../base/command-line/command.js';
 import { updateNodes } from './common.js';
 
 /** `shoal node promote` and `shoal node demote`. Nodes that already have the role are reported and skipped. */
-function createRoleCommand(role: 'manager' | 'worker', already: string, done: string): CommandSpec {
+function createRoleCommand(role: 'manager' | 'worker', done: string): CommandSpec {
   return {
     usage: 'NODE [NODE...]',
     flags: [],
@@ -13,15 +13,15 @@ function createRoleCommand(role: 'manager' | 'worker', already: string, done: st
           [reference],
           (node) => {
             if (node.Spec?.Role !== role) return { ...node.Spec, Role: role };
-            context.out.write(`Node ${node.ID} is already a ${already}.\n`);
+            context.out.write(`Node ${node.ID} is already a ${role}.\n`);
             return undefined;
           },
-          () => `${done.replace('%', reference)}`,
+          () => done.replace('%', reference),
         );
       }
     },
   };
 }
 
-export const nodePromote = createRoleCommand('manager', 'manager', 'Node % promoted to a manager in the swarm.');
-export const nodeDemote = createRoleCommand('worker', 'worker', 'Manager % demoted in the swarm.');
+export const nodePromote = createRoleCommand('manager', 'Node % promoted to a manager in the swarm.');
+export const nodeDemote = createRoleCommand('worker', 'Manager % demoted in the swarm.');

@@ -1,7 +1,7 @@
 import type { CommandSpec } from '../base/command-line/command.js';
 import { textFlag } from '../base/command-line/flag.js';
 import { CliError } from '../base/errors.js';
-import { dryRunFlag, dryRunQuery, formatChanges, formatSummary } from '../base/output/dry-run.js';
+import { dryRunFlag, formatChanges, formatSummary } from '../base/output/dry-run.js';
 import { printWarnings } from '../base/output/warnings.js';
 import * as scalars from './flags/scalar-flags.js';
 import { getService, previewUpdate } from './requests.js';
@@ -23,7 +23,7 @@ export const serviceDiff: CommandSpec = {
       throw new CliError(`invalid format ${JSON.stringify(form)}: use text, json`);
     const service = await getService(context, reference);
     const { spec, query } = await buildUpdate(context, values, service, [formatFlag.name]);
-    const preview = await previewUpdate(context, service, spec, { ...query, ...dryRunQuery });
+    const preview = await previewUpdate(context, service, spec, query);
     const changes = preview.Changes ?? [];
     if (form === 'json') context.out.write(`${JSON.stringify(changes, undefined, 4)}\n`);
     else if (changes.length === 0) context.out.write('No changes.\n');

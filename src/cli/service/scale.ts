@@ -1,6 +1,7 @@
 import { isAutoscaled, replicasFollowLoad } from '../../features/settings.js';
 import type { Service, ServiceSpec } from '../../model/api-types.js';
 import { cloneExact } from '../../model/encoding/int64.js';
+import { messageOf } from '../../model/errors.js';
 import type { CommandSpec } from '../base/command-line/command.js';
 import type { CommandContext } from '../base/context.js';
 import { CliError } from '../base/errors.js';
@@ -20,9 +21,7 @@ function parseScale(word: string): { reference: string; replicas: number } {
   try {
     return { reference, replicas: parseInteger(number, 0) };
   } catch (thrown) {
-    throw new CliError(
-      `${reference}: invalid replicas value ${number}: ${thrown instanceof Error ? thrown.message : ''}`,
-    );
+    throw new CliError(`${reference}: invalid replicas value ${number}: ${messageOf(thrown)}`);
   }
 }
 

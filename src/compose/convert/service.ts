@@ -1,5 +1,6 @@
 import { canaryLabels } from '../../features/settings.js';
 import type { PortConfig, ServiceSpec, TaskSpec, UpdateConfig } from '../../model/api-types.js';
+import { messageOf } from '../../model/errors.js';
 import { requiredPlatform } from '../../model/node/platforms.js';
 import { dependsOnLabel, formatDependencies } from '../../model/service/depends-on.js';
 import { externalLinksLabel } from '../../model/service/external-links.js';
@@ -217,7 +218,7 @@ function convertPorts(
   try {
     return moveHostIPsToLabels(ports, labels);
   } catch (thrown) {
-    throw refuse(thrown instanceof Error ? thrown.message : String(thrown), 'ports');
+    throw refuse(messageOf(thrown), 'ports');
   }
 }
 

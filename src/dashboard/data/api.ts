@@ -1,5 +1,6 @@
 import { stringifyJSON } from '../../model/encoding/exact-json.js';
 import type { ErrorCode } from '../../model/errors.js';
+import { tryParseJSON } from '../../model/text.js';
 
 /** What the daemon answered a request that failed, in its words. */
 export class ApiError extends Error {
@@ -34,12 +35,8 @@ export async function request(
   }
   if (response.ok) return response;
   const text = await response.text().catch(() => '');
-  let answer: { message?: unknown; code?: ErrorCode } = {};
-  try {
-    answer = JSON.parse(text) ?? {};
-  } catch {
-    // a proxy in between answers in its own format
-  }
+  // A proxy in between answers in its own format.
+  const answer = (tryParseJSON(text) ?? {}) as { message?: unknown; code?: ErrorCode };
   const message = String(answer.message ?? text.trim());
   throw new ApiError(response.status, message || `The manager answered ${response.status}.`, answer.code);
 }

@@ -1,3 +1,5 @@
+import { quoteShellWord } from '../../model/shell-words.js';
+
 const units = ['B', 'KiB', 'MiB', 'GiB', 'TiB'];
 
 /** `1.5 GiB` */
@@ -30,7 +32,7 @@ export function agoText(duration_ms: number): string {
 
 /** The words of a command as one would type them in a shell, so that it shows where each one ends. */
 export function commandLine(words: readonly string[] | undefined): string | undefined {
-  return words?.map((word) => (/^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`)).join(' ');
+  return words?.map((word) => (/^[\w@%+=:,./-]+$/.test(word) ? word : quoteShellWord(word))).join(' ');
 }
 
 /** Who has made a request, by how the API knows them: `alice` has a token, `socket of node-1` is whoever may use that. */

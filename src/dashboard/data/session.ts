@@ -1,10 +1,11 @@
+import { type AccessRole, hasRole } from '../../model/access/roles.js';
 import { ApiError, request, requestJSON } from './api.js';
 import { Observable } from './observable.js';
 
 export interface UserSession {
   /** How the API knows the user: `token`, `socket` … */
   kind: string;
-  role: 'view' | 'operate' | 'admin';
+  role: AccessRole;
   /** The stack that it is limited to; '' for the whole cluster. */
   stack: string;
   name: string;
@@ -47,6 +48,5 @@ export async function signOut(): Promise<void> {
 
 /** Whether the user may use what needs this role. */
 export function mayAct(role: UserSession['role']): boolean {
-  const roles = ['view', 'operate', 'admin'];
-  return roles.indexOf(session.value?.role ?? 'view') >= roles.indexOf(role);
+  return hasRole(session.value?.role ?? 'view', role);
 }

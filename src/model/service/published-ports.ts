@@ -1,4 +1,4 @@
-import type { PortConfig } from '../types.js';
+import type { PortConfig, Service } from '../types.js';
 
 /** Whether a port is published on every node, as Docker does by default, and not only on the task's node (host mode). */
 export function isIngressPort({ PublishMode }: Pick<PortConfig, 'PublishMode'>): boolean {
@@ -13,6 +13,14 @@ export function isPublishedInIngress(port: Pick<PortConfig, 'PublishMode' | 'Pub
 /** `<protocol>/<published port>`: only one service at a time may have it in ingress mode. */
 export function publishedPortKey({ Protocol, PublishedPort }: Pick<PortConfig, 'Protocol' | 'PublishedPort'>): string {
   return `${Protocol || 'tcp'}/${PublishedPort}`;
+}
+
+/** The key of each port that a service publishes in ingress mode, requested or allocated. */
+export function ingressPortKeys(service: Service): string[] {
+  const requested = service.Spec?.EndpointSpec?.Ports ?? [];
+  const allocated = service.Endpoint?.Ports ?? [];
+  const keys = [...requested, ...allocated].filter(isPublishedInIngress).map(publishedPortKey);
+  return [...new Set(keys)];
 }
 
 /** The most ingress ports of one task that an engine is ever asked to bind: it starts a process for each. */

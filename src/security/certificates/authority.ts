@@ -4,7 +4,7 @@ import 'reflect-metadata';
 import { createPublicKey, randomBytes, type webcrypto, type X509Certificate } from 'node:crypto';
 import { isIP } from 'node:net';
 import * as x509 from '@peculiar/x509';
-import { ShoalError } from '../../model/errors.js';
+import { messageOf, ShoalError } from '../../model/errors.js';
 import { certificateRole, type Identity, indexAltName } from '../identity.js';
 import { parseCertificates, publicKeyOf } from './chain.js';
 import { defaultAlgorithm, exportKey, generateKeyPair, signingKey } from './keys.js';
@@ -78,7 +78,7 @@ async function requestedKey(requestPEM: string): Promise<x509.PublicKey> {
     if (!(await request.verify())) throw new Error('it is not signed by its own key');
     return request.publicKey;
   } catch (error) {
-    const reason = error instanceof Error ? error.message : String(error);
+    const reason = messageOf(error);
     throw new ShoalError('invalid-argument', `SigningRequestPEM: invalid signing request: ${reason}`);
   }
 }

@@ -1,3 +1,4 @@
+import { messageOf } from '../../../model/errors.js';
 import { CliError } from '../errors.js';
 import { parseInteger } from '../output/units.js';
 
@@ -55,7 +56,7 @@ export class FlagValues {
       this.#values.set(flag.name, flag.parse(text, this.get(flag)));
     } catch (thrown) {
       const label = flag.short === undefined ? `--${flag.name}` : `-${flag.short}, --${flag.name}`;
-      const reason = thrown instanceof Error ? thrown.message : String(thrown);
+      const reason = messageOf(thrown);
       throw new CliError(`invalid argument ${JSON.stringify(text)} for "${label}" flag: ${reason}`, { exitCode: 125 });
     }
   }

@@ -1,3 +1,4 @@
+import { messageOf } from '../../../model/errors.js';
 import { MissingKeyError } from '../../../template/template-error.js';
 import { booleanFlag, type FlagValues, textFlag } from '../command-line/flag.js';
 import { CliError } from '../errors.js';
@@ -135,7 +136,7 @@ function withTemplateErrors<T>(work: () => T, hint: () => string = () => ''): T 
   try {
     return work();
   } catch (thrown) {
-    const message = thrown instanceof Error ? thrown.message : String(thrown);
+    const message = messageOf(thrown);
     const isMissing = thrown instanceof Error && thrown.cause instanceof MissingKeyError;
     throw new CliError(`template parsing error: ${message}${isMissing ? hint() : ''}`, { cause: thrown });
   }

@@ -1,4 +1,5 @@
 import type { ContainerSpec } from '../../../model/api-types.js';
+import { messageOf } from '../../../model/errors.js';
 import { mergeCapabilities } from '../../../model/service/capabilities.js';
 import { splitWords } from '../../../model/shell-words.js';
 import type { FlagValues } from '../../base/command-line/flag.js';
@@ -32,7 +33,7 @@ export function splitCommandFlag(flag: string, line: string): string[] {
   try {
     return splitWords(line);
   } catch (thrown) {
-    throw new CliError(`invalid argument for --${flag}: ${thrown instanceof Error ? thrown.message : String(thrown)}`);
+    throw new CliError(`invalid argument for --${flag}: ${messageOf(thrown)}`);
   }
 }
 

@@ -1,4 +1,5 @@
 import type { GenericResource, PortConfig, ServiceSpec, TaskSpec, UpdateConfig } from '../../../model/api-types.js';
+import { messageOf } from '../../../model/errors.js';
 import { monitor_ms_default, restartDelay_ms_default } from '../../../model/service/policy-defaults.js';
 import {
   matcherOf,
@@ -168,7 +169,7 @@ function applyEndpoint(spec: ServiceSpec, values: FlagValues): void {
     const [adds, removes] = [values.get(lists.publish.add) ?? [], removedItems(values, lists.publish)];
     if (adds.length + removes.length > 0) updatePorts(spec, removes, adds, addedItems(values, lists.label));
   } catch (thrown) {
-    throw new CliError(thrown instanceof Error ? thrown.message : String(thrown));
+    throw new CliError(messageOf(thrown));
   }
 }
 

@@ -10,6 +10,7 @@ import type {
 import { containerOptionOf } from '../../../model/service/container-options/container-options.js';
 import { priorityLabel, strategyLabel } from '../../../model/service/placement-labels.js';
 import { formatHostIPs } from '../../../model/service/port-syntax.js';
+import { sortedLabels } from '../../base/output/labels.js';
 import { section } from '../../base/output/section.js';
 import { ago, formatBytes, formatCpus, formatDuration } from '../../base/output/units.js';
 import { imageWithoutDigest } from '../ls.js';
@@ -53,9 +54,7 @@ function list(title: string, items: readonly string[] | undefined): string[] {
 }
 
 function pairs(map: Readonly<Record<string, string>> | null | undefined, separator: string): string[] {
-  return Object.entries(map ?? {})
-    .sort(([a], [b]) => (a < b ? -1 : 1))
-    .map(([key, value]) => `${key}${separator}${value}`);
+  return sortedLabels(map).map(([key, value]) => `${key}${separator}${value}`);
 }
 
 function describeMode({ Mode: mode }: ServiceSpec): string[] {

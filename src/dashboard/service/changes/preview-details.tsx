@@ -1,4 +1,5 @@
 import { concealPair } from '../../../model/access/secret-text.js';
+import { tryParseJSON } from '../../../model/text.js';
 import type { PreviewObject } from '../api-objects.js';
 import { describePreview, hasInterruption } from './preview-words.js';
 
@@ -87,12 +88,7 @@ const actionWords: Readonly<Record<string, string>> = {
 
 /** Values are JSON; of texts the quotes say nothing. What looks like a secret is covered. */
 function shownValue(field: string, json: string): string {
-  let text = json;
-  try {
-    const value: unknown = JSON.parse(json);
-    if (typeof value === 'string') text = value;
-  } catch {
-    // a long integer that was shortened stays as it is
-  }
+  const value = tryParseJSON(json); // a long integer that was shortened is no JSON, and stays as it is
+  const text = typeof value === 'string' ? value : json;
   return field.endsWith('.Env') ? concealPair(text) : text;
 }

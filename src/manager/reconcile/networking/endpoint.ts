@@ -1,7 +1,12 @@
 import { isDeepStrictEqual } from 'node:util';
 import { looksLikeIPv6 } from '../../../model/network/ip.js';
 import { hasIPv6 } from '../../../model/network/subnets.js';
-import { isIngressPort, isPublishedInIngress, publishedPortKey } from '../../../model/service/published-ports.js';
+import {
+  ingressPortKeys,
+  isIngressPort,
+  isPublishedInIngress,
+  publishedPortKey,
+} from '../../../model/service/published-ports.js';
 import type { Endpoint, EndpointSpec, EndpointVirtualIP, PortConfig, Service } from '../../../model/types.js';
 import type { View } from '../../../store/view.js';
 import type { IPAllocator } from './ip-allocator.js';
@@ -26,7 +31,7 @@ export class PublishedPorts {
     const requested = new Set((spec?.Ports ?? []).filter(isPublishedInIngress).map(publishedPortKey));
     if (requested.size === 0) return false;
     for (const service of this.#view.list('Service')) {
-      if (service.ID !== serviceID && publishedBy(service).some((port) => requested.has(port))) return true;
+      if (service.ID !== serviceID && ingressPortKeys(service).some((port) => requested.has(port))) return true;
     }
     return false;
   }
@@ -54,15 +59,8 @@ export interface EndpointParts {
 
 function portsInUse(view: View): Set<string> {
   const used = new Set<string>();
-  for (const service of view.list('Service')) for (const port of publishedBy(service)) used.add(port);
+  for (const service of view.list('Service')) for (const port of ingressPortKeys(service)) used.add(port);
   return used;
-}
-
-/** Ports that the service publishes on every node, both requested and allocated. */
-function publishedBy(service: Service): string[] {
-  return [...(service.Spec?.EndpointSpec?.Ports ?? []), ...(service.Endpoint?.Ports ?? [])]
-    .filter(isPublishedInIngress)
-    .map(publishedPortKey);
 }
 
 /**

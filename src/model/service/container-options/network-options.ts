@@ -1,3 +1,4 @@
+import { messageOf } from '../../errors.js';
 import { labelRow } from '../../labels/label-row.js';
 import { formatItems, integerFrom, parseList, parseMACAddress } from '../../labels/label-values.js';
 import { familyOf, formatIP, parseIP } from '../../network/ip.js';
@@ -94,7 +95,7 @@ export function composeNetworkLabels(
       const text = Array.isArray(value) ? formatItems(value.map(String)) : String(value);
       if (text !== '') labels[networkOptionLabel(network, option)] = networkOptions[option](text);
     } catch (thrown) {
-      throw new Error(`${key}: ${thrown instanceof Error ? thrown.message : String(thrown)}`);
+      throw new Error(`${key}: ${messageOf(thrown)}`);
     }
   }
   return labels;

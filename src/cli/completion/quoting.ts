@@ -1,2 +1,0 @@
-/** A word for bash and zsh. */
-export const shellQuoted = (word: string) => `'${word.replaceAll("'", "'\\''")}'`;
