@@ -23,22 +23,14 @@ export interface TerminalSize {
 
 /** A process with a terminal in a container, and what goes through that terminal. */
 export class ExecSession {
-  readonly stream: Duplex;
-  private readonly connect: Connect;
-  private readonly clock: Clock;
-  private readonly container: string;
-  private readonly id: string;
-  private readonly mark: string;
   /** As last requested. */
   size: TerminalSize;
 
-  private constructor(options: Pick<ExecSession, 'stream'> & StartOptions & { id: string }) {
-    this.stream = options.stream;
-    this.connect = options.connect;
-    this.clock = options.clock;
-    this.container = options.container;
-    this.id = options.id;
-    this.mark = options.mark;
+  private constructor(
+    private readonly options: StartOptions,
+    private readonly id: string,
+    readonly stream: Duplex,
+  ) {
     this.size = options.size;
   }
 
@@ -55,26 +47,26 @@ export class ExecSession {
       Cmd: command,
     })) as { Id: string };
     const stream = await attach(connect, created.Id);
-    return new ExecSession({ ...options, stream, id: created.Id });
+    return new ExecSession(options, created.Id, stream);
   }
 
   /** Tells the process how large its terminal is. That it ended meanwhile is no error. */
   async resize(size: TerminalSize): Promise<void> {
     this.size = size;
     const { columns, rows } = size;
-    await post(this.connect, `/exec/${this.id}/resize?h=${rows}&w=${columns}`).catch(() => undefined);
+    await post(this.options.connect, `/exec/${this.id}/resize?h=${rows}&w=${columns}`).catch(() => undefined);
   }
 
   /** Of a process that has ended; undefined if the engine does not know. */
   async exitCode(): Promise<number | undefined> {
-    const { body } = await getJSON(this.connect, `/exec/${this.id}/json`);
+    const { body } = await getJSON(this.options.connect, `/exec/${this.id}/json`);
     const code = (body as { ExitCode?: unknown }).ExitCode;
     return typeof code === 'number' ? code : undefined;
   }
 
   /** Whether the process runs: also without its terminal, when only the connection to the engine has broken. */
   private async isRunning(): Promise<boolean> {
-    const { body } = await getJSON(this.connect, `/exec/${this.id}/json`);
+    const { body } = await getJSON(this.options.connect, `/exec/${this.id}/json`);
     return (body as { Running?: unknown }).Running === true;
   }
 
@@ -102,20 +94,20 @@ export class ExecSession {
   /** Resolves with the promise, or after the time that a process has to end. */
   #waitFor(ended: Promise<void>): Promise<void> {
     const isOver = this.stream.readableEnded || this.stream.destroyed;
-    return waitAtMost(this.clock, isOver ? poll_ms : hangUpTimeout_ms, (end) => ended.then(end));
+    return waitAtMost(this.options.clock, isOver ? poll_ms : hangUpTimeout_ms, (end) => ended.then(end));
   }
 
   /** Signals all processes that have the mark, by the shell's own commands alone: an image may have no others. */
   private async signal(name: 'HUP' | 'KILL'): Promise<void> {
     const script = `for p in /proc/[0-9]*; do
 while IFS= read -r v || [ -n "$v" ]; do
-case "$v" in *${markVariable}=${this.mark}*) kill -${name} "\${p#/proc/}"; break;; esac
+case "$v" in *${markVariable}=${this.options.mark}*) kill -${name} "\${p#/proc/}"; break;; esac
 done < "$p/environ"
 done 2>/dev/null`;
-    const created = (await post(this.connect, `/containers/${this.container}/exec`, {
+    const created = (await post(this.options.connect, `/containers/${this.options.container}/exec`, {
       Cmd: ['sh', '-c', script],
     })) as { Id: string };
-    await post(this.connect, `/exec/${created.Id}/start`, { Detach: true });
+    await post(this.options.connect, `/exec/${created.Id}/start`, { Detach: true });
   }
 }
 

@@ -16,15 +16,12 @@ interface Recorded {
 
 /** Remembers how many replicas each service had in the last hour, since this node became a manager. */
 export class ReplicaHistory {
-  private readonly now: () => number;
   private readonly services = new Map<string, Recorded>();
   private manager: ManagerBackend | undefined;
   private unwatch: (() => void) | undefined;
   private attachedAt_ms = 0;
 
-  constructor(now: () => number) {
-    this.now = now;
-  }
+  constructor(private readonly now: () => number) {}
 
   /** Begins with the state of this node's manager after it started, or forgets everything after it stopped. */
   attachTo(manager: ManagerBackend | undefined): void {

@@ -20,8 +20,6 @@ function emptyContent(): Content {
 
 /** The cluster as this page knows it. Rows are never written to: a changed one takes the place of the old one. */
 export class ClusterState {
-  /** Grows with every change. */
-  revision = 0;
   /** Whether everything has arrived once. */
   isLoaded = false;
   status: ClusterStatus | undefined;
@@ -50,7 +48,6 @@ export class ClusterState {
       this.isLoaded = true;
     }
     this.derived.clear();
-    this.revision++;
   }
 
   /** Oldest first. */

@@ -9,8 +9,6 @@ export interface UserSession {
   /** The stack that it is limited to; '' for the whole cluster. */
   stack: string;
   name: string;
-  /** RFC 3339; '' if it does not end by itself. */
-  expires: string;
 }
 
 /** Undefined until the manager has answered; null: the user must sign in. */

@@ -13,7 +13,6 @@ export interface ProxiedConnectionHost {
   readonly metrics: PortMetrics;
   /** A removed endpoint's connection counts as idle if the server sent last, and nothing was sent for this long. */
   readonly idle_ms: number;
-  readonly connectTimeout_ms: number;
   /** Has `expire` called regularly until it returns false. */
   watchDeadline(connection: ProxiedConnection): void;
   /** An endpoint did not answer; `code` is the system's error, ETIMEDOUT when it took too long. */
@@ -21,6 +20,8 @@ export interface ProxiedConnectionHost {
   closed(connection: ProxiedConnection): void;
 }
 
+/** How long an endpoint may take to answer a connect. Long enough for one lost SYN to be sent again (after 1 s). */
+const connectTimeout_ms = 1500;
 /** Endpoints tried for one client, within `connectTotal_ms`; then the client is reset. */
 const attempts_max = 64;
 const connectTotal_ms = 10_000;
@@ -128,7 +129,7 @@ export class ProxiedConnection implements EndpointSession {
     }
     this.tried.add(target);
     this.endpoint = target;
-    this.deadline_ms = now + this.host.connectTimeout_ms;
+    this.deadline_ms = now + connectTimeout_ms;
     const host = target.address.host();
     if (host === undefined) {
       this.handleConnectFailure('EHOSTUNREACH');

@@ -16,8 +16,6 @@ export interface PortSettings {
   /** As of a moment ago. */
   machineAddresses(): readonly string[];
   readonly idle_ms: number;
-  readonly connectTimeout_ms: number;
-  readonly flowIdle_ms: number;
   /** Has `tick` called until it returns false. */
   scheduleTick(): void;
   unreachable(target: BalancedEndpoint, code: string): void;

@@ -10,7 +10,6 @@ export class TcpPort implements PublishedPort, ProxiedConnectionHost {
   readonly clock: Clock;
   readonly transport: TcpTransport;
   readonly idle_ms: number;
-  readonly connectTimeout_ms: number;
   private readonly listeners: TcpListener[] = [];
   private readonly connections = new Set<ProxiedConnection>();
   private readonly watched = new Set<ProxiedConnection>();
@@ -20,12 +19,7 @@ export class TcpPort implements PublishedPort, ProxiedConnectionHost {
     readonly selector: EndpointSelector,
     private readonly settings: PortSettings,
   ) {
-    ({
-      clock: this.clock,
-      transport: this.transport,
-      idle_ms: this.idle_ms,
-      connectTimeout_ms: this.connectTimeout_ms,
-    } = settings);
+    ({ clock: this.clock, transport: this.transport, idle_ms: this.idle_ms } = settings);
     this.metrics = new PortMetrics('tcp', settings.metrics);
   }
 

@@ -6,6 +6,9 @@ import { listenOnAll, type PortSettings, type PublishedPort } from './published-
 import { UdpFlow, type UdpFlowHost } from './udp-flow.js';
 import { UdpListener } from './udp-listener.js';
 
+/** A flow ends after this time without datagrams. */
+const flowIdle_ms = 60_000;
+
 /** A published UDP port: a flow for each client address and port that sends to it. */
 export class UdpPort implements PublishedPort, UdpFlowHost {
   private readonly listeners: UdpListener[] = [];
@@ -40,7 +43,7 @@ export class UdpPort implements PublishedPort, UdpFlowHost {
 
   tick(now_ms: number): boolean {
     for (const flow of this.flows.values()) {
-      if (now_ms - flow.used_ms < this.settings.flowIdle_ms) break;
+      if (now_ms - flow.used_ms < flowIdle_ms) break;
       flow.end();
     }
     return this.flows.size > 0;

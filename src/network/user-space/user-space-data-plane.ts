@@ -37,12 +37,8 @@ export interface UserSpaceDataPlaneOptions {
   limits?: ConnectionLimits;
   /** By default the process's limit. */
   descriptors?: number;
-  /** How long an endpoint may take to answer a connect. Long enough for one lost SYN to be sent again (after 1 s). */
-  connectTimeout_ms?: number;
   /** A removed endpoint's connection is idle if its server sent last, and nothing was sent for this long. */
   idle_ms?: number;
-  /** A UDP flow ends after this time without datagrams. */
-  flowIdle_ms?: number;
   /** By default the fastest one that this version of Node supports. */
   transport?: TcpTransport;
 }
@@ -98,8 +94,6 @@ export class UserSpaceDataPlane implements DataPlane {
       budget,
       machineAddresses: () => this.machineAddresses(),
       idle_ms: options.idle_ms ?? 1000,
-      connectTimeout_ms: options.connectTimeout_ms ?? 1500,
-      flowIdle_ms: options.flowIdle_ms ?? 60_000,
       scheduleTick: () => this.scheduleTick(),
       unreachable: (target, code) => {
         target.markUnreachable(this.clock.monotonic());

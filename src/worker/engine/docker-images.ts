@@ -47,7 +47,7 @@ export class DockerImages implements ImageStore {
   async find(reference: string): Promise<StoredImage | undefined> {
     const inspected = await this.inspect(reference);
     if (typeof inspected?.Id !== 'string') return undefined;
-    const { Id, Os, Architecture, Created, RootFS, Config } = inspected;
+    const { Id, Os, Architecture, Created, Config } = inspected;
     const origin = await originOf(reference, inspected, () => this.apiVersion());
     return {
       id: Id,
@@ -58,7 +58,6 @@ export class DockerImages implements ImageStore {
       origin,
       digest: digestOf(reference, inspected),
       isLocal: origin === 'local' || Config?.Labels?.[buildLabel] !== undefined,
-      layers: RootFS?.Layers ?? [],
     };
   }
 

@@ -17,8 +17,6 @@ export interface StoredImage {
   digest: string;
   /** Built or loaded: as far as the engine knows, no registry has it. */
   isLocal: boolean;
-  /** The digests of the unpacked layers, from the lowest on. */
-  layers: readonly string[];
 }
 
 /** The images of the node's engine. Calls throw what those of `Engine` throw. */
@@ -39,6 +37,6 @@ export interface ImageStore {
   listBuilt(): Promise<string[]>;
   /** Takes a name from an image, and deletes the image with its last name. Returns false when a container uses it. */
   remove(name: string): Promise<boolean>;
-  /** The layers of each image of the node, as in StoredImage. */
+  /** Of each image of the node the digests of its unpacked layers, from the lowest on. */
   listLayers(): Promise<readonly (readonly string[])[]>;
 }

@@ -61,7 +61,6 @@ export class MemoryImageStore implements ImageStore {
       origin,
       digest: '',
       isLocal: true,
-      layers,
     };
   }
 
