@@ -82,6 +82,11 @@ export class ClusterState {
     return groups.get(id) ?? [];
   }
 
+  /** Those that get the service's requests. */
+  servingTasks(serviceID: string): readonly TaskRow[] {
+    return this.tasksOfService(serviceID).filter((task) => this.isRunning(task) && task.desired === 'running');
+  }
+
   /** The newest first. */
   tasksOfNode(id: string): readonly TaskRow[] {
     const groups = this.derive('tasks by node', () => groupTasks(this.list('tasks'), ({ node }) => node, newestFirst));

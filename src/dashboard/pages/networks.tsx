@@ -1,7 +1,7 @@
 import type { NetworkRow, ServiceRow } from '../../api/dashboard/live-data.js';
+import { Links } from '../components/links.js';
 import { Empty, Facts, Page, Section } from '../components/page.js';
 import { SearchBox, useSearch } from '../components/search-box.js';
-import { ServiceLinks } from '../components/service-links.js';
 import { Replicas } from '../components/status.js';
 import { Table } from '../components/table.js';
 import type { ClusterState } from '../data/cluster-state.js';
@@ -41,7 +41,7 @@ function NetworkList() {
             {
               title: 'Services',
               isWide: true,
-              render: ({ id }) => <ServiceLinks services={servicesOn(cluster, id)} none="no service" />,
+              render: ({ id }) => <Links page="services" to={servicesOn(cluster, id)} none="no service" />,
             },
             { title: 'Subnet', isSecondary: true, render: ({ subnets }) => subnets.join(', ') },
             { title: 'Features', isSecondary: true, render: featuresOf },
@@ -81,9 +81,7 @@ function NetworkList() {
 /** The nodes whose tasks get the requests. */
 function Endpoints({ service, isHostMode }: { service: ServiceRow; isHostMode: boolean }) {
   const cluster = useCluster();
-  const running = cluster
-    .tasksOfService(service.id)
-    .filter((task) => cluster.isRunning(task) && task.desired === 'running');
+  const running = cluster.servingTasks(service.id);
   const nodes = [...new Set(running.map(({ node }) => cluster.get('nodes', node)?.name ?? ''))].sort();
   if (nodes.length === 0)
     return <span class="muted">no task runs: {service.health.Message ?? 'requests are refused'}</span>;
@@ -143,13 +141,6 @@ function NetworkDetails({ id }: { id: string }) {
 function OtherNetworks({ service, except }: { service: ServiceRow; except: string }) {
   const cluster = useCluster();
   const others = (service.networks ?? []).filter((id) => id !== except);
-  return (
-    <span class="links">
-      {others.map((id) => (
-        <a key={id} href={pageAddress('networks', id)}>
-          {cluster.get('networks', id)?.name ?? id}
-        </a>
-      ))}
-    </span>
-  );
+  const networks = others.map((id) => ({ id, name: cluster.get('networks', id)?.name ?? id }));
+  return <Links page="networks" to={networks} />;
 }

@@ -1,5 +1,6 @@
 import type { ServiceRow } from '../../api/dashboard/live-data.js';
 import * as features from '../../features/panels.js';
+import { Links } from '../components/links.js';
 import { Empty, Facts, Page, Section } from '../components/page.js';
 import { SearchBox, useSearch } from '../components/search-box.js';
 import { Replicas, UpdateStatus } from '../components/status.js';
@@ -75,18 +76,7 @@ function StackDetails({ name }: { name: string }) {
     >
       <Facts
         facts={[
-          [
-            'Networks',
-            networks.length > 0 && (
-              <span class="links">
-                {networks.map((network) => (
-                  <a key={network.id} href={pageAddress('networks', network.id)}>
-                    {network.name}
-                  </a>
-                ))}
-              </span>
-            ),
-          ],
+          ['Networks', networks.length > 0 && <Links page="networks" to={networks} />],
           ['Secrets and configs', files.map((file) => file.name).join(', ')],
         ]}
       />

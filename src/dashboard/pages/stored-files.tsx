@@ -1,7 +1,7 @@
 import type { ServiceRow, StoredFileRow } from '../../api/dashboard/live-data.js';
+import { Links } from '../components/links.js';
 import { Page, Section } from '../components/page.js';
 import { SearchBox, useSearch } from '../components/search-box.js';
-import { ServiceLinks } from '../components/service-links.js';
 import { Table } from '../components/table.js';
 import { Ago } from '../components/time.js';
 import { useCluster } from '../data/live-connection.js';
@@ -34,7 +34,7 @@ function StoredFileTable({ table, empty }: { table: 'secrets' | 'configs'; empty
         {
           title: 'Used by',
           isWide: true,
-          render: ({ id }) => <ServiceLinks services={users.get(id) ?? []} none="no service" />,
+          render: ({ id }) => <Links page="services" to={users.get(id) ?? []} none="no service" />,
         },
         { title: 'Stack', isSecondary: true, sortBy: ({ stack }) => stack ?? '', render: ({ stack }) => stack },
         {

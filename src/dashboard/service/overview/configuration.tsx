@@ -41,9 +41,7 @@ export function Configuration({ service, details }: { service: ServiceRow; detai
       <Section title="Updates">
         <Facts facts={updateFacts(details.Spec?.UpdateConfig)} />
       </Section>
-      {Object.keys(labels).length > 0 && (
-        <List title="Labels" items={Object.entries(labels).map(([name, value]) => [name, value])} />
-      )}
+      {Object.keys(labels).length > 0 && <List title="Labels" items={Object.entries(labels)} />}
     </>
   );
 }
@@ -69,9 +67,7 @@ function Ports({ service, details }: { service: ServiceRow; details: ServiceObje
   const cluster = useCluster();
   const ports = details.Endpoint?.Ports ?? [];
   if (ports.length === 0) return null;
-  const tasks = cluster
-    .tasksOfService(service.id)
-    .filter((task) => cluster.isRunning(task) && task.desired === 'running');
+  const tasks = cluster.servingTasks(service.id);
   const names = tasks.map(
     (task) => `${cluster.taskName(task)} (${cluster.get('nodes', task.node)?.name ?? 'unknown node'})`,
   );
