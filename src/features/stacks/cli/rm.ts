@@ -5,7 +5,7 @@ import { booleanFlag } from '../../../cli/base/command-line/flag.js';
 import type { CommandContext } from '../../../cli/base/context.js';
 import { CliError } from '../../../cli/base/errors.js';
 import { checkStackName, stackFilter } from '../../../compose/names.js';
-import type { Task } from '../../../model/api-types.js';
+import type { Config, Secret, Service, Task } from '../../../model/api-types.js';
 import { getStackConfigs, getStackNetworks, getStackSecrets, getStackServices } from './apply/stack-objects.js';
 
 const detachFlag = booleanFlag('detach', 'Do not wait for stack removal', { short: 'd', defaultText: 'true' });
@@ -39,28 +39,13 @@ async function removeStack(context: CommandContext, stack: string): Promise<bool
     context.err.write(`Nothing found in stack: ${stack}\n`);
     return true;
   }
-  const name = ({ Spec }: { Spec?: { Name?: string | undefined } | undefined }) => Spec?.Name ?? '';
+  const named = ({ ID = '', Spec }: Service | Secret | Config) => [ID, Spec?.Name ?? ''] as const;
+  const namedNetworks = networks.map(({ Id, Name }) => [Id, Name] as const);
   const done = [
-    await removeAll(
-      context,
-      'service',
-      services.map((one) => [one.ID ?? '', name(one)]),
-    ),
-    await removeAll(
-      context,
-      'secret',
-      secrets.map((one) => [one.ID ?? '', name(one)]),
-    ),
-    await removeAll(
-      context,
-      'config',
-      configs.map((one) => [one.ID ?? '', name(one)]),
-    ),
-    await removeAll(
-      context,
-      'network',
-      networks.map((one) => [one.Id, one.Name]),
-    ),
+    await removeAll(context, 'service', services.map(named)),
+    await removeAll(context, 'secret', secrets.map(named)),
+    await removeAll(context, 'config', configs.map(named)),
+    await removeAll(context, 'network', namedNetworks),
   ];
   return done.every(Boolean);
 }

@@ -1,4 +1,5 @@
 import { isJob } from '../../../model/service/service-mode.js';
+import { hasTaskFailed } from '../../../model/status/rollout.js';
 import type { PreviewChange, Service, ServiceSpec, Task } from '../../../model/types.js';
 import type { View } from '../../../store/view.js';
 import { isScheduledJob } from '../../settings.js';
@@ -24,7 +25,6 @@ function hasFailed(view: View, { ID, Spec, JobStatus }: Service): boolean {
   const iteration = JobStatus?.JobIteration?.Index ?? 0;
   const run = [...view.tasksOfService(ID)].filter(({ JobIteration }) => (JobIteration?.Index ?? 0) === iteration);
   const slotOf = ({ Slot, NodeID }: Task) => (Spec?.Mode?.GlobalJob ? NodeID : Slot);
-  const isFailed = ({ Status }: Task) => ['failed', 'rejected'].includes(Status?.State ?? '');
-  const sound = new Set(run.filter((task) => !isFailed(task)).map(slotOf));
+  const sound = new Set(run.filter((task) => !hasTaskFailed(task)).map(slotOf));
   return run.some((task) => !sound.has(slotOf(task)));
 }
