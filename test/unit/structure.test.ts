@@ -221,6 +221,7 @@ describe('the structure of the sources', () => {
     const memory =
       /^(export )?(let |const \w+(: (?!readonly ).*)? = (\[\]|\{\}|new (?!WeakMap<(TaskSpec|Labels),)(Weak)?(Map|Set)(<.*>)?\(\));)/m;
     assert.deepEqual(filesWith(memory, planning), []);
+    assert.deepEqual(filesWith(/\bmemoized(\(|<(?!(TaskSpec|Labels),))/, planning), []);
   });
 
   it('lets compose files reach the disk and the environment through their surroundings only', () => {
