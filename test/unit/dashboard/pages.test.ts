@@ -40,6 +40,22 @@ describe('the dashboard in a browser', () => {
     await waiting.getByText(/Reserve less, remove other tasks, or add a node/).waitFor();
   });
 
+  it('links a stack to its networks, those to their services, and a secret to its users', async () => {
+    await page.goto(`${url}#/stacks/shop`);
+    await page.getByRole('link', { name: 'shop_data' }).click();
+    await page
+      .getByRole('row', { name: /shop_api/ })
+      .getByRole('link', { name: 'shop_front' })
+      .click();
+    await page.getByRole('heading', { name: 'shop_front' }).waitFor();
+    await page.goto(`${url}#/files`);
+    await page
+      .getByRole('row', { name: /shop_payment_key/ })
+      .getByRole('link', { name: 'shop_api' })
+      .click();
+    await page.getByRole('heading', { name: 'shop_api' }).waitFor();
+  });
+
   it('shows a stack as a compose file', async () => {
     await page.goto(`${url}#/stacks/shop`);
     await page.getByText('The stack as it is now').click();
