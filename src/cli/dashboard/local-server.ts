@@ -1,10 +1,10 @@
-import { messageOf } from '../../model/errors.js';
 import { randomBytes, timingSafeEqual } from 'node:crypto';
 import { once } from 'node:events';
 import http from 'node:http';
 import type { AddressInfo } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { isFromOwnPage } from '../../model/access/own-page.js';
+import { messageOf } from '../../model/errors.js';
 import type { ManagerConnections } from './connection.js';
 import { messagePage } from './message-page.js';
 
