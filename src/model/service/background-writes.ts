@@ -13,7 +13,7 @@ export function asPlannedWrite(before: Service, after: Service, At: string): Ser
   const changed = (Object.keys(after) as (keyof Service)[]).filter((field) => after[field] !== before[field]);
   const isProgress =
     changed.every((field) => ['Endpoint', 'UpdateStatus', 'StartedSpecVersion', 'CanaryStatus'].includes(field)) &&
-    !(changed.includes('CanaryStatus') && after.CanaryStatus?.State === 'failed') &&
+    !(before.CanaryStatus?.State !== 'failed' && after.CanaryStatus?.State === 'failed') &&
     !(changed.includes('UpdateStatus') && after.UpdateStatus?.State.endsWith('paused'));
   return isProgress ? asBackgroundWrite(after, At) : { ...after, BackgroundWrites: null };
 }

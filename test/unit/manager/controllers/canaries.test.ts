@@ -171,6 +171,24 @@ describe('canaries', () => {
     assert.equal(isUpToDate(cluster.service('web'), read), false);
   });
 
+  for (const FailureAction of ['pause', 'rollback']) {
+    it(`outdate it by failing, and not by what follows, with the action ${FailureAction}`, () => {
+      start(2, { UpdateConfig: { FailureAction } });
+      cluster.taskOutcome = ({ Spec }) => (Spec?.ContainerSpec?.Image === 'web:2' ? 'rejected' : 'running');
+      cluster.setImage('web', 'web:2');
+      const readBefore = cluster.service('web').Version!.Index;
+      cluster.planAll();
+      cluster.report(cluster.store.get('Task', status().TaskIDs[0]!)!, 'rejected');
+      cluster.plan();
+      const readAfter = cluster.service('web').Version!.Index;
+      assert.equal(status().State, 'failed');
+      pass(10);
+      const service = cluster.service('web');
+      assert.ok(service.Version!.Index > readAfter, 'nothing has followed');
+      assert.deepEqual([isUpToDate(service, readBefore), isUpToDate(service, readAfter)], [false, true]);
+    });
+  }
+
   for (const [image, previous, expected] of [
     ['web:2', 'web:1', 'new'],
     ['other.example/web:2', 'web:1', 'old'],
