@@ -8,6 +8,7 @@ import type { World } from '../../world.js';
 import { type EngineWitness, taskOf } from '../hosts/engine.js';
 import type { Host } from '../hosts/host.js';
 import type { Links } from '../network/links.js';
+import { FirstStartInvariants } from './dependencies.js';
 import { DisplacementInvariants } from './displacements.js';
 import { checkPlacement } from './placement.js';
 import { checkReasons } from './reasons.js';
@@ -31,6 +32,7 @@ export class ClusterInvariants {
   readonly rollouts = new RollingUpdateInvariants();
   readonly displacements = new DisplacementInvariants();
   private readonly volumes = new VolumeInvariants();
+  private readonly firstStarts = new FirstStartInvariants();
   private isUpgraded = false;
   readonly counts = { drains: 0, excused: 0, containers: 0 };
 
@@ -60,7 +62,7 @@ export class ClusterInvariants {
       started: (taskID) =>
         guarded(() => {
           this.checkOneASlot(taskID);
-          checkAloneOnVolumes(host.engine.running(), this.latest()?.get('Task', taskID));
+          checkAloneOnVolumes(this.latest(), host.engine.running(), taskID);
         }),
       ending: (taskID) => guarded(() => this.checkDrained(host, taskID)),
     };
@@ -89,11 +91,20 @@ export class ClusterInvariants {
         const other = view.get('Task', taskOf(container));
         if (other === undefined || other.ID === taskID || other.DesiredState === 'remove') continue;
         const sharesSlot = other.ServiceID === task.ServiceID && slotOf(other) === slotOf(task);
-        if (sharesSlot && !isMeantToOverlap(task, other)) beside.push(container.name);
+        if (sharesSlot && !this.isMeantToOverlap(task, other)) beside.push(container.name);
       }
     }
     const most = this.rollouts.mostBeside(task);
     assert.ok(beside.length <= most, `${task.Name} ${taskID} starts beside ${beside}`);
+  }
+
+  /** A task that moves may run beside its successor, and a schedule may let runs go on side by side. */
+  private isMeantToOverlap(task: Task, earlier: Task): boolean {
+    // One that has moved finishes its connections, whatever becomes of its successor.
+    if (this.rollouts.movesBeside(earlier, task))
+      return task.ReplacesTaskID === earlier.ID || earlier.DesiredState === 'shutdown';
+    const isOtherRun = task.JobIteration?.Index !== earlier.JobIteration?.Index;
+    return isOtherRun && task.ServiceLabels['shoal.schedule.overlap'] === 'allow';
   }
 
   /** No node sends new connections to a task that is told to stop. */
@@ -126,6 +137,7 @@ export class ClusterInvariants {
   committed(commit: Commit, view: View): void {
     const { index, changes } = commit;
     checkPlacement(view, commit);
+    this.firstStarts.check(view, commit);
     checkScaling(view, commit);
     this.isUpgraded ||= !isEnabled('reasons', view.cluster());
     if (!this.isUpgraded) checkReasons(commit);
@@ -186,15 +198,6 @@ export class ClusterInvariants {
       }
     }
   }
-}
-
-/** A task that moves starts first whatever the order of updates, and a schedule may let runs go on side by side. */
-function isMeantToOverlap(task: Task, earlier: Task): boolean {
-  // One that has moved finishes its connections, whatever becomes of its successor.
-  if (earlier.Rebalancing === 'moving')
-    return task.ReplacesTaskID === earlier.ID || earlier.DesiredState === 'shutdown';
-  const isOtherRun = task.JobIteration?.Index !== earlier.JobIteration?.Index;
-  return isOtherRun && task.ServiceLabels['shoal.schedule.overlap'] === 'allow';
 }
 
 /** What a host's engine is called where trouble is remembered. */

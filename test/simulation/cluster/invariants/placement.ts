@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
-import { factsOf } from '../../../../src/model/reasons/reasons.js';
 import { slotKey as slotOf } from '../../../../src/model/task/task-names.js';
 import { isFinal, isLaterState } from '../../../../src/model/task/task-states.js';
 import type { Node, Service, Task, TaskSpec } from '../../../../src/model/types.js';
 import type { Commit, View } from '../../../../src/store/view.js';
 import { simulatedInfo } from '../../../helpers/worker/simulated-engine.js';
+import { awaitsWithoutReason } from './dependencies.js';
 import { nodesWaitedFor } from './volumes.js';
 
 // What must hold of where tasks are and of jobs, said anew and simply: nothing of src/scheduler or src/manager/reconcile is used.
@@ -62,33 +62,11 @@ export function reservedBy(tasks: readonly Task[]): number {
   return tasks.reduce((sum, task) => sum + reserved(task), 0);
 }
 
-/** Without tasks on purpose, or but for its runs: now or when the last plan was made. */
-const isSwitchedOff = ({ Spec, PreviousSpec, ScheduleStatus }: Service): boolean =>
-  ScheduleStatus !== null || [Spec, PreviousSpec].some((spec) => spec?.Mode?.Replicated?.Replicas === 0);
-
-/** The tasks of the service that this one waits for before its first start; undefined if there is none, or it is switched off. */
-function tasksWaitedFor(view: View, service: Service | undefined): Task[] | undefined {
-  const name = service?.Spec?.Labels['shoal.depends-on']?.split(':')[0];
-  if (name === undefined || service!.StartedSpecVersion > 0) return undefined;
-  const awaited = view.byName('Service', name);
-  if (awaited === undefined) return [...view.list('Task')].filter((task) => task.ServiceName === name); // it may have been removed just now
-  return isSwitchedOff(awaited) ? undefined : [...view.tasksOfService(awaited.ID)];
-}
-
-const hasStarted = ({ Status }: Task): boolean => isLaterState(Status?.State ?? '', 'ready');
-
 /** Why the task could have a node and has none; undefined when it is right to wait. */
 export function pendingWithoutReason(view: View, task: Task): string | undefined {
   const reason = task.Status?.Err ?? '';
   const homes = nodesWaitedFor(view, task);
-  if (homes === undefined && reason.startsWith('waits for ')) {
-    if (factsOf(task.Status, 'dependency')?.condition === 'updated') return undefined; // features/promises/placement.ts looks at that
-    const awaited = tasksWaitedFor(view, view.get('Service', task.ServiceID)) ?? [];
-    const isThere = awaited.some(
-      ({ DesiredState, Status }) => DesiredState === 'running' && Status?.State === 'running',
-    );
-    return isThere ? `${task.Name} ${reason}, which runs` : undefined;
-  }
+  if (homes === undefined && reason.startsWith('waits for ')) return awaitsWithoutReason(view, task);
   const isSaid =
     task.TargetNodeID === '' && homes === undefined ? reason.startsWith('no suitable node') : reason !== '';
   if (!isSaid) return `${task.Name} waits without a reason: ${JSON.stringify(reason)}`;
@@ -130,11 +108,6 @@ export function checkPlacement(view: View, { index, changes, origin }: Commit): 
 }
 
 function checkPlaced(view: View, index: number, task: Task): void {
-  const awaited = tasksWaitedFor(view, view.get('Service', task.ServiceID));
-  // What ran when the plan was made may have ended since.
-  const isEarly =
-    awaited !== undefined && !awaited.some(hasStarted) && ![...view.tasksOfService(task.ServiceID)].some(hasStarted);
-  assert.ok(!isEarly, `entry ${index}: ${task.Name} is placed before what it waits for has started`);
   const node = view.get('Node', task.NodeID);
   assert.ok(node !== undefined, `entry ${index}: ${task.Name} is placed on ${task.NodeID}, which is no node`);
   assert.equal(node.Spec?.Availability, 'active', `entry ${index}: ${task.Name} is placed on a node that takes none`);

@@ -24,6 +24,8 @@ export class RollingUpdateInvariants {
   private readonly runsSince = new Map<string, number>();
   /** Entry in which a service's order last allowed a successor to start first. */
   private readonly startFirstAt = new Map<string, number>();
+  /** Entry in which a service last had no order of updates, without which moves start first. */
+  private readonly unorderedAt = new Map<string, number>();
   /** Successors that the update gave to slots that served, until they run: by task, their service. */
   private readonly underWay = new Map<string, string>();
   /** By service: the parallelism that those under way were allowed, which may have been lowered since. */
@@ -73,9 +75,8 @@ export class RollingUpdateInvariants {
     const allows = [service.Spec?.UpdateConfig, service.Spec?.RollbackConfig].some(
       (config) => config?.Order === 'start-first',
     );
-    if (allows || this.startFirstAt.get(service.ID) === Number.POSITIVE_INFINITY) {
-      this.startFirstAt.set(service.ID, allows ? Number.POSITIVE_INFINITY : index);
-    }
+    noteLast(this.startFirstAt, service.ID, allows, index);
+    noteLast(this.unorderedAt, service.ID, !service.Spec?.UpdateConfig?.Order, index);
   }
 
   /** Whether the service is what it went back to by itself, as an update failed. */
@@ -96,7 +97,7 @@ export class RollingUpdateInvariants {
     const isOutwaited = (other: Task) => !shallRun(other) && told_ms(other) >= graceOf(other) + patience_ms;
     if (live.some(isOutwaited)) this.impatient.add(task.ID);
     // One that moved to another node may finish its connections there; its slot goes on.
-    const hasMoved = ({ Rebalancing }: Task) => Rebalancing === 'moving';
+    const hasMoved = (other: Task) => this.movesBeside(other, task);
     const leaving = live.filter((other) => !shallRun(other) && !isOutwaited(other) && !hasMoved(other));
     const isMoving = wanted.some(hasMoved);
     const most = this.isStartedFirst(task) || isMoving ? 1 : 0;
@@ -157,6 +158,12 @@ export class RollingUpdateInvariants {
     return (this.startFirstAt.get(task.ServiceID) ?? -1) >= task.CreatedIndex;
   }
 
+  /** Whether `earlier` moves, and may run on while the task starts: its service has not stopped first all the time since the task was made. */
+  movesBeside(earlier: Task, task: Task): boolean {
+    const wasUnordered = (this.unorderedAt.get(task.ServiceID) ?? -1) >= task.CreatedIndex;
+    return earlier.Rebalancing === 'moving' && (wasUnordered || this.isStartedFirst(task));
+  }
+
   /** Whether the update put the task in the place of one that served, and could have gone on where it was; notes it if so. */
   private noteStep(view: View, index: number, task: Task, before: ReadonlyMap<string, Task | undefined>): boolean {
     const replaced = before.get(task.ReplacesTaskID) ?? view.get('Task', task.ReplacesTaskID);
@@ -191,6 +198,12 @@ export class RollingUpdateInvariants {
       `entry ${index}: ${slots} slots of ${service.Spec?.Name} are under way at once of ${most}`,
     );
   }
+}
+
+/** Keeps the entry in which something last held of the service; infinite while it does. */
+function noteLast(entries: Map<string, number>, serviceID: string, holds: boolean, index: number): void {
+  if (holds) entries.set(serviceID, Number.POSITIVE_INFINITY);
+  else if (entries.get(serviceID) === Number.POSITIVE_INFINITY) entries.set(serviceID, index);
 }
 
 /** Whether another task of the slot runs: this one was to come after it. */

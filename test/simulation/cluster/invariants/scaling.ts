@@ -13,7 +13,7 @@ export function checkScaling(view: View, { index, changes, origin }: Commit): vo
     if (change.kind !== 'Task' || before.has(change.id)) continue;
     const was = change.before as Task | undefined;
     before.set(change.id, was);
-    if (was === undefined || !isWanted(was) || was.Spec?.RestartPolicy?.Condition === 'none') continue;
+    if (was === undefined || !isWanted(was)) continue;
     const is = view.get('Task', change.id);
     if (is === undefined || !isWanted(is)) shrunk.add(was.ServiceID);
   }
@@ -36,12 +36,19 @@ function checkGivenUp(
   const wasThere = new Set(former.map(({ ID }) => ID));
   const goesOn = (task: Task) => isWanted(task) && (wasThere.has(task.ID) || task.ReplacesTaskID !== '');
   const has = new Set(now.filter(goesOn).map(slotOf));
-  const kept = [...had].filter((slot) => has.has(slot)).length;
+  const ended = new Set(now.filter(hasEndedForGood).map(slotOf));
+  const kept = [...had].filter((slot) => has.has(slot) || ended.has(slot)).length;
+  const endedBefore = [...ended].filter((slot) => !had.has(slot)).length;
   const asked = service.Spec?.Mode?.Replicated?.Replicas ?? 1;
   assert.ok(
-    kept === had.size || kept >= asked,
+    kept === had.size || kept + endedBefore >= asked,
     `entry ${index}: ${service.Spec?.Name} has ${had.size} replicas, is to have ${asked}, and keeps ${kept}`,
   );
+}
+
+/** A task that is not restarted remains a replica until it is removed. */
+function hasEndedForGood({ Spec, DesiredState }: Task): boolean {
+  return Spec?.RestartPolicy?.Condition === 'none' && DesiredState === 'shutdown';
 }
 
 function isWanted({ DesiredState }: Task): boolean {

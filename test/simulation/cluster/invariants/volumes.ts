@@ -74,15 +74,24 @@ export class VolumeInvariants {
 }
 
 /** The task's container has started among those of its host: none of its slot has one of its volumes, whatever trouble there was. */
-export function checkAloneOnVolumes(running: readonly SimulatedContainer[], task: Task | undefined): void {
+export function checkAloneOnVolumes(
+  view: View | undefined,
+  running: readonly SimulatedContainer[],
+  taskID: string,
+): void {
+  const task = view?.get('Task', taskID);
   if (task === undefined || task.ServiceLabels['shoal.volume.overlap'] === 'allow') return;
-  if (task.ServiceLabels['shoal.schedule.overlap'] === 'allow') return; // its runs are not kept apart
+  const isOfOverlappingRun = ({ labels }: SimulatedContainer) => {
+    const other = view?.get('Task', labels[labelNames.taskID] ?? '');
+    const isSameRun = other?.ServiceID === task.ServiceID && other.JobIteration?.Index === task.JobIteration?.Index;
+    return !isSameRun && task.ServiceLabels['shoal.schedule.overlap'] === 'allow';
+  };
   const own = running.find(({ labels }) => labels[labelNames.taskID] === task.ID);
   const slotOf = ({ name }: SimulatedContainer) => name.slice(0, name.lastIndexOf('.'));
   const namesOf = ({ config }: SimulatedContainer) =>
     (config.HostConfig.Mounts ?? []).flatMap(({ Type, Source }) => (Type === 'volume' && Source) || []);
   for (const other of running) {
-    if (own === undefined || other === own || slotOf(other) !== slotOf(own)) continue;
+    if (own === undefined || other === own || slotOf(other) !== slotOf(own) || isOfOverlappingRun(other)) continue;
     const common = namesOf(own).filter((name) => namesOf(other).includes(name));
     assert.ok(common.length === 0, `${own.name} starts while ${other.name} runs on the volume ${common}`);
   }
