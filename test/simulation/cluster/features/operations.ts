@@ -8,9 +8,12 @@ import type { DrawnStack } from './drawn-stack.js';
 import { requestsOfReplica } from './features.js';
 import {
   commandOf,
+  dependencyOf,
+  failureActionOf,
   isAutoscaled,
   isCronjob,
   isJob,
+  isPaused,
   isScheduled,
   labelOf,
   type Quality,
@@ -45,6 +48,7 @@ export interface Operation {
 }
 
 const qualities: readonly Quality[] = ['good', 'good', 'missing', 'crashing', 'erring'];
+const failing: readonly Quality[] = ['missing', 'crashing'];
 const hosts_max = 6;
 
 async function succeed(stage: Stage, ...args: string[]): Promise<void> {
@@ -55,6 +59,8 @@ async function succeed(stage: Stage, ...args: string[]): Promise<void> {
 const stored = (stage: Stage, { ID }: Service) => stage.services().find((service) => service.ID === ID)!;
 const drawn = ({ stack }: Stage, name: string) => stack.services.find((service) => service.name === name)!;
 
+const replacesTasks = (service: Service) => !isJob(service) && !isScheduled(service) && replicasOf(service) !== 0;
+
 function update(stage: Stage, service: Service, quality: Quality): Promise<void> {
   const image = stage.stack.newImage(quality);
   const flags = [`--image=${image}`, `--args=${commandOf(image, isJob(service) || isScheduled(service))}`];
@@ -64,6 +70,17 @@ function update(stage: Stage, service: Service, quality: Quality): Promise<void>
 /** All that users, clients and faults do. A new one joins the mix with an entry here. */
 export const operations: Readonly<Record<string, Operation>> = {
   deployAgain: { weight: 2, run: (stage) => stage.deploy() },
+  /** Deploys the same file again when its update has paused. */
+  resume: {
+    fits: (service) => replacesTasks(service) && failureActionOf(service) === 'pause',
+    async run(stage, service, name) {
+      drawn(stage, name).image = stage.stack.newImage('missing');
+      stage.tell(`the file has ${name} with ${drawn(stage, name).image}`);
+      await stage.deploy();
+      await stage.pass(2_000);
+      return isPaused(stored(stage, service)) && stage.deploy();
+    },
+  },
   deployVersion: {
     weight: 2,
     run(stage, _, name) {
@@ -80,6 +97,12 @@ export const operations: Readonly<Record<string, Operation>> = {
     },
   },
   update: { weight: 4, run: (stage, service) => update(stage, service, stage.world.pick(qualities)!) },
+  /** Of a service that does not pause for it. */
+  failUpdate: {
+    weight: 2,
+    fits: (service) => replacesTasks(service) && failureActionOf(service) !== 'pause',
+    run: (stage, service) => update(stage, service, stage.world.pick(failing)!),
+  },
   rollBack: {
     weight: 2,
     fits: ({ PreviousSpec }) => PreviousSpec !== null,
@@ -119,6 +142,23 @@ export const operations: Readonly<Record<string, Operation>> = {
       await stage.deploy();
     },
   },
+  /** Starts a service again when neither its tasks nor the service that it depends on are left. */
+  outliveDependency: {
+    weight: 2,
+    fits: (service) =>
+      dependencyOf(service) !== undefined &&
+      Boolean(replicasOf(service)) &&
+      !isAutoscaled(service) &&
+      !isCronjob(service),
+    async run(stage, service, name) {
+      await succeed(stage, 'service', 'scale', '-d', `${name}=0`);
+      await succeed(stage, 'service', 'rm', dependencyOf(service)!);
+      await stage.pass(3_000); // the stop grace period, and a little
+      await succeed(stage, 'service', 'scale', '-d', `${name}=${replicasOf(service)}`);
+      await stage.pass(1_000);
+      await stage.deploy();
+    },
+  },
   promote: {
     weight: 2,
     fits: (service) => labelOf(service, 'shoal.canary.replicas') !== undefined,
@@ -134,13 +174,17 @@ export const operations: Readonly<Record<string, Operation>> = {
     },
   },
   goIdle: {
+    weight: 3,
     fits: (service) => isAutoscaled(service) && replicasOf(service)! > Number(labelOf(service, 'shoal.scale.min')),
     run: async (stage, service) => stage.setLoad(service, 0),
   },
   wake: {
-    weight: 6,
+    weight: 20, // it seldom fits
     fits: (service) => isAutoscaled(service) && replicasOf(service) === 0,
-    run: async (stage, service) => stage.setLoad(service, 0.5 * requestsOfReplica),
+    async run(stage, service) {
+      if (stage.world.oneIn(2)) await update(stage, service, stage.world.pick(failing)!); // it is tried only now
+      stage.setLoad(service, 0.5 * requestsOfReplica);
+    },
   },
   changeLoad: {
     fits: isAutoscaled,

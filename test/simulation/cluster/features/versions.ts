@@ -16,11 +16,14 @@ export function commandOf(image: string, ends: boolean): string {
 }
 
 export const labelOf = ({ Spec }: Service, name: string) => Spec?.Labels[name];
+/** The name of the service that it depends on. */
+export const dependencyOf = (service: Service) => labelOf(service, 'shoal.depends-on')?.split(':')[0];
 export const isCronjob = (service: Service) => labelOf(service, 'swarm.cronjob.enable') === 'true';
 export const isScheduled = (service: Service) => labelOf(service, 'shoal.schedule') !== undefined || isCronjob(service);
 export const isAutoscaled = (service: Service) => labelOf(service, 'shoal.scale.max') !== undefined;
 export const isJob = ({ Spec }: Service) => Boolean(Spec?.Mode?.ReplicatedJob || Spec?.Mode?.GlobalJob);
 export const replicasOf = ({ Spec }: Service) => Spec?.Mode?.Replicated?.Replicas;
+export const failureActionOf = ({ Spec }: Service) => Spec?.UpdateConfig?.FailureAction || 'pause';
 export const stateOf = ({ UpdateStatus }: Service) => UpdateStatus?.State ?? '';
 export const isPaused = (service: Service) => stateOf(service).endsWith('paused');
 export const isUpdating = (service: Service) => ['updating', 'rollback_started'].includes(stateOf(service));

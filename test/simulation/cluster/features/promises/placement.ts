@@ -1,6 +1,6 @@
 import { hasReason } from '../../../../../src/model/reasons/reasons.js';
 import type { Service, Task } from '../../../../../src/model/types.js';
-import { isJob, isPaused, isScheduled, isUpdating, labelOf, replicasOf } from '../versions.js';
+import { dependencyOf, isJob, isPaused, isScheduled, isUpdating, labelOf, replicasOf } from '../versions.js';
 import { type GuidePromise, isServing, isUnplaced, isWanted, type Moment } from './promise.js';
 
 function reasonToStay(service: Service): string | undefined {
@@ -70,7 +70,7 @@ export const placementPromises: readonly GuidePromise[] = [
   {
     says: 'compose: depends_on holds back the first start',
     onTask({ view, service, past, pastOf }, task, before) {
-      const other = view.byName('Service', labelOf(service, 'shoal.depends-on')?.split(':')[0] ?? '');
+      const other = view.byName('Service', dependencyOf(service) ?? '');
       if (other === undefined || past.hasStarted || task.NodeID === '' || before?.NodeID) return false;
       const wasReady = pastOf(other).hasStarted || pastOf(other).wasWithoutTasks;
       return !wasReady && `${task.Name} gets a node before ${other.Spec?.Name} has started`;
@@ -81,7 +81,10 @@ export const placementPromises: readonly GuidePromise[] = [
     onTask(moment, task) {
       const { other, condition, restarts } = awaited({ ...moment, tasks: [task] }) ?? {};
       const startsAnew = isJob(moment.service) && !isScheduled(moment.service);
-      const mayWait = !moment.past.hasRun || startsAnew || condition === 'completed' || restarts;
+      if (!moment.past.hasRun || startsAnew) return false;
+      if (isUnplaced(task) && hasReason(task.Status, 'dependency-missing'))
+        return `${task.Name} waits for a service that is gone, though its own has run`;
+      const mayWait = condition === 'completed' || restarts;
       return other && !mayWait && `${task.Name} waits for ${other.Spec?.Name}, though the service has run`;
     },
   },

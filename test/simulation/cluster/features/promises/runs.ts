@@ -1,7 +1,8 @@
 import type { Service } from '../../../../../src/model/types.js';
 import { period_ms } from '../features.js';
-import { cannotRun, imageOf, isCronjob, isJob, isScheduled, labelOf, versionOf } from '../versions.js';
-import { type GuidePromise, isUnplaced, isWanted } from './promise.js';
+import { cannotRun, imageOf, isCronjob, isJob, isScheduled, labelOf, replicasOf, versionOf } from '../versions.js';
+import { isRollbackAfterFailure } from './own-writes.js';
+import { type GuidePromise, isUnplaced, isWanted, type Moment } from './promise.js';
 
 /** An election, and a plan. */
 const late_ms_max = 8_000;
@@ -11,6 +12,11 @@ const runsOf = ({ ScheduleStatus }: Service) => ScheduleStatus?.Runs ?? [];
 function newRuns(service: Service, before: Service) {
   const known = runsOf(before).map(({ PlannedAt, StartedAt }) => PlannedAt + StartedAt);
   return runsOf(service).filter(({ PlannedAt, StartedAt }) => !known.includes(PlannedAt + StartedAt));
+}
+
+function keepsReplicas({ service }: Moment, before: Service) {
+  const [was, is] = [replicasOf(before), replicasOf(service)];
+  return isCronjob(service) && is !== was && `it had ${was}, and has ${is}`;
 }
 
 export const runPromises: readonly GuidePromise[] = [
@@ -61,6 +67,11 @@ export const runPromises: readonly GuidePromise[] = [
       const slots = new Set(completed.map(({ Name }) => Name)).size;
       return slots < count && `${slots} of ${count} tasks of ${image} have completed since`;
     },
+  },
+  {
+    says: 'schedules: deployments and rollbacks keep the replicas that runs have set',
+    onUserWrite: keepsReplicas,
+    onOwnWrite: (moment, before) => isRollbackAfterFailure(moment.service, before) && keepsReplicas(moment, before),
   },
   {
     says: 'compose: a job without a schedule runs again only by an update or a deployment',

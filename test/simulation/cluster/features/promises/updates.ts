@@ -1,6 +1,7 @@
 import { serviceLacks } from '../../invariants/convergence.js';
 import {
   cannotRun,
+  failureActionOf,
   imageOf,
   isJob,
   isPaused,
@@ -13,8 +14,6 @@ import {
 } from '../versions.js';
 import { isRollbackAfterFailure } from './own-writes.js';
 import { type GuidePromise, hasFailed, isServing, isUnplaced, isWanted, type Moment } from './promise.js';
-
-const failureActionOf = ({ service }: Pick<Moment, 'service'>) => service.Spec?.UpdateConfig?.FailureAction || 'pause';
 
 /** The image of the user's latest update, while that is to be tried by canaries first. */
 function imageOnTrial({ service, past: { update } }: Moment): string | undefined {
@@ -40,7 +39,7 @@ export const updatePromises: readonly GuidePromise[] = [
   {
     says: 'services: a failed update pauses, rolls back or goes on, as its failure action says',
     onOwnWrite({ service }, before) {
-      const action = failureActionOf({ service: before });
+      const action = failureActionOf(before);
       if (isRollbackAfterFailure(service, before)) return action !== 'rollback' && `it is rolled back with ${action}`;
       const haveCanariesFailed = service.CanaryStatus?.State === 'failed';
       const mayPause =
@@ -52,7 +51,7 @@ export const updatePromises: readonly GuidePromise[] = [
       const { image = '', isRollback } = past.update ?? {};
       if (isJob(service) || isScheduled(service) || isRollback || versionOf(service.Spec) !== image) return false;
       const failed = tasks.find((task) => imageOf(task.Spec) === image && hasFailed(task));
-      const goesOn = isPaused(service) || failureActionOf(moment) === 'continue';
+      const goesOn = isPaused(service) || failureActionOf(service) === 'continue';
       return (
         failed && !goesOn && `${failed.Name} of ${image} has failed, and the update is ${stateOf(service) || 'none'}`
       );
@@ -63,7 +62,7 @@ export const updatePromises: readonly GuidePromise[] = [
     onOwnWrite: ({ service, tasks }, before) =>
       stateOf(service) === 'completed' &&
       stateOf(before) !== 'completed' &&
-      failureActionOf({ service }) !== 'continue' &&
+      failureActionOf(service) !== 'continue' &&
       !isScheduled(service) &&
       cannotRun(versionOf(service.Spec)) &&
       tasks.some(isWanted) &&
