@@ -31,6 +31,7 @@ export function awaitedDependency({
   context: { view },
   service,
   slots,
+  specMatch,
   plan,
 }: ServiceReconciler): Explanation | undefined {
   const dependencies = dependenciesOf(service.Spec?.Labels ?? {});
@@ -38,7 +39,9 @@ export function awaitedDependency({
   const tasks = [...slots.values()].flatMap((slot) => [...slot.tasks()]);
   const started = Math.max(rememberedStart(service), latestStart(tasks));
   const hasRun = started > 0;
-  const hasRunThisVersion = started === service.SpecVersion || Boolean(service.UpdateStatus?.Restart);
+  // A rollback gives what runs another SpecVersion, and is no new version if the update has started nothing.
+  const isBack = tasks.some((task) => task.SpecVersion === started && specMatch.hasPresentSpec(task));
+  const hasRunThisVersion = started === service.SpecVersion || isBack || Boolean(service.UpdateStatus?.Restart);
   const missing = dependencies.find(({ service: name, condition, restart = false }) => {
     const dependency = view.byName('Service', name);
     if (dependency === undefined) return !hasRun;

@@ -87,6 +87,32 @@ describe('a service that depends on others', () => {
     assert.deepEqual(cluster.images(cluster.running('web')), ['web:2', 'web:2']);
   });
 
+  it('is restarted and moved again once an update that waits for a job is rolled back', () => {
+    cluster.taskOutcome = ({ ServiceName, JobIteration }) =>
+      ServiceName === 'migrate' && !JobIteration?.Index ? 'complete' : 'running';
+    waitingFor('migrate:completed');
+    cluster.create('migrate', 1, { Mode: { ReplicatedJob: {} } });
+    cluster.settle();
+    cluster.commit([
+      { Action: 'update', Service: { ...cluster.service('migrate'), JobStatus: { JobIteration: { Index: 1 } } } },
+    ]);
+    cluster.setImage('web', 'web:2');
+    cluster.settle();
+    assert.ok(reasons().includes('waits for migrate to complete'));
+
+    cluster.rollBack('web');
+    cluster.settle();
+    cluster.report(cluster.running('web')[0]!, 'failed');
+    cluster.settle();
+    assert.deepEqual(cluster.images(cluster.running('web')), ['web:1', 'web:1']);
+    cluster.setNode('node1', { Availability: 'drain' });
+    cluster.settle();
+    assert.deepEqual(
+      cluster.running('web').map(({ NodeID }) => NodeID),
+      ['node2', 'node2'],
+    );
+  });
+
   it('restarts after an update of one that it names with restart, once, and not after a failure', () => {
     cluster.create('db', 1);
     waitingFor('db:healthy:restart');
