@@ -30,6 +30,10 @@ export class FakeEngine {
     response.end('{"from":"engine"}\n');
   };
 
+  answersPings = true;
+  /** Pings whose caller has had its answer, and has hung up. */
+  closedPings = 0;
+
   /** Headers of all its answers: what a test wants of another engine, it sets. */
   readonly responseHeaders: Record<string, string> = { 'Api-Version': '1.41', Server: 'Docker/20.10' };
 
@@ -43,8 +47,10 @@ export class FakeEngine {
       request.on('data', (chunk: Buffer) => {
         seen.body += chunk.toString('latin1');
       });
-      if (request.url === '/_ping') response.end('OK');
-      else this.handle(request, response);
+      if (request.url !== '/_ping') return this.handle(request, response);
+      response.setHeader('Connection', 'keep-alive');
+      request.socket.once('close', () => this.closedPings++);
+      if (this.answersPings) response.end('OK');
     });
     this.server.on('connection', track);
   }

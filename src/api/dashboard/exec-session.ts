@@ -4,6 +4,7 @@ import type { Clock } from '../../model/async/clock.js';
 import { waitAtMost } from '../../model/async/pause.js';
 import { ShoalError } from '../../model/errors.js';
 import { type Connect, failureMessage, getJSON, openRequest, waitForResponse } from '../engine/engine-request.js';
+import { EngineWatch } from '../engine/engine-watch.js';
 
 /** How long a shell has to end after its terminal was hung up, before it is killed. */
 const hangUpTimeout_ms = 2_000;
@@ -37,7 +38,7 @@ export class ExecSession {
   /** Starts `command`. Throws the engine's error if the container does not run; a command that does not exist ends at once instead. */
   static async start(options: StartOptions) {
     const { connect, container, mark, command, size } = options;
-    const created = (await post(connect, `/containers/${container}/exec`, {
+    const creating = post(connect, `/containers/${container}/exec`, {
       AttachStdin: true,
       AttachStdout: true,
       AttachStderr: true,
@@ -45,7 +46,8 @@ export class ExecSession {
       ConsoleSize: [size.rows, size.columns],
       Env: ['TERM=xterm-256color', `${markVariable}=${mark}`],
       Cmd: command,
-    })) as { Id: string };
+    });
+    const created = (await new EngineWatch(connect, options.clock, options.nodeID).waitFor(creating)) as { Id: string };
     const stream = await attach(connect, created.Id);
     return new ExecSession(options, created.Id, stream);
   }
@@ -114,6 +116,8 @@ done 2>/dev/null`;
 interface StartOptions {
   connect: Connect;
   clock: Clock;
+  /** Of the engine. */
+  nodeID: string;
   container: string;
   /** Unique among the container's terminals; letters and digits. */
   mark: string;

@@ -84,7 +84,7 @@ async function runShell(
     const node = (await manager.read()).get('Node', task.NodeID);
     if (node === undefined) throw new ShoalError('not-found', `node ${task.NodeID} is not available`);
     const connect = () => manager.connectEngineOf(node);
-    const options = { connect, clock: api.clock, container, mark: newID(api.random), command, size };
+    const options = { connect, clock: api.clock, nodeID: node.ID, container, mark: newID(api.random), command, size };
     const session = await ExecSession.start(options);
     const place = { task: task.ID, service: task.ServiceName, node: node.Description?.Hostname || node.ID };
     api.log.info('a shell was opened in a task', { by, ...place });

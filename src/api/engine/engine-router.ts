@@ -7,6 +7,7 @@ import { decodeSegments } from '../http/request-path.js';
 import { ClusterBridges } from './cluster-bridges.js';
 import { type Connect, getJSON } from './engine-request.js';
 import { EngineVersion } from './engine-version.js';
+import { EngineWatch } from './engine-watch.js';
 import { KeepAliveAgent } from './keep-alive-agent.js';
 
 // Requests that go to a Docker Engine: this file picks the engine (this node's own, or that of a task's node), proxy.ts and upgrade.ts forward
@@ -23,6 +24,7 @@ export interface EngineConnections {
   keepAlive: KeepAliveAgent;
   version: EngineVersion;
   bridges: ClusterBridges;
+  watch: EngineWatch;
 }
 
 /** Exec ids do not tell which engine created them, so the latest ones are remembered with their engine. */
@@ -50,7 +52,16 @@ function claimingTasks(claims: string | ReadonlySet<string> = new Set()): Iterab
 function openConnections(nodeID: string, connect: Connect, streams: Connect, clock: Clock): EngineConnections {
   const version = new EngineVersion(connect, clock);
   const keepAlive = new KeepAliveAgent(connect);
-  return { nodeID, connect, connectBuffered: streams, keepAlive, version, bridges: new ClusterBridges(keepAlive) };
+  const watch = new EngineWatch(connect, clock, nodeID);
+  return {
+    nodeID,
+    connect,
+    connectBuffered: streams,
+    keepAlive,
+    version,
+    watch,
+    bridges: new ClusterBridges(keepAlive),
+  };
 }
 
 /**

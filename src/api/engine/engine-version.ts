@@ -5,6 +5,7 @@ import { type Connect, getJSON } from './engine-request.js';
 
 /** How long a ping response is cached. The engine can be upgraded or reconfigured while the daemon runs. */
 const cacheTime_ms = 1_000;
+const refresh_ms_max = 500;
 
 /** What an engine reports in its ping response. */
 export interface EnginePing {
@@ -43,6 +44,11 @@ export class EngineVersion {
       if (this.last === undefined) throw thrown;
       return this.last;
     }
+  }
+
+  /** The same, but a call for which the last response will do is not held up by an engine that hangs. */
+  async recentPing(): Promise<EnginePing> {
+    return (this.last && (await this.pingWithin(refresh_ms_max))) ?? this.ping();
   }
 
   /** The same, but undefined instead of a wait beyond `patience_ms` or an error. */

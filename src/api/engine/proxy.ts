@@ -3,7 +3,7 @@ import type { IncomingMessage } from 'node:http';
 import { pipeline } from 'node:stream/promises';
 import { ShoalError } from '../../model/errors.js';
 import { authorizeEngineRequest } from '../access/permissions.js';
-import type { Api, RequestContext } from '../http/request-context.js';
+import { type Api, booleanParameter, type RequestContext } from '../http/request-context.js';
 import { setEngineHeaders, waitForDrain } from '../http/response.js';
 import { showsContainers, withBridgeFilter, withClusterNetworks } from './container-answers.js';
 import {
@@ -16,6 +16,7 @@ import {
 } from './engine-request.js';
 import type { EngineConnections } from './engine-router.js';
 import type { EngineVersion } from './engine-version.js';
+import { lookup_ms_max, patience_ms } from './engine-watch.js';
 import { copyResponseHead, forwardedHeaders } from './forwarded-headers.js';
 
 /** Clients request an image's digest from the registry before they create a service, and continue without it after an error. So they get one soon. */
@@ -25,17 +26,20 @@ const registryTimedOut = `the registry did not respond within ${registryTimeout_
 /** Paths with large or endless responses. */
 const streamingPaths = /^\/(containers\/[^/]+\/(logs|stats|export|archive)|images\/(.+\/)?get)$/;
 
+/** Paths whose GET only looks something up, unless it asks for sizes. */
+const lookupPaths = /^\/((containers|images|exec)\/(.+\/)?json|(networks|volumes)(\/[^/]+)?)$/;
+
 /** The request's target for an engine that speaks API versions up to 1.`minor`. */
 export async function engineRequestTarget(context: RequestContext, version: EngineVersion): Promise<string> {
   const query = context.request.url?.indexOf('?') ?? -1;
   const rest = `${context.path}${query < 0 ? '' : context.request.url!.slice(query)}`;
   if (!context.hasExplicitVersion) return rest;
-  return `/v1.${Math.min(context.minor, (await version.ping()).minor)}${rest}`;
+  return `/v1.${Math.min(context.minor, (await version.recentPing()).minor)}${rest}`;
 }
 
 /**
  * Forwards a request to an engine and streams the response to the client, with back-pressure. When one side disconnects, so does the other. `body`
- * replaces the request's body if that was already read.
+ * replaces the request's body if that was already read. Throws `unavailable` if the engine hangs before it responds; a response that has begun is never cut.
  */
 export async function proxyRequest(
   api: Api,
@@ -51,11 +55,12 @@ export async function proxyRequest(
   const headers: http.OutgoingHttpHeaders = forwardedHeaders(request);
   if (body !== undefined) headers['content-length'] = body.length;
   const options: EngineRequest = { method: request.method ?? 'GET', path, headers, signal: over };
-  const answer = isSafeToRetry(context)
-    ? await sendSafeRequest(transportFor(context, engine), options)
-    : await sendOnce(api, context, await openRequest(engine.connect, options), body);
+  const sent = isSafeToRetry(context)
+    ? sendSafeRequest(transportFor(context, engine), options)
+    : openRequest(engine.connect, options).then((upstream) => sendOnce(api, context, upstream, body));
+  const answer = await engine.watch.waitFor(sent, patience_ms.usual, isLookup(context) ? lookup_ms_max : undefined);
   if (showsContainers(context) && answer.statusCode === 200) {
-    const shown = await withClusterNetworks(await readResponse(answer), engine.bridges);
+    const shown = await withClusterNetworks(await engine.watch.waitFor(readResponse(answer)), engine.bridges);
     copyResponseHead(response, answer);
     response.setHeader('Content-Length', shown.length).end(shown);
     return;
@@ -76,6 +81,10 @@ function isSafeToRetry({ request, path }: RequestContext): boolean {
   const { method, headers } = request;
   const hasBody = headers['transfer-encoding'] !== undefined || Number(headers['content-length'] ?? 0) > 0;
   return (method === 'GET' || method === 'HEAD') && !hasBody && !isRegistryRequest(path);
+}
+
+function isLookup(context: RequestContext): boolean {
+  return context.request.method === 'GET' && lookupPaths.test(context.path) && !booleanParameter(context, 'size');
 }
 
 function isRegistryRequest(path: string): boolean {

@@ -47,7 +47,7 @@ export async function proxyUpgrade(
   });
   const answered = waitForResponse(upstream);
   answered.catch(() => undefined); // of an upgrade it never comes
-  if (await upgraded) return;
+  if (await engine.watch.waitFor(upgraded)) return;
   copyResponseHead(context.response, await answered);
   await pipeline(await answered, context.response).catch(() => socket.destroy());
 }

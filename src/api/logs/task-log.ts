@@ -1,4 +1,4 @@
-import type { ClientRequest, IncomingMessage } from 'node:http';
+import type { IncomingMessage } from 'node:http';
 import { type Clock, timestamp } from '../../model/async/clock.js';
 import { waitAtMost } from '../../model/async/pause.js';
 import { errorStream, stderrStream } from '../../model/encoding/log-frames.js';
@@ -7,6 +7,7 @@ import { isFinal } from '../../model/task/task-states.js';
 import type { Task } from '../../model/types.js';
 import type { ManagerBackend } from '../backend.js';
 import { failureMessage, openRequest, waitForResponse } from '../engine/engine-request.js';
+import { EngineWatch } from '../engine/engine-watch.js';
 import { type LogMessage, LogParser } from './log-parser.js';
 
 /** What the client asked for, checked. */
@@ -76,7 +77,8 @@ export class TaskLog {
   private async *readOnce(task: Task): AsyncGenerator<readonly LogMessage[]> {
     const node = (await this.manager.read()).get('Node', task.NodeID);
     if (node === undefined) throw new ShoalError('not-found', `node ${task.NodeID} is not available`);
-    const request = await openRequest(() => this.manager.connectEngineOf(node), {
+    const connect = () => this.manager.connectEngineOf(node);
+    const request = await openRequest(connect, {
       method: 'GET',
       path: `/containers/${task.Status?.ContainerStatus?.ContainerID}/logs?${this.query()}`,
     });
@@ -86,15 +88,14 @@ export class TaskLog {
     }
     this.request = request;
     try {
-      yield* this.read(request, task);
+      request.end();
+      yield* this.read(await new EngineWatch(connect, this.clock, node.ID).waitFor(waitForResponse(request)), task);
     } finally {
       request.destroy(); // also of an answer that is not read to its end
     }
   }
 
-  private async *read(request: ClientRequest, task: Task): AsyncGenerator<readonly LogMessage[]> {
-    request.end();
-    const answer = await waitForResponse(request);
+  private async *read(answer: IncomingMessage, task: Task): AsyncGenerator<readonly LogMessage[]> {
     if (answer.statusCode === 404) return; // the container is gone, and its log with it
     if (answer.statusCode !== 200) throw new ShoalError('unavailable', await responseError(answer));
     const reader = new LogParser({

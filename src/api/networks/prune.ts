@@ -63,9 +63,14 @@ async function pruneEngineNetworks(api: Api, context: RequestContext, filters: F
   for (const name of ['until', 'label']) if (filters.has(name)) passed[name] = filters.get(name);
   const target = await engineRequestTarget(context, own.version);
   const path = `${target.split('?', 1)[0]}?filters=${encodeURIComponent(JSON.stringify(passed))}`;
-  const request = await openRequest(own.connect, { method: 'POST', path, headers: { 'Content-Length': 0 } });
+  const request = await openRequest(own.connect, {
+    method: 'POST',
+    path,
+    headers: { 'Content-Length': 0 },
+    signal: context.closed,
+  });
   request.end();
-  const response = await waitForResponse(request);
+  const response = await own.watch.waitFor(waitForResponse(request));
   let text = '';
   for await (const chunk of response as AsyncIterable<Buffer>) text += chunk.toString('utf8');
   const body = JSON.parse(text || '{}') as { NetworksDeleted?: string[] | null; message?: string };

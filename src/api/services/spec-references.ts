@@ -3,6 +3,7 @@ import { engineNetworks } from '../../model/network/engine-networks.js';
 import type { Network, OperationInit, ServiceSpec } from '../../model/types.js';
 import type { View } from '../../store/view.js';
 import { getJSON } from '../engine/engine-request.js';
+import { patience_ms } from '../engine/engine-watch.js';
 import type { Api } from '../http/request-context.js';
 
 /** Other names no engine gives a network, and in a path they may mean something else. */
@@ -15,9 +16,9 @@ const isPlainName = /^\w[\w.-]*$/;
 export async function rejectLocalNetworks(api: Api, view: View, spec: ServiceSpec): Promise<void> {
   for (const { Target } of attachmentsOf(spec)) {
     if (engineNetworks.has(Target) || findNetwork(view, Target) !== undefined || !isPlainName.test(Target)) continue;
-    const answer = await getJSON(api.engines.local.keepAlive, `/networks/${encodeURIComponent(Target)}`).catch(
-      () => undefined,
-    );
+    const { keepAlive, watch } = api.engines.local;
+    const asked = getJSON(keepAlive, `/networks/${encodeURIComponent(Target)}`);
+    const answer = await watch.waitFor(asked, patience_ms.partial).catch(() => undefined);
     if (answer?.response.statusCode !== 200) continue;
     throw new ShoalError(
       'forbidden',

@@ -64,7 +64,7 @@ async function openEngineEvents(api: Api, context: RequestContext): Promise<Inco
   const path = await changeFilter(await engineRequestTarget(context, own.version), 'network', () => []);
   // The event of a bridge's removal comes when the engine can no longer say whose it was.
   if (api.backend.containerNetworks() !== undefined) own.bridges.list().catch(() => {});
-  return sendSafeRequest(own.connectBuffered, { method: 'GET', path, signal: context.closed });
+  return own.watch.waitFor(sendSafeRequest(own.connectBuffered, { method: 'GET', path, signal: context.closed }));
 }
 
 /** Resolves at `until` (nanoseconds since 1970), or once the client has disconnected. */

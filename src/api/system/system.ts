@@ -5,6 +5,7 @@ import { withTunnelSubnet } from '../../model/network/tunnel-subnet.js';
 import { nodeDisplayName } from '../../model/node/node-names.js';
 import type { View } from '../../store/view.js';
 import { getJSON } from '../engine/engine-request.js';
+import { patience_ms } from '../engine/engine-watch.js';
 import { apiVersion, apiVersionMin, minimumVersion, supportedMinor } from '../http/api-version.js';
 import { readBody } from '../http/request-body.js';
 import type { Api, RequestContext } from '../http/request-context.js';
@@ -46,7 +47,8 @@ async function ping(api: Api, { request, response }: RequestContext): Promise<vo
 /** The engine's own answer to a question about the system, or why there is none. */
 async function queryEngine(api: Api, path: string): Promise<{ answer: Record<string, unknown>; error: string }> {
   try {
-    const { response, body } = await getJSON(api.engines.local.keepAlive, path);
+    const { watch, keepAlive } = api.engines.local;
+    const { response, body } = await watch.waitFor(getJSON(keepAlive, path), patience_ms.partial);
     const isObject = typeof body === 'object' && body !== null && !Array.isArray(body);
     if (response.statusCode === 200 && isObject) return { answer: body as Record<string, unknown>, error: '' };
     return { answer: {}, error: `the Docker Engine of this node answered ${response.statusCode}` };
@@ -132,8 +134,10 @@ async function command(api: Api, context: RequestContext): Promise<void> {
 }
 
 async function version(api: Api, context: RequestContext): Promise<void> {
+  const pinged = api.engines.local.version.pingWithin(pingTimeout_ms);
   const { answer } = await queryEngine(api, '/version');
-  const ApiVersion = `1.${supportedMinor((await api.engines.local.version.pingWithin(pingTimeout_ms))?.minor)}`;
+  await pinged;
+  const ApiVersion = `1.${supportedMinor(api.engines.local.version.lastPing?.minor)}`;
   const MinAPIVersion = minimumVersion(answer.MinAPIVersion);
   const components = Array.isArray(answer.Components) ? answer.Components : [];
   const own = {
