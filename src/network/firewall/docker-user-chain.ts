@@ -27,7 +27,7 @@ export class DockerUserChain {
   /** The same for those whose rules could not be changed in the last scan: chains may disappear meanwhile, as when the engine restarts. */
   private failed = new Map<Iptables, string>();
   private engineProblems: readonly string[] = [];
-  /** In the last scan. Once says nothing: the engine takes its jump out and puts it back whenever it creates a network. */
+  /** In the last scan. Once says nothing: an engine that starts creates its chains before the rules that lead to them. */
   private wasUnreachable = false;
   private scans = 0;
   private lastWarning = '';

@@ -68,7 +68,9 @@ export class Iptables {
       const isClosed = listing.includes(`-P ${chain} DROP`) || refusal.test(rulesOf(chain, listing).at(-1) ?? '');
       if (isClosed) await this.acceptIn(chain, listing, refusal);
     }
-    return isReached ? 'active' : exists ? 'unreachable' : 'missing';
+    // The engine takes its jump out and puts it back whenever it creates a network. A flush takes the jumps to its other chains too.
+    const hasEngineRules = rulesOf('FORWARD', listing).some((rule) => / -j DOCKER\b/.test(rule));
+    return !exists ? 'missing' : hasEngineRules ? 'active' : 'unreachable';
   }
 
   /** Adds our rule unless it is there: as the last one, or just before a last one like `final`. */

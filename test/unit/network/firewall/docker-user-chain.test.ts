@@ -13,6 +13,8 @@ class Machine implements KernelTools {
   readonly asked: string[] = [];
   policy = 'ACCEPT';
   isFlushed = false;
+  /** The engine has taken out its jump, to put it first again. */
+  isCreatingNetwork = false;
   nftTable = '';
   constructor(
     readonly nft: Map<string, string[]>,
@@ -43,6 +45,7 @@ class Machine implements KernelTools {
   /** The engine's chain is reached unless FORWARD was flushed. */
   private list(filter: Map<string, string[]>): string {
     const jump = filter.has('DOCKER-USER') && !this.isFlushed ? ['-j DOCKER-USER'] : [];
+    if (this.isCreatingNetwork) jump[0] = '-j DOCKER-ISOLATION-STAGE-1';
     const all = new Map([['INPUT', []], ['FORWARD', []], ...filter]);
     all.set('FORWARD', [...jump, ...all.get('FORWARD')!]);
     const chains = [...all].map(([chain, rules]) => [
@@ -157,6 +160,13 @@ describe('the accept rule in DOCKER-USER', () => {
       machine.isFlushed = isFlushed;
       await machine.chain.ensureAccepted();
     }
+    assert.deepEqual(machine.said, []);
+  });
+
+  it('reports no flush when scan after scan meets the engine as it creates a network', async () => {
+    const machine = new Machine(engine('-j RETURN'));
+    machine.isCreatingNetwork = true;
+    for (let scan = 0; scan < 3; scan++) await machine.chain.ensureAccepted();
     assert.deepEqual(machine.said, []);
   });
 
