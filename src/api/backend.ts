@@ -54,6 +54,8 @@ export type ContainerNetworks = Pick<
 export interface LocalNode {
   /** Its cluster's managers are not where the node knew them, or do not answer. */
   hasLostManagers?: boolean;
+  /** Of a node that is a manager by its role, while that part of it does not run. */
+  managerPhase?: 'starting' | 'stopping' | undefined;
   state: 'inactive' | 'pending' | 'active' | 'error' | 'locked';
   nodeID: string;
   nodeAddress: string;
@@ -110,6 +112,8 @@ export interface ManagerBackend extends Proposer {
   read(): Promise<View>;
   /** The store as this manager has it, which may be behind the leader's. */
   readonly view: View;
+  /** Why this manager can store nothing. `view` and `watch` stand still meanwhile; `read` does not. */
+  readonly diskProblem?: string | undefined;
   /** Every commit from now on, in order; the result stops it. */
   watch(call: (commit: Commit) => void): () => void;
   /** Raft's view of the managers, by node id. */

@@ -58,7 +58,7 @@ export type Handler = (api: Api, context: RequestContext) => Promise<void>;
 export function requireManager(api: Api): ManagerBackend {
   const manager = api.backend.manager();
   if (manager !== undefined) return manager;
-  const { state, error } = api.backend.local();
+  const { state, error, managerPhase } = api.backend.local();
   if (state === 'error') {
     throw new ShoalError('not-a-manager', `This node could not rejoin its cluster: ${error}`);
   }
@@ -67,6 +67,9 @@ export function requireManager(api: Api): ManagerBackend {
       'not-a-manager',
       'Swarm is encrypted and needs to be unlocked before it can be used. Please use "docker swarm unlock" to unlock it.',
     );
+  }
+  if (managerPhase !== undefined) {
+    throw new ShoalError('not-a-manager', `This manager is ${managerPhase}. Try again later, or use another manager.`);
   }
   throw new ShoalError(
     'not-a-manager',

@@ -136,6 +136,10 @@ async function leave(api: Api, context: RequestContext): Promise<void> {
   }
   const manager = api.backend.manager();
   if (manager !== undefined && !force) rejectManagerLeave(api, manager);
+  const { state, managerPhase } = api.backend.local();
+  if (state === 'pending' && managerPhase !== undefined && !force) {
+    throw new ShoalError('not-a-manager', `This manager is ${managerPhase}. Use \`--force\` to leave all the same.`);
+  }
   await api.backend.leave(force);
   sendEmpty(context, 200);
 }

@@ -186,6 +186,10 @@ export class ClusterMember {
   get manager(): ManagerRuntime | undefined {
     return this.#managerLifecycle.manager;
   }
+  /** Whether the node is a manager by its certificate, and that part of it does not run. */
+  get lacksManager(): boolean {
+    return this.#certificate.role === 'manager' && this.manager === undefined;
+  }
   /** Whether the node has joined: its Raft group has had a leader, or a manager has accepted its session. */
   get isActive(): boolean {
     return this.#worker?.isConnected === true || (this.manager?.raft.status().leader ?? 0) !== 0;

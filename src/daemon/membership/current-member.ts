@@ -161,7 +161,9 @@ export class CurrentMember {
     }
     const { nodeID, advertiseAddress, managers } = member.state;
     return {
-      state: member.rejection !== '' ? 'error' : member.isActive ? 'active' : 'pending',
+      // To clients, an active node without a manager is a worker.
+      state: member.rejection !== '' ? 'error' : member.isActive && !member.lacksManager ? 'active' : 'pending',
+      ...(member.lacksManager && { managerPhase: this.#isStopped ? 'stopping' : 'starting' }),
       nodeID,
       nodeAddress: splitHostPort(advertiseAddress, 0, '').host,
       error: member.rejection || member.certificateProblem || (member.hasJoined ? '' : member.roleProblem),

@@ -31,6 +31,20 @@ describe('a manager whose Raft cannot go on', function () {
     }
   });
 
+  it('does not pass for a worker while it stops', async () => {
+    const daemons = new Daemons(new RaftGroup());
+    try {
+      const daemon = await daemons.start(await daemons.options());
+      await daemon.init(initRequest());
+      const seen: unknown[] = [];
+      daemon.onManagerChange(() => seen.push([daemon.local().state, daemon.local().managerPhase]));
+      await daemon.stop();
+      assert.deepEqual(seen[0], ['pending', 'stopping']);
+    } finally {
+      await daemons.close();
+    }
+  });
+
   it('does not rejoin the Raft group when its log is gone: it says so, and can leave', async () => {
     const daemons = new Daemons();
     try {
