@@ -28,6 +28,10 @@ groups:
         for: 2m
         labels: {severity: critical}
         annotations: {summary: "The Docker Engine of {{ $labels.instance }} does not answer"}
+      - alert: ShoalManagerDiskFull
+        expr: max by (instance) (shoal_problems{code="manager-disk-full"})
+        labels: {severity: critical}
+        annotations: {summary: "The disk of the manager {{ $labels.instance }} is full"}
       - alert: ShoalReplicasMissing
         expr: max by (service) (shoal_service_up) == 0  # covers the problem replicas-missing
         for: 10m
@@ -86,7 +90,7 @@ groups:
         annotations: {summary: "Nodes have run different versions of Shoal for a day"}
       - alert: ShoalNeedsAttention  # whatever has no rule above, such as service-failed
         expr: >-
-          max by (code, service, node) (shoal_problems{code!~"no-leader|managers-unreachable|node-down|replicas-missing|tasks-waiting|tasks-failing|run-failed|update-paused|canaries-failed|.*-certificate-ends|backup-failed|backup-old|mixed-versions"})
+          max by (code, service, node) (shoal_problems{code!~"no-leader|managers-unreachable|node-down|manager-disk-full|replicas-missing|tasks-waiting|tasks-failing|run-failed|update-paused|canaries-failed|.*-certificate-ends|backup-failed|backup-old|mixed-versions"})
         for: 10m
         labels: {severity: warning}
         annotations: {summary: "{{ $labels.code }} {{ $labels.service }}{{ $labels.node }}: see shoal status"}

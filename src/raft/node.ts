@@ -35,7 +35,7 @@ export interface RaftNode {
   setSnapshotPolicy(policy: Partial<SnapshotSettings>): void;
 
   status(): RaftStatus;
-  /** Calls back after every change of leader, term or membership; the returned function unsubscribes. */
+  /** Calls back after every change of leader, term, membership or `isBehind`; the returned function unsubscribes. */
   onStatus(call: (status: RaftStatus) => void): () => void;
 
   /** Flushes and stops; there are no callbacks afterwards. With `handOver` a leader transfers its leadership first. */
@@ -74,6 +74,10 @@ export interface RaftStatus {
   silence_ms: ReadonlyMap<number, number>;
   /** On a member that followed a leader and has none now: milliseconds since that one's last message. */
   lostLeaderSilence_ms?: number;
+  /** Why nothing can be written to disk at the moment. */
+  diskProblem?: string;
+  /** Because of that it cannot follow the others: its state stays as it is, and `readBarrier` throws. */
+  isBehind?: boolean;
 }
 
 /** What the log is applied to. Entries are applied one at a time, in order of index, each exactly once after a restore. */

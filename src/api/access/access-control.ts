@@ -144,8 +144,9 @@ export class AccessControl {
     if (id === undefined) return undefined;
     const manager = this.requireManager();
     const known = manager.view.get('AccessToken', id);
-    if (known !== undefined || !asksLeader) return known;
-    // It may have been created at another manager a moment ago.
+    const mayBeRemoved = known !== undefined && manager.diskProblem !== undefined;
+    if (!mayBeRemoved && (known !== undefined || !asksLeader)) return known;
+    // It may have been created at another manager a moment ago, or removed since this one could last store a change.
     const view = await manager.read().catch(() => manager.view);
     return view.get('AccessToken', id);
   }

@@ -44,6 +44,9 @@ function restrictManager(manager: ManagerBackend, caller: Caller, log: Logger, n
     get view() {
       return show(manager.view);
     },
+    get diskProblem() {
+      return manager.diskProblem;
+    },
     watch(call) {
       if (isFree) return manager.watch(call);
       const visible = new VisibleView(manager.view, caller);

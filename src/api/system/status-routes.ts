@@ -16,7 +16,8 @@ export const statusRoutes: readonly Route[] = [
 async function status(api: Api, context: RequestContext): Promise<void> {
   const manager = requireManager(api);
   const current = await manager.read().catch((thrown: unknown) => {
-    if (!(thrown instanceof ShoalError && ['no-leader', 'unavailable'].includes(thrown.code))) throw thrown;
+    if (!(thrown instanceof ShoalError && ['no-leader', 'unavailable', 'overloaded'].includes(thrown.code)))
+      throw thrown;
     return undefined;
   });
   const now_ms = api.clock.now();

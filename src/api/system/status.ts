@@ -25,6 +25,7 @@ export function managerFacts({ lastBackup }: Backend, manager: ManagerBackend, n
   const root = manager.view.cluster()?.RootCA?.CertificatePEM;
   return {
     managers: manager.managers(),
+    diskProblem: manager.diskProblem,
     rootCertificateEnd_ms: root ? endOf(root) : undefined,
     backup: lastBackup && { ...lastBackup, since_ms: Date.parse(lastBackup.time) || now_ms - process.uptime() * 1000 },
   };

@@ -11,6 +11,8 @@ import { newProblem } from './judgement.js';
 export interface ManagerFacts {
   /** Raft's view of the managers, by node id. */
   managers: ReadonlyMap<string, { leader: boolean; reachable: boolean }>;
+  /** Why this manager can store nothing. */
+  diskProblem?: string | undefined;
   rootCertificateEnd_ms?: number | undefined;
   /** Of this manager's scheduled backups. `since_ms`: the last good one, or else the start of the daemon. */
   backup?: { since_ms: number; interval_ms: number; failure: string } | undefined;
@@ -25,6 +27,7 @@ export function findClusterProblems(view: View, facts: ManagerFacts, now_ms: num
   const nodes = [...view.list('Node')];
   return [
     managerProblem(view, facts),
+    ownDiskProblem(facts),
     ...nodes.map((node) => downProblem(node) ?? certificateProblem(node, now_ms)),
     rootProblem(facts, now_ms),
     ...backupProblems(facts, now_ms),
@@ -71,6 +74,17 @@ function managerProblem(view: View, { managers }: ManagerFacts): Problem | undef
     Remedy: 'Have three managers.',
     Command: worker ? `shoal node promote ${nodeDisplayName(worker)}` : '',
     Facts,
+  });
+}
+
+function ownDiskProblem({ diskProblem }: ManagerFacts): Problem | undefined {
+  if (diskProblem === undefined) return undefined;
+  return newProblem('manager-disk-full', '', {
+    Severity: 'error',
+    Message: 'The disk of this manager is full: it refuses changes',
+    Details: 'It does not count for the majority, and its dashboard, events and metrics stand still.',
+    Remedy: 'Make room, but remove nothing in its state directory. It goes on by itself.',
+    Command: 'df -h',
   });
 }
 

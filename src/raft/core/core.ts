@@ -100,6 +100,21 @@ export class RaftCore {
     return this.state.leaderState?.isTransferring === true;
   }
 
+  /** Whether its disk lacks committed entries, or the current term. */
+  get lacksOnDisk(): boolean {
+    const { log, durableTerm, term } = this.state;
+    return log.stable < log.committed || durableTerm < term || this.restoring;
+  }
+  get isOnlyVoter(): boolean {
+    const { voters } = this.membership;
+    return voters.length === 1 && voters[0]?.id === this.id;
+  }
+
+  /** For the only voter, before it leads: its own disk is the majority, and nobody can replace what is on it. */
+  commitStored(): void {
+    this.state.log.commitTo(this.state.log.stable);
+  }
+
   /** One tick of the clock. */
   tick(): void {
     const { state } = this;

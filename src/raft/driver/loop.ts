@@ -41,6 +41,7 @@ export class Loop {
   private woken = false;
   private leaderlessTicks = 0;
   private stopped = false;
+  private startedAlone = false;
   /** The write to disk in progress. */
   private writing: Promise<void> = Promise.resolve();
   private snapshotting: Promise<void> = Promise.resolve();
@@ -96,10 +97,19 @@ export class Loop {
   get diskProblem(): string | undefined {
     return this.persister.diskProblem;
   }
+  /** See RaftStatus. */
+  get isBehind(): boolean {
+    const { core } = this;
+    return this.diskProblem !== undefined && core.role !== 'leader' && core.lacksOnDisk && !this.knowsAllAlone;
+  }
+  /** Whether it has applied all that was ever acknowledged, whether or not it leads. */
+  get knowsAllAlone(): boolean {
+    return this.startedAlone && this.core.isOnlyVoter && this.appliedIndex === this.core.committed;
+  }
 
   /**
-   * Starts ticking. A single member is the leader, and has applied its whole log, before this resolves; with a full disk it becomes
-   * that later, as soon as there is space.
+   * Starts ticking. A single member is the leader, and has applied its whole log, before this resolves; with a full disk it leads
+   * later, as soon as there is space.
    */
   async start(): Promise<void> {
     this.options.transport.start(this.options.self, {
@@ -110,11 +120,12 @@ export class Loop {
       },
     });
     this.ticks.start();
-    const { voters } = this.core.membership;
-    const alone = voters.length === 1 && voters[0]?.id === this.core.id;
-    if (alone) this.core.campaign();
+    this.startedAlone = this.core.isOnlyVoter;
+    if (!this.startedAlone) return this.wake();
+    this.core.commitStored();
+    this.core.campaign();
     this.wake();
-    if (alone) await this.waiters.until(() => this.stopped || this.isCaughtUp || this.diskProblem !== undefined);
+    await this.waiters.until(() => this.stopped || this.isCaughtUp || (!!this.diskProblem && this.knowsAllAlone));
   }
 
   /** Whether there is no leader, but probably will be soon. */
@@ -218,7 +229,8 @@ export class Loop {
 
   private work(): void {
     const { core, persister } = this;
-    core.refuseProposals(persister.diskProblem);
+    core.refuseProposals(persister.diskProblem && 'the disk of the leading manager is full');
+    if (this.isBehind) this.barriers.failAll();
     this.proposals.dispatch();
     this.barriers.dispatch();
     this.announcePeers();
@@ -232,7 +244,7 @@ export class Loop {
     for (const id of core.takeSnapshotRequests()) this.background(this.sender.start(id));
     if (this.applier.snapshotDue && persister.diskProblem === undefined) this.startSnapshot();
     this.sendMessages();
-    this.statuses.publishChanges();
+    this.statuses.publishChanges(this.isBehind);
     this.waiters.checkAll();
     this.ticks.update();
   }

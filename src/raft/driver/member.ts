@@ -52,19 +52,28 @@ export class RaftMember implements RaftNode {
         `a change of ${data.length} bytes is above the limit of ${maxProposalBytes}`,
       );
     }
-    if (this.loop.diskProblem !== undefined && this.core.role === 'leader') {
-      throw new ShoalError('overloaded', this.loop.diskProblem);
-    }
+    // On a follower too: it would not learn the outcome.
+    if (this.loop.diskProblem !== undefined) throw new ShoalError('overloaded', this.loop.diskProblem);
     const outcome = this.loop.proposals.add(data, this.deadline_ms, term);
     this.loop.wake();
-    return outcome;
+    return outcome.catch(this.namingDisk);
   }
 
+  /** A request that was under way when the disk filled up fails for that reason. */
+  private readonly namingDisk = (error: ShoalError): never => {
+    const { diskProblem } = this.loop;
+    if (diskProblem === undefined || error.code !== 'unavailable') throw error;
+    throw new ShoalError('unavailable', `${error.message} (${diskProblem})`);
+  };
+
   async readBarrier(): Promise<void> {
+    const { diskProblem, isStopped, isBehind, knowsAllAlone } = this.loop;
+    if (diskProblem !== undefined && !isStopped && knowsAllAlone) return;
     this.checkRunning();
+    if (isBehind) throw new ShoalError('overloaded', diskProblem!);
     const done = this.loop.barriers.add(this.deadline_ms);
     this.loop.wake();
-    return done;
+    return done.catch(this.namingDisk);
   }
 
   async addMember(member: Member): Promise<void> {
@@ -86,7 +95,9 @@ export class RaftMember implements RaftNode {
   }
 
   status(): RaftStatus {
-    return this.loop.statuses.currentStatus(this.loop.appliedIndex);
+    const { statuses, appliedIndex, diskProblem, isBehind } = this.loop;
+    const status = statuses.currentStatus(appliedIndex);
+    return diskProblem === undefined ? status : { ...status, diskProblem, isBehind };
   }
 
   onStatus(call: (status: RaftStatus) => void): () => void {

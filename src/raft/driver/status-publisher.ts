@@ -14,6 +14,7 @@ export class StatusPublisher {
   /** Whether that was the last leader of all. */
   private hasFollowed = false;
   private published: PublishedStatus;
+  private wasBehind = false;
 
   constructor(
     private readonly core: RaftCore,
@@ -54,11 +55,12 @@ export class StatusPublisher {
     return { role, leader, term, membership };
   }
 
-  /** Calls the listeners if role, leader, term or membership changed since the last time. */
-  publishChanges(): void {
+  /** Calls the listeners if role, leader, term, membership or `isBehind` changed since the last time. */
+  publishChanges(isBehind = false): void {
     const { published, core } = this;
     const same = published.role === core.role && published.leader === core.leader && published.term === core.term;
-    if (same && published.membership === core.membership) return;
+    if (same && published.membership === core.membership && isBehind === this.wasBehind) return;
+    this.wasBehind = isBehind;
     this.published = this.snapshot();
     if (core.leader !== 0) this.hasFollowed = core.leader !== core.id;
     if (core.leader !== 0 && core.leader !== core.id) this.lastLeader = core.leader;

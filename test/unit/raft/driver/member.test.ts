@@ -67,7 +67,7 @@ describe('a single member', () => {
     await start();
     await propose('before');
     device.faults.capacity = 0;
-    const stuck = assert.rejects(propose('stuck'), { code: 'unavailable' });
+    const stuck = assert.rejects(propose('stuck'), { code: 'unavailable', message: /outcome unknown.*disk/ });
     await until('the full disk', () => logged.includes('the disk is full'));
     skipped_ms += requestTimeout_ms;
     await stuck;
@@ -84,15 +84,16 @@ describe('a single member', () => {
     assert.deepEqual(fatal, []);
   });
 
-  it('starts on a full disk, reports why it cannot serve, and serves when there is room', async () => {
+  it('starts on a full disk, serves reads, says why it refuses writes, and takes them when there is room', async () => {
     await start();
     await propose('before');
-    await node?.stop();
+    device.crash(seededRandom(1)); // its log does not say that the last entry is committed
     device.faults.capacity = 0;
     await start();
     const full = { code: 'overloaded', message: /the disk of this manager is full: ENOSPC/ };
     await assert.rejects(propose('refused'), full);
-    await assert.rejects((node as RaftNode).readBarrier(), full);
+    await (node as RaftNode).readBarrier();
+    assert.deepEqual(machine.items, ['before']);
     device.faults.capacity = Number.POSITIVE_INFINITY;
     await until('room', () => node?.status().role === 'leader');
     await propose('after');
