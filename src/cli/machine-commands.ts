@@ -9,6 +9,9 @@ export const labCommands: readonly CommandEntry[] = [
   entry('crash', 'Crash one or more hosts, as in a power failure', () =>
     import('./lab/hosts.js').then((m) => m.labCrash),
   ),
+  entry('delay', 'Delay all that one or more hosts send (e.g. 80ms; 0 ends it)', () =>
+    import('./lab/hosts.js').then((m) => m.labDelay),
+  ),
   entry('down', 'Stop and remove a test cluster, including its disks', () =>
     import('./lab/hosts.js').then((m) => m.labDown),
   ),

@@ -1,5 +1,6 @@
 import { existsSync } from 'node:fs';
 import { type ExtraDevice, extraDevices, type HostConditions } from './conditions.js';
+import { bridgeOfHost } from './delay.js';
 import type { HostLayout, LabLayout } from './layout.js';
 import { run, tryRun } from './run.js';
 
@@ -131,7 +132,7 @@ export async function createHostNetwork(host: HostLayout, conditions: HostCondit
 }
 
 async function connectToBridge(host: HostLayout, conditions: HostConditions): Promise<void> {
-  await connect(host.lab, host.namespace, { port: host.bridgePort, mac: host.mac });
+  await connect(host.lab, host.namespace, { port: host.bridgePort, mac: host.mac, bridge: bridgeOfHost(host) });
   await setMTUs(host, conditions);
   const { uplink = 'eth0' } = conditions;
   if (uplink !== 'eth0') {
@@ -149,7 +150,7 @@ async function connectThroughNat(host: HostLayout, conditions: HostConditions): 
   const { namespace, routerNamespace: router, address, privateAddress, routerAddress } = host;
   const { mtu = 1500 } = conditions;
   await ip('netns', 'add', router);
-  await connect(host.lab, router, { port: host.bridgePort, mac: host.mac });
+  await connect(host.lab, router, { port: host.bridgePort, mac: host.mac, bridge: bridgeOfHost(host) });
   await ip('-n', router, 'link', 'add', 'lan', 'up', 'type', 'veth', 'peer', 'name', 'eth0', 'netns', namespace);
   for (const device of ['eth0', 'lan']) await ip('-n', router, 'link', 'set', device, 'mtu', String(mtu));
   await ip('-n', router, 'addr', 'add', `${address}/24`, 'dev', 'eth0');

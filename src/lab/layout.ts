@@ -106,6 +106,10 @@ export class HostLayout {
   get clockFile() {
     return join(this.directory, 'clock');
   }
+  /** Contains the milliseconds by which the host's frames are delayed, if they are. */
+  get delayFile() {
+    return join(this.directory, 'delay');
+  }
   /** Contains the version of the engine, if one was chosen for this host. */
   get engineFile() {
     return join(this.directory, 'engine');

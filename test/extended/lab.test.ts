@@ -6,6 +6,7 @@ import type { Host } from '../../src/lab/hosts/host.js';
 import { answersPing } from '../../src/lab/http.js';
 import { Lab } from '../../src/lab/lab.js';
 import { LabLayout } from '../../src/lab/layout.js';
+import { identifyProcess } from '../../src/lab/processes.js';
 import { run, tryRun } from '../../src/lab/run.js';
 import { docker, eventually, getFromClient, useTestLab } from '../helpers/lab.js';
 
@@ -18,6 +19,8 @@ describe('shoal lab', function () {
   this.timeout(180_000);
   const name = `c${process.pid.toString(36)}`.slice(0, 8);
   after(() => shoalLab('down', '--name', name));
+  /** The processes that delay frames. */
+  const relayIDs = async () => (await run('ip', ['netns', 'pids', `${name}-switch`])).split('\n').filter(Boolean);
 
   it('creates hosts and prints their status and how to use them', async () => {
     const up = await shoalLab('up', '2', '--no-daemon', '--name', name);
@@ -49,6 +52,20 @@ describe('shoal lab', function () {
     await eventually(async () => ((await reaches()) ? undefined : 'it is still cut off'));
   });
 
+  /** The shortest of two, with packets as large as the link takes. A busy machine makes it longer, but never shorter. */
+  async function roundTrip_ms(): Promise<number> {
+    const ping = ['busybox', 'ping', '-c', '2', '-A', '-s', '1472', '10.99.0.11'];
+    const { stdout } = await shoalLab('exec', '--name', name, 'node2', ...ping);
+    return Number(/min\/avg\/max = ([\d.]+)/.exec(stdout)?.[1]);
+  }
+
+  it('delays what each host sends', async () => {
+    assert.equal((await shoalLab('delay', '--name', name, '80ms')).stdout, 'node1 80ms\nnode2 80ms\n');
+    assert.ok((await roundTrip_ms()) >= 160);
+    assert.equal((await shoalLab('delay', '--name', name, '0.2s', 'node1')).stdout, 'node1 200ms\n');
+    assert.ok((await roundTrip_ms()) >= 280);
+  });
+
   it('crashes a host and restarts it with its disk', async () => {
     await run('touch', [`${new LabLayout(name).host(1).dataDirectory}/kept`]);
     assert.match((await shoalLab('crash', '--name', name, 'node1')).stdout, /node1 down +node2 up/);
@@ -57,6 +74,16 @@ describe('shoal lab', function () {
     assert.match(gone.stderr, /node1 is down; start it with `shoal lab start node1`/);
     assert.match((await shoalLab('start', '--name', name, 'node1')).stdout, /node1 up +node2 up/);
     assert.ok(existsSync(`${new LabLayout(name).host(1).dataDirectory}/kept`));
+  });
+
+  it('keeps a delay through the crash, until it is ended', async () => {
+    assert.ok((await roundTrip_ms()) >= 280);
+    assert.equal((await shoalLab('delay', '--name', name, '0', 'node1')).code, 0);
+    assert.deepEqual((await shoalLab('status', '--name', name)).stdout.match(/^What .*/gm), [
+      'What node2 sends is delayed by 80ms.',
+    ]);
+    assert.ok((await roundTrip_ms()) >= 80);
+    assert.equal((await relayIDs()).length, 1);
   });
 
   it('restarts a missing engine on a running host', async () => {
@@ -77,6 +104,7 @@ describe('shoal lab', function () {
       [['up', '--name', '../x'], /use 1 to 8 lower-case letters and digits/],
       [['down', '--name', 'nosuch'], /test cluster nosuch not found/],
       [['crash', '--name', name, 'node9'], /host "node9" not found; the hosts are node1, node2/],
+      [['delay', '--name', name, '80'], /DELAY "80": must be 0, or a time up to 10s, such as 80ms/],
       [['get', '--name', name, 'nonsense'], /"nonsense" is not a URL/],
     ] as const) {
       const output = await shoalLab(...args);
@@ -87,7 +115,9 @@ describe('shoal lab', function () {
 
   it('removes everything with lab down', async () => {
     const layout = new LabLayout(name);
+    const relays = await relayIDs();
     assert.equal((await shoalLab('down', '--name', name)).code, 0);
+    await eventually(async () => (relays.some((id) => identifyProcess(Number(id))) ? 'a relay is left' : undefined));
     assert.ok(!existsSync(layout.directory));
     assert.ok(!(await run('ip', ['netns', 'list'])).includes(`${name}-`));
     assert.ok(!(await run('mount', [])).includes(layout.directory));

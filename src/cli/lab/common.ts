@@ -1,4 +1,5 @@
 import { basename } from 'node:path';
+import { hostDelay_ms } from '../../lab/delay.js';
 import type { Host } from '../../lab/hosts/host.js';
 import { answersPing, daemonVersion } from '../../lab/http.js';
 import { Lab } from '../../lab/lab.js';
@@ -40,6 +41,10 @@ export async function writeStatus({ out }: CommandContext, lab: Lab): Promise<vo
   };
   const rows = await Promise.all(lab.hosts.map(row));
   out.write(alignTable([['HOST', 'ADDRESS', 'HOST IS', 'ENGINE IS', 'DAEMON IS', 'DIRECTORY'], ...rows]));
+  for (const { name, index } of lab.hosts) {
+    const delay_ms = hostDelay_ms(lab.layout.host(index));
+    if (delay_ms > 0) out.write(`What ${name} sends is delayed by ${delay_ms}ms.\n`);
+  }
   const files =
     lab.sharedEngine === undefined ? 'shoal.sock, shoal.log, docker.sock and dockerd.log' : 'shoal.sock and shoal.log';
   out.write(`\nEach directory contains ${files}.\n`);

@@ -1,4 +1,5 @@
 import { checkClockOffset } from '../../lab/conditions.js';
+import { delay_ms_max } from '../../lab/delay.js';
 import { parseEngine } from '../../lab/engines/releases.js';
 import type { Host } from '../../lab/hosts/host.js';
 import { installationVersion, parseInstallation } from '../../lab/hosts/installation.js';
@@ -84,6 +85,28 @@ export const labClock: CommandSpec = {
     }
   },
 };
+
+export const labDelay: CommandSpec = {
+  usage: '[OPTIONS] DELAY [HOST...]',
+  flags: [nameFlag],
+  async run({ out }, values, [delay = '', ...names]) {
+    const delay_ms = parseDelay_ms(delay);
+    const lab = openLab(values);
+    for (const host of names.length === 0 ? lab.hosts : names.map((name) => lab.host(name))) {
+      await host.setDelay(delay_ms);
+      out.write(`${host.name} ${delay_ms}ms\n`);
+    }
+  },
+};
+
+function parseDelay_ms(delay: string): number {
+  const [, number, unit] = /^(\d+(?:\.\d+)?)(ms|s)$/.exec(delay) ?? [];
+  const delay_ms = delay === '0' ? 0 : Number(number) * (unit === 's' ? 1000 : 1);
+  if (delay_ms <= delay_ms_max) return delay_ms;
+  throw new CliError(
+    `DELAY ${JSON.stringify(delay)}: must be 0, or a time up to ${delay_ms_max / 1000}s, such as 80ms`,
+  );
+}
 
 /** One host after the other, as an upgrade of a cluster goes. */
 export const labEngine: CommandSpec = {

@@ -35,6 +35,8 @@ export interface Host {
   /** Disconnects the host from the network; `heal` reconnects it. */
   partition(): Promise<void>;
   heal(): Promise<void>;
+  /** Delays everything that the host sends to its network, also after a crash; 0 ends that. */
+  setDelay(delay_ms: number): Promise<void>;
 
   /** Whether the daemon was started with its own clock, so that it can be set. */
   readonly hasOwnClock: boolean;

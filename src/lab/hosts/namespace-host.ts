@@ -5,6 +5,7 @@ import { packageRoot } from '../../model/package-root.js';
 import { quoteShellCommand, quoteShellWord } from '../../model/shell-words.js';
 import { createHostNetwork, removeHostNetwork, setHostLink } from '../bridge.js';
 import { faketimeEnvironment } from '../conditions.js';
+import { setHostDelay } from '../delay.js';
 import { installEngine } from '../engines/install.js';
 import { answersPing } from '../http.js';
 import { childProcesses, findProcess, identifyProcess, isProcessAlive, signalProcess } from '../processes.js';
@@ -107,7 +108,7 @@ export class NamespaceHost extends BaseHost implements Host {
 
   async stop(): Promise<void> {
     if (this.isUp()) await this.signalDaemon('SIGTERM').catch(() => {}); // crash() ends what remains
-    await this.crash();
+    await this.crash().finally(() => this.setDelay(0));
   }
 
   async startDaemon(): Promise<void> {
@@ -251,6 +252,10 @@ export class NamespaceHost extends BaseHost implements Host {
 
   async heal(): Promise<void> {
     await setHostLink(this.layout, true);
+  }
+
+  setDelay(delay_ms: number): Promise<void> {
+    return setHostDelay(this.layout, delay_ms);
   }
 
   async exec(command: readonly string[]): Promise<CommandOutput> {

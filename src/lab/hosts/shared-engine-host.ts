@@ -84,6 +84,9 @@ export class SharedEngineHost extends BaseHost implements Host {
   heal(): Promise<void> {
     return Promise.reject(this.unsupported('heal'));
   }
+  setDelay(): Promise<void> {
+    return Promise.reject(this.unsupported('delay'));
+  }
   readonly engine = undefined;
   replaceEngine(): Promise<void> {
     return Promise.reject(this.unsupported('engine'));
