@@ -53,6 +53,19 @@ export function answerPreVote(state: CoreState, message: MessageOf<'pre-vote'>):
     term: reject ? state.term : term,
     reject,
   });
+  if (term === state.term + 1) avoidLostRound(state, message);
+}
+
+/**
+ * A round that nobody wins costs another election timeout. Far apart, that would be common: members whose timeouts end within the time of a message grant each
+ * other's pre-votes, and then each votes for itself. But each gets the other's request before its grant, so the one with the higher id withdraws. And a
+ * member that refuses for its longer log need not wait for its own timeout.
+ */
+function avoidLostRound(state: CoreState, { from, lastIndex, lastTerm }: MessageOf<'pre-vote'>): void {
+  const { log, role } = state;
+  const isEqual = lastIndex === log.lastIndex && lastTerm === log.lastTerm;
+  if (role === 'pre-candidate' && isEqual && from < state.id) state.becomeFollower(state.term, 0);
+  else if (role === 'follower' && state.promotable && !log.isUpToDate(lastIndex, lastTerm)) startPreVote(state);
 }
 
 /** Grants one vote per term, to a candidate whose log is at least as up to date (dissertation 3.6.1). The term is already the message's. */

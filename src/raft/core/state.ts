@@ -126,9 +126,13 @@ export class CoreState implements Context {
     return Math.ceil(this.options.electionTicks * (this.isLeaderIdle ? 1.5 : 1));
   }
 
-  /** Below twice `electionTicks`: under an idle leader, in the upper half of that range. */
+  /**
+   * Below twice `electionTicks`: under an idle leader, in the upper half of that range. Under any leader 1.7 times at most, which leaves the time for an
+   * election and a write far apart. Timeouts that end together split no vote (election.ts).
+   */
   get electionTimeout(): number {
-    return this.leaseTicks + (this.isLeaderIdle ? Math.floor(this.drawnTicks / 2) : this.drawnTicks);
+    const ticks = this.leaseTicks + (this.isLeaderIdle ? Math.floor(this.drawnTicks / 2) : this.drawnTicks);
+    return this.leader === 0 ? ticks : Math.min(ticks, Math.ceil(1.7 * this.options.electionTicks));
   }
 
   private enter(role: Role, leader: number): void {

@@ -21,6 +21,8 @@ const retryTicks = 3;
 export class ReadBarriers {
   private waiting: Waiter[] = [];
   private readonly rounds = new Map<number, Round>();
+  /** The term of the last leader. The next one is asked at once for all that this one has not answered. */
+  private askedTerm = 0;
   /** Confirmed reads whose index is not applied here yet. */
   private confirmed: { index: number; waiters: Waiter[] }[] = [];
 
@@ -41,6 +43,10 @@ export class ReadBarriers {
   }
 
   dispatch(): void {
+    if (this.core.leader !== 0 && this.core.term !== this.askedTerm) {
+      this.askedTerm = this.core.term;
+      for (const request of this.rounds.keys()) this.core.read(request);
+    }
     if (this.waiting.length === 0 || this.rounds.size >= maxRounds) return;
     if (!this.core.read(++this.request)) return;
     this.rounds.set(this.request, { waiters: this.waiting, ticks: 0 });

@@ -27,6 +27,8 @@ const streamCloseTimeout_ms = 500;
  */
 const unansweredTimeout_ms = 5_000;
 
+const connectionCheck_ms = 1_000;
+
 // Pings find the connections that nothing is sent on. Each costs both sides a wake-up.
 const channelDefaults: grpc.ChannelOptions = {
   'grpc.keepalive_time_ms': 30_000,
@@ -64,6 +66,7 @@ export class GrpcTransport implements Transport {
   /** Members that have streams open to us: they can be answered even before the log contains them. */
   private readonly callers = new Map<number, { member: Member; build: ManagerBuild; streams: number }>();
   private readonly closers = new Set<() => void>();
+  private checked_ms = Number.NEGATIVE_INFINITY;
   private stopped = false;
 
   constructor(private readonly options: GrpcTransportOptions) {
@@ -197,6 +200,16 @@ export class GrpcTransport implements Transport {
       touched.add(lane);
     }
     for (const lane of touched) lane.flush();
+    if (now_ms - this.checked_ms >= connectionCheck_ms) this.connectToAll(now_ms);
+  }
+
+  /**
+   * Followers have nothing to say to each other until an election, which would then begin with a handshake of three round trips in each direction. Every
+   * member sends something about once a second, so this needs no timer.
+   */
+  private connectToAll(now_ms: number): void {
+    this.checked_ms = now_ms;
+    for (const id of this.members.keys()) this.connectedPeer(id, now_ms)?.lanes.get('control')?.prepare();
   }
 
   /** The peer, with a new connection if nothing has come back over the last one. */

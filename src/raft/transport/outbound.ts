@@ -49,6 +49,11 @@ export class OutboundLane {
     this.queueBytes += messageSize(message);
   }
 
+  /** Opens the stream ahead of its first message, unless it is open or has just failed. */
+  prepare(): void {
+    if (this.call === undefined && this.cancelRetry === undefined && !this.stopped) this.open();
+  }
+
   /** Sends queued messages until the stream applies back pressure. */
   flush(): void {
     if (this.queue.length === 0) return;

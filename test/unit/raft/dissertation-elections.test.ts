@@ -277,6 +277,28 @@ describe('dissertation 9.6, pre-vote', () => {
     assert.deepEqual(voter.disk.hardState, before);
   });
 
+  it('two members whose requests cross elect one of them in that round', () => {
+    const group = new RaftCoreGroup([1, 2, 3]);
+    group.isolate(1);
+    group.tick(10, [2, 3]);
+    assert.deepEqual(group.leaders, [2]);
+    assert.equal(group.at(2).core.term, 2);
+  });
+
+  it('a member that refuses it for its longer log stands at once', () => {
+    const group = new RaftCoreGroup([1, 2, 3], {}, { 3: { terms: [1] } });
+    group.isolate(1);
+    group.tick(10, [2]);
+    assert.deepEqual(group.leaders, [3]);
+  });
+
+  it('no member withdraws for one that is ahead, which may reach nobody else', () => {
+    const group = new RaftCoreGroup([1, 2, 3, 4, 5], {}, { 1: { terms: [1, 1] }, 2: { terms: [1] } });
+    group.passes = ({ from, to }) => ![from, to].includes(5) && (![from, to].includes(1) || [from, to].includes(2));
+    group.tick(10, [2]);
+    assert.deepEqual(group.leaders, [2]);
+  });
+
   it('answers to an earlier round do not count', () => {
     const candidate = new RaftCoreHarness(1, { voters: [1, 2, 3], hardState: { term: 4 } });
     candidate.tick(10);

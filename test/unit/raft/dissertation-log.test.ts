@@ -353,7 +353,6 @@ describe('dissertation 6.4, reads', () => {
     const group = new RaftCoreGroup([1, 2, 3]).elect(1);
     group.isolate(1);
     group.tick(11, [2, 3]);
-    group.elect(2);
     assert.deepEqual(group.leaders, [1, 2]);
     read(group.at(1), 5);
     group.settle();

@@ -265,6 +265,22 @@ describe('raft over gRPC', () => {
     assert.equal((two.received[3] as { commit?: number }).commit, 6);
   });
 
+  it('keeps a stream ready to a member that it sends nothing, also after that has restarted', async () => {
+    const [one, leader] = await pair();
+    const port = await freePort();
+    for (let start = 0; start < 2; start++) {
+      const other = await station(3, { port });
+      other.transport.setPeers([one.member]);
+      one.transport.setPeers([leader.member, other.member]);
+      await until('its hello', () => {
+        one.transport.send([heartbeat(1, 2)]);
+        return other.transport.supportsLevel(newestLevel);
+      });
+      assert.deepEqual(other.received, []);
+      await other.close();
+    }
+  });
+
   it('cuts a peer off that sends garbage, and goes on with the others', async () => {
     const [one, two] = await pair();
     const hello = encodeHello({ from: one.member, to: 2, build });
