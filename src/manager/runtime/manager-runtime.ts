@@ -296,7 +296,7 @@ export class ManagerRuntime {
   }
 
   managers(): ReadonlyMap<string, ManagerState> {
-    return managerStates(this.raft.status(), this.#store);
+    return managerStates(this.raft.status(), this.#store, this.#dispatcher?.raftLiveness.reportedSilence_ms);
   }
 
   /** Resolves once the group has a leader and this manager's store is as recent as that. Throws `unavailable` after `timeout_ms`. */

@@ -2,7 +2,7 @@ import type { RaftStatus } from '../../raft/node.js';
 import type { View } from '../../store/view.js';
 import type { Leadership } from '../dispatcher/dispatcher.js';
 import { isMarkedSilent } from '../dispatcher/reports/node-state.js';
-import { isReachable } from '../membership/quorum.js';
+import { isReachable, reachableSilence_ms_max } from '../membership/quorum.js';
 
 export interface ManagerState {
   leader: boolean;
@@ -13,13 +13,18 @@ export interface ManagerState {
 
 /**
  * The managers, by node id. One whose node's heartbeats are missing is not reachable. The leader also checks when it last heard from each; any other
- * manager assumes that the rest are reachable while there is a leader, and that none is otherwise.
+ * manager goes by what the leader has reported of that, and reaches none without a leader.
  */
-export function managerStates(status: RaftStatus, view: View): ReadonlyMap<string, ManagerState> {
+export function managerStates(
+  status: RaftStatus,
+  view: View,
+  reportedSilence_ms: ReadonlyMap<string, number> = new Map(),
+): ReadonlyMap<string, ManagerState> {
   const isUp = (id: number, nodeID: string) => {
     if (id === status.id || id === status.leader) return true;
-    const isSilent = isMarkedSilent(view.get('Node', nodeID)?.Status);
-    return !isSilent && (status.role === 'leader' ? isReachable(status, id) : status.leader !== 0);
+    if (isMarkedSilent(view.get('Node', nodeID)?.Status)) return false;
+    if (status.role === 'leader') return isReachable(status, id);
+    return status.leader !== 0 && (reportedSilence_ms.get(nodeID) ?? 0) <= reachableSilence_ms_max;
   };
   return new Map(
     status.members.map(({ id, nodeID, address }) => [

@@ -5,8 +5,8 @@ import type { Clock } from '../../../model/async/clock.js';
  * when one is late. So while all managers are idle, all of them live.
  */
 export class RaftLiveness {
-  /** The managers in the leader's last report. None if it is of a release that does not watch them. */
-  private watched: ReadonlySet<string> = new Set();
+  /** The silence of each manager in the leader's last report. None if it is of a release that does not watch them. */
+  reportedSilence_ms: ReadonlyMap<string, number> = new Map();
   /** Until when each manager is known to have lived. */
   private readonly alive_ms = new Map<string, number>();
 
@@ -17,7 +17,7 @@ export class RaftLiveness {
 
   /** A report of the leader. One that ends the idleness corrects what was assumed while a manager was silent, but not yet late. */
   recordReport(silence_ms: Readonly<Record<string, number>>, isIdle: boolean): void {
-    this.watched = new Set(Object.keys(silence_ms));
+    this.reportedSilence_ms = new Map(Object.entries(silence_ms));
     if (!isIdle) this.correct((nodeID) => silence_ms[nodeID] ?? 0);
   }
 
@@ -38,7 +38,7 @@ export class RaftLiveness {
    */
   silence_ms(nodeID: string): number | undefined {
     const now_ms = this.clock.monotonic();
-    if (this.watched.has(nodeID) && this.areAllIdle()) {
+    if (this.reportedSilence_ms.has(nodeID) && this.areAllIdle()) {
       this.alive_ms.set(nodeID, now_ms);
       return 0;
     }
