@@ -61,6 +61,7 @@ export class Dispatcher {
   private readonly trust: TrustPublisher;
   /** Whether sessions are accepted: there is a leader, or was until a moment ago. */
   private hadLeader = false;
+  private hasEndedSessions = false;
   /** Keeps the sessions when a leader is found; undefined unless they are about to end. */
   private cancelLeaderlessEnd: (() => void) | undefined;
   private readonly notifications: NotificationBatcher;
@@ -144,7 +145,8 @@ export class Dispatcher {
     if (hasLeader) {
       this.cancelLeaderlessEnd?.();
       this.cancelLeaderlessEnd = undefined;
-      if (!this.hadLeader) this.failureDetector.reset();
+      if (this.hasEndedSessions) this.failureDetector.resume();
+      this.hasEndedSessions = false;
       this.hadLeader = true;
     } else if (this.hadLeader && this.cancelLeaderlessEnd === undefined) {
       this.raftLiveness.recordLeaderLost(lostLeaderSilence_ms);
@@ -161,7 +163,7 @@ export class Dispatcher {
   private endLeaderlessSessions(): void {
     this.cancelLeaderlessEnd = undefined;
     this.hadLeader = false;
-    this.failureDetector.reset();
+    this.hasEndedSessions = true;
     this.statusReports.clear();
     this.endAllSessions(new ShoalError('no-leader', 'this manager knows of no leader'));
   }

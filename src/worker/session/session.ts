@@ -75,7 +75,8 @@ const responseTimeoutRange_ms = { least: 1_000, most: registrationTimeout_ms, mo
 const stableAfter_ms = 3_000;
 /** Interval between attempts to return to the preferred manager: short at first, because it may be restarting. */
 const preferredRetryRange_ms = { least: 1_000, most: 30_000 };
-const leaveTimeout_ms = 1_000;
+/** A handshake and a commit are six round trips: a second with 80 ms each way. */
+const leaveTimeout_ms = 2_000;
 
 /**
  * The node's session with a manager. There is one at a time; when it is lost, another manager is tried at once. Tasks and routes keep

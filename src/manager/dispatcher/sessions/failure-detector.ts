@@ -72,9 +72,9 @@ export class FailureDetector {
     return false;
   }
 
-  /** To be called after this manager was disconnected: it knows nothing of the nodes' heartbeats then. */
-  reset(): void {
-    this.sessionExpiry.reset();
+  /** To be called when this manager accepts sessions again, after it has ended them for lack of a leader. */
+  resume(): void {
+    this.sessionExpiry.resume(this.options.clock.monotonic());
   }
 
   stop(): void {

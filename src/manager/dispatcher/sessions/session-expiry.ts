@@ -27,7 +27,11 @@ export interface SessionExpiryContext {
  * more, or has moved: after a restore or a forced new cluster, it does not know the managers, and has to be called by them first.
  */
 export class SessionExpiry {
-  private readonly missing = new Map<string, { epoch: number; since: number; return_ms?: number }>();
+  private readonly missing = new Map<
+    string,
+    { epoch: number; since: number; silent_ms?: number; return_ms?: number }
+  >();
+  private resumed_ms = Number.NEGATIVE_INFINITY;
 
   /** Whether a node has no session, and is not down yet. */
   get isWaiting(): boolean {
@@ -45,6 +49,7 @@ export class SessionExpiry {
       const known = this.missing.get(node.ID);
       if (isSilentManager(node, at)) lost.push(node);
       else if (known?.epoch !== epoch) this.missing.set(node.ID, { epoch, since: at.now_ms });
+      else if (this.maySearch(known.silent_ms ?? 0, at)) continue;
       else if (at.now_ms - known.since >= Math.max(at.lost_ms, known.return_ms ?? 0, searchTime_ms(node, at)))
         lost.push(node);
     }
@@ -57,11 +62,21 @@ export class SessionExpiry {
    * if that is longer than `lost_ms`.
    */
   sessionEnded(nodeID: string, epoch: number, now_ms: number, silent_ms: number, return_ms = 0): void {
-    this.missing.set(nodeID, { epoch, since: now_ms - silent_ms, return_ms });
+    this.missing.set(nodeID, { epoch, since: now_ms - silent_ms, silent_ms, return_ms });
   }
 
-  reset(): void {
-    this.missing.clear();
+  /** Sessions are accepted again, after a time without a leader. A daemon that restarts keeps the rest of its time. */
+  resume(now_ms: number): void {
+    this.resumed_ms = now_ms;
+    for (const [id, { silent_ms }] of this.missing) if (silent_ms === undefined) this.missing.delete(id);
+  }
+
+  /**
+   * Whether the node may still be on its way after `resume`. A healthy one may wait for a dead manager, be refused by another, and back off before it
+   * registers: 5 s, if they are far apart.
+   */
+  private maySearch(silent_ms: number, { now_ms, lost_ms }: SessionExpiryContext): boolean {
+    return now_ms - this.resumed_ms < (silent_ms >= lost_ms ? lost_ms : 2 * lost_ms);
   }
 
   private isMissing(node: Node, epoch: number, at: SessionExpiryContext): boolean {
