@@ -5,6 +5,7 @@ const benches: Record<string, () => Promise<{ run(args: string[]): Promise<void>
   converge: () => import('./converge/run.js'),
   dashboard: () => import('./dashboard.js'),
   dns: () => import('./dns.js'),
+  far: () => import('./converge/far-apart.js'),
   fleet: () => import('./fleet/run.js'),
   idle: () => import('./idle.js'),
   images: () => import('./images.js'),

@@ -149,10 +149,14 @@ async function measureLostWorker(side: Side): Promise<number> {
   return time_ms;
 }
 
-async function measureLostLeader(side: Side): Promise<number> {
+export async function leaderOf(side: Side): Promise<Host> {
   const [first] = side.lab.hosts as [Host];
   const leads = (await nodes(side, first)).find(({ ManagerStatus }) => ManagerStatus?.Leader);
-  const leader = side.lab.hosts.find(({ address }) => leads?.ManagerStatus?.Addr.startsWith(`${address}:`)) as Host;
+  return side.lab.hosts.find(({ address }) => leads?.ManagerStatus?.Addr.startsWith(`${address}:`)) as Host;
+}
+
+async function measureLostLeader(side: Side): Promise<number> {
+  const leader = await leaderOf(side);
   const others = side.lab.hosts.slice(0, managers).filter((host) => host !== leader);
   const time_ms = await timed(async () => {
     const cut = leader.crash();
@@ -216,7 +220,7 @@ export function nodes(side: Side, host: Host): Promise<ListedNode[]> {
   return ask<ListedNode[]>(side, host, 'GET', '/nodes');
 }
 
-async function nodesReady(side: Side): Promise<void> {
+export async function nodesReady(side: Side): Promise<void> {
   const [host] = side.lab.hosts as [Host];
   await waitUntilSettled(async () => {
     const list = await nodes(side, host).catch(() => []);

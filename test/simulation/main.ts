@@ -1,6 +1,7 @@
 import { parseArgs } from 'node:util';
 import { simulateAutoscaling } from './cluster/autoscaling/scenario.js';
 import { simulateCanaries } from './cluster/canaries/scenario.js';
+import { simulateFarApart } from './cluster/far-apart.js';
 import { simulateFeatures } from './cluster/features/scenario.js';
 import { simulateIdle } from './cluster/idle.js';
 import { simulateMoves } from './cluster/moves.js';
@@ -28,6 +29,7 @@ const scenarios = {
   moves: simulateMoves,
   volumes: simulateVolumes,
   idle: simulateIdle,
+  far: simulateFarApart,
   proxies: simulateProxies,
   restarts: simulateRestarts,
   schedules: (seed: number) => simulateSchedules(seed),

@@ -32,6 +32,11 @@ describe('a cluster with crashes, partitions and failing engines', function () {
 
   it('takes no node for lost that waits for a dead manager during a long election', () => simulateEach('idle', [86]));
 
+  it('writes within 3 s of losing a leader 80 ms away, and takes no healthy or restarting node for lost', async () => {
+    const sums = await simulateSeeds('far', 1, Number(process.env.FAR_SEEDS ?? 10));
+    for (const what of ['losses', 'restarts']) assert.ok((sums.get(what) ?? 0) > 0, `there were no ${what}`);
+  });
+
   it('repeats a run exactly from the same seed', async () => {
     assert.deepEqual(await simulate(3), await simulate(3));
   });

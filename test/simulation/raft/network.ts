@@ -17,6 +17,9 @@ export class Network {
   /** In 1000: messages that take seconds. */
   stragglerRate = 0;
   maxDelay_ms = 5;
+  /** Each message takes so much longer. They keep their order then, as on a connection. */
+  distance_ms = 0;
+  private readonly lastArrival_ms = new Map<number, number>();
   /** How many messages each member got. */
   readonly delivered = new Map<number, number>();
 
@@ -82,11 +85,20 @@ export class Network {
     }
   }
 
+  private delay_ms({ from, to }: Message): number {
+    const { now_ms } = this.world;
+    const delay_ms = this.distance_ms + this.world.between(1, this.maxDelay_ms);
+    if (this.distance_ms === 0) return delay_ms;
+    const arrival_ms = Math.max(now_ms + delay_ms, (this.lastArrival_ms.get(linkOf(from, to)) ?? 0) + 0.001);
+    this.lastArrival_ms.set(linkOf(from, to), arrival_ms);
+    return arrival_ms - now_ms;
+  }
+
   private deliver(message: Message): void {
     // Through the wire format now and then, so that what it does not carry is missed.
     const [received] = this.world.oneIn(8) ? decodeBatch(encodeBatch([message])) : [message];
     const late = this.world.random.below(1000) < this.stragglerRate;
-    this.world.after(late ? this.world.between(100, 6000) : this.world.between(1, this.maxDelay_ms), () => {
+    this.world.after(late ? this.world.between(100, 6000) : this.delay_ms(message), () => {
       if (this.isCut(message.from, message.to)) return;
       this.delivered.set(message.to, (this.delivered.get(message.to) ?? 0) + 1);
       this.receivers.get(message.to)?.receive([received as Message]);

@@ -195,6 +195,7 @@ export class Call {
     this.toServer = new Pipe(world, links, from.host, to, (items) => this.atServer(items), broke);
     this.toClient = new Pipe(world, links, to, from.host, (items) => this.atClient(items), broke);
     this.client = new ClientEnd(this, this.toServer);
+    this.toServer.shakeHands();
     this.toServer.send({ kind: 'open' });
   }
 

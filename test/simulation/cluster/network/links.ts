@@ -8,6 +8,8 @@ export class Links {
   private readonly stalled = new Set<() => void>();
   private readonly troubled = new Map<string, number>();
   maxDelay_ms = 3;
+  /** Each way between any two hosts takes so much longer. */
+  distance_ms = 0;
   /** Hosts whose messages take so much longer. */
   readonly slow = new Map<string, number>();
 

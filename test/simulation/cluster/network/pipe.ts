@@ -11,6 +11,8 @@ export class Pipe<Item> {
   private readonly queue: Item[] = [];
   private isMoving = false;
   private isBroken = false;
+  /** From when on the next item can leave. */
+  private open_ms = 0;
   private stalledSince = Number.NaN;
 
   constructor(
@@ -27,7 +29,21 @@ export class Pipe<Item> {
     return this.queue.length;
   }
 
+  /** The connection is new: TCP, TLS and the settings of HTTP/2 take a round trip each. */
+  shakeHands(): void {
+    this.open_ms = this.world.now_ms + 6 * this.links.distance_ms;
+  }
+
   send(item: Item): void {
+    const { world, links } = this;
+    if (links.distance_ms === 0 || this.from === this.to) this.enqueue(item);
+    else {
+      this.open_ms = Math.max(this.open_ms + 0.001, world.now_ms); // keeps the order
+      world.after(this.open_ms - world.now_ms + links.distance_ms, () => this.enqueue(item));
+    }
+  }
+
+  private enqueue(item: Item): void {
     if (this.isBroken) return;
     this.queue.push(item);
     this.move();
