@@ -4,6 +4,7 @@ import { messageOf } from '../model/errors.js';
 import type { LatencySummary } from '../model/network/network-check.js';
 import type { Route, Routes } from '../model/types.js';
 import type { DataPlane, ShadowedPorts } from './data-plane.js';
+import type { PeerWatch } from './reachability/peer-watch.js';
 import { DesiredRoutes } from './routes/desired-routes.js';
 import type { NetworkTopology } from './routes/network-table.js';
 
@@ -22,6 +23,8 @@ export interface DataPlaneSyncOptions {
     setRoutes(routes: ReadonlyMap<string, Route>): ShadowedPorts;
     onShadowedChange: () => void;
   };
+  /** Takes out the tasks of unreachable peers; closed with this. Left out: all are reachable. */
+  peers?: PeerWatch | undefined;
   clock: Clock;
   log: Logger;
   /**
@@ -63,6 +66,7 @@ export class DataPlaneSync {
   constructor(private readonly options: DataPlaneSyncOptions) {
     this.stopListening = options.plane.onDrained(() => this.reportApplied());
     if (options.taskPorts !== undefined) options.taskPorts.onShadowedChange = () => this.applyAgain();
+    if (options.peers !== undefined) options.peers.onChange = () => this.reachabilityChanged();
   }
 
   /** The applied revision of the managers' state; 0 before the first. */
@@ -77,10 +81,7 @@ export class DataPlaneSync {
     this.desiredRevision = message.Revision;
     if (!this.hasPendingChanges) this.receivedAt_ms = this.options.clock.monotonic();
     this.hasPendingChanges = true;
-    if (this.desiredRevision >= this.namesRevision) {
-      this.namesRevision = this.desiredRevision;
-      this.options.networks?.updateNames(this.desired.topology());
-    }
+    this.updateNames();
     if (message.Full || !this.isManagerBehind()) this.stopWaiting();
     this.applyPending();
   }
@@ -90,7 +91,21 @@ export class DataPlaneSync {
     this.isClosed = true;
     this.stopWaiting();
     this.stopListening();
+    this.options.peers?.close();
     await this.applying;
+  }
+
+  private updateNames(): void {
+    if (this.desiredRevision < this.namesRevision) return;
+    this.namesRevision = this.desiredRevision;
+    const { networks, peers } = this.options;
+    const topology = this.desired.topology();
+    networks?.updateNames(peers?.filter.topology(topology) ?? topology);
+  }
+
+  private reachabilityChanged(): void {
+    this.updateNames();
+    this.applyAgain();
   }
 
   private applyAgain(): void {
@@ -134,12 +149,14 @@ export class DataPlaneSync {
     const { desiredRevision: revision, receivedAt_ms } = this;
     this.namesRevision = revision;
     try {
-      const { plane, networks, taskPorts } = this.options;
+      const { plane, networks, taskPorts, peers } = this.options;
+      const [routes, topology] = [[...this.desired.routes.values()], this.desired.topology()];
       const shadowed = taskPorts?.setRoutes(this.desired.routes);
       const [{ failed }] = await Promise.all([
-        plane.apply([...this.desired.routes.values()], shadowed),
-        networks?.apply(this.desired.topology()),
+        plane.apply(peers?.filter.routes(routes) ?? routes, shadowed),
+        networks?.apply(peers?.filter.topology(topology) ?? topology),
       ]);
+      peers?.follow(routes, topology);
       if (failed.length > 0) {
         this.options.log.warn('some routes could not be applied', {
           count: failed.length,

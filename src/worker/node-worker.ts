@@ -29,6 +29,7 @@ import type { DataPlane } from '../network/data-plane.js';
 import { DataPlaneSync } from '../network/data-plane-sync.js';
 import type { Encryption } from '../network/encryption/encryption.js';
 import type { KernelNetworks } from '../network/kernel/kernel-networks.js';
+import type { PeerWatch } from '../network/reachability/peer-watch.js';
 import type { NodeRole } from '../security/identity.js';
 import type { NodeSockets } from './container/docker-socket.js';
 import type { Engine } from './engine/engine.js';
@@ -84,6 +85,8 @@ export interface NodeWorkerOptions extends Runtime, Pick<SessionOptions, 'raftSi
   dataPlane: DataPlane;
   /** Undefined: this process may not configure the kernel's networking, so overlay networks are unavailable. */
   kernel: KernelNetworks | undefined;
+  /** Owned by the worker. Undefined: only managers take tasks out of rotation. */
+  peers?: PeerWatch;
   /** IPsec for encrypted networks, or why the kernel does not support it. */
   encryption: Pick<Encryption, 'epoch' | 'onEpoch'> | { unsupportedReason: string };
   /** Reports the subnets that the host uses; owned by the worker. */
@@ -162,6 +165,7 @@ export class NodeWorker {
       plane: options.dataPlane,
       taskPorts: this.#agent.ports,
       networks: this.#networks,
+      peers: options.peers,
       clock,
       log: log.child({ part: 'plane' }),
       applied: (revision, busy) => this.#session.routesApplied(revision, busy),
@@ -190,6 +194,7 @@ export class NodeWorker {
           if (isRemoval) this.#stopAllTasks();
         },
         onState: ({ connected }) => {
+          if (!connected) options.peers?.checkNow();
           if (!connected) return events.onDisconnected?.();
           this.#hasConnected = true;
           this.#reportVolumes();
@@ -308,7 +313,7 @@ export class NodeWorker {
    * Differences between the kernel's networking and the desired state. Throws `not-supported` when the agent may not configure networking.
    */
   async verifyNetworks(): Promise<NetworkCheckResult> {
-    const { kernel } = this.#options;
+    const { kernel, peers } = this.#options;
     if (kernel === undefined) {
       throw new ShoalError(
         'not-supported',
@@ -316,7 +321,8 @@ export class NodeWorker {
       );
     }
     const { revision, latency: delays } = this.#dataPlaneSync;
-    return { revision, differences: await kernel.verify(), delays: delays.summary };
+    const differences = await kernel.verify();
+    return { revision, differences, delays: delays.summary, unreachable: peers?.unreachable ?? [] };
   }
 
   /** The longest stop grace period of the tasks that have not ended; undefined if all have. */

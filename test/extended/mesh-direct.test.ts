@@ -124,9 +124,15 @@ describe('published ports between nodes on one link', function () {
       const { answers, sources } = JSON.parse(output) as Seen;
       return answers === to.length && sources.join() === lab().layout.clientAddress ? undefined : output;
     });
+  /** How many packets each node has sent into the tunnel, other than probes of peers and their answers. */
   const tunnelled = async () => {
-    const counts = lab().hosts.map((on) => onHost(on, 'cat /sys/class/net/shv0/statistics/tx_packets'));
-    return (await Promise.all(counts)).map(Number);
+    const listings = await Promise.all(lab().hosts.map((on) => onHost(on, 'nft list table ip counting')));
+    return listings.map((listing) => Number(/packets (\d+)/.exec(listing)![1]));
+  };
+  const countTunnelled = (on: Host) => {
+    const probes = 'tcp dport { 9, 2377 } accept; tcp sport { 9, 2377 } accept';
+    const chain = `type filter hook postrouting priority 300; ${probes}; oifname shv0 counter`;
+    return onHost(on, `nft 'table ip counting { chain leaving { ${chain}; }; }'`);
   };
   /** The link lets nothing pass whose source is not the sender's own; '' as the command takes that back. */
   const filter = async (isOn: boolean) => {
@@ -148,6 +154,7 @@ describe('published ports between nodes on one link', function () {
   };
 
   before(async () => {
+    await Promise.all(lab().hosts.map(countTunnelled));
     await formCluster(lab(), 1);
     await nodesReady(host(0), 3);
     await create('web', '--replicas', '3', '-p', '8080:80');

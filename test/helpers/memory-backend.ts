@@ -112,9 +112,11 @@ export class MemoryBackend implements Backend {
 
   /** What `verifyNetworks` finds. */
   networkDifferences: string[] = [];
+  unreachablePeers: NetworkCheckResult['unreachable'] = [];
 
   async verifyNetworks(): Promise<NetworkCheckResult> {
-    return { revision: 7, differences: this.networkDifferences, delays: { count: 2, median_ms: 3.4, max_ms: 40 } };
+    const delays = { count: 2, median_ms: 3.4, max_ms: 40 };
+    return { revision: 7, differences: this.networkDifferences, delays, unreachable: this.unreachablePeers };
   }
 
   get clusterID(): string {

@@ -143,11 +143,14 @@ function checkEncryption(spec: NetworkSpec, view: View): void {
 }
 
 async function verify(api: Api, context: RequestContext): Promise<void> {
-  const { revision, differences, delays } = await api.backend.verifyNetworks();
+  const { revision, differences, delays, unreachable } = await api.backend.verifyNetworks();
   sendJSON(context, 200, {
     Revision: revision,
     Differences: differences,
     Delays: { Count: delays.count, Median: Math.round(delays.median_ms), Max: Math.round(delays.max_ms) },
+    ...(unreachable.length > 0 && {
+      Unreachable: unreachable.map(({ nodeID, address }) => ({ NodeID: nodeID, Addr: address })),
+    }),
   });
 }
 

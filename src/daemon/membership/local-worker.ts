@@ -11,6 +11,9 @@ import { probePath } from '../../network/ingress/direct-routing/path-probe.js';
 import { KernelDataPlane } from '../../network/ingress/kernel-data-plane.js';
 import { KernelNetworks } from '../../network/kernel/kernel-networks.js';
 import type { IngressSettings } from '../../network/kernel/kernel-state.js';
+import { readHostCounters } from '../../network/reachability/host-counters.js';
+import { PeerWatch } from '../../network/reachability/peer-watch.js';
+import { sendTcpProbe } from '../../network/reachability/probe.js';
 import { type KernelTools, systemTools } from '../../network/tools/kernel-tools.js';
 import { NodeTraffic } from '../../network/traffic/node-traffic.js';
 import { PortCounters } from '../../network/traffic/port-counters.js';
@@ -95,6 +98,13 @@ export function startLocalWorker(
     'unsupportedReason' in parts.encryption
       ? parts.encryption
       : new Encryption({ ...parts.encryption, nodeID, random, log: networksLog });
+  const peers = new PeerWatch({
+    nodeID,
+    balancesInKernel: kernelPlane !== undefined && tools !== undefined,
+    send: sendTcpProbe,
+    counters: readHostCounters,
+    ...runtimeOf(parts, 'networks'),
+  });
   const kernel =
     tools &&
     new KernelNetworks({
@@ -104,6 +114,7 @@ export function startLocalWorker(
       ...('epoch' in encryption && { encryption }),
       directRouting: new DirectRouting({
         probePath: (from, to) => probePath(from, to, clock),
+        onAnswer: (peer) => peers.heardFrom(peer),
         clock,
         random,
         log: networksLog,
@@ -180,6 +191,7 @@ export function startLocalWorker(
     images,
     dataPlane: isInKernel ? new KernelDataPlane({ userSpace, kernel, ownRoutes }) : userSpace,
     kernel,
+    peers,
     encryption,
     hostNetwork: new HostNetwork({
       tools: systemTools,

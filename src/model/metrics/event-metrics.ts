@@ -85,6 +85,13 @@ export const eventMetrics = {
       },
     },
   },
+  peers: {
+    prefix: 'shoal_peers_',
+    metrics: {
+      unreachable: { type: 'gauge', help: 'Nodes that this one cannot reach, and whose tasks it avoids' },
+      checks_total: { type: 'counter', help: 'Checks by this node of whether it reaches another' },
+    },
+  },
   port: {
     prefix: 'shoal_port_',
     metrics: {

@@ -5,6 +5,12 @@ export interface LatencySummary {
   max_ms: number;
 }
 
+/** A node that this one cannot reach, and whose tasks it avoids. */
+export interface UnreachablePeer {
+  nodeID: string;
+  address: string;
+}
+
 /** The result of comparing a node's kernel with the managers' state. */
 export interface NetworkCheckResult {
   /** Revision of the state that was compared. */
@@ -12,4 +18,6 @@ export interface NetworkCheckResult {
   /** One line each. */
   differences: string[];
   delays: LatencySummary;
+  /** No differences: the kernel is meant to avoid them. */
+  unreachable: UnreachablePeer[];
 }

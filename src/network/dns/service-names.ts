@@ -2,6 +2,7 @@
 
 import { getOrAdd } from '../../model/collections.js';
 import type { NetworkEndpoint, NetworkService } from '../../model/types.js';
+import { preferReachable } from '../reachability/peer-filter.js';
 
 /** The addresses of a name. */
 export interface DnsAddresses {
@@ -73,9 +74,9 @@ export function namesForItself(service: NetworkService): ReadonlyMap<string, Dns
 }
 
 function recordOfTasks(service: NetworkService, endpoints: readonly NetworkEndpoint[]): NameRecord {
-  const forClients = addressesOf(endpoints.filter(({ Serving }) => Serving));
+  const forClients = addressesOf(preferReachable(endpoints.filter(({ Serving }) => Serving)));
   const forMembers = endpoints.some(({ AwaitsHealth }) => AwaitsHealth)
-    ? addressesOf(endpoints.filter(isStarted))
+    ? addressesOf(preferReachable(endpoints.filter(isStarted)))
     : forClients;
   return { service, forClients, forMembers, forStarting: forClients.addresses.length > 0 ? forClients : forMembers };
 }

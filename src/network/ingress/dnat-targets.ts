@@ -2,6 +2,7 @@ import { isIPv4 } from 'node:net';
 import { getOrAdd } from '../../model/collections.js';
 import type { Network, NetworkPeer, Route, RouteEndpoint, TaskAddress } from '../../model/types.js';
 import { peerPairAddresses, tunnelAddresses } from '../kernel/identifiers.js';
+import { inRotation } from '../reachability/peer-filter.js';
 import { withShare } from '../routes/canary-share.js';
 import type { NetworkTopology } from '../routes/network-table.js';
 import type { DirectPeers } from './direct-routing/layer2-peers.js';
@@ -100,19 +101,11 @@ export function dnatDestinations(
     }
   }
   const localNetworkIDs = new Set(localNetworks.map(({ ID }) => ID));
-  for (const {
-    NetworkID,
-    ServiceID,
-    CountsTraffic,
-    VirtualIP,
-    VirtualIP6,
-    Endpoints,
-    Canaries,
-    KeepsHttpUntouched: keepsHttpUntouched,
-  } of topology.services.values()) {
+  for (const service of topology.services.values()) {
+    const { NetworkID, ServiceID, CountsTraffic, VirtualIP, VirtualIP6, Canaries } = service;
     if (!localNetworkIDs.has(NetworkID)) continue;
-    const serving = Endpoints.filter(({ Serving }) => Serving);
-    for (const { TaskID, Address, Address6 } of withShare(serving, Canaries, (one) => one.TaskID)) {
+    const keepsHttpUntouched = service.KeepsHttpUntouched;
+    for (const { TaskID, Address, Address6 } of withShare(inRotation(service), Canaries, (one) => one.TaskID)) {
       const destination = { taskID: TaskID, keepsHttpUntouched, ...(CountsTraffic && { countedFor: ServiceID }) };
       if (VirtualIP !== '') destinations.set(Address, destination);
       if (VirtualIP6 !== '' && Address6 !== '') destinations.set(Address6, destination);

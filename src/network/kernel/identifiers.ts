@@ -162,6 +162,11 @@ export function peerPairSubnets(node: TunnelNode): string[] {
 }
 /** Engines bind tasks to ports of this range (ip_local_port_range), so a firewall that accepts the probe accepts them, too. */
 export const probePort = 32_768;
+/**
+ * Closed ports at which a peer's kernel is asked for a sign of life (reachability/). In the tunnel it is the discard port (RFC 863). Outside it is the
+ * first above those that engines bind for other nodes, which firewalls are told to leave open with them.
+ */
+export const peerProbePort = { tunnel: 9, plain: 61_000 };
 
 /**
  * The address by which two nodes reach each other outside the tunnel; '' if they share no tunnel subnet. It identifies the peer at both ends: for

@@ -6,6 +6,7 @@ import type { NetworkEndpoint, NetworkService } from '../../model/types.js';
 import { aliasesOf } from '../dns/service-names.js';
 import { acceptMark, virtualIPFlag } from '../kernel/identifiers.js';
 import { clientHash, nftFamily, oneOrSet, shareMatch } from '../kernel/nft-expressions.js';
+import { inRotation } from '../reachability/peer-filter.js';
 import { groupByShare } from '../routes/canary-share.js';
 import { formatMark } from '../tools/nft-ruleset.js';
 
@@ -26,7 +27,7 @@ const balancing = { 4: new WeakMap<NetworkService, string[]>(), 6: new WeakMap<N
 /** Balances over the serving tasks. A packet to a virtual IP that no rule takes continues to `forward`, which rejects it. */
 export function balancingRules(service: NetworkService, family: AddressFamily): string[] {
   return getOrAdd(balancing[family], service, () => {
-    const serving = service.Endpoints.filter((one) => one.Serving && addressOf(one, family) !== '');
+    const serving = inRotation(service).filter((one) => addressOf(one, family) !== '');
     return serving.length > 0 ? toServing(service, serving, family) : toStarting(service, family);
   });
 }

@@ -6,6 +6,7 @@ import {
   acceptMark,
   bridgeName,
   markMask,
+  peerProbePort,
   tunnelDevice,
   tunnelOfNetwork,
   virtualIPFlag,
@@ -134,8 +135,11 @@ export function sharedChains(family: AddressFamily, { before, after }: typeof no
       hook: 'type filter hook prerouting priority -90; policy accept',
       rules: [`${ip} daddr @subnets ${admit}`, `iifname @internal ${admit}`],
     },
-    /** Packets to this node itself must not have the mark: firewalls accept it. */
-    delivered: { hook: 'type filter hook input priority -290; policy accept', rules: [notAdmitted] },
+    /** Packets to this node itself must not have the mark: firewalls accept it. Probes of peers are answered before a firewall can drop them. */
+    delivered: {
+      hook: 'type filter hook input priority -290; policy accept',
+      rules: family === 4 ? [notAdmitted, answerProbe] : [notAdmitted],
+    },
     forward: {
       hook: 'type filter hook forward priority -10; policy accept',
       rules: [
@@ -172,5 +176,7 @@ export function sharedChains(family: AddressFamily, { before, after }: typeof no
 }
 
 const notAdmitted = `meta mark ${formatMark(acceptMark)} meta mark set 0x0`;
+
+const answerProbe = `iifname "${tunnelDevice}" tcp dport ${peerProbePort.tunnel} reject with tcp reset`;
 
 const noMore: { before: readonly string[]; after: readonly string[] } = { before: [], after: [] };

@@ -200,7 +200,8 @@ function peerOf(
   const OtherAddresses = (Description?.HostNetwork?.Addresses ?? []).filter(
     (address) => address !== Address && parseIPv4(address) !== undefined,
   );
-  return { ID, Number: number, Address, DataPathPort, EncryptionEpoch, TunnelSubnets, OtherAddresses };
+  const peer = { ID, Number: number, Address, DataPathPort, EncryptionEpoch, TunnelSubnets, OtherAddresses };
+  return Status?.ClusterAddr ? { ...peer, ClusterAddress: Status.ClusterAddr } : peer;
 }
 
 /** The task's service, or the task itself if it holds an address for an unmanaged container. */

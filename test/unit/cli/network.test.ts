@@ -71,6 +71,21 @@ describe('the networks of a stack', () => {
 });
 
 describe('network verify', () => {
+  it('names unreachable nodes, which are no difference', async () => {
+    const Unreachable = [{ NodeID: 'n2', Addr: '192.0.2.2' }];
+    const answer = { Revision: 42, Differences: [], Delays: { Count: 0, Median: 0, Max: 0 }, Unreachable };
+    const daemon = await startFakeDaemon({ 'GET /shoal/networks/verify': answer });
+    try {
+      assert.deepEqual(await cli(daemon, ['network', 'verify']), {
+        code: 0,
+        out: 'Node n2 (192.0.2.2) is unreachable from here; its tasks are avoided\nKernel state matches (revision 42)\n',
+        err: '',
+      });
+    } finally {
+      await daemon.close();
+    }
+  });
+
   it('reports a matching kernel state, or prints the differences and fails', async () => {
     const answer = { Revision: 42, Differences: [] as string[], Delays: { Count: 0, Median: 0, Max: 0 } };
     const daemon = await startFakeDaemon({ 'GET /shoal/networks/verify': answer });

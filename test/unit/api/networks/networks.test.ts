@@ -380,6 +380,11 @@ describe('networks', () => {
     const { status, body } = await api.call('GET', '/shoal/networks/verify');
     const Delays = { Count: 2, Median: 3, Max: 40 };
     assert.deepEqual([status, body], [200, { Revision: 7, Differences: ['table ip shoal is missing'], Delays }]);
+    api.backend.networkDifferences = [];
+    api.backend.unreachablePeers = [{ nodeID: 'n2', address: '192.0.2.2' }];
+    const Unreachable = [{ NodeID: 'n2', Addr: '192.0.2.2' }];
+    const again = await api.call('GET', '/shoal/networks/verify');
+    assert.deepEqual(again.body, { Revision: 7, Differences: [], Delays, Unreachable });
   });
 
   it('of the cluster are a manager’s to make', async () => {

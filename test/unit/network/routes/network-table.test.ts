@@ -16,7 +16,7 @@ describe('peers in the network table', () => {
       complete('Node', {
         ID: 'b',
         Number: 2,
-        Status: { Addr: '10.0.0.2' },
+        Status: { Addr: '10.0.0.2', ClusterAddr: '10.0.0.2:2378' },
         Description: { HostNetwork: { Addresses: ['10.0.0.2', '100.101.0.2', '1.2.3.4 } drop'] } },
       }),
       complete('Node', { ID: 'c', Number: 3, Status: { Addr: 'name.example' } }),
@@ -26,6 +26,7 @@ describe('peers in the network table', () => {
       cluster: () => undefined,
     } as unknown as View;
     const { peers } = new NetworkTable(view);
+    assert.equal(peers.get('b')?.ClusterAddress, '10.0.0.2:2378');
     assert.deepEqual(peers.get('b')?.OtherAddresses, ['100.101.0.2'], 'nothing else gets into rules');
     assert.deepEqual(
       [...peers.values()].map(({ ID, Address }) => [ID, Address]),

@@ -1,0 +1,191 @@
+import type { UnreachablePeer } from '../../model/network/network-check.js';
+import type { Runtime } from '../../model/runtime.js';
+import type { Route } from '../../model/types.js';
+import type { NetworkTopology } from '../routes/network-table.js';
+import type { HostCounters } from './host-counters.js';
+import { PeerFilter } from './peer-filter.js';
+import { type CheckResult, checkPeer, type SendProbe } from './probe.js';
+import { type PeerPath, type SendingNode, watchedPeers } from './watched-peers.js';
+
+export interface PeerWatchOptions extends Omit<Runtime, 'random'>, SendingNode {
+  send: SendProbe;
+  counters: () => HostCounters | undefined;
+}
+
+const round_ms = 1_000;
+/** Peers that are checked in one round; with more they take turns. */
+const checksPerRound_max = 32;
+/** Rounds in which all peers are checked after a sign of traffic or trouble: clients that wait for a dead peer send next to nothing. */
+const alertRounds = 3;
+/** Rounds between two checks of a peer without such a sign. Longer than direct routing takes between its probes, which then suffice. */
+const quietRounds = 6;
+/** Rounds between two such checks, however many peers there are. */
+const quietSpacing = 3;
+
+interface WatchedPeer {
+  path: PeerPath;
+  /** On this path. */
+  hasAnswered: boolean;
+  /** Undefined before the first check. */
+  result: CheckResult | undefined;
+  isUnreachable: boolean;
+  /** The round of its last check, or other sign of life. */
+  round: number;
+  /** Of the check that is under way. */
+  cancel: (() => void) | undefined;
+}
+
+/**
+ * Finds out, without managers, which peers this node cannot reach (docs/decisions/0067-unreachable-peers.md). A firewall may drop only the probe, so
+ * the peer's cluster port must be silent too. Where that port is unknown, the probe must have been answered before.
+ */
+export class PeerWatch {
+  private readonly peers = new Map<string, WatchedPeer>();
+  /** What the next round is to derive the peers from: routes may change far more often. */
+  private pending: { routes: readonly Route[]; topology: NetworkTopology } | undefined;
+  private round = 0;
+  private alertUntil = 0;
+  private quietCheckRound = 0;
+  private counters: HostCounters | undefined;
+  /** Forwarded packets in a round that are no traffic: the kernel also counts other nodes' probes of direct routing. */
+  private idlePackets_max = 0;
+  private cancelRound: (() => void) | undefined;
+  private isClosed = false;
+  /** For the peers that are unreachable now. */
+  filter: PeerFilter;
+  /** Called when there is another `filter`. */
+  onChange = () => {};
+
+  constructor(private readonly options: PeerWatchOptions) {
+    this.filter = new PeerFilter(new Set(), options);
+  }
+
+  get unreachable(): UnreachablePeer[] {
+    return [...this.peers]
+      .filter(([, { isUnreachable }]) => isUnreachable)
+      .map(([nodeID, { path }]) => ({ nodeID, address: path.address }));
+  }
+
+  /** Call with what the managers sent, once the kernel has the paths for it. */
+  follow(routes: readonly Route[], topology: NetworkTopology): void {
+    if (this.isClosed) return;
+    this.pending = { routes, topology };
+    if (this.cancelRound === undefined) this.runRound();
+  }
+
+  /** Something else has gone wrong: all peers are checked now. */
+  checkNow(): void {
+    const wasAlert = this.round < this.alertUntil;
+    this.alertUntil = this.round + alertRounds;
+    if (!wasAlert) this.startChecks();
+  }
+
+  /** The peer's kernel has answered something else, which spares a quiet node a probe. */
+  heardFrom(nodeID: string): void {
+    const peer = this.peers.get(nodeID);
+    if (peer?.result === 'answered' && this.round >= this.alertUntil) peer.round = this.round;
+  }
+
+  close(): void {
+    this.isClosed = true;
+    this.cancelRound?.();
+    this.onChange = () => {};
+    this.setPeers(new Map());
+  }
+
+  private runRound(): void {
+    this.round += 1;
+    const { pending } = this;
+    this.pending = undefined;
+    const isNeeded = pending !== undefined || this.peers.size > 0;
+    this.cancelRound = isNeeded ? this.options.clock.after(round_ms, () => this.runRound()) : undefined;
+    if (pending !== undefined) {
+      this.idlePackets_max = 2 + pending.topology.peers.size / 4;
+      this.setPeers(watchedPeers(pending.routes, pending.topology, this.options));
+    }
+    if (this.peers.size === 0) return;
+    if (this.hasSeenTraffic()) this.alertUntil = this.round + alertRounds;
+    this.startChecks();
+  }
+
+  private hasSeenTraffic(): boolean {
+    const [before, now] = [this.counters, this.options.counters()];
+    this.counters = now;
+    if (before === undefined || now === undefined) return now === undefined;
+    return now.forwarded - before.forwarded > this.idlePackets_max || now.retransmitted !== before.retransmitted;
+  }
+
+  private setPeers(paths: ReadonlyMap<string, PeerPath>): void {
+    for (const [id, peer] of this.peers) {
+      if (paths.get(id)?.probe.host === peer.path.probe.host) continue;
+      peer.cancel?.();
+      if (paths.has(id)) this.peers.set(id, { ...peer, ...unchecked });
+      else this.forget(id, peer);
+    }
+    for (const [id, path] of paths) {
+      const known = this.peers.get(id);
+      if (known === undefined) this.peers.set(id, { path, isUnreachable: false, ...unchecked });
+      else known.path = path;
+    }
+  }
+
+  private forget(id: string, peer: WatchedPeer): void {
+    this.peers.delete(id);
+    if (peer.isUnreachable) this.changed(-1);
+  }
+
+  /** Those first that have waited longest. */
+  private startChecks(): void {
+    const isAlert = this.round < this.alertUntil;
+    const isUrgent = ({ result, isUnreachable }: WatchedPeer) =>
+      result === undefined || isUnreachable || (isAlert && result !== 'witnessed');
+    const due = [...this.peers]
+      .filter(([, peer]) => peer.cancel === undefined && (isUrgent(peer) || this.round - peer.round >= quietRounds))
+      .sort(([, a], [, b]) => a.round - b.round);
+    let started = 0;
+    for (const [id, peer] of due) {
+      if (!isUrgent(peer)) {
+        if (this.round - this.quietCheckRound < quietSpacing) continue;
+        this.quietCheckRound = this.round;
+      }
+      this.check(id, peer);
+      if (++started === checksPerRound_max) return;
+    }
+  }
+
+  private check(id: string, peer: WatchedPeer): void {
+    const { probe, witness, isTunnelled } = peer.path;
+    // A tunnel that has worked must go on working, so the witness is asked through it.
+    const isInside = isTunnelled && peer.hasAnswered;
+    const path = { probe, witness: isInside ? witness && { ...probe, port: witness.port } : witness };
+    peer.round = this.round;
+    this.options.metrics?.child('peers').count('checks_total');
+    peer.cancel = checkPeer(path, this.options, (result) => {
+      peer.cancel = undefined;
+      peer.result = result;
+      peer.hasAnswered ||= result === 'answered';
+      if (result === 'answered' || result === 'witnessed') this.setUnreachable(id, peer, false);
+      else if (result === 'silent' && (peer.hasAnswered || witness !== undefined)) this.setUnreachable(id, peer, true);
+    });
+  }
+
+  private setUnreachable(node: string, peer: WatchedPeer, isUnreachable: boolean): void {
+    if (peer.isUnreachable === isUnreachable) return;
+    peer.isUnreachable = isUnreachable;
+    const { address, isTunnelled } = peer.path;
+    const { log } = this.options;
+    if (isUnreachable) {
+      log.warn('peer unreachable; its tasks are avoided', { node, address, tunnel: isTunnelled });
+      this.checkNow(); // peers seldom fail alone
+    } else log.info('peer reachable again', { node, address });
+    this.changed(isUnreachable ? 1 : -1);
+  }
+
+  private changed(by: number): void {
+    this.options.metrics?.child('peers').count('unreachable', {}, by);
+    this.filter = new PeerFilter(new Set(this.unreachable.map(({ nodeID }) => nodeID)), this.options);
+    this.onChange();
+  }
+}
+
+const unchecked = { hasAnswered: false, result: undefined, round: Number.MIN_SAFE_INTEGER, cancel: undefined };
