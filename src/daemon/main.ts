@@ -127,6 +127,7 @@ export async function runDaemon(given: Partial<DaemonOptions>): Promise<void> {
   const kernel = await acquireKernelTools();
   const kernelTools = 'missing' in kernel ? undefined : kernel;
   const kernelPlane = await selectKernelPlane(options, kernel, log);
+  const unreachablePeers = new Set<string>();
   const encryption = await detectEncryptionSupport(kernel, systemRandom, log);
   const apiSockets = hosts.flatMap((host) => ('path' in host ? host.path : []));
   const [socket] = apiSockets;
@@ -157,6 +158,7 @@ export async function runDaemon(given: Partial<DaemonOptions>): Promise<void> {
         sockets: { api: socket, engine: engineSocket, lostBy: lostSockets.tasks },
         kernelTools,
         kernelPlane,
+        unreachablePeers,
         encryption,
         ...runtime,
       }),

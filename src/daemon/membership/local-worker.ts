@@ -80,6 +80,8 @@ export interface WorkerDependencies
   /** How the kernel balances published ports; undefined: it does not. */
   kernelPlane: IngressSettings | undefined;
   encryption: EncryptionSupport;
+  /** The same set for every worker of the process; see PeerWatchOptions. */
+  unreachablePeers?: Set<string>;
 }
 
 /** Starts the worker's side of a node on this machine: over mutual TLS, with published ports in the kernel or in user space. */
@@ -103,6 +105,7 @@ export function startLocalWorker(
     balancesInKernel: kernelPlane !== undefined && tools !== undefined,
     send: sendTcpProbe,
     counters: readHostCounters,
+    remembered: parts.unreachablePeers,
     ...runtimeOf(parts, 'networks'),
   });
   const kernel =

@@ -10,6 +10,8 @@ import { type PeerPath, type SendingNode, watchedPeers } from './watched-peers.j
 export interface PeerWatchOptions extends Omit<Runtime, 'random'>, SendingNode {
   send: SendProbe;
   counters: () => HostCounters | undefined;
+  /** The ids of unreachable peers, which a watch leaves to the next one of the process: `--force-new-cluster` replaces the worker. */
+  remembered?: Set<string> | undefined;
 }
 
 const round_ms = 1_000;
@@ -57,7 +59,7 @@ export class PeerWatch {
   onChange = () => {};
 
   constructor(private readonly options: PeerWatchOptions) {
-    this.filter = new PeerFilter(new Set(), options);
+    this.filter = new PeerFilter(new Set(options.remembered), options);
   }
 
   get unreachable(): UnreachablePeer[] {
@@ -90,6 +92,7 @@ export class PeerWatch {
     this.isClosed = true;
     this.cancelRound?.();
     this.onChange = () => {};
+    for (const { nodeID } of this.unreachable) this.options.remembered?.add(nodeID);
     this.setPeers(new Map());
   }
 
@@ -102,10 +105,19 @@ export class PeerWatch {
     if (pending !== undefined) {
       this.idlePackets_max = 2 + pending.topology.peers.size / 4;
       this.setPeers(watchedPeers(pending.routes, pending.topology, this.options));
+      this.takeOverRemembered();
     }
     if (this.peers.size === 0) return;
     if (this.hasSeenTraffic()) this.alertUntil = this.round + alertRounds;
     this.startChecks();
+  }
+
+  private takeOverRemembered(): void {
+    const { remembered } = this.options;
+    if (!remembered?.size) return;
+    for (const [id, peer] of this.peers) peer.isUnreachable = remembered.has(id);
+    remembered.clear();
+    this.changed(this.unreachable.length);
   }
 
   private hasSeenTraffic(): boolean {

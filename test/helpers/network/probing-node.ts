@@ -72,13 +72,14 @@ export class ProbingNode {
   names: NetworkTopology | undefined;
   private revision = 0;
 
-  constructor({ balancesInKernel } = { balancesInKernel: true }) {
+  constructor({ balancesInKernel = true, remembered = new Set<string>() } = {}) {
     const { clock } = this;
     const { log } = this.logged;
     const counters = { forwarded: 0, retransmitted: 0 };
     this.watch = new PeerWatch({
       nodeID: 'n1',
       balancesInKernel,
+      remembered,
       send: (target, done) => {
         this.probes.push(target);
         this.openProbes += 1;

@@ -90,6 +90,20 @@ describe('a node that cannot reach a peer', () => {
     assert.deepEqual(node.nodesOf(80), ['n1', 'n2']);
   });
 
+  it('keeps them out from the first routes on when its worker is replaced, until they answer', async () => {
+    const remembered = new Set<string>();
+    const former = await busy({ Routes: [web] }, new ProbingNode({ remembered }));
+    former.silence(2, 3);
+    await former.clock.advance(2_500);
+    await former.sync.close();
+    const node = new ProbingNode({ remembered });
+    node.silence(3);
+    await node.receive({ Routes: [web] });
+    assert.deepEqual(node.nodesOf(80), ['n1']);
+    await node.clock.advance(100);
+    assert.deepEqual(node.nodesOf(80), ['n1', 'n2']);
+  });
+
   it('notices that only the tunnel has broken', async () => {
     const node = await busy();
     node.fate = ({ host }) => (host === '246.196.0.2' ? 'lost' : 'answered');

@@ -19,7 +19,7 @@ describe('a probe of a peer', () => {
     const server = createServer((socket) => socket.destroy()).listen(0, '127.0.0.1');
     await once(server, 'listening');
     const target = { host: '127.0.0.1', port: (server.address() as AddressInfo).port };
-    const results = [await probe(target), await probe({ ...target, from: '246.196.0.1' })];
+    const results = [await probe(target), await probe({ ...target, from: '198.51.100.77' })];
     await once(server.close(), 'close');
     assert.deepEqual([...results, await probe(target)], ['answered', 'unsent', 'answered']);
   });
