@@ -1,4 +1,5 @@
-import type { ManagersInit } from '../../../model/types.js';
+import { memoized } from '../../../model/collections.js';
+import type { ManagersInit, RootCA } from '../../../model/types.js';
 import type { Store } from '../../../store/store.js';
 import { issuerKeyOf, trustOf } from '../../ca/trust.js';
 import { trustedManagers } from '../../membership/authorization.js';
@@ -11,9 +12,15 @@ export interface TrustPublisherOptions {
   sessions(): Iterable<Session>;
 }
 
+const rootsOf = memoized((root: RootCA) => ({
+  RootCertificatesPEM: trustOf(root).rootsPEM,
+  IssuerKey: issuerKeyOf(root),
+}));
+
 /** Sends nodes the addresses of the managers and the root certificates that they must trust. */
 export class TrustPublisher {
   private publishedManagers = '';
+  private publishedRoots = '';
 
   constructor(private readonly parts: TrustPublisherOptions) {}
 
@@ -33,8 +40,12 @@ export class TrustPublisher {
     for (const session of this.parts.sessions()) session.send({ Managers: this.managersMessage(session.nodeID) });
   }
 
-  /** Sends every node the roots that it must trust, and the one that issues its certificate. */
+  /** Sends every node the roots that it must trust, and the one that issues its certificate, if they have changed: the cluster does with every address that it gives out. */
   publishRoots(): void {
+    const root = this.parts.store.cluster()?.RootCA;
+    const current = JSON.stringify([root?.CertificatePEM, root?.Rotation?.CertificatePEM]);
+    if (current === this.publishedRoots) return;
+    this.publishedRoots = current;
     this.sendRoots(this.parts.sessions());
   }
 
@@ -42,11 +53,7 @@ export class TrustPublisher {
     const { store } = this.parts;
     const root = store.cluster()?.RootCA;
     if (root == null || root.CertificatePEM === '') return;
-    const TrustRoots = {
-      RootCertificatesPEM: trustOf(root).rootsPEM,
-      IssuerKey: issuerKeyOf(root),
-      ValidAtIndex: store.index,
-    };
+    const TrustRoots = { ...rootsOf(root), ValidAtIndex: store.index };
     for (const session of sessions) session.send({ TrustRoots });
   }
 
