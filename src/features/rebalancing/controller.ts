@@ -81,8 +81,9 @@ function isOn(cluster: Cluster | undefined): boolean {
   return setting === undefined ? cluster?.RebalancesByDefault === true : setting === 'on';
 }
 
-/** Whether a node may have become able to take tasks. */
+/** Whether a node may have become able to take tasks. Looking for moves reads every task, which must not delay the successors of a lost node's. */
 function changesRoom(before: Node | undefined, after: Node | undefined): boolean {
   const roomOf = (node: Node | undefined) => [node?.Status?.State, node?.Spec, node?.Description?.Resources];
-  return after !== undefined && !isDeepStrictEqual(roomOf(before), roomOf(after));
+  const takesTasks = after?.Status?.State === 'ready' && after.Spec?.Availability === 'active';
+  return takesTasks && !isDeepStrictEqual(roomOf(before), roomOf(after));
 }

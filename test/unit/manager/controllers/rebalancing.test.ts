@@ -51,6 +51,17 @@ describe('rebalancing', () => {
     assert.equal(ran.min, 91);
   });
 
+  it('does not look for moves because a node is lost', () => {
+    cluster.addNodes(3);
+    start('web', 6);
+    settle();
+    const concerned: boolean[] = [];
+    cluster.store.watch(({ changes }) => concerned.push(...changes.map((change) => controller.concerns(change))));
+    cluster.setNodeState('node1', 'down');
+    cluster.setNodeState('node1', 'ready');
+    assert.deepEqual(concerned, [false, true]);
+  });
+
   it('gives a node its tasks back when it returns', () => {
     cluster.addNodes(3);
     start('web', 6);
