@@ -90,21 +90,38 @@ interface CertificateContent {
   extensions: x509.Extension[];
 }
 
+/** What signing needs of a root. Reading it costs more than the signature. */
+async function readIssuer({ certificatePEM, keyPEM }: Authority) {
+  const root = new x509.X509Certificate(certificatePEM);
+  const keyIdentifier = await x509.AuthorityKeyIdentifierExtension.create(root.publicKey);
+  return {
+    certificatePEM,
+    keyPEM,
+    name: root.subjectName,
+    end_ms: root.notAfter.getTime(),
+    keyIdentifier,
+    ...(await signingKey(keyPEM)),
+  };
+}
+
+let lastIssuer: Awaited<ReturnType<typeof readIssuer>> | undefined;
+
 /** The certificate expires at `end_ms`, and no later than the root. PEM. */
 async function sign(authority: Authority, content: CertificateContent, now_ms: number, end_ms: number) {
-  const root = new x509.X509Certificate(authority.certificatePEM);
-  const { key, algorithm } = await signingKey(authority.keyPEM);
+  const isLast = lastIssuer?.certificatePEM === authority.certificatePEM && lastIssuer.keyPEM === authority.keyPEM;
+  const issuer = isLast ? lastIssuer! : await readIssuer(authority);
+  lastIssuer = issuer;
   const certificate = await x509.X509CertificateGenerator.create({
     ...content,
     serialNumber: newSerial(),
-    issuer: root.subjectName,
+    issuer: issuer.name,
     notBefore: new Date(now_ms - backdate_ms),
-    notAfter: new Date(Math.min(end_ms, root.notAfter.getTime())),
-    signingAlgorithm: algorithm,
-    signingKey: key,
+    notAfter: new Date(Math.min(end_ms, issuer.end_ms)),
+    signingAlgorithm: issuer.algorithm,
+    signingKey: issuer.key,
     extensions: [
       ...content.extensions,
-      await x509.AuthorityKeyIdentifierExtension.create(root.publicKey),
+      issuer.keyIdentifier,
       await x509.SubjectKeyIdentifierExtension.create(content.publicKey),
     ],
   });
