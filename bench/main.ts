@@ -13,6 +13,7 @@ const benches: Record<string, () => Promise<{ run(args: string[]): Promise<void>
   'lb-loopback': () => import('./load-balancing/loopback.js'),
   'lb-metrics': () => import('./load-balancing/request-metrics.js'),
   'lb-update': () => import('./load-balancing/endpoint-changes.js'),
+  'many-services': () => import('./fleet/many-services.js'),
   place: () => import('./placement.js'),
   rebalance: () => import('./rebalance.js'),
   raft: () => import('./raft/run.js'),

@@ -122,7 +122,7 @@ export class FleetCluster {
   }
 
   /** The manager that is polled: not the leader, as long as the first one leads. */
-  private get anyManager(): DaemonProcess {
+  get anyManager(): DaemonProcess {
     return this.managers.at(-1) as DaemonProcess;
   }
 
@@ -175,7 +175,8 @@ export class FleetCluster {
     });
   }
 
-  private async onAll(count: number, call: (manager: DaemonProcess, at: number) => Promise<void>): Promise<void> {
+  /** Makes so many calls, several at once, through all managers in turn. */
+  async onAll(count: number, call: (manager: DaemonProcess, at: number) => Promise<void>): Promise<void> {
     let next = 0;
     const client = async () => {
       while (next < count) {
@@ -188,12 +189,15 @@ export class FleetCluster {
 
   /** Containers on all hollow nodes. */
   async containers(): Promise<number> {
-    const counts = this.hollow.map(async (child) => {
-      const answer = once(child, 'message');
-      child.send('count');
-      return Number((await answer)[0]);
-    });
+    const counts = this.hollow.map((child) => this.ask<number>(child, 'count'));
     return (await Promise.all(counts)).reduce((sum, one) => sum + one, 0);
+  }
+
+  /** See the end of hollow-nodes.ts. */
+  async ask<T>(child: ChildProcess, question: 'count' | 'entries'): Promise<T> {
+    const answer = once(child, 'message');
+    child.send(question);
+    return (await answer)[0] as T;
   }
 
   /** Memory of managers and processes of nodes after a collection, in MB: JavaScript's heap, and external memory. */

@@ -6,6 +6,7 @@ import type {
   ContainerSummary,
 } from '../../src/worker/engine/container.js';
 import type { Engine, EngineInfo, EventStream } from '../../src/worker/engine/engine.js';
+import type { EngineNetwork, NetworkConfig } from '../../src/worker/engine/engine-networks.js';
 import type { HookResult } from '../../src/worker/engine/run-command.js';
 import { simulatedInfo } from '../../test/helpers/worker/simulated-engine.js';
 import { SimulatedVolumes } from '../../test/helpers/worker/simulated-volumes.js';
@@ -18,6 +19,7 @@ export class HollowEngine implements Engine {
   readonly volumes = new SimulatedVolumes(async (work) => work());
   private readonly containers = new Map<string, Container>();
   private readonly byName = new Map<string, Container>();
+  private readonly bridges = new Map<string, EngineNetwork>();
   private emit: (event: ContainerEvent) => void = () => {};
   private createdCount = 0;
 
@@ -64,7 +66,7 @@ export class HollowEngine implements Engine {
       exitCode: 0,
       error: '',
       stopGrace_ms: 10_000,
-      bindings: [],
+      bindings: bindingsOf(config, 30_000 + (this.createdCount % 30_000)),
       autoRemove: false,
       networks: [],
       address: '',
@@ -109,19 +111,23 @@ export class HollowEngine implements Engine {
     return { ended: new Promise(() => {}), close: () => {} };
   }
 
-  async networks(): Promise<[]> {
-    return [];
+  async networks(label = ''): Promise<EngineNetwork[]> {
+    const [name = '', value] = label.split('=');
+    return [...this.bridges.values()].filter(({ labels }) => value === undefined || labels[name] === value);
   }
 
   async networkConfiguration(): Promise<undefined> {
     return undefined;
   }
 
-  async createNetwork(): Promise<string> {
-    return '';
+  async createNetwork({ Name: name, Labels: labels, Options: options }: NetworkConfig): Promise<string> {
+    this.bridges.set(name, { id: name, name, labels, options });
+    return name;
   }
 
-  async removeNetwork(): Promise<void> {}
+  async removeNetwork(id: string): Promise<void> {
+    this.bridges.delete(id);
+  }
 
   async connectNetwork(): Promise<void> {}
   async disconnectNetwork(): Promise<void> {}
@@ -132,4 +138,11 @@ export class HollowEngine implements Engine {
     this.containers.set(container.id, container);
     this.byName.set(container.name, container);
   }
+}
+
+function bindingsOf({ HostConfig }: ContainerConfig, hostPort: number): Container['bindings'] {
+  return Object.entries(HostConfig.PortBindings ?? {}).map(([target, [wanted]]) => {
+    const [port, protocol = 'tcp'] = target.split('/');
+    return { protocol, targetPort: Number(port), hostAddress: wanted?.HostIp || '0.0.0.0', hostPort };
+  });
 }

@@ -5,13 +5,13 @@ import { StallTolerantClock } from '../../src/model/async/stall-tolerant-clock.j
 import { serviceClient, serviceDefinition } from '../../src/model/encoding/rpc.js';
 import { ShoalError } from '../../src/model/errors.js';
 import { systemRandom } from '../../src/model/random.js';
-import type { DataPlane } from '../../src/network/data-plane.js';
 import { ClusterListener } from '../../src/security/access/cluster-listener.js';
 import { Credentials } from '../../src/security/credentials.js';
 import { unaryHandler } from '../../src/security/grpc-calls.js';
 import { joinCluster } from '../../src/security/join/join.js';
 import { NodeWorker } from '../../src/worker/node-worker.js';
 import { HollowEngine } from './hollow-engine.js';
+import { HollowNetwork } from './hollow-network.js';
 
 // A process of its own for bench/fleet/run.ts: `count` hollow nodes. Of a node everything is real (its certificate, its connection, its session,
 // its cluster port, its agent with a controller a task) but for the engine, which is simulated and answers at once, and the data plane, which does nothing.
@@ -34,13 +34,7 @@ const log = winston.createLogger({ silent: true });
 const clock = new StallTolerantClock(systemClock);
 
 const engines: HollowEngine[] = [];
-
-const noPlane: DataPlane = {
-  apply: async () => ({ failed: [] }),
-  drainingTasks: () => [],
-  onDrained: () => () => {},
-  close: async () => {},
-};
+const networks: HollowNetwork[] = [];
 
 /** Tried again while the managers are busy with others, as an operator would. */
 async function join(manager: string, token: string): ReturnType<typeof joinCluster> {
@@ -61,6 +55,8 @@ async function startNode({ firstNumber, token, managers }: HollowNodes, at: numb
   const credentials = new Credentials(keyPair);
   const engine = new HollowEngine(number);
   engines.push(engine);
+  const network = new HollowNetwork();
+  networks.push(network);
   const address = `127.1.${(number >> 8) & 255}.${number & 255}`; // managers call it
   const listener = new ClusterListener({ credentials, clock, log });
   listener.setAuthorizer({ removalReason: () => undefined, demotionReason: () => undefined });
@@ -79,8 +75,8 @@ async function startNode({ firstNumber, token, managers }: HollowNodes, at: numb
     managers: managers.map((Addr) => ({ NodeID: '', Addr })),
     connect: (to) => serviceClient('Dispatcher', to, credentials.credentials({ role: 'manager' })),
     engine,
-    dataPlane: noPlane,
-    kernel: undefined,
+    dataPlane: network.plane,
+    kernel: network.kernel,
     encryption: { unsupportedReason: 'there is no kernel' },
     acceptsTunnelTraffic: false,
     tmpfsDirectory: undefined,
@@ -112,5 +108,8 @@ const starter = async () => {
 };
 await Promise.all(Array.from({ length: joinsAtOnce }, starter));
 process.send?.('joined');
-process.on('message', () => process.send?.(engines.reduce((sum, { size }) => sum + size, 0)));
+process.on('message', (question) => {
+  if (question === 'entries') process.send?.(networks.map((one) => one.entries()));
+  else process.send?.(engines.reduce((sum, { size }) => sum + size, 0));
+});
 process.on('disconnect', () => process.exit());
