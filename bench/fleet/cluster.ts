@@ -1,6 +1,6 @@
 import { type ChildProcess, fork } from 'node:child_process';
 import { once } from 'node:events';
-import { writeFileSync } from 'node:fs';
+import { rmSync, writeFileSync } from 'node:fs';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -46,6 +46,8 @@ export class FleetCluster {
     const cluster = new FleetCluster(directory, profile, reportsMemory, nodeFlags);
     process.once('exit', () => {
       for (const { pid } of cluster.managers) if (pid !== undefined) process.kill(pid, 'SIGKILL'); // those that were not stopped
+      for (const child of cluster.hollow) child.kill('SIGCONT'); // to notice that this process is gone
+      rmSync(directory, { recursive: true, force: true, maxRetries: 3 });
     });
     await cluster.startManagers();
     return cluster;
