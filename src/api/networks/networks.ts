@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util';
 import { hostOverlapWarning } from '../../manager/ipam/host-subnets.js';
 import { allocateSubnets } from '../../manager/ipam/subnet-allocator.js';
 import { isOutOfSequence } from '../../manager/replicated-store/optimistic-updates.js';
@@ -49,8 +50,6 @@ export const networkRoutes: readonly Route[] = [
   { method: 'GET', pattern: '/shoal/networks/verify', access: 'viewersOfAll', handle: verify }, // not in Docker's API
 ];
 
-/** Attempts to create a network when another one takes its subnet concurrently. */
-const attemptsMax = 5;
 /** How long the answer waits for this node to learn of a new network. It is created either way. */
 const announcement_ms_max = 10_000;
 
@@ -77,7 +76,8 @@ export async function createClusterNetwork(api: Api, spec: NetworkSpec): Promise
   const manager = requireManager(api);
   validateNetworkSpec(spec);
   const ID = newID(api.random);
-  for (let left = attemptsMax; ; left--) {
+  // Networks that are created at the same time choose the same subnet. One gets it, and the others try the next.
+  for (let refused: IPAMOptions | undefined; ; ) {
     const view = wholeView(await manager.read()); // subnets of other stacks are taken, too
     const network = newNetwork(view, ID, spec);
     const { IPAMOptions } = network;
@@ -90,8 +90,9 @@ export async function createClusterNetwork(api: Api, spec: NetworkSpec): Promise
     } catch (error) {
       if (!isOutOfSequence(error)) throw error;
       const requested = (spec.IPAMOptions?.Configs ?? []).filter(({ Subnet }) => Subnet !== '');
-      if (requested.length === IPAMOptions.Configs.length || left === 0)
+      if (requested.length === IPAMOptions.Configs.length || isDeepStrictEqual(IPAMOptions, refused))
         throw new ShoalError('forbidden', error.message);
+      refused = IPAMOptions;
     }
   }
 }

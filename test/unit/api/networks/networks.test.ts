@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import type { ContainerNetworks } from '../../../../src/api/backend.js';
+import { newNetwork } from '../../../../src/api/networks/networks.js';
 import { complete } from '../../../../src/model/encoding/codec.js';
 import { ApiFixture, type FakeEngine, smallSpec } from '../../../helpers/api-fixture.js';
 
@@ -131,6 +132,18 @@ describe('networks', () => {
       (one: { IPAM?: { Config: { Subnet: string }[] } }) => one.IPAM?.Config.map(({ Subnet }) => Subnet) ?? [],
     );
     assert.equal(new Set(subnets).size, 5);
+  });
+
+  it('get a subnet however many others take the one that they have chosen', async () => {
+    let taken = 0;
+    api.backend.beforePropose = () => {
+      if (taken === 20) return;
+      const ID = `other${taken++}`;
+      const Network = newNetwork(api.backend.view, ID, complete('NetworkSpec', { Name: ID }));
+      api.backend.commit({ Operations: [{ Action: 'create', ID, Network }] });
+    };
+    const { status, body } = await create('last');
+    assert.deepEqual([status, body.message, taken], [201, undefined, 20]);
   });
 
   it('have IPv6 where it is asked for, and several subnets, each with its gateway', async () => {
