@@ -35,6 +35,8 @@ export class AssignmentLedger {
   private readonly configs = new Set<string>();
   /** The overlay encryption keys that the node has, by generation and time; undefined before the first message. */
   private keys: string | undefined;
+  /** Whether one of its tasks is on an encrypted network; undefined until that is asked. */
+  private needsKeys: boolean | undefined;
 
   constructor(
     private readonly nodeID: string,
@@ -47,6 +49,7 @@ export class AssignmentLedger {
     this.secrets.clear();
     this.configs.clear();
     this.keys = undefined;
+    this.needsKeys = undefined;
     return {
       ...this.changes(
         view,
@@ -77,13 +80,18 @@ export class AssignmentLedger {
       const RegistryAuth = registryAuthOf(view, shown);
       Tasks.push(RegistryAuth === '' ? shown : { ...shown, RegistryAuth });
     }
-    const files = dependsOnFiles ? this.dependencies(view) : noFiles();
+    // These two read all tasks of the node, and tasks that wait for their drain are asked about with every report of progress.
+    const hasChanged = Tasks.length + RemovedTaskIDs.length > 0;
+    const files = hasChanged && dependsOnFiles ? this.dependencies(view) : noFiles();
+    if (hasChanged) this.needsKeys = undefined;
     return { Full: false, Tasks, RemovedTaskIDs, ...files, ...this.dataPathKeys(view) };
   }
 
   /** The overlay encryption keys. Only nodes with a task on an encrypted network get them. */
   private dataPathKeys(view: View): Pick<AssignmentsInit, 'DataPathKeys'> {
-    const Keys = this.usesEncryptedNetwork(view) ? (view.cluster()?.DataPathKeys ?? []) : [];
+    const all = view.cluster()?.DataPathKeys ?? [];
+    if (all.length > 0) this.needsKeys ??= this.usesEncryptedNetwork(view);
+    const Keys = this.needsKeys ? all : [];
     const keys = Keys.map(({ Generation, CreatedAt }) => `${Generation} ${CreatedAt}`).join();
     if (keys === this.keys) return {};
     this.keys = keys;
