@@ -33,12 +33,13 @@ export type Allocation = readonly string[] | AddressFamily;
 
 /**
  * Allocates addresses on overlay networks. Which ones are in use follows from the services and tasks in the store, so nothing has to be released
- * explicitly; it is read only when the first address is needed.
+ * explicitly; a network is read only when its first address is needed.
  */
 export class IPAllocator {
   readonly #view: View;
   readonly #now: number;
-  #segments: Map<string, Pool[][]> | undefined;
+  readonly #segments = new Map<string, Pool[][]>();
+  #users: Map<string, Users> | undefined;
 
   constructor(view: View, now: number) {
     this.#view = view;
@@ -84,8 +85,11 @@ export class IPAllocator {
   }
 
   #segmentsOf(networkID: string): Pool[][] {
-    this.#segments ??= poolsOf(this.#view, this.#now);
-    return this.#segments.get(networkID) ?? [];
+    return getOrAdd(this.#segments, networkID, () => {
+      this.#users ??= usersOfNetworks(this.#view);
+      const network = this.#view.get('Network', networkID);
+      return network === undefined ? [] : poolsOf(network, this.#users.get(networkID), this.#now);
+    });
   }
 }
 
@@ -154,36 +158,48 @@ function poolIn(block: Subnet): Pool {
   };
 }
 
-/** By network and segment, those of IPv4 first. */
-function poolsOf(view: View, now: number): Map<string, Pool[][]> {
-  const segments = new Map<string, Pool[][]>();
-  for (const network of view.list('Network')) {
-    const pools = segmentsOf(network).map(({ ipv4, ipv6 }) => (ipv6 === undefined ? [ipv4] : [ipv4, ipv6]).map(poolIn));
-    segments.set(network.ID, pools);
-    for (const [address, at] of quarantinedIn(network, now)) poolAt(pools, address)?.quarantined.set(address, at);
+/** What has or wants addresses of a network. */
+interface Users {
+  virtualIPs: string[];
+  requested: string[];
+  tasks: Task[];
+}
+
+/** By network. Parses nothing: most plans need few of the networks. */
+function usersOfNetworks(view: View): Map<string, Users> {
+  const users = new Map<string, Users>();
+  const create = (): Users => ({ virtualIPs: [], requested: [], tasks: [] });
+  for (const { Endpoint, Spec } of view.list('Service')) {
+    for (const { NetworkID, Addr } of Endpoint?.VirtualIPs ?? [])
+      getOrAdd(users, NetworkID, create).virtualIPs.push(Addr);
+    for (const { Target, Addresses } of networkAttachmentsOf(Spec))
+      getOrAdd(users, Target, create).requested.push(...Addresses);
   }
-  const poolOf = (networkID: string, address: bigint) => poolAt(segments.get(networkID) ?? [], address);
-  for (const service of view.list('Service')) {
-    for (const { NetworkID, Addr } of service.Endpoint?.VirtualIPs ?? []) {
-      const address = parseCIDR(Addr)?.address;
-      if (address !== undefined) poolOf(NetworkID, address)?.allocated.add(address);
-    }
+  for (const task of view.list('Task'))
+    for (const { Network } of task.NetworksAttachments)
+      if (Network !== null) getOrAdd(users, Network.ID, create).tasks.push(task);
+  return users;
+}
+
+/** By segment, those of IPv4 first. */
+function poolsOf(network: Network, users: Users | undefined, now: number): Pool[][] {
+  const pools = segmentsOf(network).map(({ ipv4, ipv6 }) => (ipv6 === undefined ? [ipv4] : [ipv4, ipv6]).map(poolIn));
+  for (const [address, at] of quarantinedIn(network, now)) poolAt(pools, address)?.quarantined.set(address, at);
+  for (const cidr of users?.virtualIPs ?? []) {
+    const address = parseCIDR(cidr)?.address;
+    if (address !== undefined) poolAt(pools, address)?.allocated.add(address);
   }
-  for (const { Spec } of view.list('Service')) {
-    for (const { Target, Addresses } of networkAttachmentsOf(Spec)) {
-      for (const address of Addresses.map(parseIP))
-        if (address !== undefined) poolOf(Target, address)?.requested.add(address);
-    }
-  }
-  for (const task of view.list('Task')) {
+  for (const address of users?.requested.map(parseIP) ?? [])
+    if (address !== undefined) poolAt(pools, address)?.requested.add(address);
+  for (const task of users?.tasks ?? []) {
     const released_ms = releasedAt(task);
     for (const { networkID, address } of addressesOf(task)) {
-      const pool = poolOf(networkID, address);
+      const pool = networkID === network.ID ? poolAt(pools, address) : undefined;
       if (released_ms === undefined) pool?.allocated.add(address);
       else if (now - released_ms < reuseDelay_ms) pool?.quarantined.set(address, released_ms);
     }
   }
-  return segments;
+  return pools;
 }
 
 function poolAt(segments: readonly Pool[][], address: bigint): Pool | undefined {
