@@ -57,6 +57,8 @@ const features = {
   'own-changes': 4,
   /** The store has the last deployments of stacks. */
   'stack-history': 4,
+  /** The tasks of a node that is down can be adopted when it is back, and the store counts its returns. */
+  'node-returns': 4,
 } as const;
 
 /** The level of the cluster's state. A new cluster starts with the newest one. */

@@ -57,7 +57,7 @@ function recordAllocation(staged: StagedChanges, allocated: Partial<LastAllocate
   staged.put('Cluster', { ...cluster, LastAllocated: { ...lastAllocated(staged), ...allocated } });
 }
 
-function clusterOf(staged: StagedChanges): Cluster | undefined {
+export function clusterOf(staged: StagedChanges): Cluster | undefined {
   for (const cluster of staged.list('Cluster')) return cluster;
   return undefined;
 }

@@ -1,10 +1,12 @@
 import { isDeepStrictEqual } from 'node:util';
 import { messageOf, outOfSequenceText } from '../model/errors.js';
+import { isEnabled } from '../model/feature-level.js';
+import { withReturn } from '../model/node/probation.js';
 import { ingressPortKeys } from '../model/service/published-ports.js';
 import type { Operation, Service, Transaction } from '../model/types.js';
 import { type ObjectKind, type ObjectTypes, objectKinds } from './kinds.js';
 import { mergeNodeReport, mergeTaskStatus } from './merge-status.js';
-import { allocateNumber, checkNetworkUnused, checkSubnetFree, recordSubnets } from './networks.js';
+import { allocateNumber, checkNetworkUnused, checkSubnetFree, clusterOf, recordSubnets } from './networks.js';
 import { type Rejection, reject, TransactionRejected } from './rejection.js';
 import { StagedChanges } from './staged-changes.js';
 import type { ObjectTables } from './tables.js';
@@ -162,8 +164,8 @@ function withObservedFields(
     return { ...(object as ObjectTypes['Task']), Status, CreatedIndex };
   }
   if (kind === 'Node') {
-    const { Description, Status, Number: number } = before as ObjectTypes['Node'];
-    return { ...(object as ObjectTypes['Node']), Description, Status, Number: number };
+    const { Description, Status, Number: number, Returns } = before as ObjectTypes['Node'];
+    return { ...(object as ObjectTypes['Node']), Description, Status, Number: number, ...(Returns && { Returns }) };
   }
   if (kind === 'Network')
     return { ...(object as ObjectTypes['Network']), Number: (before as ObjectTypes['Network']).Number };
@@ -238,7 +240,11 @@ function observe(staged: StagedChanges, index: number, time: string, { kind, id,
     const reported = (object as ObjectTypes['Task']).Status;
     after = reported === null ? undefined : mergeTaskStatus(before as ObjectTypes['Task'], reported, time);
   } else if (kind === 'Node') {
-    after = mergeNodeReport(before as ObjectTypes['Node'], object as ObjectTypes['Node'], index);
+    const was = before as ObjectTypes['Node'];
+    const is = mergeNodeReport(was, object as ObjectTypes['Node'], index);
+    const isBack = was.Status?.State === 'down' && is?.Status?.State === 'ready';
+    after =
+      isBack && isEnabled('node-returns', clusterOf(staged)) ? { ...is, Returns: withReturn(was.Returns, time) } : is;
   } else {
     reject('invalid-argument', `observe: a ${kind} has no observed fields`);
   }

@@ -53,6 +53,15 @@ describe('a database with a local volume on three nodes', function () {
     assert.equal(await inTask(home(), 'shop_db', 'cat /data/table'), 'orders');
   });
 
+  it('keeps its container when its node stands still until it is taken for lost', async () => {
+    const [before] = await converged(first(), 'shop_db', 1);
+    await home().signalDaemon('SIGSTOP');
+    await waits('shop_db', 'down').finally(() => home().signalDaemon('SIGCONT'));
+    const [after] = await converged(first(), 'shop_db', 1);
+    assert.deepEqual([after!.ID, after!.Status.ContainerStatus], [before!.ID, before!.Status.ContainerStatus]);
+    assert.equal(await inTask(home(), 'shop_db', 'cat /data/table'), 'orders');
+  });
+
   it('waits when the engine starts without the volume, and goes on when that is back', async () => {
     const inspect = () => docker(home(), 'engine', 'volume', 'inspect', '--format', '{{.Mountpoint}}', 'shop_data');
     const folder = dirname((await inspect()).stdout.trim());

@@ -5,6 +5,7 @@ import { simulateFarApart } from './cluster/far-apart.js';
 import { simulateFeatures } from './cluster/features/scenario.js';
 import { simulateIdle } from './cluster/idle.js';
 import { simulateMoves } from './cluster/moves.js';
+import { simulateOutages } from './cluster/outages/scenario.js';
 import { simulateProxies } from './cluster/proxies/scenario.js';
 import { simulateRestarts } from './cluster/restarts/scenario.js';
 import { simulate as simulateCluster } from './cluster/scenario.js';
@@ -27,6 +28,7 @@ const scenarios = {
   rebalancing: (seed: number) => simulateCluster(seed, 'rebalancing'),
   features: simulateFeatures,
   moves: simulateMoves,
+  outages: simulateOutages,
   volumes: simulateVolumes,
   idle: simulateIdle,
   far: simulateFarApart,

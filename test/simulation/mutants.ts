@@ -12,6 +12,7 @@ import {
   servicesMutants,
   upgradesMutants,
 } from './cluster/mutants.js';
+import { outageMutants } from './cluster/outages/mutants.js';
 import { placementMutants } from './cluster/placement-mutants.js';
 import { proxyMutants } from './cluster/proxies/mutants.js';
 import { restartMutants } from './cluster/restarts/mutants.js';
@@ -39,6 +40,7 @@ const hunts = {
   features: { mutants: featureMutants, source: 'src', seeds: 100, scenario: 'features' },
   upgrades: { mutants: upgradesMutants, source: 'src', seeds: 60, scenario: 'upgrades' },
   rebalancing: { mutants: rebalancingMutants, source: 'src', seeds: 20, scenario: 'moves' },
+  outages: { mutants: outageMutants, source: 'src', seeds: 5, scenario: 'outages' },
   proxies: { mutants: proxyMutants, source: 'src', seeds: 20, scenario: 'proxies' },
   restarts: { mutants: restartMutants, source: 'src', seeds: 20, scenario: 'restarts' },
   volumes: { mutants: volumeMutants, source: 'src', seeds: 40, scenario: 'volumes' },

@@ -3,6 +3,7 @@ import { dataOnlyOn } from '../../manager/volumes/rejoined-nodes.js';
 import { complete } from '../../model/encoding/codec.js';
 import { fromJSON, toJSON } from '../../model/encoding/message-json.js';
 import { labelWarnings } from '../../model/labels/label-warnings.js';
+import { flappingOf } from '../../model/node/probation.js';
 import type { Node, OperationInit } from '../../model/types.js';
 import { validateNodeSpec } from '../../model/validate/node.js';
 import type { ManagerBackend } from '../backend.js';
@@ -43,18 +44,22 @@ async function list(api: Api, context: RequestContext): Promise<void> {
     if (!filters.matchesLabels('label', node.Description?.Engine?.Labels ?? {})) continue;
     if (!filters.matchesLabels('node.label', node.Spec?.Labels ?? {})) continue;
     if (!filters.matches('membership', 'accepted')) continue; // a node has its certificate or is not in the store
-    found.push(nodeToJSON(manager, node));
+    found.push(nodeToJSON(manager, node, api.clock.now()));
   }
   sendJSON(context, 200, found);
 }
 
 async function inspect(api: Api, context: RequestContext): Promise<void> {
   const manager = requireManager(api);
-  sendJSON(context, 200, nodeToJSON(manager, resolveReference(await manager.read(), 'Node', context.params.id!)));
+  sendJSON(
+    context,
+    200,
+    nodeToJSON(manager, resolveReference(await manager.read(), 'Node', context.params.id!), api.clock.now()),
+  );
 }
 
 /** A node with its place among the managers, which is Raft's to know. */
-function nodeToJSON(manager: ManagerBackend, node: Node): Record<string, unknown> {
+function nodeToJSON(manager: ManagerBackend, node: Node, now_ms: number): Record<string, unknown> {
   const status = manager.managers().get(node.ID);
   const ManagerStatus =
     status === undefined
@@ -64,7 +69,9 @@ function nodeToJSON(manager: ManagerBackend, node: Node): Record<string, unknown
           Reachability: status.reachable ? 'reachable' : 'unreachable',
           Addr: status.address,
         };
-  return toJSON('Node', { ...node, ManagerStatus });
+  const flapping = flappingOf(node, now_ms);
+  const Status = flapping ? { ...node.Status!, Message: flapping.text, Reasons: flapping.reasons } : node.Status;
+  return toJSON('Node', { ...node, Status, ManagerStatus });
 }
 
 async function update(api: Api, context: RequestContext): Promise<void> {

@@ -2,8 +2,10 @@ import { CurrentTasks } from '../../manager/reconcile/updates/current-tasks.js';
 import { memoized } from '../../model/collections.js';
 import { toJSON } from '../../model/encoding/message-json.js';
 import { ShoalError } from '../../model/errors.js';
+import { reason } from '../../model/reasons/reasons.js';
 import { isGlobal } from '../../model/service/service-mode.js';
 import { isNetworkAttachment } from '../../model/task/network-attachment.js';
+import { isSpared } from '../../model/task/spared-tasks.js';
 import { taskStates } from '../../model/task/task-states.js';
 import type { Task, TaskSpec } from '../../model/types.js';
 import type { View } from '../../store/view.js';
@@ -56,9 +58,17 @@ const specToJSON = memoized((spec: TaskSpec) => toJSON('TaskSpec', spec));
 
 /** A task of a global service that waits for room shows the node it is for, as in Docker. */
 function taskToJSON(given: Task): Record<string, unknown> {
-  const task = { ...given, NodeID: nodeOf(given) };
+  const task = { ...given, NodeID: nodeOf(given), Status: statusOf(given) };
   if (task.Spec === null) return withGenericResources(toJSON('Task', task));
   return withGenericResources({ ...toJSON('Task', { ...task, Spec: null }), Spec: specToJSON(task.Spec) });
+}
+
+/** Of a spared task that gets no successor, with the reason. Where there is one, that says what it waits for. */
+function statusOf(task: Task): Task['Status'] {
+  if (!isSpared(task) || (task.TargetNodeID === '' && task.Spec?.RestartPolicy?.Condition !== 'none'))
+    return task.Status;
+  const Err = 'its node is down; it goes on if it still runs when the node is back';
+  return { ...task.Status!, Err, Reasons: [reason('node-awaited', {}, [{ ID: task.NodeID }])] };
 }
 
 /** What Docker's reference calls AssignedGenericResources, its daemon and clients call GenericResources: it is there by both names. */

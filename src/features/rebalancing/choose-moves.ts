@@ -10,6 +10,7 @@ import { parseTime } from '../../manager/reconcile/time.js';
 import { isSuccessor } from '../../manager/reconcile/updates/rolling-update.js';
 import { anonymousMountsOf, namedVolumesOf, reportsVolumes } from '../../manager/volumes/task-volumes.js';
 import { isEnabled } from '../../model/feature-level.js';
+import { explained } from '../../model/reasons/reasons.js';
 import { namespaceService } from '../../model/service/container-options/shared-namespaces.js';
 import { isBinpacked } from '../../model/service/placement-labels.js';
 import { networkAttachmentsOf } from '../../model/service/service-networks.js';
@@ -37,9 +38,14 @@ export interface Moves {
 
 /**
  * Chooses up to `count` tasks that would be placed on another node if they were placed now: the placement that new tasks get decides, so that both
- * always agree. Each move makes the cluster more even, so that they come to an end.
+ * always agree. Each move makes the cluster more even, so that they come to an end. Nodes that are `onProbation` neither get nor lose a task.
  */
-export function chooseMoves(context: ReconcileContext, services: Iterable<Service>, count: number): Moves {
+export function chooseMoves(
+  context: ReconcileContext,
+  services: Iterable<Service>,
+  count: number,
+  onProbation: ReadonlySet<string> = new Set(),
+): Moves {
   const { view } = context;
   const nodePool = nodePoolOf(context);
   for (const task of view.list('Task')) {
@@ -78,7 +84,7 @@ export function chooseMoves(context: ReconcileContext, services: Iterable<Servic
     const spare =
       service.Spec?.UpdateConfig?.Order === 'stop-first' ? slots.filter((slot) => slot.runningTask).length - 1 : count;
     const limit = Math.min(count - tasks.length, updatePolicy.parallelism, spare);
-    const moved = new ServiceMoves(reconciler, nodePool, volumes).choose(limit);
+    const moved = new ServiceMoves(reconciler, nodePool, volumes, onProbation).choose(limit);
     if (moved === 'settled') settled.push(service.ID);
     else tasks.push(...moved);
   }
@@ -141,6 +147,7 @@ class ServiceMoves {
     private readonly reconciler: ServiceReconciler,
     private readonly nodePool: NodePool,
     private readonly volumes: VolumePlacement,
+    private readonly onProbation: ReadonlySet<string>,
   ) {
     const { running, leaving, failures } = occupancyOf(reconciler);
     this.#running = new Map(running);
@@ -152,7 +159,10 @@ class ServiceMoves {
   choose(count: number): Task[] | 'settled' {
     const { now, nodes, context } = this.reconciler;
     let movable = [...this.reconciler.slots.values()].flatMap(({ runningTask }) => {
-      const isMovable = runningTask !== undefined && nodes.condition(runningTask.NodeID) === 'usable';
+      const isMovable =
+        runningTask !== undefined &&
+        nodes.condition(runningTask.NodeID) === 'usable' &&
+        !this.onProbation.has(runningTask.NodeID);
       return isMovable && runningTask.Rebalancing === '' && !hasVolumeOfNode(context.view, runningTask)
         ? [runningTask]
         : [];
@@ -187,6 +197,7 @@ class ServiceMoves {
     this.#running.set(task.NodeID, others);
     const request = { id: task.ID, slot: task.Slot, ...(this.#hasSpread && { preferredNodeID: task.NodeID }) };
     const exclusions = this.volumes.exclusionsOf(this.reconciler, this.#group.spec, task.Slot);
+    if (this.onProbation.size > 0) exclusions.push({ nodeIDs: this.onProbation, why: explained('on probation') });
     const { placed } = computePlacement(this.nodePool, [
       { ...this.#group, running: this.#running, requests: [request], exclusions },
     ]);

@@ -4,6 +4,7 @@ import { createReconcileContext } from '../../manager/reconcile/create-context.j
 import { isBeingMoved } from '../../manager/reconcile/placement/rebalancing.js';
 import { earliestOf } from '../../manager/reconcile/plan/plan.js';
 import { isEnabled } from '../../model/feature-level.js';
+import { probationEnd } from '../../model/node/probation.js';
 import type { Random } from '../../model/random.js';
 import { isDesiredUp } from '../../model/task/task-states.js';
 import type { Cluster, Node, Task } from '../../model/types.js';
@@ -25,6 +26,8 @@ export class RebalancingController implements Controller {
   /** Whether a node has changed since all was even. */
   #isDue: boolean;
   readonly #settled = new Set<string>();
+  /** When the next node's probation ends, in milliseconds since 1970. */
+  #probationEnd: number | undefined;
 
   /** `isUpToDate`: see ControllerInputs. */
   constructor(isUpToDate: boolean) {
@@ -43,17 +46,25 @@ export class RebalancingController implements Controller {
 
   plan(view: View, now: number, random: Random): ControllerPlan {
     const cluster = view.cluster();
-    if (!this.#isDue || !isOn(cluster) || !isEnabled('rebalancing', cluster)) return { transactions: [] };
+    if (!isOn(cluster) || !isEnabled('rebalancing', cluster)) return { transactions: [] };
+    if (this.#probationEnd !== undefined && this.#probationEnd <= now) {
+      this.#probationEnd = undefined;
+      this.#settled.clear();
+      this.#isDue = true;
+    }
+    if (!this.#isDue) return { transactions: [], wakeAt: this.#probationEnd };
     const moving = [...view.list('Task')].filter((task: Task) => isBeingMoved(task) && isDesiredUp(task)).length;
     if (moving >= moves_max || awaitsNodes(view)) return { transactions: [], wakeAt: now + pause_ms };
     const services = [...view.list('Service')].filter(({ ID }) => !this.#settled.has(ID));
     const context = createReconcileContext(view, now, random);
-    const { tasks, settled, delayed } = chooseMoves(context, services, moves_max - moving);
+    const probations = probationEnds(view, now);
+    this.#probationEnd = earliestOf(probations.values());
+    const { tasks, settled, delayed } = chooseMoves(context, services, moves_max - moving, new Set(probations.keys()));
     for (const id of settled) this.#settled.add(id);
     for (const task of tasks) context.plan.changeTask(task, { Rebalancing: 'moving' });
     this.#isDue = services.length > settled.length || moving > 0;
     const awaitsDelaysOnly = moving === 0 && services.length === settled.length + delayed.size;
-    const wakeAt = awaitsDelaysOnly ? earliestOf(delayed.values()) : now + pause_ms;
+    const wakeAt = awaitsDelaysOnly ? earliestOf([...delayed.values(), ...probations.values()]) : now + pause_ms;
     return {
       transactions: context.plan.transactions(now),
       wakeAt,
@@ -74,6 +85,16 @@ function awaitsNodes(view: View): boolean {
   return [...view.list('Node')].some(
     ({ Status }) => Status?.State === 'ready' && view.get('Node', Status.SessionManager)?.Spec?.Role === 'worker',
   );
+}
+
+/** By id of each node that is on probation: when that ends. */
+function probationEnds(view: View, now: number): Map<string, number> {
+  const ends = new Map<string, number>();
+  for (const node of view.list('Node')) {
+    const end = probationEnd(node, now);
+    if (end !== undefined) ends.set(node.ID, end);
+  }
+  return ends;
 }
 
 function isOn(cluster: Cluster | undefined): boolean {

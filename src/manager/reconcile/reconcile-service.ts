@@ -8,9 +8,11 @@ import { endpointFor } from './networking/endpoint.js';
 import { recordStart } from './placement/dependencies.js';
 import { followNamespaceService } from './placement/shared-namespaces.js';
 import { isUpdating } from './policy.js';
+import { adoptTasks } from './restarts/adopt-tasks.js';
 import { releaseReadyTasks } from './restarts/release-tasks.js';
 import { replaceTasks, stopRedundantTasks } from './restarts/replace-tasks.js';
 import { isNeededForRestartCount } from './restarts/restart-counts.js';
+import { awaitsItsNode } from './restarts/spare-tasks.js';
 import { ServiceReconciler } from './service-reconciler.js';
 import { fillEligibleNodes } from './slots/global.js';
 import { startJobTasks, stopRedundantSuccessors } from './slots/job.js';
@@ -46,6 +48,7 @@ function reconcileTasks(reconciler: ServiceReconciler): ServiceReconciler | unde
   const { context, service } = reconciler;
   const mode = service.Spec?.Mode;
   const job = reconciler.jobIteration !== undefined;
+  adoptTasks(reconciler);
   if (prepareCanaries(reconciler)) return undefined;
   if (!job && checkFailureRatio(reconciler)) return undefined;
   if (restartAfterUpdates(reconciler)) return undefined;
@@ -71,12 +74,15 @@ function reconcileTasks(reconciler: ServiceReconciler): ServiceReconciler | unde
   const updating = isUpdating(reconciler.service.UpdateStatus);
   for (const slot of reconciler.slots.values()) {
     if (!context.plan.hasRoom()) return reconciler;
-    releaseReadyTasks(reconciler, slot);
+    if (!slot.awaitsAdoption) releaseReadyTasks(reconciler, slot);
     markOrphaned(reconciler, slot);
     trimHistory(
       reconciler,
       slot,
-      (task) => (updating && isUpdateTask(reconciler, task)) || isNeededForRestartCount(reconciler, slot, task),
+      (task) =>
+        (updating && isUpdateTask(reconciler, task)) ||
+        isNeededForRestartCount(reconciler, slot, task) ||
+        awaitsItsNode(slot, task),
     );
   }
   return reconciler;

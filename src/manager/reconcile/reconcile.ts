@@ -31,6 +31,7 @@ import { overlappingRuns } from './slots/scheduled-runs.js';
  * | how the leader's own changes differ from a user's updates | updates/own-changes.ts |
  * | which slots get canaries, and what the others run meanwhile | updates/canaries.ts |
  * | whether a task may stay on its node | restarts/replace-tasks.ts `mustRelocate` |
+ * | whether a task goes on when its node is back | restarts/spare-tasks.ts, restarts/adopt-tasks.ts |
  * | published ports, virtual IPs, addresses of tasks | networking/ |
  * | when ended tasks leave the store | cleanup/ |
  *

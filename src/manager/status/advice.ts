@@ -10,8 +10,9 @@ const volumeAdvice =
 const versionAdvice = 'Nodes run versions that are too old for what the service uses. Upgrade them.';
 
 /** What helps a task that waits or has failed. */
-const adviceByCode: Readonly<Partial<Record<ReasonCode, string>>> = {
+export const adviceByCode: Readonly<Partial<Record<ReasonCode, string>>> = {
   'node-unavailable': 'Nodes are drained, paused or down. Activate one, or start it again.',
+  'node-awaited': 'It goes on if it still runs when the node is back. If the node is lost for good, remove it.',
   resources:
     'Each task reserves more CPU or memory than a node has left. Reserve less, remove other tasks, or add a node.',
   'shoal-version': versionAdvice,

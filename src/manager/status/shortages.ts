@@ -2,8 +2,9 @@ import { abbreviatedList } from '../../model/node/node-names.js';
 import { isJob } from '../../model/service/service-mode.js';
 import type { Shortage } from '../../model/status/report.js';
 import { hasTaskFailed } from '../../model/status/rollout.js';
+import { isSpared } from '../../model/task/spared-tasks.js';
 import { countOf } from '../../model/wording.js';
-import { adviceFor, explainFailure, stepWords } from './advice.js';
+import { adviceByCode, adviceFor, explainFailure, stepWords } from './advice.js';
 import { isNodeUp, isTaskWanted, type ServiceSlots, type SlotHistory } from './service-slots.js';
 
 const worstStates: readonly Shortage['State'][] = ['failing', 'waiting', 'starting'];
@@ -43,6 +44,12 @@ function explainSlot(slots: ServiceSlots, slot: SlotHistory): Omit<Shortage, 'Ta
   const failure = explainFailures(slots, slot);
   if (!isTaskWanted(present)) {
     if (hasTaskFailed(present)) return failure && { ...failure, Remedy: 'Its restart policy does not start it again.' };
+    if (isSpared(present))
+      return {
+        State: 'waiting',
+        Message: `on ${node}, which is down or only just back`,
+        Remedy: adviceByCode['node-awaited']!,
+      };
     if (!slots.service.Spec?.Mode?.GlobalJob) return undefined;
     return { State: 'waiting', Message: `waiting for ${node}, which is down or takes no tasks`, Remedy: '' };
   }

@@ -7,6 +7,7 @@ import { countOf } from '../../model/wording.js';
 import type { Change, View } from '../../store/view.js';
 import { adviceFor } from './advice.js';
 import { findClusterProblems, type ManagerFacts } from './cluster-problems.js';
+import { flappingProblems } from './flapping-nodes.js';
 import { featureStatuses, judgeService } from './judge-service.js';
 import { type Judgement, newProblem } from './judgement.js';
 
@@ -66,6 +67,7 @@ export class StatusBoard {
       },
       Problems: [
         ...findClusterProblems(view, facts, now_ms),
+        ...nodes.flatMap((node) => flappingProblems(node, now_ms)),
         ...judgements.flatMap(({ problems }) => problems),
         ...waitingProblems(view, judgements),
         ...featureStatuses.flatMap(({ problems }) => problems?.(view, now_ms) ?? []),

@@ -98,6 +98,8 @@ export interface ReasonFacts {
   interrupted: 'cause';
   /** Its node was removed from the cluster. */
   'node-removed': never;
+  /** Its node is down, and no other task takes its place. It goes on if it still runs when the node is back. */
+  'node-awaited': never;
 
   // Updates and canaries
 
@@ -126,6 +128,11 @@ export interface ReasonFacts {
   'node-silent': never;
   /** Its engine does not work. */
   'engine-failed': never;
+
+  // Nodes that are ready
+
+  /** It has come back so many times in a row. Until then it gets only tasks that no other node can take. */
+  'node-flaps': 'returns' | 'until';
 
   // Refused requests
 

@@ -4,6 +4,7 @@ import { complete } from '../../../src/model/encoding/codec.js';
 import { buildLabels, featureLevelOf, newestLevel } from '../../../src/model/feature-level.js';
 import { newID } from '../../../src/model/ids.js';
 import { type Random, seededRandom } from '../../../src/model/random.js';
+import { isSpared } from '../../../src/model/task/spared-tasks.js';
 import { isDesiredUp, isFinal } from '../../../src/model/task/task-states.js';
 import type {
   Node,
@@ -210,7 +211,7 @@ export class ReconcileHarness {
 
   #nextState(task: Task): string | undefined {
     const state = task.Status?.State ?? '';
-    if (isFinal(state)) return undefined;
+    if (isFinal(state) || isSpared(task)) return undefined;
     if (task.DesiredState === 'shutdown' || task.DesiredState === 'remove') return 'shutdown';
     if (state === 'running') return undefined;
     const fate = this.taskOutcome(task);

@@ -59,7 +59,7 @@ class Scenario {
 
   constructor(
     private readonly seed: number,
-    kind: ClusterKind,
+    private readonly kind: ClusterKind,
     turns: Turns,
   ) {
     this.world = new World(seededRandom(seed), () => turns.settled());
@@ -82,6 +82,7 @@ class Scenario {
   async run(): Promise<ScenarioResult> {
     const { world, cluster } = this;
     await cluster.found();
+    if (this.kind === 'rebalancing') await this.calm.createUneven('uneven'); // nodes that return get tasks only after the faults
     for (const user of this.users) this.keepActing(user);
     this.keepLooking();
     this.faults.begin();

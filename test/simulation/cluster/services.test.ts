@@ -43,6 +43,11 @@ describe('a cluster with jobs, constraints, reservations, rollbacks and failing 
     for (const what of ['moves', 'failures']) assert.ok((sums.get(what) ?? 0) > 0, `there were no ${what}`);
   });
 
+  it('restarts no pinned task, and each other one once at most, while a link flaps for ten minutes', async () => {
+    const sums = await simulateSeeds('outages', 1, Number(process.env.OUTAGES_SEEDS ?? 2));
+    for (const what of ['outages', 'replaced']) assert.ok((sums.get(what) ?? 0) > 0, `there were no ${what}`);
+  });
+
   it('knows the volumes of all nodes, and starts no task on an empty one in place of its own', async () => {
     const sums = await simulateSeeds('volumes', 1, 4);
     assert.ok((sums.get('volumes') ?? 0) > 0);

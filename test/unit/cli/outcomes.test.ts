@@ -13,11 +13,13 @@ describe('a command that waits', () => {
   let onChange: () => void;
   let meanwhile: () => void;
 
+  let patience_ms: number;
   const find = (reference: string) => world.store.get('Service', reference) ?? world.service(reference);
   beforeEach(async () => {
     world = new ScheduledHarness();
     world.addNodes(2);
     meanwhile = () => {};
+    patience_ms = 60_000;
     const change = () => {
       onChange();
       return { ID: world.service('web').ID };
@@ -39,7 +41,7 @@ describe('a command that waits', () => {
   async function run(...words: string[]): Promise<[number, string]> {
     const start = world.now;
     const onSleep = (delay_ms: number) => {
-      assert.ok(world.now - start < 60_000, 'it still waits');
+      assert.ok(world.now - start < patience_ms, 'it still waits');
       world.pass(delay_ms);
       meanwhile();
     };
@@ -89,6 +91,7 @@ describe('a command that waits', () => {
 
   it('fails when the node of a job is lost that is not to be restarted', async () => {
     meanwhile = () => world.setNodeState(world.tasks('web')[0]!.NodeID, 'down');
+    patience_ms += 120_000; // the node may return
     const [code, err] = await create(specOf(job, { Condition: 'none' }));
     assert.equal(code, 1);
     assert.match(err, /^job failed: its node is down;/);
@@ -135,7 +138,10 @@ describe('a command that waits', () => {
 
   it('succeeds for a global job whose node is back soon', async () => {
     const start = world.now;
-    disturb(lose, (nodeID) => world.now - start > 10_000 && world.setNodeState(nodeID, 'ready'));
+    disturb(lose, (nodeID) => {
+      if (world.now - start > 10_000) world.setNodeState(nodeID, 'ready');
+      for (const adopted of world.running('web')) world.finish(adopted);
+    });
     assert.deepEqual(await create(specOf({ GlobalJob: {} }, {})), [0, '']);
     assert.equal(world.tasks('web').filter(({ Status }) => Status?.State === 'complete').length, 2);
   });

@@ -1,10 +1,11 @@
 import { isDeepStrictEqual } from 'node:util';
+import { hasReason } from '../../../model/reasons/reasons.js';
 import { namespaceService } from '../../../model/service/container-options/shared-namespaces.js';
 import { dependenciesOf } from '../../../model/service/depends-on.js';
 import { volumePlacementOf } from '../../../model/service/local-volumes.js';
 import { priorityOf } from '../../../model/service/placement-labels.js';
 import { isGlobal } from '../../../model/service/service-mode.js';
-import { isFinal } from '../../../model/task/task-states.js';
+import { isDesiredUp, isFinal } from '../../../model/task/task-states.js';
 import type { Cluster, Node, Service, Task, Volume } from '../../../model/types.js';
 import { isHeldBack } from '../../../model/volume/overlap.js';
 import type { Change, View } from '../../../store/view.js';
@@ -139,6 +140,12 @@ export class ReconcileQueue {
     if (hasStarted || hasOtherState) this.#addDependents(ServiceName);
     if (affectsPlan(before, after, this.#awaitingProgress.has(ServiceID))) this.#due.add(ServiceID);
     if (view.get('Service', ServiceID)?.CanaryStatus?.TaskIDs.includes((after ?? before)!.ID)) this.#due.add(ServiceID);
+    if (before?.SparedAs !== undefined && after !== undefined && after.SparedAs === undefined) {
+      // Others may have waited for its room, and the node may have come back smaller.
+      this.add(this.#unplaced);
+      if (isDesiredUp(after) && this.#nodesWithinCapacity.delete(after.NodeID))
+        this.#addServicesOnNode(after.NodeID, view);
+    }
     const occupied = before !== undefined && !isFinal(before.Status?.State ?? '');
     const freed = occupied && (after === undefined || isFinal(after.Status?.State ?? ''));
     if (!freed) return;
@@ -181,6 +188,7 @@ function affectsPlan(before: Task | undefined, after: Task | undefined, awaiting
   if (before === undefined || after === undefined || before.Version?.Index !== after.Version?.Index) return true;
   const [was, is] = [before.Status?.State ?? '', after.Status?.State ?? ''];
   if (isFinal(was) !== isFinal(is)) return true;
+  if (is === 'pending' && hasReason(after.Status, 'address-in-use')) return true; // a spared task may have to give it up
   if (awaitingProgress && isHeldBack(after)) return true;
   const awaited = after.DesiredState === 'ready' ? 'ready' : 'running';
   return awaitingProgress && is === awaited && was !== awaited && (after.ReplacesTaskID !== '' || after.IsTrial);

@@ -1,6 +1,7 @@
 import { isEncrypted } from '../../../model/network/encrypted-networks.js';
 import { openCanariesOf } from '../../../model/service/canary-status.js';
 import { registryOf } from '../../../model/service/image-name.js';
+import { isSpared } from '../../../model/task/spared-tasks.js';
 import { isStopRequested } from '../../../model/task/task-states.js';
 import type { AssignmentsInit, Config, NetworkAttachment, Secret, Task, TaskSpec } from '../../../model/types.js';
 import type { View } from '../../../store/view.js';
@@ -71,7 +72,7 @@ export class AssignmentLedger {
         if (this.tasks.delete(id)) RemovedTaskIDs.push(id);
         continue;
       }
-      const shown = this.mustKeepRunning(task) ? { ...task, DesiredState: 'running' } : task;
+      const shown = this.asShown(task);
       const { DesiredState: desiredState, Spec: spec, NetworksAttachments: attachments } = shown;
       const index = shown.Version?.Index ?? 0;
       if (sent?.desiredState === desiredState && sent.index === index) continue;
@@ -85,6 +86,11 @@ export class AssignmentLedger {
     const files = hasChanged && dependsOnFiles ? this.dependencies(view) : noFiles();
     if (hasChanged) this.needsKeys = undefined;
     return { Full: false, Tasks, RemovedTaskIDs, ...files, ...this.dataPathKeys(view) };
+  }
+
+  private asShown(task: Task): Task {
+    if (isSpared(task)) return { ...task, DesiredState: task.SparedAs };
+    return this.mustKeepRunning(task) ? { ...task, DesiredState: 'running' } : task;
   }
 
   /** The overlay encryption keys. Only nodes with a task on an encrypted network get them. */

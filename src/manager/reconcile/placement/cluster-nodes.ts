@@ -1,4 +1,6 @@
 import { getOrAdd } from '../../../model/collections.js';
+import { isSchedulable } from '../../../model/node/availability.js';
+import { flappingOf } from '../../../model/node/probation.js';
 import { priorityOf } from '../../../model/service/placement-labels.js';
 import { serviceSlotKey } from '../../../model/task/task-names.js';
 import { isDesiredUp } from '../../../model/task/task-states.js';
@@ -20,6 +22,7 @@ export class ClusterNodes {
   readonly #conditions = new Map<string, NodeCondition>();
   readonly #knownWithinCapacity: ReadonlySet<string> | undefined;
   readonly #excessTasks = new Map<string, ReadonlySet<string>>();
+  #flapping: readonly string[] | undefined;
 
   /** `knownWithinCapacity`: ids of nodes that need not be checked, as they have room for all their tasks. */
   constructor(view: View, knownWithinCapacity?: ReadonlySet<string>) {
@@ -40,6 +43,16 @@ export class ClusterNodes {
   condition(nodeID: string): NodeCondition {
     if (nodeID === '') return 'usable';
     return getOrAdd(this.#conditions, nodeID, () => conditionOf(this.#view.get('Node', nodeID)));
+  }
+
+  /** The ids of the nodes that new tasks avoid. None if most flap: the cause is elsewhere then, and the rest would get all tasks. `now`: that of the plan. */
+  flapping(now: number): readonly string[] {
+    if (this.#flapping === undefined) {
+      const open = [...this.#view.list('Node')].filter(isSchedulable);
+      const ids = open.filter((node) => flappingOf(node, now)).map(({ ID }) => ID);
+      this.#flapping = 2 * ids.length > open.length ? [] : ids;
+    }
+    return this.#flapping;
   }
 
   /** Whether tasks there can be told to stop. */

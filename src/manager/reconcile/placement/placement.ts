@@ -10,7 +10,7 @@ import { isFinal } from '../../../model/task/task-states.js';
 import type { Node, Task, TaskSpec, TaskStatus } from '../../../model/types.js';
 import { computePlacement } from '../../../scheduler/compute-placement.js';
 import { NodePool } from '../../../scheduler/nodes.js';
-import type { PlacementGroup, PlacementRequest } from '../../../scheduler/placement.js';
+import { failuresUntilAvoided, type PlacementGroup, type PlacementRequest } from '../../../scheduler/placement.js';
 import { overlapReason } from '../../volumes/overlap.js';
 import type { ReconcileContext } from '../context.js';
 import { allocateAttachments } from '../networking/network-attachments.js';
@@ -121,7 +121,7 @@ function groupsOf(
     for (const task of slot.live) {
       const newTask = newTasks.get(task.ID);
       const isPending = task.NodeID === '' && !isFinal(task.Status?.State ?? '') && task.Spec !== null;
-      if (newTask === undefined && !isPending) continue;
+      if (newTask === undefined && (!isPending || slot.awaitsAdoption)) continue;
       const { runningTask } = slot;
       const unplacedTask: UnplacedTask = { task, reconciler, isNew: newTask !== undefined, runningTask };
       waitsFor ??= awaitedDependency(reconciler) ?? false;
@@ -194,7 +194,7 @@ function awaitsNodeUntil(task: Task): number {
   return (parseTime(task.CreatedAt) ?? 0) + nodeReturnTimeout_ms;
 }
 
-/** How many tasks of the service each node has: those that stay, those that may still run but will leave, and recent failures. */
+/** How many tasks of the service each node has: those that stay, those that may still run but will leave, and recent failures. A node that flaps counts as one where tasks fail. */
 export function occupancyOf(reconciler: ServiceReconciler): Pick<PlacementGroup, 'running' | 'leaving' | 'failures'> {
   const running = new Map<string, number>();
   const leaving = new Map<string, number>();
@@ -211,6 +211,8 @@ export function occupancyOf(reconciler: ServiceReconciler): Pick<PlacementGroup,
       count(failures, NodeID);
   }
   for (const task of reconciler.beingRemoved) if (task.NodeID !== '' && !isTaskEnded(task)) count(leaving, task.NodeID);
+  for (const nodeID of reconciler.nodes.flapping(reconciler.now))
+    failures.set(nodeID, (failures.get(nodeID) ?? 0) + failuresUntilAvoided);
   return { running, leaving, failures };
 }
 

@@ -4,6 +4,7 @@ import { type Explanation, explained, reason } from '../../../model/reasons/reas
 import { priorityOf } from '../../../model/service/placement-labels.js';
 import { isGlobal } from '../../../model/service/service-mode.js';
 import { preemptionNote } from '../../../model/task/preemption.js';
+import { isSpared } from '../../../model/task/spared-tasks.js';
 import type { Task } from '../../../model/types.js';
 import type { Candidate } from '../../../scheduler/nodes.js';
 import { endsAnyway, type Occupant, type Occupants } from '../../../scheduler/preemption.js';
@@ -44,7 +45,8 @@ export function occupantsOf(context: ReconcileContext): Occupants | undefined {
 /** Undefined for a task that could not run elsewhere or later, and for one that may keep its connections for an hour. */
 function occupantOf({ view, plan }: ReconcileContext, task: Task): Occupant | undefined {
   if (isTaskEnded(task) || isBeingMoved(task)) return undefined;
-  if (plan.willBePreempted(task) || !plan.willBeDesiredUp(task)) return { task, priority: endsAnyway };
+  if (plan.willBePreempted(task) || !(plan.willBeDesiredUp(task) || isSpared(task)))
+    return { task, priority: endsAnyway };
   const spec = view.get('Service', task.ServiceID)?.Spec;
   if (!spec || isGlobal(spec.Mode) || restartPolicyOf({ Spec: spec }).condition === 'none') return undefined;
   return { task, priority: priorityOf(spec) };

@@ -7,6 +7,7 @@ import { isPreempted, isTaskEnded, isTaskRunning } from '../slots/task-state.js'
 import { isBesideCanary } from '../updates/canary-slots.js';
 import { hasExited, shouldRestart } from './restart-attempts.js';
 import { restartDelayedUntil, restartTime } from './restart-delay.js';
+import { spareIfLost } from './spare-tasks.js';
 
 /**
  * Replaces every live task of the slot that has ended or must leave its node: it is stopped and, where the restart policy allows it,
@@ -78,7 +79,7 @@ function relocateTask(reconciler: ServiceReconciler, slot: Slot, task: Task): vo
     if (successor === undefined || successor.StartAfter === '') return;
   }
   if (nodes.condition(task.NodeID) === 'gone') reconciler.plan.orphanTask(task, reconciler.now);
-  reconciler.stopTask(slot, task);
+  reconciler.stopTask(slot, spareIfLost(reconciler, slot, task));
   if (replaceable && !hasSuccessor(reconciler, slot, task) && !hasRunningTask(reconciler, slot)) {
     const startAfter = lost ? inheritedDelay(reconciler, task) : undefined;
     reconciler.createTask(slot, { replaces: task, ...(startAfter !== undefined && { startAfter, isCounted: true }) });

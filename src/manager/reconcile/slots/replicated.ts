@@ -9,7 +9,7 @@ import { isTaskRunning } from './task-state.js';
 
 /** Whether the slot counts as one of the service's replicas: it has a live task, or one that ended and is not restarted. */
 export function countsAsReplica(reconciler: ServiceReconciler, slot: Slot): boolean {
-  if (slot.live.length > 0 || slot.hasCompleted) return true;
+  if (slot.live.length > 0 || slot.hasCompleted || slot.awaitsAdoption) return true;
   const newest = slot.newest;
   if (newest === undefined || shouldRestart(reconciler, slot, newest)) return false;
   // The next run of swarm-cronjob fills it again.

@@ -12,6 +12,8 @@ export class Slot {
   readonly stopping: Task[] = [];
   /** Tasks that have ended, or were lost with their node. */
   readonly ended: Task[] = [];
+  /** The node of a spared task is back, and it is not known yet whether that still runs. No other task takes its place meanwhile. */
+  awaitsAdoption = false;
 
   constructor(
     readonly key: string,

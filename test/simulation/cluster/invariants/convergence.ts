@@ -123,11 +123,11 @@ function inOrder<T extends { ID: string }>(routes: readonly T[]): T[] {
   return [...routes].sort((left, right) => (left.ID < right.ID ? -1 : 1));
 }
 
-/** How unevenly the tasks of a service are spread over the nodes that take tasks: most less least. */
+/** How unevenly the tasks of a service are spread over the nodes that take tasks and do not flap: most less least. */
 export function unevenness(view: View, name: string): number {
   const service = view.byName('Service', name);
   const counts = [...view.list('Node')]
-    .filter(({ Spec }) => Spec?.Availability === 'active')
+    .filter(({ Spec, Returns }) => Spec?.Availability === 'active' && (Returns?.Count ?? 0) < 3)
     .map(
       ({ ID }) => [...view.tasksOfNode(ID)].filter((task) => task.ServiceID === service?.ID && !isEnded(task)).length,
     );

@@ -55,7 +55,8 @@ export class RollingUpdateInvariants {
       const task = view.get('Task', id);
       if (was !== undefined && task !== undefined) this.checkRelief(view, index, was, task, before);
       if (task !== undefined && shallRun(task) && !(was !== undefined && shallRun(was))) {
-        this.checkTurn(view, index, task, Date.parse(time));
+        if (was?.SparedAs === undefined) this.checkTurn(view, index, task, Date.parse(time));
+        else checkAdoption(view, index, task);
       }
       if (task !== undefined && was === undefined && this.noteStep(view, index, task, before)) {
         services.set(task.ServiceID, true);
@@ -198,6 +199,14 @@ export class RollingUpdateInvariants {
       `entry ${index}: ${slots} slots of ${service.Spec?.Name} are under way at once of ${most}`,
     );
   }
+}
+
+/** A task that has run on while its node was down is wanted again: nothing starts by that, and none that came after it stays. */
+function checkAdoption(view: View, index: number, task: Task): void {
+  const later = [...view.tasksOfService(task.ServiceID)].find(
+    (other) => slotOf(other) === slotOf(task) && other.CreatedIndex > task.CreatedIndex && shallRun(other),
+  );
+  assert.ok(later === undefined, `entry ${index}: ${task.Name} ${task.ID} is adopted beside ${later?.ID}`);
 }
 
 /** Keeps the entry in which something last held of the service; infinite while it does. */

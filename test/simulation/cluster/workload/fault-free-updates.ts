@@ -91,6 +91,19 @@ export class FaultFreeUpdates {
     return this.declare(specOf(name, replicas, reserved, constraint));
   }
 
+  /** A new service that has no task on the last node, though that takes tasks afterwards. */
+  async createUneven(name: string): Promise<void> {
+    const { hosts } = this.cluster;
+    const setLast = (Availability: string) =>
+      this.once(`a node is not made ${Availability}`, async (leader, view) => {
+        const node = view.get('Node', hosts.at(-1)!.nodeID)!;
+        return this.propose(leader, { Action: 'update', Node: { ...node, Spec: { ...node.Spec, Availability } } });
+      });
+    await setLast('pause');
+    await this.create(name, 2 * hosts.length);
+    await setLast('active');
+  }
+
   private declare(Spec: ServiceSpec): Promise<void> {
     const ID = newID(this.world.random);
     return this.once(`${Spec.Name} was not created`, async (leader, view) => {

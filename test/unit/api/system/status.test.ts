@@ -159,6 +159,18 @@ describe('what is up, and what needs attention', () => {
     assert.deepEqual(await agreedStatus(dashboard), ['running', 'node-down']);
   });
 
+  it('says why a task waits for its node, and why a node that flaps is avoided', async () => {
+    await start();
+    await deploy(`image: web, deploy: {mode: global, ${quickly}}`);
+    world.setNodeState('node2', 'down');
+    world.settleNow();
+    assert.match((await shoal(['service', 'ps', '--no-trunc', 's_web'])).out, /its node is down; it goes on if/);
+    assert.match((await shoal(['service', 'ls'])).out, / 1\/1 /);
+    for (const state of ['ready', 'down', 'ready', 'down', 'ready'] as const) world.setNodeState('node2', state);
+    assert.match((await shoal(['node', 'inspect', '--pretty', 'node2'])).out, /it was down 3 times in a row/);
+    assert.match((await shoal(['status'])).out, /node2 goes down again and again/);
+  });
+
   it('changes on the dashboard by time alone', async () => {
     await start();
     const dashboard = openDashboard();

@@ -98,6 +98,18 @@ describe('addresses on overlay networks', () => {
       assert.deepEqual(moved && addresses(moved), ['10.0.1.2/24']);
       assert.equal(world.store.get('Task', updated!.ID)?.Status?.State, 'orphaned');
     });
+
+    it('stay with a task that can run only on its node, while that is down', () => {
+      const Placement = { Constraints: ['node.hostname==node1'] };
+      world.create('db', 1, { TaskTemplate: { ...fixed.TaskTemplate, Placement } });
+      world.settle();
+      const [{ ID }] = world.running('db') as [Task];
+      world.setNodeState('node1', 'down');
+      world.settleNow();
+      world.setNodeState('node1', 'ready');
+      world.settle();
+      assert.equal(world.running('db')[0]?.ID, ID);
+    });
   });
 
   it('that run out leave tasks pending with a reason, until some are released', () => {

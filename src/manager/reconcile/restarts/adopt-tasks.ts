@@ -1,0 +1,86 @@
+import type { Task } from '../../../model/types.js';
+import { dataOfTask, volumeLocationID } from '../../volumes/replica-data.js';
+import { isPaused } from '../policy.js';
+import type { ServiceReconciler } from '../service-reconciler.js';
+import type { Slot } from '../slots/slot.js';
+import { isTaskEnded, isTaskRunning } from '../slots/task-state.js';
+import { isInTheFuture, parseTime } from '../time.js';
+import { mustRelocate } from './replace-tasks.js';
+import { awaitsItsNode, successorsOf } from './spare-tasks.js';
+
+/** A node that is back has this long to say which of its tasks have ended. After a reboot all have, and must not get traffic meanwhile. */
+const report_ms = 2_000;
+
+/**
+ * Decides about the spared tasks of nodes that are back. One is adopted, and its successors are removed, unless one of those has run or the task would
+ * have to go anyway. Otherwise its node is now told to stop it.
+ */
+export function adoptTasks(reconciler: ServiceReconciler): void {
+  const { plan } = reconciler;
+  for (const slot of reconciler.slots.values()) {
+    if (slot.stopping.length + slot.ended.length === 0) continue;
+    const back = [...slot.stopping, ...slot.ended].filter(
+      (task) => task.SparedAs !== undefined && (isTaskEnded(task) || slot.stopping.includes(task)),
+    );
+    if (back.length === 0) continue;
+    if (!plan.hasRoom()) return;
+    const kept = back.find((task) => mayAdopt(reconciler, slot, task));
+    for (const task of back) if (task !== kept) giveUp(reconciler, slot, task);
+    if (kept === undefined) continue;
+    const reportedAt = isTaskEnded(kept) ? 0 : endOfReports(reconciler, kept);
+    slot.awaitsAdoption = reportedAt > reconciler.now;
+    if (slot.awaitsAdoption) reconciler.wakeAt(reportedAt);
+    else adopt(reconciler, slot, kept);
+  }
+}
+
+function mayAdopt(reconciler: ServiceReconciler, slot: Slot, task: Task): boolean {
+  const { context, service, specMatch } = reconciler;
+  if (!awaitsItsNode(slot, task) || slot.live.some(isTaskRunning)) return false;
+  if (isTaskEnded(task)) return task.SparedAs === 'complete' && task.Status?.State === 'complete'; // the job's work is done
+  const keepsItsSpec = specMatch.isUpToDate(task) || (isPaused(service.UpdateStatus) && service.CanaryStatus === null);
+  if (!keepsItsSpec || mustRelocate(reconciler, task) || hasOutdatedData(reconciler, slot, task)) return false;
+  return ![...context.view.tasksOfNode(task.NodeID)].some(({ AwaitedTaskIDs }) => AwaitedTaskIDs.includes(task.ID));
+}
+
+/** Whether its local volumes were given up, or a successor may have begun with others. */
+function hasOutdatedData({ context: { view } }: ServiceReconciler, slot: Slot, task: Task): boolean {
+  const local = dataOfTask(view, task).filter(({ isLocal }) => isLocal);
+  if (local.length === 0) return false;
+  const isGivenUp = local.some(({ source, replica, index }) => {
+    const recorded = view.get('VolumeLocation', volumeLocationID(source, replica));
+    return recorded !== undefined && recorded.TaskIndex >= index && recorded.NodeID !== task.NodeID;
+  });
+  return isGivenUp || successorsOf(slot, task).some(({ NodeID }) => NodeID !== '' && NodeID !== task.NodeID);
+}
+
+function endOfReports({ nodes, now }: ServiceReconciler, { NodeID }: Task): number {
+  const returnedAt = parseTime(nodes.get(NodeID)?.Returns?.At) ?? 0;
+  return isInTheFuture(returnedAt, now) ? 0 : returnedAt + report_ms;
+}
+
+/** The time that it has to stop begins now. */
+function giveUp({ plan, now }: ServiceReconciler, slot: Slot, task: Task): void {
+  plan.changeTask(task, { SparedAs: undefined });
+  const list = isTaskEnded(task) ? slot.ended : slot.stopping;
+  list[list.indexOf(task)] = { ...task, SparedAs: undefined, UpdatedAt: new Date(now).toISOString() };
+}
+
+function adopt(reconciler: ServiceReconciler, slot: Slot, task: Task): void {
+  const { plan } = reconciler;
+  // Also those that have ended: the newest task of a slot decides whether it is filled again.
+  for (const other of successorsOf(slot, task)) {
+    if (slot.live.includes(other)) reconciler.stopTask(slot, other, 'remove');
+    else if (slot.stopping.includes(other)) plan.stopTask(other, 'remove');
+    if (!slot.ended.includes(other)) continue;
+    slot.ended.splice(slot.ended.indexOf(other), 1);
+    plan.removeTask(other);
+  }
+  const fields = { DesiredState: task.SparedAs!, SparedAs: undefined };
+  plan.changeTask(task, fields);
+  if (isTaskEnded(task)) slot.ended[slot.ended.indexOf(task)] = { ...task, ...fields };
+  else {
+    slot.stopping.splice(slot.stopping.indexOf(task), 1);
+    slot.live.push({ ...task, ...fields });
+  }
+}

@@ -1,0 +1,21 @@
+import { nodeDisplayName } from '../../model/node/node-names.js';
+import { flappingOf } from '../../model/node/probation.js';
+import type { Problem } from '../../model/status/report.js';
+import type { Node } from '../../model/types.js';
+import { newProblem } from './judgement.js';
+
+/** Of a node that is ready, and that new tasks avoid. */
+export function flappingProblems(node: Node, now_ms: number): Problem[] {
+  const flapping = flappingOf(node, now_ms);
+  if (flapping === undefined) return [];
+  return [
+    newProblem('node-flaps', node.ID, {
+      Severity: 'warning',
+      Message: `${nodeDisplayName(node)} goes down again and again`,
+      Details: flapping.text,
+      Remedy: 'Check its network, its load and its engine. If its machine stalls now and then, allow longer silences:',
+      Command: 'shoal swarm update --dispatcher-heartbeat 5s',
+      Facts: { node: nodeDisplayName(node), nodeID: node.ID, ...flapping.reasons[0]!.Facts },
+    }),
+  ];
+}
