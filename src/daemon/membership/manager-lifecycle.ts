@@ -96,6 +96,8 @@ export class ManagerLifecycle {
           credentials.credentials({ role: 'manager', nodeID: peer }),
           peerStreamOptions,
         ),
+      connectStateCopy: ({ nodeID: peer, address }) =>
+        serviceClient('StateCopy', address, credentials.credentials({ role: 'manager', nodeID: peer })),
       onUnlockKey: (key, asOf) => this.#updateUnlockKey(key, asOf),
       connectEngine: streamEngine,
       isForcedNewCluster: forceNewCluster,

@@ -13,6 +13,7 @@ async function pendingReason(member: ClusterMember): Promise<string> {
   if (member.rejection !== '') return member.rejection;
   if (!member.hasSession) return 'no manager serves this node';
   if (!member.hasJoined) return 'this manager does not count for the quorum yet';
+  if (manager?.raft.status().isBehind) return manager.diskProblem!;
   try {
     await manager?.read();
   } catch (error) {

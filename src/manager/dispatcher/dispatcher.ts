@@ -66,6 +66,7 @@ export class Dispatcher {
   private cancelLeaderlessEnd: (() => void) | undefined;
   private readonly notifications: NotificationBatcher;
   private taskMayWait = false;
+  private isBehind = false;
   private stopped = false;
   private readonly unwatch: () => void;
 
@@ -141,8 +142,12 @@ export class Dispatcher {
   /** Must be called after every change of leader or membership. */
   leadershipChanged(): void {
     if (this.stopped) return;
-    const { hasLeader, managers, lostLeaderSilence_ms = 0 } = this.options.leadership();
-    if (hasLeader) {
+    const { hasLeader, isBehind = false, managers, lostLeaderSilence_ms = 0 } = this.options.leadership();
+    this.isBehind = isBehind;
+    if (isBehind) {
+      this.cancelLeaderlessEnd?.();
+      this.endLeaderlessSessions('the disk of this manager is full');
+    } else if (hasLeader) {
       this.cancelLeaderlessEnd?.();
       this.cancelLeaderlessEnd = undefined;
       if (this.hasEndedSessions) this.failureDetector.resume();
@@ -160,12 +165,12 @@ export class Dispatcher {
   }
 
   /** No leader was elected in time. Other managers may have one. */
-  private endLeaderlessSessions(): void {
+  private endLeaderlessSessions(why = 'this manager knows of no leader'): void {
     this.cancelLeaderlessEnd = undefined;
     this.hadLeader = false;
     this.hasEndedSessions = true;
     this.statusReports.clear();
-    this.endAllSessions(new ShoalError('no-leader', 'this manager knows of no leader'));
+    this.endAllSessions(new ShoalError('no-leader', why));
   }
 
   /** Ends every session. The nodes connect to other managers. */
@@ -195,6 +200,7 @@ export class Dispatcher {
 
   private checkServing(): void {
     if (this.stopped) throw new ShoalError('unavailable', 'this manager is stopping');
+    if (this.isBehind) throw new ShoalError('no-leader', 'the disk of this manager is full');
     if (!this.options.leadership().hasLeader) throw new ShoalError('no-leader', 'this manager knows of no leader');
   }
 
@@ -329,7 +335,8 @@ export class Dispatcher {
       }
     }
     sent += this.assignments.publish();
-    this.drains.publishProgress(this.sessions(), store.index, this.taskMayWait);
+    // An index that stands still would hold back every task that is to stop; a silent manager soon no longer counts.
+    if (!this.isBehind) this.drains.publishProgress(this.sessions(), store.index, this.taskMayWait);
     this.taskMayWait = false;
     return sent;
   }

@@ -2,7 +2,14 @@ import type { Duplex } from 'node:stream';
 import { type RPCServices, type ServiceName, serviceDefinition } from '../../model/encoding/rpc.js';
 import { messageOf, ShoalError } from '../../model/errors.js';
 import { type Runtime, runtimeOf } from '../../model/runtime.js';
-import type { Actor, IssuedCertificate, ManagerPeersClient, Node, TransactionInit } from '../../model/types.js';
+import type {
+  Actor,
+  IssuedCertificate,
+  ManagerPeersClient,
+  Node,
+  StateCopyClient,
+  TransactionInit,
+} from '../../model/types.js';
 import type { RaftNode, StateMachine } from '../../raft/node.js';
 import type { ClientIdentity } from '../../security/certificates/external-ca.js';
 import { callOnce } from '../../security/grpc-calls.js';
@@ -26,6 +33,7 @@ import { checkRoleChange } from '../membership/role-change-checks.js';
 import { membershipHandlers } from '../membership/rpc-handlers.js';
 import { waitForRaftStatus } from '../membership/wait-for-raft-status.js';
 import { RaftStore } from '../replicated-store/raft-store.js';
+import { StateCopy, stateCopyHandlers } from '../replicated-store/state-copy.js';
 import { LoadMonitor } from '../usage/load-monitor.js';
 import { type NodeLoadSource, type NodeUsageSource, openNodeUsage } from '../usage/node-usage-client.js';
 import { UsageMonitor, type UsageWatcher } from '../usage/usage-monitor.js';
@@ -65,6 +73,8 @@ export interface ManagerOptions extends Runtime {
   /** What this manager authenticates with at an external CA. */
   clientCertificate: () => ClientIdentity;
   connectPeer: (manager: ManagerAddress) => ManagerPeersClient;
+  /** Without it, reads fail while a full disk keeps this manager behind the others. */
+  connectStateCopy?: (manager: ManagerAddress) => StateCopyClient;
   /** It becomes the only manager of a cluster that lost its others: no manager is added before `demoteLostManagers`. */
   isForcedNewCluster: boolean;
   /** The key that managers are locked with ('': none), as of this version of the cluster object. */
@@ -110,6 +120,7 @@ export class ManagerRuntime {
   #dispatcher: Dispatcher | undefined;
   readonly #cleanups: (() => void | Promise<void>)[] = [];
   #usage: UsageMonitor | undefined;
+  #stateCopy: StateCopy | undefined;
 
   private constructor(options: ManagerOptions, store: Store, { node, close, supportsLevel }: OpenedRaft) {
     this.#options = options;
@@ -155,6 +166,8 @@ export class ManagerRuntime {
     );
     const ofMembership = runtimeOf(this.#options, 'membership');
     this.#serve('Membership', membershipHandlers({ raft, store, dialer, identityOf, ...ofMembership }));
+
+    this.#serve('StateCopy', stateCopyHandlers(raft, this.#store));
 
     const { clock } = this.#options;
     const images = new ImageDirectory({
@@ -275,8 +288,21 @@ export class ManagerRuntime {
     return this.#replicated.propose(transaction);
   }
 
-  read(): Promise<View> {
-    return this.#replicated.read();
+  async read(): Promise<View> {
+    try {
+      const view = await this.#replicated.read();
+      this.#stateCopy = undefined;
+      return view;
+    } catch (error) {
+      const { connectStateCopy } = this.#options;
+      if (connectStateCopy === undefined || !this.raft.status().isBehind) throw error;
+      this.#stateCopy ??= new StateCopy(this.raft, connectStateCopy);
+      return this.#stateCopy.read();
+    }
+  }
+
+  get diskProblem(): string | undefined {
+    return this.raft.status().diskProblem;
   }
 
   /** This manager's store, which may be behind the leader's. */

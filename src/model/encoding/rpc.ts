@@ -53,6 +53,11 @@ export interface RPCServices {
     handlers: model.NodeUsageHandlers;
     definition: model.NodeUsageDefinition;
   };
+  StateCopy: {
+    client: model.StateCopyClient;
+    handlers: model.StateCopyHandlers;
+    definition: model.StateCopyDefinition;
+  };
   Tunnel: {
     client: model.TunnelClient;
     handlers: model.TunnelHandlers;

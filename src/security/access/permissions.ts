@@ -31,6 +31,7 @@ const allowedRoles: ReadonlyMap<string, readonly CallerRole[]> = new Map([
   ['/shoal.NodeUsage/ReadLoad', managers],
   ['/shoal.Raft/Messages', managers],
   ['/shoal.Raft/Stream', managers],
+  ['/shoal.StateCopy/Read', managers],
   ['/shoal.Tunnel/Connect', managers],
 ]);
 

@@ -10,6 +10,8 @@ export interface ManagerAddress {
 /** The state of Raft as far as sessions depend on it. */
 export interface Leadership {
   hasLeader: boolean;
+  /** A full disk keeps this manager from following the log. It counts as having no leader. */
+  isBehind?: boolean;
   leads: boolean;
   managers: readonly ManagerAddress[];
   /** On the leader: milliseconds since the last message of each other manager, by node id. */

@@ -33,6 +33,14 @@ describe('an access token', () => {
   const callWith = (token: string, method: string, path: string, body?: unknown): Promise<Answer> =>
     api.call(method, path, body, { Authorization: `Bearer ${token}` });
 
+  it('is refused after its removal by a manager whose full disk keeps that from it', async () => {
+    const token = await create({});
+    const outdated = Store.copyOf(api.backend.view);
+    assert.equal((await api.call('DELETE', '/shoal/tokens/ci')).status, 204);
+    Object.defineProperties(api.backend.manager(), { view: { value: outdated }, diskProblem: { value: 'full' } });
+    assert.equal((await callWith(token, 'GET', '/services')).status, 401);
+  });
+
   it('is shown once, and kept as a hash', async () => {
     const token = await create({ Description: 'deploys' });
     assert.match(token, /^SHLTKN-1-[0-9a-z]{25}-[0-9a-z]{50}$/);
