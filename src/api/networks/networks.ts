@@ -18,6 +18,7 @@ import { networkLabel } from '../../worker/networks/network-labels.js';
 import { wholeView } from '../access/visible-view.js';
 import type { ManagerBackend } from '../backend.js';
 import { getJSON } from '../engine/engine-request.js';
+import { EngineSilence, lookup_ms_max, patience_ms } from '../engine/engine-watch.js';
 import { engineRequestTarget, proxyRequest } from '../engine/proxy.js';
 import { changeFilter } from '../engine/query-filters.js';
 import { type Filters, parseFilters } from '../http/filters.js';
@@ -161,12 +162,9 @@ async function list(api: Api, context: RequestContext): Promise<void> {
   if (manager !== undefined && context.caller.stack !== '') {
     return sendJSON(context, 200, await listClusterNetworks(manager, filters, context));
   }
-  const { local: own } = api.engines;
-  let target = await engineRequestTarget(context, own.version);
-  // To the engine, a network of the cluster has another ID, driver and scope.
-  for (const name of manager === undefined ? ['id', 'driver', 'scope'] : [])
-    target = await changeFilter(target, name, () => []);
-  const { response, body } = await getJSON(own.keepAlive, target);
+  const listed = await listEngineNetworks(api, context, manager !== undefined);
+  if (listed === undefined) return sendJSON(context, 200, await listClusterNetworks(manager!, filters, context));
+  const { response, body } = listed;
   if (response.statusCode !== 200 || !Array.isArray(body)) {
     return sendJSON(context, response.statusCode ?? 502, body);
   }
@@ -176,6 +174,24 @@ async function list(api: Api, context: RequestContext): Promise<void> {
     (network) => clusterNetworkID(network) === undefined && network.Scope !== 'swarm',
   );
   sendJSON(context, 200, [...local, ...(await listClusterNetworks(manager, filters, context))]);
+}
+
+/** The engine's answer. On a manager, which has an answer without it, undefined if it hangs: the response gets a warning. */
+async function listEngineNetworks(api: Api, context: RequestContext, isManager: boolean) {
+  const { version, keepAlive, watch } = api.engines.local;
+  const ask = async () => {
+    let target = await engineRequestTarget(context, version);
+    // To the engine, a network of the cluster has another ID, driver and scope.
+    for (const name of isManager ? [] : ['id', 'driver', 'scope']) target = await changeFilter(target, name, () => []);
+    return getJSON(keepAlive, target, lookup_ms_max);
+  };
+  try {
+    return await watch.waitFor(ask(), isManager ? patience_ms.partial : patience_ms.usual);
+  } catch (thrown) {
+    if (!isManager || !(thrown instanceof EngineSilence)) throw thrown;
+    context.response.setHeader('Warning', `199 - "local networks are missing: ${thrown.message}"`);
+    return undefined;
+  }
 }
 
 /** The engine's networks, with those of the cluster in place of their bridges. */
@@ -257,9 +273,9 @@ async function inspectLocal(api: Api, context: RequestContext): Promise<void> {
  */
 async function localFieldsOf(api: Api, network: Network): Promise<object | undefined> {
   try {
-    const { keepAlive: kept } = api.engines.local;
+    const { keepAlive: kept, watch } = api.engines.local;
     const filters = encodeURIComponent(JSON.stringify({ label: [`${networkLabel}=${network.ID}`] }));
-    const { body } = await getJSON(kept, `/networks?filters=${filters}`);
+    const { body } = await watch.waitFor(getJSON(kept, `/networks?filters=${filters}`), patience_ms.partial);
     const ids = (Array.isArray(body) ? (body as EngineNetwork[]) : []).map(({ Id }) => Id);
     const bridges = ids.filter((id) => typeof id === 'string'); // one a segment
     const answers = await Promise.all(bridges.map((id) => getJSON(kept, `/networks/${encodeURIComponent(id)}`)));

@@ -61,6 +61,14 @@ describe('a call', () => {
       }
     });
 
+    it('of /networks lists those of the cluster after 4 s, with a warning', async () => {
+      await api.call('POST', '/networks/create', { Name: 'back', Driver: 'overlay' });
+      const { status, body, headers } = await (await callFor(4_000, 'GET', '/networks')).answer;
+      assert.equal(status, 200);
+      assert.ok(body.some(({ Name }: { Name: string }) => Name === 'back'));
+      assert.match(headers.warning ?? '', /local networks are missing: the Docker Engine/);
+    });
+
     it('whose answer has begun is not cut', async () => {
       const { answer } = await callFor(0, 'GET', '/containers/a/logs');
       held[0]!.writeHead(200, { 'Content-Type': 'application/json' }).write('[1,');
