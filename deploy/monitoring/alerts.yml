@@ -28,6 +28,11 @@ groups:
         for: 2m
         labels: {severity: critical}
         annotations: {summary: "The Docker Engine of {{ $labels.instance }} does not answer"}
+      - alert: ShoalDiskLow
+        expr: max by (node) (shoal_problems{code="node-disk-low"})
+        for: 2m
+        labels: {severity: warning}
+        annotations: {summary: "A disk of {{ $labels.node }} is full, or nearly"}
       - alert: ShoalManagerDiskFull
         expr: max by (instance) (shoal_problems{code="manager-disk-full"})
         labels: {severity: critical}
@@ -90,7 +95,7 @@ groups:
         annotations: {summary: "Nodes have run different versions of Shoal for a day"}
       - alert: ShoalNeedsAttention  # whatever has no rule above, such as service-failed
         expr: >-
-          max by (code, service, node) (shoal_problems{code!~"no-leader|managers-unreachable|node-down|manager-disk-full|replicas-missing|tasks-waiting|tasks-failing|run-failed|update-paused|canaries-failed|.*-certificate-ends|backup-failed|backup-old|mixed-versions"})
+          max by (code, service, node) (shoal_problems{code!~"no-leader|managers-unreachable|node-down|node-disk-low|manager-disk-full|replicas-missing|tasks-waiting|tasks-failing|run-failed|update-paused|canaries-failed|.*-certificate-ends|backup-failed|backup-old|mixed-versions"})
         for: 10m
         labels: {severity: warning}
         annotations: {summary: "{{ $labels.code }} {{ $labels.service }}{{ $labels.node }}: see shoal status"}

@@ -1,5 +1,6 @@
 import { type DaemonOptions, defaultGroup, defaultDaemonOptions as defaults } from '../daemon/options.js';
 import type { BackupSettings } from '../daemon/scheduled-backups.js';
+import { parseDiskReserve } from '../model/node/disks.js';
 import { parseGenericResources } from '../model/node/generic-resources.js';
 import { allowPrivilegedLabel } from '../model/service/container-options/node-requirements.js';
 import type { CommandSpec } from './base/command-line/command.js';
@@ -96,6 +97,13 @@ const imageRetentionFlag = valueFlag(
   atLeast('1s'),
   { defaultText: '1h' },
 );
+const diskReserveFlag = valueFlag(
+  'min-free-disk',
+  'size',
+  'Take no new tasks with less than this free on the disk of the engine ("2g", "10%"; 0: no limit)',
+  parseDiskReserve,
+  { defaultText: '512m, or 5% if that is less' },
+);
 const eventStoreFlag = textFlag('event-store', 'Redis in which all managers store cluster events (redis://HOST:PORT)', {
   aliases: ['history'],
 });
@@ -172,6 +180,7 @@ export const daemonFlags = [
   genericFlag,
   eventStoreFlag,
   imageRetentionFlag,
+  diskReserveFlag,
   backupDirFlag,
   backupPassphraseFlag,
   backupIntervalFlag,
@@ -211,6 +220,7 @@ export const daemon: CommandSpec = {
       },
       genericResources: parseGenericResources(values.get(genericFlag) ?? []),
       imageRetention_ms: values.get(imageRetentionFlag) ?? defaults.imageRetention_ms,
+      diskReserve: values.get(diskReserveFlag) ?? defaults.diskReserve,
       eventStoreURL: values.get(eventStoreFlag) ?? defaults.eventStoreURL,
       backups,
       logLevel: values.get(levelFlag) ?? defaults.logLevel,

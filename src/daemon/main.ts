@@ -1,3 +1,4 @@
+import { statfs } from 'node:fs/promises';
 import { hostname } from 'node:os';
 import { join, resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -150,6 +151,7 @@ export async function runDaemon(given: Partial<DaemonOptions>): Promise<void> {
           directory: join(resolve(options.stateDirectory), 'images'),
           retention_ms: options.imageRetention_ms,
         },
+        disks: { reserve: options.diskReserve, stateDirectory: resolve(options.stateDirectory), statfs },
         hostname: options.hostname || hostname(),
         labels: options.labels,
         genericResources: options.genericResources,

@@ -1,3 +1,4 @@
+import { type DiskReserve, defaultDiskReserve } from '../model/node/disks.js';
 import type { GenericResource } from '../model/types.js';
 import type { BackupSettings } from './scheduled-backups.js';
 
@@ -35,6 +36,8 @@ export interface DaemonOptions {
   genericResources: readonly GenericResource[];
   /** How long images are kept that the cluster brought, and nothing needs any longer. */
   imageRetention_ms: number;
+  /** With less free on its engine's disk, the node gets no new tasks. */
+  diskReserve: DiskReserve;
   /** Redis (redis:// or rediss://) that keeps the cluster's events for all managers; '' keeps them in memory. */
   eventStoreURL: string;
   /** Undefined: no backups by itself. */
@@ -66,6 +69,7 @@ export const defaultDaemonOptions: DaemonOptions = {
   labels: {},
   genericResources: [],
   imageRetention_ms: 3_600_000,
+  diskReserve: defaultDiskReserve,
   eventStoreURL: '',
   backups: undefined,
   logLevel: 'info',

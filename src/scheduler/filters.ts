@@ -2,6 +2,7 @@ import { requiredLevelOfSpec } from '../model/encoding/field-levels.js';
 import { levelOf, oldestLevel, supportedLevelOf, versionOfLevel } from '../model/feature-level.js';
 import { canEncrypt } from '../model/network/encrypted-networks.js';
 import { parseConstraints, satisfies } from '../model/node/constraints.js';
+import { isLowOnDisk } from '../model/node/disks.js';
 import { isPlatform } from '../model/node/platforms.js';
 import { reason } from '../model/reasons/reasons.js';
 import {
@@ -47,6 +48,7 @@ export function placementFilters(
   // In Docker's order: a node is counted for the first filter that it fails.
   return [
     ready,
+    diskSpace,
     resources(spec),
     featureLevel(requiredLevel(spec, perNodeNetworks)),
     engineVersion(spec),
@@ -85,6 +87,13 @@ const ready: PlacementFilter = {
   passes: (candidate) => candidate.isSchedulable,
   text: (nodes) => (nodes === 1 ? '1 node not available for new tasks' : `${nodes} nodes not available for new tasks`),
   reasons: (nodes) => [reason('node-unavailable', {}, nodes)],
+};
+
+const diskSpace: PlacementFilter = {
+  isStatic: true,
+  passes: ({ node }) => !isLowOnDisk(node),
+  text: (nodes) => `insufficient disk space on ${nodesOf(nodes)}`,
+  reasons: (nodes) => [reason('disk-space', {}, nodes)],
 };
 
 function resources(spec: TaskSpec): PlacementFilter | undefined {

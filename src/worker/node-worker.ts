@@ -32,6 +32,7 @@ import type { KernelNetworks } from '../network/kernel/kernel-networks.js';
 import type { PeerWatch } from '../network/reachability/peer-watch.js';
 import type { NodeRole } from '../security/identity.js';
 import type { NodeSockets } from './container/docker-socket.js';
+import { DiskWatch, type NodeDisks } from './disk-watch.js';
 import type { Engine } from './engine/engine.js';
 import type { NodeImages } from './images/node-images.js';
 import type { HostNetwork } from './networks/host-network.js';
@@ -98,6 +99,8 @@ export interface NodeWorkerOptions extends Runtime, Pick<SessionOptions, 'raftSi
   publicPorts?: string;
   /** What containers get that mount Docker's socket. Undefined: what they name. */
   sockets?: NodeSockets | undefined;
+  /** Undefined: they are not watched. */
+  disks?: NodeDisks | undefined;
   /** See AgentOptions. */
   tmpfsDirectory: string | undefined;
   /** TLS info of the node's current certificate and roots. */
@@ -118,6 +121,7 @@ export class NodeWorker {
   readonly #dataPlaneSync: DataPlaneSync;
   readonly #networks: NodeNetworks;
   readonly #volumes: NodeVolumes;
+  readonly #disks: DiskWatch | undefined;
   #cancelEngineReport: () => void = () => {};
   readonly #stopWatching: () => void;
   #hasConnected = false;
@@ -144,6 +148,9 @@ export class NodeWorker {
       onChange: () => this.#reportVolumes(),
       ...runtimeOf(options, 'volumes'),
     });
+    const engineDirectory = () => this.#agent.engineDirectory;
+    const watching = { engineDirectory, onChange: () => this.#reportNode(), ...runtimeOf(options, 'disks') };
+    this.#disks = options.disks && new DiskWatch({ ...options.disks, ...watching });
     this.#agent = startAgent({
       engine: options.engine,
       node: {
@@ -154,7 +161,10 @@ export class NodeWorker {
         publicPorts: options.publicPorts ?? '',
       },
       ...runtimeOf(options, 'agent'),
-      report: (reports) => this.#session.report(reports),
+      report: (reports) => {
+        for (const { status } of reports) this.#disks?.recordStatus(status);
+        this.#session.report(reports);
+      },
       tmpfsDirectory: options.tmpfsDirectory,
       networks: this.#networks,
       images: options.images,
@@ -263,7 +273,7 @@ export class NodeWorker {
 
   #reportNode(): void {
     this.#describe().then(
-      (description) => this.#session.reportNode(description, this.#unavailability),
+      (description) => this.#session.reportNode(description, this.#unavailability, this.#disks?.shortages),
       (error) => this.#options.log.warn('could not report the description of the node', { reason: messageOf(error) }),
     );
   }
@@ -274,6 +284,7 @@ export class NodeWorker {
 
   async #describe(): Promise<NodeDescription> {
     const description = await this.#agent.description();
+    await this.#disks?.refresh();
     const { Engine, Resources } = description;
     const { genericResources: own, encryption } = this.#options;
     const kinds = new Set(own.map(resourceKind));
@@ -301,6 +312,7 @@ export class NodeWorker {
       ClusterAddr: clusterAddress,
       DataPathAddr: dataPathAddress,
       EngineError: this.#unavailability,
+      Disks: this.#disks?.shortages ?? [],
     };
   }
 
@@ -357,6 +369,7 @@ export class NodeWorker {
     }
     this.#stopWatching();
     this.#volumes.stop();
+    this.#disks?.stop();
     this.#options.hostNetwork?.close();
     if (how.isRestart) await this.#session.leaveOwnManager();
     this.#agent.flushReports(); // a node that leaves has waited for its tasks to end: their final states must still be sent

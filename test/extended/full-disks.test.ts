@@ -65,6 +65,7 @@ describe('one of three managers with a full disk', function () {
         return status === 503 ? 'no leader' : undefined;
       });
       await converged(other, role, 1);
+      await untilProblem(other, 'node-disk-low');
 
       await full.exec(['rm', `${stateOf(full)}/filler`]);
       await untilCreated(full);

@@ -12,6 +12,7 @@ import { type Clock, systemClock } from '../../src/model/async/clock.js';
 import { complete } from '../../src/model/encoding/codec.js';
 import { ShoalError } from '../../src/model/errors.js';
 import { systemRandom } from '../../src/model/random.js';
+import type { NodeDisks } from '../../src/worker/disk-watch.js';
 import { freePort } from './net.js';
 import type { RaftGroup } from './raft/raft-group.js';
 import { SimulatedEngine } from './worker/simulated-engine.js';
@@ -66,6 +67,8 @@ export class Daemons {
 
   /** Of the daemons that are started from now on. */
   clock: Clock = systemClock;
+  /** Undefined: their disks are not watched. */
+  statfs: NodeDisks['statfs'] | undefined;
   /** Called when a daemon takes part in its group, before it knows that it does. */
   raftOpened: (place: RaftMemberOptions) => void = () => {};
 
@@ -123,6 +126,7 @@ export class Daemons {
           hostname: options.listenAddress,
           labels: options.labels,
           genericResources: options.genericResources,
+          disks: this.statfs && { ...options, reserve: options.diskReserve, statfs: this.statfs },
           publishAddress: '127.0.0.1',
           apiPorts: [],
           kernelTools: undefined,

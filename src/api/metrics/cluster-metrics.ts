@@ -6,6 +6,7 @@ import { featureLevelOf, shoalVersionOf } from '../../model/feature-level.js';
 import { contains, familyOf, lastAddress, looksLikeIPv6 } from '../../model/network/ip.js';
 import { isPerNode } from '../../model/network/per-node-networks.js';
 import { subnetsOf } from '../../model/network/subnets.js';
+import { isLowOnDisk } from '../../model/node/disks.js';
 import { nodeDisplayName } from '../../model/node/node-names.js';
 import { isJob } from '../../model/service/service-mode.js';
 import { isFinal, taskStates } from '../../model/task/task-states.js';
@@ -92,6 +93,7 @@ function addNodes(scrape: Scrape, view: View, now_ms: number): void {
     const labels = { node_id: node.ID, node: nodeDisplayName(node) };
     const engine_version = node.Description?.Engine?.EngineVersion ?? '';
     scrape.add('shoal_node_info', 1, { ...labels, version: shoalVersionOf(node), engine_version });
+    scrape.add('shoal_node_disk_low', Number(isLowOnDisk(node)), labels);
     const end_ms = Date.parse(node.CertificateExpiry);
     if (!Number.isNaN(end_ms)) addRemaining(scrape, 'node', end_ms - now_ms, labels);
   }

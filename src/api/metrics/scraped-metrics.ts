@@ -65,6 +65,10 @@ const coreMetrics = {
     'version',
     'engine_version',
   ]),
+  shoal_node_disk_low: gauge("Whether a node gets no new tasks because its engine's disk is full, or nearly", [
+    'node_id',
+    'node',
+  ]),
   shoal_node_certificate_remaining_days: {
     ...gauge("Days until a node's certificate ends", ['node_id', 'node']),
     combine: 'minimum',

@@ -4,6 +4,7 @@ import type { TaskStatus } from '../../model/types.js';
 /** The values of a metric's label, which are older than the codes. */
 const labels: { readonly [Code in ReasonCode]?: string } = {
   'node-unavailable': 'no available node',
+  'disk-space': 'disk',
   resources: 'resources',
   'shoal-version': 'version',
   'engine-version': 'version',

@@ -63,7 +63,7 @@ export interface WorkerMembership extends Pick<NodeWorkerOptions, 'raftSilence_m
 export interface WorkerDependencies
   extends Runtime,
     Pick<NodeUsageOptions, 'usageFromEngine'>,
-    Pick<NodeWorkerOptions, 'sockets'> {
+    Pick<NodeWorkerOptions, 'sockets' | 'disks'> {
   engine: Engine;
   /** The engine's images, and a directory for those on their way. Undefined: images come from registries only. */
   images?: Pick<NodeImagesOptions, 'store' | 'directory' | 'retention_ms'> | undefined;
@@ -210,6 +210,7 @@ export function startLocalWorker(
     publishAddress,
     publicPorts: publicPortRange(systemTools.sysctl('net/ipv4/ip_local_port_range')),
     sockets: parts.sockets,
+    disks: parts.disks,
     tmpfsDirectory: createTmpfsDirectory(state.nodeID, tmpfsLocations(process.env), log),
     tlsInfo: () => credentials.tlsInfo,
     onTLSChange: (call) => credentials.onSwap(call),

@@ -1,5 +1,5 @@
 import type { JSX } from 'preact';
-import type { ServiceRow } from '../../api/dashboard/live-data.js';
+import type { NodeRow, ServiceRow } from '../../api/dashboard/live-data.js';
 
 /** What a state means for somebody who looks for problems. Each has a shape of its own, for those who do not tell colours apart. */
 export type Tone = 'good' | 'busy' | 'warning' | 'bad' | 'idle';
@@ -52,8 +52,13 @@ export function TaskStatus({ state, title }: { state: string; title?: string }) 
   );
 }
 
-export function NodeStatus({ state, availability }: { state: string; availability: string }) {
+export function NodeStatus({
+  state,
+  availability,
+  isLowOnDisk,
+}: Pick<NodeRow, 'state' | 'availability' | 'isLowOnDisk'>) {
   if (state !== 'ready') return <Status tone="bad">{state}</Status>;
+  if (isLowOnDisk && availability === 'active') return <Status tone="warning">low on disk</Status>;
   if (availability === 'active') return <Status tone="good">ready</Status>;
   return <Status tone="idle">{availability === 'drain' ? 'drained' : 'paused'}</Status>;
 }

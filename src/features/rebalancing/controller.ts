@@ -4,6 +4,7 @@ import { createReconcileContext } from '../../manager/reconcile/create-context.j
 import { isBeingMoved } from '../../manager/reconcile/placement/rebalancing.js';
 import { earliestOf } from '../../manager/reconcile/plan/plan.js';
 import { isEnabled } from '../../model/feature-level.js';
+import { isLowOnDisk } from '../../model/node/disks.js';
 import { probationEnd } from '../../model/node/probation.js';
 import type { Random } from '../../model/random.js';
 import { isDesiredUp } from '../../model/task/task-states.js';
@@ -104,7 +105,12 @@ function isOn(cluster: Cluster | undefined): boolean {
 
 /** Whether a node may have become able to take tasks. Looking for moves reads every task, which must not delay the successors of a lost node's. */
 function changesRoom(before: Node | undefined, after: Node | undefined): boolean {
-  const roomOf = (node: Node | undefined) => [node?.Status?.State, node?.Spec, node?.Description?.Resources];
+  const roomOf = (node: Node | undefined) => [
+    node?.Status?.State,
+    node?.Spec,
+    node?.Description?.Resources,
+    node && isLowOnDisk(node),
+  ];
   const takesTasks = after?.Status?.State === 'ready' && after.Spec?.Availability === 'active';
   return takesTasks && !isDeepStrictEqual(roomOf(before), roomOf(after));
 }

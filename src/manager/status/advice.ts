@@ -13,6 +13,8 @@ const versionAdvice = 'Nodes run versions that are too old for what the service 
 export const adviceByCode: Readonly<Partial<Record<ReasonCode, string>>> = {
   'node-unavailable': 'Nodes are drained, paused or down. Activate one, or start it again.',
   'node-awaited': 'It goes on if it still runs when the node is back. If the node is lost for good, remove it.',
+  'disk-space': 'The disks of nodes are full, or nearly. Make room there: they take tasks again by themselves.',
+  'no-space': 'Its node had no room for it. Make room there, or add a node.',
   resources:
     'Each task reserves more CPU or memory than a node has left. Reserve less, remove other tasks, or add a node.',
   'shoal-version': versionAdvice,
@@ -49,7 +51,8 @@ const adviceByExitCode: Readonly<Record<number, string>> = {
 
 function adviceByReason({ Status }: Task): string {
   // The node with its data may be fine, and its volume not.
-  const code = hasReason(Status, 'volume-missing') ? 'volume-missing' : reasonCodeOf(Status);
+  const causes = ['volume-missing', 'no-space', 'disk-space'] as const;
+  const code = causes.find((one) => hasReason(Status, one)) ?? reasonCodeOf(Status);
   return (code && adviceByCode[code]) ?? '';
 }
 

@@ -1,4 +1,5 @@
 import { shoalVersionOf } from '../../model/feature-level.js';
+import { isLowOnDisk } from '../../model/node/disks.js';
 import { nodeDisplayName } from '../../model/node/node-names.js';
 import { hasReason, reasonCodeOf } from '../../model/reasons/reasons.js';
 import type { Problem } from '../../model/status/report.js';
@@ -29,6 +30,7 @@ export function findClusterProblems(view: View, facts: ManagerFacts, now_ms: num
     managerProblem(view, facts),
     ownDiskProblem(facts),
     ...nodes.map((node) => downProblem(node) ?? certificateProblem(node, now_ms)),
+    ...nodes.map(diskProblem),
     rootProblem(facts, now_ms),
     ...backupProblems(facts, now_ms),
     versionProblem(nodes),
@@ -104,6 +106,21 @@ function downProblem(node: Node): Problem | undefined {
       ? 'Its Docker Engine does not work: see its state on the node.'
       : 'See whether the machine runs and is connected, and the state of its daemon.',
     Command: `systemctl status ${isEngine ? 'docker' : 'shoal'}`,
+    Facts: factsOfNode(node),
+  });
+}
+
+function diskProblem(node: Node): Problem | undefined {
+  if (!hasReason(node.Status, 'disk-low', 'state-disk-low')) return undefined;
+  const isEngine = isLowOnDisk(node);
+  return newProblem('node-disk-low', node.ID, {
+    Severity: 'warning',
+    Message: `${nodeDisplayName(node)} is low on disk${isEngine ? ', and gets no new tasks' : ''}`,
+    Details: node.Status!.Message,
+    Remedy: isEngine
+      ? 'Make room there: it takes tasks again by itself. The limit is --min-free-disk of its daemon.'
+      : 'Make room there, but remove nothing in the state directory. A manager with a full disk refuses changes.',
+    Command: isEngine ? 'docker system df' : 'df -h',
     Facts: factsOfNode(node),
   });
 }

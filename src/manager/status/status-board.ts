@@ -1,3 +1,5 @@
+import { isSchedulable } from '../../model/node/availability.js';
+import { isLowOnDisk } from '../../model/node/disks.js';
 import { abbreviatedList } from '../../model/node/node-names.js';
 import { reasonCodeOf } from '../../model/reasons/reasons.js';
 import { stackLabel } from '../../model/service/stack-label.js';
@@ -57,9 +59,7 @@ export class StatusBoard {
     return {
       Summary: {
         Nodes: nodes.length,
-        NodesActive: nodes.filter(
-          ({ Spec, Status }) => Status?.State === 'ready' && (Spec?.Availability || 'active') === 'active',
-        ).length,
+        NodesActive: nodes.filter((node) => isSchedulable(node) && !isLowOnDisk(node)).length,
         Services: services.length,
         ServicesUp: judgements.filter(({ health }) => health.IsUp).length,
         TasksRunning: judgements.reduce((sum, { runningTasks }) => sum + runningTasks, 0),

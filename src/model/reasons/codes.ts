@@ -11,6 +11,8 @@ export interface ReasonFacts {
   'no-node': never;
   /** The nodes are down, drained or paused. */
   'node-unavailable': never;
+  /** The disks of their engines are full, or nearly. */
+  'disk-space': never;
   /** They have less left than the task reserves. */
   resources: 'nanoCPUs' | 'memoryBytes';
   /** They need this version of Shoal. */
@@ -86,6 +88,8 @@ export interface ReasonFacts {
   'create-failed': never;
   /** It could not be started, for another reason. */
   'start-failed': never;
+  /** After another reason: the engine had no space left for it. */
+  'no-space': never;
   /** A post-start hook has failed. */
   'hook-failed': never;
   /** Its health check has failed. */
@@ -133,6 +137,13 @@ export interface ReasonFacts {
 
   /** It has come back so many times in a row. Until then it gets only tasks that no other node can take. */
   'node-flaps': 'returns' | 'until';
+
+  // Nodes that are ready
+
+  /** It gets no new tasks: the disk of its engine lacks `space` or `inodes`, or `writes` have failed. */
+  'disk-low': 'directory' | 'lacks';
+  /** The same of its state directory. It still gets tasks. */
+  'state-disk-low': 'directory' | 'lacks';
 
   // Refused requests
 

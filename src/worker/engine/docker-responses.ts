@@ -42,6 +42,7 @@ export function parseEngineInfo(answer: unknown): EngineInfo {
     plugins: Object.fromEntries(Object.entries(info.Plugins ?? {}).map(([kind, names]) => [kind, names ?? []])),
     containerRoot: security.has('name=userns') ? remappedRoot(info.DockerRootDir ?? '') : { uid: 0, gid: 0 },
     labelsFiles: security.has('name=selinux'),
+    ...(info.DockerRootDir && { dataDirectory: info.DockerRootDir }),
     ...(info.FirewallBackend?.Driver?.startsWith('nftables') && { filtersByNftables: true }),
   };
 }

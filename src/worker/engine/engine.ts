@@ -110,6 +110,8 @@ export interface EngineInfo {
   containerRoot: { uid: number; gid: number };
   /** Whether SELinux denies containers access to files without their label (--selinux-enabled). */
   labelsFiles: boolean;
+  /** Where it keeps images, containers and volumes (--data-root). */
+  dataDirectory?: string;
   /** With --firewall-backend=nftables, whose rules Shoal's cannot overrule. */
   filtersByNftables?: boolean;
 }

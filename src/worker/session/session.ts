@@ -9,6 +9,7 @@ import type { Runtime } from '../../model/runtime.js';
 import type {
   Assignments,
   AttachNetworkRequestInit,
+  DiskShortage,
   DispatcherClient,
   HelloInit,
   Managers,
@@ -140,10 +141,10 @@ export class ManagerSession {
     return Task;
   }
 
-  /** Sends a changed description or engine error. */
-  reportNode(Description: NodeDescriptionInit, EngineError: string): void {
-    this.current?.reportNode({ Description, EngineError });
-    this.preferredAttempt?.reportNode({ Description, EngineError });
+  /** Sends a changed description, engine error or state of the disks. */
+  reportNode(Description: NodeDescriptionInit, EngineError: string, Disks: DiskShortage[] = []): void {
+    this.current?.reportNode({ Description, EngineError, Disks });
+    this.preferredAttempt?.reportNode({ Description, EngineError, Disks });
   }
 
   /** Dropped while disconnected. */

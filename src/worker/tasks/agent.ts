@@ -40,6 +40,8 @@ export interface Agent {
   description(): Promise<NodeDescription>;
   /** Why the engine is unavailable, for NodeReport; '' while it is available. */
   engineError(): string;
+  /** See EngineInfo; undefined before the engine was reached. */
+  readonly engineDirectory: string | undefined;
   /** Calls back when `engineError` or the description changes. Returns the unsubscribe function. */
   onEngineChange(call: () => void): () => void;
   /** How many tasks are assigned, and of how many it is known whether and how their containers run; undefined before the first assignment. */
@@ -196,6 +198,10 @@ class NodeAgent implements Agent {
 
   engineError(): string {
     return this.monitor.error;
+  }
+
+  get engineDirectory(): string | undefined {
+    return this.info?.dataDirectory;
   }
 
   onEngineChange(call: () => void): () => void {

@@ -1,6 +1,6 @@
 import { complete } from '../../model/encoding/codec.js';
-import type { Explanation } from '../../model/reasons/reasons.js';
-import type { Task, TaskStatus } from '../../model/types.js';
+import { type Explanation, reason } from '../../model/reasons/reasons.js';
+import type { Reason, Task, TaskStatus } from '../../model/types.js';
 import { foundImageLabel } from '../container/labels.js';
 import { type ForwardedPorts, type NodeReachability, reportedPorts } from '../container/ports.js';
 import type { Container } from '../engine/container.js';
@@ -42,7 +42,7 @@ export function buildTaskStatus(
     State: now.state,
     Message: [messages[now.state] ?? before.Message, ...(isRunning ? now.warnings : [])].join('; '),
     Err: now.why?.text ?? '',
-    Reasons: now.why?.reasons ?? [],
+    Reasons: reasonsOf(now.why),
     ContainerStatus: container
       ? { ContainerID: container.id, PID: container.pid, ExitCode: container.exitCode }
       : before.ContainerStatus,
@@ -51,6 +51,12 @@ export function buildTaskStatus(
     AppliedBy: node.id,
     ...(Image && { Image }),
   };
+}
+
+/** The engine tells of a full disk only in the words of its error. */
+function reasonsOf(why: Explanation | undefined): Reason[] {
+  if (why === undefined) return [];
+  return /no space left on device/i.test(why.text) ? [...why.reasons, reason('no-space', {})] : why.reasons;
 }
 
 /** Whether `after` contains anything the managers do not know from `before`. */

@@ -59,6 +59,7 @@ export const simulatedInfo: EngineInfo = {
   genericResources: [],
   plugins: { Volume: ['local'], Network: ['bridge', 'host'], Log: ['json-file'] },
   containerRoot: { uid: 0, gid: 0 },
+  dataDirectory: '/var/lib/docker',
   labelsFiles: false,
 };
 

@@ -1,4 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
+import { isLowOnDisk } from '../../../model/node/disks.js';
 import { hasReason } from '../../../model/reasons/reasons.js';
 import { namespaceService } from '../../../model/service/container-options/shared-namespaces.js';
 import { dependenciesOf } from '../../../model/service/depends-on.js';
@@ -206,7 +207,7 @@ function claimsOf({ Spec }: Service): string {
 /** The fields that determine whether tasks may be placed on a node, and stay there. */
 function placementFields(node: Node): unknown {
   const { TLSInfo: _, ...description } = node.Description ?? {};
-  return [node.Spec, description, node.Status?.State, node.Status?.Addr];
+  return [node.Spec, description, node.Status?.State, node.Status?.Addr, isLowOnDisk(node)];
 }
 
 function planningFields(cluster: Cluster | undefined): string {

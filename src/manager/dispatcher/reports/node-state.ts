@@ -1,12 +1,13 @@
 import { hasReason, reason } from '../../../model/reasons/reasons.js';
-import type { NodeDescription, NodeStatus } from '../../../model/types.js';
+import type { DiskShortage, NodeDescription, NodeStatus } from '../../../model/types.js';
 import { truncate } from '../sessions/node-input.js';
+import { diskState } from './disk-state.js';
 
 type NodeState = Pick<NodeStatus, 'State' | 'Message' | 'Reasons'>;
 
 /** A node without a working engine is down, with the engine's error as its message. */
-export function nodeState(engineError: string): NodeState {
-  if (engineError === '') return { State: 'ready', Message: '', Reasons: [] };
+export function nodeState(engineError: string, disks: readonly DiskShortage[] = []): NodeState {
+  if (engineError === '') return { State: 'ready', ...diskState(disks) };
   return { State: 'down', Message: `engine: ${truncate(engineError)}`, Reasons: [reason('engine-failed', {})] };
 }
 

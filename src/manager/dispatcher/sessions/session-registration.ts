@@ -95,7 +95,7 @@ export class SessionRegistration {
     }
     this.registering.add(nodeID);
     const Status = {
-      ...nodeState(hello.EngineError),
+      ...nodeState(hello.EngineError, hello.Disks),
       Addr: hello.Addr,
       ClusterAddr: hello.ClusterAddr,
       DataPathAddr: hello.DataPathAddr,

@@ -1,3 +1,4 @@
+import { hasReason } from '../../../model/reasons/reasons.js';
 import type { Task, TaskFailure } from '../../../model/types.js';
 import { failuresUntilAvoided } from '../../../scheduler/placement.js';
 import { parseTime } from '../time.js';
@@ -16,7 +17,10 @@ export function recentFailures(task: Task, specVersion: number, now: number): Ta
   const all = [...task.Failures];
   const state = task.Status?.State;
   const at = task.Status?.AppliedAt || task.Status?.Timestamp;
-  if ((state === 'failed' || state === 'rejected') && at) all.push({ NodeID: task.NodeID, At: at });
+  if ((state === 'failed' || state === 'rejected') && at) {
+    const weight = hasReason(task.Status, 'no-space') ? failuresUntilAvoided : 1; // the next attempt would find no more
+    for (let count = 0; count < weight; count++) all.push({ NodeID: task.NodeID, At: at });
+  }
   if (all.length === 0) return all; // the usual case
   const counts = new Map<string, number>();
   const kept: TaskFailure[] = [];

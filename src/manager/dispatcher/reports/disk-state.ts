@@ -1,0 +1,24 @@
+import { reason } from '../../../model/reasons/reasons.js';
+import type { DiskShortage, NodeStatus } from '../../../model/types.js';
+import { truncate } from '../sessions/node-input.js';
+
+const wordsByLack: ReadonlyMap<string, string> = new Map([
+  ['space', 'is nearly full'],
+  ['inodes', 'is nearly out of inodes'],
+  ['writes', 'had no room for a container'],
+]);
+
+/** What the status of a ready node says of its disks. It has no figures, so that it changes only when a shortage begins or ends. */
+export function diskState(shortages: readonly DiskShortage[]): Pick<NodeStatus, 'Message' | 'Reasons'> {
+  const found = (['engine', 'state'] as const).flatMap((use) => {
+    const shortage = shortages.find(({ Use, Lacks }) => Use === use && wordsByLack.has(Lacks));
+    if (shortage === undefined) return [];
+    const facts = { directory: truncate(shortage.Directory), lacks: shortage.Lacks };
+    const owner = use === 'engine' ? 'the engine' : 'the state directory';
+    return {
+      text: `the disk of ${owner} (${facts.directory}) ${wordsByLack.get(facts.lacks)}`,
+      why: reason(use === 'engine' ? 'disk-low' : 'state-disk-low', facts),
+    };
+  });
+  return { Message: found.map(({ text }) => text).join('; '), Reasons: found.map(({ why }) => why) };
+}

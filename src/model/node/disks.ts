@@ -1,0 +1,23 @@
+import { type HasReasons, hasReason } from '../reasons/reasons.js';
+import { parseBytes } from '../units.js';
+
+/** What must stay free on a node's disks: the smaller of the two. `share` is of the disk's size, from 0 to 1. */
+export interface DiskReserve {
+  bytes: number;
+  share: number;
+}
+
+/** A large disk may be 99 % full and still have room for many tasks, and a small one never has 512 MiB. */
+export const defaultDiskReserve: DiskReserve = { bytes: 512 * 1024 ** 2, share: 0.05 };
+
+/** Parses a size such as `2g`, or a percentage such as `10%`. */
+export function parseDiskReserve(text: string): DiskReserve {
+  if (!text.endsWith('%')) return { bytes: parseBytes(text), share: 1 };
+  if (!/^\d{1,2}(\.\d+)?%$/.test(text)) throw new Error('a percentage must be at least 0 and below 100');
+  return { bytes: Number.POSITIVE_INFINITY, share: Number.parseFloat(text) / 100 };
+}
+
+/** Whether the node's engine cannot write, or soon cannot. It gets no new tasks then. */
+export function isLowOnDisk(node: { readonly Status?: HasReasons }): boolean {
+  return hasReason(node.Status, 'disk-low');
+}

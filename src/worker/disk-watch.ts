@@ -1,0 +1,126 @@
+import type { Logger } from 'winston';
+import type { Clock } from '../model/async/clock.js';
+import { waitAtMost } from '../model/async/pause.js';
+import type { DiskReserve } from '../model/node/disks.js';
+import { hasReason, reasonCodeOf } from '../model/reasons/reasons.js';
+import type { DiskShortage, TaskStatus } from '../model/types.js';
+
+/** As statfs(2) has them. */
+export interface DiskUsage {
+  bsize: number;
+  blocks: number;
+  bavail: number;
+  files: number;
+  ffree: number;
+}
+
+export interface NodeDisks {
+  reserve: DiskReserve;
+  stateDirectory: string;
+  statfs(directory: string): Promise<DiskUsage>;
+}
+
+export interface DiskWatchOptions extends NodeDisks {
+  /** The engine's data directory; undefined while it is not known. */
+  engineDirectory(): string | undefined;
+  onChange(): void;
+  clock: Clock;
+  log: Logger;
+}
+
+const interval_ms = 5_000;
+/** A hanging file system must not keep the node from reporting. */
+const look_ms_max = 250;
+const inodeReserve = { count: 10_000, share: 0.05 };
+/** A shortage ends at this multiple of the reserve, so that a disk at the limit is not reported again and again. */
+const recovery = 1.25;
+/** After a write that failed on a disk that cannot be seen from here, only another attempt shows whether there is room. */
+const retry_ms = 60_000;
+
+/** Finds out whether the disks of the engine and of the state directory are full, or nearly. */
+export class DiskWatch {
+  #shortages: DiskShortage[] = [];
+  #looking: Promise<void> = Promise.resolve();
+  #unfinishedLooks = 0;
+  #hasFailedWrite = false;
+  #distrustedUntil_ms = Number.NEGATIVE_INFINITY;
+  #cancel = () => {};
+  #isStopped = false;
+
+  constructor(private readonly options: DiskWatchOptions) {}
+
+  get shortages(): DiskShortage[] {
+    return this.#shortages;
+  }
+
+  /** Looks now, and regularly from then on. */
+  refresh(): Promise<void> {
+    return waitAtMost(this.options.clock, look_ms_max, (end) => void this.#look().then(end));
+  }
+
+  /** Learns from tasks that have failed for want of space. */
+  recordStatus(status: TaskStatus): void {
+    if (!hasReason(status, 'no-space')) return;
+    // An image may be too large, and a volume too small, for a node on which others would run. A container alone needs next to nothing.
+    this.#hasFailedWrite ||= reasonCodeOf(status) === 'create-failed' && !/volume/i.test(status.Err);
+    void this.#look();
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+    this.#cancel();
+  }
+
+  /** One at a time, and at most one that waits. */
+  #look(): Promise<void> {
+    if (this.#isStopped || this.#unfinishedLooks > 1) return this.#looking;
+    this.#unfinishedLooks++;
+    this.#looking = this.#looking.then(async () => {
+      const found = await this.#findShortages();
+      this.#unfinishedLooks--;
+      if (this.#isStopped) return;
+      this.#cancel();
+      this.#cancel = this.options.clock.after(interval_ms, () => void this.#look());
+      if (JSON.stringify(found) === JSON.stringify(this.#shortages)) return;
+      this.#shortages = found;
+      if (found.length === 0) this.options.log.info('the disks have room again');
+      else
+        this.options.log.warn('a disk is nearly full', {
+          reason: found.map((one) => `${one.Directory}: ${one.Lacks}`).join(),
+        });
+      this.options.onChange();
+    });
+    return this.#looking;
+  }
+
+  async #findShortages(): Promise<DiskShortage[]> {
+    const { engineDirectory, stateDirectory, clock } = this.options;
+    const Directory = engineDirectory() ?? '';
+    const hasFailedWrite = this.#hasFailedWrite;
+    this.#hasFailedWrite = false;
+    const engine = await this.#measure('engine', Directory);
+    if (engine.length > 0) this.#distrustedUntil_ms = Number.NEGATIVE_INFINITY;
+    else if (hasFailedWrite) this.#distrustedUntil_ms = clock.monotonic() + retry_ms;
+    if (clock.monotonic() < this.#distrustedUntil_ms) engine.push({ Use: 'engine', Directory, Lacks: 'writes' });
+    return [...engine, ...(await this.#measure('state', stateDirectory))];
+  }
+
+  /** A directory that cannot be seen, as from a container, has no shortage. */
+  async #measure(Use: string, Directory: string): Promise<DiskShortage[]> {
+    const { statfs, reserve } = this.options;
+    const usage = Directory === '' ? undefined : await statfs(Directory).catch(() => undefined);
+    if (usage === undefined || reserve.bytes === 0 || reserve.share === 0) return [];
+    const { bsize, blocks, bavail, files, ffree } = usage;
+    const isBelow = (Lacks: string, free: number, limit: number, total: number) => {
+      const wasBelow = this.#shortages.some((one) => one.Use === Use && one.Lacks === Lacks);
+      return free < (wasBelow ? Math.min(limit * recovery, (limit + total) / 2) : limit);
+    };
+    // File systems without a fixed size, or number of inodes, report a total of 0.
+    const size_bytes = blocks * bsize;
+    if (isBelow('space', bavail * bsize, Math.min(reserve.bytes, size_bytes * reserve.share), size_bytes)) {
+      return [{ Use, Directory, Lacks: 'space' }];
+    }
+    const inodes_min = Math.min(inodeReserve.count, files * inodeReserve.share);
+    return isBelow('inodes', ffree, inodes_min, files) ? [{ Use, Directory, Lacks: 'inodes' }] : [];
+  }
+}

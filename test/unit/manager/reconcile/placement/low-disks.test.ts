@@ -1,0 +1,66 @@
+import assert from 'node:assert/strict';
+import { ReconcileQueue } from '../../../../../src/manager/controllers/services/reconcile-queue.js';
+import { diskState } from '../../../../../src/manager/dispatcher/reports/disk-state.js';
+import { complete } from '../../../../../src/model/encoding/codec.js';
+import { explained, reason, reasonCodeOf } from '../../../../../src/model/reasons/reasons.js';
+import { buildTaskStatus, initialStatus } from '../../../../../src/worker/tasks/task-status.js';
+import { ReconcileHarness } from '../../../../helpers/manager/reconcile-harness.js';
+
+describe('tasks and full disks', () => {
+  let world: ReconcileHarness;
+  beforeEach(() => {
+    world = new ReconcileHarness();
+    world.addNodes(2);
+  });
+
+  function setShortage(ID: string, Use?: 'engine' | 'state'): void {
+    const disks = Use === undefined ? [] : [complete('DiskShortage', { Use, Directory: '/data', Lacks: 'space' })];
+    world.commit([{ Action: 'observe', Node: { ID, Status: { ...world.node(ID).Status, ...diskState(disks) } } }]);
+  }
+  const idsOn = (nodeID: string) => world.running('web').flatMap(({ ID, NodeID }) => (NodeID === nodeID ? ID : []));
+
+  it('a node that is low on disk keeps its tasks, and gets no new ones', () => {
+    world.create('web', 2);
+    world.settle();
+    const before = idsOn('node1');
+    setShortage('node1', 'engine');
+    setShortage('node2', 'state');
+    world.scale('web', 6);
+    world.settle();
+    assert.deepEqual([idsOn('node1'), idsOn('node2').length], [before, 5]);
+  });
+
+  it('an update leaves the old task running where there is no room for the new one, and goes on when there is', () => {
+    world.create('web', 1);
+    world.settle();
+    const [old] = world.running('web');
+    for (const id of ['node1', 'node2']) setShortage(id, 'engine');
+    world.setImage('web', 'web:2');
+    world.settleNow();
+    assert.deepEqual(world.running('web'), [old]);
+    const { Status } = world.desiredUp('web').find(({ NodeID }) => NodeID === '')!;
+    assert.deepEqual(
+      [Status?.Err, reasonCodeOf(Status)],
+      ['no suitable node (insufficient disk space on 2 nodes)', 'disk-space'],
+    );
+
+    const queue = ReconcileQueue.upToDate(world.store);
+    const before = world.node('node2');
+    setShortage('node2');
+    assert.ok(queue.recordChange({ kind: 'Node', id: 'node2', before, after: world.node('node2') }, world.store));
+    world.settle();
+    assert.deepEqual([world.images(world.running('web')), idsOn('node2').length], [['web:2'], 1]);
+  });
+
+  it('one that found no space goes to another node at the first attempt', () => {
+    world.create('web', 2);
+    world.plan();
+    const task = world.desiredUp('web').find(({ NodeID }) => NodeID === 'node1')!;
+    const why = explained('write /tmp/layer: no space left on device', reason('image-unavailable', { image: 'web' }));
+    const now = { state: 'rejected', why, warnings: [], container: undefined, forwarded: new Map(), timestamp: '' };
+    const { Reasons } = buildTaskStatus(task, initialStatus, now as never, { id: 'node1' } as never);
+    world.report(task, 'rejected', { Reasons });
+    world.settle();
+    assert.deepEqual([idsOn('node1').length, idsOn('node2').length], [0, 2]);
+  });
+});

@@ -1,0 +1,98 @@
+import assert from 'node:assert/strict';
+import winston from 'winston';
+import { complete } from '../../../src/model/encoding/codec.js';
+import { type DiskReserve, defaultDiskReserve, parseDiskReserve } from '../../../src/model/node/disks.js';
+import { reason } from '../../../src/model/reasons/reasons.js';
+import { type DiskUsage, DiskWatch } from '../../../src/worker/disk-watch.js';
+import { ManualClock } from '../../helpers/manual-clock.js';
+
+const disk = (size_MiB: number, free_MiB: number, files = 1e6, ffree = files): DiskUsage => ({
+  bsize: 1024 ** 2,
+  blocks: size_MiB,
+  bavail: free_MiB,
+  files,
+  ffree,
+});
+
+async function watching(engine: DiskUsage | undefined, reserve: DiskReserve = defaultDiskReserve) {
+  const clock = new ManualClock();
+  const disks = new Map([
+    ['/engine', engine],
+    ['/state', disk(10_000, 5_000)],
+  ]);
+  const reported: string[] = [];
+  const found = () => watch.shortages.map(({ Use, Lacks }) => `${Use} ${Lacks}`).join();
+  const watch = new DiskWatch({
+    reserve,
+    stateDirectory: '/state',
+    engineDirectory: () => '/engine',
+    statfs: async (directory) => disks.get(directory) ?? Promise.reject(new Error('ENOENT')),
+    onChange: () => reported.push(found()),
+    clock,
+    log: winston.createLogger({ silent: true }),
+  });
+  await watch.refresh();
+  const fail = (code: 'create-failed' | 'image-unavailable', Err = '') =>
+    watch.recordStatus(complete('TaskStatus', { Err, Reasons: [reason(code, { image: '' }), reason('no-space', {})] }));
+  return { clock, disks, reported, found, fail, watch };
+}
+
+describe('the disks of a node', () => {
+  for (const [what, usage, expected, limit] of [
+    ['a large one that is 99 % full', disk(100_000, 1_000), ''],
+    ['a large one with 400 MiB', disk(100_000, 400), 'engine space'],
+    ['a small one that is 90 % full', disk(200, 20), ''],
+    ['a small one that is 96 % full', disk(200, 8), 'engine space'],
+    ['one with few inodes', disk(100_000, 50_000, 1e6, 9_000), 'engine inodes'],
+    ['one that counts neither blocks nor inodes', disk(0, 0, 0), ''],
+    ['one that cannot be seen', undefined, ''],
+    ['one below the owner’s size', disk(100_000, 1_000), 'engine space', '2g'],
+    ['one below the owner’s percentage', disk(100_000, 9_000), 'engine space', '10%'],
+    ['a full one without a limit', disk(100_000, 0, 1e6, 0), '', '0'],
+  ] as const) {
+    it(`${what}: ${expected || 'no shortage'}`, async () => {
+      assert.equal((await watching(usage, limit && parseDiskReserve(limit))).found(), expected);
+    });
+  }
+
+  it('have no limit that is neither a size nor a percentage', () => {
+    for (const text of ['100%', '-1%', '%', 'much', '']) assert.throws(() => parseDiskReserve(text), /size|percentage/);
+  });
+
+  it('are reported once when they run low, and once when there is clearly room again', async () => {
+    const { clock, disks, reported, watch } = await watching(disk(100_000, 600));
+    for (const free of [500, 520, 500, 600, 700, 600]) {
+      disks.set('/engine', disk(100_000, free));
+      await clock.advance(5_000);
+    }
+    disks.set('/state', disk(10_000, 0));
+    await clock.advance(5_000);
+    assert.deepEqual(reported, ['engine space', '', 'state space']);
+    watch.stop();
+    assert.equal(clock.waiting, 0);
+  });
+
+  it('are looked at as soon as a task finds no space', async () => {
+    const { clock, disks, reported, fail } = await watching(disk(100_000, 600));
+    disks.set('/engine', disk(100_000, 0));
+    fail('create-failed');
+    await clock.advance(1);
+    assert.deepEqual(reported, ['engine space']);
+    disks.set('/engine', disk(100_000, 5_000));
+    await clock.advance(5_000);
+    assert.deepEqual(reported, ['engine space', '']);
+  });
+
+  it('count as full for a minute when no container fits, but not for a large image or a small volume', async () => {
+    const { clock, reported, fail } = await watching(undefined);
+    fail('image-unavailable');
+    fail('create-failed', 'write /var/lib/docker/volumes/small/_data/a: no space left on device');
+    await clock.advance(1);
+    assert.deepEqual(reported, []);
+    fail('create-failed');
+    await clock.advance(55_000);
+    assert.deepEqual(reported, ['engine writes']);
+    await clock.advance(10_000);
+    assert.deepEqual(reported, ['engine writes', '']);
+  });
+});
