@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { packageRoot } from '../../src/model/package-root.js';
 import { autoscalingMutants } from './cluster/autoscaling/mutants.js';
 import { canaryMutants } from './cluster/canaries/mutants.js';
+import { farApartMutants } from './cluster/far-apart-mutants.js';
 import { featureMutants } from './cluster/features/mutants.js';
 import {
   idleMutants,
@@ -44,6 +45,7 @@ const hunts = {
   proxies: { mutants: proxyMutants, source: 'src', seeds: 20, scenario: 'proxies' },
   restarts: { mutants: restartMutants, source: 'src', seeds: 20, scenario: 'restarts' },
   volumes: { mutants: volumeMutants, source: 'src', seeds: 40, scenario: 'volumes' },
+  far: { mutants: farApartMutants, source: 'src', seeds: 20, scenario: 'far' },
   idle: { mutants: idleMutants, source: 'src', seeds: 30, scenario: 'idle' },
   schedules: { mutants: schedulesMutants, source: 'src', seeds: 5, scenario: 'schedules' },
 };

@@ -30,7 +30,8 @@ class FarApartScenario extends ScriptedScenario {
       () => this.restart(cluster.leader!, 'kill'),
       () => this.restart(this.oneOf(cluster.hosts), this.oneOf(['kill', 'stop'])),
       () => this.loseLeader(),
-      () => this.killLeaderWithLongElection(),
+      () => this.withLongElection(12_000, () => this.killLeader()),
+      () => this.withLongElection(60_000, () => this.powerLeaderOff()),
     ];
     for (const fault of faults) {
       await this.settle();
@@ -99,15 +100,26 @@ class FarApartScenario extends ScriptedScenario {
     }
   }
 
-  /** The others cannot elect one for so long that they end their sessions. */
-  private async killLeaderWithLongElection(): Promise<void> {
+  /** The others cannot elect a leader for so long that they end their sessions. */
+  private async withLongElection(election_ms_max: number, loseLeader: () => Promise<void>): Promise<void> {
     const { cluster, world } = this;
-    const leader = cluster.leader!;
-    const [one, other] = cluster.managers.filter((host) => host !== leader) as [Host, Host];
-    const mend = cluster.raft.cut(one.raftID, other.raftID);
-    world.after(world.between(3_000, 12_000), mend);
-    leader.restart('kill', world.between(20_000, 25_000)).catch((error) => cluster.failed(error));
+    const [one, other] = cluster.managers.filter((host) => host !== cluster.leader) as [Host, Host];
+    world.after(world.between(3_000, election_ms_max), cluster.raft.cut(one.raftID, other.raftID));
+    await loseLeader();
+  }
+
+  private async killLeader(): Promise<void> {
+    const { cluster, world } = this;
+    cluster.leader!.restart('kill', world.between(20_000, 25_000)).catch((error) => cluster.failed(error));
     this.sums.restarts++;
+  }
+
+  private async powerLeaderOff(): Promise<void> {
+    const leader = this.cluster.leader!;
+    this.mayBeDown = leader;
+    leader.powerOff();
+    await this.pass(70_000);
+    leader.powerOn();
   }
 }
 

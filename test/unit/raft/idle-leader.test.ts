@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import type { Message } from '../../../src/raft/core/types.js';
-import { RaftCoreGroup } from '../../helpers/raft/core-harness.js';
+import { RaftCoreGroup, RaftCoreHarness } from '../../helpers/raft/core-harness.js';
 
 describe('an idle leader', () => {
   it('wakes only for its heartbeats, whenever the last entry was proposed', () => {
@@ -63,6 +63,17 @@ describe('an idle leader', () => {
     group.isolate(1);
     group.tick(5, [2, 3]);
     assert.ok([2, 3].every((id) => group.at(id).core.leader !== 1));
+  });
+
+  it('is missed after 1.7 election timeouts at the latest, as is a busy one', () => {
+    for (const idle of [{ idle: true } as const, {}]) {
+      const follower = new RaftCoreHarness(2, { voters: [1, 2, 3] }, { random: { below: (limit) => limit - 1 } });
+      follower.step({ type: 'heartbeat', from: 1, to: 2, term: 1, commit: 0, readSequence: 0, ...idle });
+      follower.tick(16);
+      assert.equal(follower.core.role, 'follower');
+      follower.tick();
+      assert.equal(follower.core.role, 'pre-candidate');
+    }
   });
 
   it('is missed as early as a busy one once it has something to do', () => {

@@ -34,6 +34,20 @@ describe('nodes that are marked down', () => {
     assert.deepEqual(lost(expiry, store, at(5_000)), [], 'it starts anew');
   });
 
+  for (const [who, silent_ms, return_ms, down_ms] of [
+    ['a node that had fallen silent', 3_000, 0, 13_000],
+    ['a healthy node', 0, 0, 16_000],
+    ['a daemon that restarts', 0, 30_000, 35_000],
+  ] as const) {
+    it(`have had time to return after a time without a leader: ${who}`, () => {
+      const [expiry, store] = [new SessionExpiry(), view('me')];
+      expiry.sessionEnded('n', 5, 5_000, silent_ms, return_ms);
+      expiry.resume(10_000);
+      assert.deepEqual(lost(expiry, store, at(down_ms - 1)), []);
+      assert.deepEqual(lost(expiry, store, at(down_ms)), ['n']);
+    });
+  }
+
   it('include the silence before the session ended in that time', () => {
     const [expiry, store] = [new SessionExpiry(), view('me')];
     expiry.sessionEnded('n', 5, 10_000, 3_000);
