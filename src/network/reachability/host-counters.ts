@@ -1,4 +1,4 @@
-import { readFileSync } from 'node:fs';
+import { openSync, readSync } from 'node:fs';
 
 /** Counts of this machine's kernel that grow with traffic to other nodes. */
 export interface HostCounters {
@@ -8,10 +8,15 @@ export interface HostCounters {
   retransmitted: number;
 }
 
+/** Stays open: opening it each time would triple the cost. Each read from its start has the current counts. */
+let file: number | undefined;
+const buffer = Buffer.alloc(8_192);
+
 /** Undefined where the kernel does not tell. */
 export function readHostCounters(): HostCounters | undefined {
   try {
-    return parseHostCounters(readFileSync('/proc/net/snmp', 'latin1'));
+    file ??= openSync('/proc/net/snmp', 'r');
+    return parseHostCounters(buffer.toString('latin1', 0, readSync(file, buffer, 0, buffer.length, 0)));
   } catch {
     return undefined;
   }
