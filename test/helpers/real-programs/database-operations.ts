@@ -92,6 +92,18 @@ const whileAway =
       await comeBack(cluster.home);
     });
 
+/** The same where the server runs on, and is adopted. */
+const keptWhileAway =
+  (leave: (home: Host) => Promise<unknown>, comeBack: (home: Host) => Promise<unknown>): Operation =>
+  async (cluster) => {
+    const [before] = await converged(cluster.manager, database, 1);
+    await leave(cluster.home);
+    await successorWaits(cluster);
+    await comeBack(cluster.home);
+    const [after] = await converged(cluster.manager, database, 1);
+    assert.equal(after!.ID, before!.ID);
+  };
+
 /** Starts an update, and resolves once the server is told to stop. */
 async function beginUpdate({ manager, run }: DatabaseCluster): Promise<void> {
   const [old] = await runningOf(manager, database);
@@ -221,11 +233,11 @@ export const otherOperations: Record<string, Operation> = {
       await cluster.home.signalDaemon('SIGKILL');
       await cluster.home.startDaemon();
     }),
-  'fault: a daemon that is away for long': whileAway(
+  'fault: a daemon that is away for long': keptWhileAway(
     (home) => home.signalDaemon('SIGKILL'),
     (home) => home.startDaemon(),
   ),
-  'fault: a node that is cut off': whileAway(
+  'fault: a node that is cut off': keptWhileAway(
     (home) => home.partition(),
     (home) => home.heal(),
   ),
