@@ -15,6 +15,7 @@ const { metafile, outputFiles } = await build({
     shoal: 'dist/src/cli/main.js',
     'http-client': 'dist/src/lab/http-client.js', // a program of its own, in the client's network namespace
     'interim-dns': 'dist/src/network/dns/interim-program.js', // answers names while a daemon restarts
+    'lease-watchdog': 'dist/src/features/leases/watchdog/watchdog-program.js', // kills tasks whose leases have run out
     'read-compose': 'dist/src/features/stacks/pasted/reader-program.js', // reads pasted text for a daemon
   },
   outdir: folder,
@@ -71,7 +72,7 @@ for (const { path, text } of outputFiles) {
   write(name, `${url}${code}//# sourceMappingURL=${name}.map\n`);
   write(`${name}.map`, map);
 }
-for (const name of ['shoal', 'http-client', 'interim-dns', 'read-compose'])
+for (const name of ['shoal', 'http-client', 'interim-dns', 'lease-watchdog', 'read-compose'])
   write(`${name}.js`, `import './${name}.cjs';\n`);
 
 const licences = 'third-party-licences.txt';

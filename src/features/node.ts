@@ -1,2 +1,4 @@
 // What features do on each node: a `NodeFeatureClass` each.
+
+export { LeaseKeeper } from './leases/node.js';
 export { OverlapGuard } from './overlap-guard/node.js';

@@ -1,4 +1,5 @@
 // What other code asks about a service's labels of a feature. Commands load this, so nothing here may import a package.
 export { isAutoscaled, replicasFollowLoad } from './autoscaling/labels.js';
 export { canaryLabels } from './canaries/labels.js';
+export { leaseByLabels_ms } from './leases/labels.js';
 export { isScheduledJob, scheduleLabels } from './schedules/labels.js';

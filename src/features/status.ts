@@ -1,4 +1,5 @@
 // What features say of the state of services, and of what needs attention: a `FeatureStatus` each.
 export { autoscalingStatus } from './autoscaling/status.js';
 export { canariesStatus } from './canaries/status.js';
+export { leasesStatus } from './leases/status.js';
 export { schedulesStatus } from './schedules/status.js';

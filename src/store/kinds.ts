@@ -64,6 +64,7 @@ export const kinds: { readonly [K in ObjectKind]: Kind<ObjectTypes[K]> } = {
     conceal: concealVolume,
   },
   Deployment: { word: 'deployment', hasUniqueName: true, stackOf, onlyByAdmins: false, conceal: concealDeployment },
+  Lease: { word: 'lease', onlyByAdmins: 'seen' },
 };
 
 export const objectKinds = Object.keys(kinds) as readonly ObjectKind[];

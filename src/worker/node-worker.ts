@@ -40,6 +40,7 @@ import { NodeNetworks } from './networks/node-networks.js';
 import type { UnmanagedContainers } from './networks/unmanaged-containers.js';
 import { ManagerSession, type SessionOptions } from './session/session.js';
 import { type Agent, startAgent } from './tasks/agent.js';
+import type { Watchdog } from './tasks/node-feature.js';
 import { NodeVolumes } from './volumes/node-volumes.js';
 
 /** What managers tell the node about itself and the cluster. */
@@ -101,6 +102,8 @@ export interface NodeWorkerOptions extends Runtime, Pick<SessionOptions, 'raftSi
   sockets?: NodeSockets | undefined;
   /** Undefined: they are not watched. */
   disks?: NodeDisks | undefined;
+  /** Undefined: tasks that need a lease are rejected. */
+  watchdog?: Watchdog | undefined;
   /** See AgentOptions. */
   tmpfsDirectory: string | undefined;
   /** TLS info of the node's current certificate and roots. */
@@ -169,6 +172,7 @@ export class NodeWorker {
       networks: this.#networks,
       images: options.images,
       volumes: this.#volumes,
+      leases: options.watchdog && { watchdog: options.watchdog, send: (one) => this.#session.askForLeases(one) },
       attachNetwork: (request) => this.#session.attachNetwork(request),
     });
     this.#dataPlaneSync = new DataPlaneSync({
@@ -189,6 +193,9 @@ export class NodeWorker {
       handlers: {
         onAssignments: (assignments) => this.#assign(assignments),
         onRoutes: (routes) => this.#dataPlaneSync.receive(routes),
+        onLeases: (answer) => {
+          for (const feature of this.#agent.features) feature.receiveLeases?.(answer);
+        },
         onManagers: ({ Managers, TrustedIDs, ValidAtIndex }) => {
           this.#managers = Managers.map(({ Addr }) => Addr);
           events.onManagers(
@@ -367,6 +374,7 @@ export class NodeWorker {
       this.#session.reportNode(await this.#describe(), reason);
       await awaitProxiedTasks(this.#agent, this.#options.clock);
     }
+    if (how.isRestart) await Promise.all(this.#agent.features.map((feature) => feature.prepareRestart?.()));
     this.#stopWatching();
     this.#volumes.stop();
     this.#disks?.stop();

@@ -4,6 +4,7 @@ import { simulateCanaries } from './cluster/canaries/scenario.js';
 import { simulateFarApart } from './cluster/far-apart.js';
 import { simulateFeatures } from './cluster/features/scenario.js';
 import { simulateIdle } from './cluster/idle.js';
+import { simulateLeases } from './cluster/leases/scenario.js';
 import { simulateMoves } from './cluster/moves.js';
 import { simulateOutages } from './cluster/outages/scenario.js';
 import { simulateProxies } from './cluster/proxies/scenario.js';
@@ -27,6 +28,7 @@ const scenarios = {
   upgrades: (seed: number) => simulateCluster(seed, 'upgrades'),
   rebalancing: (seed: number) => simulateCluster(seed, 'rebalancing'),
   features: simulateFeatures,
+  leases: simulateLeases,
   moves: simulateMoves,
   outages: simulateOutages,
   volumes: simulateVolumes,

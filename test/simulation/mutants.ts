@@ -6,6 +6,7 @@ import { autoscalingMutants } from './cluster/autoscaling/mutants.js';
 import { canaryMutants } from './cluster/canaries/mutants.js';
 import { farApartMutants } from './cluster/far-apart-mutants.js';
 import { featureMutants } from './cluster/features/mutants.js';
+import { leaseMutants } from './cluster/leases/mutants.js';
 import {
   idleMutants,
   rebalancingMutants,
@@ -42,6 +43,7 @@ const hunts = {
   upgrades: { mutants: upgradesMutants, source: 'src', seeds: 60, scenario: 'upgrades' },
   rebalancing: { mutants: rebalancingMutants, source: 'src', seeds: 20, scenario: 'moves' },
   outages: { mutants: outageMutants, source: 'src', seeds: 5, scenario: 'outages' },
+  leases: { mutants: leaseMutants, source: 'src', seeds: 20, scenario: 'leases' },
   proxies: { mutants: proxyMutants, source: 'src', seeds: 20, scenario: 'proxies' },
   restarts: { mutants: restartMutants, source: 'src', seeds: 20, scenario: 'restarts' },
   volumes: { mutants: volumeMutants, source: 'src', seeds: 40, scenario: 'volumes' },

@@ -4,6 +4,7 @@ import { join, relative, resolve } from 'node:path';
 import { packageRoot } from '../../src/model/package-root.js';
 import { autoscalingMutants } from '../simulation/cluster/autoscaling/mutants.js';
 import { canaryMutants } from '../simulation/cluster/canaries/mutants.js';
+import { leaseMutants } from '../simulation/cluster/leases/mutants.js';
 import {
   rebalancingMutants,
   schedulesMutants,
@@ -45,7 +46,9 @@ const layerOfList: Record<string, string> = {
   'status.ts': 'manager',
   'planning.ts': 'manager',
   'controllers.ts': 'manager',
+  'dispatcher.ts': 'manager',
   'node.ts': 'worker',
+  'machine.ts': 'worker',
   'routes.ts': 'api',
   'service-writes.ts': 'api',
   'commands.ts': 'cli',
@@ -243,6 +246,7 @@ describe('the structure of the sources', () => {
       ...raftMutants.map((one) => ({ ...one, file: `raft/${one.file}` })),
       ...servicesMutants,
       ...canaryMutants,
+      ...leaseMutants,
       ...autoscalingMutants,
       ...placementMutants,
       ...upgradesMutants,
@@ -272,6 +276,7 @@ describe('the structure of the sources', () => {
       'lab/load-generator',
       'lab/http-client',
       'features/stacks/pasted/reader-program',
+      'features/leases/watchdog/watchdog-program',
       'network/dns/interim-program',
     ].map((name) => `src/${name}.ts`);
     programs.push('src/dashboard/main.tsx');

@@ -1,3 +1,4 @@
+import { ProcessWatchdog } from '../../features/machine.js';
 import { serviceClient, serviceDefinition } from '../../model/encoding/rpc.js';
 import { buildLabels } from '../../model/feature-level.js';
 import { type Runtime, runtimeOf } from '../../model/runtime.js';
@@ -174,6 +175,7 @@ export function startLocalWorker(
   const traffic = new NodeTraffic([userSpace, ...(kernel ? [kernel.traffic] : [])], clock);
   clusterPort.addService(serviceDefinition('NodeUsage'), nodeUsageHandlers({ ...parts, traffic }));
   if (images !== undefined) clusterPort.addService(serviceDefinition('ImageSource'), images.handlers());
+  const tmpfsDirectory = createTmpfsDirectory(state.nodeID, tmpfsLocations(process.env), log);
   return new NodeWorker({
     node: {
       id: state.nodeID,
@@ -211,7 +213,9 @@ export function startLocalWorker(
     publicPorts: publicPortRange(systemTools.sysctl('net/ipv4/ip_local_port_range')),
     sockets: parts.sockets,
     disks: parts.disks,
-    tmpfsDirectory: createTmpfsDirectory(state.nodeID, tmpfsLocations(process.env), log),
+    tmpfsDirectory,
+    // Beside it: containers that a node could not remove when it left must still be killed.
+    watchdog: new ProcessWatchdog(tmpfsDirectory && `${tmpfsDirectory}.leases`, log),
     tlsInfo: () => credentials.tlsInfo,
     onTLSChange: (call) => credentials.onSwap(call),
     events,

@@ -11,6 +11,8 @@ export interface ControllerInputs {
   upToDate?: View;
   /** Undefined in a dry run. */
   load?: LoadSource;
+  /** For waits that no change of the time of day may shorten. Undefined in a dry run. */
+  monotonic_ms?: () => number;
   /** The highest feature level that this manager supports: lower ones are for simulations of mixed versions. */
   newestLevel?: number | undefined;
 }

@@ -1,5 +1,5 @@
 import type { Runtime } from '../../model/runtime.js';
-import type { ManagerPeersClient } from '../../model/types.js';
+import type { LeaseAnswerInit, LeaseRequest, ManagerPeersClient } from '../../model/types.js';
 import type { IdentityOf } from '../../security/identity.js';
 import type { Store } from '../../store/store.js';
 import type { Proposer } from '../../store/view.js';
@@ -12,6 +12,7 @@ export interface DispatcherOptions extends Runtime {
   proposer: Proposer;
   leadership(): Leadership;
   identityOf: IdentityOf;
+  leases?: { answer(nodeID: string, request: LeaseRequest): Promise<LeaseAnswerInit> };
   connectPeer(manager: ManagerAddress): ManagerPeersClient;
   /** Called with the leader's time, in milliseconds since 1970. */
   onTime(time_ms: number): void;

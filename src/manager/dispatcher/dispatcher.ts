@@ -271,6 +271,12 @@ export class Dispatcher {
     if (RoutesRemoved) session.removesRoutes = true;
     if (NodeReport) this.statusReports.addNodeReport(session, NodeReport);
     if (VolumeReport) this.volumeReports.add(session.nodeID, VolumeReport);
+    if (message.LeaseRequest) {
+      this.options.leases?.answer(session.nodeID, message.LeaseRequest).then(
+        (LeaseAnswer) => session.send({ LeaseAnswer }),
+        (error) => this.options.log.debug('leases were not granted', { node: session.nodeID, error }), // it asks again
+      );
+    }
   }
 
   // ------------------------------------------------------------ changes of the store

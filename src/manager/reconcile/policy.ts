@@ -55,7 +55,7 @@ export function updatePolicyOf(service: Service): UpdatePolicy {
     failureAction:
       config?.FailureAction === 'continue' || config?.FailureAction === 'rollback' ? config.FailureAction : 'pause',
     maxFailureRatio: config?.MaxFailureRatio ?? 0,
-    startFirst: config?.Order === 'start-first',
+    startFirst: config?.Order === 'start-first' && service.Spec?.TaskTemplate?.LeaseMilliseconds === undefined,
   };
 }
 

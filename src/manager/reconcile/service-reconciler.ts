@@ -114,6 +114,7 @@ export class ServiceReconciler {
   /** Whether the successor of the running task starts before that one stops. That of a moved one does unless the service names an order. */
   startsFirst(runningTask: Task | undefined): boolean {
     if (this.updatePolicy.startFirst) return true;
+    if (this.taskTemplate.LeaseMilliseconds !== undefined) return false;
     return runningTask !== undefined && isBeingMoved(runningTask) && !this.service.Spec?.UpdateConfig?.Order;
   }
 

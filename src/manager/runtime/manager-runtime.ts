@@ -1,4 +1,5 @@
 import type { Duplex } from 'node:stream';
+import { LeaseGrants } from '../../features/dispatcher.js';
 import { type RPCServices, type ServiceName, serviceDefinition } from '../../model/encoding/rpc.js';
 import { messageOf, ShoalError } from '../../model/errors.js';
 import { type Runtime, runtimeOf } from '../../model/runtime.js';
@@ -189,6 +190,7 @@ export class ManagerRuntime {
       proposer: store,
       leadership: () => dispatcherLeadership(raft.status()),
       identityOf,
+      leases: new LeaseGrants(store, clusterClock),
       connectPeer,
       onTime: (time_ms) => clusterClock.synchronise(time_ms),
       ...runtimeOf(clusterRuntime, 'dispatcher'),
@@ -213,6 +215,7 @@ export class ManagerRuntime {
           raftStatus: () => (this.#canChangeMembers ? raft.status() : undefined),
           newestLevel: this.#options.newestLevel,
           load,
+          monotonic_ms: () => clock.monotonic(),
         }),
       store: this.#store,
       proposer: store,

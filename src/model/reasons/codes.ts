@@ -98,7 +98,7 @@ export interface ReasonFacts {
   exited: 'exitCode';
   /** Another process has stopped, removed or replaced the container. */
   'outside-change': never;
-  /** No failure of the task. The cause is `engine`, `removal`, `socket` or `address`. */
+  /** No failure of the task. The cause is `engine`, `removal`, `socket`, `address` or `lease`. */
   interrupted: 'cause';
   /** Its node was removed from the cluster. */
   'node-removed': never;

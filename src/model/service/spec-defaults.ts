@@ -1,4 +1,4 @@
-import { isScheduledJob } from '../../features/settings.js';
+import { isScheduledJob, leaseByLabels_ms } from '../../features/settings.js';
 import { complete } from '../encoding/codec.js';
 import { stopGracePeriod_ms_default } from '../task/stop-grace-period.js';
 import type { ServiceMode, ServiceSpec, SwarmSpec, UpdateConfig } from '../types.js';
@@ -21,6 +21,9 @@ export function withStoredDefaults(given: ServiceSpec): ServiceSpec {
     template.Runtime ||= 'container';
     template.ContainerSpec.Isolation ||= 'default';
     template.ContainerSpec.OptionLabels = containerOptionLabels(spec.Labels);
+    const lease_ms = leaseByLabels_ms(spec.Labels);
+    if (lease_ms !== undefined) template.LeaseMilliseconds = lease_ms;
+    else if (template.LeaseMilliseconds !== undefined) delete template.LeaseMilliseconds;
     for (const mount of template.ContainerSpec.Mounts) mount.Type = mount.Type.toLowerCase() || 'bind';
   }
   if (template?.RestartPolicy) {

@@ -12,6 +12,8 @@ import type {
   DiskShortage,
   DispatcherClient,
   HelloInit,
+  LeaseAnswer,
+  LeaseRequestInit,
   Managers,
   NodeDescriptionInit,
   Routes,
@@ -28,6 +30,7 @@ import { type ManagerCandidate, ManagerSelector } from './manager-selector.js';
 export interface SessionHandlers {
   onAssignments(assignments: Assignments): void;
   onRoutes(routes: Routes): void;
+  onLeases?(answer: LeaseAnswer): void;
   /** All managers of the cluster. The node stores them for its next start. */
   onManagers(managers: Managers): void;
   onTrust(roots: TrustRoots): void;
@@ -150,6 +153,11 @@ export class ManagerSession {
   /** Dropped while disconnected. */
   reportVolumes(VolumeReport: VolumeReport): void {
     this.current?.send({ VolumeReport });
+  }
+
+  /** Dropped while disconnected. */
+  askForLeases(LeaseRequest: LeaseRequestInit): void {
+    this.current?.send({ LeaseRequest });
   }
 
   /** A manager announced itself, because it has no session with this node. Does nothing while there is one with another manager. */
@@ -276,10 +284,11 @@ export class ManagerSession {
     this.cancelRetry = clock.after(delay_ms, () => this.connect());
   }
 
-  private onMessage({ Assignments, Routes, NodeRole, Managers, TrustRoots }: ToNode): void {
+  private onMessage({ Assignments, Routes, NodeRole, Managers, TrustRoots, LeaseAnswer }: ToNode): void {
     const { handlers } = this.options;
     if (Assignments) handlers.onAssignments(Assignments);
     if (Routes) handlers.onRoutes(Routes);
+    if (LeaseAnswer) handlers.onLeases?.(LeaseAnswer);
     if (TrustRoots) handlers.onTrust(TrustRoots);
     if (NodeRole) handlers.onRole(NodeRole.Role);
     if (Managers) this.managersChanged(Managers);

@@ -1,5 +1,5 @@
 import * as features from '../../features/node.js';
-import type { NodeFeatureClass } from './node-feature.js';
+import type { NodeFeature, NodeFeatureClass, NodeSurroundings } from './node-feature.js';
 // Turns assigned tasks into containers. In: assignments, engine events. Out: engine calls, status reports.
 //
 //   agent.ts            routes assignments and events to one controller per task
@@ -9,7 +9,6 @@ import type { NodeFeatureClass } from './node-feature.js';
 //   node-ports.ts       keeps the ports that lead to tasks out of the way of published ones
 
 import { Limiter } from '../../model/async/limiter.js';
-import type { Runtime } from '../../model/runtime.js';
 import { isNetworkAttachment } from '../../model/task/network-attachment.js';
 import type { Assignments, AttachNetworkRequestInit, NodeDescription, Task, TaskStatus } from '../../model/types.js';
 import { labelNames } from '../container/labels.js';
@@ -56,11 +55,12 @@ export interface Agent {
   readonly unmanagedContainers: UnmanagedContainers;
   /** The ports at which load balancers reach the tasks. */
   readonly ports: NodePorts;
+  readonly features: readonly NodeFeature[];
   /** After it resolves there are no more callbacks and no more engine calls. */
   stop(): Promise<void>;
 }
 
-export interface AgentOptions extends Runtime {
+export interface AgentOptions extends NodeSurroundings {
   engine: Engine;
   /** `address`: where other nodes reach this one. Ingress ports of tasks are bound to it. */
   node: { hostname: string } & TaskContext['node'];
@@ -140,7 +140,10 @@ class NodeAgent implements Agent {
       volumes: options.volumes,
       features: Object.values<NodeFeatureClass>(features).map((Feature) => new Feature(engine, options)),
       ports: this.ports,
-      reportStatus: (taskID, status, isAwaited) => this.reports.add(taskID, status, isAwaited),
+      reportStatus: (taskID, status, isAwaited) => {
+        for (const feature of this.features) feature.recordStatus?.(taskID, status);
+        this.reports.add(taskID, status, isAwaited);
+      },
       onReleased: (taskID) => this.removeTask(taskID),
     };
     const { networks } = options;
@@ -209,6 +212,10 @@ class NodeAgent implements Agent {
     return () => this.listeners.delete(call);
   }
 
+  get features(): readonly NodeFeature[] {
+    return this.context.features;
+  }
+
   get taskAdoption() {
     if (!this.hasFullAssignment) return undefined;
     const controllers = [...this.controllers.values()];
@@ -232,6 +239,7 @@ class NodeAgent implements Agent {
     if (this.stopped) return;
     this.stopped = true;
     this.concurrency.stop();
+    for (const feature of this.features) feature.stop?.();
     this.reports.stop();
     const stopped = [...this.controllers.values()].map((controller) => controller.stop());
     stopped.push(this.monitor.stop(), this.attached.stop(), this.orphans.stop());

@@ -56,6 +56,10 @@ export class TaskContainer {
 
   /** Why the container cannot serve as this task's any longer; undefined when it can. */
   mismatch(container: Container): Explanation | undefined {
+    for (const feature of this.context.features) {
+      const objection = feature.review?.(this.task, container);
+      if (objection !== undefined) return objection;
+    }
     if (container.labels[labelNames.specHash] !== this.specHash)
       return explained('task: its container was created from another spec', reason('outside-change', {}));
     if (this.context.node.sockets?.lostBy?.has(container.id)) return interruption('socket');
@@ -81,6 +85,8 @@ export class TaskContainer {
     const { Mounts = [] } = config.HostConfig;
     if (Mounts.some(({ Type }) => Type === 'image'))
       config.HostConfig.Mounts = await withMountedImages(this.task, Mounts, this.context, signal, onProgress);
+    const ofFeatures = this.context.features.flatMap((feature) => feature.mountsOf?.(this.task) ?? []);
+    if (ofFeatures.length > 0) config.HostConfig.Mounts = [...(config.HostConfig.Mounts ?? []), ...ofFeatures];
     const create = (Image: string, labels?: Record<string, string>) =>
       this.context.changeLimiter.run(async () => {
         if (this.task.ExpectedVolumes.length > 0) await this.context.volumes?.require(this.task.ExpectedVolumes);

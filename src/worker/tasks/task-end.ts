@@ -19,6 +19,7 @@ const interruptions = {
   removal: removed,
   socket: 'the API socket that it mounts was replaced',
   address: 'its ports are bound to an address that this node no longer has',
+  lease: 'its node could not renew its lease in time',
 };
 
 /** Of a task that cannot go on for a cause outside itself. */

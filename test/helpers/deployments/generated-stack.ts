@@ -86,10 +86,11 @@ export class GeneratedStack {
     changes[turn % changes.length]!();
   }
 
-  /** Never between replicated and global, which the daemon refuses. */
+  /** Never between replicated and global, which the daemon refuses; nor into a sidecar, which needs `--accept-new-reading`. */
   #changeKind(service: GeneratedService, kinds: readonly Kind[]): void {
     const isGlobal = (kind: Kind) => kind.startsWith('global');
-    service.kind = this.#pick(kinds.filter((kind) => isGlobal(kind) === isGlobal(service.kind))) ?? service.kind;
+    const next = this.#pick(kinds.filter((kind) => isGlobal(kind) === isGlobal(service.kind))) ?? service.kind;
+    if (next !== 'sidecar') service.kind = next;
     for (const name of service.features.keys()) {
       if (!fits(this.features[name]!, service.kind)) service.features.delete(name);
     }

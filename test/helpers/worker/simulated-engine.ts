@@ -70,6 +70,8 @@ const firstEphemeralPort = 32768;
  * images, faults, and events inside containers.
  */
 export class SimulatedEngine implements Engine {
+  /** Files of the host that containers can no longer mount. */
+  readonly removedPaths = new Set<string>();
   readonly containers = new Map<string, SimulatedContainer>();
   /** Networks that only hold a configuration, by name. */
   readonly configurations = new Map<string, NetworkSettings>();
@@ -253,6 +255,8 @@ export class SimulatedEngine implements Engine {
     return this.answer('start', () => {
       const container = this.getContainer(id);
       if (container.phase === 'running') return;
+      const missing = container.config.HostConfig.Mounts?.find(({ Source = '' }) => this.removedPaths.has(Source));
+      if (missing) throw new ShoalError('invalid-argument', `bind source path does not exist: ${missing.Source}`);
       container.bindings = this.bind(container);
       container.phase = 'running';
       container.starts += 1;

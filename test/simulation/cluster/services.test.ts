@@ -63,6 +63,11 @@ describe('a cluster with jobs, constraints, reservations, rollbacks and failing 
     for (const what of ['restarts', 'tasks']) assert.ok((sums.get(what) ?? 0) > 0, `there were no ${what}`);
   });
 
+  it('never runs a slot twice that has the label shoal.at-most-one', async () => {
+    const sums = await simulateSeeds('leases', 1, Number(process.env.LEASES_SEEDS ?? 3));
+    for (const what of ['starts', 'kills']) assert.ok((sums.get(what) ?? 0) > 0, `there were no ${what}`);
+  });
+
   it('lets good versions past their canaries, and no bad one', async () => {
     const sums = await simulateSeeds('canaries', 1, Number(process.env.CANARIES_SEEDS ?? 8));
     for (const what of ['promotions', 'refusals']) assert.ok((sums.get(what) ?? 0) > 0, `there were no ${what}`);

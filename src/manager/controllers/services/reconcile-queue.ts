@@ -190,7 +190,7 @@ function affectsPlan(before: Task | undefined, after: Task | undefined, awaiting
   const [was, is] = [before.Status?.State ?? '', after.Status?.State ?? ''];
   if (isFinal(was) !== isFinal(is)) return true;
   if (is === 'pending' && hasReason(after.Status, 'address-in-use')) return true; // a spared task may have to give it up
-  if (awaitingProgress && isHeldBack(after)) return true;
+  if (awaitingProgress && (isHeldBack(after) || hasReason(after.Status, 'lease-held'))) return true;
   const awaited = after.DesiredState === 'ready' ? 'ready' : 'running';
   return awaitingProgress && is === awaited && was !== awaited && (after.ReplacesTaskID !== '' || after.IsTrial);
 }

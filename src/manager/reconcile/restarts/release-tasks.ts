@@ -1,3 +1,4 @@
+import { factsOf } from '../../../model/reasons/reasons.js';
 import { stopGracePeriod_ms } from '../../../model/task/stop-grace-period.js';
 import { isDesiredUp } from '../../../model/task/task-states.js';
 import type { Task } from '../../../model/types.js';
@@ -70,12 +71,18 @@ function stopAwaitedTask(reconciler: ServiceReconciler, slot: Slot): void {
   const running = slot.live.length > 1 ? slot.runningTask : undefined;
   if (running === undefined) return;
   for (const task of slot.live) {
-    const StopFirstReason = reportedOverlapReason(task, running);
+    const StopFirstReason = reportedOverlapReason(task, running) || awaitedLeaseReason(task, running);
     if (StopFirstReason === '') continue;
     reconciler.plan.changeTask(task, { StopFirstReason });
     reconciler.stopTask(slot, running);
     return;
   }
+}
+
+/** The successor was let start before the other task ran, and that one has got the slot's lease. */
+function awaitedLeaseReason(successor: Task, running: Task): string {
+  const isAwaited = factsOf(successor.Status, 'lease-held')?.task === running.ID;
+  return isAwaited ? 'two tasks must not run in the slot at once' : '';
 }
 
 /** Its image and container exist, so the slot is without a running task only for as long as a container takes to start; or it gets a node only after the other has stopped. */

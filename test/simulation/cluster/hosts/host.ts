@@ -20,6 +20,7 @@ import type { Trace } from '../trace.js';
 import type { SimulatedTraffic } from '../workload/traffic.js';
 import { SimulatedDataPlane } from './data-plane.js';
 import { type EngineWitness, engineFor, WatchedEngine } from './engine.js';
+import { SimulatedWatchdog } from './watchdog.js';
 
 /** What all hosts stand on. */
 export interface Ground {
@@ -75,6 +76,7 @@ function asBuildOf(level: number, store: LeveledStateMachine): LeveledStateMachi
 export class Host {
   readonly disk = new SimulatedDisk();
   readonly engine: WatchedEngine;
+  readonly watchdog: SimulatedWatchdog;
   /** How fast its clock goes. */
   rate = 1;
   /** By how much its clock is wrong. */
@@ -98,6 +100,7 @@ export class Host {
   ) {
     const { world, founders } = ground;
     this.engine = new WatchedEngine(world, witness(this));
+    this.watchdog = new SimulatedWatchdog(world, this);
     this.known = founders.map(({ nodeID: NodeID, address: Addr }) => ({ NodeID, Addr }));
     this.disk.faults.delay = () => world.sleep(this.diskDelay_ms * (0.5 + world.random.below(100) / 100));
   }
@@ -225,6 +228,7 @@ export class Host {
       encryption: { unsupportedReason: 'there is no kernel' },
       acceptsTunnelTraffic: false,
       tmpfsDirectory: undefined,
+      watchdog: this.watchdog,
       onTLSChange: () => () => {},
       tlsInfo: () => ({ TrustRoot: '', CertIssuerSubject: '', CertIssuerPublicKey: '' }),
       events: {
@@ -255,6 +259,7 @@ export class Host {
   powerOff(): void {
     this.end(true);
     this.engine.crash('killed');
+    this.watchdog.reboot();
     this.ground.links.setPower(this.name, false);
   }
 

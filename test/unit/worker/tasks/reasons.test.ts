@@ -37,6 +37,14 @@ describe('the reasons that a node reports', () => {
     assert.deepEqual(await run({ Image: 'nowhere:1' }), ['rejected', 'image-unavailable', { image: 'nowhere:1' }]);
   });
 
+  it('say that it cannot guard a task that needs a lease, for which it creates no container', async () => {
+    const task = assignedTask(1, node.id, {});
+    const id = node.assign({ ...task, Spec: { ...task.Spec!, LeaseMilliseconds: 15_000 } });
+    await clock.advance(1_000);
+    const why = reason('lease-unguarded', { problem: 'it has no watchdog' });
+    assert.deepEqual([node.state(id), node.status(id).Reasons, engine.containers.size], ['rejected', [why], 0]);
+  });
+
   it('name the port that is taken, however the engine says so', async () => {
     for (const text of [
       'Bind for 0.0.0.0:8080 failed: port is already allocated',

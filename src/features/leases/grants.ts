@@ -1,0 +1,113 @@
+import type { ReplicatedStore } from '../../manager/replicated-store/replicated-store.js';
+import { type Clock, timestamp } from '../../model/async/clock.js';
+import { complete } from '../../model/encoding/codec.js';
+import { ShoalError } from '../../model/errors.js';
+import { nodeDisplayName } from '../../model/node/node-names.js';
+import { isDesiredUp, isFinal } from '../../model/task/task-states.js';
+import type {
+  Lease,
+  LeaseAnswerInit,
+  LeaseRequest,
+  LeaseVerdictInit,
+  LeaseWish,
+  OperationInit,
+  Task,
+} from '../../model/types.js';
+import type { View } from '../../store/view.js';
+import { extendedLease_ms, leaseIDOf } from './terms.js';
+
+/** A node asks twice a second while it gets no answer. */
+const pendingByNode_max = 32;
+const wishes_max = 1_000;
+
+/** The verdict holds once the operations are applied. */
+interface Decision {
+  verdict: LeaseVerdictInit;
+  operations?: OperationInit[];
+}
+
+/** Answers nodes that ask for leases, on any manager. A renewal writes nothing. */
+export class LeaseGrants {
+  readonly #pending = new Map<string, number>();
+
+  constructor(
+    private readonly store: ReplicatedStore,
+    private readonly clock: Clock,
+  ) {}
+
+  /** Throws without a majority. A wish whose write has failed gets no verdict: the node asks again. */
+  async answer(nodeID: string, { AskedAt, Wishes }: LeaseRequest): Promise<LeaseAnswerInit> {
+    const pending = this.#pending.get(nodeID) ?? 0;
+    if (pending >= pendingByNode_max || Wishes.length > wishes_max)
+      throw new ShoalError('overloaded', `node ${nodeID} asks for too many leases at once`);
+    this.#pending.set(nodeID, pending + 1);
+    try {
+      const view = await this.store.read();
+      const results = await Promise.allSettled(Wishes.map((wish) => this.#carryOut(wish, decide(view, nodeID, wish))));
+      return { AskedAt, Verdicts: results.flatMap((one) => (one.status === 'fulfilled' ? one.value : [])) };
+    } finally {
+      const left = this.#pending.get(nodeID)! - 1;
+      if (left > 0) this.#pending.set(nodeID, left);
+      else this.#pending.delete(nodeID);
+    }
+  }
+
+  async #carryOut({ TaskID, Action }: LeaseWish, { verdict, operations }: Decision): Promise<LeaseVerdictInit> {
+    if (operations === undefined) return { TaskID, Action, ...verdict };
+    const Time = timestamp(this.clock);
+    const { index } = await this.store.propose({ Operations: operations, Origin: 'dispatcher', Time });
+    return { TaskID, Action, ...verdict, Version: Action === 'release' ? 0 : index };
+  }
+}
+
+/**
+ * A request may be old. So those that take from the holder, a release or the return from an extension, count only for the version that they name, and
+ * those on which the holder builds, `acquire` and `extend`, make a new version.
+ */
+function decide(view: View, nodeID: string, wish: LeaseWish): Decision {
+  const lease = view.get('Lease', wish.LeaseID);
+  const task = view.get('Task', wish.TaskID);
+  if (lease?.TaskID !== wish.TaskID || lease.NodeID !== nodeID) {
+    const isOwn = task?.NodeID === nodeID && leaseIDOf(task) === wish.LeaseID;
+    return wish.Action === 'acquire' && isOwn ? acquire(view, task, lease) : { verdict: {} };
+  }
+  const Version = lease.Version?.Index ?? 0;
+  const isCurrent = wish.Version === Version;
+  const same = { ID: lease.ID, ExpectedVersion: Version };
+  if (wish.Action === 'release' && isCurrent)
+    return { verdict: {}, operations: [{ Action: 'remove', Kind: 'Lease', ...same }] };
+  const own_ms = task?.Spec?.LeaseMilliseconds;
+  if (wish.Action === 'release' || lease.IsRevoked || own_ms === undefined) return { verdict: { Version } };
+  const granted_ms = wish.Action === 'extend' ? extendedLease_ms(own_ms) : own_ms;
+  const verdict = { Milliseconds: granted_ms, Version };
+  const isRenewal = wish.Action === 'renew';
+  if (isRenewal && !(isCurrent && lease.Milliseconds > own_ms)) return { verdict };
+  const Milliseconds = isRenewal ? own_ms : Math.max(lease.Milliseconds, granted_ms);
+  return { verdict, operations: [{ Action: 'update', ...same, Lease: { ...lease, Milliseconds } }] };
+}
+
+function acquire(view: View, task: Task, held: Lease | undefined): Decision {
+  const { ID: TaskID, NodeID, ServiceName, Slot, Spec, Status, Version } = task;
+  const Milliseconds = Spec?.LeaseMilliseconds;
+  if (Milliseconds === undefined || task.DesiredState !== 'running' || isFinal(Status?.State ?? ''))
+    return { verdict: {} };
+  const other = held ?? leaseOfFormerSlot(view, task);
+  if (other !== undefined) {
+    const node = view.get('Node', other.NodeID);
+    return { verdict: { HolderTaskID: other.TaskID, HolderNode: node ? nodeDisplayName(node) : other.NodeID } };
+  }
+  const lease = complete('Lease', { ID: leaseIDOf(task), ServiceName, Slot, TaskID, NodeID, Milliseconds });
+  return {
+    verdict: { Milliseconds },
+    operations: [
+      { Action: 'check', Kind: 'Task', ID: TaskID, ExpectedVersion: Version?.Index ?? 0 },
+      { Action: 'create', Lease: lease },
+    ],
+  };
+}
+
+/** After a scale down and up, or a new creation, the only replica may have another number than the one that still runs. */
+function leaseOfFormerSlot(view: View, { ServiceID, ServiceName }: Task): Lease | undefined {
+  const slots = new Set([...view.tasksOfService(ServiceID)].filter(isDesiredUp).map(({ Slot }) => Slot));
+  return [...view.list('Lease')].find((lease) => lease.ServiceName === ServiceName && !slots.has(lease.Slot));
+}

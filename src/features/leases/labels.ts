@@ -1,0 +1,35 @@
+import { type LabelMap, labelGroup, labelRow } from '../../model/labels/label-row.js';
+import { expecting, parseTruth } from '../../model/labels/label-values.js';
+import { serviceMode } from '../../model/service/service-mode.js';
+import { parseDuration } from '../../model/units.js';
+
+/** In milliseconds. A shorter lease would not outlast an election. */
+const leaseDuration = expecting('a duration from 5s to 1h', (text) => {
+  const duration_ms = Math.round(parseDuration(text) / 1e6);
+  return duration_ms >= 5_000 && duration_ms <= 3_600_000 ? duration_ms : undefined;
+});
+
+/** The labels by which a slot never runs twice. */
+export const leaseLabels = labelGroup('atMostOne', {
+  atMostOne: labelRow('shoal.at-most-one', parseTruth, {
+    flag: 'at-most-one',
+    kind: '',
+    help: 'Never run a replica twice: a node that loses contact kills its task before a successor starts',
+    guide: 'at-most-one.md',
+    level: 4,
+    conflict: (isOn, { Mode }) =>
+      !isOn || serviceMode(Mode) === 'replicated'
+        ? undefined
+        : `needs the mode replicated; this service is ${serviceMode(Mode)}`,
+  }),
+  lease: labelRow('shoal.at-most-one.lease', leaseDuration, {
+    flag: 'at-most-one-lease',
+    help: 'How long such a task runs without word from a majority of the managers',
+    default: '15s',
+  }),
+});
+
+/** The lease that tasks of a service with these labels need; undefined if they need none. */
+export function leaseByLabels_ms(labels: LabelMap): number | undefined {
+  return leaseLabels.atMostOne.read(labels) ? leaseLabels.lease.read(labels) : undefined;
+}

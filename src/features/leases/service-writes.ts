@@ -1,0 +1,23 @@
+import type { ServiceRules } from '../../api/services/service-rules.js';
+import type { Service, ServiceSpec } from '../../model/types.js';
+import { leaseByLabels_ms, leaseLabels } from './labels.js';
+
+export const leaseRules: ServiceRules = { specWarnings: orderWarnings, warnings: additionWarnings };
+
+function orderWarnings({ Name, Labels, UpdateConfig, RollbackConfig }: ServiceSpec): string[] {
+  const affected = Object.entries({ updates: UpdateConfig, rollbacks: RollbackConfig })
+    .filter(([, config]) => config?.Order === 'start-first')
+    .map(([what]) => what);
+  if (affected.length === 0 || leaseByLabels_ms(Labels) === undefined) return [];
+  return [
+    `${affected.join(' and ')} of ${Name} use stop-first instead of start-first: it has the label ${leaseLabels.atMostOne}`,
+  ];
+}
+
+function additionWarnings(after: Service, before: Service): string[] {
+  const hasLease = ({ Spec }: Service) => Spec?.TaskTemplate?.LeaseMilliseconds !== undefined;
+  if (!hasLease(after) || hasLease(before)) return [];
+  return [
+    `${leaseLabels.atMostOne} replaces the tasks of ${after.Spec?.Name}, and holds once the present ones have ended`,
+  ];
+}

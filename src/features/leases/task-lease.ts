@@ -1,0 +1,156 @@
+import type { Logger } from 'winston';
+import { messageOf } from '../../model/errors.js';
+import { type Explanation, explained, reason } from '../../model/reasons/reasons.js';
+import { isFinal } from '../../model/task/task-states.js';
+import type { LeaseVerdict, Task } from '../../model/types.js';
+import type { Container } from '../../worker/engine/container.js';
+import type { Watchdog } from '../../worker/tasks/node-feature.js';
+import { interruption } from '../../worker/tasks/task-end.js';
+
+declare module '../../model/reasons/codes.js' {
+  interface ReasonFacts {
+    // At most one
+
+    /** The task starts once the lease of this task on this node has ended. */
+    'lease-held': 'task' | 'node';
+    /** The task starts once a majority of the managers has granted its lease. */
+    'lease-unanswered': never;
+    /** The node could not kill the task when its lease ends. The problem is for users. */
+    'lease-unguarded': 'problem';
+  }
+}
+
+/** So four renewals may be lost, or late, before the task ends. */
+const renewalsPerLease = 5;
+/** A first answer takes less, unless there is no leader. */
+const answer_ms_max = 3_000;
+
+export const unguarded = (problem: string): Explanation =>
+  explained(`the node cannot keep shoal.at-most-one: ${problem}`, reason('lease-unguarded', { problem }));
+
+/** The lease of one task, as its node has it. Methods throw what the watchdog throws. */
+export class TaskLease {
+  /** It only moves forward. `ending`: processes of the container may be left. */
+  phase: 'idle' | 'wanted' | 'held' | 'ending' | 'releasing' | 'over';
+  /** See LeaseWish. */
+  version = 0;
+  isExtended = false;
+  isAssigned = true;
+  /** By the watchdog's clock, as is the next. */
+  #deadline_ms: number;
+  /** Of the request that was last granted; before that, of the first one. */
+  #askedAt_ms = Number.NEGATIVE_INFINITY;
+  #container: Pick<Container, 'id' | 'started'> | undefined;
+  #holder: Explanation | undefined;
+  /** Why the task cannot go on. */
+  #objection: Explanation | undefined;
+  #isReached = false;
+  #verdict = new AbortController();
+
+  constructor(
+    readonly task: Task,
+    private readonly watchdog: Watchdog,
+    private readonly log: Logger,
+  ) {
+    const guard = watchdog.guardOf(task.ID);
+    this.#deadline_ms = guard?.deadline_ms ?? 0;
+    this.#container = guard && { id: guard.containerID, started: false };
+    this.phase = guard !== undefined ? 'held' : isFinal(task.Status?.State ?? '') ? 'over' : 'idle';
+  }
+
+  /** Notes the task's container. Returns why the task cannot go on, if so. */
+  review(container: Container): Explanation | undefined {
+    this.#container = container;
+    if (this.#objection !== undefined || this.phase === 'over') return this.#objection;
+    const isRunning = container.phase === 'running';
+    if (this.#hasRunOut || (isRunning && this.phase !== 'held')) this.#objection = interruption('lease');
+    else if (isRunning && !this.#isReached) {
+      this.#isReached = this.watchdog.reaches(container);
+      if (!this.#isReached) this.#objection = unguarded('the container has no control group of its own');
+    }
+    return this.#objection;
+  }
+
+  /** Has the watchdog run, before the lease begins. */
+  async prepare(): Promise<void> {
+    try {
+      await this.watchdog.start();
+    } catch (error) {
+      this.#objection = unguarded(messageOf(error));
+    }
+    if (this.phase !== 'idle' || this.#objection !== undefined) return;
+    this.phase = 'wanted';
+    this.#askedAt_ms = Math.floor(this.watchdog.now_ms()) - 1;
+  }
+
+  /** What the task waits for; undefined while an answer is to be expected at once. */
+  get hindrance(): Explanation | undefined {
+    if (this.#holder !== undefined || this.watchdog.now_ms() - this.#askedAt_ms < answer_ms_max) return this.#holder;
+    return explained('waits for a majority of the managers to grant its lease', reason('lease-unanswered', {}));
+  }
+
+  /** Is aborted by the next verdict. */
+  untilVerdict(): AbortSignal {
+    if (this.#verdict.signal.aborted) this.#verdict = new AbortController();
+    return this.#verdict.signal;
+  }
+
+  /** Whether the container may start now. It may be another one than when the lease was granted. */
+  admitsStart(): boolean {
+    if (this.phase !== 'held' || this.#hasRunOut) return false;
+    this.#guardUntil(this.#deadline_ms);
+    return true;
+  }
+
+  get isRenewalDue(): boolean {
+    return this.watchdog.now_ms() - this.#askedAt_ms >= this.task.Spec!.LeaseMilliseconds! / renewalsPerLease;
+  }
+
+  receive(askedAt_ms: number, { Action, Milliseconds, Version, HolderTaskID, HolderNode }: LeaseVerdict): void {
+    this.#verdict.abort();
+    if (this.phase === 'releasing' && Action === 'release') {
+      this.version = Version;
+      if (Version === 0) this.phase = 'over';
+    }
+    if (HolderTaskID !== '') {
+      const text = `waits for the lease of task ${HolderTaskID} on ${HolderNode} to end`;
+      this.#holder = explained(text, reason('lease-held', { task: HolderTaskID, node: HolderNode }));
+    }
+    if (this.phase !== 'wanted' && (this.phase !== 'held' || this.#hasRunOut)) return;
+    const deadline_ms = askedAt_ms + Milliseconds;
+    if (Milliseconds === 0 || askedAt_ms < this.#askedAt_ms || deadline_ms <= this.watchdog.now_ms()) return;
+    this.#guardUntil(deadline_ms); // first: naming the version lets managers forget an extension
+    this.phase = 'held';
+    this.#askedAt_ms = askedAt_ms;
+    this.version = Version;
+    this.isExtended = Action === 'extend';
+  }
+
+  /** Ends a lease that has run out, and goes on with one that is ending. */
+  check(): void {
+    if (this.#hasRunOut) {
+      this.log.warn('the lease of a task has run out', { task: this.task.ID });
+      this.#objection ??= interruption('lease');
+    }
+    if (this.#hasRunOut || this.phase === 'ending') this.end();
+  }
+
+  /** The lease is given back once no process of the container is left, whatever the engine says of it. */
+  end(): void {
+    if (this.phase === 'releasing' || this.phase === 'over') return;
+    const { id = '', started = false } = this.#container ?? {};
+    // An idle task that was started has a lease from before its machine was.
+    const mayHold = this.phase !== 'idle' || started;
+    this.phase = 'ending';
+    if (this.watchdog.end(this.task.ID, id)) this.phase = mayHold ? 'releasing' : 'over';
+  }
+
+  get #hasRunOut(): boolean {
+    return this.phase === 'held' && this.watchdog.now_ms() >= this.#deadline_ms;
+  }
+
+  #guardUntil(deadline_ms: number): void {
+    this.watchdog.guard(this.task.ID, { containerID: this.#container!.id, deadline_ms });
+    this.#deadline_ms = deadline_ms;
+  }
+}

@@ -1,0 +1,2 @@
+// What features need of the machine: the daemon gives it to the worker, and simulations have their own.
+export { ProcessWatchdog } from './leases/watchdog/process-watchdog.js';
