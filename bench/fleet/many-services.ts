@@ -1,6 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import { printTable } from '../figures.js';
+import { inNetworkNamespace } from '../network-namespace.js';
 import { FleetCluster } from './cluster.js';
 import { costRow, measureCost, memoryOf } from './cpu-cost.js';
 import type { Entries } from './hollow-network.js';
@@ -25,7 +26,11 @@ interface ListedTask {
  * Thousands of small services on overlay networks are all deployed again at once. Meanwhile two hollow nodes are lost, and two others stand still for ten
  * seconds. Afterwards each node's tables of ports, virtual IPs and names are compared with the tasks that the API lists.
  */
-export async function run(args: string[]): Promise<void> {
+export function run(args: string[]): Promise<void> {
+  return inNetworkNamespace(() => measure(args)); // the managers are real daemons, which publish the ports and set up tunnels
+}
+
+async function measure(args: string[]): Promise<void> {
   const { values } = parseArgs({
     args,
     options: {

@@ -3,6 +3,7 @@ import { type ChildProcess, execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { promisify } from 'node:util';
 import type { Route } from '../../src/model/types.js';
+import { inNetworkNamespace } from '../network-namespace.js';
 import { requestsPerSecond } from './haproxy.js';
 
 /** The node's address, and that of its task. */
@@ -10,16 +11,10 @@ export const [asked, served] = ['10.77.0.1', '10.77.0.2'];
 const serve =
   "require('node:http').createServer((_, answer) => answer.end('small')).listen(80, process.argv[1], () => console.log('up'))";
 /** Without TIME_WAIT, which would use up the client's ports within seconds. */
-const world = `echo 0 >/proc/sys/net/ipv4/tcp_max_tw_buckets; ip link set lo up; ip addr add ${asked}/32 dev lo; ip addr add ${served}/32 dev lo; exec "$@"`;
+const setUp = `echo 0 >/proc/sys/net/ipv4/tcp_max_tw_buckets; ip addr add ${asked}/32 dev lo; ip addr add ${served}/32 dev lo`;
 
-/** Starts this bench again in a new network namespace, and measures there. */
-export async function inOwnNamespace(measure: () => Promise<void>): Promise<void> {
-  if (process.env.SHOAL_BENCH_INSIDE !== undefined) return measure();
-  const env = { ...process.env, SHOAL_BENCH_INSIDE: '1' };
-  const child = spawn('unshare', ['--net', 'sh', '-ec', world, 'sh', ...process.argv], { stdio: 'inherit', env });
-  const [code] = (await once(child, 'exit')) as [number];
-  process.exitCode = code;
-}
+/** Starts this bench again in a new network namespace with both addresses, and measures there. */
+export const inOwnNamespace = (measure: () => Promise<void>) => inNetworkNamespace(measure, setUp);
 
 /** An HTTP server at port 80 of `served`, in a process of its own. */
 export async function startServer(): Promise<ChildProcess> {
