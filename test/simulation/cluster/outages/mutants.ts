@@ -19,6 +19,7 @@ export const outageMutants: readonly Mutant[] = [
     file: 'manager/reconcile/slots/replicated.js',
     find: '|| slot.awaitsAdoption',
     replace: '',
+    unitTest: 'manager/reconcile/restarts/adoption.test.js',
   },
   {
     name: 'tasks that move back to a node on probation',

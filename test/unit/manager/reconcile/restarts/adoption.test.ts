@@ -53,7 +53,8 @@ describe('a task whose node is down for a while', () => {
       assert.equal(judged().runningTasks, what.includes('global') ? 1 : 0);
       assert.equal(toldToNode(), task.DesiredState);
       comeBack(() => {
-        assert.ok(!isWanted(), 'the node has not had time to report');
+        const wantedThere = cluster.desiredUp().filter(({ NodeID }) => NodeID === 'node1');
+        assert.equal(wantedThere.length, 0, 'the node has not had time to report');
         assert.equal(toldToNode(), task.DesiredState);
       });
       cluster.settle();
