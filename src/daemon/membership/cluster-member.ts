@@ -5,6 +5,7 @@ import { serviceDefinition } from '../../model/encoding/rpc.js';
 import { messageOf, ShoalError } from '../../model/errors.js';
 import { oldestLevel } from '../../model/feature-level.js';
 import type { NetworkCheckResult } from '../../model/network/network-check.js';
+import { machineShutdown } from '../../model/node/restart-window.js';
 import type { AnnounceResponseInit, ManagerPeer } from '../../model/types.js';
 import { ClusterListener } from '../../security/access/cluster-listener.js';
 import { unaryHandler } from '../../security/grpc-calls.js';
@@ -340,8 +341,7 @@ export class ClusterMember {
     const failures: unknown[] = [];
     for (const end of [
       async () => handOver && this.manager?.transferLeadership(),
-      async () =>
-        this.#worker?.stop({ isRestart: !leaves && !shutsDown }, shutsDown ? 'the machine is shutting down' : ''),
+      async () => this.#worker?.stop({ isRestart: !leaves && !shutsDown }, shutsDown ? machineShutdown : ''),
       () => this.#managerLifecycle.stop(),
       () => this.#listener.close(),
       () => converged,

@@ -10,3 +10,6 @@ export const restartWindow_ms = 30_000;
 
 /** In place of task ids: the tasks that left rotation before the node's daemon started. Its kernel may have connections to them. */
 export const formerTasks = '*';
+
+/** What a daemon that stops with its machine, and so is not back soon, reports in place of an engine's error. Part of the protocol. */
+export const machineShutdown = 'the machine is shutting down';

@@ -132,6 +132,8 @@ export interface ReasonFacts {
   'node-silent': never;
   /** Its engine does not work. */
   'engine-failed': never;
+  /** Beside `engine-failed`: its machine is shutting down, and waits for its tasks to be stopped. */
+  'machine-shutdown': never;
 
   // Nodes that are ready
 

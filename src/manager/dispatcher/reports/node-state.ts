@@ -1,3 +1,4 @@
+import { machineShutdown } from '../../../model/node/restart-window.js';
 import { hasReason, reason } from '../../../model/reasons/reasons.js';
 import type { DiskShortage, NodeDescription, NodeStatus } from '../../../model/types.js';
 import { truncate } from '../sessions/node-input.js';
@@ -8,7 +9,9 @@ type NodeState = Pick<NodeStatus, 'State' | 'Message' | 'Reasons'>;
 /** A node without a working engine is down, with the engine's error as its message. */
 export function nodeState(engineError: string, disks: readonly DiskShortage[] = []): NodeState {
   if (engineError === '') return { State: 'ready', ...diskState(disks) };
-  return { State: 'down', Message: `engine: ${truncate(engineError)}`, Reasons: [reason('engine-failed', {})] };
+  const Reasons = [reason('engine-failed', {})];
+  if (engineError === machineShutdown) Reasons.push(reason('machine-shutdown', {}));
+  return { State: 'down', Message: `engine: ${truncate(engineError)}`, Reasons };
 }
 
 /** The reported description. If the node has not reached its engine since it started, what is known of the engine stays. */

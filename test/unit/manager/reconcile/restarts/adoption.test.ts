@@ -1,6 +1,8 @@
 import assert from 'node:assert/strict';
 import { AssignmentLedger } from '../../../../../src/manager/dispatcher/publishing/assignments.js';
+import { nodeState } from '../../../../../src/manager/dispatcher/reports/node-state.js';
 import { judgeService } from '../../../../../src/manager/status/judge-service.js';
+import { machineShutdown } from '../../../../../src/model/node/restart-window.js';
 import type { ServiceSpecInit, Task } from '../../../../../src/model/types.js';
 import { mounting, VolumeHarness, volumeMount } from '../../../../helpers/manager/volume-harness.js';
 
@@ -45,6 +47,14 @@ describe('a task whose node is down for a while', () => {
     cluster.advanceClock(2_000);
     cluster.planAll();
   }
+
+  it('is stopped if its machine shuts down, which waits for that', () => {
+    lose(pinned['a constraint']!, () => {
+      const Status = { ...cluster.node('node1').Status, ...nodeState(machineShutdown) };
+      cluster.commit([{ Action: 'observe', Node: { ID: 'node1', Status } }]);
+    });
+    assert.equal(toldToNode(), undefined, 'it has left the short history, and a node stops what it is not given');
+  });
 
   for (const [what, spec] of Object.entries(pinned)) {
     it(`is not stopped, and is adopted, with ${what}`, () => {
