@@ -109,7 +109,8 @@ function mayMove({ Spec, UpdateStatus }: Service): boolean {
     return false;
   if (isBinpacked({ Spec })) return false;
   // With one replica, two would run for a moment: only where updates do that, too.
-  if (replicas === 1 && Spec.UpdateConfig?.Order !== 'start-first') return false;
+  const startsFirst = Spec.UpdateConfig?.Order === 'start-first' && template.LeaseMilliseconds === undefined;
+  if (replicas === 1 && !startsFirst) return false;
   if (template.RestartPolicy?.Condition === 'none') return false;
   if (['updating', 'paused', 'rollback_started', 'rollback_paused'].includes(UpdateStatus?.State ?? '')) return false;
   if (Spec.EndpointSpec?.Ports.some(({ PublishMode }) => PublishMode === 'host')) return false;

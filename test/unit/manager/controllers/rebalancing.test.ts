@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { RebalancingController } from '../../../../src/features/rebalancing/controller.js';
+import { buildLabels } from '../../../../src/model/feature-level.js';
 import type { ServiceSpecInit, Task } from '../../../../src/model/types.js';
 import { ReconcileHarness } from '../../../helpers/manager/reconcile-harness.js';
 
@@ -49,6 +50,23 @@ describe('rebalancing', () => {
     assert.deepEqual(spread(), [...Array(9).fill(9), 10]);
     assert.equal(startedTasks(), 91 + 9, 'no task moved twice');
     assert.equal(ran.min, 91);
+  });
+
+  it('moves an only replica that starts first, but not one with a lease, which cannot', () => {
+    const add = (id: string) =>
+      cluster.addNode(id, { Description: { Hostname: id, Engine: { Labels: buildLabels() } } });
+    add('node1');
+    for (const name of ['a', 'b', 'c']) start(name, 1, { ...web, TaskTemplate: { LeaseMilliseconds: 15_000 } });
+    start('web', 1);
+    for (const id of ['node2', 'node3', 'node4']) add(id);
+    settle();
+    assert.deepEqual(
+      cluster
+        .tasks()
+        .filter(({ NodeID }) => NodeID !== 'node1')
+        .map(({ ServiceName }) => ServiceName),
+      ['web'],
+    );
   });
 
   it('does not look for moves because a node is lost', () => {
