@@ -74,6 +74,7 @@ export class NodeCertificate {
     const rootPEM = this.#desiredTrust?.rootsPEM ?? '';
     const { keyPair: material } = this.credentials;
     if (rootPEM === '' || this.#trusts(rootPEM)) return;
+    if (this.#desiredTrust!.validAtIndex < this.credentials.identity.validAtIndex) return; // the certificate came with newer roots
     const chain = parseCertificates(material.certificatePEM);
     if (findIssuer(chain, parseCertificates(rootPEM)) === undefined) return;
     await this.#replace({ ...material, rootPEM });

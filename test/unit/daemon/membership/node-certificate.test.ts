@@ -46,6 +46,12 @@ describe("a node's certificate", () => {
     assert.equal((await NodeKeyStore.open(directory)).material.rootPEM, after.rootsPEM);
     assert.equal(certificate.setDesiredTrust({ rootsPEM: both, issuerKey: keyOf(next), validAtIndex: 29 }), false);
 
+    certificate.setDesiredTrust({ rootsPEM: both, issuerKey: keyOf(next), validAtIndex: 31 });
+    const renewed = await issueKeyPair(next, nodeID(1), 'worker', { validAtIndex: 32 });
+    certificate.credentials.swap(renewed);
+    await certificate.adoptTrust();
+    assert.equal(certificate.credentials.keyPair.rootPEM, renewed.rootPEM, 'a renewal has brought newer roots');
+
     const third = await createAuthority(Date.now());
     const asked = { rootsPEM: joinPEM(third.certificatePEM), issuerKey: keyOf(third), validAtIndex: 40 };
     assert.equal(certificate.setDesiredTrust(asked), true);
@@ -53,7 +59,7 @@ describe("a node's certificate", () => {
     await certificate.adoptTrust();
     assert.equal(
       certificate.credentials.keyPair.rootPEM,
-      after.rootsPEM,
+      renewed.rootPEM,
       'it is renewed before its own root is given up',
     );
   });
