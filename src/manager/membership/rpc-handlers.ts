@@ -89,7 +89,7 @@ export function membershipHandlers(options: MembershipOptions): MembershipHandle
     }
     const isKnown = node.RaftID > 0 && node.RaftID !== PreviousRaftID;
     if (isKnown && node.ManagerStatus?.Addr === address) return node.RaftID;
-    const id = isKnown ? node.RaftID : Math.max(cluster.NextRaftID, CurrentRaftID + 1, 2); // the first manager has 1
+    const id = isKnown ? node.RaftID : Math.max(cluster.NextRaftID, CurrentRaftID + 1, PreviousRaftID + 1, 2); // the first manager has 1
     await store.propose({
       Origin: 'membership',
       Time: timestamp(clock),
