@@ -48,11 +48,13 @@ describe('one of three managers with a full disk', function () {
       for (let round = 0; round < 3; round++) {
         await untilCreated(other);
         // During an election there is no answer, but there is never an outdated one.
+        const statuses = new Set<number>();
         await eventually(async () => {
           const { status, body } = await api<{ message?: string }>(full, 'GET', `/configs/config${made}`);
-          assert.notEqual(status, 404);
+          statuses.add(status);
           return body.message;
         });
+        assert.ok(!statuses.has(404));
       }
       const refused = await createConfig(full);
       assert.equal(refused.status, 503);

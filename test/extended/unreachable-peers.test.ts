@@ -68,8 +68,11 @@ describe('a node that cannot reach its peers', function () {
     try {
       await filter(`prerouting priority -400; ip saddr ${last().address} drop`);
       await avoids(host(1));
-      const said = await shoalOutput(last(), 'network', 'verify');
-      assert.ok(said.includes(`(${host(1).address}) is unreachable from here`), said);
+      // Direct routing may still be giving the link up, which is a difference for a moment.
+      await eventually(async () => {
+        const said = await shoalOutput(last(), 'network', 'verify');
+        return said.includes(`(${host(1).address}) is unreachable from here`) ? undefined : said;
+      });
       const closed = 'chain input { type filter hook input priority 0; iifname shv0 ct state new drop; }';
       await onHost(host(1), `nft 'table ip test { ${closed}; }; flush chain ip test arriving'`);
       await avoids();

@@ -44,12 +44,13 @@ describe('a database with a local volume on three nodes', function () {
     await inTask(home(), 'shop_db', 'echo orders > /data/table; sync');
     const freed = await shoal(first(), 'service', 'update', '--constraint-rm', Placement.Constraints[0]!, 'shop_db');
     assert.equal(freed.code, 0, freed.stderr);
+    const [lost] = await converged(first(), 'shop_db', 1);
     await home().crash();
     await waits('shop_db', 'down');
     const { stdout } = await shoal(first(), 'service', 'ps', '--no-trunc', 'shop_db');
     assert.match(stdout, /shoal service update --start-empty shop_db/);
     await home().start();
-    await nodesReady(first(), 3);
+    await converged(first(), 'shop_db', 1, ({ ID }) => ID !== lost!.ID); // that one counts as running until its node has looked
     assert.equal(await inTask(home(), 'shop_db', 'cat /data/table'), 'orders');
   });
 

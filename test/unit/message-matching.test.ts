@@ -21,6 +21,7 @@ const readersOfOthers: Readonly<Record<string, string>> = {
   'features/migration/import/read-swarm.ts': "Docker's Swarm mode",
   'features/migration/takeover/run-steps.ts': "Docker's Swarm mode",
   'manager/event-store/redis-event-store.ts': 'Redis',
+  'worker/disk-watch.ts': 'the engine',
   'worker/engine/docker-engine.ts': 'the engine',
   'worker/networks/engine-bridges.ts': 'the engine',
   'worker/secrets/assigned-data.ts': "Go's form of errors in templates",

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Daemon } from '../../../../src/daemon/daemon.js';
+import type { ManagerRuntime } from '../../../../src/manager/runtime/manager-runtime.js';
 import { systemClock, timestamp } from '../../../../src/model/async/clock.js';
 import { complete } from '../../../../src/model/encoding/codec.js';
 import { serviceClient } from '../../../../src/model/encoding/rpc.js';
@@ -461,9 +462,10 @@ for (const agreement of ['Raft', 'agreement without Raft'] as const) {
           await setRoleOf(survivor, ID, 'manager');
 
           const returned = await daemons.start(daemons.optionsOf(absent));
-          await waitUntil(() => survivor.manager()!.managers().has(ID), 'it is in the group');
-          await waitUntil(async () => returned.manager() !== undefined && (await serves(returned)), 'it serves');
-          assert.ok((await nodeOf(returned, returned)).RaftID > RaftID);
+          const ownID = () => (returned.manager() as ManagerRuntime | undefined)?.raft.status().id ?? 0;
+          await waitUntil(() => ownID() > RaftID, 'it is a new member'); // a removed one may still answer for a while
+          await waitUntil(() => serves(returned), 'it serves');
+          assert.equal((await nodeOf(returned, returned)).RaftID, ownID());
         });
       }
     }
