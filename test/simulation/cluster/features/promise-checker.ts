@@ -78,9 +78,10 @@ export class PromiseChecker {
     const isNew = !isOff && image !== versionOf(before.Spec) && !tasks.some(({ Spec }) => imageOf(Spec) === image);
     const hadRunningTask = tasks.some((task) => isServing(task) && !cannotRun(imageOf(task.Spec)));
     const isRollback = stateOf(service) === 'rollback_started';
+    const replacesNothing = tasks.length > 0 && tasks.every(({ NodeID }) => NodeID === '');
     past.changedAt = now;
     if (service.Spec!.TaskTemplate!.ForceUpdate > before.Spec!.TaskTemplate!.ForceUpdate) past.forcedAt = now;
-    past.update = isNew ? { image, index: view.index, hadRunningTask, isRollback } : undefined;
+    past.update = isNew ? { image, index: view.index, hadRunningTask, replacesNothing, isRollback } : undefined;
     return firstBreach(service, ({ onUserWrite }) => onUserWrite?.(moment, before));
   }
 

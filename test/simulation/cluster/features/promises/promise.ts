@@ -26,7 +26,9 @@ export interface Past {
   /** When a user last forced an update, which starts a run. */
   forcedAt: number;
   /** The latest change by a user, if that brought another image. */
-  update: { image: string; index: number; hadRunningTask: boolean; isRollback: boolean } | undefined;
+  update:
+    | { image: string; index: number; hadRunningTask: boolean; replacesNothing: boolean; isRollback: boolean }
+    | undefined;
   /** What its clients ask for, and since when. */
   load: { requestsPerSecond: number; since: number };
 }

@@ -48,8 +48,9 @@ export const updatePromises: readonly GuidePromise[] = [
     },
     atRest(moment) {
       const { service, tasks, past } = moment;
-      const { image = '', isRollback } = past.update ?? {};
+      const { image = '', isRollback, replacesNothing } = past.update ?? {};
       if (isJob(service) || isScheduled(service) || isRollback || versionOf(service.Spec) !== image) return false;
+      if (replacesNothing && stateOf(service) === '') return false; // no task had got a node, so no update began
       const failed = tasks.find((task) => imageOf(task.Spec) === image && hasFailed(task));
       const goesOn = isPaused(service) || failureActionOf(service) === 'continue';
       return (
