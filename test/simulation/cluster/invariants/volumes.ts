@@ -86,12 +86,18 @@ export function checkAloneOnVolumes(
     const isSameRun = other?.ServiceID === task.ServiceID && other.JobIteration?.Index === task.JobIteration?.Index;
     return !isSameRun && task.ServiceLabels['shoal.schedule.overlap'] === 'allow';
   };
+  // A hanging engine may carry out this start after that of a successor which was allowed to overlap with it.
+  const isAllowedSuccessor = ({ labels }: SimulatedContainer) => {
+    const other = view?.get('Task', labels[labelNames.taskID] ?? '');
+    return other?.ServiceLabels['shoal.volume.overlap'] === 'allow' && other.CreatedIndex > task.CreatedIndex;
+  };
   const own = running.find(({ labels }) => labels[labelNames.taskID] === task.ID);
   const slotOf = ({ name }: SimulatedContainer) => name.slice(0, name.lastIndexOf('.'));
   const namesOf = ({ config }: SimulatedContainer) =>
     (config.HostConfig.Mounts ?? []).flatMap(({ Type, Source }) => (Type === 'volume' && Source) || []);
   for (const other of running) {
     if (own === undefined || other === own || slotOf(other) !== slotOf(own) || isOfOverlappingRun(other)) continue;
+    if (isAllowedSuccessor(other)) continue;
     const common = namesOf(own).filter((name) => namesOf(other).includes(name));
     assert.ok(common.length === 0, `${own.name} starts while ${other.name} runs on the volume ${common}`);
   }
