@@ -273,14 +273,17 @@ export class NodeWorker {
     else this.#cancelEngineReport = this.#options.clock.after(engineErrorDelay_ms, () => this.#reportNode());
   }
 
-  /** Why the node can run no tasks; '' if it can. */
-  get #unavailability(): string {
-    return this.#stopReason || this.#agent.engineError();
+  get #state() {
+    return {
+      EngineError: this.#stopReason || this.#agent.engineError(),
+      Disks: this.#disks?.shortages ?? [],
+      HasUncheckedTasks: this.#agent.hasUncheckedTasks,
+    };
   }
 
   #reportNode(): void {
     this.#describe().then(
-      (description) => this.#session.reportNode(description, this.#unavailability, this.#disks?.shortages),
+      (Description) => this.#session.reportNode({ Description, ...this.#state }),
       (error) => this.#options.log.warn('could not report the description of the node', { reason: messageOf(error) }),
     );
   }
@@ -318,8 +321,7 @@ export class NodeWorker {
       Addr: address,
       ClusterAddr: clusterAddress,
       DataPathAddr: dataPathAddress,
-      EngineError: this.#unavailability,
-      Disks: this.#disks?.shortages ?? [],
+      ...this.#state,
     };
   }
 
@@ -371,7 +373,7 @@ export class NodeWorker {
     this.#cancelEngineReport();
     if (reason !== '') {
       this.#stopReason = reason;
-      this.#session.reportNode(await this.#describe(), reason);
+      this.#session.reportNode({ Description: await this.#describe(), EngineError: reason });
       await awaitProxiedTasks(this.#agent, this.#options.clock);
     }
     if (how.isRestart) await Promise.all(this.#agent.features.map((feature) => feature.prepareRestart?.()));

@@ -9,13 +9,12 @@ import type { Runtime } from '../../model/runtime.js';
 import type {
   Assignments,
   AttachNetworkRequestInit,
-  DiskShortage,
   DispatcherClient,
   HelloInit,
   LeaseAnswer,
   LeaseRequestInit,
   Managers,
-  NodeDescriptionInit,
+  NodeReportInit,
   Routes,
   Task,
   TaskStatus,
@@ -144,10 +143,10 @@ export class ManagerSession {
     return Task;
   }
 
-  /** Sends a changed description, engine error or state of the disks. */
-  reportNode(Description: NodeDescriptionInit, EngineError: string, Disks: DiskShortage[] = []): void {
-    this.current?.reportNode({ Description, EngineError, Disks });
-    this.preferredAttempt?.reportNode({ Description, EngineError, Disks });
+  /** Sends a changed description or state of the node. */
+  reportNode(report: NodeReportInit): void {
+    this.current?.reportNode(report);
+    this.preferredAttempt?.reportNode(report);
   }
 
   /** Dropped while disconnected. */

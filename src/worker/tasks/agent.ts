@@ -10,6 +10,7 @@ import type { NodeFeature, NodeFeatureClass, NodeSurroundings } from './node-fea
 
 import { Limiter } from '../../model/async/limiter.js';
 import { isNetworkAttachment } from '../../model/task/network-attachment.js';
+import { isFinal } from '../../model/task/task-states.js';
 import type { Assignments, AttachNetworkRequestInit, NodeDescription, Task, TaskStatus } from '../../model/types.js';
 import { labelNames } from '../container/labels.js';
 import { closeableEngine } from '../engine/closeable-engine.js';
@@ -28,6 +29,7 @@ import { listeningPorts } from './listening-ports.js';
 import { NodePorts } from './node-ports.js';
 import { OrphanedContainers } from './orphaned-containers.js';
 import { StatusReportBatcher } from './status-report-batcher.js';
+import { TaskCheck } from './task-check.js';
 import type { TaskContext } from './task-context.js';
 import { TaskController } from './task-controller.js';
 
@@ -41,7 +43,9 @@ export interface Agent {
   engineError(): string;
   /** See EngineInfo; undefined before the engine was reached. */
   readonly engineDirectory: string | undefined;
-  /** Calls back when `engineError` or the description changes. Returns the unsubscribe function. */
+  /** See TaskCheck. */
+  readonly hasUncheckedTasks: boolean;
+  /** Calls back when `engineError`, `hasUncheckedTasks` or the description changes. Returns the unsubscribe function. */
   onEngineChange(call: () => void): () => void;
   /** How many tasks are assigned, and of how many it is known whether and how their containers run; undefined before the first assignment. */
   readonly taskAdoption: { assigned: number; adopted: number } | undefined;
@@ -106,6 +110,10 @@ class NodeAgent implements Agent {
   private readonly concurrency: AdaptiveConcurrency;
   private readonly listeners = new Set<() => void>();
   private readonly reports: StatusReportBatcher;
+  private readonly check = new TaskCheck(() => {
+    this.reports.flush();
+    if (this.monitor.error === '') this.notifyListeners(); // else the end of the error follows
+  });
   private info: EngineInfo | undefined;
   /** The engine is available and its containers were listed since it was last lost. */
   private isEngineReady = false;
@@ -143,6 +151,7 @@ class NodeAgent implements Agent {
       reportStatus: (taskID, status, isAwaited) => {
         for (const feature of this.features) feature.recordStatus?.(taskID, status);
         this.reports.add(taskID, status, isAwaited);
+        this.check.recordReport(taskID, status);
       },
       onReleased: (taskID) => this.removeTask(taskID),
     };
@@ -192,6 +201,7 @@ class NodeAgent implements Agent {
     files.keepOnly(new Set(this.controllers.keys()));
     this.hasFullAssignment = true;
     if (this.isEngineReady) this.orphans.removeAll();
+    this.check.recordFullAssignment();
   }
 
   async description(): Promise<NodeDescription> {
@@ -205,6 +215,10 @@ class NodeAgent implements Agent {
 
   get engineDirectory(): string | undefined {
     return this.info?.dataDirectory;
+  }
+
+  get hasUncheckedTasks(): boolean {
+    return this.check.isPending;
   }
 
   onEngineChange(call: () => void): () => void {
@@ -262,6 +276,7 @@ class NodeAgent implements Agent {
     const controller = this.controllers.get(task.ID);
     if (controller !== undefined) {
       controller.update(task);
+      if (isFinal(task.Status?.State ?? '')) this.check.remove(task.ID);
       if (isFull) controller.reportAgain(task.Status);
       return;
     }
@@ -272,11 +287,13 @@ class NodeAgent implements Agent {
       !this.isEngineReady || container !== undefined || (task.Status?.ContainerStatus?.ContainerID ?? '') !== '';
     const start = { known: mayExist ? ('unknown' as const) : undefined, paused: !this.isEngineReady };
     for (const feature of this.context.features) feature.add?.(task);
+    this.check.add(task);
     this.controllers.set(task.ID, new TaskController(task, this.context, start));
   }
 
   private removeTask(taskID: string): void {
     this.controllers.delete(taskID);
+    this.check.remove(taskID);
     this.ports.release(taskID);
     for (const feature of this.context.features) feature.remove?.(taskID);
     this.context.files.removeFiles(taskID);
@@ -307,10 +324,12 @@ class NodeAgent implements Agent {
     this.orphans.replace(containers.filter(({ labels }) => !this.controllers.has(labels[labelNames.taskID] ?? '')));
     for (const [id, controller] of this.controllers) controller.compareWithList(ofTask.get(id));
     if (this.hasFullAssignment) this.orphans.removeAll();
+    this.check.recordContainers(containers);
   }
 
   private pause(): void {
     this.isEngineReady = false;
+    this.check.recordEngineDown();
     for (const controller of this.controllers.values()) controller.pause();
   }
 

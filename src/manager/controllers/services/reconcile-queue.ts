@@ -156,6 +156,8 @@ export class ReconcileQueue {
 
   /** A changed node concerns the services with tasks on it, those with tasks that no node has room for, and global ones. */
   #recordNodeChange(id: string, before: Node | undefined, after: Node | undefined, view: View): void {
+    if (before?.Status?.HasUncheckedTasks && !after?.Status?.HasUncheckedTasks)
+      for (const task of view.tasksOfNode(id)) if (task.SparedAs !== undefined) this.#due.add(task.ServiceID);
     if (
       before !== undefined &&
       after !== undefined &&

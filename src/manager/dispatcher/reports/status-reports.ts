@@ -35,7 +35,8 @@ export class StatusReports {
     else log.warn('ignored an invalid report', { node: nodeID, task: TaskID, state: Status?.State.slice(0, 30) });
   }
 
-  addNodeReport({ nodeID, epoch }: Session, { Description: reported, EngineError, Disks }: NodeReport): void {
+  addNodeReport({ nodeID, epoch }: Session, report: NodeReport): void {
+    const { Description: reported, EngineError, Disks } = report;
     const node = this.options.store.get('Node', nodeID);
     const known = node?.Status ?? null;
     if (known === null) return;
@@ -47,7 +48,8 @@ export class StatusReports {
       this.options.log.warn('ignored an invalid report', { node: nodeID, reason: messageOf(error) });
       return;
     }
-    const Status = { ...known, ...nodeState(EngineError, Disks), SessionEpoch: epoch };
+    const HasUncheckedTasks = report.HasUncheckedTasks || undefined;
+    const Status = { ...known, ...nodeState(EngineError, Disks), HasUncheckedTasks, SessionEpoch: epoch };
     this.reports.addNode({ ID: nodeID, Description, Status });
   }
 

@@ -96,6 +96,7 @@ export class SessionRegistration {
     this.registering.add(nodeID);
     const Status = {
       ...nodeState(hello.EngineError, hello.Disks),
+      ...(hello.HasUncheckedTasks && { HasUncheckedTasks: true }),
       Addr: hello.Addr,
       ClusterAddr: hello.ClusterAddr,
       DataPathAddr: hello.DataPathAddr,

@@ -8,8 +8,11 @@ import { isInTheFuture, parseTime } from '../time.js';
 import { mustRelocate } from './replace-tasks.js';
 import { awaitsItsNode, successorsOf } from './spare-tasks.js';
 
-/** A node that is back has this long to say which of its tasks have ended. After a reboot all have, and must not get traffic meanwhile. */
-const report_ms = 2_000;
+/**
+ * A node that is back has this long to say which of its tasks have ended, as those must get no traffic. `unchecked`: while it says that it is still looking,
+ * as after a reboot. One container that the engine does not tell about must not keep the others out for ever.
+ */
+const report_ms = { usual: 2_000, unchecked: 60_000 };
 
 /**
  * Decides about the spared tasks of nodes that are back. One is adopted, and its successors are removed, unless one of those has run or the task would
@@ -55,8 +58,10 @@ function hasOutdatedData({ context: { view } }: ServiceReconciler, slot: Slot, t
 }
 
 function endOfReports({ nodes, now }: ServiceReconciler, { NodeID }: Task): number {
-  const returnedAt = parseTime(nodes.get(NodeID)?.Returns?.At) ?? 0;
-  return isInTheFuture(returnedAt, now) ? 0 : returnedAt + report_ms;
+  const node = nodes.get(NodeID);
+  const returnedAt = parseTime(node?.Returns?.At) ?? 0;
+  if (isInTheFuture(returnedAt, now)) return 0;
+  return returnedAt + (node?.Status?.HasUncheckedTasks ? report_ms.unchecked : report_ms.usual);
 }
 
 /** The time that it has to stop begins now. */

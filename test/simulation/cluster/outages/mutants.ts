@@ -22,6 +22,12 @@ export const outageMutants: readonly Mutant[] = [
     unitTest: 'manager/reconcile/restarts/adoption.test.js',
   },
   {
+    name: 'tasks that are adopted before their node has looked at them',
+    file: 'worker/tasks/task-check.js',
+    find: 'if (!this.#alive.has(id))',
+    replace: 'if (false)',
+  },
+  {
     name: 'tasks that move back to a node on probation',
     file: 'features/rebalancing/controller.js',
     find: 'new Set(probations.keys())',

@@ -33,12 +33,14 @@ const pinned: readonly ServiceSpecInit[] = [
 /** Its successor is not healthy yet when the first cut is over. */
 const slow = service('slow', 1, { Healthcheck: { Test: ['CMD', 'true'], Interval: 30e9 } });
 
-/** The links of one node, which may be the leader, fail for up to a minute, again and again. */
+/** The links of one node, which may be the leader, fail for up to a minute, again and again. In the end its daemon is killed, and it reboots. */
 class OutagesScenario extends ScriptedScenario {
   private readonly victim = this.oneOf(this.cluster.hosts);
   private readonly others = this.cluster.hosts.filter((host) => host !== this.victim);
   /** By slot: the tasks that have served there. */
   private readonly ran = new Map<string, Set<string>>();
+  /** Their machine has lost power. */
+  private dead: readonly Task[] = [];
   private outages = 0;
 
   async run() {
@@ -58,7 +60,27 @@ class OutagesScenario extends ScriptedScenario {
     await this.create([service('late', 4)]);
     await this.pass(5_000);
     assert.equal(this.onVictim('late').length, 0, 'new tasks go to a node that flaps');
-    return { trace: cluster.trace.digest(), outages: this.outages, replaced: this.replaced.length };
+    const replaced = this.replaced.length;
+    await this.restartSlowly(kept, false);
+    await this.restartSlowly(kept, true);
+    assert.equal(this.onVictim('volume').length, 1);
+    return { trace: cluster.trace.digest(), outages: this.outages, replaced };
+  }
+
+  /** The engine takes longer to tell of its containers than a node usually has to report. */
+  private async restartSlowly(kept: readonly Task[], losesPower: boolean): Promise<void> {
+    const { victim } = this;
+    if (losesPower) victim.powerOff();
+    else victim.kill();
+    await this.pass(45_000);
+    if (losesPower) this.dead = kept;
+    const usual = victim.engine.latency_ms;
+    victim.engine.latency_ms = (call) => (call === 'inspect' ? 5_000 : usual(call));
+    if (losesPower) victim.powerOn();
+    else victim.start();
+    if (losesPower) await this.pass(30_000);
+    else await this.awaitAdoption(kept);
+    victim.engine.latency_ms = usual;
   }
 
   private async deploy(): Promise<void> {
@@ -107,6 +129,7 @@ class OutagesScenario extends ScriptedScenario {
 
   protected check(view: View): void {
     for (const { ID, Name } of [...view.list('Task')].filter(isServing)) {
+      assert.ok(!this.dead.some((task) => task.ID === ID), `${Name} is adopted, though it has ended`);
       const ran = getOrAdd(this.ran, Name, () => new Set()).add(ID);
       assert.ok(ran.size <= 2, `${Name} is replaced twice`);
     }

@@ -164,7 +164,7 @@ describe('sessions of nodes with managers', () => {
       Engine: { EngineVersion: '1\x00', Labels: { 'k\x1b': 'v\x1b', __proto__: 'x' } },
       TLSInfo: { TrustRoot: 'one\ntwo\x1b' },
     });
-    node.session.reportNode(described, '');
+    node.session.reportNode({ Description: described, EngineError: '' });
     const kept = () => one.store.get('Node', node.id)?.Description;
     await cluster.until(() => kept()?.Hostname !== undefined && /^a/.test(kept()!.Hostname));
     assert.equal(kept()!.Hostname, 'a   ]0;x b');
@@ -381,7 +381,7 @@ describe('sessions of nodes with managers', () => {
     const node = await cluster.connected(one);
     const first = nodeStatus(node)?.SessionEpoch ?? 0;
     one.member.failure = new ShoalError('unavailable', 'for now');
-    node.session.reportNode({ Hostname: 'old' }, 'the engine is gone');
+    node.session.reportNode({ Description: { Hostname: 'old' }, EngineError: 'the engine is gone' });
     await cluster.until(() => one.member.proposals > 0);
     // the same node once more, as after a crash that its manager has not noticed
     const again = cluster.addTwin(node, two);
@@ -397,11 +397,11 @@ describe('sessions of nodes with managers', () => {
 
   it('show why a node cannot use its engine, and when it can again', async () => {
     const node = await cluster.connected(one);
-    node.session.reportNode({ Hostname: node.id }, 'connect ENOENT');
+    node.session.reportNode({ Description: { Hostname: node.id }, EngineError: 'connect ENOENT' });
     await cluster.until(() => nodeStatus(node)?.State === 'down');
     assert.equal(nodeStatus(node)?.Message, 'engine: connect ENOENT');
     assert.equal(node.manager, one.nodeID, 'the session goes on');
-    node.session.reportNode({ Hostname: node.id }, '');
+    node.session.reportNode({ Description: { Hostname: node.id }, EngineError: '' });
     await cluster.until(() => nodeStatus(node)?.State === 'ready');
   });
 
@@ -410,10 +410,13 @@ describe('sessions of nodes with managers', () => {
     const Resources = { NanoCPUs: 2e9, MemoryBytes: 4e9, GenericResources: [] };
     const Engine = { EngineVersion: '28.2.2', Labels: {}, Plugins: [] };
     const seen = () => one.store.get('Node', node.id)?.Description;
-    node.session.reportNode({ Hostname: node.id, Resources, Engine }, '');
+    node.session.reportNode({ Description: { Hostname: node.id, Resources, Engine }, EngineError: '' });
     await cluster.until(() => seen()?.Resources?.NanoCPUs === 2e9);
     const none = { EngineVersion: '', Labels: {}, Plugins: [] };
-    node.session.reportNode({ Hostname: 'renamed', Resources: { NanoCPUs: 0 }, Engine: none }, 'no engine');
+    node.session.reportNode({
+      Description: { Hostname: 'renamed', Resources: { NanoCPUs: 0 }, Engine: none },
+      EngineError: 'no engine',
+    });
     await cluster.until(() => seen()?.Hostname === 'renamed');
     assert.deepEqual([seen()?.Resources, seen()?.Engine], [Resources, Engine]);
     const again = cluster.addTwin(node, two);

@@ -40,6 +40,11 @@ describe('a task whose node is down for a while', () => {
   const isWanted = () => cluster.desiredUp().some(({ ID }) => ID === task.ID);
   const judged = () => judgeService({ view: cluster.store, service: cluster.service('db'), now_ms: cluster.now });
 
+  function reportChecking(HasUncheckedTasks: true | undefined): void {
+    const Status = { ...cluster.node('node1').Status, HasUncheckedTasks };
+    cluster.commit([{ Action: 'observe', Node: { ID: 'node1', Status } }]);
+  }
+
   function comeBack(meanwhile = () => {}): void {
     cluster.setNodeState('node1', 'ready');
     cluster.planAll();
@@ -147,6 +152,22 @@ describe('a task whose node is down for a while', () => {
     assert.deepEqual(cluster.nodesOf('db'), ['node1']);
     assert.ok(!isWanted());
   });
+
+  for (const [when, end] of [
+    ['once it has', () => reportChecking(undefined)],
+    ['after a minute', () => cluster.advanceClock(2_000)],
+  ] as const) {
+    it(`is not adopted while its node has not checked its tasks, but ${when}`, () => {
+      lose(pinned['a local volume']!);
+      comeBack(() => reportChecking(true));
+      cluster.advanceClock(56_000);
+      cluster.planAll();
+      assert.deepEqual([isWanted(), toldToNode()], [false, 'running']);
+      end();
+      cluster.planAll();
+      assert.ok(isWanted());
+    });
+  }
 
   it('counts for its job if it has completed meanwhile', () => {
     lose({ ...pinned['a constraint'], Mode: { ReplicatedJob: { MaxConcurrent: 1, TotalCompletions: 1 } } });
