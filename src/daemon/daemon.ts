@@ -227,16 +227,16 @@ export class Daemon implements Backend {
     if (requestedAddress !== '') await checkRequestedAddress(state, requestedAddress); // while the manager still runs
     try {
       const before = this.#current.member;
-      await before?.stop({ handOver: false });
-      this.#current.setMember(undefined);
       const how = {
         forceNewCluster: true,
         requestedAddress,
         ...(before !== undefined && { unlockKey: before.unlockKey }),
       };
-      const member = this.#current.setMember(
-        await ClusterMember.start(this.#dependencies, this.#directory, state, how),
-      );
+      const member = await this.#current.ports.keepDuring(async () => {
+        await before?.stop({ handOver: false });
+        this.#current.setMember(undefined);
+        return this.#current.setMember(await ClusterMember.start(this.#dependencies, this.#directory, state, how));
+      });
       this.#current.clearFailure();
       if (member.manager === undefined) throw new ShoalError('internal', member.rejection || 'the manager has stopped');
       const demoted = member.manager.demoteLostManagers();

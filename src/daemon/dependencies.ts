@@ -5,6 +5,7 @@ import type { RecordCipher } from '../raft/log/record-cipher.js';
 import type { Member } from '../raft/node.js';
 import type { Dialer, ServiceHost } from '../security/identity.js';
 import type { LocalWorker, WorkerMembership } from './membership/local-worker.js';
+import type { PortKeeper } from './membership/port-keeper.js';
 
 /** What a member of a Raft group needs: its identity, its directory and its connections. */
 export interface RaftMemberOptions {
@@ -33,6 +34,8 @@ export interface DaemonDependencies extends Runtime {
   startWorker: (place: WorkerMembership) => LocalWorker;
   /** Removes what the node's tasks left on this machine, once its worker has stopped. Never rejects. */
   removeNodeResources: (nodeID: string) => Promise<void>;
+  /** The same for every member of the daemon. */
+  ports?: PortKeeper;
   /** The member has become a manager, or has stopped being one. */
   onManagerChange?: () => void;
   /** The daemon's --advertise-addr: where a member looks for its address once the former one is gone. */

@@ -247,6 +247,7 @@ export class ClusterMember {
       local: this.#addresses.local,
       credentials: this.#certificate.credentials,
       clusterPort: this.#listener,
+      ports: this.#dependencies.ports,
       callManager: (call) => this.#managers.callAny(call),
       raftSilence_ms: (managerID) => this.manager?.raftSilence_ms(managerID),
       events: {

@@ -6,6 +6,7 @@ import { splitHostPort } from '../addresses/node-addresses.js';
 import type { DaemonDependencies } from '../dependencies.js';
 import type { NodeState, StateDirectory } from '../state/state-directory.js';
 import { ClusterMember } from './cluster-member.js';
+import { PortKeeper } from './port-keeper.js';
 
 // An address that comes up late at boot is there within seconds; a file system that is full is emptied within minutes.
 const rejoinDelay_ms = { first: 1_000, most: 30_000 };
@@ -35,6 +36,7 @@ export class CurrentMember {
     this.#setStateRead = resolve;
   });
   readonly #managerListeners = new Set<() => void>();
+  readonly ports = new PortKeeper();
   /** For every member of this daemon. */
   readonly dependencies: DaemonDependencies;
 
@@ -45,6 +47,7 @@ export class CurrentMember {
   ) {
     this.dependencies = {
       ...parts,
+      ports: this.ports,
       onManagerChange: () => this.#notifyManagerListeners(),
       onAddressChange: () => this.#restartMember(),
     };
@@ -112,7 +115,8 @@ export class CurrentMember {
       const { state, unlockKey } = member;
       this.setMember(await ClusterMember.start(this.dependencies, this.directory, state, { unlockKey }));
     };
-    this.#restarting = restart()
+    this.#restarting = this.ports
+      .keepDuring(restart)
       .catch((error) => {
         this.recordFailure(error);
         void this.start(); // tries again

@@ -18,7 +18,6 @@ import { sendTcpProbe } from '../../network/reachability/probe.js';
 import { type KernelTools, systemTools } from '../../network/tools/kernel-tools.js';
 import { NodeTraffic } from '../../network/traffic/node-traffic.js';
 import { PortCounters } from '../../network/traffic/port-counters.js';
-import { UserSpaceDataPlane } from '../../network/user-space/user-space-data-plane.js';
 import type { Credentials } from '../../security/credentials.js';
 import type { ServiceHost } from '../../security/identity.js';
 import { publicPortRange } from '../../worker/container/ports.js';
@@ -35,6 +34,7 @@ import type { EncryptionSupport } from '../host/kernel-features.js';
 import { createTmpfsDirectory, removeTmpfsDirectories, tmpfsLocations } from '../host/tmpfs-directory.js';
 import type { NodeState } from '../state/state-directory.js';
 import { type CallManager, createImageDirectoryClient } from './find-image.js';
+import { PortKeeper } from './port-keeper.js';
 
 /** What a cluster member passes to its worker. */
 export type LocalWorker = Pick<
@@ -59,6 +59,7 @@ export interface WorkerMembership extends Pick<NodeWorkerOptions, 'raftSilence_m
   /** The node's cluster port. */
   clusterPort: ServiceHost;
   callManager: CallManager;
+  ports?: PortKeeper | undefined;
 }
 
 export interface WorkerDependencies
@@ -87,7 +88,16 @@ export interface WorkerDependencies
 
 /** Starts the worker's side of a node on this machine: over mutual TLS, with published ports in the kernel or in user space. */
 export function startLocalWorker(
-  { state, local, credentials, events, clusterPort, callManager, raftSilence_ms }: WorkerMembership,
+  {
+    state,
+    local,
+    credentials,
+    events,
+    clusterPort,
+    callManager,
+    raftSilence_ms,
+    ports = new PortKeeper(),
+  }: WorkerMembership,
   parts: WorkerDependencies,
 ): LocalWorker {
   const { engine, hostname, labels, genericResources, publishAddress, clock, random, log } = parts;
@@ -136,7 +146,7 @@ export function startLocalWorker(
     return [...[...ownPorts, gatewayDnsPort].map((own) => `tcp/${own}`), ...udpPorts.map((own) => `udp/${own}`)];
   };
   const isInKernel = kernelPlane !== undefined && kernel !== undefined;
-  const userSpace = new UserSpaceDataPlane({
+  const userSpace = ports.open({
     ...runtimeOf(parts, 'plane'),
     loopbackAccess: {
       nodeID,

@@ -24,11 +24,12 @@ export interface KernelDataPlaneOptions {
  * 127.0.0.1, containers on the engine's own bridges), and everything while there are no rules.
  */
 export class KernelDataPlane implements DataPlane {
-  private routes: readonly Route[] = [];
+  /** Undefined before the first and after `close`, when the kernel may have those of another worker. */
+  private routes: readonly Route[] | undefined;
   private shadowed: ShadowedPorts = new Map();
 
   constructor(private readonly options: KernelDataPlaneOptions) {
-    options.userSpace.onListening(() => void this.publish());
+    options.userSpace.onListening(() => this.routes && void this.publish());
   }
 
   async apply(
@@ -64,7 +65,7 @@ export class KernelDataPlane implements DataPlane {
    * on, and only those in user space are cut.
    */
   async close({ isRestart } = { isRestart: false }): Promise<void> {
-    this.routes = [];
+    this.routes = undefined;
     const { userSpace, kernel } = this.options;
     await (isRestart ? kernel.suspend() : kernel.close());
     await userSpace.close();
@@ -78,7 +79,7 @@ export class KernelDataPlane implements DataPlane {
     const { userSpace, kernel } = this.options;
     const own = this.options.ownRoutes();
     const [ours, others]: [Route[], Route[]] = [[], []];
-    for (const route of this.routes) {
+    for (const route of this.routes ?? []) {
       const addresses = userSpace.listensAt(route.ID);
       const replacesOther = route.TakesBusyPort && route.Endpoints.length > 0 && !own.includes(route.ID);
       if (this.shadowed.has(route.ID)) ours.push(route);

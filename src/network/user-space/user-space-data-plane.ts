@@ -65,7 +65,7 @@ export class UserSpaceDataPlane implements DataPlane {
   private readonly clock: Clock;
   private readonly random: Random;
   private readonly host: PublishedRouteHost;
-  private readonly loopbackAccess: LoopbackAccess;
+  private loopbackAccess: LoopbackAccess;
   private readonly settings: PortSettings;
   private readonly draining: EndpointDraining;
   /** Routes of the last `apply`, by protocol and port. */
@@ -78,6 +78,7 @@ export class UserSpaceDataPlane implements DataPlane {
   private portBecameAvailable: () => void = () => {};
   private addressesRead: { at_ms: number; addresses: readonly string[] } | undefined;
   private isClosed = false;
+  private owners = 1;
 
   constructor(options: UserSpaceDataPlaneOptions) {
     this.log = new PortLog(options.log, options.clock);
@@ -101,12 +102,11 @@ export class UserSpaceDataPlane implements DataPlane {
       },
       limitReached: (what) => this.log.limitReached(what, budget),
     };
-    const { nodeID, tunnelAddressOf } = this.loopbackAccess;
     this.host = {
       settings: this.settings,
       addresses: options.addresses,
-      tunnelAddress: () => tunnelAddressOf?.(nodeID),
-      isBehindKernel: tunnelAddressOf !== undefined,
+      tunnelAddress: () => this.loopbackAccess.tunnelAddressOf?.(this.loopbackAccess.nodeID),
+      isBehindKernel: this.loopbackAccess.tunnelAddressOf !== undefined,
       separateAddresses: options.separateAddresses ?? (() => undefined),
       stopListening: (port) => this.stopListening(port),
       listening: (route, address) => this.log.listening(route, address),
@@ -130,7 +130,16 @@ export class UserSpaceDataPlane implements DataPlane {
     return this.draining.onDrained(call);
   }
 
-  close(): Promise<void> {
+  /** Adds an owner, with its way to reach the tasks of later routes: only the last `close` counts. Undefined after that. */
+  share(loopbackAccess = this.loopbackAccess): this | undefined {
+    if (this.owners <= 0) return undefined;
+    this.owners++;
+    this.loopbackAccess = loopbackAccess;
+    return this;
+  }
+
+  async close(): Promise<void> {
+    if (--this.owners > 0) return;
     return this.changes.run(async () => {
       this.isClosed = true;
       this.stopTicking?.();
