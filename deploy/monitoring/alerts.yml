@@ -32,7 +32,7 @@ groups:
         expr: max by (node) (shoal_problems{code="node-disk-low"})
         for: 2m
         labels: {severity: warning}
-        annotations: {summary: "A disk of {{ $labels.node }} is full, or nearly"}
+        annotations: {summary: "A disk of {{ $labels.node }} is full, nearly full or read-only"}
       - alert: ShoalManagerDiskFull
         expr: max by (instance) (shoal_problems{code="manager-disk-full"})
         labels: {severity: critical}

@@ -22,6 +22,7 @@ import { eventStoreFactory } from './event-store.js';
 import { connectBufferedEngineSocket } from './host/buffered-engine-socket.js';
 import { connectEngineSocket } from './host/engine-socket.js';
 import { acquireKernelTools, detectEncryptionSupport, selectKernelPlane } from './host/kernel-features.js';
+import { isReadOnlyDisk } from './host/read-only-disk.js';
 import { dashboardAddress, metricsAddress } from './listen-addresses.js';
 import { removeNodeResources, startLocalWorker } from './membership/local-worker.js';
 import { openRaft, prepareRaft } from './membership/raft.js';
@@ -151,7 +152,12 @@ export async function runDaemon(given: Partial<DaemonOptions>): Promise<void> {
           directory: join(resolve(options.stateDirectory), 'images'),
           retention_ms: options.imageRetention_ms,
         },
-        disks: { reserve: options.diskReserve, stateDirectory: resolve(options.stateDirectory), statfs },
+        disks: {
+          reserve: options.diskReserve,
+          stateDirectory: resolve(options.stateDirectory),
+          statfs,
+          isReadOnly: isReadOnlyDisk,
+        },
         hostname: options.hostname || hostname(),
         labels: options.labels,
         genericResources: options.genericResources,

@@ -18,6 +18,8 @@ export interface NodeDisks {
   reserve: DiskReserve;
   stateDirectory: string;
   statfs(directory: string): Promise<DiskUsage>;
+  /** Whether its file system takes no writes, as after an error of the disk. `isSuspected`: worth a closer look. */
+  isReadOnly?(directory: string, isSuspected: boolean): Promise<boolean>;
 }
 
 export interface DiskWatchOptions extends NodeDisks {
@@ -37,12 +39,13 @@ const recovery = 1.25;
 /** After a write that failed on a disk that cannot be seen from here, only another attempt shows whether there is room. */
 const retry_ms = 60_000;
 
-/** Finds out whether the disks of the engine and of the state directory are full, or nearly. */
+/** Finds out whether the disks of the engine and of the state directory are full, or nearly, or read-only. */
 export class DiskWatch {
   #shortages: DiskShortage[] = [];
   #looking: Promise<void> = Promise.resolve();
   #unfinishedLooks = 0;
   #hasFailedWrite = false;
+  #suspectsReadOnly = false;
   #distrustedUntil_ms = Number.NEGATIVE_INFINITY;
   #cancel = () => {};
   #isStopped = false;
@@ -58,8 +61,12 @@ export class DiskWatch {
     return waitAtMost(this.options.clock, look_ms_max, (end) => void this.#look().then(end));
   }
 
-  /** Learns from tasks that have failed for want of space. */
+  /** Learns from tasks that have failed for want of space, or could not write. */
   recordStatus(status: TaskStatus): void {
+    if (/read-only file system/i.test(status.Err)) {
+      this.#suspectsReadOnly = true; // or the task's own mounts are
+      void this.#look();
+    }
     if (!hasReason(status, 'no-space')) return;
     // An image may be too large, and a volume too small, for a node on which others would run. A container alone needs next to nothing.
     this.#hasFailedWrite ||= reasonCodeOf(status) === 'create-failed' && !/volume/i.test(status.Err);
@@ -85,7 +92,7 @@ export class DiskWatch {
       this.#shortages = found;
       if (found.length === 0) this.options.log.info('the disks have room again');
       else
-        this.options.log.warn('a disk is nearly full', {
+        this.options.log.warn('a disk is nearly full, or read-only', {
           reason: found.map((one) => `${one.Directory}: ${one.Lacks}`).join(),
         });
       this.options.onChange();
@@ -98,23 +105,26 @@ export class DiskWatch {
     const Directory = engineDirectory() ?? '';
     const hasFailedWrite = this.#hasFailedWrite;
     this.#hasFailedWrite = false;
-    const engine = await this.#measure('engine', Directory);
+    const isSuspected = this.#suspectsReadOnly;
+    this.#suspectsReadOnly = false;
+    const engine = await this.#measure('engine', Directory, isSuspected);
     if (engine.length > 0) this.#distrustedUntil_ms = Number.NEGATIVE_INFINITY;
     else if (hasFailedWrite) this.#distrustedUntil_ms = clock.monotonic() + retry_ms;
     if (clock.monotonic() < this.#distrustedUntil_ms) engine.push({ Use: 'engine', Directory, Lacks: 'writes' });
-    return [...engine, ...(await this.#measure('state', stateDirectory))];
+    return [...engine, ...(await this.#measure('state', stateDirectory, isSuspected))];
   }
 
   /** A directory that cannot be seen, as from a container, has no shortage. */
-  async #measure(Use: string, Directory: string): Promise<DiskShortage[]> {
-    const { statfs, reserve } = this.options;
+  async #measure(Use: string, Directory: string, isSuspected: boolean): Promise<DiskShortage[]> {
+    const { statfs, isReadOnly, reserve } = this.options;
     const usage = Directory === '' ? undefined : await statfs(Directory).catch(() => undefined);
     if (usage === undefined || reserve.bytes === 0 || reserve.share === 0) return [];
+    const lacked = (Lacks: string) => this.#shortages.some((one) => one.Use === Use && one.Lacks === Lacks);
+    if (await isReadOnly?.(Directory, isSuspected || lacked('read-only')).catch(() => false))
+      return [{ Use, Directory, Lacks: 'read-only' }];
     const { bsize, blocks, bavail, files, ffree } = usage;
-    const isBelow = (Lacks: string, free: number, limit: number, total: number) => {
-      const wasBelow = this.#shortages.some((one) => one.Use === Use && one.Lacks === Lacks);
-      return free < (wasBelow ? Math.min(limit * recovery, (limit + total) / 2) : limit);
-    };
+    const isBelow = (Lacks: string, free: number, limit: number, total: number) =>
+      free < (lacked(Lacks) ? Math.min(limit * recovery, (limit + total) / 2) : limit);
     // File systems without a fixed size, or number of inodes, report a total of 0.
     const size_bytes = blocks * bsize;
     if (isBelow('space', bavail * bsize, Math.min(reserve.bytes, size_bytes * reserve.share), size_bytes)) {

@@ -13,8 +13,8 @@ export interface NodeRow {
   availability: string;
   /** unknown | down | ready | disconnected */
   state: string;
-  /** It gets no new tasks then. */
-  isLowOnDisk?: true;
+  /** Why it gets no new tasks, such as `low on disk`. */
+  diskTrouble?: string;
   /** Why it is in that state. */
   message?: string;
   address?: string;

@@ -2,7 +2,7 @@ import { isBeingMoved } from '../../manager/reconcile/placement/rebalancing.js';
 import { stateTimeOf } from '../../manager/status/service-slots.js';
 import { levelLabel, shoalVersionOf, versionLabel } from '../../model/feature-level.js';
 import { isEncrypted } from '../../model/network/encrypted-networks.js';
-import { isLowOnDisk } from '../../model/node/disks.js';
+import { diskTroubleOf, isLowOnDisk } from '../../model/node/disks.js';
 import { nodeDisplayName } from '../../model/node/node-names.js';
 import { openCanariesOf } from '../../model/service/canary-status.js';
 import { serviceMode } from '../../model/service/service-mode.js';
@@ -54,7 +54,7 @@ function nodeRow(node: Node): NodeRow {
     role: Spec?.Role === 'manager' ? 'manager' : 'worker',
     availability: Spec?.Availability || 'active',
     state: Status?.State || 'unknown',
-    ...(isLowOnDisk(node) && { isLowOnDisk: true }),
+    ...(isLowOnDisk(node) && { diskTrouble: diskTroubleOf(node)! }),
     message: optional(Status?.Message),
     address: optional(Status?.Addr),
     cpus: (Description?.Resources?.NanoCPUs ?? 0) / nano,

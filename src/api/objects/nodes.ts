@@ -70,8 +70,12 @@ function nodeToJSON(manager: ManagerBackend, node: Node, now_ms: number): Record
           Addr: status.address,
         };
   const flapping = flappingOf(node, now_ms);
-  const Status = flapping ? { ...node.Status!, Message: flapping.text, Reasons: flapping.reasons } : node.Status;
-  return toJSON('Node', { ...node, Status, ManagerStatus });
+  const Status = flapping && {
+    ...node.Status!,
+    Message: [node.Status!.Message, flapping.text].filter((text) => text !== '').join('; '),
+    Reasons: [...node.Status!.Reasons, ...flapping.reasons],
+  };
+  return toJSON('Node', { ...node, Status: Status ?? node.Status, ManagerStatus });
 }
 
 async function update(api: Api, context: RequestContext): Promise<void> {

@@ -55,10 +55,10 @@ export function TaskStatus({ state, title }: { state: string; title?: string }) 
 export function NodeStatus({
   state,
   availability,
-  isLowOnDisk,
-}: Pick<NodeRow, 'state' | 'availability' | 'isLowOnDisk'>) {
+  diskTrouble,
+}: Pick<NodeRow, 'state' | 'availability' | 'diskTrouble'>) {
   if (state !== 'ready') return <Status tone="bad">{state}</Status>;
-  if (isLowOnDisk && availability === 'active') return <Status tone="warning">low on disk</Status>;
+  if (diskTrouble && availability === 'active') return <Status tone="warning">{diskTrouble}</Status>;
   if (availability === 'active') return <Status tone="good">ready</Status>;
   return <Status tone="idle">{availability === 'drain' ? 'drained' : 'paused'}</Status>;
 }

@@ -1,7 +1,7 @@
 import { shoalVersionOf } from '../../model/feature-level.js';
 import { isLowOnDisk } from '../../model/node/disks.js';
 import { nodeDisplayName } from '../../model/node/node-names.js';
-import { hasReason, reasonCodeOf } from '../../model/reasons/reasons.js';
+import { factsOf, hasReason, reasonCodeOf } from '../../model/reasons/reasons.js';
 import type { Problem } from '../../model/status/report.js';
 import type { Node } from '../../model/types.js';
 import { countOf } from '../../model/wording.js';
@@ -113,14 +113,20 @@ function downProblem(node: Node): Problem | undefined {
 function diskProblem(node: Node): Problem | undefined {
   if (!hasReason(node.Status, 'disk-low', 'state-disk-low')) return undefined;
   const isEngine = isLowOnDisk(node);
+  const isReadOnly = factsOf(node.Status, isEngine ? 'disk-low' : 'state-disk-low')?.lacks === 'read-only';
+  const trouble = isReadOnly ? 'has a read-only disk' : 'is low on disk';
   return newProblem('node-disk-low', node.ID, {
     Severity: 'warning',
-    Message: `${nodeDisplayName(node)} is low on disk${isEngine ? ', and gets no new tasks' : ''}`,
+    Message: `${nodeDisplayName(node)} ${trouble}${isEngine ? ', and gets no new tasks' : ''}`,
     Details: node.Status!.Message,
     Remedy: isEngine
       ? 'Make room there: it takes tasks again by itself. The limit is --min-free-disk of its daemon.'
       : 'Make room there, but remove nothing in the state directory. A manager with a full disk refuses changes.',
     Command: isEngine ? 'docker system df' : 'df -h',
+    ...(isReadOnly && {
+      Remedy: 'The kernel does that after an error of the disk. Repair the file system, and mount it writable.',
+      Command: 'dmesg',
+    }),
     Facts: factsOfNode(node),
   });
 }

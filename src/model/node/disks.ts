@@ -1,4 +1,4 @@
-import { type HasReasons, hasReason } from '../reasons/reasons.js';
+import { factsOf, type HasReasons, hasReason } from '../reasons/reasons.js';
 import { parseBytes } from '../units.js';
 
 /** What must stay free on a node's disks: the smaller of the two. `share` is of the disk's size, from 0 to 1. */
@@ -20,4 +20,10 @@ export function parseDiskReserve(text: string): DiskReserve {
 /** Whether the node's engine cannot write, or soon cannot. It gets no new tasks then. */
 export function isLowOnDisk(node: { readonly Status?: HasReasons }): boolean {
   return hasReason(node.Status, 'disk-low');
+}
+
+/** Why, in the words of a list of nodes; undefined if the engine can write. */
+export function diskTroubleOf(node: { readonly Status?: HasReasons }): string | undefined {
+  const lacks = factsOf(node.Status, 'disk-low')?.lacks;
+  return lacks && (lacks === 'read-only' ? 'read-only disk' : 'low on disk');
 }

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import winston from 'winston';
+import { hasReadOnlyFileSystem } from '../../../src/daemon/host/read-only-disk.js';
 import { complete } from '../../../src/model/encoding/codec.js';
 import { type DiskReserve, defaultDiskReserve, parseDiskReserve } from '../../../src/model/node/disks.js';
 import { reason } from '../../../src/model/reasons/reasons.js';
@@ -21,12 +22,16 @@ async function watching(engine: DiskUsage | undefined, reserve: DiskReserve = de
     ['/state', disk(10_000, 5_000)],
   ]);
   const reported: string[] = [];
+  /** Those that are `hidden` show only at a closer look. */
+  const readOnly = new Map<string, 'plain' | 'hidden'>();
   const found = () => watch.shortages.map(({ Use, Lacks }) => `${Use} ${Lacks}`).join();
   const watch = new DiskWatch({
     reserve,
     stateDirectory: '/state',
     engineDirectory: () => '/engine',
     statfs: async (directory) => disks.get(directory) ?? Promise.reject(new Error('ENOENT')),
+    isReadOnly: async (directory, isSuspected) =>
+      isSuspected ? readOnly.has(directory) : readOnly.get(directory) === 'plain',
     onChange: () => reported.push(found()),
     clock,
     log: winston.createLogger({ silent: true }),
@@ -34,7 +39,7 @@ async function watching(engine: DiskUsage | undefined, reserve: DiskReserve = de
   await watch.refresh();
   const fail = (code: 'create-failed' | 'image-unavailable', Err = '') =>
     watch.recordStatus(complete('TaskStatus', { Err, Reasons: [reason(code, { image: '' }), reason('no-space', {})] }));
-  return { clock, disks, reported, found, fail, watch };
+  return { clock, disks, readOnly, reported, found, fail, watch };
 }
 
 describe('the disks of a node', () => {
@@ -81,6 +86,39 @@ describe('the disks of a node', () => {
     disks.set('/engine', disk(100_000, 5_000));
     await clock.advance(5_000);
     assert.deepEqual(reported, ['engine space', '']);
+  });
+
+  it('are reported while they are read-only, but not for a task whose own mount is', async () => {
+    const { clock, readOnly, reported, watch } = await watching(disk(100_000, 5_000));
+    const failToWrite = () => watch.recordStatus(complete('TaskStatus', { Err: 'mkdir /a: read-only file system' }));
+    failToWrite();
+    await clock.advance(5_000);
+    assert.deepEqual(reported, []);
+    readOnly.set('/engine', 'hidden');
+    failToWrite();
+    await clock.advance(20_000);
+    assert.deepEqual(reported, ['engine read-only']);
+    readOnly.clear();
+    readOnly.set('/state', 'plain');
+    await clock.advance(5_000);
+    assert.deepEqual(reported, ['engine read-only', 'state read-only']);
+  });
+
+  it('are read-only by the options of their file system, not of a mount of it', () => {
+    const mounts = [
+      '1 0 8:1 / / ro,relatime - squashfs /dev/sda1 ro',
+      '2 1 8:2 / /var ro,relatime shared:1 - ext4 /dev/sda2 rw,errors=remount-ro',
+      '3 2 8:3 / /var/my\\040disk rw - ext4 /dev/sda3 rw,errors=remount-ro,emergency_ro',
+      '4 2 8:4 / /var/lib rw - ext4 /dev/sda4 ro',
+      '5 1 8:5 / /srv ro - ext4 /dev/sda5 ro',
+      '6 5 8:6 / /srv rw - xfs /dev/sda6 rw',
+      '',
+    ].join('\n');
+    const paths = ['/opt', '/var/docker', '/var/my disk', '/var/lib/docker', '/var/library', '/srv/docker'];
+    assert.deepEqual(
+      paths.filter((path) => hasReadOnlyFileSystem(mounts, path)),
+      ['/opt', '/var/my disk', '/var/lib/docker'],
+    );
   });
 
   it('count as full for a minute when no container fits, but not for a large image or a small volume', async () => {

@@ -5,6 +5,7 @@ import { truncate } from '../sessions/node-input.js';
 const wordsByLack: ReadonlyMap<string, string> = new Map([
   ['space', 'is nearly full'],
   ['inodes', 'is nearly out of inodes'],
+  ['read-only', 'is read-only'],
   ['writes', 'had no room for a container'],
 ]);
 

@@ -89,6 +89,11 @@ describe('monitoring', () => {
     });
     const Reasons = [{ Code: 'resources' }, { Code: 'platform' }];
     backend.addTask({ ID: 'waits', ServiceID: 'web', DesiredState: 'running', Status: { State: 'pending', Reasons } });
+    const diskLow = async () => [...(await scrape())].find(([name]) => name.startsWith('shoal_node_disk_low'))?.[1];
+    assert.equal(await diskLow(), 0);
+    const Status = { State: 'ready', Reasons: [{ Code: 'disk-low' }] };
+    await backend.manager()!.propose({ Operations: [{ Action: 'observe', Node: { ID: localNodeID, Status } }] });
+    assert.equal(await diskLow(), 1);
     const series = await scrape();
     assert.equal(series.get('shoal_service_desired_replicas{service="web"}'), 3);
     assert.equal(series.get('shoal_service_running_replicas{service="web"}'), 1);

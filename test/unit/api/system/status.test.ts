@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { ClusterState } from '../../../../src/dashboard/data/cluster-state.js';
+import { nodeState } from '../../../../src/manager/dispatcher/reports/node-state.js';
 import { systemClock } from '../../../../src/model/async/clock.js';
 import { packageRoot } from '../../../../src/model/package-root.js';
 import { type StatusReport, worstFirst } from '../../../../src/model/status/report.js';
@@ -169,6 +170,22 @@ describe('what is up, and what needs attention', () => {
     for (const state of ['ready', 'down', 'ready', 'down', 'ready'] as const) world.setNodeState('node2', state);
     assert.match((await shoal(['node', 'inspect', '--pretty', 'node2'])).out, /it was down 3 times in a row/);
     assert.match((await shoal(['status'])).out, /node2 goes down again and again/);
+  });
+
+  it('names the disk of a node that cannot write, also while that flaps', async () => {
+    await start();
+    for (const state of ['down', 'ready', 'down', 'ready', 'down', 'ready'] as const)
+      world.setNodeState('node2', state);
+    for (const [Lacks, listed, problem] of [
+      ['space', /Ready \(low on disk\)/, /node2 is low on disk, and gets no new tasks/],
+      ['read-only', /Ready \(read-only disk\)/, /node2 has a read-only disk, and gets no new tasks/],
+    ] as const) {
+      const Status = { ...world.node('node2').Status, ...nodeState('', [{ Use: 'engine', Directory: '/d', Lacks }]) };
+      world.commit([{ Action: 'observe', Node: { ID: 'node2', Status } }]);
+      assert.match((await shoal(['node', 'ls'])).out, listed);
+      assert.match((await shoal(['status'])).out, problem);
+      assert.match((await shoal(['node', 'inspect', '--pretty', 'node2'])).out, /\(\/d\) is .*; it was down 3 times/);
+    }
   });
 
   it('changes on the dashboard by time alone', async () => {
