@@ -2,8 +2,9 @@ import type * as grpc from '@grpc/grpc-js';
 import type { Logger } from 'winston';
 import type { Clock } from '../../model/async/clock.js';
 import { Limiter } from '../../model/async/limiter.js';
+import { getOrAdd } from '../../model/collections.js';
 import { serviceClient } from '../../model/encoding/rpc.js';
-import { codeOf, messageOf } from '../../model/errors.js';
+import { codeOf, messageOf, ShoalError } from '../../model/errors.js';
 import type { ImageOrigin } from '../../model/service/image-origin.js';
 import type { Node, OfferImageRequestInit, OfferImageResponse } from '../../model/types.js';
 import { callThrough } from '../../security/grpc-calls.js';
@@ -17,6 +18,8 @@ export interface ImageOffersOptions {
   dialer: Dialer;
   /** See ManagerOptions. */
   dialAddress: (address: string) => string;
+  /** Whether the node is known to be gone, though the state still has it as ready. */
+  isGone?: (nodeID: string) => boolean;
   clock: Clock;
   log: Logger;
 }
@@ -47,6 +50,13 @@ const connect_ms_max = 3_000;
 const concurrentOffers_max = 64;
 /** A deployment asks every node for each of its images, and a handshake costs ten times as much as a question. Longer than a call may take. */
 const keepConnections_ms = 10_000;
+/** How often it is checked whether an answer can still come. */
+const review_ms = 100;
+
+interface Connection {
+  client: grpc.Client;
+  openCalls: number;
+}
 
 /** Undefined if the node runs a build that offers no images. */
 type Answer = OfferImageResponse | 'silent' | undefined;
@@ -55,7 +65,7 @@ type Answer = OfferImageResponse | 'silent' | undefined;
 export class ImageOffers implements NodeImageNames {
   /** By image: the questions that wait for their turn, by node. */
   private readonly queues = new Map<string, { limiter: Limiter; unsent: Map<string, Promise<Answer>> }>();
-  private readonly clients = new Map<string, grpc.Client>();
+  private readonly connections = new Map<string, Connection>();
   private cancelClosing = () => {};
 
   constructor(private readonly options: ImageOffersOptions) {}
@@ -110,32 +120,55 @@ export class ImageOffers implements NodeImageNames {
     if (offerAddressOf(node) === '') return undefined;
     const address = dialAddress(offerAddressOf(node));
     const key = `${node.ID} ${address} ${node.Status?.SessionEpoch}`; // a machine that has restarted has not closed its connections
-    const client =
-      this.clients.get(key) ?? serviceClient('ImageSource', address, dialer.credentials({ nodeID: node.ID }));
-    this.clients.set(key, client);
+    const connection = getOrAdd(this.connections, key, () => ({
+      client: serviceClient('ImageSource', address, dialer.credentials({ nodeID: node.ID })),
+      openCalls: 0,
+    }));
+    const { client } = connection;
+    connection.openCalls++;
     this.cancelClosing();
     this.cancelClosing = clock.after(keepConnections_ms, () => this.close());
     try {
       const sent_ms = clock.now();
       const limits = { timeout_ms: offerTimeout_ms, connect_ms_max };
-      const offer = await callThrough('ImageSource', 'Offer', { client, address }, request, limits);
+      const offer = await this.unlessGone(
+        node.ID,
+        callThrough('ImageSource', 'Offer', { client, address }, request, limits),
+      );
       // A node's clock that is outside the time of the call is off by at least that much.
       const offset_ms = offer.Now === 0 ? 0 : offer.Now - Math.min(Math.max(offer.Now, sent_ms), clock.now());
       return { ...offer, TaggedAt: offer.TaggedAt - offset_ms };
     } catch (error) {
       log.debug('a node does not offer images', { node: node.ID, reason: messageOf(error) });
       if (codeOf(error) !== 'unavailable') return undefined;
-      if (this.clients.get(key) === client) this.clients.delete(key);
-      client.close();
+      if (this.connections.get(key) === connection) this.connections.delete(key);
       return 'silent';
+    } finally {
+      // Other questions on a connection that is given up may still be answered.
+      if (--connection.openCalls === 0 && this.connections.get(key) !== connection) client.close();
     }
+  }
+
+  /** A machine without power refuses nothing, so the call would take all its time. */
+  private unlessGone<T>(nodeID: string, call: Promise<T>): Promise<T> {
+    const { view, isGone, clock } = this.options;
+    let cancel = () => {};
+    const gone = new Promise<never>((_resolve, reject) => {
+      const review = () => {
+        if (view.get('Node', nodeID)?.Status?.State !== 'ready' || isGone?.(nodeID))
+          reject(new ShoalError('unavailable', `node ${nodeID} is down`));
+        else cancel = clock.after(review_ms, review);
+      };
+      cancel = clock.after(review_ms, review);
+    });
+    return Promise.race([call, gone]).finally(() => cancel());
   }
 
   /** Closes the connections; the next question opens its own. */
   close(): void {
     this.cancelClosing();
-    for (const client of this.clients.values()) client.close();
-    this.clients.clear();
+    for (const { client } of this.connections.values()) client.close();
+    this.connections.clear();
   }
 }
 

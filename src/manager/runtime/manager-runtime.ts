@@ -26,6 +26,7 @@ import { Dispatcher, type ManagerAddress } from '../dispatcher/dispatcher.js';
 import { openEngineTunnel } from '../engine-tunnel/client.js';
 import { ImageDirectory } from '../images/image-directory.js';
 import { ImageOffers } from '../images/image-offers.js';
+import { LostLeader } from '../images/lost-leader.js';
 import { ManagerAnnouncer } from '../membership/announce-managers.js';
 import { authorizeByState } from '../membership/authorization.js';
 import { demoteLostManagers } from '../membership/demote-lost-managers.js';
@@ -132,7 +133,11 @@ export class ManagerRuntime {
     this.#supportsLevel = supportsLevel;
     this.#replicated = new RaftStore(node, store, options.metrics);
     const dialAddress = (address: string) => this.#dialAddress(address);
+    const reportedSilence_ms = (nodeID: string) => this.#dispatcher?.raftLiveness.reportedSilence_ms.get(nodeID);
+    const lostLeader = new LostLeader(() => node.status(), reportedSilence_ms, options.clock);
+    this.#cleanups.push(node.onStatus(() => lostLeader.statusChanged()));
     this.images = new ImageOffers({
+      isGone: (nodeID) => lostLeader.isGone(nodeID),
       view: store,
       dialer: options.dialer,
       dialAddress,

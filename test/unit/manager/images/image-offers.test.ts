@@ -1,4 +1,7 @@
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
+import { pipeline } from 'node:stream';
 import winston from 'winston';
 import { ImageOffers } from '../../../../src/manager/images/image-offers.js';
 import { systemClock } from '../../../../src/model/async/clock.js';
@@ -24,6 +27,7 @@ describe('a manager that asks nodes for an image', () => {
   let connections: number;
   /** The answers that the node holds back. */
   let held: (() => void)[] | undefined;
+  let isGone: boolean;
   let questions: number;
   let imageID: string;
 
@@ -49,8 +53,16 @@ describe('a manager that asks nodes for an image', () => {
       return manager.credentials({ nodeID: nodeID(2) });
     };
     clock = new ManualClock();
-    const view = { list } as unknown as View;
-    offers = new ImageOffers({ view, dialer: { credentials: dial }, dialAddress: (address) => address, clock, log });
+    isGone = false;
+    const view = { list, get: () => node } as unknown as View;
+    offers = new ImageOffers({
+      view,
+      isGone: () => isGone,
+      dialer: { credentials: dial },
+      dialAddress: (address) => address,
+      clock,
+      log,
+    });
   });
   afterEach(async () => {
     offers.close();
@@ -74,6 +86,42 @@ describe('a manager that asks nodes for an image', () => {
     for (const _ of [1, 2]) assert.deepEqual((await offers.search('web')).silent, ['node0']);
     assert.equal(connections, 3);
   });
+
+  it('gets the answer to one question though it has given up another while they waited for the connection', async () => {
+    const [host, port] = node.Status!.ClusterAddr.split(':');
+    const relay = createServer({ pauseOnConnect: true }).listen(0, host);
+    await once(relay, 'listening');
+    node.Status!.ClusterAddr = `${host}:${(relay.address() as AddressInfo).port}`;
+    const first = offers.search('web');
+    const [socket] = (await once(relay, 'connection')) as [Socket];
+    relay.close();
+    await clock.advance(50);
+    const second = offers.search('db');
+    await new Promise(setImmediate);
+    isGone = true;
+    await clock.advance(50);
+    isGone = false;
+    assert.deepEqual((await first).silent, ['node0']);
+    pipeline(socket, connect(Number(port), host!), socket, () => {});
+    assert.equal((await second).holders.length, 1);
+  });
+
+  for (const [what, lose] of [
+    ['is marked as down', () => Object.assign(node.Status!, { State: 'down' })],
+    ['was the leader, and is gone', () => (isGone = true)],
+  ] as const) {
+    it(`waits for a slow node, but not for one that ${what}`, async () => {
+      held = [];
+      let silent: string[] | undefined;
+      void offers.search('web').then((found) => (silent = found.silent));
+      await waitUntil(() => questions === 1, 'it is asked');
+      await clock.advance(2_000);
+      assert.equal(silent, undefined);
+      lose();
+      await clock.advance(100);
+      assert.deepEqual(silent, ['node0']);
+    });
+  }
 
   it('shares unsent questions between searches, but no answer from before a search began', async function () {
     this.timeout(60_000);
