@@ -59,6 +59,8 @@ const features = {
   'stack-history': 4,
   /** The tasks of a node that is down can be adopted when it is back, and the store counts its returns. */
   'node-returns': 4,
+  /** A node answers probes in the tunnel before any firewall. */
+  'answered-probes': 4,
 } as const;
 
 /** The level of the cluster's state. A new cluster starts with the newest one. */

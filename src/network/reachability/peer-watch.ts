@@ -39,7 +39,7 @@ interface WatchedPeer {
 
 /**
  * Finds out, without managers, which peers this node cannot reach (docs/decisions/0067-unreachable-peers.md). A firewall may drop only the probe, so
- * the peer's cluster port must be silent too. Where that port is unknown, the probe must have been answered before.
+ * the peer's cluster port must be silent too. Only a probe that no firewall can drop, and that has been answered before, counts without that.
  */
 export class PeerWatch {
   private readonly peers = new Map<string, WatchedPeer>();
@@ -166,9 +166,9 @@ export class PeerWatch {
   }
 
   private check(id: string, peer: WatchedPeer): void {
-    const { probe, witness, isTunnelled } = peer.path;
+    const { probe, witness, passesFirewall } = peer.path;
     // A tunnel that has worked must go on working, so the witness is asked through it.
-    const isInside = isTunnelled && peer.hasAnswered;
+    const isInside = passesFirewall && peer.hasAnswered;
     const path = { probe, witness: isInside ? witness && { ...probe, port: witness.port } : witness };
     peer.round = this.round;
     this.options.metrics?.child('peers').count('checks_total');
@@ -177,7 +177,7 @@ export class PeerWatch {
       peer.result = result;
       peer.hasAnswered ||= result === 'answered';
       if (result === 'answered' || result === 'witnessed') this.setUnreachable(id, peer, false);
-      else if (result === 'silent' && (peer.hasAnswered || witness !== undefined)) this.setUnreachable(id, peer, true);
+      else if (result === 'silent' && (isInside || witness !== undefined)) this.setUnreachable(id, peer, true);
     });
   }
 

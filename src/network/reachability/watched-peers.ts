@@ -19,6 +19,8 @@ export interface PeerPath {
   /** The peer's address, as owners know it. */
   address: string;
   isTunnelled: boolean;
+  /** Whether the peer is known to answer the probe whatever its firewall says. */
+  passesFirewall: boolean;
   /** A closed port on the path that the traffic takes. */
   probe: ProbeTarget;
   /** The peer's cluster port, which firewalls must leave open; undefined if the managers do not name it. */
@@ -47,7 +49,8 @@ export function watchedPeers(
     const peer = peers.get(id);
     if (self === undefined || peer === undefined || peer === self || paths.get(id)?.isTunnelled) return;
     const probe = { host: tunnelAddress(peer), port: peerProbePort.tunnel, from: tunnelAddress(self) };
-    paths.set(id, { address: peer.Address, isTunnelled: true, probe, witness: witnessOf(peer) });
+    const passesFirewall = peer.ClusterAddress !== undefined && !peer.MayDropProbes; // older managers tell neither
+    paths.set(id, { address: peer.Address, isTunnelled: true, passesFirewall, probe, witness: witnessOf(peer) });
   };
   for (const route of routes) {
     const endpoints = route.Endpoints.filter((one) => isUsable(one, local));
@@ -55,7 +58,13 @@ export function watchedPeers(
       if (local.balancesInKernel && ContainerAddress !== '') watchTunnel(NodeID);
       if (NodeID === local.nodeID || paths.has(NodeID) || !isOtherMachine(Host)) continue;
       const probe = { host: Host, port: peerProbePort.plain };
-      paths.set(NodeID, { address: Host, isTunnelled: false, probe, witness: witnessOf(peers.get(NodeID)) });
+      paths.set(NodeID, {
+        address: Host,
+        isTunnelled: false,
+        passesFirewall: false,
+        probe,
+        witness: witnessOf(peers.get(NodeID)),
+      });
     }
   }
   const networkIDs = networksWithContainers(topology, local.nodeID);

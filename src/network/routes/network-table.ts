@@ -1,4 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
+import { levelOf, supportedLevelOf } from '../../model/feature-level.js';
 import { trafficOptions } from '../../model/labels/label-table.js';
 import { addressPart, looksLikeIPv6, parseIPv4 } from '../../model/network/ip.js';
 import { knownTunnelSubnets, legacyTunnelSubnet } from '../../model/network/tunnel-subnet.js';
@@ -200,8 +201,17 @@ function peerOf(
   const OtherAddresses = (Description?.HostNetwork?.Addresses ?? []).filter(
     (address) => address !== Address && parseIPv4(address) !== undefined,
   );
-  const peer = { ID, Number: number, Address, DataPathPort, EncryptionEpoch, TunnelSubnets, OtherAddresses };
-  return Status?.ClusterAddr ? { ...peer, ClusterAddress: Status.ClusterAddr } : peer;
+  return {
+    ID,
+    Number: number,
+    Address,
+    DataPathPort,
+    EncryptionEpoch,
+    TunnelSubnets,
+    OtherAddresses,
+    ...(Status?.ClusterAddr && { ClusterAddress: Status.ClusterAddr }),
+    ...(supportedLevelOf({ Description }) < levelOf('answered-probes') && { MayDropProbes: true }),
+  };
 }
 
 /** The task's service, or the task itself if it holds an address for an unmanaged container. */

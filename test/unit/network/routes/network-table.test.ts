@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import fc from 'fast-check';
 import { RoutePublisher } from '../../../../src/manager/dispatcher/publishing/route-publisher.js';
 import { complete, encode } from '../../../../src/model/encoding/codec.js';
+import { buildLabels } from '../../../../src/model/feature-level.js';
 import type { NetworkService, Task } from '../../../../src/model/types.js';
 import { DnsRecords } from '../../../../src/network/dns/dns-records.js';
 import { DesiredRoutes } from '../../../../src/network/routes/desired-routes.js';
@@ -17,7 +18,10 @@ describe('peers in the network table', () => {
         ID: 'b',
         Number: 2,
         Status: { Addr: '10.0.0.2', ClusterAddr: '10.0.0.2:2378' },
-        Description: { HostNetwork: { Addresses: ['10.0.0.2', '100.101.0.2', '1.2.3.4 } drop'] } },
+        Description: {
+          Engine: { Labels: buildLabels() },
+          HostNetwork: { Addresses: ['10.0.0.2', '100.101.0.2', '1.2.3.4 } drop'] },
+        },
       }),
       complete('Node', { ID: 'c', Number: 3, Status: { Addr: 'name.example' } }),
     ];
@@ -26,6 +30,7 @@ describe('peers in the network table', () => {
       cluster: () => undefined,
     } as unknown as View;
     const { peers } = new NetworkTable(view);
+    assert.deepEqual([peers.get('a')?.MayDropProbes, peers.get('b')?.MayDropProbes], [true, undefined]);
     assert.equal(peers.get('b')?.ClusterAddress, '10.0.0.2:2378');
     assert.deepEqual(peers.get('b')?.OtherAddresses, ['100.101.0.2'], 'nothing else gets into rules');
     assert.deepEqual(
