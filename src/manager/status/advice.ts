@@ -1,4 +1,4 @@
-import { constrainedValue } from '../../model/node/constraints.js';
+import { constrainedValue, parseConstraints, satisfies } from '../../model/node/constraints.js';
 import { nodeDisplayName } from '../../model/node/node-names.js';
 import type { ReasonCode } from '../../model/reasons/codes.js';
 import { hasReason, reasonCodeOf } from '../../model/reasons/reasons.js';
@@ -13,7 +13,8 @@ const versionAdvice = 'Nodes run versions that are too old for what the service 
 export const adviceByCode: Readonly<Partial<Record<ReasonCode, string>>> = {
   'node-unavailable': 'Nodes are drained, paused or down. Activate one, or start it again.',
   'node-awaited': 'It goes on if it still runs when the node is back. If the node is lost for good, remove it.',
-  'disk-space': 'The disks of nodes are full, or nearly. Make room there: they take tasks again by themselves.',
+  'disk-space':
+    'The disks of nodes are full, nearly full or read-only. Make room there, or repair them: they take tasks again by themselves.',
   'no-space': 'Its node had no room for it. Make room there, or add a node.',
   resources:
     'Each task reserves more CPU or memory than a node has left. Reserve less, remove other tasks, or add a node.',
@@ -61,7 +62,16 @@ function adviceByReason({ Status }: Task): string {
 
 /** What helps a task that waits. */
 export function adviceFor(view: View, task: Task): string {
+  if (awaitsFittingNode(view, task)) return adviceByCode['node-unavailable']!;
   return `${explainConstraints(view, task)} ${adviceByReason(task)}`.trim();
+}
+
+/** Whether the constraints are fine, and only a node that meets them is away. */
+function awaitsFittingNode(view: View, task: Task): boolean {
+  if (adviceByReason(task) !== adviceByCode.constraint) return false;
+  const constraints = parseConstraints(task.Spec?.Placement?.Constraints ?? []);
+  const away = task.Status?.Reasons.find(({ Code }) => Code === 'node-unavailable')?.NodeIDs ?? [];
+  return away.flatMap((id) => view.get('Node', id) ?? []).some((node) => satisfies(node, constraints));
 }
 
 /** Which constraints a pending task's nodes fail, and what they have instead: `node.labels.disk==ssd fails on a (hdd), b (not set) and 2 more.` */

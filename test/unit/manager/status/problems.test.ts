@@ -117,6 +117,20 @@ describe('the status of a cluster', () => {
     assert.match(problems()[0]!.Remedy, /^node.label.disk==ssd fails: nodes have no node.label.disk\./);
   });
 
+  it('blames no constraint while the node that meets it is down', () => {
+    world.addNode('third');
+    world.addNode('fourth');
+    world.setNode('node1', { Labels: { disk: 'ssd' } });
+    world.setNodeState('node1', 'down');
+    const remedyWith = (name: string, constraint: string) => {
+      world.create(name, 1, { TaskTemplate: { Placement: { Constraints: [constraint] } } });
+      world.settle();
+      return new StatusBoard(world.store).judge(world.service(name), world.now).health.Shortages[0]!.Remedy;
+    };
+    assert.match(remedyWith('db', 'node.labels.disk==ssd'), /^Nodes are drained, paused or down/);
+    assert.match(remedyWith('web', 'node.labels.disk==nvme'), /No node fits/);
+  });
+
   it('has an update that cannot get a node, although the service is up', () => {
     world.create('web', 1, { UpdateConfig: { Order: 'start-first' } });
     world.settle();
