@@ -123,10 +123,13 @@ export class MemoryBackend implements Backend {
     return this.view.cluster()?.ID ?? '';
   }
 
+  managerPhase: LocalNode['managerPhase'];
+
   local(): LocalNode {
     const isIn = this.state !== 'inactive';
     return {
       state: this.state,
+      managerPhase: this.managerPhase,
       nodeID: isIn ? localNodeID : '',
       nodeAddress: isIn ? '10.0.0.1' : '',
       error: this.state === 'error' ? this.failure : '',

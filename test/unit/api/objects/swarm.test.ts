@@ -37,6 +37,15 @@ describe('the swarm endpoint', () => {
     assert.match(await message('GET', '/services'), /^503 Swarm is encrypted and needs to be unlocked/);
   });
 
+  it('says of a manager that starts or stops that it is one, and does not let it leave like a worker', async () => {
+    api.backend.state = 'pending';
+    for (const phase of ['starting', 'stopping'] as const) {
+      api.backend.managerPhase = phase;
+      assert.match(await message('GET', '/services'), new RegExp(`^503 This manager is ${phase}. Try again`));
+      assert.match(await message('POST', '/swarm/leave'), new RegExp(`^503 This manager is ${phase}. Use .--force`));
+    }
+  });
+
   it('tells a node that cannot come back why, whatever it is asked', async () => {
     api.backend.state = 'error';
     api.backend.failure = '/x/node.json: damaged';

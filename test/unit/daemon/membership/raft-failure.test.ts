@@ -31,7 +31,7 @@ describe('a manager whose Raft cannot go on', function () {
     }
   });
 
-  it('does not pass for a worker while it stops', async () => {
+  it('does not pass for a worker while it stops or starts', async () => {
     const daemons = new Daemons(new RaftGroup());
     try {
       const daemon = await daemons.start(await daemons.options());
@@ -40,6 +40,13 @@ describe('a manager whose Raft cannot go on', function () {
       daemon.onManagerChange(() => seen.push([daemon.local().state, daemon.local().managerPhase]));
       await daemon.stop();
       assert.deepEqual(seen[0], ['pending', 'stopping']);
+      const restarted = daemons.create(daemons.optionsOf(daemon));
+      const states = new Set<string>();
+      const look = () => states.add(`${restarted.local().state} ${restarted.manager() ? 'with' : 'without'} a manager`);
+      daemons.raftOpened = look;
+      restarted.onManagerChange(look);
+      await restarted.start();
+      assert.ok(states.has('pending without a manager') && !states.has('active without a manager'), [...states].join());
     } finally {
       await daemons.close();
     }
