@@ -17,6 +17,8 @@ export class OutsideChanges {
   private mayHaveRun: boolean;
   /** What the container refers to may have gone since it was created: networks with a prune, files of secrets with a reboot. */
   private hasWaited: boolean;
+  /** The container is from before this agent, and perhaps from before a reboot, whether or not managers have heard of it. */
+  private isInherited = true;
   private isSpoilt = false;
   private renewals = 0;
   /** In monotonic time. */
@@ -52,6 +54,7 @@ export class OutsideChanges {
   }
 
   recordCreation(): void {
+    this.isInherited = false;
     this.isSpoilt = false;
     this.seenExitCode = undefined;
   }
@@ -63,7 +66,8 @@ export class OutsideChanges {
 
   /** The engine has refused to create or start the container. Returns whether a new one is worth a try. */
   forgives(step: 'create' | 'start', error: unknown): boolean {
-    const mayHelp = removedMeanwhile.test(messageOf(error)) || (step === 'start' && this.hasWaited);
+    const isOld = this.hasWaited || this.isInherited;
+    const mayHelp = removedMeanwhile.test(messageOf(error)) || (step === 'start' && isOld);
     if (!mayHelp || this.renewals === renewals_max) return false;
     this.context.log.info('creating the container of a task again', { task: this.task.ID, reason: messageOf(error) });
     this.renewals += 1;
