@@ -27,6 +27,7 @@ describe('the Debian package on a machine with systemd', function () {
   let present: string;
   let newer: string;
   let newest: string;
+  let watchdog: string;
 
   before(async function () {
     this.timeout(900_000); // the tree is downloaded the first time
@@ -55,6 +56,7 @@ describe('the Debian package on a machine with systemd', function () {
   };
   const state = async (unit: string) => (await machine.tryRun('systemctl', 'is-active', unit)).stdout.trim();
   const containers = () => machine.shell('docker ps -q --no-trunc | sort');
+  const watchdogs = () => machine.run('pgrep', '--exact', 'lease-watchdog');
   const version = () => daemonVersion(machine.path('/run/shoal.sock'));
   /** Starts a container that mounts a socket, and that the engine starts at boot. */
   const runWatcher = (socket: string) =>
@@ -134,6 +136,8 @@ describe('the Debian package on a machine with systemd', function () {
   });
 
   it('is upgraded while containers and requests go on', async () => {
+    await machine.shell('shoal service create --name db --replicas 2 --at-most-one --at-most-one-lease 5m shoal/web:1');
+    watchdog = await watchdogs();
     const before = await containers();
     assert.equal(await version(), shoalVersion());
     const requests = startRequests(outside, [machine], 8080);
@@ -148,6 +152,28 @@ describe('the Debian package on a machine with systemd', function () {
     assert.equal(await containers(), before);
     assert.equal(await version(), newerVersion);
     assert.equal(await state('shoal'), 'active');
+  });
+
+  it('keeps the watchdog of leases through that upgrade, a crash and a stop, and lets it kill from within the sandbox', async () => {
+    const before = await containers();
+    await machine.shell('kill -KILL "$(systemctl show --value -p MainPID shoal)"');
+    await machine.run('shoal', 'node', 'ls');
+    await machine.run('systemctl', 'stop', 'shoal.socket', 'shoal');
+    assert.deepEqual([await watchdogs(), await containers()], [watchdog, before]);
+
+    const leaves = (count: number) =>
+      eventually(async () => {
+        const ids = await machine.run('docker', 'ps', '-q', '--filter=name=db.');
+        return ids.split('\n').length - 1 === count ? undefined : `containers: ${ids}`;
+      });
+    await machine.shell(`set -- /run/shoal/*.leases/*.guard; sed -i 's/ .*/ 1/' "$1"`); // its deadline has passed
+    await leaves(1);
+    await machine.shell('mv /run/shoal/*.leases /run/gone'); // as a purge does away with it
+    await leaves(0);
+    await machine.run('systemctl', 'start', 'shoal');
+    await machine.run('shoal', 'service', 'rm', 'db');
+    await eventually(async () => (await machine.run('docker', 'ps', '-aq', '--filter=name=db.')) || undefined);
+    await serves();
   });
 
   it('lets an upgrade that failed be continued', async () => {

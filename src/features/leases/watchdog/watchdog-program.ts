@@ -12,13 +12,20 @@ const idle_ms_max = 10_000;
 
 const files = new GuardFiles(process.argv[2]!);
 let needed_ms = bootTime_ms();
+/** The containers that had a guard at the last look, by their tasks. */
+let guarded = new Map<string, string>();
 
 /** Kills the containers whose deadline is not after `time_ms`. Returns how many guards there are. */
 function enforce(time_ms: number): number {
-  const guards = files.tasks().flatMap((taskID) => {
+  // A listing may miss a file that is being replaced.
+  const guards = [...new Set([...files.tasks(), ...guarded.keys()])].flatMap((taskID) => {
     const guard = files.read(taskID);
     return guard === undefined ? [] : { taskID, ...guard };
   });
+  const before = guarded;
+  guarded = new Map(guards.map(({ taskID, containerID }) => [taskID, containerID]));
+  // A daemon removes a guard only when no process is left. If another has removed it, nothing else would end that container.
+  killContainers([...before].flatMap(([taskID, containerID]) => (guarded.has(taskID) ? [] : containerID)));
   const ended = guards.filter(({ deadline_ms }) => deadline_ms <= time_ms);
   for (const { taskID } of ended) files.removePermit(taskID); // first: what starts after the kill must fail
   if (killContainers(ended.map(({ containerID }) => containerID))) return guards.length;
@@ -41,7 +48,9 @@ function lookSafely(): void {
   try {
     look();
   } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === 'ENOENT') process.exit(); // the directory was removed
+    if ((error as NodeJS.ErrnoException).code !== 'ENOENT') return;
+    killContainers([...guarded.values()]); // the directory was removed
+    process.exit();
   }
 }
 
