@@ -20,13 +20,13 @@ import { extendedLease_ms, leaseIDOf } from './terms.js';
 const pendingByNode_max = 32;
 const wishes_max = 1_000;
 
-/** The verdict holds once the operations are applied. */
+/** The verdict holds once the operations are applied; that of a renewal holds without them. */
 interface Decision {
   verdict: LeaseVerdictInit;
   operations?: OperationInit[];
 }
 
-/** Answers nodes that ask for leases, on any manager. A renewal writes nothing. */
+/** Answers nodes that ask for leases, on any manager. A renewal waits for no write. */
 export class LeaseGrants {
   readonly #pending = new Map<string, number>();
 
@@ -55,7 +55,12 @@ export class LeaseGrants {
   async #carryOut({ TaskID, Action }: LeaseWish, { verdict, operations }: Decision): Promise<LeaseVerdictInit> {
     if (operations === undefined) return { TaskID, Action, ...verdict };
     const Time = timestamp(this.clock);
-    const { index } = await this.store.propose({ Operations: operations, Origin: 'dispatcher', Time });
+    const written = this.store.propose({ Operations: operations, Origin: 'dispatcher', Time });
+    if (Action === 'renew') {
+      written.catch(() => {}); // the lease stays extended, which only makes successors wait; the next renewal tries again
+      return { TaskID, Action, ...verdict };
+    }
+    const { index } = await written;
     return { TaskID, Action, ...verdict, Version: Action === 'release' ? 0 : index };
   }
 }

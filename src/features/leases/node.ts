@@ -57,7 +57,7 @@ export class LeaseKeeper implements NodeFeature {
     const lease = this.#leases.get(task.ID);
     if (lease === undefined) return task.Spec?.LeaseMilliseconds === undefined;
     if (lease.phase === 'idle') {
-      await lease.prepare();
+      if (!(await lease.prepare())) return false;
       this.#ask('acquire', [lease]);
       this.#scheduleRound(round_ms);
     }
@@ -67,7 +67,11 @@ export class LeaseKeeper implements NodeFeature {
       await pause(this.node.clock, round_ms, lease.untilVerdict());
     }
     if (lease.hindrance !== undefined) onWait({ text: '', reasons: [] });
-    return lease.admitsStart();
+    return !signal.aborted && (await lease.prepare()) && lease.admitsStart();
+  }
+
+  recordEnding(taskID: string): void {
+    this.#leases.get(taskID)?.recordEnding();
   }
 
   recordStatus(taskID: string, { State }: TaskStatus): void {

@@ -1,11 +1,13 @@
 import type { Logger } from 'winston';
 import { messageOf } from '../../model/errors.js';
 import { type Explanation, explained, reason } from '../../model/reasons/reasons.js';
+import { stopGracePeriod_ms } from '../../model/task/stop-grace-period.js';
 import { isFinal } from '../../model/task/task-states.js';
 import type { LeaseVerdict, Task } from '../../model/types.js';
 import type { Container } from '../../worker/engine/container.js';
 import type { Watchdog } from '../../worker/tasks/node-feature.js';
 import { interruption } from '../../worker/tasks/task-end.js';
+import { stopMargin_ms } from './terms.js';
 
 declare module '../../model/reasons/codes.js' {
   interface ReasonFacts {
@@ -36,15 +38,17 @@ export class TaskLease {
   version = 0;
   isExtended = false;
   isAssigned = true;
-  /** By the watchdog's clock, as is the next. */
+  /** By the watchdog's clock, as are the next two. */
   #deadline_ms: number;
+  #stopBy_ms = Number.POSITIVE_INFINITY;
   /** Of the request that was last granted; before that, of the first one. */
   #askedAt_ms = Number.NEGATIVE_INFINITY;
   #container: Pick<Container, 'id' | 'started'> | undefined;
   #holder: Explanation | undefined;
   /** Why the task cannot go on. */
   #objection: Explanation | undefined;
-  #isReached = false;
+  /** Whether the watchdog finds the container's processes; undefined until it has run. */
+  #isReached: boolean | undefined;
   #verdict = new AbortController();
 
   constructor(
@@ -71,16 +75,19 @@ export class TaskLease {
     return this.#objection;
   }
 
-  /** Has the watchdog run, before the lease begins. */
-  async prepare(): Promise<void> {
+  /** Has the watchdog run: before the lease begins, and before the start, as it ends while it has nothing to guard. Returns whether the task can go on. */
+  async prepare(): Promise<boolean> {
     try {
       await this.watchdog.start();
     } catch (error) {
       this.#objection = unguarded(messageOf(error));
     }
-    if (this.phase !== 'idle' || this.#objection !== undefined) return;
-    this.phase = 'wanted';
-    this.#askedAt_ms = Math.floor(this.watchdog.now_ms()) - 1;
+    if (this.#objection !== undefined) return false;
+    if (this.phase === 'idle') {
+      this.phase = 'wanted';
+      this.#askedAt_ms = Math.floor(this.watchdog.now_ms()) - 1;
+    }
+    return true;
   }
 
   /** What the task waits for; undefined while an answer is to be expected at once. */
@@ -126,13 +133,23 @@ export class TaskLease {
     this.isExtended = Action === 'extend';
   }
 
-  /** Ends a lease that has run out, and goes on with one that is ending. */
+  /** From now on the task has its grace period. Renewals would else go on for as long as an engine hangs in its stop. */
+  recordEnding(): void {
+    const stopBy_ms = this.watchdog.now_ms() + stopGracePeriod_ms(this.task.Spec) + stopMargin_ms;
+    this.#stopBy_ms = Math.min(this.#stopBy_ms, stopBy_ms);
+  }
+
+  /** Ends a lease that has run out or whose task is overdue, and goes on with one that is ending. */
   check(): void {
     if (this.#hasRunOut) {
       this.log.warn('the lease of a task has run out', { task: this.task.ID });
       this.#objection ??= interruption('lease');
-    }
-    if (this.#hasRunOut || this.phase === 'ending') this.end();
+      this.end();
+    } else if (this.#isOverdue) {
+      this.log.warn('the engine has not stopped a task with a lease; killing it', { task: this.task.ID });
+      this.#objection ??= interruption('stop');
+      this.end();
+    } else if (this.phase === 'ending') this.end();
   }
 
   /** The lease is given back once no process of the container is left, whatever the engine says of it. */
@@ -147,6 +164,11 @@ export class TaskLease {
 
   get #hasRunOut(): boolean {
     return this.phase === 'held' && this.watchdog.now_ms() >= this.#deadline_ms;
+  }
+
+  /** Never of a container that the kill would miss: it would run on without its lease. */
+  get #isOverdue(): boolean {
+    return this.phase === 'held' && this.#isReached !== false && this.watchdog.now_ms() >= this.#stopBy_ms;
   }
 
   #guardUntil(deadline_ms: number): void {

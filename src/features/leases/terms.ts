@@ -17,5 +17,8 @@ export const leaseIDOf = ({ ServiceName, Slot }: Task): string => `${ServiceName
 /** What a node takes before its daemon restarts. */
 export const extendedLease_ms = (lease_ms: number): number => lease_ms + restartWindow_ms;
 
+/** An engine that has not stopped a container so long after its grace period is taken to hang. */
+export const stopMargin_ms = 15_000;
+
 /** How long the leader waits after a revocation: longer than the lease, for clocks of different pace, and for a watchdog that is late. */
 export const revocationWait_ms = (lease_ms: number): number => lease_ms * 1.05 + 3_000;

@@ -44,10 +44,12 @@ function managerProblem(view: View, { managers }: ManagerFacts): Problem | undef
   const spare = managers.size - lost.length - quorum;
   const Facts = { nodes: lost.join(','), managers: String(managers.size), quorum: String(quorum) };
   if (spare < 0 || ![...managers.values()].some(({ leader }) => leader)) {
+    const hasLeases = [...view.list('Service')].some(({ Spec }) => Spec?.TaskTemplate?.LeaseMilliseconds !== undefined);
+    const but = hasLeases ? ', but those with shoal.at-most-one are killed when their leases end' : '';
     return newProblem('no-leader', '', {
       Severity: 'error',
       Message: 'The managers have no leader: nothing can be changed',
-      Details: `${lost.length === 0 ? 'They may be electing one' : `Not reachable: ${lost.join(', ')}`}. Services go on as they are; what is shown of them may be outdated.`,
+      Details: `${lost.length === 0 ? 'They may be electing one' : `Not reachable: ${lost.join(', ')}`}. Services go on as they are${but}; what is shown of them may be outdated.`,
       Remedy: `Start managers again until ${quorum} of ${managers.size} run.`,
       Facts,
     });

@@ -98,7 +98,7 @@ export interface ReasonFacts {
   exited: 'exitCode';
   /** Another process has stopped, removed or replaced the container. */
   'outside-change': never;
-  /** No failure of the task. The cause is `engine`, `removal`, `socket`, `address` or `lease`. */
+  /** No failure of the task. The cause is `engine`, `removal`, `socket`, `address`, `lease` or `stop`. */
   interrupted: 'cause';
   /** Its node was removed from the cluster. */
   'node-removed': never;

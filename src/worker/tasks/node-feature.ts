@@ -49,6 +49,8 @@ export interface NodeFeature {
   mountsOf?(task: Task): MountConfig[];
   /** Sees the container before each step. Returns why the task cannot go on, if so. */
   review?(task: Task, container: Container): Explanation | undefined;
+  /** The task is to end, whether or not the engine can be told. May be called again. */
+  recordEnding?(taskID: string): void;
   recordStatus?(taskID: string, status: TaskStatus): void;
   receiveLeases?(answer: LeaseAnswer): void;
   /** The daemon is about to stop, and another one is expected. The session is still open. */

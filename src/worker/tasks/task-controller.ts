@@ -60,7 +60,7 @@ export class TaskController {
     this.outside = new OutsideChanges(task, context);
     this.status = task.Status ?? initialStatus;
     this.goal = goalOf(task);
-    if (!shouldRun(this.goal)) this.startAborted.abort();
+    if (!shouldRun(this.goal)) this.beginToEnd();
     this.known = start.known;
     this.paused = start.paused;
     this.backoff = new Backoff(retryFirst_ms, retry_ms_max, context.random);
@@ -151,8 +151,13 @@ export class TaskController {
 
   private setGoal(goal: TaskGoal): void {
     this.goal = laterGoal(this.goal, goal);
-    if (!shouldRun(this.goal)) this.startAborted.abort();
+    if (!shouldRun(this.goal)) this.beginToEnd();
     this.startLoop();
+  }
+
+  private beginToEnd(): void {
+    this.startAborted.abort();
+    for (const feature of this.context.features) feature.recordEnding?.(this.task.ID);
   }
 
   private retry(): void {
@@ -246,6 +251,7 @@ export class TaskController {
         this.known = 'unknown'; // it may have ended meanwhile
         return;
       case 'stop':
+        this.beginToEnd();
         if (this.failure) this.clearAddresses();
         await this.taskContainer.stop(this.existingContainer());
         // Its event may not have arrived yet.

@@ -82,6 +82,8 @@ export class Host {
   /** By how much its clock is wrong. */
   readonly error = { wall_ms: 0, monotonic_ms: 0 };
   diskDelay_ms = 2;
+  /** No timer of its daemon fires before this time of the world. */
+  stalledUntil_ms = 0;
   process: Process | undefined;
   private known: readonly { NodeID: string; Addr: string }[];
   private isFirstStart = true;
@@ -153,7 +155,7 @@ export class Host {
     this.process = own;
     this.formerPlane = undefined;
     const alive = () => own.isAlive;
-    const clock = processClock(world, this.rate, alive, this.error);
+    const clock = this.stallable(processClock(world, this.rate, alive, this.error));
     const port = new Port(alive);
     rpc.listen(this.name, port);
     const log = this.ground.log(this, alive);
@@ -162,6 +164,18 @@ export class Host {
       () => own.isAlive && this.startWorker(own, clock, log),
       (error) => own.isAlive && this.ground.failed(error),
     );
+  }
+
+  private stallable(clock: Clock): Clock {
+    const after: Clock['after'] = (delay_ms, call) => {
+      let cancel = clock.after(delay_ms, () => {
+        const left_ms = this.stalledUntil_ms - this.ground.world.now_ms;
+        if (left_ms > 0) cancel = after(left_ms * this.rate, call);
+        else call();
+      });
+      return () => cancel();
+    };
+    return { ...clock, after };
   }
 
   private async startManager(own: Process, port: Port, clock: Clock, log: Logger): Promise<void> {

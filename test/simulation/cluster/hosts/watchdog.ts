@@ -10,6 +10,7 @@ export class SimulatedWatchdog implements Watchdog {
   kills = 0;
   /** It kills so much after a deadline. */
   lateness_ms = 200;
+  private readonly permits = new Set<string>();
   private readonly guards = new Map<string, Guard & { cancel(): void }>();
 
   constructor(
@@ -22,6 +23,7 @@ export class SimulatedWatchdog implements Watchdog {
   }
 
   permit(taskID: string): string {
+    this.permits.add(taskID);
     this.host.engine.removedPaths.delete(permitOf(taskID));
     return permitOf(taskID);
   }
@@ -57,6 +59,8 @@ export class SimulatedWatchdog implements Watchdog {
 
   reboot(): void {
     for (const [taskID, { containerID }] of this.guards) this.end(taskID, containerID);
+    for (const taskID of this.permits) this.host.engine.removedPaths.add(permitOf(taskID));
+    this.permits.clear();
   }
 
   private kill(taskID: string, containerID: string): boolean {

@@ -4,6 +4,7 @@ const [grants, controller, lease, terms] = ['grants', 'controller', 'task-lease'
   (name) => `features/leases/${name}.js`,
 ) as [string, string, string, string];
 const unitTest = 'features/leases/leases.test.js';
+const ofNode = 'features/leases/task-lease.test.js';
 
 // `npm run simulate:mutants -- leases`
 export const leaseMutants: readonly Mutant[] = [
@@ -76,6 +77,47 @@ export const leaseMutants: readonly Mutant[] = [
     file: lease,
     find: 'askedAt_ms + Milliseconds',
     replace: 'this.watchdog.now_ms() + Milliseconds',
+    unitTest: ofNode,
+  },
+  {
+    name: 'an extension that is forgotten before the watchdog is told',
+    file: lease,
+    find: 'this.#guardUntil(deadline_ms); //',
+    replace: 'this.version = Version; this.#guardUntil(deadline_ms); //',
+    unitTest: ofNode,
+  },
+  {
+    name: 'a renewal that waits for a write',
+    file: grants,
+    find: "if (Action === 'renew')",
+    replace: 'if (false)',
     unitTest,
+  },
+  { name: 'a stop that may hang for ever', file: lease, find: 'if (this.#isOverdue)', replace: 'if (false)' },
+  {
+    name: 'a kill within the grace period',
+    file: terms,
+    find: 'stopMargin_ms = 15_000',
+    replace: 'stopMargin_ms = -1',
+  },
+  {
+    name: 'a release for a container that the kill misses',
+    file: lease,
+    find: ' && this.#isReached !== false',
+    replace: '',
+    unitTest: ofNode,
+  },
+  {
+    name: 'a start without a watchdog',
+    file: 'features/leases/node.js',
+    find: ' && (await lease.prepare())',
+    replace: '',
+    unitTest: ofNode,
+  },
+  {
+    name: 'a container from before a reboot that is not made again',
+    file: 'worker/tasks/outside-changes.js',
+    find: ' || this.isInherited',
+    replace: '',
   },
 ];

@@ -3,6 +3,7 @@ import { complete } from '../../../../src/model/encoding/codec.js';
 import { seededRandom } from '../../../../src/model/random.js';
 import { withStoredDefaults } from '../../../../src/model/service/spec-defaults.js';
 import type { ServiceSpec } from '../../../../src/model/types.js';
+import type { View } from '../../../../src/store/view.js';
 import { World } from '../../world.js';
 import { taskOf } from '../hosts/engine.js';
 import type { Host } from '../hosts/host.js';
@@ -21,6 +22,10 @@ class LeasesScenario extends ScriptedScenario {
   private readonly faults: Record<string, (holder: Host) => unknown> = {
     cut: (holder) => this.isolate(holder),
     'dead daemon': (holder) => holder.kill(),
+    'hanging daemon': (holder) => {
+      this.isolate(holder);
+      holder.stalledUntil_ms = this.world.now_ms + this.world.between(5_000, 45_000);
+    },
     'power cut': (holder) => holder.powerOff(),
     'dead engine': (holder) => holder.engine.crash('live'),
     'cut after a restart was announced': async (holder) => {
@@ -91,6 +96,8 @@ class LeasesScenario extends ScriptedScenario {
     await this.create();
     await this.settle('the creation');
     await this.withoutFaults();
+    await this.rebootBeforeStart();
+    await this.hangInStop();
     for (let count = 0; count < faultsPerSeed; count++) {
       const [name, fault] = this.oneOf(Object.entries(this.faults));
       cluster.trace.add(`fault: ${name}`);
@@ -133,20 +140,72 @@ class LeasesScenario extends ScriptedScenario {
     assert.equal(lease?.Milliseconds, this.lease_ms, 'the lease stays extended');
   }
 
-  /** As `node rm --force` does, with a worker that is cut off. */
+  /** The permit of a container that was only created goes with its machine. Managers may not have heard of that container. */
+  private async rebootBeforeStart(): Promise<void> {
+    const [worker] = this.cluster.hosts.slice(-1) as [Host];
+    await this.setAvailability(this.cluster.managers, 'pause');
+    const known = new Set(worker.engine.containers.keys());
+    const isKnownToManagers = this.world.oneIn(2);
+    if (isKnownToManagers) await this.update();
+    else {
+      await this.scale(0);
+      await this.pass(5_000);
+      await this.scale(1);
+    }
+    const created = () => [...worker.engine.containers].find(([id]) => !known.has(id))?.[1];
+    const isReported = () => this.cluster.leader?.view?.get('Task', taskOf(created()!))?.Status?.State === 'ready';
+    await this.pass(10_000, () => created() !== undefined && (!isKnownToManagers || isReported()));
+    assert.equal(created()?.phase, 'created');
+    worker.powerOff();
+    await this.pass(200);
+    await this.recover('a reboot before a start');
+  }
+
+  /** The engine answers all else, so its node stays up. */
+  private async hangInStop(): Promise<void> {
+    const { holder } = this;
+    const { latency_ms } = holder.engine;
+    holder.engine.latency_ms = (call) => (call === 'stop' ? 600_000 : latency_ms(call));
+    await this.setAvailability([holder], 'drain');
+    await this.pass(20_000);
+    assert.ok(this.running()[0]?.host === holder, 'a task is killed within its grace period and the margin');
+    const hasMoved = () => this.running().some(({ host }) => host !== holder);
+    await this.pass(70_000, hasMoved);
+    assert.ok(hasMoved(), 'a stop that hangs keeps the successor from starting');
+    holder.engine.latency_ms = latency_ms;
+    holder.engine.crash('live');
+    await this.recover('a stop that hangs');
+  }
+
+  /** A worker keeps its lease whichever manager is cut off from the others. Then it is cut off itself, and removed as by `node rm --force`. */
   private async removeNode(): Promise<void> {
     const { managers, hosts } = this.cluster;
     const worker = hosts.at(-1)!;
     await this.setAvailability(managers, 'drain');
     await this.pass(30_000, () => this.running()[0]?.host === worker);
     await this.setAvailability(managers, 'active');
+    const before = this.started.size;
+    for (const manager of managers) {
+      this.isolate(manager, managers);
+      await this.pass(this.lease_ms + 1_000);
+      this.cluster.heal();
+      await this.pass(5_000);
+    }
+    assert.deepEqual(
+      [this.started.size, this.running().length],
+      [before, 1],
+      'a minority of managers has cost the task',
+    );
     this.isolate(worker);
     await this.propose(() => [{ Action: 'remove', Kind: 'Node', ID: worker.nodeID }]);
     await this.pass(this.lease_ms + 10_000);
     assert.ok(managers.includes(this.holder), 'the task of a removed node has no successor');
   }
 
-  protected check(): void {}
+  protected check(view: View): void {
+    for (const { Name, Status } of view.list('Task'))
+      assert.ok(!['failed', 'rejected'].includes(Status?.State ?? ''), `${Name} counts as a failure: ${Status?.Err}`);
+  }
 
   private running() {
     return this.cluster.hosts.flatMap((host) => host.engine.running().map(({ name }) => ({ host, name })));
@@ -156,8 +215,8 @@ class LeasesScenario extends ScriptedScenario {
     return this.running()[0]?.host ?? assert.fail('db does not run');
   }
 
-  private isolate(host: Host): void {
-    for (const other of this.cluster.hosts.filter((one) => one !== host)) {
+  private isolate(host: Host, from: readonly Host[] = this.cluster.hosts): void {
+    for (const other of from.filter((one) => one !== host)) {
       this.cluster.cut(host, other);
       this.cluster.cut(other, host);
     }

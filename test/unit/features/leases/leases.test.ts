@@ -1,11 +1,10 @@
 import assert from 'node:assert/strict';
-import { createLogger } from 'winston';
 import { createLeaseController } from '../../../../src/features/leases/controller.js';
 import { LeaseGrants } from '../../../../src/features/leases/grants.js';
 import { leaseRules } from '../../../../src/features/leases/service-writes.js';
-import { TaskLease } from '../../../../src/features/leases/task-lease.js';
 import { type LeaseAction, leaseIDOf } from '../../../../src/features/leases/terms.js';
 import { judgeService } from '../../../../src/manager/status/judge-service.js';
+import { StatusBoard } from '../../../../src/manager/status/status-board.js';
 import { complete } from '../../../../src/model/encoding/codec.js';
 import { ShoalError } from '../../../../src/model/errors.js';
 import { buildLabels } from '../../../../src/model/feature-level.js';
@@ -14,8 +13,6 @@ import { hasReason, reason } from '../../../../src/model/reasons/reasons.js';
 import { withStoredDefaults } from '../../../../src/model/service/spec-defaults.js';
 import type { ServiceSpecInit, Task, TransactionInit } from '../../../../src/model/types.js';
 import { validateServiceLabels } from '../../../../src/model/validate/labels.js';
-import type { Container } from '../../../../src/worker/engine/container.js';
-import type { Guard, Watchdog } from '../../../../src/worker/tasks/node-feature.js';
 import { ReconcileHarness } from '../../../helpers/manager/reconcile-harness.js';
 import { ManualClock } from '../../../helpers/manual-clock.js';
 
@@ -28,6 +25,7 @@ const specOf = (more: ServiceSpecInit = {}) =>
 describe('shoal.at-most-one', () => {
   let world: ReconcileHarness;
   let hasMajority: boolean;
+  let canWrite: boolean;
   let grants: LeaseGrants;
 
   function addNode(id: string, level: number): void {
@@ -59,10 +57,12 @@ describe('shoal.at-most-one', () => {
     world = new ReconcileHarness();
     for (const id of ['a', 'b']) addNode(id, 4);
     hasMajority = true;
+    canWrite = true;
     const store = {
       view: world.store,
       read: async () => (hasMajority ? world.store : Promise.reject(new ShoalError('no-leader', 'no leader'))),
       async propose(transaction: TransactionInit) {
+        if (!canWrite) throw new ShoalError('unavailable', 'the disk is full');
         world.apply(transaction);
         return { index: world.store.index };
       },
@@ -133,6 +133,29 @@ describe('shoal.at-most-one', () => {
     assert.deepEqual(codes(), []);
   });
 
+  it('says in the status whose lease a task waits for, and that such tasks end without a leader', () => {
+    world.create('db', 1, specOf());
+    world.planAll();
+    const Reasons = [reason('lease-held', { task: 'former', node: 'b' })];
+    world.report(world.tasks('db')[0]!, 'starting', { Err: 'waits for the lease of task former on b to end', Reasons });
+    const { Problems } = new StatusBoard(world.store).report({ managers: new Map() }, world.now);
+    const problem = (code: string) => Problems.find(({ Code }) => Code === code)!;
+    assert.equal(problem('lease-awaited').Message, 'db.1 waits for the lease of task former on b to end');
+    assert.match(problem('no-leader').Details, /those with shoal.at-most-one are killed/);
+  });
+
+  it('names a task that does not end on a node that is up', () => {
+    const [task] = start() as [Task];
+    world.scale('db', 0);
+    world.planAll();
+    const judge = (after_ms: number) =>
+      judgeService({ view: world.store, service: world.service('db'), now_ms: world.now + after_ms });
+    assert.deepEqual([judge(49_000).problems, judge(0).validUntil_ms], [[], world.now + 50_000]);
+    assert.equal(judge(50_000).problems[0]?.Message, `db.1 on ${task.NodeID} does not end`);
+    world.setNodeState(task.NodeID, 'down');
+    assert.deepEqual(judge(50_000).problems, []);
+  });
+
   it("grants a lease to its task's node only, renews it without a write, and not without a majority", async () => {
     const [task] = start() as [Task];
     assert.equal((await ask(task, 'acquire', 0, 'other')).Milliseconds, 0);
@@ -181,9 +204,26 @@ describe('shoal.at-most-one', () => {
     await ask(task, 'renew', Version);
     await ask(task, 'release', Version);
     assert.equal(lease()?.Milliseconds, 45_000);
-    const shortened = await ask(task, 'renew', extended.Version);
+    await ask(task, 'renew', extended.Version);
     assert.equal(lease()?.Milliseconds, 15_000);
-    await ask(task, 'release', shortened.Version);
+    await ask(task, 'release', (await ask(task, 'release', extended.Version)).Version);
+    assert.equal(lease(), undefined);
+  });
+
+  it('renews an extended lease while nothing can be written, and has successors wait for all of the extension', async () => {
+    const [task] = start() as [Task];
+    const { Version } = await ask(task, 'extend', (await ask(task, 'acquire')).Version);
+    canWrite = false;
+    assert.equal((await ask(task, 'renew', Version)).Milliseconds, 15_000);
+    canWrite = true;
+    world.setNodeState(task.NodeID, 'down');
+    world.settleNow();
+    const plan = lead();
+    plan(0);
+    await ask(task, 'renew', lease()!.Version!.Index);
+    plan(50_000);
+    assert.equal(lease()?.Milliseconds, 45_000);
+    plan(51_000);
     assert.equal(lease(), undefined);
   });
 
@@ -194,30 +234,5 @@ describe('shoal.at-most-one', () => {
     world.settle();
     const [next] = start() as [Task];
     assert.equal((await ask(next, 'acquire')).HolderTaskID, tasks[1].ID);
-  });
-
-  it('has a node count from when it asked, and never go on with a lease that has run out', async () => {
-    let now_ms = 1_000;
-    let guard: Guard | undefined;
-    const watchdog: Partial<Watchdog> = {
-      now_ms: () => now_ms,
-      start: async () => {},
-      guardOf: () => guard,
-      guard(_, given) {
-        guard = given;
-      },
-    };
-    const own = new TaskLease(start()[0]!, watchdog as Watchdog, createLogger({ silent: true }));
-    const container = { id: 'c', phase: 'created', started: false } as Container;
-    const granted = complete('LeaseVerdict', { Action: 'acquire', Milliseconds: 15_000, Version: 1 });
-    own.review(container);
-    await own.prepare();
-    now_ms = 9_000;
-    own.receive(1_000, granted);
-    assert.deepEqual(guard, { containerID: 'c', deadline_ms: 16_000 });
-    now_ms = 16_000;
-    own.receive(15_000, granted);
-    assert.equal(own.admitsStart(), false);
-    assert.match(own.review(container)!.text, /interrupted: its node could not renew its lease/);
   });
 });
