@@ -142,7 +142,7 @@ export interface ReasonFacts {
 
   // Nodes that are ready
 
-  /** It gets no new tasks: the disk of its engine lacks `space` or `inodes`, or `writes` have failed. */
+  /** It gets no new tasks: the disk of its engine lacks `space` or `inodes`, is `read-only`, or `writes` have failed. */
   'disk-low': 'directory' | 'lacks';
   /** The same of its state directory. It still gets tasks. */
   'state-disk-low': 'directory' | 'lacks';
