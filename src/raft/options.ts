@@ -29,7 +29,7 @@ export interface RaftOptions extends Runtime {
   electionTicks?: number;
   /** A snapshot is taken after this many applied entries. 10,000 when absent (Docker's SnapshotInterval). */
   snapshotEveryEntries?: number;
-  /** ... or after this many bytes of them. 64 MiB when absent. */
+  /** ... or after this many bytes of them. When absent, 8 to 64 MiB, by the size of the last snapshot. */
   snapshotEveryBytes?: number;
   /** A snapshot travels in chunks of this many bytes. 1 MiB when absent. */
   snapshotChunkBytes?: number;

@@ -102,7 +102,7 @@ export class RaftLog {
   append(entry: Entry): void {
     invariant(entry.index === this.lastIndex + 1, `entry ${entry.index} appended after ${this.lastIndex}`);
     invariant(entry.term >= this.lastTerm, `entry ${entry.index} has a term below the one before it`);
-    this.entries.push(entry);
+    this.entries.push(withOwnData(entry));
   }
 
   /** The first of `entries` that the log lacks; undefined if it has all of them. The entry before them is in the log. */
@@ -191,4 +191,12 @@ export class RaftLog {
     this.stableIndex = position.index;
     this.nextToPersist = position.index + 1;
   }
+}
+
+/** Data that is a view of a larger buffer (a network packet, Node's pool of 64 KiB) would keep all of that in memory until the next snapshot. */
+function withOwnData(entry: Entry): Entry {
+  if (entry.data.length === entry.data.buffer.byteLength) return entry;
+  const data = Buffer.allocUnsafeSlow(entry.data.length);
+  data.set(entry.data);
+  return { ...entry, data };
 }

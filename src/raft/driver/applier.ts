@@ -11,7 +11,13 @@ const batchBytes = 1024 * 1024;
 const trailingBytes = 16 * 1024 * 1024;
 
 export interface SnapshotPolicy extends SnapshotSettings {
-  everyBytes: number;
+  /** Undefined: see `logBytes_max`. */
+  everyBytes: number | undefined;
+}
+
+/** The log is held in memory, so a small cluster keeps it short. A large one spends at most an eighth of its writes on snapshots, up to 64 MiB. */
+function logBytes_max(snapshotBytes: number): number {
+  return Math.min(Math.max(8 * snapshotBytes, 8 * 1024 * 1024), 64 * 1024 * 1024);
 }
 
 /** Applies committed entries to the state machine in order, and takes snapshots of it. */
@@ -19,6 +25,8 @@ export class Applier {
   /** Index of the last applied entry. */
   appliedIndex: number;
   private bytesSinceSnapshot = 0;
+  /** Of the last snapshot that this run has taken. */
+  private snapshotBytes = 0;
   private saving = false;
   /** Takes no snapshot before this index: after a failure, the next attempt waits for some more entries. */
   private notBefore = 0;
@@ -67,7 +75,8 @@ export class Applier {
     const { core, policy } = this;
     if (this.saving || this.appliedIndex !== core.applied || this.appliedIndex < this.notBefore) return false;
     const entries = this.appliedIndex - (core.snapshot?.index ?? 0);
-    return entries > 0 && (entries >= policy.everyEntries || this.bytesSinceSnapshot >= policy.everyBytes);
+    const everyBytes = policy.everyBytes ?? logBytes_max(this.snapshotBytes);
+    return entries > 0 && (entries >= policy.everyEntries || this.bytesSinceSnapshot >= everyBytes);
   }
 
   /** Writes a snapshot of the current state, and compacts the log. If the disk fails, it throws, and nothing has changed. */
@@ -81,7 +90,8 @@ export class Applier {
       // Started before any other entry can be applied, so that the snapshot has exactly this state.
       const chunks = this.stateMachine.snapshot()[Symbol.asyncIterator]();
       const first = chunks.next();
-      await storage.saveSnapshot(meta, continued(chunks, first));
+      await storage.saveSnapshot(meta, this.counted(chunks, first));
+      this.notBefore = 0;
       core.snapshotTaken(meta, { entries: policy.trailingEntries, bytes: trailingBytes });
       // A snapshot of the leader may have arrived in the meantime. Until it is installed, a restart begins with this one.
       const newest = core.restoring ? meta : (core.snapshot ?? meta);
@@ -90,11 +100,15 @@ export class Applier {
       this.saving = false;
     }
   }
-}
 
-async function* continued(
-  chunks: AsyncIterator<Uint8Array>,
-  first: Promise<IteratorResult<Uint8Array>>,
-): AsyncIterable<Uint8Array> {
-  for (let next = await first; next.done !== true; next = await chunks.next()) yield next.value;
+  private async *counted(
+    chunks: AsyncIterator<Uint8Array>,
+    first: Promise<IteratorResult<Uint8Array>>,
+  ): AsyncIterable<Uint8Array> {
+    this.snapshotBytes = 0;
+    for (let next = await first; next.done !== true; next = await chunks.next()) {
+      this.snapshotBytes += next.value.length;
+      yield next.value;
+    }
+  }
 }

@@ -339,7 +339,7 @@ export function stoppedError(): ShoalError {
 function policyOf(options: RaftOptions) {
   return {
     everyEntries: options.snapshotEveryEntries ?? 10_000,
-    everyBytes: options.snapshotEveryBytes ?? 64 * 1024 * 1024,
+    everyBytes: options.snapshotEveryBytes,
     trailingEntries: options.trailingEntries ?? 500,
     keepOld: 0,
   };

@@ -39,6 +39,7 @@ const channelDefaults: grpc.ChannelOptions = {
   'grpc.max_reconnect_backoff_ms': 1000,
   'grpc.use_local_subchannel_pool': 1,
   'grpc.enable_retries': 0,
+  'grpc.retry_buffer_size': 0, // even so, gRPC would keep a stream's first MiB of messages, and with each the buffer that it is a part of
   'grpc.enable_channelz': 0,
 };
 

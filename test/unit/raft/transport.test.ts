@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { type AddressInfo, connect, createServer, type Server } from 'node:net';
+import { setImmediate } from 'node:timers/promises';
 import * as grpc from '@grpc/grpc-js';
 import type { Logger } from 'winston';
 import { type Clock, systemClock } from '../../../src/model/async/clock.js';
@@ -13,6 +14,7 @@ import { GrpcTransport } from '../../../src/raft/transport/grpc-transport.js';
 import { streamPath } from '../../../src/raft/transport/service.js';
 import { encodeChunks, encodeHello } from '../../../src/raft/wire/frame.js';
 import { encodeBatch } from '../../../src/raft/wire/message.js';
+import { collectGarbage } from '../../helpers/collect-garbage.js';
 import { freePort } from '../../helpers/net.js';
 import { build, until } from '../../helpers/raft/grpc-cluster.js';
 
@@ -168,6 +170,22 @@ describe('raft over gRPC', () => {
     const commits = two.received.map((message) => (message.type === 'heartbeat' ? message.commit : 0));
     assert.deepEqual(commits.slice(0, 4), [1, 1001, 2, 1002]);
     assert.equal(commits.at(-1), 1050);
+  });
+
+  it('keeps no message that it has sent', async () => {
+    const [one, two] = await pair();
+    const held_bytes = () => {
+      collectGarbage();
+      return process.memoryUsage().arrayBuffers;
+    };
+    const [messages, before] = [1000, held_bytes()];
+    for (let commit = 1; commit <= messages; commit++) {
+      for (let part = 0; part < 8; part++) Buffer.allocUnsafe(Buffer.poolSize / 8); // other work uses up Node's pool
+      one.transport.send([heartbeat(1, 2, commit)]);
+      await setImmediate();
+    }
+    await until('all of them', () => two.received.length === messages);
+    assert.ok(held_bytes() - before < (messages * Buffer.poolSize) / 2);
   });
 
   it('brings an entry that is larger than gRPC takes in one message', async () => {

@@ -3,8 +3,6 @@ import { once } from 'node:events';
 import { connect, createServer, type Server, type Socket } from 'node:net';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
-import { setFlagsFromString } from 'node:v8';
-import { runInNewContext } from 'node:vm';
 import winston from 'winston';
 import { connectBufferedEngineSocket } from '../../../../src/daemon/host/buffered-engine-socket.js';
 import { openEngineTunnel } from '../../../../src/manager/engine-tunnel/client.js';
@@ -16,6 +14,7 @@ import { ClusterListener } from '../../../../src/security/access/cluster-listene
 import { createAuthority } from '../../../../src/security/certificates/authority.js';
 import { Credentials } from '../../../../src/security/credentials.js';
 import { ApiFixture, smallSpec } from '../../../helpers/api-fixture.js';
+import { collectGarbage } from '../../../helpers/collect-garbage.js';
 import { issueKeyPair, nodeID } from '../../../helpers/security/certificates.js';
 import { StreamingEngine } from '../../../helpers/worker/streaming-engine.js';
 
@@ -163,8 +162,6 @@ describe('connections that break at any moment', function () {
 
   /** Sockets of this process, of every kind. */
   const handles = () => process.getActiveResourcesInfo().filter((kind) => /Pipe|TCP|TLS/.test(kind)).length;
-  setFlagsFromString('--expose-gc');
-  const collect = runInNewContext('gc') as () => void;
 
   it(`${breaks} times end no daemon, and leave no connection and no memory behind`, async () => {
     const rest = async () => {
@@ -174,7 +171,7 @@ describe('connections that break at any moment', function () {
     };
     await troubles(0, Math.ceil(breaks / 3));
     await rest();
-    collect();
+    collectGarbage();
     const before = { handles: handles(), heap: process.memoryUsage().heapUsed };
     await troubles(breaks, breaks);
     await rest();
@@ -182,7 +179,7 @@ describe('connections that break at any moment', function () {
     assert.deepEqual(uncaught, []);
     assert.equal((await api.call('GET', `/containers/${there}/json`)).status, 200);
     assert.equal((await api.call('GET', '/services')).status, 200);
-    collect();
+    collectGarbage();
     const grown_bytes = process.memoryUsage().heapUsed - before.heap;
     // a leak of one connection's objects each would be tens of kilobytes a break, which the long run shows
     assert.ok(grown_bytes < 6_000_000 + breaks * 1_000, `the heap grew by ${grown_bytes} bytes`);

@@ -103,3 +103,56 @@ describe("a member's own snapshot", () => {
     assert.equal(await kept(5 * 2 ** 20), 3);
   });
 });
+
+describe('the log in memory', () => {
+  const MiB = 2 ** 20;
+  const first: Entry = { ...entryOf(1, 1), type: 'membership', data: encodeMembership(membership) };
+
+  function follower(): RaftCore {
+    const hardState = { term: 1, vote: 0, commit: 1 };
+    const recovered = { hardState, base: { index: 0, term: 0 }, entries: [first], snapshot: undefined };
+    return new RaftCore({ ...defaultLimits, id: 2, random: { below: () => 0 } }, recovered);
+  }
+
+  function commit(core: RaftCore, data: Uint8Array): void {
+    const entries = [{ ...entryOf(core.lastIndex + 1, 1), data }];
+    const position = { prevIndex: core.lastIndex, prevTerm: 1, commit: core.lastIndex + 1 };
+    core.step({ type: 'append', from: 1, to: 2, term: 1, ...position, entries });
+    core.synced(core.takeReady()!);
+  }
+
+  it('holds the data of an entry, and not the buffer in which it came', () => {
+    const core = follower();
+    commit(core, Buffer.alloc(MiB, 'shoal').subarray(5, 10));
+    const { data } = core.takeCommitted(MiB).at(-1)!;
+    assert.deepEqual([Buffer.from(data).toString(), data.buffer.byteLength], ['shoal', 5]);
+  });
+
+  for (const [snapshot_MiB, log_MiB] of [
+    [0.1, 8],
+    [2, 16],
+    [9, 64],
+  ] as const) {
+    it(`grows to ${log_MiB} MiB after a snapshot of ${snapshot_MiB} MiB`, async () => {
+      const { storage } = await RaftStorage.open(new SimulatedDisk().mount(), { segmentBytes: 2 ** 30 });
+      const stateMachine: StateMachine = {
+        apply: () => undefined,
+        async *snapshot() {
+          yield Buffer.alloc(Math.floor(snapshot_MiB * MiB));
+        },
+        restore: async () => {},
+      };
+      const core = follower();
+      const own = { ...policy, everyEntries: 10_000, everyBytes: undefined };
+      const applier = new Applier(core, storage, stateMachine, new ManualClock(), own, () => {});
+      applier.run();
+      await applier.takeSnapshot();
+      const data = Buffer.alloc(MiB);
+      while (!applier.snapshotDue && core.lastIndex < 100) {
+        commit(core, data);
+        applier.run();
+      }
+      assert.equal(core.lastIndex - 1, log_MiB);
+    });
+  }
+});
