@@ -22,11 +22,11 @@ describe('bin/shoal', () => {
     assert.equal(status, 1);
   });
 
-  it('starts Node.js with a larger young generation, also through the lab', () => {
+  it('starts Node.js with a young generation of fixed size, also through the lab', () => {
     const [node, flag, program] = shoalCommand();
     assert.deepEqual(
       [node, flag, program],
-      [process.execPath, '--max-semi-space-size=32', join(packageRoot(), 'bin', 'shoal')],
+      [process.execPath, '--max-semi-space-size=16', join(packageRoot(), 'bin', 'shoal')],
     );
   });
 
@@ -35,9 +35,12 @@ describe('bin/shoal', () => {
     mkdirSync(join(root, 'bin'));
     const released = '#!/usr/bin/env -S node --max-semi-space-size=32 --\n';
     try {
-      for (const text of [launchers.package, released]) {
+      for (const [text, megabytes] of [
+        [launchers.package, 16],
+        [released, 32],
+      ] as const) {
         writeFileSync(join(root, 'bin', 'shoal'), text);
-        assert.deepEqual(nodeFlags(root), ['--max-semi-space-size=32']);
+        assert.deepEqual(nodeFlags(root), [`--max-semi-space-size=${megabytes}`]);
       }
     } finally {
       rmSync(root, { recursive: true });
