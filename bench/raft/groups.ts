@@ -4,6 +4,7 @@ import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
+import { nodeFlags as daemonFlags } from '../../src/lab/hosts/daemon-command.js';
 
 const run = promisify(execFile);
 
@@ -38,7 +39,7 @@ export async function startShoal(
     const program = fileURLToPath(new URL('./node.js', import.meta.url));
     const raftPorts = ports.slice(3).join();
     const args = [String(place + 1), join(directory, `shoal-${place}`), String(port), raftPorts, String(snapshotEvery)];
-    const child = fork(program, args, { execArgv: [...nodeFlags], cwd: directory });
+    const child = fork(program, args, { execArgv: [...daemonFlags(), ...nodeFlags], cwd: directory });
     child.on('message', (message: { leads: boolean }) => {
       leads[place] = message.leads;
     });

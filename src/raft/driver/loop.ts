@@ -5,6 +5,7 @@ import type { RaftStorage } from '../log/storage.js';
 import type { SnapshotSettings } from '../node.js';
 import type { RaftOptions } from '../options.js';
 import { Applier } from './applier.js';
+import { CommitNotices } from './commit-notices.js';
 import { ConditionWaiters } from './condition-waiters.js';
 import { Inbox } from './inbox.js';
 import { Persister } from './persister.js';
@@ -36,6 +37,7 @@ export class Loop {
   private readonly sender: SnapshotSender;
   private readonly receiver: SnapshotReceiver;
   private readonly inbox: Inbox;
+  private readonly notices: CommitNotices;
   private readonly defer: (call: () => void) => void;
   private readonly ticks: TickTimer;
   private woken = false;
@@ -59,6 +61,7 @@ export class Loop {
     const { clock, log, stateMachine } = options;
     this.defer = options.defer ?? queueMicrotask;
     const send = (message: Message) => options.transport.send([message]);
+    this.notices = new CommitNotices(clock, (messages) => options.transport.send(messages));
     this.proposals = new Proposals(core, timing.session);
     this.barriers = new ReadBarriers(core, timing.session);
     this.applier = new Applier(core, storage, stateMachine, clock, policyOf(options), (entry, result) =>
@@ -187,6 +190,7 @@ export class Loop {
     if (this.stopped) return;
     this.ticks.catchUp();
     this.guard(() => this.inbox.take(messages));
+    this.notices.received(messages, this.core.lastIndex);
     this.wake();
   }
 
@@ -258,8 +262,7 @@ export class Loop {
   }
 
   private sendMessages(): void {
-    const messages = this.core.takeMessages();
-    if (messages.length > 0) this.options.transport.send(messages);
+    this.notices.send(this.core.takeMessages());
   }
 
   private startWriting(): void {
@@ -312,6 +315,7 @@ export class Loop {
   shutDown(): void {
     this.stopped = true;
     this.ticks.stop();
+    this.notices.flush();
     this.statuses.close();
     this.sender.shutDown();
     this.proposals.failAll();
