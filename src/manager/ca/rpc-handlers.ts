@@ -12,7 +12,7 @@ import type {
   Node,
   NodeInit,
 } from '../../model/types.js';
-import { requestedPublicKey } from '../../security/certificates/authority.js';
+import { type VerifiedRequest, verifyRequest } from '../../security/certificates/authority.js';
 import { parseCertificates } from '../../security/certificates/chain.js';
 import type { ClientIdentity } from '../../security/certificates/external-ca.js';
 import { describePeriod, type ValidityPeriod } from '../../security/certificates/validity.js';
@@ -91,7 +91,7 @@ export function certificateAuthorityHandlers(options: CertificateAuthorityOption
   /** A certificate for what the node is as of entry `validAtIndex`. */
   async function issue(
     cluster: InitialisedCluster,
-    requestPEM: string,
+    request: string | VerifiedRequest,
     subject: Omit<Identity, 'clusterID'>,
     validity: Validity,
   ) {
@@ -103,7 +103,7 @@ export function certificateAuthorityHandlers(options: CertificateAuthorityOption
       NodeID: subject.nodeID,
       Role: subject.role,
       ClusterID: cluster.ID,
-      CertificatePEM: await issueCertificate(cluster, requestPEM, identity, validity, clientCertificate()),
+      CertificatePEM: await issueCertificate(cluster, request, identity, validity, clientCertificate()),
       RootCertificatePEM: trustOf(cluster.RootCA).rootsPEM,
     };
     return issued;
@@ -124,7 +124,7 @@ export function certificateAuthorityHandlers(options: CertificateAuthorityOption
     const view = await store.read();
     const cluster = initialisedCluster(view.cluster());
     const role = roleOfToken(Token, cluster);
-    await requestedPublicKey(SigningRequestPEM); // rejects an invalid request before anything is written
+    const verified = await verifyRequest(SigningRequestPEM); // before anything is written
     const PublicHost = Address ? await checkJoiningAddress(Address, source, view) : '';
     const nodeID = newID(random);
     const validity = validityIn(cluster);
@@ -146,7 +146,7 @@ export function certificateAuthorityHandlers(options: CertificateAuthorityOption
     });
     // Signed only now: who has seen the entry that the certificate names must find the node in the state.
     const subject = { nodeID, role, validAtIndex: index };
-    const issued = await issue(cluster, SigningRequestPEM, subject, validity).catch(async (error) => {
+    const issued = await issue(cluster, verified, subject, validity).catch(async (error) => {
       await removeUncertifiedNode(nodeID);
       throw error;
     });

@@ -3,8 +3,9 @@ import { ShoalError } from '../../model/errors.js';
 import type { CAConfig, Cluster } from '../../model/types.js';
 import {
   createServerCertificate,
-  requestedPublicKey,
   signNodeCertificate,
+  type VerifiedRequest,
+  verifyRequest,
 } from '../../security/certificates/authority.js';
 import { findIssuer, isSamePEM, joinPEM, parseCertificates, publicKeyOf } from '../../security/certificates/chain.js';
 import { type ClientIdentity, signRequestFor, signWithExternalCA } from '../../security/certificates/external-ca.js';
@@ -47,17 +48,17 @@ export function externalURLs(config: CAConfig | null | undefined, { certificateP
 }
 
 /** Throws `internal` when an external CA signed something other than requested. */
-async function checkIssued(
+function checkIssued(
   certificatePEM: string,
-  requestPEM: string,
+  { publicKey }: VerifiedRequest,
   identity: Identity,
   rootPEM: string,
-): Promise<void> {
+): void {
   const chain = parseCertificates(certificatePEM);
   const leaf = chain[0]!;
   const is = identityFrom(subjectOf(leaf), leaf.subjectAltName);
   const wrong =
-    publicKeyOf(leaf) !== (await requestedPublicKey(requestPEM))
+    publicKeyOf(leaf) !== Buffer.from(publicKey.rawData).toString('base64')
       ? 'is for another key'
       : is.nodeID !== identity.nodeID || is.role !== identity.role || is.clusterID !== identity.clusterID
         ? 'is for another node, role or cluster'
@@ -76,18 +77,19 @@ async function checkIssued(
  */
 export async function issueCertificate(
   cluster: Pick<InitialisedCluster, 'RootCA' | 'Spec'>,
-  requestPEM: string,
+  request: string | VerifiedRequest,
   identity: Identity,
   validity: Validity,
   client?: ClientIdentity,
 ): Promise<string> {
   const { signer, intermediatePEM, rootsPEM } = trustOf(cluster.RootCA);
   checkRootValidity(signer, validity.now_ms);
+  const verified = await verifyRequest(request);
   const urls = externalURLs(cluster.Spec?.CAConfig, signer);
   if (urls.length > 0) {
-    const body = signRequestFor(requestPEM, identity);
+    const body = signRequestFor(verified.requestPEM, identity);
     const certificatePEM = await signWithExternalCA(urls, body, client, rootsPEM);
-    await checkIssued(certificatePEM, requestPEM, identity, signer.certificatePEM);
+    checkIssued(certificatePEM, verified, identity, signer.certificatePEM);
     return joinPEM(parseCertificates(certificatePEM)[0]!.toString(), intermediatePEM);
   }
   if (signer.keyPEM === '') {
@@ -96,7 +98,7 @@ export async function issueCertificate(
       "no one can sign certificates: the managers do not have the root's key, and no external CA is configured",
     );
   }
-  return joinPEM(await signNodeCertificate(signer, requestPEM, identity, validity), intermediatePEM);
+  return joinPEM(await signNodeCertificate(signer, verified, identity, validity), intermediatePEM);
 }
 
 /**

@@ -64,19 +64,22 @@ export async function createSigningRequest(): Promise<SigningRequest> {
   return { requestPEM: request.toString('pem'), keyPEM: await exportKey(keys.privateKey) };
 }
 
-/** Public key of a signing request, base64 of its DER. Throws `invalid-argument` if the request is invalid or not signed by that key. */
-export async function requestedPublicKey(requestPEM: string): Promise<string> {
-  return Buffer.from((await requestedKey(requestPEM)).rawData).toString('base64');
+/** A signing request that is signed by its own key. */
+export interface VerifiedRequest {
+  requestPEM: string;
+  publicKey: x509.PublicKey;
 }
 
-async function requestedKey(requestPEM: string): Promise<x509.PublicKey> {
+/** Verifies a request in PEM; one that is verified is returned as it is. Throws `invalid-argument` if it is invalid or not signed by its own key. */
+export async function verifyRequest(requestPEM: string | VerifiedRequest): Promise<VerifiedRequest> {
+  if (typeof requestPEM !== 'string') return requestPEM;
   try {
     if (requestPEM.length > requestLength_max) throw new Error(`it is longer than ${requestLength_max} characters`);
     const request = new x509.Pkcs10CertificateRequest(requestPEM);
     const key = request.publicKey.algorithm as { name: string; namedCurve?: string };
     if (key.name !== 'ECDSA' || key.namedCurve !== 'P-256') throw new Error('its key is not ECDSA P-256');
     if (!(await request.verify())) throw new Error('it is not signed by its own key');
-    return request.publicKey;
+    return { requestPEM, publicKey: request.publicKey };
   } catch (error) {
     const reason = messageOf(error);
     throw new ShoalError('invalid-argument', `SigningRequestPEM: invalid signing request: ${reason}`);
@@ -128,26 +131,31 @@ async function sign(authority: Authority, content: CertificateContent, now_ms: n
   return certificate.toString('pem');
 }
 
+let nodeExtensions: x509.Extension[] | undefined;
+
 /**
  * Signs a node's request. Only the key is taken from the request, all else from `identity`. The certificate expires no later than the root.
  * Throws `invalid-argument` if the request is invalid or not signed by its own key.
  */
 export async function signNodeCertificate(
   authority: Authority,
-  requestPEM: string,
+  request: string | VerifiedRequest,
   identity: Identity,
   validity: { now_ms: number; expiry_ms: number },
 ): Promise<string> {
-  const publicKey = await requestedKey(requestPEM);
+  const { publicKey } = await verifyRequest(request);
   const subject: x509.JsonName = [
     { O: [identity.clusterID] },
     { OU: [certificateRole(identity.role)] },
     { CN: [identity.nodeID] },
   ];
-  const extensions = [
+  nodeExtensions ??= [
     new x509.BasicConstraintsExtension(false, undefined, true),
     new x509.KeyUsagesExtension(x509.KeyUsageFlags.digitalSignature, true),
     new x509.ExtendedKeyUsageExtension([x509.ExtendedKeyUsage.serverAuth, x509.ExtendedKeyUsage.clientAuth]),
+  ];
+  const extensions = [
+    ...nodeExtensions,
     new x509.SubjectAlternativeNameExtension([
       { type: 'dns', value: certificateRole(identity.role) },
       { type: 'dns', value: identity.nodeID },
