@@ -13,7 +13,7 @@ import { NetworkAttachments } from './network-attachments.js';
 import { AssignmentPublisher, type NodeSession } from './publishing/assignment-publisher.js';
 import { AssignmentLedger, isBeingStopped } from './publishing/assignments.js';
 import type { Leadership, ManagerAddress } from './publishing/managers.js';
-import { NotificationBatcher } from './publishing/notification-batcher.js';
+import { NotificationBatcher, weightOfTables } from './publishing/notification-batcher.js';
 import { RoutePublisher } from './publishing/route-publisher.js';
 import { TrustPublisher } from './publishing/trust-publisher.js';
 import { isMarkedSilent } from './reports/node-state.js';
@@ -230,7 +230,8 @@ export class Dispatcher {
     session.send({ NodeRole: { Role: store.get('Node', nodeID)?.Spec?.Role ?? 'worker' } });
     session.send({ Routes: { Full: true, Revision: store.index, ...this.routes.all() } });
     session.recordSentRoutes(store.index);
-    this.drains.recordOwnProgress(this.sessions(), store.index); // until the node has applied these routes it may send traffic to tasks that are stopping
+    this.drains.routesChanged(session);
+    this.drains.recordOwnProgress(store.index); // until the node has applied these routes it may send traffic to tasks that are stopping
     session.send({ Assignments: ledger.full(store) }); // after the routes, which describe the networks that the tasks use
     this.scheduleFlush();
   }
@@ -266,6 +267,7 @@ export class Dispatcher {
     if (RoutesApplied) {
       const busy = connectedTasks(this.options.store, session, RoutesApplied.ConnectedTaskIDs);
       session.recordAppliedRoutes(RoutesApplied.Revision, busy);
+      this.drains.routesChanged(session);
       this.scheduleFlush();
     }
     if (RoutesRemoved) session.removesRoutes = true;
@@ -288,7 +290,8 @@ export class Dispatcher {
     for (const { kind, id, before, after } of commit.changes) {
       if (kind === 'Task') {
         this.assignments.recordTaskChange(before as Task | undefined, after as Task | undefined);
-        ends ||= isBeingStopped(before as Task | undefined, after as Task | undefined);
+        const beginsToDrain = this.drains.taskChanged(id, after as Task | undefined);
+        ends ||= beginsToDrain || isBeingStopped(before as Task | undefined, after as Task | undefined);
       } else if (kind === 'Cluster') {
         this.trust.publishRoots();
         this.assignments.recordClusterChange(before as Cluster | undefined, after as Cluster | undefined);
@@ -298,9 +301,13 @@ export class Dispatcher {
   }
 
   private handleNodeChange(id: string, before: Node | undefined, after: Node | undefined): void {
-    // Tasks wait until all managers have reported since the newest session was opened.
-    if (after?.Status?.SessionEpoch !== before?.Status?.SessionEpoch) this.taskMayWait = true;
-    if (after?.Spec?.Role !== before?.Spec?.Role) this.trust.publishManagers();
+    const [formerEpoch, epoch] = [before?.Status?.SessionEpoch ?? 0, after?.Status?.SessionEpoch ?? 0];
+    this.absentNodes.nodeChanged(id);
+    if (epoch !== formerEpoch) {
+      this.drains.epochChanged(formerEpoch, epoch);
+      this.taskMayWait = true; // until all managers have reported since the newest session was opened
+    }
+    if ((after?.Spec?.Role === 'manager') !== (before?.Spec?.Role === 'manager')) this.trust.publishManagers();
     if (isMarkedSilent(after?.Status) && !isMarkedSilent(before?.Status)) this.drains.peers.suspect(id);
     const session = this.nodeSessions.get(id)?.session;
     if (session === undefined) return;
@@ -308,7 +315,6 @@ export class Dispatcher {
       this.endSession(session, new ShoalError('node-removed', `node ${id} was removed from the cluster`));
       return;
     }
-    const epoch = after.Status?.SessionEpoch ?? 0;
     // With this or another manager. The reason tells a node that is moving that the answer to its registration is on the way.
     if (epoch > session.epoch) this.endSession(session, supersededSession(id));
     else if (epoch === session.epoch && isMarkedSilent(after.Status)) {
@@ -325,7 +331,7 @@ export class Dispatcher {
   }
 
   /**
-   * Sends all changes to the nodes, routes first: a node must stop sending traffic to a task before the task stops. Returns the number of
+   * Sends all changes to the nodes, routes first: a node must stop sending traffic to a task before the task stops. Returns its weight in
    * messages.
    */
   private flush(): number {
@@ -333,16 +339,18 @@ export class Dispatcher {
     const changes = this.routes.takeChanges();
     let sent = 0;
     if (changes !== undefined) {
+      sent = weightOfTables(this.routes.size);
       const message = encodeOnce({ Routes: { Full: false, Revision: store.index, ...changes } });
       for (const session of this.sessions()) {
         session.send(message);
         session.recordSentRoutes(store.index);
+        this.drains.routesChanged(session);
         sent++;
       }
     }
     sent += this.assignments.publish();
     // An index that stands still would hold back every task that is to stop; a silent manager soon no longer counts.
-    if (!this.isBehind) this.drains.publishProgress(this.sessions(), store.index, this.taskMayWait);
+    if (!this.isBehind) this.drains.publishProgress(store.index, this.taskMayWait);
     this.taskMayWait = false;
     return sent;
   }

@@ -12,12 +12,13 @@ import { removeVolume } from './volume-operations.js';
 /** By id of a node that is down: the node as which its machine has joined again. Without proof of that, host name and address tell. */
 export function rejoinedNodes(view: View): ReadonlyMap<string, Node> {
   const machineOf = ({ Description, Status }: Node) => `${Description?.Hostname} ${Status?.Addr}`;
+  const rejoined = new Map<string, Node>();
+  const down = [...view.list('Node')].filter(({ Status }) => Status?.State === 'down');
+  if (down.length === 0) return rejoined;
   const ready = new Map<string, Node>();
   for (const node of view.list('Node')) if (node.Status?.State === 'ready') ready.set(machineOf(node), node);
-  const rejoined = new Map<string, Node>();
-  for (const node of view.list('Node')) {
-    const successor =
-      node.Status?.State === 'down' ? (provedSuccessor(view, node) ?? ready.get(machineOf(node))) : undefined;
+  for (const node of down) {
+    const successor = provedSuccessor(view, node) ?? ready.get(machineOf(node));
     if (successor !== undefined) rejoined.set(node.ID, successor);
   }
   return rejoined;

@@ -37,6 +37,10 @@ export class NetworkServiceTable {
     return new Map([...this.entries].map(([id, item]) => [id, serviceWithEndpoints(item)]));
   }
 
+  get size(): number {
+    return this.entries.size;
+  }
+
   hasEndpoints(id: string): boolean {
     return (this.entries.get(id)?.endpoints.size ?? 0) > 0;
   }

@@ -80,6 +80,10 @@ export class NetworkTable implements NetworkTopology {
     return this.serviceTable.services();
   }
 
+  get serviceCount(): number {
+    return this.serviceTable.size;
+  }
+
   /** Applies a commit; call it for each exactly once, in order. Fetch service changes with `takeServiceChanges`. */
   applyCommit(commit: Commit): NetworkChanges {
     const changes: NetworkChanges = { peers: new Map(), networks: new Map() };

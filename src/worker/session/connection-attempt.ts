@@ -45,6 +45,8 @@ export class ConnectionAttempt {
   private isClosed = false;
   /** A report that came before the registration, when Hello may have been sent already. */
   private pendingReport: NodeReportInit | undefined;
+  /** `contentOf` Hello. A node that starts reports the same once more, which would be an entry of Raft's log. */
+  private helloContent = '';
 
   constructor(private readonly options: ConnectionAttemptOptions) {
     this.heartbeats = new Heartbeats({
@@ -60,6 +62,7 @@ export class ConnectionAttempt {
     this.stream.on('end', () => this.end(unavailable('the manager ended the session')));
     options.hello().then(
       (Hello) => {
+        this.helloContent = contentOf(Hello);
         if (!this.isClosed) this.stream.write({ Hello: { ...Hello, AnswersRequests: true } });
       },
       (error) => this.end(unavailable(messageOf(error))),
@@ -142,7 +145,8 @@ export class ConnectionAttempt {
     this.isRegistered = true;
     this.checkTimeout();
     this.options.onWelcome(welcome);
-    if (this.pendingReport !== undefined) this.send({ NodeReport: this.pendingReport });
+    const NodeReport = this.pendingReport;
+    if (NodeReport !== undefined && contentOf(NodeReport) !== this.helloContent) this.send({ NodeReport });
     this.pendingReport = undefined;
   }
 
@@ -172,4 +176,9 @@ export class ConnectionAttempt {
 
 function unavailable(reason: string): ShoalError {
   return new ShoalError('unavailable', reason);
+}
+
+/** All that a report has too. */
+function contentOf(message: HelloInit & NodeReportInit): string {
+  return JSON.stringify({ ...message, Addr: undefined, ClusterAddr: undefined, DataPathAddr: undefined });
 }

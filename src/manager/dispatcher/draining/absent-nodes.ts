@@ -32,26 +32,38 @@ export class AbsentNodes {
   /** The last session of each, and until when its routes outlast the daemon. */
   private readonly sessions = new Map<string, { session: Session; routesEnd_ms: number }>();
 
-  constructor(private readonly options: AbsentNodesOptions) {}
+  /** Invariant: has every node that `progress` has to yield. */
+  private readonly candidates: Set<string>;
+
+  constructor(private readonly options: AbsentNodesOptions) {
+    this.candidates = new Set(Array.from(options.store.list('Node'), ({ ID }) => ID));
+  }
+
+  nodeChanged(nodeID: string): void {
+    this.candidates.add(nodeID);
+  }
 
   sessionEnded(session: Session, isClosedByNode: boolean): void {
+    this.candidates.add(session.nodeID);
     const lasts_ms = isClosedByNode && !session.removesRoutes ? restartWindow_ms : 0;
     this.sessions.set(session.nodeID, { session, routesEnd_ms: this.options.clock.monotonic() + lasts_ms });
   }
 
   /** How far each of them had applied the routes; not at all, as far as this manager knows, if it had no session with this process. */
   *progress(): Iterable<DrainProgress> {
-    const absent = new Set<string>();
-    for (const node of this.options.store.list('Node')) {
-      if (!isAbsent(node, this.options) && !this.mayStillRoute(node)) continue;
-      absent.add(node.ID);
-      const session = this.sessions.get(node.ID)?.session;
+    for (const nodeID of this.candidates) {
+      const node = this.options.store.get('Node', nodeID);
+      if (node === undefined || !(isAbsent(node, this.options) || this.mayStillRoute(node))) {
+        this.candidates.delete(nodeID);
+        this.sessions.delete(nodeID);
+        continue;
+      }
+      const session = this.sessions.get(nodeID)?.session;
       yield {
         revision: session?.appliedRevision ?? 0,
         tasksWithConnections: session?.tasksWithConnections ?? new Set(),
       };
     }
-    for (const nodeID of this.sessions.keys()) if (!absent.has(nodeID)) this.sessions.delete(nodeID);
   }
 
   private mayStillRoute({ ID, Status }: Node): boolean {

@@ -1,7 +1,8 @@
+import type { Task } from '../../../model/types.js';
 import type { View } from '../../../store/view.js';
 import type { ManagerAddress } from '../publishing/managers.js';
 import type { Session } from '../sessions/session.js';
-import { DrainGate, type DrainProgress, type DrainReport } from './drain-gate.js';
+import { DrainGate, type DrainProgress, type DrainReport, mustDrain } from './drain-gate.js';
 import { Idleness } from './idleness.js';
 import { ManagerPeers, type ManagerPeersOptions } from './manager-peers.js';
 
@@ -26,10 +27,17 @@ export class DrainCoordinator {
   private readonly idleness: Idleness;
   /** The index of the store at the last `publishProgress`. */
   private index = 0;
+  /** The highest session epoch of all nodes; undefined when it has to be looked for. */
+  private newestSession: number | undefined;
+  /** Invariant: has every open session that is not settled. */
+  private readonly unsettled = new Set<Session>();
+  /** The tasks in the store that some manager may be holding back. */
+  private readonly draining = new Set<string>();
 
   constructor(private readonly options: DrainCoordinatorOptions) {
     this.gate = new DrainGate(options.store, options.lost_ms);
     this.idleness = new Idleness(options.clock);
+    for (const task of options.store.list('Task')) this.taskChanged(task.ID, task);
     this.peers = new ManagerPeers({
       ...options,
       onProgress: (nodeID, progress) => {
@@ -71,25 +79,47 @@ export class DrainCoordinator {
    * once; otherwise only often enough that silence means a failure, and hardly at all while all managers are idle. Most entries stop no task, and
    * each message costs every manager.
    */
-  publishProgress(sessions: Iterable<Session>, index: number, taskMayWait: boolean): void {
+  publishProgress(index: number, taskMayWait: boolean): void {
     const { clock, lost_ms, onProgress } = this.options;
-    const progress = this.recordOwnProgress(sessions, index);
+    const progress = this.recordOwnProgress(index);
     const now_ms = clock.monotonic();
     if (taskMayWait || index !== this.index || this.gate.hasWaitingTasks) this.idleness.recordActivity();
     this.index = index;
     const isIdle = this.idleness.check();
     const interval_ms = this.peers.areAllIdle ? idleInterval_ms : lost_ms() / reportsBeforeLost;
-    if (taskMayWait || isIdle !== this.peers.isIdle || now_ms - this.published_ms >= interval_ms) {
+    const isAwaited = taskMayWait && this.draining.size > 0;
+    if (isAwaited || isIdle !== this.peers.isIdle || now_ms - this.published_ms >= interval_ms) {
       this.published_ms = now_ms;
       this.peers.broadcast(progress, isIdle);
     }
     onProgress();
   }
 
+  /** To be called for every change of a task. Whether managers may hold it back from now on. */
+  taskChanged(id: string, task: Task | undefined): boolean {
+    const drained = this.draining.size > 0 && this.draining.delete(id);
+    if (task === undefined || !mustDrain(task)) return false;
+    this.draining.add(id);
+    return !drained;
+  }
+
+  /** To be called when a session was sent routes, or has reported on them. */
+  routesChanged(session: Session): void {
+    this.unsettled.add(session);
+  }
+
+  /** To be called when the session epoch of a node has changed; that of a missing node is 0. */
+  epochChanged(before: number, after: number): void {
+    if (this.newestSession === undefined) return;
+    this.newestSession = after < before ? undefined : Math.max(this.newestSession, after);
+  }
+
   /** Updates the gate with the progress of this manager's own sessions. Nothing is sent. */
-  recordOwnProgress(sessions: Iterable<Session>, index: number): DrainReport {
+  recordOwnProgress(index: number): DrainReport {
     const { self, store, absentNodes } = this.options;
-    const report = { ...progressOf(sessions, index, absentNodes()), newestSession: newestSession(store) };
+    for (const session of this.unsettled) if (session.isSettled) this.unsettled.delete(session);
+    this.newestSession ??= newestSession(store);
+    const report = { ...progressOf(this.unsettled, index, absentNodes()), newestSession: this.newestSession };
     this.gate.setProgress(self, report);
     return report;
   }

@@ -7,6 +7,11 @@ import type { Clock } from '../../../model/async/clock.js';
 const perMessage_ms = 0.5;
 const unbatchedMessages_max = 50;
 
+/** A node goes through all of its tables for each change of routes. For the pause after it, that counts as so many messages: 250 ms at most. */
+export function weightOfTables(entries: number): number {
+  return Math.min(Math.floor(entries / 10), 500);
+}
+
 /** Combines notifications: all of one turn of the event loop, and in large clusters those of a longer moment. */
 export class NotificationBatcher {
   private isScheduled = false;

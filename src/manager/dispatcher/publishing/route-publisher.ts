@@ -28,6 +28,11 @@ export class RoutePublisher {
     return this.routes.size > 0 || this.networks.networks.size > 0;
   }
 
+  /** The entries of each node's tables. */
+  get size(): number {
+    return this.routes.size + this.networks.serviceCount;
+  }
+
   all(): RoutesInit {
     return {
       Routes: this.routes.routes(),

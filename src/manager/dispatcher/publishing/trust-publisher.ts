@@ -21,6 +21,7 @@ const rootsOf = memoized((root: RootCA) => ({
 export class TrustPublisher {
   private publishedManagers = '';
   private publishedRoots = '';
+  private trustedIDs: string[] = [];
 
   constructor(private readonly parts: TrustPublisherOptions) {}
 
@@ -30,11 +31,11 @@ export class TrustPublisher {
     this.sendRoots([session]);
   }
 
-  /** Sends every node the managers if they, or the nodes that are accepted as managers, have changed. */
+  /** To be called when the managers, or the nodes that are accepted as managers, may have changed. If they have, every node is told. */
   publishManagers(): void {
     const { managers } = this.parts.leadership();
-    const trusted = [...trustedManagers(this.parts.store, managers)].sort();
-    const current = JSON.stringify([managers, trusted]);
+    this.trustedIDs = [...trustedManagers(this.parts.store, managers)];
+    const current = JSON.stringify([managers, this.trustedIDs.toSorted()]);
     if (current === this.publishedManagers) return;
     this.publishedManagers = current;
     for (const session of this.parts.sessions()) session.send({ Managers: this.managersMessage(session.nodeID) });
@@ -60,7 +61,6 @@ export class TrustPublisher {
   private managersMessage(nodeID: string): ManagersInit {
     const { leadership, store } = this.parts;
     const { managers } = leadership();
-    const TrustedIDs = [...trustedManagers(store, managers)];
-    return { ...managersFor(nodeID, managers), TrustedIDs, ValidAtIndex: store.index };
+    return { ...managersFor(nodeID, managers), TrustedIDs: this.trustedIDs, ValidAtIndex: store.index };
   }
 }

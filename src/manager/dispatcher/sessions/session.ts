@@ -117,6 +117,11 @@ export class Session {
     return this.ackedRevision === this.sentRevision ? index : this.ackedRevision;
   }
 
+  /** Whether it holds back no task: it has ended, or the node has applied all routes and has no connections to tasks outside them. */
+  get isSettled(): boolean {
+    return this.ended || (this.ackedRevision === this.sentRevision && this.tasksWithConnections.size === 0);
+  }
+
   /** Ends the stream. An error is sent to the node. */
   end(error?: Partial<grpc.StatusObject>): void {
     if (this.ended) return;

@@ -1,5 +1,8 @@
 import assert from 'node:assert/strict';
-import { NotificationBatcher } from '../../../../../src/manager/dispatcher/publishing/notification-batcher.js';
+import {
+  NotificationBatcher,
+  weightOfTables,
+} from '../../../../../src/manager/dispatcher/publishing/notification-batcher.js';
 import { ManualClock } from '../../../../helpers/manual-clock.js';
 
 const nextTurn = () => new Promise((resolve) => setImmediate(resolve));
@@ -42,6 +45,21 @@ describe('notifications of nodes', () => {
     await happen();
     assert.deepEqual(told, [1, 4, 1], 'after a rest it goes at once again');
   });
+
+  for (const [entries, pause_ms] of [
+    [300, 0],
+    [3_000, 155],
+    [100_000, 255],
+  ] as const) {
+    it(`are ${pause_ms} ms apart for ten nodes with ${entries} routes`, async () => {
+      const { told, happen, clock } = newsFor(10 + weightOfTables(entries));
+      await happen();
+      await happen();
+      let waited_ms = 0;
+      for (; told.length < 2; waited_ms++) await clock.advance(1);
+      assert.equal(waited_ms, pause_ms);
+    });
+  }
 
   it('are not sent once the manager has stopped', async () => {
     const { told, happen, clock, gathered } = newsFor(400);
