@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util';
 import { compareCodeUnits } from '../../model/text.js';
 import type { Network, NetworkPeer, NetworkService, Route, Routes } from '../../model/types.js';
 import type { NetworkTopology } from './network-table.js';
@@ -65,9 +66,12 @@ function updateItems<T extends { ID: string }>(
   items: Map<string, T>,
   { isFull, changed, removed, endpointChanges = [] }: Update<T>,
 ): void {
+  // Each new session begins with everything. What is the same stays the same object, so that nothing is built again for it.
+  const known = (item: T) => (isDeepStrictEqual(items.get(item.ID), item) ? items.get(item.ID)! : item);
+  const news = isFull ? changed.map(known) : changed;
   if (isFull) items.clear();
   for (const id of removed) items.delete(id);
-  for (const item of changed) items.set(item.ID, item);
+  for (const item of news) items.set(item.ID, item);
   for (const change of endpointChanges) {
     const item = items.get(change.ID);
     if (item !== undefined) items.set(change.ID, withEndpointChanges(item, change));
