@@ -1,4 +1,4 @@
-import { readFileSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
 import { cpus } from 'node:os';
 import { childProcesses } from '../src/lab/processes.js';
 
@@ -60,4 +60,16 @@ export function machineSeconds(): { idle: number; busy: number } {
     busy += (times.user + times.nice + times.sys + times.irq) / 1000;
   }
   return { idle, busy };
+}
+
+/** The process whose command line has all these words, or ends of words. */
+export function processWith(words: readonly string[]): number {
+  for (const name of readdirSync('/proc').filter((one) => /^\d+$/.test(one))) {
+    let given: string[] = [];
+    try {
+      given = readFileSync(`/proc/${name}/cmdline`, 'utf8').split('\0');
+    } catch {} // it has ended
+    if (words.every((word) => given.some((one) => one.endsWith(word)))) return Number(name);
+  }
+  throw new Error(`no process runs with ${words.join(' ')}`);
 }

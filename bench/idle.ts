@@ -1,10 +1,9 @@
-import { readdirSync, readFileSync } from 'node:fs';
 import { loadavg } from 'node:os';
 import { parseArgs } from 'node:util';
 import type { Host } from '../src/lab/hosts/host.js';
 import { Lab } from '../src/lab/lab.js';
 import { ask, formCluster, managers, nodes, type Side, serviceSpec, waitUntilRunning } from './converge/swarm.js';
-import { type ProcessTreeUse, processTreeUse } from './cpu-time.js';
+import { type ProcessTreeUse, processTreeUse, processWith } from './cpu-time.js';
 import { median, printTable } from './figures.js';
 
 const replicas = 4;
@@ -127,18 +126,6 @@ async function findProcesses(side: MeasuredSide): Promise<MeasuredProcess[]> {
     }));
   });
   return processes.sort((a, b) => a.name.localeCompare(b.name));
-}
-
-/** The process whose command line has all these words, or ends of words. */
-function processWith(words: readonly string[]): number {
-  for (const name of readdirSync('/proc').filter((one) => /^\d+$/.test(one))) {
-    let given: string[] = [];
-    try {
-      given = readFileSync(`/proc/${name}/cmdline`, 'utf8').split('\0');
-    } catch {} // it has ended
-    if (words.every((word) => given.some((one) => one.endsWith(word)))) return Number(name);
-  }
-  throw new Error(`no process runs with ${words.join(' ')}`);
 }
 
 async function measure(processes: readonly MeasuredProcess[], seconds: number): Promise<ProcessLoad[]> {

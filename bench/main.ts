@@ -14,6 +14,7 @@ const benches: Record<string, () => Promise<{ run(args: string[]): Promise<void>
   'lb-metrics': () => import('./load-balancing/request-metrics.js'),
   'lb-update': () => import('./load-balancing/endpoint-changes.js'),
   'many-services': () => import('./fleet/many-services.js'),
+  memory: () => import('./memory.js'),
   place: () => import('./placement.js'),
   rebalance: () => import('./rebalance.js'),
   raft: () => import('./raft/run.js'),

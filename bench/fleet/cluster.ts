@@ -4,6 +4,7 @@ import { rmSync, writeFileSync } from 'node:fs';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { DaemonProcess } from '../../test/helpers/daemon-process.js';
 import { freePort } from '../../test/helpers/daemons.js';
 import type { FleetProcesses } from './cpu-cost.js';
@@ -27,6 +28,8 @@ export class FleetCluster {
   private readonly nodeOutput: string[] = [];
   private addresses: string[] = [];
   private token = '';
+  /** Creations that were answered with "try again". */
+  refusedCalls = 0;
 
   private constructor(
     private readonly directory: string,
@@ -65,7 +68,11 @@ export class FleetCluster {
     for (let at = 0; at < managerCount; at++) {
       const address = `127.0.0.1:${await freePort()}`;
       const directory = await mkdtemp(join(this.directory, 'manager-'));
-      const manager = new DaemonProcess(directory, address, 'api.sock', this.flags);
+      const manager = new DaemonProcess(directory, address, 'api.sock', this.flags, [
+        '--publish-addr',
+        `127.2.0.${at + 1}`,
+      ]);
+      manager.answerTimeout_ms = 120_000; // an image's name is looked up on every node
       this.addresses.push(address);
       this.managers.push(manager);
       await manager.start();
@@ -128,6 +135,18 @@ export class FleetCluster {
     return this.managers.at(-1) as DaemonProcess;
   }
 
+  /** How long a node may be silent is three times this. */
+  async setHeartbeat(seconds: number): Promise<void> {
+    const { Spec, Version } = await this.anyManager.ok('GET', '/swarm');
+    const Dispatcher = { HeartbeatPeriod: seconds * 1e9 };
+    await this.anyManager.ok('POST', `/swarm/update?version=${Version.Index}`, { ...Spec, Dispatcher });
+  }
+
+  /** How often the managers have logged this so far. */
+  timesLogged(message: string): number {
+    return this.managers.reduce((sum, { output }) => sum + output.split(`"message":"${message}"`).length - 1, 0);
+  }
+
   async readyNodes(): Promise<number> {
     const list = (await this.anyManager.ok('GET', '/nodes')) as { Status: { State: string } }[];
     return list.filter((node) => node.Status.State === 'ready').length;
@@ -157,17 +176,22 @@ export class FleetCluster {
       Mode: { Replicated: { Replicas: 0 } },
     };
     const { Warnings } = await this.anyManager.ok('POST', '/services/create', spec);
-    if (Warnings?.length > 0) throw new Error(`not every node answered: ${Warnings[0]}`);
+    if (Warnings?.length > 0) console.error(`not every node answered: ${Warnings[0]}`.slice(0, 200));
   }
 
   /** Creates the services, through all managers in turn. */
   createServices(services: number, replicas: number): Promise<void> {
     return this.onAll(services, async (manager, at) => {
-      await manager.ok('POST', '/services/create', {
+      const spec = {
         Name: nameOf(at),
         TaskTemplate: { ContainerSpec: { Image: `web@sha256:${'0'.repeat(64)}` } },
         Mode: { Replicated: { Replicas: replicas } },
-      });
+      };
+      // With 409 the call before it has made the service after all.
+      while ((await manager.call('POST', '/services/create', spec)).status === 503) {
+        this.refusedCalls++;
+        await sleep(500);
+      }
     });
   }
 

@@ -119,6 +119,10 @@ async function measure(args: string[]): Promise<void> {
     console.log(
       `${tables.length} nodes, ${expected.size} entries each: ${stale.length} stale, ${missing.length} missing`,
     );
+    const [down, leaders] = ['a node is down', 'planning begins'].map((message) => cluster.timesLogged(message));
+    console.log(
+      `nodes taken for lost: ${down}, of which ${2 * failingNodes} are silenced; changes of the leader: ${leaders! - 1}`,
+    );
     console.log(`memory of each manager: ${cluster.managers.map(({ pid }) => memoryOf(pid!)).join(', ')}`);
     for (const entry of [...stale.slice(0, 5), ...missing.slice(0, 5)]) console.log(entry);
     if (stale.length + missing.length > 0) process.exitCode = 1;

@@ -22,6 +22,7 @@ export async function run(args: string[]): Promise<void> {
       tasks: { type: 'string', default: '100000' },
       services: { type: 'string', default: '100' },
       processes: { type: 'string', default: '2' },
+      heartbeat: { type: 'string', default: '1' },
       idle: { type: 'string', default: '10' },
       cycles: { type: 'string', default: '0' },
       profile: { type: 'string' },
@@ -70,6 +71,7 @@ export async function run(args: string[]): Promise<void> {
     }
   };
   try {
+    await cluster.setHeartbeat(Number(values.heartbeat));
     const lost = Math.ceil(nodes / 10); // the last process has those that will fall silent
     await phase(
       'nodes join',
@@ -128,6 +130,9 @@ export async function run(args: string[]): Promise<void> {
     record(`${lost} nodes silent at once: first found down`, `${down.toFixed(1)} s`);
     record(`${lost} nodes silent at once: all their tasks run elsewhere`, `${healing.seconds.toFixed(1)} s`);
     record('memory of each manager then', memory());
+    record('healthy nodes that were taken for lost', String(cluster.timesLogged('a node is down') - lost));
+    record('calls that had to be repeated', String(cluster.refusedCalls));
+    record('changes of the leader', String(cluster.timesLogged('planning begins') - 1));
     printTable(['', 's', 'leader, CPU s', 'followers', 'nodes', 'others', 'idle', 'µs each: managers', 'all'], costs);
     printTable(['', ''], figures);
   } finally {

@@ -15,6 +15,7 @@ export interface Answer {
 export class DaemonProcess {
   #process: ChildProcess | undefined;
   #output = '';
+  answerTimeout_ms = 30_000;
 
   constructor(
     readonly directory: string,
@@ -99,22 +100,25 @@ export class DaemonProcess {
     return new Promise((resolve, reject) => {
       const text = body === undefined ? '' : JSON.stringify(body);
       const headers = { 'Content-Type': 'application/json', 'Content-Length': Buffer.byteLength(text) };
-      const call = request({ socketPath: this.socket, method, path, headers, timeout: 30_000 }, (response) => {
-        let got = '';
-        response.setEncoding('utf8').on('data', (chunk: string) => {
-          got += chunk;
-        });
-        response.on('end', () => {
-          let parsed: unknown = got;
-          try {
-            parsed = JSON.parse(got);
-          } catch {
-            // not every answer is JSON
-          }
-          resolve({ status: response.statusCode ?? 0, body: parsed });
-        });
-        response.on('error', reject);
-      });
+      const call = request(
+        { socketPath: this.socket, method, path, headers, timeout: this.answerTimeout_ms },
+        (response) => {
+          let got = '';
+          response.setEncoding('utf8').on('data', (chunk: string) => {
+            got += chunk;
+          });
+          response.on('end', () => {
+            let parsed: unknown = got;
+            try {
+              parsed = JSON.parse(got);
+            } catch {
+              // not every answer is JSON
+            }
+            resolve({ status: response.statusCode ?? 0, body: parsed });
+          });
+          response.on('error', reject);
+        },
+      );
       call.on('timeout', () => call.destroy(new Error(`${method} ${path}: no answer`)));
       call.on('error', reject);
       call.end(text);
