@@ -2,24 +2,7 @@ import { spawnSync } from 'node:child_process';
 import { cpSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { packageRoot } from '../../src/model/package-root.js';
-import { autoscalingMutants } from './cluster/autoscaling/mutants.js';
-import { canaryMutants } from './cluster/canaries/mutants.js';
-import { farApartMutants } from './cluster/far-apart-mutants.js';
-import { featureMutants } from './cluster/features/mutants.js';
-import { leaseMutants } from './cluster/leases/mutants.js';
-import {
-  idleMutants,
-  rebalancingMutants,
-  schedulesMutants,
-  servicesMutants,
-  upgradesMutants,
-} from './cluster/mutants.js';
-import { outageMutants } from './cluster/outages/mutants.js';
-import { placementMutants } from './cluster/placement-mutants.js';
-import { proxyMutants } from './cluster/proxies/mutants.js';
-import { restartMutants } from './cluster/restarts/mutants.js';
-import { volumeMutants } from './cluster/volume-mutants.js';
-import { raftMutants } from './raft/mutants.js';
+import { hunts } from './hunts.js';
 
 // npm run simulate:mutants -- [one of `hunts`] [--seeds N] [NAME…]: puts one deliberate bug after the other into a copy of the built
 // program and runs the simulation on it. A bug that the simulation does not find is a hole in the simulation.
@@ -32,25 +15,6 @@ export interface Mutant {
   /** It takes a chain of events so long that chance does not find it in reasonable time: this test below test/unit must. */
   unitTest?: string;
 }
-
-const hunts = {
-  raft: { mutants: raftMutants, source: 'src/raft', seeds: 1000, scenario: 'raft' },
-  services: { mutants: servicesMutants, source: 'src', seeds: 60, scenario: 'clocks' }, // the one that asks for most
-  autoscaling: { mutants: autoscalingMutants, source: 'src', seeds: 20, scenario: 'autoscaling' },
-  placement: { mutants: placementMutants, source: 'src', seeds: 100, scenario: 'placement' },
-  canaries: { mutants: canaryMutants, source: 'src', seeds: 40, scenario: 'canaries' },
-  features: { mutants: featureMutants, source: 'src', seeds: 100, scenario: 'features' },
-  upgrades: { mutants: upgradesMutants, source: 'src', seeds: 60, scenario: 'upgrades' },
-  rebalancing: { mutants: rebalancingMutants, source: 'src', seeds: 20, scenario: 'moves' },
-  outages: { mutants: outageMutants, source: 'src', seeds: 5, scenario: 'outages' },
-  leases: { mutants: leaseMutants, source: 'src', seeds: 20, scenario: 'leases' },
-  proxies: { mutants: proxyMutants, source: 'src', seeds: 20, scenario: 'proxies' },
-  restarts: { mutants: restartMutants, source: 'src', seeds: 20, scenario: 'restarts' },
-  volumes: { mutants: volumeMutants, source: 'src', seeds: 40, scenario: 'volumes' },
-  far: { mutants: farApartMutants, source: 'src', seeds: 20, scenario: 'far' },
-  idle: { mutants: idleMutants, source: 'src', seeds: 30, scenario: 'idle' },
-  schedules: { mutants: schedulesMutants, source: 'src', seeds: 5, scenario: 'schedules' },
-};
 
 const root = packageRoot();
 const folder = join(root, 'dist', 'mutant');

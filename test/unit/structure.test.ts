@@ -2,17 +2,7 @@ import assert from 'node:assert/strict';
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join, relative, resolve } from 'node:path';
 import { packageRoot } from '../../src/model/package-root.js';
-import { autoscalingMutants } from '../simulation/cluster/autoscaling/mutants.js';
-import { canaryMutants } from '../simulation/cluster/canaries/mutants.js';
-import { leaseMutants } from '../simulation/cluster/leases/mutants.js';
-import {
-  rebalancingMutants,
-  schedulesMutants,
-  servicesMutants,
-  upgradesMutants,
-} from '../simulation/cluster/mutants.js';
-import { placementMutants } from '../simulation/cluster/placement-mutants.js';
-import { raftMutants } from '../simulation/raft/mutants.js';
+import { hunts } from '../simulation/hunts.js';
 
 // What can be checked of the sources' structure is checked here (docs/internals/architecture.md, "Layout").
 
@@ -242,19 +232,11 @@ describe('the structure of the sources', () => {
   });
 
   it('has one place for each deliberate bug that is to be found, and the unit test that it names', () => {
-    const all = [
-      ...raftMutants.map((one) => ({ ...one, file: `raft/${one.file}` })),
-      ...servicesMutants,
-      ...canaryMutants,
-      ...leaseMutants,
-      ...autoscalingMutants,
-      ...placementMutants,
-      ...upgradesMutants,
-      ...schedulesMutants,
-      ...rebalancingMutants,
-    ];
+    const all = Object.values(hunts).flatMap(({ mutants, source }) =>
+      mutants.map((one) => ({ ...one, file: join(source, one.file) })),
+    );
     const places = ({ file, find }: (typeof all)[number]) =>
-      readFileSync(join(root, 'dist/src', file), 'utf8').split(find).length - 1;
+      readFileSync(join(root, 'dist', file), 'utf8').split(find).length - 1;
     assert.deepEqual(
       all.filter((mutant) => places(mutant) !== 1).map(({ name }) => name),
       [],

@@ -17,7 +17,7 @@ export const restartMutants: readonly Mutant[] = [
   {
     name: 'a node without tasks that is not waited for once it is down',
     file: 'manager/dispatcher/draining/absent-nodes.js',
-    find: '&& !this.mayStillRoute(node)',
+    find: ' || this.mayStillRoute(node)',
     replace: '',
   },
   {

@@ -46,6 +46,26 @@ describe('sessions of nodes with managers', () => {
   const nodeStatus = (node: TestNode) => one.store.get('Node', node.id)?.Status;
   const taskState = (id: string) => one.store.get('Task', id)?.Status?.State;
 
+  it('commit a report from before the registration only if it says more than Hello', async () => {
+    const entriesOf = async (EngineError: string) => {
+      const node = await cluster.addNode(cluster.idPreferring(one));
+      const before = one.store.index;
+      node.start([one]).session.reportNode({ Description: { Hostname: node.id }, EngineError });
+      await cluster.until(() => node.routes.length > 0);
+      await cluster.pass(1_000);
+      return one.store.index - before;
+    };
+    assert.deepEqual([await entriesOf(''), await entriesOf('connect ENOENT')], [1, 2]);
+  });
+
+  it('cause no report to other managers while no task drains', async () => {
+    await cluster.connected(one);
+    await cluster.pass(100);
+    const before = one.reports.length;
+    for (let count = 0; count < 20; count++) await cluster.connected(one);
+    assert.ok(one.reports.length - before < 20, 'only those that come by time');
+  });
+
   it('register the node, and send it its tasks and their changes', async () => {
     const id = cluster.idPreferring(one);
     await cluster.commit([{ Action: 'create', Task: task('a', id) }]);

@@ -1,0 +1,38 @@
+import { autoscalingMutants } from './cluster/autoscaling/mutants.js';
+import { canaryMutants } from './cluster/canaries/mutants.js';
+import { farApartMutants } from './cluster/far-apart-mutants.js';
+import { featureMutants } from './cluster/features/mutants.js';
+import { leaseMutants } from './cluster/leases/mutants.js';
+import {
+  idleMutants,
+  rebalancingMutants,
+  schedulesMutants,
+  servicesMutants,
+  upgradesMutants,
+} from './cluster/mutants.js';
+import { outageMutants } from './cluster/outages/mutants.js';
+import { placementMutants } from './cluster/placement-mutants.js';
+import { proxyMutants } from './cluster/proxies/mutants.js';
+import { restartMutants } from './cluster/restarts/mutants.js';
+import { volumeMutants } from './cluster/volume-mutants.js';
+import { raftMutants } from './raft/mutants.js';
+
+/** The deliberate bugs by kind, with the scenario that has to find them. */
+export const hunts = {
+  raft: { mutants: raftMutants, source: 'src/raft', seeds: 1000, scenario: 'raft' },
+  services: { mutants: servicesMutants, source: 'src', seeds: 60, scenario: 'clocks' }, // the one that asks for most
+  autoscaling: { mutants: autoscalingMutants, source: 'src', seeds: 20, scenario: 'autoscaling' },
+  placement: { mutants: placementMutants, source: 'src', seeds: 100, scenario: 'placement' },
+  canaries: { mutants: canaryMutants, source: 'src', seeds: 40, scenario: 'canaries' },
+  features: { mutants: featureMutants, source: 'src', seeds: 100, scenario: 'features' },
+  upgrades: { mutants: upgradesMutants, source: 'src', seeds: 60, scenario: 'upgrades' },
+  rebalancing: { mutants: rebalancingMutants, source: 'src', seeds: 20, scenario: 'moves' },
+  outages: { mutants: outageMutants, source: 'src', seeds: 5, scenario: 'outages' },
+  leases: { mutants: leaseMutants, source: 'src', seeds: 20, scenario: 'leases' },
+  proxies: { mutants: proxyMutants, source: 'src', seeds: 20, scenario: 'proxies' },
+  restarts: { mutants: restartMutants, source: 'src', seeds: 20, scenario: 'restarts' },
+  volumes: { mutants: volumeMutants, source: 'src', seeds: 40, scenario: 'volumes' },
+  far: { mutants: farApartMutants, source: 'src', seeds: 20, scenario: 'far' },
+  idle: { mutants: idleMutants, source: 'src', seeds: 30, scenario: 'idle' },
+  schedules: { mutants: schedulesMutants, source: 'src', seeds: 5, scenario: 'schedules' },
+};
