@@ -176,7 +176,7 @@ export class FleetCluster {
       Mode: { Replicated: { Replicas: 0 } },
     };
     const { Warnings } = await this.anyManager.ok('POST', '/services/create', spec);
-    if (Warnings?.length > 0) console.error(`not every node answered: ${Warnings[0]}`.slice(0, 200));
+    if (Warnings?.length > 0) throw new Error(`not every node answered: ${Warnings[0]}`);
   }
 
   /** Creates the services, through all managers in turn. */
@@ -187,8 +187,10 @@ export class FleetCluster {
         TaskTemplate: { ContainerSpec: { Image: `web@sha256:${'0'.repeat(64)}` } },
         Mode: { Replicated: { Replicas: replicas } },
       };
-      // With 409 the call before it has made the service after all.
-      while ((await manager.call('POST', '/services/create', spec)).status === 503) {
+      for (let isRepeated = false; ; isRepeated = true) {
+        const { status, body } = await manager.call('POST', '/services/create', spec);
+        if (status < 300 || (isRepeated && status === 409)) return; // 409: the call before it has made the service after all
+        if (status !== 503) throw new Error(`POST /services/create: ${status} ${JSON.stringify(body)}`);
         this.refusedCalls++;
         await sleep(500);
       }
