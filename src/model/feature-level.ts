@@ -61,6 +61,8 @@ const features = {
   'node-returns': 4,
   /** A node answers probes in the tunnel before any firewall. */
   'answered-probes': 4,
+  /** Volumes move to other nodes. */
+  'volume-data': 4,
 } as const;
 
 /** The level of the cluster's state. A new cluster starts with the newest one. */

@@ -5,6 +5,7 @@ import {
   concealService,
   concealTask,
   concealVolume,
+  concealVolumes,
 } from '../model/access/conceal.js';
 import { stackLabel, stackOf } from '../model/service/stack-label.js';
 import type { Service, SnapshotRecord } from '../model/types.js';
@@ -65,6 +66,9 @@ export const kinds: { readonly [K in ObjectKind]: Kind<ObjectTypes[K]> } = {
   },
   Deployment: { word: 'deployment', hasUniqueName: true, stackOf, onlyByAdmins: false, conceal: concealDeployment },
   Lease: { word: 'lease', onlyByAdmins: 'seen' },
+  VolumeChange: { word: 'volume change', stackOf: ({ Stack }) => Stack, onlyByAdmins: false, conceal: concealVolumes },
+  VolumeCopy: { word: 'volume copy', stackOf: ({ Stack }) => Stack, onlyByAdmins: false, conceal: concealVolumes },
+  VolumeWork: { word: 'volume work', stackOf: ({ Stack }) => Stack, onlyByAdmins: 'changed', conceal: concealVolumes },
 };
 
 export const objectKinds = Object.keys(kinds) as readonly ObjectKind[];

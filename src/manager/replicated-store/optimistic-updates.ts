@@ -6,7 +6,10 @@ import type {
   OperationInit,
   ServiceInit,
   TaskInit,
+  VolumeChangeInit,
+  VolumeCopyInit,
   VolumeInit,
+  VolumeWorkInit,
 } from '../../model/types.js';
 
 interface Updatable {
@@ -16,6 +19,9 @@ interface Updatable {
   Service: ServiceInit;
   Task: TaskInit;
   Volume: VolumeInit;
+  VolumeChange: VolumeChangeInit;
+  VolumeCopy: VolumeCopyInit;
+  VolumeWork: VolumeWorkInit;
 }
 
 /** Writes the object, unless it has changed since it was read: then the transaction is rejected with `out-of-sequence`. */

@@ -9,6 +9,7 @@ import type {
   Task,
   TaskSpec,
   Volume,
+  VolumeDescription,
 } from '../types.js';
 import { concealArguments, concealPair, concealValue, isSecretName } from './secret-text.js';
 
@@ -93,8 +94,13 @@ export function concealDeployment(deployment: Deployment): Deployment {
 }
 
 export function concealVolume(volume: Volume): Volume {
-  if (volume.Description === null) return volume;
-  const { Labels, Options } = volume.Description;
-  const concealed = { Labels: concealMap(Labels), Options: concealMountOptions(Options) };
-  return { ...volume, Description: { ...volume.Description, ...concealed } };
+  return { ...volume, Description: volume.Description && concealDescription(volume.Description) };
+}
+
+export function concealVolumes<T extends { Volumes: VolumeDescription[] }>(object: T): T {
+  return { ...object, Volumes: object.Volumes.map(concealDescription) };
+}
+
+function concealDescription(volume: VolumeDescription): VolumeDescription {
+  return { ...volume, Labels: concealMap(volume.Labels), Options: concealMountOptions(volume.Options) };
 }

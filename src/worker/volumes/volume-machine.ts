@@ -1,0 +1,80 @@
+import type { VolumeDescription } from '../../model/types.js';
+
+/**
+ * What a node can do with the data of its volumes. A *copy* has the data of one or more volumes, of one moment, under names that no task mounts.
+ * All calls throw ShoalError with a message for users, end within a bounded time once their signal is aborted, and may be repeated after a crash
+ * at any point.
+ */
+export interface VolumeMachine {
+  /** Creates empty volumes with these names, options and labels. Throws if one exists and has data. */
+  create(volumes: readonly VolumeDescription[]): Promise<void>;
+
+  /** The containers that mount one of the volumes, stopped ones too, but for the machine's own. */
+  users(volumes: readonly string[]): Promise<VolumeUser[]>;
+
+  /** Begins to fill a copy on another node, anew. Throws if a volume does not exist: it must never be created, and sent empty. */
+  send(request: TransferRequest, signal: AbortSignal): Promise<Transfer>;
+
+  /** The transfers that other nodes may make to this one from now on. Others end. */
+  accept(permits: readonly TransferPermit[]): void;
+
+  /**
+   * Makes the data of a copy that of the volumes, which are created if need be, on disk when it resolves. What they had becomes the copy `formerCopyID`,
+   * unless they were empty. Throws, and then has changed nothing, if the copy is missing or incomplete, or a running container mounts a volume.
+   * It gives the same answer again until the copy is removed.
+   */
+  install(copyID: string, volumes: readonly VolumeDescription[], formerCopyID: string): Promise<{ hadData: boolean }>;
+
+  /**
+   * Makes the volumes a copy, unless they are empty or absent, and removes their names and the stopped containers of tasks that mount them.
+   * Throws while a running container does. It gives the same answer again until the copy is removed.
+   */
+  setAside(copyID: string, volumes: readonly string[]): Promise<{ hadData: boolean }>;
+
+  /** Succeeds if there is no such copy. */
+  remove(copyID: string): Promise<void>;
+
+  /** Ends all transfers. */
+  close(): Promise<void>;
+}
+
+export interface VolumeUser {
+  name: string;
+  isTask: boolean;
+  isRunning: boolean;
+}
+
+export interface TransferRequest {
+  workID: string;
+  copyID: string;
+  volumes: readonly string[];
+  peer: { nodeID: string; address: string; name: string };
+  /** Bytes a second; 0: no limit. */
+  rate: number;
+}
+
+export interface TransferPermit extends Pick<TransferRequest, 'workID' | 'copyID' | 'volumes'> {
+  fromNodeID: string;
+}
+
+/** One call at a time. After one has thrown, only `close` may follow. */
+export interface Transfer {
+  /**
+   * Sends what has changed since the pass before. Resolves once the volumes are no longer read. Throws as soon as it
+   * is known that the copy has too little room. `isLast`: a service waits for it, so the rate is not limited.
+   */
+  pass(options: { isLast: boolean; onProgress?(progress: PassProgress): void }): Promise<PassProgress>;
+  /** Makes the state of the last pass that of the copy, on disk. Until then the copy is incomplete. */
+  commit(): Promise<void>;
+  /** Never rejects. It does not wait for what is left to be cleaned up. */
+  close(): Promise<void>;
+}
+
+export interface PassProgress {
+  /** Of `total_bytes`: found unchanged, or sent. */
+  done_bytes: number;
+  /** The size of the volumes, without holes. */
+  total_bytes: number;
+  /** In this pass. */
+  sent_bytes: number;
+}
