@@ -5,3 +5,4 @@ export { createLeaseController } from './leases/controller.js';
 export { createRebalancingController } from './rebalancing/controller.js';
 export { createScheduleController } from './schedules/controller.js';
 export { createStackHistoryController } from './stacks/controller.js';
+export { createVolumeDataController } from './volume-data/controller.js';

@@ -2,3 +2,4 @@
 
 export { LeaseKeeper } from './leases/node.js';
 export { OverlapGuard } from './overlap-guard/node.js';
+export { VolumeWorker } from './volume-data/node.js';

@@ -1,4 +1,3 @@
-import { awaitProxiedTasks } from './tasks/proxied-tasks.js';
 // A node as a worker. In: assignments and routes from a manager. Out: containers on the local engine, load balancing of their ports, and status
 // reports to the manager.
 //
@@ -41,7 +40,9 @@ import type { UnmanagedContainers } from './networks/unmanaged-containers.js';
 import { ManagerSession, type SessionOptions } from './session/session.js';
 import { type Agent, startAgent } from './tasks/agent.js';
 import type { Watchdog } from './tasks/node-feature.js';
+import { awaitProxiedTasks } from './tasks/proxied-tasks.js';
 import { NodeVolumes } from './volumes/node-volumes.js';
+import type { VolumeMachine } from './volumes/volume-machine.js';
 
 /** What managers tell the node about itself and the cluster. */
 export interface WorkerEvents {
@@ -104,6 +105,8 @@ export interface NodeWorkerOptions extends Runtime, Pick<SessionOptions, 'raftSi
   disks?: NodeDisks | undefined;
   /** Undefined: tasks that need a lease are rejected. */
   watchdog?: Watchdog | undefined;
+  /** Owned by the worker. Undefined: it moves no volumes. */
+  volumeMachine?: VolumeMachine | undefined;
   /** See AgentOptions. */
   tmpfsDirectory: string | undefined;
   /** TLS info of the node's current certificate and roots. */
@@ -134,7 +137,7 @@ export class NodeWorker {
   /** Connects to the known managers and carries out what they assign. */
   constructor(options: NodeWorkerOptions) {
     this.#options = options;
-    const { node, events, clock, log } = options;
+    const { node, events, clock, log, volumeMachine: machine } = options;
     this.#managers = options.managers.map(({ Addr }) => Addr);
     this.#networks = new NodeNetworks({
       nodeID: node.id,
@@ -173,6 +176,7 @@ export class NodeWorker {
       images: options.images,
       volumes: this.#volumes,
       leases: options.watchdog && { watchdog: options.watchdog, send: (one) => this.#session.askForLeases(one) },
+      volumeData: machine && { nodeID: node.id, machine, send: (one) => this.#session.reportVolumeWork(one) },
       attachNetwork: (request) => this.#session.attachNetwork(request),
     });
     this.#dataPlaneSync = new DataPlaneSync({
@@ -195,6 +199,9 @@ export class NodeWorker {
         onRoutes: (routes) => this.#dataPlaneSync.receive(routes),
         onLeases: (answer) => {
           for (const feature of this.#agent.features) feature.receiveLeases?.(answer);
+        },
+        onVolumeOrders: (orders) => {
+          for (const feature of this.#agent.features) feature.receiveVolumeOrders?.(orders);
         },
         onManagers: ({ Managers, TrustedIDs, ValidAtIndex }) => {
           this.#managers = Managers.map(({ Addr }) => Addr);
@@ -388,5 +395,6 @@ export class NodeWorker {
     await this.#dataPlaneSync.close();
     const { dataPlane, images } = this.#options;
     await Promise.all([dataPlane.close(how), this.#networks.close(how), this.#agent.stop(), images?.close()]);
+    await this.#options.volumeMachine?.close();
   }
 }

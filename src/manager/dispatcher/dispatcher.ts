@@ -1,6 +1,8 @@
+import { VolumeWorkExchange } from '../../features/dispatcher.js';
 import { startDeadline } from '../../model/async/stall-tolerant-clock.js';
 import { encodeOnce } from '../../model/encoding/rpc.js';
 import { ShoalError } from '../../model/errors.js';
+import { isEnabled } from '../../model/feature-level.js';
 import { heartbeat_ms_default } from '../../model/node/heartbeats.js';
 import type { Cluster, DispatcherHandlers, FromNode, ManagerPeersHandlers, Node, Task } from '../../model/types.js';
 import { grpcStatusOf, unaryHandler } from '../../security/grpc-calls.js';
@@ -56,6 +58,7 @@ export class Dispatcher {
   readonly raftLiveness: RaftLiveness;
   private readonly statusReports: StatusReports;
   private readonly volumeReports: VolumeReports;
+  private readonly volumeWork: VolumeWorkExchange;
   private readonly assignments: AssignmentPublisher;
   private readonly routes: RoutePublisher;
   private readonly trust: TrustPublisher;
@@ -76,6 +79,7 @@ export class Dispatcher {
     this.notifications = new NotificationBatcher(options.clock, () => this.flush());
     this.statusReports = new StatusReports(options);
     this.volumeReports = new VolumeReports(options);
+    this.volumeWork = new VolumeWorkExchange(options);
     this.routes = new RoutePublisher(store);
     this.trust = new TrustPublisher({ ...options, sessions: () => this.sessions() });
     const currentEpoch = (nodeID: string) => this.nodeSessions.get(nodeID)?.session.epoch;
@@ -233,7 +237,14 @@ export class Dispatcher {
     this.drains.routesChanged(session);
     this.drains.recordOwnProgress(store.index); // until the node has applied these routes it may send traffic to tasks that are stopping
     session.send({ Assignments: ledger.full(store) }); // after the routes, which describe the networks that the tasks use
+    this.sendVolumeOrders(nodeID);
     this.scheduleFlush();
+  }
+
+  private sendVolumeOrders(nodeID: string): void {
+    const session = this.nodeSessions.get(nodeID)?.session;
+    if (isEnabled('volume-data', this.options.store.cluster()))
+      session?.send({ VolumeOrders: this.volumeWork.ordersOf(nodeID) });
   }
 
   /** Ends a session, unless the node has closed it. An error is sent to the node. */
@@ -273,6 +284,7 @@ export class Dispatcher {
     if (RoutesRemoved) session.removesRoutes = true;
     if (NodeReport) this.statusReports.addNodeReport(session, NodeReport);
     if (VolumeReport) this.volumeReports.add(session.nodeID, VolumeReport);
+    if (message.VolumeWorkReport) void this.volumeWork.record(session.nodeID, message.VolumeWorkReport);
     if (message.LeaseRequest) {
       this.options.leases?.answer(session.nodeID, message.LeaseRequest).then(
         (LeaseAnswer) => session.send({ LeaseAnswer }),
@@ -297,6 +309,7 @@ export class Dispatcher {
         this.assignments.recordClusterChange(before as Cluster | undefined, after as Cluster | undefined);
       } else if (kind === 'Node') this.handleNodeChange(id, before as Node | undefined, after as Node | undefined);
     }
+    for (const nodeID of this.volumeWork.nodesConcerned(commit)) this.sendVolumeOrders(nodeID);
     this.scheduleFlush(ends);
   }
 

@@ -7,6 +7,7 @@ import type { ReconcileContext } from './context.js';
 import { endpointFor } from './networking/endpoint.js';
 import { recordStart } from './placement/dependencies.js';
 import { followNamespaceService } from './placement/shared-namespaces.js';
+import { followVolumeChanges } from './placement/volume-changes.js';
 import { isUpdating } from './policy.js';
 import { adoptTasks } from './restarts/adopt-tasks.js';
 import { releaseReadyTasks } from './restarts/release-tasks.js';
@@ -60,8 +61,10 @@ function reconcileTasks(reconciler: ServiceReconciler): ServiceReconciler | unde
   const replicas = job ? totalCompletions(replicatedJob ?? null) : (mode?.Replicated?.Replicas ?? 1);
   if (replicas > 0 && !startTrial(reconciler)) return undefined;
   if (!reconciler.isGlobal) scaleDown(reconciler, replicas);
+  const held = followVolumeChanges(reconciler);
   for (const slot of reconciler.slots.values()) {
     if (!context.plan.hasRoom()) return reconciler;
+    if (held.has(slot)) continue;
     if (job) stopRedundantSuccessors(reconciler, slot);
     replaceTasks(reconciler, slot);
     stopRedundantTasks(reconciler, slot);
@@ -69,12 +72,12 @@ function reconcileTasks(reconciler: ServiceReconciler): ServiceReconciler | unde
   if (reconciler.isGlobal) fillEligibleNodes(reconciler);
   else if (job) startJobTasks(reconciler, replicatedJob!);
   else scaleUp(reconciler, replicas);
-  if (!job) advanceUpdate(reconciler);
+  if (!job && held.size === 0) advanceUpdate(reconciler);
   recordCanaries(reconciler);
   const updating = isUpdating(reconciler.service.UpdateStatus);
   for (const slot of reconciler.slots.values()) {
     if (!context.plan.hasRoom()) return reconciler;
-    if (!slot.awaitsAdoption) releaseReadyTasks(reconciler, slot);
+    if (!slot.awaitsAdoption && !held.has(slot)) releaseReadyTasks(reconciler, slot);
     markOrphaned(reconciler, slot);
     trimHistory(
       reconciler,

@@ -27,6 +27,7 @@ import { overlappingRuns } from './slots/scheduled-runs.js';
  * | why a task has no node (state `pending`; with `Status.Err` and `.Reasons`) | placement/placement.ts; the filters are in src/scheduler |
  * | which tasks make room for one with a higher priority | placement/priorities.ts |
  * | which node has the data of a task's volumes | placement/volumes.ts |
+ * | which tasks a slot has while its volumes move | placement/volume-changes.ts |
  * | which tasks an update replaces next, when it pauses or rolls back | updates/rolling-update.ts |
  * | how the leader's own changes differ from a user's updates | updates/own-changes.ts |
  * | which slots get canaries, and what the others run meanwhile | updates/canaries.ts |

@@ -52,6 +52,8 @@ export interface ReasonFacts {
   'volume-unreported': 'volume';
   /** It has other options there than the service asks for. */
   'volume-different': 'volume';
+  /** The volume of this name on these nodes is moving, or is what a move has left behind. */
+  'volume-moving': 'volume';
 
   // Pending tasks: other services, and addresses
 

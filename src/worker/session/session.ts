@@ -20,7 +20,9 @@ import type {
   TaskStatus,
   ToNode,
   TrustRoots,
+  VolumeOrders,
   VolumeReport,
+  VolumeWorkReport,
 } from '../../model/types.js';
 import { ConnectionAttempt, registrationTimeout_ms } from './connection-attempt.js';
 import { type ManagerCandidate, ManagerSelector } from './manager-selector.js';
@@ -30,6 +32,7 @@ export interface SessionHandlers {
   onAssignments(assignments: Assignments): void;
   onRoutes(routes: Routes): void;
   onLeases?(answer: LeaseAnswer): void;
+  onVolumeOrders?(orders: VolumeOrders): void;
   /** All managers of the cluster. The node stores them for its next start. */
   onManagers(managers: Managers): void;
   onTrust(roots: TrustRoots): void;
@@ -152,6 +155,11 @@ export class ManagerSession {
   /** Dropped while disconnected. */
   reportVolumes(VolumeReport: VolumeReport): void {
     this.current?.send({ VolumeReport });
+  }
+
+  /** Dropped while there is no session. */
+  reportVolumeWork(VolumeWorkReport: VolumeWorkReport): void {
+    this.current?.send({ VolumeWorkReport });
   }
 
   /** Dropped while disconnected. */
@@ -283,11 +291,12 @@ export class ManagerSession {
     this.cancelRetry = clock.after(delay_ms, () => this.connect());
   }
 
-  private onMessage({ Assignments, Routes, NodeRole, Managers, TrustRoots, LeaseAnswer }: ToNode): void {
+  private onMessage({ Assignments, Routes, NodeRole, Managers, TrustRoots, LeaseAnswer, VolumeOrders }: ToNode): void {
     const { handlers } = this.options;
     if (Assignments) handlers.onAssignments(Assignments);
     if (Routes) handlers.onRoutes(Routes);
     if (LeaseAnswer) handlers.onLeases?.(LeaseAnswer);
+    if (VolumeOrders) handlers.onVolumeOrders?.(VolumeOrders);
     if (TrustRoots) handlers.onTrust(TrustRoots);
     if (NodeRole) handlers.onRole(NodeRole.Role);
     if (Managers) this.managersChanged(Managers);

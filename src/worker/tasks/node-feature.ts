@@ -1,8 +1,16 @@
 import type { Explanation } from '../../model/reasons/reasons.js';
 import type { Runtime } from '../../model/runtime.js';
-import type { LeaseAnswer, LeaseRequestInit, Task, TaskStatus } from '../../model/types.js';
+import type {
+  LeaseAnswer,
+  LeaseRequestInit,
+  Task,
+  TaskStatus,
+  VolumeOrders,
+  VolumeWorkReport,
+} from '../../model/types.js';
 import type { Container, MountConfig } from '../engine/container.js';
 import type { Engine } from '../engine/engine.js';
+import type { VolumeMachine } from '../volumes/volume-machine.js';
 
 /** A feature's line in src/features/node.ts: the agent creates one when it starts. */
 export type NodeFeatureClass = new (engine: Engine, node: NodeSurroundings) => NodeFeature;
@@ -10,6 +18,8 @@ export type NodeFeatureClass = new (engine: Engine, node: NodeSurroundings) => N
 export interface NodeSurroundings extends Runtime {
   /** Undefined: tasks that need a lease are rejected. Requests are dropped while there is no session. */
   leases?: { watchdog: Watchdog; send: (request: LeaseRequestInit) => void } | undefined;
+  /** Undefined: this node moves no volumes. */
+  volumeData?: { nodeID: string; machine: VolumeMachine; send: (report: VolumeWorkReport) => void } | undefined;
 }
 
 /** A container, and when it is killed. */
@@ -53,6 +63,7 @@ export interface NodeFeature {
   recordEnding?(taskID: string): void;
   recordStatus?(taskID: string, status: TaskStatus): void;
   receiveLeases?(answer: LeaseAnswer): void;
+  receiveVolumeOrders?(orders: VolumeOrders): void;
   /** The daemon is about to stop, and another one is expected. The session is still open. */
   prepareRestart?(): Promise<void>;
   stop?(): void;

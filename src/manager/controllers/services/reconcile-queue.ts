@@ -7,7 +7,7 @@ import { volumePlacementOf } from '../../../model/service/local-volumes.js';
 import { priorityOf } from '../../../model/service/placement-labels.js';
 import { isGlobal } from '../../../model/service/service-mode.js';
 import { isDesiredUp, isFinal } from '../../../model/task/task-states.js';
-import type { Cluster, Node, Service, Task, Volume } from '../../../model/types.js';
+import type { Cluster, Node, Service, Task, Volume, VolumeChange } from '../../../model/types.js';
 import { isHeldBack } from '../../../model/volume/overlap.js';
 import type { Change, View } from '../../../store/view.js';
 import { earliestOf, type Plan } from '../../reconcile/plan/plan.js';
@@ -125,7 +125,14 @@ export class ReconcileQueue {
       if (before && after && claimsOf(before as Service) !== claimsOf(after as Service)) this.add(this.#unplaced);
     } else if (kind === 'Task') this.#recordTaskChange(before as Task | undefined, after as Task | undefined, view);
     else if (kind === 'Node') this.#recordNodeChange(id, before as Node | undefined, after as Node | undefined, view);
-    else if (kind === 'VolumeLocation' || (kind === 'Volume' && !((after ?? before) as Volume).Description?.Anonymous))
+    else if (kind === 'VolumeChange') {
+      const { Uses } = (after ?? before) as VolumeChange;
+      this.add([...Uses.flatMap((use) => view.byName('Service', use.ServiceName)?.ID ?? []), ...this.#unplaced]);
+    } else if (
+      kind === 'VolumeCopy' ||
+      kind === 'VolumeLocation' ||
+      (kind === 'Volume' && !((after ?? before) as Volume).Description?.Anonymous)
+    )
       this.add(this.#unplaced); // a volume that a task waited for may be there, or given up
     else if (kind === 'Cluster' && planningFields(before as Cluster) !== planningFields(after as Cluster)) {
       this.#all = true;

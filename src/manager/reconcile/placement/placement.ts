@@ -10,7 +10,12 @@ import { isFinal } from '../../../model/task/task-states.js';
 import type { Node, Task, TaskSpec, TaskStatus } from '../../../model/types.js';
 import { computePlacement } from '../../../scheduler/compute-placement.js';
 import { NodePool } from '../../../scheduler/nodes.js';
-import { failuresUntilAvoided, type PlacementGroup, type PlacementRequest } from '../../../scheduler/placement.js';
+import {
+  failuresUntilAvoided,
+  type Placement,
+  type PlacementGroup,
+  type PlacementRequest,
+} from '../../../scheduler/placement.js';
 import { overlapReason } from '../../volumes/overlap.js';
 import type { ReconcileContext } from '../context.js';
 import { allocateAttachments } from '../networking/network-attachments.js';
@@ -25,7 +30,10 @@ import { displaceTasks, occupantsOf, preemptorOf, withPreemptor } from './priori
 import { isBeingMoved } from './rebalancing.js';
 import { recentFailures } from './recent-failures.js';
 import { namespaceTask } from './shared-namespaces.js';
+import { awaitedChangeOf, type ChangeGroup, groupsWithChanges } from './volume-changes.js';
 import { VolumePlacement } from './volumes.js';
+
+type Group = PlacementGroup & ChangeGroup;
 
 /** A task that needs a node: a new one, or one that is pending. */
 interface UnplacedTask {
@@ -46,16 +54,11 @@ export function placeTasks(context: ReconcileContext, reconcilers: readonly Serv
   const newTasks = new Map<string, NewTask>();
   for (const newTask of context.plan.newTasks) newTasks.set(newTask.task.ID, newTask);
   const unplacedTasks = new Map<string, UnplacedTask>();
-  const groups: PlacementGroup[] = [];
+  const groups: Group[] = [];
   const volumes = new VolumePlacement(context);
   for (const reconciler of reconcilers) groups.push(...groupsOf(reconciler, newTasks, unplacedTasks, volumes));
   if (groups.length === 0) return;
-  const { placed, unplaced, awaitingRoom } = computePlacement(
-    nodePoolOf(context),
-    groups,
-    groups.some((group) => group.volumes !== undefined) ? volumes.locations() : undefined,
-    occupantsOf(context),
-  );
+  const { placed, unplaced, awaitingRoom } = placeGroups(context, groups, volumes);
   const used = new Set<string>();
   for (const [id, place] of placed) {
     const unplacedTask = unplacedTasks.get(id)!;
@@ -108,13 +111,27 @@ export function placeTasks(context: ReconcileContext, reconcilers: readonly Serv
   for (const nodeID of used) checkNode(context, context.view.get('Node', nodeID));
 }
 
+/** Groups that may use a node which is closed to all others have a pool of their own, and take room on that node alone. */
+function placeGroups(context: ReconcileContext, groups: readonly Group[], volumes: VolumePlacement): Placement {
+  const locations = groups.some((group) => group.volumes !== undefined) ? volumes.locations() : undefined;
+  const usual = groups.filter(({ reopenedNodeID }) => reopenedNodeID === undefined);
+  const placement = computePlacement(nodePoolOf(context), usual, locations, occupantsOf(context));
+  if (usual.length === groups.length) return placement;
+  const others = groups.filter(({ reopenedNodeID }) => reopenedNodeID !== undefined);
+  const pool = nodePoolOf(context, new Set(others.map(({ reopenedNodeID }) => reopenedNodeID)));
+  const { placed, unplaced } = computePlacement(pool, others, locations);
+  for (const [id, place] of placed) placement.placed.set(id, place);
+  for (const [id, why] of unplaced) placement.unplaced.set(id, why);
+  return placement;
+}
+
 /** One group for each spec: new tasks share the service's template, pending ones may have an older spec. */
 function groupsOf(
   reconciler: ServiceReconciler,
   newTasks: ReadonlyMap<string, NewTask>,
   unplacedTasks: Map<string, UnplacedTask>,
   volumes: VolumePlacement,
-): PlacementGroup[] {
+): Group[] {
   const bySpec = new Map<TaskSpec, PlacementRequest[]>();
   let waitsFor: Explanation | false | undefined; // most services have no unplaced task
   for (const slot of reconciler.slots.values()) {
@@ -139,7 +156,8 @@ function groupsOf(
           leavePending(reconciler.context, unplacedTask, why, false);
           continue;
         }
-        unplacedTask.namespaceTask = namespaceTask(reconciler, shared, slot);
+        if (!awaitedChangeOf(reconciler.context.view, task))
+          unplacedTask.namespaceTask = namespaceTask(reconciler, shared, slot);
         if (unplacedTask.namespaceTask === undefined) {
           const text = `waits for ${shared} to start, to share its namespaces`;
           leavePending(
@@ -169,7 +187,7 @@ function groupsOf(
   if (bySpec.size === 0) return [];
   const occupancy = occupancyOf(reconciler);
   return [...bySpec].flatMap(([spec, requests]) =>
-    volumes.groupsOf(reconciler, spec, requests).map((group) => ({
+    groupsWithChanges(reconciler, spec, requests, volumes).map((group) => ({
       serviceID: reconciler.service.ID,
       spec,
       ...group,
@@ -216,12 +234,14 @@ export function occupancyOf(reconciler: ServiceReconciler): Pick<PlacementGroup,
   return { running, leaving, failures };
 }
 
-/** All nodes, with the tasks that they have once the plan is applied. */
-export function nodePoolOf(context: ReconcileContext): NodePool {
+/** All nodes, with the tasks that they have once the plan is applied. `reopened`: ids of nodes that count as active. */
+export function nodePoolOf(context: ReconcileContext, reopened?: ReadonlySet<string | undefined>): NodePool {
   const networks = [...context.view.list('Network')];
   const idsOf = (some: typeof networks) => new Set(some.map(({ ID }) => ID));
   const pool = new NodePool(
-    context.view.list('Node'),
+    [...context.view.list('Node')].map((node) =>
+      reopened?.has(node.ID) ? { ...node, Spec: { ...node.Spec!, Availability: 'active' } } : node,
+    ),
     idsOf(networks.filter(isEncrypted)),
     idsOf(networks.filter(isPerNode)),
   );

@@ -17,7 +17,7 @@ import type { ServiceReconciler } from '../service-reconciler.js';
 import { mayStillRun } from '../slots/slot.js';
 import { isTaskRunning } from '../slots/task-state.js';
 
-type VolumeGroup = Pick<PlacementGroup, 'requests' | 'volumes' | 'exclusions'>;
+export type VolumeGroup = Pick<PlacementGroup, 'requests' | 'volumes' | 'exclusions'>;
 
 /** What volumes mean for the tasks that one plan places. Nothing is looked up before it is needed: most plans place no task with a volume. */
 export class VolumePlacement {

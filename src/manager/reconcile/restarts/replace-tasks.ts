@@ -1,4 +1,5 @@
 import type { Task } from '../../../model/types.js';
+import { deferredNodeOf, replicaOf } from '../../volumes/changes.js';
 import { isBeingMoved } from '../placement/rebalancing.js';
 import { hasLostNamespaces } from '../placement/shared-namespaces.js';
 import type { ServiceReconciler } from '../service-reconciler.js';
@@ -44,8 +45,10 @@ function restartEndedTask(reconciler: ServiceReconciler, slot: Slot, task: Task)
 
 /** Whether the task may not stay on its node, or not as it is: the container is gone whose namespaces it shares. */
 export function mustRelocate({ context, nodes, specMatch }: ServiceReconciler, task: Task): boolean {
+  const condition = nodes.condition(task.NodeID);
+  const awaitsItsData = condition === 'drained' && deferredNodeOf(context.view, replicaOf(task)) === task.NodeID;
   return (
-    nodes.condition(task.NodeID) !== 'usable' ||
+    (condition !== 'usable' && !awaitsItsData) ||
     !specMatch.mayKeepNode(task) ||
     !nodes.hasCapacityFor(task) ||
     isPreempted(task) ||

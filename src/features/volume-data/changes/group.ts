@@ -1,0 +1,77 @@
+import { currentData, dataOfTask, type ReplicaData } from '../../../manager/volumes/replica-data.js';
+import { namedVolumesOf, volumeNamesByNode } from '../../../manager/volumes/task-volumes.js';
+import { containerName } from '../../../model/task/task-names.js';
+import { isDesiredUp, isFinal } from '../../../model/task/task-states.js';
+import { compareCodeUnits } from '../../../model/text.js';
+import type { Task, VolumeUse } from '../../../model/types.js';
+import type { View } from '../../../store/view.js';
+
+/** Volumes of one node, and replicas, that can only move together. Both lists are sorted. */
+export interface MovingGroup {
+  names: string[];
+  uses: VolumeUse[];
+}
+
+export const replicaName = ({ ServiceName, Slot }: Pick<Task, 'ServiceName' | 'Slot'>): string =>
+  `${ServiceName}.${Slot}`;
+
+export const mayRun = ({ Status }: Task): boolean => !isFinal(Status?.State ?? '');
+
+/** The replicas that have data on the node, or are about to, with the name of its volume. Volumes that a replica had once, and that are gone, do not count. */
+function dataOn(view: View, nodeID: string): (ReplicaData & { name: string })[] {
+  const current = [...currentData(view).values()].filter((data) => data.nodeID === nodeID);
+  const placed = [...view.tasksOfNode(nodeID)].filter(mayRun).flatMap((task) => dataOfTask(view, task));
+  return [...current, ...placed]
+    .filter(({ isLocal }) => isLocal)
+    .map((data) => ({ ...data, name: volumeNamesByNode(view, data.source, data.replica)(nodeID) }))
+    .filter(({ name, task }) => view.volumeOn(nodeID, name) !== undefined || (task !== undefined && mayRun(task)));
+}
+
+/** The groups of all volumes on the node that replicas have data in. */
+export function groupsOn(view: View, nodeID: string): MovingGroup[] {
+  let groups: { names: Set<string>; uses: Map<string, VolumeUse> }[] = [];
+  const join = (uses: VolumeUse[], names: string[]) => {
+    const touched = groups.filter(
+      (group) => names.some((name) => group.names.has(name)) || uses.some((use) => group.uses.has(replicaName(use))),
+    );
+    const joined = {
+      names: new Set([...touched.flatMap((group) => [...group.names]), ...names]),
+      uses: new Map(touched.flatMap((group) => [...group.uses])),
+    };
+    for (const use of uses) {
+      const Sources = [...new Set([...(joined.uses.get(replicaName(use))?.Sources ?? []), ...use.Sources])].sort();
+      joined.uses.set(replicaName(use), { ...use, Sources });
+    }
+    groups = [...groups.filter((group) => !touched.includes(group)), joined];
+  };
+  for (const { replica, source, name } of dataOn(view, nodeID))
+    join([{ ServiceName: replica.serviceName, Slot: replica.slot, Sources: [source] }], [name]);
+  const tasks = [...view.tasksOfNode(nodeID)].filter((task) => isDesiredUp(task) && task.TargetNodeID === '');
+  for (const task of tasks.filter(({ NamespaceContainer }) => NamespaceContainer !== '')) {
+    const pair = [task, ...tasks.filter((other) => containerName(other) === task.NamespaceContainer)];
+    join(
+      pair.map(({ ServiceName, Slot }) => ({ ServiceName, Slot, Sources: [] })),
+      [],
+    );
+  }
+  return groups
+    .filter(({ names }) => names.size > 0)
+    .map(({ names, uses }) => ({
+      names: [...names].sort(),
+      uses: [...uses].sort(([a], [b]) => compareCodeUnits(a, b)).map(([, use]) => use),
+    }));
+}
+
+/** A volume that no replica has is a group by itself. */
+export function groupOfVolume(view: View, nodeID: string, name: string): MovingGroup {
+  return groupsOn(view, nodeID).find(({ names }) => names.includes(name)) ?? { names: [name], uses: [] };
+}
+
+/** The tasks on the node that have not ended, and mount one of the volumes or are of one of the replicas. */
+export function tasksOfGroup(view: View, nodeID: string, { names, uses }: MovingGroup): Task[] {
+  const replicas = new Set(uses.map(replicaName));
+  const mountsOne = (task: Task) => namedVolumesOf(view, task).some(({ mount }) => names.includes(mount.Source));
+  return [...view.tasksOfNode(nodeID)].filter(
+    (task) => mayRun(task) && (replicas.has(replicaName(task)) || mountsOne(task)),
+  );
+}

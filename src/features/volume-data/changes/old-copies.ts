@@ -1,0 +1,33 @@
+import { updateIfUnchanged } from '../../../manager/replicated-store/optimistic-updates.js';
+import type { OperationInit, VolumeCopy } from '../../../model/types.js';
+import type { View } from '../../../store/view.js';
+import { removeWork, workIDOf } from './progress.js';
+
+const retry_ms = 10_000;
+
+/**
+ * The next step for a copy: its node sets it aside, and removes it once it has expired or is discarded. `isDue`: whether that time has come, in
+ * milliseconds since 1970; if not, the controller wakes for it.
+ */
+export function tendCopy(view: View, copy: VolumeCopy, isDue: (at_ms: number) => boolean): OperationInit[] {
+  const { ID, NodeID, Stack, Volumes, IsInPlace, IsDiscarded, ExpiresAt } = copy;
+  const Action = IsInPlace ? 'set-aside' : 'remove';
+  const work = view.get('VolumeWork', workIDOf(copy, Action));
+  const forget: OperationInit[] = [{ Action: 'remove', Kind: 'VolumeCopy', ID }, ...(work ? [removeWork(work)] : [])];
+  const update = (fields: Partial<VolumeCopy>) => updateIfUnchanged('VolumeCopy', { ...copy, ...fields });
+  if (view.get('Node', NodeID) === undefined) return forget;
+  if (!IsInPlace && !IsDiscarded)
+    return ExpiresAt !== '' && isDue(Date.parse(ExpiresAt)) ? [update({ IsDiscarded: true })] : [];
+  if (work === undefined)
+    return [
+      { Action: 'create', VolumeWork: { ID: workIDOf(copy, Action), Action, NodeID, Stack, Volumes, CopyID: ID } },
+    ];
+  const { State, Err = '', HadData } = work.Status ?? {};
+  if (State === 'failed') {
+    if (copy.Error !== Err) return [update({ Error: Err })];
+    return isDue(Date.parse(work.UpdatedAt) + retry_ms) ? [removeWork(work)] : [];
+  }
+  if (State !== 'done') return [];
+  if (!IsInPlace) return forget;
+  return [update({ IsInPlace: false, IsDiscarded: IsDiscarded || !HadData, Error: '' }), removeWork(work)];
+}

@@ -1,0 +1,132 @@
+import { isUnderWay, volumeNamesOf } from '../../../manager/volumes/changes.js';
+import { complete } from '../../../model/encoding/codec.js';
+import { ShoalError } from '../../../model/errors.js';
+import { newID } from '../../../model/ids.js';
+import { isSchedulable } from '../../../model/node/availability.js';
+import { nodeDisplayName } from '../../../model/node/node-names.js';
+import type { Random } from '../../../model/random.js';
+import { isDesiredUp } from '../../../model/task/task-states.js';
+import { joinedNames } from '../../../model/text.js';
+import type { Node, Volume, VolumeChange } from '../../../model/types.js';
+import { nameOfVolume } from '../../../model/volume/storage.js';
+import type { View } from '../../../store/view.js';
+import { groupOfVolume, groupsOn, type MovingGroup } from './group.js';
+import {
+  labelObstacle,
+  nodeObstacle,
+  placementObstacle,
+  rivalObstacle,
+  sourceObstacle,
+  targetObstacle,
+} from './obstacles.js';
+
+export interface MoveRequest {
+  volume: Volume;
+  /** Undefined: any node that can take it. */
+  to: Node | undefined;
+  /** See VolumeChange. */
+  rate: number;
+}
+
+export interface DrainPlan {
+  moves: VolumeChange[];
+  /** `isByLabel`: their owner wants them to stay. */
+  refused: { volumes: string[]; reason: string; isByLabel: boolean }[];
+}
+
+interface Planning {
+  view: View;
+  from: Node;
+  rate: number;
+  now_ms: number;
+  random: Random;
+  /** Moves that are not in the store yet. */
+  planned: readonly VolumeChange[];
+}
+
+/** The move of a volume, with all that belong to it, to be created. Throws `failed-precondition` with the reason why it cannot be made. */
+export function planMove(view: View, { volume, to, rate }: MoveRequest, now_ms: number, random: Random): VolumeChange {
+  const [name, from] = [nameOfVolume(volume), view.get('Node', volume.NodeID)];
+  if (from === undefined) throw new ShoalError('not-found', `the node of the volume ${name} was removed`);
+  const move = moveOf({ view, from, rate, now_ms, random, planned: [] }, groupOfVolume(view, from.ID, name), to);
+  if (typeof move === 'string') throw new ShoalError('failed-precondition', `cannot move ${name}: ${move}`);
+  return move;
+}
+
+/** The moves of all volumes on the node that replicas of existing services have data in, but for those that are moving. */
+export function planDrain(view: View, from: Node, rate: number, now_ms: number, random: Random): DrainPlan {
+  const plan: DrainPlan = { moves: [], refused: [] };
+  const moving = [...view.list('VolumeChange')].filter((one) => isUnderWay(one) && one.FromNodeID === from.ID);
+  for (const group of groupsOn(view, from.ID)) {
+    if (moving.flatMap(volumeNamesOf).some((name) => group.names.includes(name))) continue;
+    if (!group.uses.some(({ ServiceName }) => view.byName('Service', ServiceName))) continue;
+    const move = moveOf({ view, from, rate, now_ms, random, planned: plan.moves }, group, undefined);
+    if (typeof move !== 'string') plan.moves.push(move);
+    else plan.refused.push({ volumes: group.names, reason: move, isByLabel: move === labelObstacle(view, group) });
+  }
+  return plan;
+}
+
+/** Or why there is none. */
+function moveOf(planning: Planning, group: MovingGroup, wanted: Node | undefined): VolumeChange | string {
+  const { view, from, random } = planning;
+  if (wanted?.ID === from.ID) return `it is on ${nodeDisplayName(from)} already`;
+  const obstacle =
+    labelObstacle(view, group) ??
+    nodeObstacle(from) ??
+    rivalObstacle(view, from, undefined, group) ??
+    sourceObstacle(view, from, group);
+  if (obstacle !== undefined) return obstacle;
+  const to = targetOf(planning, group, wanted ? [wanted] : candidatesOf(planning));
+  if (typeof to === 'string') return to;
+  const volumes = group.names.map((name) => view.volumeOn(from.ID, name)!);
+  const stacks = new Set(volumes.map(({ Owner }) => Owner?.Stack ?? ''));
+  const wasDeferred = [...view.list('VolumeChange')].some(
+    (one) => one.DefersDrain && one.FromNodeID === from.ID && volumeNamesOf(one).includes(group.names[0]!),
+  );
+  return complete('VolumeChange', {
+    ID: newID(random),
+    Stack: stacks.size === 1 ? [...stacks][0] : '',
+    Volumes: volumes.map(({ Description }) => ({ ...Description, Mountpoint: '' })),
+    Uses: group.uses,
+    FromNodeID: from.ID,
+    ToNodeID: to.ID,
+    CopyID: newID(random),
+    Phase: 'waiting',
+    PhaseAt: new Date(planning.now_ms).toISOString(),
+    DefersDrain: from.Spec?.Availability !== 'drain' || wasDeferred,
+    Rate: planning.rate,
+  });
+}
+
+/** The nodes with the fewest tasks first, counting those that moves will bring. */
+function candidatesOf({ view, from, planned }: Planning): Node[] {
+  const coming = [...planned, ...[...view.list('VolumeChange')].filter(isUnderWay)];
+  const loadOf = ({ ID }: Node) =>
+    [...view.tasksOfNode(ID)].filter(isDesiredUp).length +
+    coming.filter(({ ToNodeID }) => ToNodeID === ID).flatMap(({ Uses }) => Uses).length;
+  return [...view.list('Node')]
+    .filter((node) => node.ID !== from.ID && isSchedulable(node))
+    .map((node) => ({ node, load: loadOf(node) }))
+    .sort((a, b) => a.load - b.load)
+    .map(({ node }) => node);
+}
+
+/** Each try looks at all tasks of the cluster. */
+const tries_max = 200;
+const reasons_max = 3;
+
+function targetOf({ view, from, now_ms, random }: Planning, group: MovingGroup, nodes: readonly Node[]): Node | string {
+  const reasons: string[] = [];
+  for (const to of nodes.slice(0, tries_max)) {
+    const obstacle =
+      nodeObstacle(to) ??
+      rivalObstacle(view, from, to, group) ??
+      targetObstacle(view, from, to, group) ??
+      placementObstacle(view, to, group, now_ms, random);
+    if (obstacle === undefined) return to;
+    reasons.push(obstacle);
+  }
+  if (reasons.length === 0) return `no other node is ready and active for ${joinedNames(group.names, 'and')}`;
+  return [...new Set(reasons)].slice(0, reasons_max).join('; ');
+}

@@ -1,0 +1,19 @@
+import type { OperationInit, VolumeChange, VolumeWork, VolumeWorkStatus } from '../../../model/types.js';
+import type { View } from '../../../store/view.js';
+
+export type ChangeAction = 'create' | 'send' | 'install';
+
+/** Work is named after the change or the copy that it is for. */
+export const workIDOf = (owner: { ID: string }, action: string): string => `${owner.ID}.${action}`;
+
+export function workOf(view: View, change: VolumeChange, action: ChangeAction): VolumeWork | undefined {
+  return view.get('VolumeWork', workIDOf(change, action));
+}
+
+/** Undefined before the first report of the sending node, and once the move has ended. */
+export function progressOf(view: View, change: VolumeChange): VolumeWorkStatus | undefined {
+  return workOf(view, change, 'send')?.Status ?? undefined;
+}
+
+/** Whatever its node has reported meanwhile. */
+export const removeWork = ({ ID }: VolumeWork): OperationInit => ({ Action: 'remove', Kind: 'VolumeWork', ID });

@@ -1,0 +1,19 @@
+import { labelRow } from '../../model/labels/label-row.js';
+import { expecting } from '../../model/labels/label-values.js';
+import { parseBytes } from '../../model/units.js';
+
+const bytesPerSecond = expecting('a size such as 50M, at least 64K; or 0 for no limit', (text) => {
+  const rate = parseBytes(text.replace(/\/s$/, ''));
+  return rate === 0 || rate >= 64 * 1024 ? rate : undefined;
+});
+
+export const volumeDataLabels = {
+  rate: labelRow('shoal.volume.rate', bytesPerSecond, {
+    on: 'cluster',
+    flag: 'volume-rate',
+    help: 'Bytes a second at which a volume moves while its task runs; 0 for no limit',
+    default: '80M',
+    guide: 'data.md',
+    level: 4,
+  }),
+};

@@ -1,0 +1,65 @@
+import type { VolumeOrders, VolumeWork } from '../../model/types.js';
+import type { Engine } from '../../worker/engine/engine.js';
+import type { NodeFeature, NodeSurroundings } from '../../worker/tasks/node-feature.js';
+import { RunningWork } from './work/running-work.js';
+import { namesIn } from './work/work-context.js';
+
+/** Does the work with volumes that managers order from this node. */
+export class VolumeWorker implements NodeFeature {
+  readonly #ordered = new Map<string, RunningWork>();
+  /** Also what was withdrawn, and has not ended yet. */
+  readonly #running = new Set<RunningWork>();
+  #isStopped = false;
+
+  constructor(
+    private readonly engine: Engine,
+    private readonly node: NodeSurroundings,
+  ) {}
+
+  receiveVolumeOrders({ Orders }: VolumeOrders): void {
+    const { volumeData, clock } = this.node;
+    if (volumeData === undefined || this.#isStopped) return;
+    const { nodeID, machine, send } = volumeData;
+    const works = Orders.flatMap(({ Work }) => Work ?? []);
+    machine.accept(
+      works
+        .filter(({ PeerNodeID }) => PeerNodeID === nodeID)
+        .map((work) => ({ workID: work.ID, copyID: work.CopyID, volumes: namesIn(work), fromNodeID: work.NodeID })),
+    );
+    // Work that has failed is ordered again under its id.
+    const keyOf = ({ ID, CreatedAt }: VolumeWork) => `${ID} ${CreatedAt}`;
+    const keys = new Set(works.map(keyOf));
+    for (const [key, running] of this.#ordered) {
+      if (keys.has(key)) continue;
+      running.withdraw();
+      this.#ordered.delete(key);
+    }
+    for (const order of Orders) {
+      if (order.Work?.NodeID !== nodeID) continue;
+      const known = this.#ordered.get(keyOf(order.Work));
+      known?.follow(order);
+      if (known !== undefined) continue;
+      const surroundings = { machine, send, clock, volumes: this.engine.volumes };
+      const running = new RunningWork(order, surroundings, this.#earlierWork(order.Work));
+      this.#ordered.set(keyOf(order.Work), running);
+      this.#running.add(running);
+      void running.ended.then(() => this.#running.delete(running));
+    }
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+    for (const running of this.#ordered.values()) running.withdraw();
+  }
+
+  /** An installation that was withdrawn must have ended before its volumes are set aside, or its copy is removed. A transfer that goes on is not waited for. */
+  #earlierWork(work: VolumeWork): Promise<unknown> {
+    const ordered = new Set(this.#ordered.values());
+    const earlier = [...this.#running].filter(
+      (other) =>
+        !(other.work.Action === 'send' && ordered.has(other)) &&
+        namesIn(other.work).some((name) => namesIn(work).includes(name)),
+    );
+    return Promise.all(earlier.map(({ ended }) => ended));
+  }
+}

@@ -1,0 +1,65 @@
+import { isDeepStrictEqual } from 'node:util';
+import type { DispatcherOptions } from '../../../manager/dispatcher/dispatcher-options.js';
+import { truncate } from '../../../manager/dispatcher/sessions/node-input.js';
+import { retryOnConflict, updateIfUnchanged } from '../../../manager/replicated-store/optimistic-updates.js';
+import { timestamp } from '../../../model/async/clock.js';
+import { nodeDisplayName } from '../../../model/node/node-names.js';
+import type { VolumeOrdersInit, VolumeWork, VolumeWorkReport, VolumeWorkStatus } from '../../../model/types.js';
+import type { Commit } from '../../../store/view.js';
+import { hasWorkEnded } from './states.js';
+
+/** Tells nodes their work with volumes, and stores what they report of it, on any manager. */
+export class VolumeWorkExchange {
+  /** By id of a work whose status is being written: the newest one. */
+  readonly #newest = new Map<string, VolumeWorkStatus>();
+
+  constructor(private readonly options: Pick<DispatcherOptions, 'store' | 'proposer' | 'clock' | 'log'>) {}
+
+  ordersOf(nodeID: string): VolumeOrdersInit {
+    const { store } = this.options;
+    const own = [...store.list('VolumeWork')].filter(
+      ({ NodeID, PeerNodeID, Status }) => (NodeID === nodeID || PeerNodeID === nodeID) && !hasWorkEnded(Status),
+    );
+    return {
+      Orders: own.map((Work) => {
+        const peer = store.get('Node', Work.PeerNodeID);
+        return { Work, PeerAddr: peer?.Status?.ClusterAddr ?? '', PeerName: peer ? nodeDisplayName(peer) : '' };
+      }),
+    };
+  }
+
+  /** The nodes whose orders are others after this commit. */
+  nodesConcerned({ changes }: Commit): ReadonlySet<string> {
+    const works = changes
+      .filter(({ kind }) => kind === 'VolumeWork')
+      .map(({ before, after }) => (after ?? before) as VolumeWork);
+    return new Set(works.flatMap(({ NodeID, PeerNodeID }) => [NodeID, PeerNodeID]));
+  }
+
+  /** What is not stored is reported again, as nodes see their statuses in their orders. */
+  async record(nodeID: string, { WorkID, Status }: VolumeWorkReport): Promise<void> {
+    if (Status === null || this.options.store.get('VolumeWork', WorkID)?.NodeID !== nodeID) return;
+    const isWriting = this.#newest.has(WorkID);
+    this.#newest.set(WorkID, { ...Status, State: truncate(Status.State), Err: truncate(Status.Err) });
+    if (isWriting) return;
+    try {
+      for (let written: unknown; written !== this.#newest.get(WorkID); ) {
+        const status = this.#newest.get(WorkID)!;
+        await retryOnConflict(() => this.#write(WorkID, status));
+        written = status;
+      }
+    } catch (error) {
+      this.options.log.debug('the status of work with volumes was not stored', { work: WorkID, error });
+    } finally {
+      this.#newest.delete(WorkID);
+    }
+  }
+
+  async #write(workID: string, Status: VolumeWorkStatus): Promise<void> {
+    const { store, proposer, clock } = this.options;
+    const work = store.get('VolumeWork', workID);
+    if (work === undefined || hasWorkEnded(work.Status) || isDeepStrictEqual(work.Status, Status)) return;
+    const Operations = [updateIfUnchanged('VolumeWork', { ...work, Status })];
+    await proposer.propose({ Operations, Origin: 'dispatcher', Time: timestamp(clock) });
+  }
+}

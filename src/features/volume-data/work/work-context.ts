@@ -1,0 +1,21 @@
+import type { Clock } from '../../../model/async/clock.js';
+import type { VolumeOrder, VolumeWork, VolumeWorkStatus } from '../../../model/types.js';
+import type { EngineVolumes } from '../../../worker/engine/engine.js';
+import type { VolumeMachine } from '../../../worker/volumes/volume-machine.js';
+
+/** What an action has to work with. */
+export interface WorkContext {
+  machine: VolumeMachine;
+  volumes: EngineVolumes;
+  clock: Clock;
+  /** The newest order, and its work. */
+  readonly order: VolumeOrder;
+  readonly work: VolumeWork;
+  /** Aborted when the order is withdrawn. */
+  signal: AbortSignal;
+  /** Resolves when there is a newer order, or none any more; after `limit_ms` at the latest. */
+  untilChange(limit_ms: number): Promise<void>;
+  report(status: Partial<VolumeWorkStatus>): void;
+}
+
+export const namesIn = ({ Volumes }: VolumeWork): string[] => Volumes.map(({ Name }) => Name);

@@ -1,0 +1,122 @@
+import { groupBy } from '../../../model/collections.js';
+import { isActive } from '../../../model/node/availability.js';
+import { nodeDisplayName } from '../../../model/node/node-names.js';
+import { explained, reason } from '../../../model/reasons/reasons.js';
+import type { Task, TaskSpec, VolumeChange } from '../../../model/types.js';
+import type { NodeExclusion, PlacementRequest } from '../../../scheduler/placement.js';
+import type { Replica } from '../../../scheduler/volume-locations.js';
+import type { View } from '../../../store/view.js';
+import { closedVolumes, deferredNodeOf, holdingChangeOf, holdsTasks } from '../../volumes/changes.js';
+import { namedMountsOf, volumeNamesByNode } from '../../volumes/task-volumes.js';
+import type { ServiceReconciler } from '../service-reconciler.js';
+import type { Slot } from '../slots/slot.js';
+import type { VolumeGroup, VolumePlacement } from './volumes.js';
+
+const replicaIn = ({ service }: ServiceReconciler, slot: number): Replica => ({
+  serviceName: service.Spec?.Name ?? '',
+  slot,
+});
+
+/**
+ * Plans the slots whose volumes are moving, and returns them: no other rule applies to those. Each gets one successor, which is prepared on the new node
+ * and starts once the move is done. If the move fails, that successor goes, and the slot gets a task where its data still is.
+ */
+export function followVolumeChanges(reconciler: ServiceReconciler): ReadonlySet<Slot> {
+  const { view } = reconciler.context;
+  const held = new Set<Slot>();
+  if (reconciler.isGlobal || reconciler.jobIteration !== undefined) return held;
+  for (const slot of reconciler.slots.values()) {
+    dropSuccessorsOfFailedChanges(reconciler, slot);
+    const change = view.count('VolumeChange') > 0 && holdingChangeOf(view, replicaIn(reconciler, slot.number));
+    if (!change) continue;
+    held.add(slot);
+    holdSlot(reconciler, slot, change);
+  }
+  return held;
+}
+
+function holdSlot(reconciler: ServiceReconciler, slot: Slot, { ID, Phase }: VolumeChange): void {
+  const others = slot.live.filter((task) => task.VolumeChangeID !== ID && !reconciler.isNew(task));
+  if (others.length > 0 && !slot.live.some((task) => task.VolumeChangeID === ID)) {
+    const successor = reconciler.createTask(slot, { replaces: slot.runningTask ?? others[0]! });
+    Object.assign(successor, { DesiredState: 'ready', VolumeChangeID: ID });
+  }
+  for (const task of others) {
+    if (task.NodeID === '') reconciler.stopTask(slot, task, 'remove');
+    else if (Phase !== 'preparing') reconciler.stopTask(slot, task);
+  }
+}
+
+function dropSuccessorsOfFailedChanges(reconciler: ServiceReconciler, slot: Slot): void {
+  const isLeftOver = ({ VolumeChangeID, DesiredState }: Task) => {
+    if (VolumeChangeID === undefined || DesiredState !== 'ready') return false;
+    const change = reconciler.context.view.get('VolumeChange', VolumeChangeID);
+    return change === undefined || change.Phase === 'failed';
+  };
+  for (const task of slot.live.filter(isLeftOver)) {
+    reconciler.stopTask(slot, task, 'remove');
+    if (slot.live.length === 0) reconciler.createTask(slot);
+  }
+}
+
+/** The move that the task is prepared for, while that holds it back. */
+export function awaitedChangeOf(view: View, { VolumeChangeID }: Task): VolumeChange | undefined {
+  const change = VolumeChangeID === undefined ? undefined : view.get('VolumeChange', VolumeChangeID);
+  return change !== undefined && holdsTasks(change) ? change : undefined;
+}
+
+/** `reopenedNodeID`: a node that is drained or paused, and takes these tasks all the same. */
+export type ChangeGroup = VolumeGroup & { reopenedNodeID?: string };
+
+/** The requests, grouped by what volumes and their moves allow. */
+export function groupsWithChanges(
+  reconciler: ServiceReconciler,
+  spec: TaskSpec,
+  requests: readonly PlacementRequest[],
+  volumes: VolumePlacement,
+): ChangeGroup[] {
+  const { view } = reconciler.context;
+  if (view.count('VolumeChange') + view.count('VolumeCopy') === 0) return volumes.groupsOf(reconciler, spec, requests);
+  const closed = closedVolumes(view);
+  const judged = requests.map((request) => {
+    const replica = replicaIn(reconciler, request.slot ?? 0);
+    const task = reconciler.slots.get(String(replica.slot))?.live.find(({ ID }) => ID === request.id);
+    const deferred = view.get('Node', deferredNodeOf(view, replica) ?? '');
+    return {
+      request,
+      to: task && awaitedChangeOf(view, task)?.ToNodeID,
+      reopened: deferred && !isActive(deferred) ? deferred.ID : undefined,
+      exclusions: closedNodesFor(view, closed, spec, replica),
+    };
+  });
+  const keyOf = ({ to, reopened, exclusions }: (typeof judged)[number]) =>
+    JSON.stringify([to, reopened, exclusions.map(({ why }) => why)]);
+  return [...groupBy(judged, keyOf).values()].flatMap((alike): ChangeGroup[] => {
+    const { to, reopened, exclusions } = alike[0]!;
+    const only = to ?? reopened;
+    const some = alike.map(({ request }) => (only === undefined ? request : { ...request, targetNodeID: only }));
+    if (to !== undefined) return [{ requests: some }];
+    return volumes.groupsOf(reconciler, spec, some).map((group) => ({
+      ...group,
+      exclusions: [...exclusions, ...(group.exclusions ?? [])],
+      ...(reopened !== undefined && { reopenedNodeID: reopened }),
+    }));
+  });
+}
+
+function closedNodesFor(
+  view: View,
+  closed: ReturnType<typeof closedVolumes>,
+  spec: TaskSpec,
+  replica: Replica,
+): NodeExclusion[] {
+  return namedMountsOf(spec).flatMap(({ Source }) => {
+    const nameOn = volumeNamesByNode(view, Source, replica);
+    return closed.flatMap(({ nodeID, names }) => {
+      const [node, volume] = [view.get('Node', nodeID), nameOn(nodeID)];
+      if (node === undefined || !names.includes(volume)) return [];
+      const text = `the volume ${volume} on ${nodeDisplayName(node)} is part of a move`;
+      return { nodeIDs: new Set([nodeID]), why: explained(text, reason('volume-moving', { volume }, [node])) };
+    });
+  });
+}
