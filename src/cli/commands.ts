@@ -25,9 +25,6 @@ export const nodeCommands: readonly CommandEntry[] = [
   entry('demote', 'Demote one or more nodes from manager in the swarm', () =>
     import('./node/role.js').then((m) => m.nodeDemote),
   ),
-  shoalEntry('drain', 'Move all tasks away from one or more nodes, and wait until they have left', () =>
-    import('./node/drain.js').then((m) => m.nodeDrain),
-  ),
   entry('inspect', 'Display detailed information on one or more nodes', () =>
     import('./node/inspect.js').then((m) => m.nodeInspect),
   ),

@@ -97,7 +97,7 @@ export function createProgram(contextFor: ContextFactory): DockerCommand {
   root.addCommand(group('swarm', 'Manage Swarm', swarmCommands));
   root.addCommand(group('system', 'Serve other programs', systemCommands));
   root.addCommand(shoalOnly(group('token', 'Manage access tokens', tokenCommands)));
-  root.addCommand(shoalOnly(group('volume', 'Show the volumes of the cluster', volumeCommands)));
+  root.addCommand(shoalOnly(group('volume', 'Manage the volumes of the cluster', volumeCommands)));
   for (const { group: name, summary, commands } of Object.values<FeatureCommands>(features)) {
     if (name !== undefined && summary !== undefined) root.addCommand(shoalOnly(group(name, summary, [])));
     const parent = name === undefined ? root : root.commands.find((one) => one.name() === name)!;

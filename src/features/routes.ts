@@ -2,3 +2,4 @@
 export { canaryRoutes } from './canaries/routes.js';
 export { migrationRoutes } from './migration/routes.js';
 export { stackRoutes } from './stacks/routes.js';
+export { volumeDataRoutes } from './volume-data/routes.js';

@@ -75,7 +75,7 @@ async function inspect(api: Api, context: RequestContext): Promise<void> {
 }
 
 /** By ID, else by name, else by the beginning of an ID. Throws `not-found`, or `invalid-argument` if that leaves several. */
-function resolveVolume(view: View, reference: string, node: Node | undefined): Volume {
+export function resolveVolume(view: View, reference: string, node: Node | undefined): Volume {
   const all = [...(node === undefined ? view.list('Volume') : view.volumesOfNode(node.ID))];
   const candidates = [
     all.filter(({ ID }) => ID === reference),
@@ -112,7 +112,7 @@ async function describe(api: Api, context: RequestContext, view: View, volumes: 
   };
 }
 
-async function usagesOf(
+export async function usagesOf(
   api: Api,
   { closed }: RequestContext,
   nodes: readonly Node[],

@@ -44,7 +44,8 @@ export async function updateNodes(
     };
     if (dryRunFormat !== undefined) return printPreview(context, await preview(), dryRunFormat);
     const isDrain = spec.Availability === 'drain' && node.Spec?.Availability !== 'drain';
-    if (isDrain) await printCostOfDrain(context, preview); // with all warnings
+    // With all warnings. After an error the update itself says what is wrong.
+    if (isDrain) printCostOfDrain(context, await preview().catch((): Preview => ({})));
     const answer = await context.client.post<{ Warnings?: string[] } | undefined>(path, {
       query: { version: node.Version?.Index },
       body: spec,
@@ -55,9 +56,7 @@ export async function updateNodes(
 }
 
 /** Says which tasks will not run while the node is drained, as other nodes lack their volumes, and which lose data. */
-async function printCostOfDrain(context: CommandContext, preview: () => Promise<Preview>): Promise<void> {
-  // After an error the update itself says what is wrong.
-  const { Tasks: tasks, Warnings: warnings } = await preview().catch((): Preview => ({}));
+export function printCostOfDrain(context: CommandContext, { Tasks: tasks, Warnings: warnings }: Preview): void {
   for (const warning of warnings ?? []) context.err.write(`${oneLine(warning)}\n`);
   for (const task of tasks ?? []) {
     // A daemon of 0.2.0 gives no reasons to choose by.

@@ -1,45 +1,22 @@
-import type { Node, Task } from '../../model/api-types.js';
+import type { Task } from '../../model/api-types.js';
 import { isFinal } from '../../model/task/task-states.js';
 import { encodeFilters } from '../base/client/filter.js';
-import type { CommandSpec } from '../base/command-line/command.js';
-import { booleanFlag, valueFlag } from '../base/command-line/flag.js';
 import type { CommandContext } from '../base/context.js';
 import { CliError } from '../base/errors.js';
 import { interruptible } from '../base/interrupt.js';
-import { createProgressLines, type ProgressLines, silentLines } from '../base/output/progress-lines.js';
-import { formatDuration, parseDuration } from '../base/output/units.js';
-import { getNode, updateNodes } from './common.js';
+import type { ProgressLines } from '../base/output/progress-lines.js';
+import { formatDuration } from '../base/output/units.js';
+import { getNode } from './common.js';
 
 const poll_ms = 500;
 
-const timeoutFlag = valueFlag('timeout', 'duration', 'Fail if tasks still run there after this time', (text) => {
-  const timeout_ms = parseDuration(text) / 1e6;
-  if (timeout_ms <= 0) throw new Error('the time must be more than 0');
-  return timeout_ms;
-});
-const detachFlag = booleanFlag('detach', 'Exit immediately instead of waiting for the tasks to leave', { short: 'd' });
-const quietFlag = booleanFlag('quiet', 'Suppress progress output', { short: 'q' });
-
-/** Drains nodes and waits until they run no task, so that the machines can be stopped. */
-export const nodeDrain: CommandSpec = {
-  usage: '[OPTIONS] NODE [NODE...]',
-  flags: [timeoutFlag, detachFlag, quietFlag],
-  async run(context, values, references) {
-    const drained = ({ Spec }: Node) => ({ ...Spec, Availability: 'drain' });
-    await updateNodes(context, references, drained, (reference) => reference);
-    if (values.get(detachFlag)) return;
-    const lines = values.get(quietFlag) ? silentLines : createProgressLines(context.out);
-    await waitForTasks(context, references, lines, values.get(timeoutFlag) ?? Number.POSITIVE_INFINITY);
-  },
-};
-
-async function waitForTasks(
+/** Waits until the nodes run no task. `start_ms`: when the drain began, on the monotonic clock. */
+export async function waitUntilDrained(
   context: CommandContext,
   references: readonly string[],
   lines: ProgressLines,
-  timeout_ms: number,
+  { start_ms, timeout_ms }: { start_ms: number; timeout_ms: number },
 ): Promise<void> {
-  const start_ms = context.clock.monotonic();
   const seenDrained = new Set<string>();
   await interruptible(context, async (signal) => {
     for (;;) {

@@ -32,7 +32,7 @@ export async function previewChange(
   });
   return {
     Tasks: tasks,
-    Nodes: nodesOf(tasks),
+    Nodes: previewNodesOf(tasks),
     Steps: simulation.steps,
     LumpedFrom: simulation.batchedFromStep,
     Unfinished: simulation.truncated,
@@ -58,7 +58,7 @@ export function previewsByService(before: View, simulation: ClusterSimulation, s
     const preview = {
       Changes: [],
       Tasks: tasks.map((task) => ({ ...task, Step: numbers.get(task.Step) ?? 0 })),
-      Nodes: nodesOf(tasks),
+      Nodes: previewNodesOf(tasks),
       Steps: steps.length,
       LumpedFrom: batchedFromStep && steps.findIndex((step) => step >= batchedFromStep) + 1,
       Unfinished: truncated,
@@ -172,7 +172,7 @@ function nameOf(node: Node | undefined): string {
   return node?.Spec?.Name || (node?.Description?.Hostname ?? '');
 }
 
-function nodesOf(tasks: readonly PreviewTask[]): PreviewNode[] {
+export function previewNodesOf(tasks: readonly PreviewTask[]): PreviewNode[] {
   const nodes = new Map<string, PreviewNode>();
   const count = (id: string | undefined, name: string | undefined, what: 'Kept' | 'Stopped' | 'Started') => {
     if (!id) return;

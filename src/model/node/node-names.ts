@@ -26,3 +26,8 @@ export function abbreviatedList(names: readonly string[], max = shown_max): stri
 export function abbreviatedNodeList(nodes: readonly Node[]): string {
   return abbreviatedList([...new Set(nodes.map(nodeDisplayName))].sort());
 }
+
+/** The ID itself for a node that was removed. */
+export function nodeNameByID(view: { get(kind: 'Node', id: string): Node | undefined }, ID: string): string {
+  return nodeDisplayName(view.get('Node', ID) ?? { ID, Description: null });
+}

@@ -200,7 +200,7 @@ export const otherOperations: Record<string, Operation> = {
   'stack rm and deploy': ({ replacing, deploy, run }) => replacing(() => run('stack rm shop').then(() => deploy())),
   'node drain': (cluster) =>
     whileAway(
-      ({ name }) => cluster.run(`node drain -d ${name}`),
+      ({ name }) => cluster.run(`node drain -d --keep-data ${name}`),
       ({ name }) => cluster.run(`node update --availability active ${name}`),
     )(cluster),
   'node pause during an update': (cluster) =>

@@ -11,6 +11,9 @@ export const keep_ms = 24 * 3_600_000;
 /** The copy of what the target had under the volumes' names. */
 export const formerCopyID = ({ CopyID }: VolumeChange): string => `${CopyID}-former`;
 
+/** The copy that a move leaves on the node that it comes from. */
+export const oldCopyID = ({ CopyID }: VolumeChange): string => `${CopyID}-old`;
+
 /** The one transaction after which the data is on the new node, and its tasks may start there. */
 export function completeChange(view: View, change: VolumeChange, now: number): OperationInit[] {
   const { FromNodeID, ToNodeID } = change;
@@ -38,9 +41,7 @@ export function completeChange(view: View, change: VolumeChange, now: number): O
     if (moved) operations.push(updateIfUnchanged('Volume', { ...moved, Owner, IsUnwritten: false, IsGivenUp: false }));
   }
   const Size = sent?.TotalBytes ?? 0;
-  operations.push(
-    ...leaveInPlace(view, change, now, { ID: `${change.CopyID}-old`, Purpose: 'moved', Size }, FromNodeID),
-  );
+  operations.push(...leaveInPlace(view, change, now, { ID: oldCopyID(change), Purpose: 'moved', Size }, FromNodeID));
   if (workOf(view, change, 'install')?.Status?.HadData) operations.push(keepFormer(change, now));
   return operations;
 }

@@ -1,0 +1,114 @@
+import { JSONBody, readJSON } from '../../../api/http/request-body.js';
+import { type Api, type RequestContext, requireManager } from '../../../api/http/request-context.js';
+import { sendJSON } from '../../../api/http/response.js';
+import { isDryRun, specChanges } from '../../../api/objects/dry-run.js';
+import { propose } from '../../../api/objects/propose.js';
+import { resolveReference } from '../../../api/objects/resolve-reference.js';
+import { previewChange, previewNodesOf } from '../../../manager/dry-run/preview.js';
+import { retryOnConflict, updateIfUnchanged } from '../../../manager/replicated-store/optimistic-updates.js';
+import { anonymousDataOfNode } from '../../../manager/volumes/anonymous-data.js';
+import { isUnderWay, volumeNamesOf } from '../../../manager/volumes/changes.js';
+import { toJSON } from '../../../model/encoding/message-json.js';
+import { ShoalError } from '../../../model/errors.js';
+import { nodeDisplayName, nodeNameByID } from '../../../model/node/node-names.js';
+import type { KeptVolumes, Node, OperationInit, PreviewTask, VolumeChange } from '../../../model/types.js';
+import type { View } from '../../../store/view.js';
+import { replicaName } from '../changes/group.js';
+import { planDrain } from '../changes/plan-move.js';
+import { describeMove } from './describe-move.js';
+import { operationsOfMove, rateOfRequest, requireMoves, withSizes } from './move-requests.js';
+
+interface DrainPlan {
+  /** All that take volumes away from the node. */
+  changes: VolumeChange[];
+  kept: KeptVolumes[];
+  operations: OperationInit[];
+}
+
+/** Drains a node and begins its moves in one transaction: a drain alone would stop the tasks with volumes at once. */
+export async function drainNode(api: Api, context: RequestContext): Promise<void> {
+  const manager = requireManager(api);
+  const body = new JSONBody((await readJSON(api, context)) ?? {});
+  const [keepsData, rate] = [body.boolean('KeepData'), rateOfRequest(body)];
+  const plan = async () => {
+    const view = await manager.read();
+    if (!keepsData) requireMoves(view);
+    const node = resolveReference(view, 'Node', context.params.id!);
+    const Spec = { ...node.Spec!, Availability: 'drain' };
+    const drain = updateIfUnchanged('Node', { ...node, Spec });
+    return { view, node, Spec, drain, ...(keepsData ? planKeeping(view, node) : planMoving(api, view, node, rate)) };
+  };
+  let planned = await plan();
+  const { view, node, Spec, drain, operations } = planned;
+  const Warnings = anonymousDataOfNode(view, node.ID);
+  // Without the moves: no node of the simulation would do their work.
+  const found = await previewChange(view, [drain, ...(keepsData ? operations : [])], api.clock.now(), api.random);
+  if (!isDryRun(context)) {
+    await retryOnConflict(async () => {
+      planned = await plan();
+      await propose(api, manager, [planned.drain, ...planned.operations]);
+    });
+  }
+  const Tasks = found.Tasks.map((task) => withMove(view, task, planned.changes));
+  const Preview = {
+    ...found,
+    Changes: specChanges('NodeSpec', node.Spec, Spec),
+    Tasks,
+    Nodes: previewNodesOf(Tasks),
+    Warnings: [...Warnings, ...found.Warnings],
+  };
+  const moves = planned.changes.map((change) => describeMove(view, change));
+  const Moves = isDryRun(context) ? await withSizes(api, context, view, moves) : moves;
+  sendJSON(context, 200, toJSON('NodeDrain', { Moves, Kept: planned.kept, Preview }));
+}
+
+const changesFrom = (view: View, { ID }: Node) =>
+  [...view.list('VolumeChange')].filter(({ FromNodeID }) => FromNodeID === ID);
+
+/** Throws rather than stop a task whose owner expects it to go along. */
+function planMoving(api: Api, view: View, node: Node, rate: number): DrainPlan {
+  const { moves, refused } = planDrain(view, node, rate, api.clock.now(), api.random);
+  const name = nodeDisplayName(node);
+  const obstacles = refused.filter(({ isByLabel }) => !isByLabel);
+  const running = changesFrom(view, node).filter(isUnderWay);
+  if (running.some(({ IsCancelled }) => IsCancelled))
+    throw new ShoalError('conflict', `a move from ${name} is still being cancelled: try again in a moment`);
+  if (obstacles.length > 0) {
+    const lines = obstacles.map(({ volumes, reason }) => `\n  ${volumes.join(', ')}: ${reason}`);
+    throw new ShoalError(
+      'failed-precondition',
+      `nothing was changed, as these volumes cannot leave ${name}:${lines.join('')}\nTo drain it nevertheless, and let the tasks with volumes wait for it: shoal node drain --keep-data ${name}`,
+    );
+  }
+  return {
+    changes: [...running, ...moves],
+    kept: refused.map(({ volumes, reason }) => ({ Volumes: volumes, Reason: reason })),
+    operations: moves.flatMap((change) => operationsOfMove(view, change)),
+  };
+}
+
+/** Cancels the moves whose tasks would run on, and lets those of failed ones stop. */
+function planKeeping(view: View, node: Node): DrainPlan {
+  const ended = changesFrom(view, node)
+    .filter(({ DefersDrain }) => DefersDrain)
+    .map((change) => ({ ...change, DefersDrain: false, IsCancelled: change.IsCancelled || isUnderWay(change) }));
+  return { changes: [], kept: [], operations: ended.map((change) => updateIfUnchanged('VolumeChange', change)) };
+}
+
+/** The row of a task that would wait for its node, if it goes along with its volumes instead. */
+function withMove(view: View, task: PreviewTask, changes: readonly VolumeChange[]): PreviewTask {
+  const change = changes.find(({ Uses }) => Uses.some((use) => task.Name === replicaName(use)));
+  if (change === undefined) return task;
+  const { FromNodeID, ToNodeID } = change;
+  return {
+    ...task,
+    Action: 'replace',
+    FromNodeID,
+    FromNode: nodeNameByID(view, FromNodeID),
+    ToNodeID,
+    ToNode: nodeNameByID(view, ToNodeID),
+    Order: 'stop-first',
+    Reason: `with ${volumeNamesOf(change).join(', ')}`,
+    Reasons: [],
+  };
+}

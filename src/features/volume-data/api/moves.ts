@@ -1,0 +1,97 @@
+import { JSONBody, readJSON } from '../../../api/http/request-body.js';
+import { type Api, type RequestContext, requireManager } from '../../../api/http/request-context.js';
+import { sendJSON } from '../../../api/http/response.js';
+import { isDryRun } from '../../../api/objects/dry-run.js';
+import { propose } from '../../../api/objects/propose.js';
+import { resolveReference } from '../../../api/objects/resolve-reference.js';
+import { resolveVolume } from '../../../api/volumes/volumes.js';
+import { retryOnConflict, updateIfUnchanged } from '../../../manager/replicated-store/optimistic-updates.js';
+import { isUnderWay, volumeNamesOf } from '../../../manager/volumes/changes.js';
+import { toJSON } from '../../../model/encoding/message-json.js';
+import { ShoalError } from '../../../model/errors.js';
+import { nodeNameByID } from '../../../model/node/node-names.js';
+import type { Node, Volume, VolumeChange } from '../../../model/types.js';
+import { nameOfVolume } from '../../../model/volume/storage.js';
+import type { View } from '../../../store/view.js';
+import { planMove } from '../changes/plan-move.js';
+import { describeMove } from './describe-move.js';
+import { operationsOfMove, rateOfRequest, requireMoves, withSizes } from './move-requests.js';
+import { planWithinStacks } from './move-rights.js';
+
+/** Answers 201 with a new move, and 200 with one that is under way already: so a request whose answer was lost can be sent again. */
+export async function startMove(api: Api, context: RequestContext): Promise<void> {
+  const manager = requireManager(api);
+  const body = new JSONBody((await readJSON(api, context)) ?? {});
+  const [target, rate] = [body.string('Node'), rateOfRequest(body)];
+  await retryOnConflict(async () => {
+    const view = await manager.read();
+    requireMoves(view);
+    const nodeOf = (reference: string | null) => (reference ? resolveReference(view, 'Node', reference) : undefined);
+    const [from, to] = [nodeOf(context.query.get('node')), nodeOf(target)];
+    const volume = volumeToMove(view, context.params.id!, from);
+    const running = moveUnderWay(view, volume, to);
+    const change =
+      running ??
+      planWithinStacks(context.caller, view, (all) => planMove(all, { volume, to, rate }, api.clock.now(), api.random));
+    const isNew = running === undefined && !isDryRun(context);
+    if (isNew) await propose(api, manager, operationsOfMove(view, change));
+    const move = describeMove(view, change);
+    const [shown] = isDryRun(context) ? await withSizes(api, context, view, [move]) : [move];
+    sendJSON(context, isNew ? 201 : 200, toJSON('VolumeMove', shown!));
+  });
+}
+
+/** Of several with the name, those do not count that are known to have no current data, such as the one that a move has created. */
+function volumeToMove(view: View, reference: string, from: Node | undefined): Volume {
+  const moves = [...view.list('VolumeChange')].filter(
+    (one) => isUnderWay(one) && volumeNamesOf(one).includes(reference),
+  );
+  const isCurrent = ({ NodeID, IsGivenUp, IsMissing }: Volume) =>
+    !IsGivenUp && !IsMissing && !moves.some(({ ToNodeID }) => ToNodeID === NodeID);
+  const current = from === undefined ? [...view.volumesNamed(reference)].filter(isCurrent) : [];
+  return current.length === 1 ? current[0]! : resolveVolume(view, reference, from);
+}
+
+/** Throws `conflict` if it goes to another node, or is being cancelled. */
+function moveUnderWay(view: View, volume: Volume, to: Node | undefined): VolumeChange | undefined {
+  const reference = nameOfVolume(volume);
+  const change = [...view.list('VolumeChange')].find(
+    (one) => isUnderWay(one) && one.FromNodeID === volume.NodeID && volumeNamesOf(one).includes(reference),
+  );
+  if (change === undefined) return undefined;
+  if (change.IsCancelled) throw new ShoalError('conflict', `the last move of ${reference} is still being cancelled`);
+  if (to === undefined || to.ID === change.ToNodeID) return change;
+  throw new ShoalError(
+    'conflict',
+    `${reference} is on its way to ${nodeNameByID(view, change.ToNodeID)}: wait for that, or end it by "shoal volume move --cancel ${reference}"`,
+  );
+}
+
+export async function listMoves(api: Api, context: RequestContext): Promise<void> {
+  const view = await requireManager(api).read();
+  const Moves = [...view.list('VolumeChange')].map((change) => describeMove(view, change));
+  sendJSON(context, 200, toJSON('VolumeMoveList', { Moves }));
+}
+
+export async function inspectMove(api: Api, context: RequestContext): Promise<void> {
+  const view = await requireManager(api).read();
+  sendJSON(context, 200, toJSON('VolumeMove', describeMove(view, changeByID(view, context.params.id!))));
+}
+
+/** Answers with the move, which may have ended before, and may still end as `done`. */
+export async function cancelMove(api: Api, context: RequestContext): Promise<void> {
+  const manager = requireManager(api);
+  await retryOnConflict(async () => {
+    const view = await manager.read();
+    const change = changeByID(view, context.params.id!);
+    const cancelled = isUnderWay(change) && !change.IsCancelled ? { ...change, IsCancelled: true } : undefined;
+    if (cancelled) await propose(api, manager, [updateIfUnchanged('VolumeChange', cancelled)]);
+    sendJSON(context, 200, toJSON('VolumeMove', describeMove(view, cancelled ?? change)));
+  });
+}
+
+function changeByID(view: View, id: string): VolumeChange {
+  const change = view.get('VolumeChange', id);
+  if (change === undefined) throw new ShoalError('not-found', `move ${id} not found`);
+  return change;
+}

@@ -1,0 +1,102 @@
+import { objectPath } from '../../../cli/base/client/client.js';
+import type { CommandSpec } from '../../../cli/base/command-line/command.js';
+import { booleanFlag, valueFlag } from '../../../cli/base/command-line/flag.js';
+import type { CommandContext } from '../../../cli/base/context.js';
+import { CliError, DaemonError, forEachReference } from '../../../cli/base/errors.js';
+import { interruptible } from '../../../cli/base/interrupt.js';
+import { dryRunFlag, dryRunQuery, printPreview } from '../../../cli/base/output/dry-run.js';
+import { createProgressLines, silentLines } from '../../../cli/base/output/progress-lines.js';
+import { oneLine } from '../../../cli/base/output/table.js';
+import { formatDuration, parseDuration } from '../../../cli/base/output/units.js';
+import { printWarnings } from '../../../cli/base/output/warnings.js';
+import { printCostOfDrain, updateNodes } from '../../../cli/node/common.js';
+import { waitUntilDrained } from '../../../cli/node/drain.js';
+import type { Node } from '../../../model/api-types.js';
+import type { ApiType } from '../../../model/encoding/api-type.js';
+import type { NodeDrain } from '../../../model/types.js';
+import { hasEnded } from '../move-words.js';
+import { cancelMoves, followMoves, planText, reportMoves, volumesOfMove } from './follow-moves.js';
+import { lacksMoves, type Move, rateFlag } from './move-client.js';
+
+const timeoutFlag = valueFlag('timeout', 'duration', 'Fail if tasks still run there after this time', (text) => {
+  const timeout_ms = parseDuration(text) / 1e6;
+  if (timeout_ms <= 0) throw new Error('the time must be more than 0');
+  return timeout_ms;
+});
+const detachFlag = booleanFlag('detach', 'Exit immediately instead of waiting for the tasks to leave', { short: 'd' });
+const quietFlag = booleanFlag('quiet', 'Suppress progress output', { short: 'q' });
+const keepDataFlag = booleanFlag('keep-data', 'Move no volumes: their tasks stop, and wait for the node');
+
+interface DrainOptions {
+  body: { KeepData: boolean | undefined; Rate: number | undefined };
+  dryRun: 'text' | 'json' | undefined;
+}
+
+/** Drains nodes and waits until they run no task, so that the machines can be stopped. */
+export const nodeDrain: CommandSpec = {
+  usage: '[OPTIONS] NODE [NODE...]',
+  flags: [timeoutFlag, detachFlag, quietFlag, keepDataFlag, rateFlag, dryRunFlag],
+  async run(context, values, references) {
+    const body = { KeepData: values.get(keepDataFlag), Rate: values.get(rateFlag) };
+    const options = { body, dryRun: values.get(dryRunFlag) };
+    const start = async () => {
+      const moves: Move[] = [];
+      await forEachReference(references, async (one) => void moves.push(...(await drain(context, one, options))));
+      return moves;
+    };
+    if (values.get(detachFlag) || options.dryRun !== undefined) return void (await start());
+    const lines = values.get(quietFlag) ? silentLines : createProgressLines(context.out);
+    const [start_ms, timeout_ms] = [context.clock.monotonic(), values.get(timeoutFlag) ?? Number.POSITIVE_INFINITY];
+    const stops = () => context.clock.monotonic() - start_ms >= timeout_ms;
+    const followed = await interruptible(context, async (signal) => ({
+      moves: await followMoves(context, await start(), lines, { signal, stops }),
+      isInterrupted: signal.aborted,
+    }));
+    const { isInterrupted } = followed;
+    const moves = isInterrupted ? await cancelMoves(context, followed.moves, lines) : followed.moves;
+    const advice =
+      'The drain stays in force for all other tasks. Run this command again to move the rest, or with --keep-data to stop it.';
+    reportMoves(moves, lines, { isInterrupted, advice });
+    const unfinished = moves.filter((move) => !hasEnded(move)).map(volumesOfMove);
+    if (unfinished.length > 0) {
+      const time = formatDuration(timeout_ms * 1e6);
+      throw new CliError(`after ${time} these volumes are still moving: ${unfinished.join(', ')}. The drain goes on.`);
+    }
+    if (isInterrupted) return lines.message('The nodes are being drained in the background.');
+    // Lines below the messages: those above cannot be redrawn any more.
+    const below = values.get(quietFlag) ? silentLines : createProgressLines(context.out);
+    await waitUntilDrained(context, references, below, { start_ms, timeout_ms });
+  },
+};
+
+/** Returns the moves from the node. Where the cluster moves no volumes yet, it is a plain drain. */
+async function drain(context: CommandContext, reference: string, { body, dryRun }: DrainOptions): Promise<Move[]> {
+  const query = dryRun === undefined ? {} : dryRunQuery;
+  let answer: ApiType<NodeDrain>;
+  try {
+    answer = await context.client.post(objectPath('shoal/nodes', reference, 'drain'), { query, body });
+  } catch (thrown) {
+    if (!lacksMoves(thrown) && !(thrown instanceof DaemonError && thrown.code === 'not-supported')) throw thrown;
+    const drained = ({ Spec }: Node) => ({ ...Spec, Availability: 'drain' });
+    await updateNodes(context, [reference], drained, () => reference, dryRun);
+    return [];
+  }
+  const { Moves = [], Kept = [], Preview = {} } = answer;
+  if (dryRun === 'json') {
+    context.out.write(`${JSON.stringify(answer, undefined, 4)}\n`);
+    return [];
+  }
+  for (const { Volumes = [], Reason = '' } of Kept)
+    context.err.write(`Not moved: ${Volumes.join(', ')}: ${oneLine(Reason)}\n`);
+  if (dryRun === undefined) {
+    printCostOfDrain(context, Preview);
+    context.out.write(`${reference}\n`);
+    return Moves;
+  }
+  printPreview(context, Preview, dryRun);
+  for (const move of Moves) {
+    printWarnings(context, move);
+    context.out.write(`${planText(move)}\n`);
+  }
+  return [];
+}

@@ -1,0 +1,24 @@
+import { entry, type FeatureCommands, shoalEntry } from '../../cli/base/command-line/command.js';
+
+export const volumeDataCommands: FeatureCommands = {
+  group: 'volume',
+  commands: [
+    entry('discard', 'Remove the old copy that a move has left of a volume', () =>
+      import('./cli/discard-command.js').then((m) => m.volumeDiscard),
+    ),
+    entry('move', 'Move a volume to another node, with the tasks that use it', () =>
+      import('./cli/move-command.js').then((m) => m.volumeMove),
+    ),
+  ],
+};
+
+export const drainCommands: FeatureCommands = {
+  group: 'node',
+  commands: [
+    shoalEntry(
+      'drain',
+      'Move all tasks and their volumes away from one or more nodes, and wait until they have left',
+      () => import('./cli/drain-command.js').then((m) => m.nodeDrain),
+    ),
+  ],
+};

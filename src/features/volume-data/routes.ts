@@ -1,0 +1,20 @@
+import type { Route } from '../../api/http/router.js';
+import { discardCopy, listCopies } from './api/copies.js';
+import { drainNode } from './api/drain-node.js';
+import { cancelMove, inspectMove, listMoves, startMove } from './api/moves.js';
+
+export const volumeDataRoutes: readonly Route[] = [
+  { method: 'POST', pattern: '/shoal/volumes/{id}/move', access: 'operators', handle: startMove, supportsDryRun: true },
+  { method: 'GET', pattern: '/shoal/volume-moves', access: 'viewers', handle: listMoves },
+  { method: 'GET', pattern: '/shoal/volume-moves/{id}', access: 'viewers', handle: inspectMove },
+  { method: 'POST', pattern: '/shoal/volume-moves/{id}/cancel', access: 'operators', handle: cancelMove },
+  { method: 'GET', pattern: '/shoal/volume-copies', access: 'viewers', handle: listCopies },
+  { method: 'DELETE', pattern: '/shoal/volume-copies/{id}', access: 'operators', handle: discardCopy },
+  {
+    method: 'POST',
+    pattern: '/shoal/nodes/{id}/drain',
+    access: 'operatorsOfAll',
+    handle: drainNode,
+    supportsDryRun: true,
+  },
+];
