@@ -15,106 +15,17 @@ import { messageOf, ShoalError } from '../model/errors.js';
 import { hostPart } from '../model/network/ip.js';
 import type { NetworkCheckResult } from '../model/network/network-check.js';
 import { resourceKind } from '../model/node/generic-resources.js';
-import { type Runtime, runtimeOf } from '../model/runtime.js';
-import type {
-  Assignments,
-  DispatcherClient,
-  GenericResource,
-  HelloInit,
-  NodeDescription,
-  TLSInfo,
-} from '../model/types.js';
-import type { DataPlane } from '../network/data-plane.js';
+import { runtimeOf } from '../model/runtime.js';
+import type { Assignments, HelloInit, NodeDescription } from '../model/types.js';
 import { DataPlaneSync } from '../network/data-plane-sync.js';
-import type { Encryption } from '../network/encryption/encryption.js';
-import type { KernelNetworks } from '../network/kernel/kernel-networks.js';
-import type { PeerWatch } from '../network/reachability/peer-watch.js';
-import type { NodeRole } from '../security/identity.js';
-import type { NodeSockets } from './container/docker-socket.js';
-import { DiskWatch, type NodeDisks } from './disk-watch.js';
-import type { Engine } from './engine/engine.js';
-import type { NodeImages } from './images/node-images.js';
-import type { HostNetwork } from './networks/host-network.js';
+import { DiskWatch } from './disk-watch.js';
 import { NodeNetworks } from './networks/node-networks.js';
 import type { UnmanagedContainers } from './networks/unmanaged-containers.js';
-import { ManagerSession, type SessionOptions } from './session/session.js';
+import { ManagerSession } from './session/session.js';
 import { type Agent, startAgent } from './tasks/agent.js';
-import type { Watchdog } from './tasks/node-feature.js';
 import { awaitProxiedTasks } from './tasks/proxied-tasks.js';
 import { NodeVolumes } from './volumes/node-volumes.js';
-import type { VolumeMachine } from './volumes/volume-machine.js';
-
-/** What managers tell the node about itself and the cluster. */
-export interface WorkerEvents {
-  onRole: (role: NodeRole) => void;
-  /** The trusted roots, and the public key of the root that must have issued the node's certificate, as of a Raft index. */
-  onTrust: (rootsPEM: string, issuerKey: string, validAtIndex: number) => void;
-  /** All managers, and the nodes whose manager certificates are accepted as of a Raft index. */
-  onManagers: (
-    managers: { NodeID: string; Addr: string }[],
-    trusted: { nodeIDs: string[]; validAtIndex: number },
-  ) => void;
-  onConnected: () => void;
-  /** A session has ended, or could not be opened. */
-  onDisconnected?: () => void;
-  onRejected: (reason: string) => void;
-}
-
-export interface NodeWorkerOptions extends Runtime, Pick<SessionOptions, 'raftSilence_ms'> {
-  /**
-   * `address`: where other nodes reach its tasks. `clusterAddress`: host:port of its cluster port. `dataPathAddress`: '' means `address`.
-   * The local ones are the machine's own behind these, which differ behind NAT.
-   */
-  node: {
-    id: string;
-    hostname: string;
-    address: string;
-    clusterAddress: string;
-    dataPathAddress: string;
-    localAddress?: string;
-    localDataPathAddress?: string;
-  };
-  /** Added to the engine's labels. */
-  labels: Readonly<Record<string, string>>;
-  /** Override the engine's resources of the same kind. */
-  genericResources: readonly GenericResource[];
-  /** host:port of previously known managers; at least one. */
-  managers: readonly { NodeID: string; Addr: string }[];
-  connect: (manager: string) => DispatcherClient;
-  engine: Engine;
-  /** Owned by the worker. Undefined: images come from registries only. */
-  images?: NodeImages | undefined;
-  /** Owned by the worker: closed when it stops. */
-  dataPlane: DataPlane;
-  /** Undefined: this process may not configure the kernel's networking, so overlay networks are unavailable. */
-  kernel: KernelNetworks | undefined;
-  /** Owned by the worker. Undefined: only managers take tasks out of rotation. */
-  peers?: PeerWatch;
-  /** IPsec for encrypted networks, or why the kernel does not support it. */
-  encryption: Pick<Encryption, 'epoch' | 'onEpoch'> | { unsupportedReason: string };
-  /** Reports the subnets that the host uses; owned by the worker. */
-  hostNetwork?: HostNetwork;
-  /** See NodeReachability. */
-  acceptsTunnelTraffic: boolean;
-  /** See NodeReachability. */
-  publishAddress?: string;
-  publicPorts?: string;
-  /** What containers get that mount Docker's socket. Undefined: what they name. */
-  sockets?: NodeSockets | undefined;
-  /** Undefined: they are not watched. */
-  disks?: NodeDisks | undefined;
-  /** Undefined: tasks that need a lease are rejected. */
-  watchdog?: Watchdog | undefined;
-  /** Owned by the worker. Undefined: it moves no volumes. */
-  volumeMachine?: VolumeMachine | undefined;
-  /** See AgentOptions. */
-  tmpfsDirectory: string | undefined;
-  /** TLS info of the node's current certificate and roots. */
-  tlsInfo: () => TLSInfo;
-  /** Calls back when `tlsInfo` changes. Returns the unsubscribe function. */
-  onTLSChange: (call: () => void) => () => void;
-  events: WorkerEvents;
-}
+import type { NodeWorkerOptions } from './worker-options.js';
 
 // Three heartbeats: as long as a silent node keeps its tasks.
 const engineErrorDelay_ms = 3_000;

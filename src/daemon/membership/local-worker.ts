@@ -26,8 +26,9 @@ import { NodeImages, type NodeImagesOptions } from '../../worker/images/node-ima
 import { EngineDns } from '../../worker/networks/engine-dns.js';
 import { HostNetwork, hostAddresses, hostNameservers } from '../../worker/networks/host-network.js';
 import { cleanUpEngine } from '../../worker/node-cleanup.js';
-import { NodeWorker, type NodeWorkerOptions, type WorkerEvents } from '../../worker/node-worker.js';
+import { NodeWorker } from '../../worker/node-worker.js';
 import { type NodeUsageOptions, nodeUsageHandlers } from '../../worker/usage/node-usage.js';
+import type { NodeWorkerOptions, WorkerEvents } from '../../worker/worker-options.js';
 import { dialAddress, type LocalAddresses } from '../addresses/local-addresses.js';
 import { splitHostPort } from '../addresses/node-addresses.js';
 import type { EncryptionSupport } from '../host/kernel-features.js';
