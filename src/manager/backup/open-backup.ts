@@ -7,6 +7,7 @@ import { Store } from '../../store/store.js';
 import { encodeTransaction } from '../../store/transaction-codec.js';
 import { demotions } from '../membership/demote-lost-managers.js';
 import { createFirstManager, type FirstManager } from '../runtime/bootstrap.js';
+import { forgetMoves } from '../volumes/forget-moves.js';
 import { type BackupHeader, readBackup } from './backup-file.js';
 
 /** The state in a backup. */
@@ -47,6 +48,7 @@ export function replaceManagers({ store }: BackedUpState, manager: FirstManager,
     { Action: 'update', ID: cluster.ID, Cluster: { ...cluster, NextRaftID: manager.raftID + 1 } },
     ...demotions(store.list('Node')),
     createFirstManager(manager),
+    ...forgetMoves(store),
   ];
   const index = indexAfterRestore(store.index, clock.now());
   const transaction = { Origin: 'restore', Time: timestamp(clock), Operations };

@@ -96,6 +96,26 @@ describe('a backup', () => {
     assert.ok(restore(first.store, 'm3').index > seen, 'from one of the restored cluster');
   });
 
+  it('is restored without its moves of volumes, so that no volume is set aside that has current data again', () => {
+    const moving = new LocalProposer();
+    moving.commit({
+      Operations: [
+        { Action: 'create', Cluster: { ID: 'c', FeatureLevel: newestLevel } },
+        { Action: 'create', VolumeChange: { ID: 'move', Phase: 'installing' } },
+        { Action: 'create', VolumeWork: { ID: 'move.install' } },
+        { Action: 'create', VolumeCopy: { ID: 'in place', Purpose: 'moved', IsInPlace: true } },
+        { Action: 'create', VolumeCopy: { ID: 'aside', Purpose: 'moved' } },
+        { Action: 'create', VolumeCopy: { ID: 'incoming', Purpose: 'incoming' } },
+      ],
+    });
+    const store = Store.copyOf(moving.store);
+    const manager = { nodeID: 'm1', raftID: 2, address: 'a:1', certificateExpiry: '' };
+    replaceManagers({ store, cluster: store.cluster()! } as BackedUpState, manager, new ManualClock());
+    assert.deepEqual([store.count('VolumeChange'), store.count('VolumeWork')], [0, 0]);
+    const copies = [...store.list('VolumeCopy')].map(({ ID, IsDiscarded }) => `${ID} ${IsDiscarded}`);
+    assert.deepEqual(copies, ['aside false', 'incoming true']);
+  });
+
   it('names the version that it needs, if that is a later one', async () => {
     const later = Buffer.from('{"shoalBackup":2,"neededVersion":"7.0.0"}\n');
     await assert.rejects(open(later), /needs shoal 7\.0\.0 or newer/);
