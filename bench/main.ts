@@ -15,6 +15,7 @@ const benches: Record<string, () => Promise<{ run(args: string[]): Promise<void>
   'lb-update': () => import('./load-balancing/endpoint-changes.js'),
   'many-services': () => import('./fleet/many-services.js'),
   memory: () => import('./memory.js'),
+  move: () => import('./move.js'),
   place: () => import('./placement.js'),
   rebalance: () => import('./rebalance.js'),
   raft: () => import('./raft/run.js'),

@@ -8,6 +8,9 @@ import { eventually } from '../lab.js';
 export const dataFolder = '/var/lib/postgresql';
 const password = 'numbered';
 
+export const serverURL = (address: string) =>
+  `postgresql://postgres:${password}@${address}?connect_timeout=3&sslmode=disable&gssencmode=disable`;
+
 /**
  * Starts PostgreSQL with a lock on its volume, which its processes inherit and the kernel frees when the last has ended. PostgreSQL's own
  * lock does not work between containers. Each container notes in the volume whether it got the lock at once.
@@ -83,8 +86,7 @@ export class NumberedRows {
   }
 
   #run(sql: string) {
-    const server = `postgresql://postgres:${password}@${this.address}?connect_timeout=3&sslmode=disable&gssencmode=disable`;
-    const psql = ['timeout', '10', join(this.programs, 'bin/psql'), '-XAtc', sql, server];
+    const psql = ['timeout', '10', join(this.programs, 'bin/psql'), '-XAtc', sql, serverURL(this.address)];
     const [program = '', ...args] = [...this.lab.clientPrefix(), ...psql];
     return tryRun(program, args);
   }
