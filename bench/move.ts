@@ -54,7 +54,7 @@ export async function run(args: string[]): Promise<void> {
       const restart = await gapOf('service update --force db');
       const home = (await shoal('service ps --filter desired-state=running --format {{.Node}} db')).trim();
       const pause = await gapOf(`volume move data ${lab.hosts.find(({ name }) => name !== home)!.name}`);
-      const move = (await api<VolumeChange[]>(manager.apiSocket, 'GET', '/shoal/volume-moves')).body.at(-1)!;
+      const move = (await api<VolumeChange[]>(manager, 'GET', '/shoal/volume-moves')).body.at(-1)!;
       const took_ms = Date.parse(move.PhaseAt) - Date.parse(move.CreatedAt);
       const sums = await pgbench.sums();
       if (new Set(sums).size !== 1) throw new Error(`the sums differ: ${sums}`);

@@ -49,7 +49,7 @@ describe('PostgreSQL under pgbench, whose volume moves', function () {
   after(() => Promise.all([rows?.stop(), pgbench?.stop()]));
 
   async function moves(seenBy = entrance()): Promise<VolumeChange[]> {
-    const { status, body } = await api<VolumeChange[]>(seenBy.apiSocket, 'GET', '/shoal/volume-moves');
+    const { status, body } = await api<VolumeChange[]>(seenBy, 'GET', '/shoal/volume-moves');
     return status === 200 ? body : [];
   }
 

@@ -36,7 +36,7 @@ describe('the packages', () => {
 
   it('have no install script beyond those that are known, and none of those is needed', () => {
     const scripts = packages.filter(({ hasInstallScript }) => hasInstallScript).map(({ name }) => name);
-    assert.deepEqual(scripts.sort(), ['cpu-features', 'esbuild', 'protobufjs', 'ssh2']);
+    assert.deepEqual(scripts.sort(), ['cpu-features', 'esbuild', 'koffi', 'protobufjs', 'ssh2']);
     for (const name of scripts) assert.match(decision, new RegExp(`^\\| .*\\b${name}\\b`, 'm'));
   });
 

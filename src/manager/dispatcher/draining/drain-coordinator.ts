@@ -119,7 +119,7 @@ export class DrainCoordinator {
     const { self, store, absentNodes } = this.options;
     for (const session of this.unsettled) if (session.isSettled) this.unsettled.delete(session);
     this.newestSession ??= newestSession(store);
-    const report = { ...progressOf(this.unsettled, index, absentNodes()), newestSession: this.newestSession };
+    const report = { ...drainProgressOf(this.unsettled, index, absentNodes()), newestSession: this.newestSession };
     this.gate.setProgress(self, report);
     return report;
   }
@@ -132,7 +132,7 @@ function newestSession(store: View): number {
 }
 
 /** The progress of these sessions up to `index` of the store, and of `others`. Without any nothing is left to wait for. */
-export function progressOf(
+export function drainProgressOf(
   sessions: Iterable<Session>,
   index: number,
   others: Iterable<DrainProgress> = [],
