@@ -17,6 +17,7 @@ const { metafile, outputFiles } = await build({
     'interim-dns': 'dist/src/network/dns/interim-program.js', // answers names while a daemon restarts
     'lease-watchdog': 'dist/src/features/leases/watchdog/watchdog-program.js', // kills tasks whose leases have run out
     'read-compose': 'dist/src/features/stacks/pasted/reader-program.js', // reads pasted text for a daemon
+    'volume-copier': 'dist/src/features/volume-data/copier/copier-program.js', // both ends of a move of volumes
   },
   outdir: folder,
   outExtension: { '.js': '.cjs' },
@@ -72,13 +73,19 @@ for (const { path, text } of outputFiles) {
   write(name, `${url}${code}//# sourceMappingURL=${name}.map\n`);
   write(`${name}.map`, map);
 }
-for (const name of ['shoal', 'http-client', 'interim-dns', 'lease-watchdog', 'read-compose'])
+for (const name of ['shoal', 'http-client', 'interim-dns', 'lease-watchdog', 'read-compose', 'volume-copier'])
   write(`${name}.js`, `import './${name}.cjs';\n`);
+
+// The copier's system calls. A new file, since a running copier has the old one mapped.
+const koffi = `node_modules/@koromix/koffi-linux-${process.arch}/linux_${process.arch}/koffi.node`;
+rmSync(join(folder, 'koffi.node'), { force: true });
+write('koffi.node', readFileSync(koffi));
 
 const licences = 'third-party-licences.txt';
 const dashboard = await buildDashboard(join(folder, 'ui'));
 written.add('ui');
-write(licences, thirdPartyLicences([metafile, dashboard].flatMap(({ inputs }) => Object.keys(inputs))));
+const bundled = [metafile, dashboard].flatMap(({ inputs }) => Object.keys(inputs));
+write(licences, thirdPartyLicences([...bundled, 'node_modules/koffi']));
 
 // Tells builds of one version apart (src/model/build.ts).
 const hash = createHash('sha256');

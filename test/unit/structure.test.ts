@@ -259,6 +259,7 @@ describe('the structure of the sources', () => {
       'lab/http-client',
       'features/stacks/pasted/reader-program',
       'features/leases/watchdog/watchdog-program',
+      'features/volume-data/copier/copier-program',
       'network/dns/interim-program',
     ].map((name) => `src/${name}.ts`);
     programs.push('src/dashboard/main.tsx');

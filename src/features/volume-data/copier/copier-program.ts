@@ -1,0 +1,42 @@
+// `volume-copier.js send SCRATCH ROOT...` and `volume-copier.js receive STATE ROOT...`: the two ends of a transfer (protocol.ts).
+// They end when their standard input does.
+import { messageOf } from '../../../model/errors.js';
+import { CopierRefusal, DaemonGone, DaemonLink } from './daemon-link.js';
+import type { CopierTrouble } from './protocol.js';
+import { CopyReceiver } from './receiver.js';
+import { CopySender } from './sender.js';
+import { errnoCodeOf } from './system-calls.js';
+
+const longestText = 1000;
+
+function troubleOf(error: unknown, { root, path }: ReturnType<CopySender['place']>): CopierTrouble {
+  if (error instanceof CopierRefusal) return error.trouble;
+  if (errnoCodeOf(error) === 'ENOSPC' || errnoCodeOf(error) === 'EDQUOT') return { is: 'full' };
+  const whole = Buffer.from(path.join('/'), 'latin1').toString();
+  const shown = whole.length > longestText ? `…${whole.slice(-longestText)}` : whole;
+  return { is: 'failed', text: messageOf(error).slice(0, longestText), root, path: shown };
+}
+
+async function main([mode, folder, ...roots]: string[]): Promise<void> {
+  if ((mode !== 'send' && mode !== 'receive') || folder === undefined || roots.length === 0) {
+    console.error('usage: volume-copier.js send SCRATCH ROOT... | receive STATE ROOT...');
+    process.exit(2);
+  }
+  const link = new DaemonLink();
+  const side = mode === 'send' ? new CopySender(link) : new CopyReceiver(link);
+  try {
+    await side.run(folder, roots);
+  } catch (error) {
+    if (error instanceof DaemonGone) throw error;
+    process.exitCode = 1;
+    link.onTick = () => {};
+    link.report(troubleOf(error, side.place()));
+  }
+  // If it ended first, the daemon might see a broken pipe before the last report.
+  for (const ignored = Buffer.alloc(64 * 1024); ; ) link.read(ignored, 0);
+}
+
+main(process.argv.slice(2)).catch((error) => {
+  if (!(error instanceof DaemonGone)) throw error;
+  process.exit();
+});

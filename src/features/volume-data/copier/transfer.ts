@@ -1,0 +1,199 @@
+import type { Duplex } from 'node:stream';
+import type { Clock } from '../../../model/async/clock.js';
+import { messageOf, ShoalError } from '../../../model/errors.js';
+import type { PassProgress, Transfer } from '../../../worker/volumes/volume-machine.js';
+import { type CopierCommand, CopierFrames, type CopierReport, type CopierTrouble } from './protocol.js';
+
+export interface CopierEnds {
+  /** Standard input and output of `volume-copier.js send`. */
+  sender: Duplex;
+  /** Those of `volume-copier.js receive`. */
+  receiver: Duplex;
+  /** Bytes a second; 0: no limit. */
+  rate: number;
+  clock: Clock;
+  /** Of the volumes, in the order of the programs' roots. */
+  names: readonly string[];
+  peerName: string;
+}
+
+type Side = 'sender' | 'receiver';
+
+const longestSilence_ms = 20_000;
+/** So much time that was not used may be made up for: timers are late. */
+const burst_ms = 50;
+
+/** Relays between the two programs. */
+export function startTransfer(ends: CopierEnds): Transfer {
+  return new Relay(ends);
+}
+
+class Relay implements Transfer {
+  private failure: ShoalError | undefined;
+  private call: { onReport(side: Side, report: CopierReport): void; reject(error: ShoalError): void } | undefined;
+  private readonly heardAt: Record<Side, number>;
+  /** Why the sender is not read at present. */
+  private readonly holds = new Set<'rate' | 'receiver'>();
+  private rate = 0;
+  /** When the rate allows what has been relayed so far. */
+  private paidAt = 0;
+  private cancelWatch = () => {};
+  private cancelRateHold = () => {};
+
+  constructor(private readonly ends: CopierEnds) {
+    const now = ends.clock.monotonic();
+    this.heardAt = { sender: now, receiver: now };
+    this.listen('sender', (piece) => this.relay(piece));
+    this.listen('receiver');
+    ends.receiver.on('drain', () => this.release('receiver'));
+    this.watch();
+  }
+
+  pass({ isLast, onProgress }: Parameters<Transfer['pass']>[0]): Promise<PassProgress> {
+    this.rate = isLast ? 0 : this.ends.rate;
+    let result: PassProgress | undefined;
+    let isApplied = false;
+    return this.command({ do: 'pass', isLast, rate: this.rate }, (side, report) => {
+      if (side === 'receiver') isApplied ||= report.is === 'applied';
+      else if (report.is === 'progress' || report.is === 'passed') {
+        const { is, ...progress } = report;
+        if (is === 'passed') result = progress;
+        onProgress?.(progress);
+      }
+      return isApplied ? result : undefined;
+    });
+  }
+
+  async commit(): Promise<void> {
+    this.rate = 0;
+    await this.command({ do: 'commit' }, (side, { is }) => (side === 'receiver' && is === 'committed') || undefined);
+  }
+
+  async close(): Promise<void> {
+    this.fail(this.error('the transfer was ended'));
+  }
+
+  /** Resolves with the first result that a report gives. */
+  private command<T>(command: CopierCommand, resultOf: (side: Side, report: CopierReport) => T | undefined) {
+    return new Promise<T>((resolve, reject) => {
+      if (this.failure) return reject(this.failure);
+      const onReport = (side: Side, report: CopierReport) => {
+        const result = resultOf(side, report);
+        if (result === undefined) return;
+        this.call = undefined;
+        resolve(result);
+      };
+      this.call = { onReport, reject };
+      this.ends.sender.write(`${JSON.stringify(command)}\n`);
+    });
+  }
+
+  private listen(side: Side, onStream?: (piece: Buffer) => void): void {
+    const stream = this.ends[side];
+    const frames = new CopierFrames((report) => this.hear(side, report), onStream);
+    stream.on('data', (chunk: Buffer) => {
+      this.heardAt[side] = this.ends.clock.monotonic();
+      try {
+        if (!this.failure) frames.push(chunk);
+      } catch (cause) {
+        this.fail(this.error(`${this.nameOf(side)} sent something that is not understood`, cause));
+      }
+    });
+    stream.on('error', (cause) => {
+      const lost = `the connection to ${this.nameOf(side)} was lost: ${messageOf(cause)}`;
+      this.fail(cause instanceof ShoalError ? cause : this.error(lost, cause));
+    });
+    const onEnd = () => this.fail(this.error(`${this.nameOf(side)} has ended`));
+    stream.on('end', onEnd).on('close', onEnd).resume();
+    if (stream.destroyed) onEnd();
+  }
+
+  private hear(side: Side, report: CopierReport): void {
+    if (report.is === 'failed' || report.is === 'full' || report.is === 'no-room' || report.is === 'no-inodes') {
+      const code = report.is === 'failed' ? 'unavailable' : 'failed-precondition';
+      this.fail(new ShoalError(code, `${this.heading()}: ${this.explain(side, report)}`));
+    } else this.call?.onReport(side, report);
+  }
+
+  private explain(side: Side, trouble: CopierTrouble): string {
+    const { names, peerName } = this.ends;
+    const remedy = 'Make room there, or choose another node';
+    switch (trouble.is) {
+      case 'no-room':
+        return (
+          `too little room on ${peerName}: ${mebibytes(trouble.needed_bytes)} more are needed, ` +
+          `${mebibytes(trouble.free_bytes)} are free, and ${mebibytes(trouble.reserve_bytes)} must stay free. ${remedy}`
+        );
+      case 'no-inodes':
+        return `too little room on ${peerName}: its disk can take ${trouble.free} more files, not ${trouble.needed}. ${remedy}`;
+      case 'full':
+        return side === 'receiver'
+          ? `too little room on ${peerName}: its disk is full. ${remedy}`
+          : 'the disk of the sending node is too full for the list of what was sent (0.4 % of the data). Make room there';
+      case 'failed': {
+        const volume = names[trouble.root ?? -1];
+        const place = volume === undefined ? '' : ` at ${JSON.stringify(`/${trouble.path ?? ''}`)} in ${volume}`;
+        return `${this.nameOf(side)} failed${place}: ${trouble.text}`;
+      }
+    }
+  }
+
+  private relay(piece: Buffer): void {
+    const { receiver, clock } = this.ends;
+    if (this.failure) return;
+    if (!receiver.write(piece)) this.hold('receiver');
+    if (this.rate === 0) return;
+    const now = clock.monotonic();
+    this.paidAt = Math.max(this.paidAt, now - burst_ms) + (piece.length / this.rate) * 1000;
+    if (this.paidAt <= now) return;
+    this.hold('rate');
+    this.cancelRateHold();
+    this.cancelRateHold = clock.after(this.paidAt - now, () => this.release('rate'));
+  }
+
+  private hold(why: 'rate' | 'receiver'): void {
+    this.holds.add(why);
+    this.ends.sender.pause();
+  }
+
+  private release(why: 'rate' | 'receiver'): void {
+    if (!this.holds.delete(why) || this.holds.size > 0) return;
+    this.heardAt.sender = this.ends.clock.monotonic();
+    this.ends.sender.resume();
+  }
+
+  private watch(): void {
+    if (this.failure) return;
+    const now = this.ends.clock.monotonic();
+    if (this.holds.size > 0) this.heardAt.sender = now; // it cannot be heard
+    const side = this.heardAt.sender < this.heardAt.receiver ? 'sender' : 'receiver';
+    const left_ms = this.heardAt[side] + longestSilence_ms - now;
+    if (left_ms > 0) this.cancelWatch = this.ends.clock.after(left_ms, () => this.watch());
+    else this.fail(this.error(`${this.nameOf(side)} has been silent for ${longestSilence_ms / 1000} s`));
+  }
+
+  private fail(error: ShoalError): void {
+    if (this.failure) return;
+    this.failure = error;
+    this.cancelWatch();
+    this.cancelRateHold();
+    this.ends.sender.destroy();
+    this.ends.receiver.destroy();
+    this.call?.reject(error);
+  }
+
+  private nameOf(side: Side): string {
+    return `the copier on ${side === 'sender' ? 'the sending node' : this.ends.peerName}`;
+  }
+
+  private heading(): string {
+    const { names, peerName } = this.ends;
+    return `cannot copy ${names.length === 1 ? 'volume' : 'volumes'} ${names.join(', ')} to ${peerName}`;
+  }
+
+  private error(why: string, cause?: unknown): ShoalError {
+    return new ShoalError('unavailable', `${this.heading()}: ${why}`, { cause });
+  }
+}
+
+const mebibytes = (bytes: number) => `${Math.ceil(bytes / 1024 ** 2)} MiB`;

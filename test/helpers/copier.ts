@@ -1,0 +1,50 @@
+import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { join } from 'node:path';
+import { Duplex } from 'node:stream';
+import { type CopierEnds, startTransfer } from '../../src/features/volume-data/copier/transfer.js';
+import { systemClock } from '../../src/model/async/clock.js';
+import { packageRoot } from '../../src/model/package-root.js';
+
+export interface RunningCopier {
+  child: ChildProcessWithoutNullStreams;
+  stream: Duplex;
+  /** Its exit code. */
+  ended: Promise<number | null>;
+}
+
+/** The real program, as a child process. */
+export function startCopier(mode: 'send' | 'receive', folder: string, roots: readonly string[]): RunningCopier {
+  const program = join(packageRoot(), 'dist/bundle/volume-copier.js');
+  const child = spawn(process.execPath, [program, mode, folder, ...roots]);
+  child.stderr.pipe(process.stderr, { end: false });
+  const stream = Duplex.from({ readable: child.stdout, writable: child.stdin });
+  return { child, stream, ended: once(child, 'exit').then(([code]) => code) };
+}
+
+export interface CopierFolders {
+  scratch: string;
+  state: string;
+  sources: readonly string[];
+  targets: readonly string[];
+}
+
+/** Both programs, and the daemon's part between them. */
+export function startCopiers(folders: CopierFolders, options: Partial<Pick<CopierEnds, 'rate' | 'clock'>> = {}) {
+  const sender = startCopier('send', folders.scratch, folders.sources);
+  const receiver = startCopier('receive', folders.state, folders.targets);
+  const transfer = startTransfer({
+    sender: sender.stream,
+    receiver: receiver.stream,
+    rate: 0,
+    clock: systemClock,
+    names: folders.sources.map((_, position) => `data${position}`),
+    peerName: 'node2',
+    ...options,
+  });
+  const close = async () => {
+    await transfer.close();
+    await Promise.all([sender.ended, receiver.ended]);
+  };
+  return { sender, receiver, transfer, close };
+}
