@@ -146,6 +146,7 @@ export async function runDaemon(given: Partial<DaemonOptions>): Promise<void> {
     startWorker: (place) =>
       startLocalWorker(place, {
         engine,
+        engineAccess: engine.access,
         usageFromEngine: (id) => engine.usage(id),
         images: {
           store: engine.images,

@@ -1,2 +1,3 @@
 // What features need of the machine: the daemon gives it to the worker, and simulations have their own.
 export { ProcessWatchdog } from './leases/watchdog/process-watchdog.js';
+export { NodeVolumeMachine } from './volume-data/machine/node-volume-machine.js';

@@ -1,4 +1,4 @@
-import { ProcessWatchdog } from '../../features/machine.js';
+import { NodeVolumeMachine, ProcessWatchdog } from '../../features/machine.js';
 import { serviceClient, serviceDefinition } from '../../model/encoding/rpc.js';
 import { buildLabels } from '../../model/feature-level.js';
 import { type Runtime, runtimeOf } from '../../model/runtime.js';
@@ -22,6 +22,7 @@ import type { Credentials } from '../../security/credentials.js';
 import type { ServiceHost } from '../../security/identity.js';
 import { publicPortRange } from '../../worker/container/ports.js';
 import type { Engine } from '../../worker/engine/engine.js';
+import type { EngineAccess } from '../../worker/engine/engine-requests.js';
 import { NodeImages, type NodeImagesOptions } from '../../worker/images/node-images.js';
 import { EngineDns } from '../../worker/networks/engine-dns.js';
 import { HostNetwork, hostAddresses, hostNameservers } from '../../worker/networks/host-network.js';
@@ -68,6 +69,8 @@ export interface WorkerDependencies
     Pick<NodeUsageOptions, 'usageFromEngine'>,
     Pick<NodeWorkerOptions, 'sockets' | 'disks'> {
   engine: Engine;
+  /** Undefined: the data of volumes cannot move. */
+  engineAccess?: EngineAccess | undefined;
   /** The engine's images, and a directory for those on their way. Undefined: images come from registries only. */
   images?: Pick<NodeImagesOptions, 'store' | 'directory' | 'retention_ms'> | undefined;
   hostname: string;
@@ -186,6 +189,16 @@ export function startLocalWorker(
   const traffic = new NodeTraffic([userSpace, ...(kernel ? [kernel.traffic] : [])], clock);
   clusterPort.addService(serviceDefinition('NodeUsage'), nodeUsageHandlers({ ...parts, traffic }));
   if (images !== undefined) clusterPort.addService(serviceDefinition('ImageSource'), images.handlers());
+  const volumeMachine =
+    parts.engineAccess &&
+    new NodeVolumeMachine({
+      nodeID,
+      engine: parts.engineAccess,
+      dialer: credentials,
+      identityOf: clusterPort.identityOf,
+      ...runtimeOf(parts, 'volumes'),
+    });
+  if (volumeMachine) clusterPort.addService(serviceDefinition('VolumeTransfer'), volumeMachine.handlers());
   const tmpfsDirectory = createTmpfsDirectory(state.nodeID, tmpfsLocations(process.env), log);
   return new NodeWorker({
     node: {
@@ -205,6 +218,7 @@ export function startLocalWorker(
     raftSilence_ms,
     engine,
     images,
+    ...(volumeMachine && { volumeMachine }),
     dataPlane: isInKernel ? new KernelDataPlane({ userSpace, kernel, ownRoutes }) : userSpace,
     kernel,
     peers,

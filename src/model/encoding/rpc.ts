@@ -63,6 +63,11 @@ export interface RPCServices {
     handlers: model.TunnelHandlers;
     definition: model.TunnelDefinition;
   };
+  VolumeTransfer: {
+    client: model.VolumeTransferClient;
+    handlers: model.VolumeTransferHandlers;
+    definition: model.VolumeTransferDefinition;
+  };
 }
 export type ServiceName = keyof RPCServices;
 

@@ -33,6 +33,7 @@ const allowedRoles: ReadonlyMap<string, readonly CallerRole[]> = new Map([
   ['/shoal.Raft/Stream', managers],
   ['/shoal.StateCopy/Read', managers],
   ['/shoal.Tunnel/Connect', managers],
+  ['/shoal.VolumeTransfer/Fill', nodes],
 ]);
 
 /** Whether only managers may call the method. Their certificate is not sufficient: they must not have been demoted since. */

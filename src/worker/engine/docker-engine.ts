@@ -25,7 +25,7 @@ import { parseContainer, parseContainerEvent, parseContainerSummary, parseEngine
 import { DockerVolumes } from './docker-volumes.js';
 import type { Engine, EngineInfo, EngineVolumes, EventStream } from './engine.js';
 import type { EndpointAddresses, EngineNetwork, NetworkConfig, NetworkSettings } from './engine-networks.js';
-import { EngineRequests, ignoreStatuses, labelFilter } from './engine-requests.js';
+import { type EngineAccess, EngineRequests, ignoreStatuses, labelFilter } from './engine-requests.js';
 import { jsonLines, pullErrorIn } from './json-lines.js';
 import { type HookResult, runCommand } from './run-command.js';
 
@@ -57,6 +57,7 @@ export class DockerEngine implements Engine {
   /** The images of this engine. */
   readonly images: ImageStore;
   readonly volumes: EngineVolumes;
+  readonly access: EngineAccess;
 
   /** `host`: `unix:///var/run/docker.sock` or a plain path, or a function that returns the path for each new connection. */
   constructor(
@@ -72,6 +73,7 @@ export class DockerEngine implements Engine {
     this.newcomer = new Docker(connectionOptions(currentPath(), new EngineHTTPAgent(currentPath, false)));
     this.images = new DockerImages(docker, this.requests);
     this.volumes = new DockerVolumes(docker, this.requests);
+    this.access = { modem: docker.modem, requests: this.requests };
   }
 
   /** The returned function records a container action that has succeeded. */

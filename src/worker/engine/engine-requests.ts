@@ -1,7 +1,14 @@
+import type Docker from 'dockerode';
 import type { Clock } from '../../model/async/clock.js';
 import { startDeadline } from '../../model/async/stall-tolerant-clock.js';
 import { type ErrorCode, messageOf, ShoalError } from '../../model/errors.js';
 import type { EventStream } from './engine.js';
+
+/** For a feature that makes calls of its own to the real engine. */
+export interface EngineAccess {
+  modem: Docker['modem'];
+  requests: EngineRequests;
+}
 
 /** Tracks the calls to one engine: each has a timeout, and all can be aborted at once. */
 export class EngineRequests {

@@ -1,0 +1,174 @@
+import type { Socket } from 'node:net';
+import type { Logger } from 'winston';
+import { LogFrameDecoder, stdoutStream } from '../../../model/encoding/log-frames.js';
+import { codeOf, messageOf, ShoalError } from '../../../model/errors.js';
+import { ignoreStatuses } from '../../../worker/engine/engine-requests.js';
+import { ByteChannel } from './byte-channel.js';
+import { CopierImage, type CopierProgram, copierCommand } from './copier-image.js';
+import type { EngineCalls } from './engine-calls.js';
+
+/** On the containers, with the id of their node. */
+export const copierLabel = 'shoal.copier';
+
+const frame_bytes_max = 16 * 1024 * 1024;
+const complaint_max = 1_000;
+
+export interface CopierContainer {
+  /** What it does, and to which copy. One that has the same name is removed first, so two never do the same at once. */
+  name: string;
+  program: CopierProgram;
+  args: readonly string[];
+  capabilities: readonly string[];
+  mounts: readonly object[];
+  /** It works on the engine's own folders, which neither a remapped root nor a container with a SELinux label may change. */
+  actsAsHost?: boolean;
+}
+
+export interface RunningCopier {
+  /** Its standard input and output. Destroying it removes the container. */
+  channel: ByteChannel;
+  /** Resolves once its program does not run any more. */
+  stop(): Promise<void>;
+}
+
+/** Runs Shoal's programs in containers that have nothing but their mounts. Each ends with its standard input, and the engine removes it then. */
+export class CopierContainers {
+  readonly image: CopierImage;
+  #sweep: Promise<void> | undefined;
+
+  constructor(
+    private readonly engine: EngineCalls,
+    private readonly nodeID: string,
+    private readonly log: Logger,
+  ) {
+    this.image = new CopierImage(engine, log);
+  }
+
+  async start(container: CopierContainer): Promise<RunningCopier> {
+    await this.removeLeftovers();
+    const id = await this.#create(container);
+    let running: RunningCopier | undefined;
+    try {
+      running = this.#follow(id, await this.engine.attach(id));
+      await this.engine.request('a start', 'POST', `/containers/${id}/start`);
+      return running;
+    } catch (error) {
+      running?.channel.destroy();
+      await this.#discard(id);
+      throw error;
+    }
+  }
+
+  /** Removes, once, the containers of an earlier daemon: it may have crashed before it started one. */
+  removeLeftovers(): Promise<void> {
+    this.#sweep ??= this.removeAll().catch((error) => {
+      this.#sweep = undefined;
+      throw error;
+    });
+    return this.#sweep;
+  }
+
+  /** Removes this node's containers, or those of them that mount one of `volumes`. */
+  async removeAll(volumes?: readonly string[]): Promise<void> {
+    const filters = JSON.stringify({ label: [`${copierLabel}=${this.nodeID}`], volume: volumes });
+    const query = { all: true, filters };
+    const found = await this.engine.request<{ Id: string }[]>('a list', 'GET', '/containers/json', { query });
+    await Promise.all(found.map(({ Id }) => this.#remove(Id)));
+  }
+
+  async #create({ name: suffix, program, args, capabilities, mounts, actsAsHost }: CopierContainer): Promise<string> {
+    const name = `shoal-copier-${suffix}`;
+    const body = {
+      Image: this.image.name,
+      Cmd: [...copierCommand(program), ...args],
+      Labels: { [copierLabel]: this.nodeID },
+      AttachStdin: true,
+      AttachStdout: true,
+      AttachStderr: true,
+      OpenStdin: true,
+      StdinOnce: true,
+      NetworkDisabled: true,
+      HostConfig: {
+        AutoRemove: true,
+        NetworkMode: 'none',
+        ReadonlyRootfs: true,
+        CapDrop: ['ALL'],
+        CapAdd: capabilities,
+        SecurityOpt: ['no-new-privileges', ...(actsAsHost ? ['label=disable'] : [])],
+        UsernsMode: actsAsHost ? 'host' : '',
+        LogConfig: { Type: 'none' },
+        Mounts: mounts,
+      },
+    };
+    const create = () =>
+      this.engine.request<{ Id: string }>('a create', 'POST', '/containers/create', { query: { name }, body });
+    const { Id } = await create().catch(async (error) => {
+      if (codeOf(error) === 'not-found') await this.image.provide();
+      else if (codeOf(error) !== 'name-conflict') throw error;
+      await this.#remove(name);
+      return create();
+    });
+    return Id;
+  }
+
+  #follow(id: string, socket: Socket): RunningCopier {
+    let hasExited = false;
+    let complaint = '';
+    const channel = new ByteChannel({
+      write: (data, done) => socket.write(data, () => done()),
+      end: () => socket.end(),
+      pause: () => socket.pause(),
+      resume: () => socket.resume(),
+      close: () => {
+        socket.destroy();
+        if (!hasExited) void this.#discard(id);
+      },
+    });
+    const malformed = () => new Error('the engine sent its output in an unknown format');
+    const decoder = new LogFrameDecoder(frame_bytes_max, malformed);
+    socket.on('data', (chunk: Buffer) => {
+      try {
+        for (const { stream, payload } of decoder.push(chunk)) {
+          if (stream === stdoutStream) channel.deliver(payload);
+          else complaint = (complaint + payload.toString()).slice(0, complaint_max);
+        }
+      } catch (error) {
+        socket.destroy(error as Error);
+      }
+    });
+    socket.on('end', () => {
+      hasExited = true;
+    });
+    socket.on('error', (error) => {
+      complaint ||= messageOf(error);
+    });
+    socket.on('close', () => {
+      const failure = new ShoalError('unavailable', `the copier's container has ended: ${complaint.trim()}`);
+      channel.conclude(complaint === '' ? undefined : failure);
+    });
+    const stop = async () => {
+      channel.destroy();
+      // Not its removal, which takes longer. 409: it does not run.
+      await this.engine.request('a kill', 'POST', `/containers/${id}/kill`).catch(ignoreStatuses(404, 409));
+    };
+    return { channel, stop };
+  }
+
+  /** Resolves once it is gone, also if the engine was removing it already. */
+  async #remove(id: string): Promise<void> {
+    const path = `/containers/${id}`;
+    await this.engine
+      .request('a removal', 'DELETE', path, { query: { force: true, v: true } })
+      .catch((error) => {
+        if (codeOf(error) !== 'name-conflict') throw error;
+        return this.engine.request('a removal', 'POST', `${path}/wait`, { query: { condition: 'removed' } });
+      })
+      .catch(ignoreStatuses(404));
+  }
+
+  #discard(id: string): Promise<void> {
+    return this.#remove(id).catch((error) => {
+      this.log.warn('could not remove a container of the copier', { container: id, reason: messageOf(error) });
+    });
+  }
+}

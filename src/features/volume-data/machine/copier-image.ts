@@ -1,0 +1,110 @@
+import { createReadStream } from 'node:fs';
+import { readFile, stat } from 'node:fs/promises';
+import { dirname, join } from 'node:path';
+import { pipeline } from 'node:stream/promises';
+import tar from 'tar-stream';
+import type { Logger } from 'winston';
+import { installedBuild } from '../../../model/build.js';
+import { messageOf, ShoalError } from '../../../model/errors.js';
+import { packageRoot } from '../../../model/package-root.js';
+import { librariesOf } from '../../../model/program-libraries.js';
+import { ignoreStatuses } from '../../../worker/engine/engine-requests.js';
+import type { EngineCalls } from './engine-calls.js';
+
+const repository = 'shoal-copier';
+const home = '/shoal';
+const programs = ['volume-copier', 'volume-swap'] as const;
+const importTimeout_ms = 300_000;
+
+export type CopierProgram = (typeof programs)[number];
+
+/** The command that starts a program in a container of the image. */
+export function copierCommand(program: CopierProgram): string[] {
+  return [`${home}/node`, '--', `${home}/dist/bundle/${program}.cjs`];
+}
+
+/** An image of this daemon's own Node.js and the programs that work on volumes, so that no registry is needed. */
+export class CopierImage {
+  readonly #tag = `${installedBuild().Build}-${process.versions.node}`;
+  readonly name = `${repository}:${this.#tag}`;
+  #providing: Promise<void> | undefined;
+
+  constructor(
+    private readonly engine: EngineCalls,
+    private readonly log: Logger,
+  ) {}
+
+  /** Imports it unless the engine has it. Anybody may remove it while no container uses it. */
+  provide(): Promise<void> {
+    this.#providing ??= this.#importIfMissing().finally(() => {
+      this.#providing = undefined;
+    });
+    return this.#providing;
+  }
+
+  async #importIfMissing(): Promise<void> {
+    if (await this.#exists()) return;
+    const libraries = await librariesOf(process.execPath);
+    const files = await imageFiles(libraries).catch(cannotPack);
+    const upload = tar.pack();
+    // The image has no cache of the loader, which finds libraries in unusual places.
+    const changes = `ENV LD_LIBRARY_PATH=${[...new Set(libraries.map((path) => dirname(path)))].join(':')}`;
+    const query = { fromSrc: '-', repo: repository, tag: this.#tag, changes };
+    const [answer] = await Promise.all([
+      this.engine.request('an import', 'POST', '/images/create', { query, upload, timeout_ms: importTimeout_ms }),
+      pack(files, upload).catch(cannotPack),
+    ]).finally(() => upload.destroy());
+    if (!(await this.#exists())) {
+      const text = Buffer.isBuffer(answer) ? answer.toString() : JSON.stringify(answer);
+      throw new ShoalError('unavailable', `the engine did not import the image ${this.name}: ${text.trim()}`);
+    }
+    await this.#removeOthers().catch((error) =>
+      this.log.warn('could not remove older images of the copier', { reason: messageOf(error) }),
+    );
+  }
+
+  async #exists(): Promise<boolean> {
+    const found = await this.engine.request('an image', 'GET', `/images/${this.name}/json`).catch(ignoreStatuses(404));
+    return found !== undefined;
+  }
+
+  async #removeOthers(): Promise<void> {
+    const query = { filters: JSON.stringify({ reference: [repository] }) };
+    const images = await this.engine.request<{ RepoTags: string[] | null }[]>('a list', 'GET', '/images/json', {
+      query,
+    });
+    for (const name of images.flatMap(({ RepoTags }) => RepoTags ?? [])) {
+      if (name === this.name || !name.startsWith(`${repository}:`)) continue;
+      await this.engine.request('a removal of an image', 'DELETE', `/images/${name}`).catch(ignoreStatuses(404, 409));
+    }
+  }
+}
+
+function cannotPack(cause: unknown): never {
+  throw new ShoalError('unavailable', `cannot make an image of Shoal's files: ${messageOf(cause)}`, { cause });
+}
+
+/** The files of this machine, by their paths in the image. */
+async function imageFiles(libraries: readonly string[]): Promise<Map<string, string>> {
+  const root = packageRoot();
+  const bundled = new Set(programs.map((program) => `${program}.cjs`));
+  for (const name of bundled) {
+    const code = await readFile(join(root, 'dist/bundle', name), 'utf8');
+    for (const [, chunk] of code.matchAll(/require\("\.\/([\w-]+\.cjs)"\)/g)) bundled.add(chunk!);
+  }
+  const own = ['package.json', ...[...bundled, 'koffi.node'].map((name) => `dist/bundle/${name}`)];
+  return new Map([
+    [`${home}/node`, process.execPath],
+    ...own.map((path) => [`${home}/${path}`, join(root, path)] as const),
+    ...libraries.map((path) => [path, path] as const),
+  ]);
+}
+
+async function pack(files: ReadonlyMap<string, string>, archive: tar.Pack): Promise<void> {
+  for (const [name, source] of files) {
+    const { size } = await stat(source);
+    const entry = archive.entry({ name: name.slice(1), size, mode: 0o755 });
+    await pipeline(createReadStream(source, { highWaterMark: 1024 * 1024 }), entry);
+  }
+  archive.finalize();
+}

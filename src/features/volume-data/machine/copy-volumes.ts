@@ -1,0 +1,107 @@
+import type Docker from 'dockerode';
+import { ShoalError } from '../../../model/errors.js';
+import type { VolumeDescription } from '../../../model/types.js';
+import { labelNames } from '../../../worker/container/labels.js';
+import { ignoreStatuses } from '../../../worker/engine/engine-requests.js';
+import type { VolumeUser } from '../../../worker/volumes/volume-machine.js';
+import { copierLabel } from './copier-containers.js';
+import type { EngineCalls } from './engine-calls.js';
+
+const copyLabel = 'shoal.copy';
+/** The engine deletes all files before it answers. */
+const removalTimeout_ms = 1_800_000;
+
+export type EngineVolume = Pick<Docker.VolumeInspectInfo, 'Name' | 'Driver' | 'Options' | 'Mountpoint'>;
+type NewVolume = Pick<VolumeDescription, 'Name' | 'Driver' | 'Options' | 'Labels'>;
+
+/** The engine's volume that has a copy's data of `volume`; without one, that which has its state. */
+export function copyVolumeName(copyID: string, volume?: string): string {
+  return volume === undefined ? `shoal-copy-${copyID}` : `shoal-copy-${copyID}-${volume}`;
+}
+
+/** All volumes of a copy, that of its state first. */
+export function copyVolumeNames(copyID: string, volumes: readonly string[]): string[] {
+  return [undefined, ...volumes].map((volume) => copyVolumeName(copyID, volume));
+}
+
+/** Throws unless the volume's data is in the engine's own folder. */
+export function requirePlainVolume({ Name, Driver, Options }: Omit<EngineVolume, 'Mountpoint'>): void {
+  if ((Driver || 'local') === 'local' && Object.keys(Options ?? {}).length === 0) return;
+  throw new ShoalError(
+    'failed-precondition',
+    `the volume ${Name} has a driver or options on this node; only local volumes without options can move`,
+  );
+}
+
+/** The engine's volumes, and those that make up copies. */
+export class CopyVolumes {
+  constructor(private readonly engine: EngineCalls) {}
+
+  find(name: string): Promise<EngineVolume | undefined> {
+    return this.engine.request<EngineVolume>('a volume', 'GET', pathOf(name)).catch(ignoreStatuses(404));
+  }
+
+  /** Those of them that exist. */
+  async findAll(names: readonly string[]): Promise<EngineVolume[]> {
+    return (await Promise.all(names.map((name) => this.find(name)))).filter((volume) => volume !== undefined);
+  }
+
+  /** One that exists stays as it is. */
+  create({ Name, Driver, Options, Labels }: NewVolume): Promise<EngineVolume> {
+    const body = { Name, Driver, DriverOpts: Options, Labels };
+    return this.engine.request('a creation of a volume', 'POST', '/volumes/create', { body });
+  }
+
+  /** Without the labels of the originals, by which a stack would take them for its own. */
+  createCopy(copyID: string, volumes: readonly string[]): Promise<EngineVolume[]> {
+    const kind = { Driver: 'local', Options: {}, Labels: { [copyLabel]: copyID } };
+    return Promise.all(copyVolumeNames(copyID, volumes).map((Name) => this.create({ Name, ...kind })));
+  }
+
+  /** The volumes that are left of a copy, that of its state first. */
+  async namesOfCopy(copyID: string): Promise<string[]> {
+    const query = { filters: JSON.stringify({ label: [`${copyLabel}=${copyID}`] }) };
+    type List = { Volumes: EngineVolume[] | null };
+    const { Volumes } = await this.engine.request<List>('a list of volumes', 'GET', '/volumes', { query });
+    const names = (Volumes ?? []).map(({ Name }) => Name);
+    return names.filter((name) => name.startsWith(copyVolumeName(copyID))).sort();
+  }
+
+  async remove(name: string): Promise<void> {
+    await this.engine
+      .request('a removal of a volume', 'DELETE', pathOf(name), { timeout_ms: removalTimeout_ms })
+      .catch(ignoreStatuses(404));
+  }
+
+  /** Leaves those that a container mounts. */
+  async removeUnused(names: readonly string[]): Promise<void> {
+    await Promise.all(names.map((name) => this.remove(name).catch(ignoreStatuses(409))));
+  }
+
+  async users(volumes: readonly string[]): Promise<(VolumeUser & { id: string })[]> {
+    if (volumes.length === 0) return [];
+    const query = { all: true, filters: JSON.stringify({ volume: volumes }) };
+    const found = await this.engine.request<Docker.ContainerInfo[]>('a list', 'GET', '/containers/json', { query });
+    return found
+      .filter(({ Labels }) => Labels?.[copierLabel] === undefined)
+      .map(({ Id, Names, Labels, State }) => ({
+        id: Id,
+        name: Names?.[0]?.slice(1) ?? Id,
+        isTask: Labels?.[labelNames.taskID] !== undefined,
+        isRunning: ['running', 'paused', 'restarting'].includes(State),
+      }));
+  }
+
+  async removeStoppedTasks(volumes: readonly string[]): Promise<void> {
+    for (const { id, isTask, isRunning } of await this.users(volumes)) {
+      if (!isTask || isRunning) continue;
+      await this.engine
+        .request('a removal', 'DELETE', `/containers/${id}`, { query: { v: true } })
+        .catch(ignoreStatuses(404, 409));
+    }
+  }
+}
+
+function pathOf(name: string): string {
+  return `/volumes/${encodeURIComponent(name)}`;
+}

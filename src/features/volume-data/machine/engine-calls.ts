@@ -1,0 +1,49 @@
+import type { Socket } from 'node:net';
+import type { Readable } from 'node:stream';
+import type { EngineAccess } from '../../../worker/engine/engine-requests.js';
+
+export interface EngineCall {
+  query?: Record<string, string | boolean>;
+  body?: object;
+  /** A tar archive. */
+  upload?: Readable;
+  timeout_ms?: number;
+}
+
+const timeout_ms_default = 120_000;
+const statusCodes = { 200: true, 201: true, 204: true };
+
+/** Requests to the engine that `Engine` has no use for. They throw as its calls do. */
+export class EngineCalls {
+  constructor(private readonly access: EngineAccess) {}
+
+  /** `what`: for the message of a timeout. */
+  request<Answer>(what: string, method: string, path: string, call: EngineCall = {}): Promise<Answer> {
+    const { body, upload } = call;
+    const content = upload
+      ? { file: upload }
+      : { file: Buffer.from(body ? JSON.stringify(body) : ''), headers: { 'Content-Type': 'application/json' } };
+    return this.#dial(what, path, call, { method, ...(method === 'POST' && content) });
+  }
+
+  /** Resolves with the container's standard input, from which its multiplexed output is read. */
+  attach(containerID: string): Promise<Socket> {
+    const query = { stream: true, stdin: true, stdout: true, stderr: true };
+    // Without a length the request would be sent in chunks, whose end the container would read.
+    const request = { method: 'POST', hijack: true, file: Buffer.alloc(0) };
+    return this.#dial('an attach', `/containers/${containerID}/attach`, { query }, request);
+  }
+
+  #dial<Answer>(what: string, path: string, { query, timeout_ms }: EngineCall, request: object): Promise<Answer> {
+    const { modem, requests } = this.access;
+    const target = query ? { path: `${path}?`, options: { _query: query, _body: {} } } : { path };
+    return requests.run(what, timeout_ms ?? timeout_ms_default, (abortSignal) => {
+      return new Promise<Answer>((resolve, reject) => {
+        modem.dial({ ...request, ...target, statusCodes, abortSignal }, (error: unknown, answer: unknown) => {
+          if (error) reject(error);
+          else resolve(answer as Answer);
+        });
+      });
+    });
+  }
+}

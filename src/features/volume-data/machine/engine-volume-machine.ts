@@ -1,0 +1,191 @@
+import { SerialQueue } from '../../../model/async/serial-queue.js';
+import { ShoalError } from '../../../model/errors.js';
+import type { Runtime } from '../../../model/runtime.js';
+import type { VolumeDescription } from '../../../model/types.js';
+import type { Dialer, IdentityOf } from '../../../security/identity.js';
+import type { EngineAccess } from '../../../worker/engine/engine-requests.js';
+import type {
+  Transfer,
+  TransferPermit,
+  TransferRequest,
+  VolumeMachine,
+  VolumeUser,
+} from '../../../worker/volumes/volume-machine.js';
+import { startTransfer } from '../copier/transfer.js';
+import { CopierContainers, type RunningCopier } from './copier-containers.js';
+import { CopyVolumes, copyVolumeNames, requirePlainVolume } from './copy-volumes.js';
+import { EngineCalls } from './engine-calls.js';
+import { IncomingTransfers } from './incoming-transfers.js';
+import { callReceiver, type FillCall } from './transfer-call.js';
+import { VolumeSwaps } from './volume-swaps.js';
+
+export interface VolumeMachineOptions extends Pick<Runtime, 'clock' | 'log'> {
+  nodeID: string;
+  engine: EngineAccess;
+  dialer: Dialer;
+  identityOf: IdentityOf;
+}
+
+/** To read the files of all owners. Not DAC_READ_SEARCH, which opens files outside a container by their handles. */
+const senderCapabilities = ['DAC_OVERRIDE', 'FOWNER'];
+/** To make files of all kinds, owners and modes, and to give programs their capabilities. */
+const receiverCapabilities = [...senderCapabilities, 'CHOWN', 'FSETID', 'MKNOD', 'SETFCAP'];
+
+/** Works on the volumes of a Docker Engine through containers: the daemon may neither see their files nor make all kinds of them. */
+export class EngineVolumeMachine implements VolumeMachine {
+  readonly #volumes: CopyVolumes;
+  readonly #containers: CopierContainers;
+  readonly #swaps: VolumeSwaps;
+  readonly #incoming: IncomingTransfers;
+  readonly #closing = new AbortController();
+  /** By the id of a copy that has work, or a copier that may still write to it. */
+  readonly #copies = new Map<string, { queue: SerialQueue; calls: number; receiver?: RunningCopier | undefined }>();
+
+  constructor(private readonly options: VolumeMachineOptions) {
+    const engine = new EngineCalls(options.engine);
+    this.#volumes = new CopyVolumes(engine);
+    this.#containers = new CopierContainers(engine, options.nodeID, options.log);
+    this.#swaps = new VolumeSwaps(this.#volumes, this.#containers, options.clock);
+    this.#incoming = new IncomingTransfers({
+      ...options,
+      startReceiver: (permit, signal) => this.#startReceiver(permit, signal),
+    });
+  }
+
+  create(volumes: readonly VolumeDescription[]): Promise<void> {
+    return this.#swaps.create(volumes);
+  }
+
+  async users(volumes: readonly string[]): Promise<VolumeUser[]> {
+    return (await this.#volumes.users(volumes)).map(({ name, isTask, isRunning }) => ({ name, isTask, isRunning }));
+  }
+
+  async send(request: TransferRequest, cancelled: AbortSignal): Promise<Transfer> {
+    const { dialer, clock } = this.options;
+    const { volumes: names, rate, peer } = request;
+    await this.#requireVolumes(names); // before the peer empties its copy
+    const signals = [cancelled, this.#closing.signal];
+    const { channel: receiver, ready } = callReceiver(request, dialer, clock);
+    const starting = this.#startSender(request);
+    const end = (error?: Error) => {
+      for (const signal of signals) signal.removeEventListener('abort', onAbort);
+      receiver.destroy(error);
+      starting.then(
+        ({ channel }) => channel.destroy(error),
+        () => {}, // it is thrown below
+      );
+    };
+    const onAbort = () => end(new ShoalError('unavailable', 'the transfer was cancelled'));
+    for (const signal of signals) signal.addEventListener('abort', onAbort);
+    if (signals.some(({ aborted }) => aborted)) onAbort();
+    try {
+      const [{ channel: sender }] = await Promise.all([starting, ready]);
+      if (receiver.errored) throw receiver.errored;
+      const transfer = startTransfer({ sender, receiver, rate, clock, names, peerName: peer.name });
+      return {
+        pass: (options) => transfer.pass(options),
+        commit: () => transfer.commit(),
+        close: () => transfer.close().then(() => end()),
+      };
+    } catch (error) {
+      end();
+      throw error;
+    }
+  }
+
+  accept(permits: readonly TransferPermit[]): void {
+    this.#incoming.accept(this.#closing.signal.aborted ? [] : permits);
+  }
+
+  /** Serves a call of another node's `send`. */
+  async receive(call: FillCall): Promise<void> {
+    await this.#incoming.serve(call);
+    call.end();
+  }
+
+  install(copyID: string, volumes: readonly VolumeDescription[], formerCopyID: string): Promise<{ hadData: boolean }> {
+    this.#incoming.end(copyID, 'the copy is being installed');
+    return this.#alone(copyID, () => this.#swaps.install(copyID, volumes, formerCopyID));
+  }
+
+  setAside(copyID: string, volumes: readonly string[]): Promise<{ hadData: boolean }> {
+    return this.#alone(copyID, () => this.#swaps.setAside(copyID, volumes));
+  }
+
+  remove(copyID: string): Promise<void> {
+    this.#incoming.end(copyID, 'the copy is being removed');
+    return this.#alone(copyID, async () => {
+      const names = await this.#volumes.namesOfCopy(copyID);
+      if (names.length > 0) await this.#containers.removeAll(names);
+      // The state goes first, so that what an interruption leaves does not pass for a complete copy.
+      for (const name of names) await this.#volumes.remove(name);
+    });
+  }
+
+  async close(): Promise<void> {
+    this.#closing.abort();
+    this.#incoming.accept([]);
+  }
+
+  async #requireVolumes(names: readonly string[]): Promise<void> {
+    for (const name of names) {
+      const volume = await this.#volumes.find(name);
+      if (volume === undefined) throw new ShoalError('not-found', `the volume ${name} does not exist on this node`);
+      requirePlainVolume(volume);
+    }
+  }
+
+  async #startSender({ copyID, volumes }: TransferRequest): Promise<RunningCopier> {
+    await this.#containers.image.provide();
+    await this.#requireVolumes(volumes); // that took a while, and the engine creates what a container lacks
+    const roots = volumes.map((name, at) => ({ ...volumeMount(name, `/data/${at}`), ReadOnly: true }));
+    return this.#containers.start({
+      name: `send-${copyID}`,
+      program: 'volume-copier',
+      args: ['send', '/scratch', ...roots.map(({ Target }) => Target)],
+      capabilities: senderCapabilities,
+      mounts: [{ Type: 'volume', Target: '/scratch' }, ...roots], // a volume without a name goes with its container
+    });
+  }
+
+  #startReceiver({ copyID, volumes }: TransferPermit, signal: AbortSignal): Promise<RunningCopier> {
+    return this.#alone(copyID, async () => {
+      signal.throwIfAborted();
+      await this.#volumes.createCopy(copyID, volumes);
+      const mounts = copyVolumeNames(copyID, volumes).map((name, at) =>
+        volumeMount(name, at === 0 ? '/state' : `/data/${at - 1}`),
+      );
+      const receiver = await this.#containers.start({
+        name: `receive-${copyID}`,
+        program: 'volume-copier',
+        args: ['receive', ...mounts.map(({ Target }) => Target)],
+        capabilities: receiverCapabilities,
+        mounts,
+      });
+      this.#copies.get(copyID)!.receiver = receiver;
+      return receiver;
+    });
+  }
+
+  /** Runs `work` when nothing else works on the copy, not even a copier of an earlier daemon. */
+  #alone<Result>(copyID: string, work: () => Promise<Result>): Promise<Result> {
+    const copy = this.#copies.get(copyID) ?? { queue: new SerialQueue(), calls: 0 };
+    this.#copies.set(copyID, copy);
+    copy.calls += 1;
+    return copy.queue
+      .run(async () => {
+        await this.#containers.removeLeftovers();
+        await copy.receiver?.stop();
+        copy.receiver = undefined;
+        return work();
+      })
+      .finally(() => {
+        copy.calls -= 1;
+        if (copy.calls === 0 && copy.receiver === undefined) this.#copies.delete(copyID);
+      });
+  }
+}
+
+function volumeMount(Source: string, Target: string) {
+  return { Type: 'volume', Source, Target, VolumeOptions: { NoCopy: true } };
+}

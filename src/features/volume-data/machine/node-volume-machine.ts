@@ -1,0 +1,71 @@
+import { messageOf, ShoalError } from '../../../model/errors.js';
+import type { VolumeDescription, VolumeTransferHandlers } from '../../../model/types.js';
+import { grpcStatusOf } from '../../../security/grpc-calls.js';
+import type { TransferPermit, TransferRequest, VolumeMachine } from '../../../worker/volumes/volume-machine.js';
+import type { EngineVolumeMachine, VolumeMachineOptions } from './engine-volume-machine.js';
+
+/** The VolumeMachine of a daemon. Most nodes never move a volume, so it loads the code for that with the first need. */
+export class NodeVolumeMachine implements VolumeMachine {
+  #machine: EngineVolumeMachine | undefined;
+  #permits: readonly TransferPermit[] = [];
+  #isClosed = false;
+
+  constructor(private readonly options: VolumeMachineOptions) {}
+
+  handlers(): VolumeTransferHandlers {
+    return {
+      Fill: (call) => {
+        this.#load()
+          .then((machine) => machine.receive(call))
+          .catch((error) => call.emit('error', grpcStatusOf(error)));
+      },
+    };
+  }
+
+  async create(volumes: readonly VolumeDescription[]) {
+    return (await this.#load()).create(volumes);
+  }
+
+  async users(volumes: readonly string[]) {
+    return (await this.#load()).users(volumes);
+  }
+
+  async send(request: TransferRequest, signal: AbortSignal) {
+    return (await this.#load()).send(request, signal);
+  }
+
+  accept(permits: readonly TransferPermit[]): void {
+    this.#permits = permits;
+    this.#machine?.accept(permits);
+  }
+
+  async install(copyID: string, volumes: readonly VolumeDescription[], formerCopyID: string) {
+    return (await this.#load()).install(copyID, volumes, formerCopyID);
+  }
+
+  async setAside(copyID: string, volumes: readonly string[]) {
+    return (await this.#load()).setAside(copyID, volumes);
+  }
+
+  async remove(copyID: string) {
+    return (await this.#load()).remove(copyID);
+  }
+
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    await this.#machine?.close();
+  }
+
+  async #load(): Promise<EngineVolumeMachine> {
+    const { EngineVolumeMachine } = await import('./engine-volume-machine.js').catch((cause: unknown) => {
+      const advice = 'if Shoal was upgraded on this node, restart its daemon';
+      throw new ShoalError('unavailable', `cannot load the code that moves volumes (${messageOf(cause)}); ${advice}`);
+    });
+    if (this.#isClosed) throw new ShoalError('unavailable', 'the daemon of this node is stopping');
+    if (this.#machine === undefined) {
+      this.#machine = new EngineVolumeMachine(this.options);
+      this.#machine.accept(this.#permits);
+    }
+    return this.#machine;
+  }
+}

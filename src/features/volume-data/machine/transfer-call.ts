@@ -1,0 +1,88 @@
+// Both ends of the call that carries a transfer.
+import type { Http2Stream } from 'node:http2';
+import type * as grpc from '@grpc/grpc-js';
+import type { Clock } from '../../../model/async/clock.js';
+import { startDeadline } from '../../../model/async/stall-tolerant-clock.js';
+import { serviceClient } from '../../../model/encoding/rpc.js';
+import { ShoalError } from '../../../model/errors.js';
+import type { VolumeChunk, VolumeChunkInit } from '../../../model/types.js';
+import { errorFromGRPC } from '../../../security/grpc-calls.js';
+import type { Dialer } from '../../../security/identity.js';
+import type { TransferRequest } from '../../../worker/volumes/volume-machine.js';
+import { ByteChannel } from './byte-channel.js';
+
+export type FillCall = grpc.ServerDuplexStream<VolumeChunk, VolumeChunkInit>;
+
+/** The peer may have to import the copier's image first. */
+const readyTimeout_ms = 180_000;
+/** What may be on its way at a time: enough for 1 Gbit/s at a distance of 60 ms. */
+const window_bytes = 8 * 1024 * 1024;
+
+/** The bytes to and from the peer's copier. `ready` rejects if it does not come to run. */
+export function callReceiver(
+  { workID, copyID, volumes, peer }: TransferRequest,
+  dialer: Dialer,
+  clock: Clock,
+): { channel: ByteChannel; ready: Promise<void> } {
+  const client = serviceClient('VolumeTransfer', peer.address, dialer.credentials({ nodeID: peer.nodeID }), {
+    'grpc.keepalive_time_ms': 10_000,
+    'grpc.keepalive_timeout_ms': 20_000,
+  });
+  const call = client.Fill();
+  const channel = new ByteChannel({
+    write: (Data, done) => call.write({ Data }, () => done()),
+    end: () => call.end(),
+    pause: () => call.pause(),
+    resume: () => call.resume(),
+    close: () => {
+      call.cancel();
+      client.close();
+    },
+  });
+  let failure: ShoalError | undefined;
+  call.on('error', (error: grpc.ServiceError) => {
+    const { code, message } = errorFromGRPC(error, peer.address);
+    failure = new ShoalError(code, `${peer.name}: ${message}`, { cause: error });
+  });
+  call.on('data', ({ Data }: VolumeChunk) => channel.deliver(Data));
+  call.on('end', () => channel.conclude(failure));
+  call.write({ Fill: { WorkID: workID, CopyID: copyID, Volumes: [...volumes] } });
+
+  const silence = `${peer.name} did not start its copier within ${readyTimeout_ms / 1000} s`;
+  const cancel = startDeadline(clock, readyTimeout_ms, () => channel.destroy(new ShoalError('unavailable', silence)));
+  const ready = new Promise<void>((resolve, reject) => {
+    const fail = () => reject(channel.errored ?? failure ?? new ShoalError('unavailable', 'the transfer was ended'));
+    call.once('data', () => resolve()).once('end', fail);
+    channel.once('close', fail);
+  });
+  return { channel, ready: ready.finally(cancel) };
+}
+
+/** The bytes to and from the sender's node, after the first request. */
+export function channelOfCall(call: FillCall): ByteChannel {
+  const channel = new ByteChannel({
+    write: (Data, done) => call.write({ Data }, () => done()),
+    end: () => {}, // the call ends with its status
+    pause: () => call.pause(),
+    resume: () => call.resume(),
+    close: () => {},
+  });
+  call.on('data', ({ Data }: VolumeChunk) => channel.deliver(Data));
+  call.on('end', () => channel.conclude());
+  return channel;
+}
+
+/**
+ * Lets the caller have more on its way than the 64 KiB of HTTP/2, which would allow 2 MB/s at a distance of 30 ms. The servers of grpc-js have no
+ * option for that, so this goes to the connection below the call and its interceptors. Returns whether it was found.
+ */
+export function widenWindow(call: FillCall): boolean {
+  type Layer = { nextCall?: Layer; stream?: Http2Stream };
+  let layer = (call as unknown as { call?: Layer }).call;
+  while (layer?.nextCall !== undefined) layer = layer.nextCall;
+  const session = layer?.stream?.session;
+  if (session === undefined || session.destroyed) return false;
+  session.settings({ initialWindowSize: window_bytes });
+  session.setLocalWindowSize(window_bytes);
+  return true;
+}
