@@ -4,7 +4,7 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { compressions, makeDeb } from './deb.js';
-import { architectures, fetchRuntime } from './runtime.js';
+import { architectures, fetchKoffi, fetchRuntime } from './runtime.js';
 import { layOut, makeTarball } from './tree.js';
 
 const formats = { tar: makeTarball, deb: makeDeb };
@@ -79,8 +79,9 @@ function main() {
     for (const name of names) {
       const architecture = { name, ...architectures[name] };
       const runtime = fetchRuntime(architecture, join(work, `runtime-${name}`));
+      const koffi = fetchKoffi(architecture, join(work, `koffi-${name}`));
       const prefix = join(work, name, 'usr');
-      layOut(prefix, { architecture, runtime, version, time_s });
+      layOut(prefix, { architecture, runtime, koffi, version, time_s });
       // The tarball first: the Debian package adds files to the same tree.
       for (const format of chosen) {
         console.log(formats[format](join(work, name), output, { architecture, compression, version, time_s }));

@@ -18,11 +18,12 @@ import { dirname, join } from 'node:path';
  * Puts all files of the program below `prefix`, which is /usr or /usr/local where it is installed. lib/shoal is the program's own folder
  * (src/model/package-root.ts), with the runtime in it.
  */
-export function layOut(prefix, { architecture, runtime, version, time_s }) {
+export function layOut(prefix, { architecture, runtime, koffi, version, time_s }) {
   const home = join(prefix, 'lib/shoal');
   for (const file of readdirSync('dist/bundle')) {
     if (/\.(?:c?js|txt)$/.test(file)) addFile(join('dist/bundle', file), join(home, 'dist/bundle', file));
   }
+  addFile(koffi, join(home, 'dist/bundle/koffi.node'));
   for (const file of readdirSync('dist/bundle/ui'))
     addFile(join('dist/bundle/ui', file), join(home, 'dist/bundle/ui', file));
   for (const file of readdirSync('proto')) addFile(join('proto', file), join(home, 'proto', file));

@@ -1,5 +1,6 @@
-import { createReadStream } from 'node:fs';
+import { createReadStream, existsSync } from 'node:fs';
 import { readFile, stat } from 'node:fs/promises';
+import { createRequire } from 'node:module';
 import { dirname, join } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import tar from 'tar-stream';
@@ -92,12 +93,21 @@ async function imageFiles(libraries: readonly string[]): Promise<Map<string, str
     const code = await readFile(join(root, 'dist/bundle', name), 'utf8');
     for (const [, chunk] of code.matchAll(/require\("\.\/([\w-]+\.cjs)"\)/g)) bundled.add(chunk!);
   }
-  const own = ['package.json', ...[...bundled, 'koffi.node'].map((name) => `dist/bundle/${name}`)];
+  const own = ['package.json', ...[...bundled].map((name) => `dist/bundle/${name}`)];
   return new Map([
     [`${home}/node`, process.execPath],
+    [`${home}/dist/bundle/koffi.node`, koffiBinary(root)],
     ...own.map((path) => [`${home}/${path}`, join(root, path)] as const),
     ...libraries.map((path) => [path, path] as const),
   ]);
+}
+
+/** An installation by npm, which is for all processors, has it in a package of its own. */
+function koffiBinary(root: string): string {
+  const bundled = join(root, 'dist/bundle/koffi.node');
+  if (existsSync(bundled)) return bundled;
+  const main = createRequire(join(root, 'package.json')).resolve(`@koromix/koffi-linux-${process.arch}`);
+  return join(dirname(main), `linux_${process.arch}`, 'koffi.node');
 }
 
 async function pack(files: ReadonlyMap<string, string>, archive: tar.Pack): Promise<void> {
