@@ -60,7 +60,8 @@ async function startNode(host: Host, number: number, authority: Authority) {
     run,
     shell: (name: string, script: string) =>
       run('run', '--rm', '--network=none', `--volume=${name}:/data`, '--entrypoint=sh', image, '-ec', script),
-    volumes: async (part: string) => (await run('volume', 'ls', '-q', '-f', `name=${part}`)).split('\n').filter(Boolean),
+    volumes: async (part: string) =>
+      (await run('volume', 'ls', '-q', '-f', `name=${part}`)).split('\n').filter(Boolean),
     stop: async () => {
       await machine.close();
       await listener.close();
@@ -108,7 +109,10 @@ describe('the volumes of real engines', function () {
     await assert.rejects(one.machine.create([volume('db')]), /the volume db has data on this node already/);
     const both = [volume('db'), volume('wal')];
     const copy = await fill(one, two, ['db', 'wal']);
-    assert.equal(await two.run('volume', 'inspect', '-f', '{{.Labels}}', `shoal-copy-${copy}-db`), `map[shoal.copy:${copy}]`);
+    assert.equal(
+      await two.run('volume', 'inspect', '-f', '{{.Labels}}', `shoal-copy-${copy}-db`),
+      `map[shoal.copy:${copy}]`,
+    );
 
     const former = id();
     assert.deepEqual(await two.machine.install(copy, both, former), { hadData: false });
@@ -118,7 +122,15 @@ describe('the volumes of real engines', function () {
     assert.equal(await two.shell('db', `${summary}; echo new > /data/more`), original);
 
     const [back, replaced] = [await fill(two, one, ['db', 'wal']), id()];
-    await one.run('create', '--name=successor', '--network=none', '--volume=db:/data', '--entrypoint=ls', image, '/data');
+    await one.run(
+      'create',
+      '--name=successor',
+      '--network=none',
+      '--volume=db:/data',
+      '--entrypoint=ls',
+      image,
+      '/data',
+    );
     assert.deepEqual(await one.machine.install(back, both, replaced), { hadData: true });
     assert.deepEqual(await one.machine.install(back, both, replaced), { hadData: true });
     assert.equal(await one.run('start', '--attach', 'successor'), 'more\ntable');

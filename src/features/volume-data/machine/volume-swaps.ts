@@ -58,7 +58,11 @@ export class VolumeSwaps {
     const swap: Swap = { kind: 'install', state: copyVolumeName(copyID), moves, aside, obstacle };
     const involved = [...copy, ...existing, ...former, ...created];
     const answer = await this.#run(`swap-${copyID}`, involved, { swap, look: [...aside.volumes, ...names] });
-    if ('refusal' in answer) await this.#removeEmpty(answer.empty, absent.map(({ Name }) => Name));
+    if ('refusal' in answer)
+      await this.#removeEmpty(
+        answer.empty,
+        absent.map(({ Name }) => Name),
+      );
     if (aside.volumes.every((name) => answer.empty.includes(name)))
       await this.volumes.removeUnused([aside.state, ...aside.volumes]);
     return { hadData: accepted(answer).hadData };
