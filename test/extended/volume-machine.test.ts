@@ -99,7 +99,7 @@ describe('the volumes of real engines', function () {
     return request.copyID;
   }
 
-  const summary = 'cd /data; stat -c "%n %u:%g %a %s" table; stat -c "%u:%g %a" .; cksum table';
+  const summary = 'cd /data; stat -c "%n %u:%g %a %s" table; stat -c "%u:%g %a" .; md5sum table';
 
   it('go to another engine and back, and calls that are repeated change nothing', async () => {
     await one.run('import', '/dev/null', 'shoal-copier:older');

@@ -260,6 +260,7 @@ describe('the structure of the sources', () => {
       'features/stacks/pasted/reader-program',
       'features/leases/watchdog/watchdog-program',
       'features/volume-data/copier/copier-program',
+      'features/volume-data/machine/swap-program',
       'network/dns/interim-program',
     ].map((name) => `src/${name}.ts`);
     programs.push('src/dashboard/main.tsx');
