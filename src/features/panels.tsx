@@ -2,3 +2,4 @@
 export { autoscalingPanels } from './autoscaling/panel.js';
 export { schedulePanels } from './schedules/panel.js';
 export { stackPanels } from './stacks/panel.js';
+export { volumeDataPanels } from './volume-data/panel.js';

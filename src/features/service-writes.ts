@@ -3,3 +3,4 @@ export { autoscalingRules } from './autoscaling/service-writes.js';
 export { leaseRules } from './leases/service-writes.js';
 export { takeoverRules } from './migration/takeover-rules.js';
 export { scheduleRules } from './schedules/service-writes.js';
+export { volumeDataRules } from './volume-data/service-writes.js';

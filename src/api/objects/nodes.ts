@@ -1,5 +1,6 @@
 import { anonymousDataOfNode } from '../../manager/volumes/anonymous-data.js';
 import { dataOnlyOn } from '../../manager/volumes/rejoined-nodes.js';
+import { stayingDataOfNode } from '../../manager/volumes/staying-data.js';
 import { complete } from '../../model/encoding/codec.js';
 import { fromJSON, toJSON } from '../../model/encoding/message-json.js';
 import { labelWarnings } from '../../model/labels/label-warnings.js';
@@ -93,7 +94,8 @@ async function update(api: Api, context: RequestContext): Promise<void> {
   const operation: OperationInit = { Action: 'update', ID: node.ID, ExpectedVersion: version, Node: after };
   const warnings = labelWarnings('node', spec.Labels);
   if (isDryRun(context)) {
-    if (spec.Availability === 'drain') warnings.push(...anonymousDataOfNode(view, node.ID));
+    if (spec.Availability === 'drain')
+      warnings.push(...anonymousDataOfNode(view, node.ID), ...stayingDataOfNode(view, node));
     return sendDryRun(api, context, manager, [operation], specChanges('NodeSpec', node.Spec, spec), warnings);
   }
   await propose(api, manager, [operation]);

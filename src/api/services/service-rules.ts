@@ -1,4 +1,4 @@
-import type { Service, ServiceSpec } from '../../model/types.js';
+import type { Service, ServiceSpec, Task } from '../../model/types.js';
 import type { View } from '../../store/view.js';
 
 /** A user's update or rollback of a service. */
@@ -24,4 +24,6 @@ export interface ServiceRules {
   allowsOtherMode?(before: ServiceSpec | null, after: ServiceSpec): boolean;
   /** The service as clients get it. */
   shown?(service: Service, view: View, now: number): Service;
+  /** One of its tasks as clients get it. Asked for each task of a list. */
+  shownTask?(task: Task, view: View): Task;
 }

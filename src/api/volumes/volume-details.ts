@@ -11,8 +11,9 @@ import type { Caller } from '../access/caller.js';
 import { wholeView } from '../access/visible-view.js';
 import type { EngineUsage } from './engine-usage.js';
 import { type MountedNames, mountedNamesOf } from './mounted-names.js';
+import { moveDetailsOf } from './volume-copies.js';
 
-export const volumeStates = ['in-use', 'unused', 'unknown', 'missing', 'given-up'] as const;
+export const volumeStates = ['in-use', 'unused', 'unknown', 'missing', 'given-up', 'incoming', 'old-copy'] as const;
 
 /** Describes the volumes of a node to a caller. Users that the caller does not see count for the state, and are not named. */
 export class VolumesOfNode {
@@ -79,6 +80,7 @@ export class VolumesOfNode {
       Tasks: tasks.flatMap((task) => (this.view.get('Task', task.ID) ? containerName(task) : [])).sort(),
       Containers: this.caller.stack === '' ? containers : [],
       DiffersFor: visible(differing.map(({ spec }) => spec.Name)),
+      ...moveDetailsOf(this.view, volume),
     });
   }
 

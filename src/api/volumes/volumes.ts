@@ -13,6 +13,7 @@ import { sendJSON } from '../http/response.js';
 import type { Route } from '../http/router.js';
 import { resolveReference } from '../objects/resolve-reference.js';
 import { type EngineUsage, readEngineUsage } from './engine-usage.js';
+import { listedVolumesOf } from './volume-copies.js';
 import { ClusterMounts, VolumesOfNode, volumeStates } from './volume-details.js';
 
 // The volumes of all nodes. `/volumes` is the engine's own, and has those of this node.
@@ -42,7 +43,7 @@ async function list(api: Api, context: RequestContext): Promise<void> {
   const nodes = filters.has('node')
     ? new Set(filters.get('node').map((reference) => resolveReference(view, 'Node', reference)))
     : new Set(view.list('Node'));
-  const found = [...nodes].flatMap(({ ID }) => [...view.volumesOfNode(ID)]).filter((one) => matches(filters, one));
+  const found = [...nodes].flatMap(({ ID }) => listedVolumesOf(view, ID)).filter((one) => matches(filters, one));
   const { Volumes, Warnings } = await describe(api, context, view, found);
   const silent = [...nodes].filter((node) => !node.SuccessorID && !reportsVolumes(view, node));
   if (silent.length > 0)
@@ -76,7 +77,8 @@ async function inspect(api: Api, context: RequestContext): Promise<void> {
 
 /** By ID, else by name, else by the beginning of an ID. Throws `not-found`, or `invalid-argument` if that leaves several. */
 export function resolveVolume(view: View, reference: string, node: Node | undefined): Volume {
-  const all = [...(node === undefined ? view.list('Volume') : view.volumesOfNode(node.ID))];
+  const nodeIDs = node ? [node.ID] : [...new Set([...wholeView(view).list('Volume')].map(({ NodeID }) => NodeID))];
+  const all = nodeIDs.flatMap((id) => listedVolumesOf(view, id));
   const candidates = [
     all.filter(({ ID }) => ID === reference),
     all.filter((volume) => nameOfVolume(volume) === reference),

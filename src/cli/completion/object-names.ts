@@ -20,7 +20,8 @@ const readers: Readonly<Record<NamedObject, (client: Client) => Promise<(string 
   stack: async (client) =>
     (await client.get<Service[]>('/services', limits)).map(({ Spec }) => Spec?.Labels?.[stackLabel]),
   token: specNames('/shoal/tokens'),
-  volume: async (client) => (await client.get<VolumeList>('/shoal/volumes', limits)).Volumes.map(({ Name }) => Name),
+  volume: async (client) =>
+    (await client.get<VolumeList>('/shoal/volumes', limits)).Volumes.map(({ Name, CopyOf }) => CopyOf || Name),
 };
 
 /** `shoal __names KIND`, for completion scripts: prints names, a line each. Prints nothing if the daemon does not answer soon. */

@@ -1,6 +1,7 @@
 import type { ApiType } from '../../model/encoding/api-type.js';
 import { abbreviatedList } from '../../model/node/node-names.js';
 import type { VolumeDetails, VolumeList } from '../../model/types.js';
+import { shortTime } from '../../model/wording.js';
 import { objectPath } from '../base/client/client.js';
 import { encodeFilters, filterFlag } from '../base/client/filter.js';
 import type { CommandSpec } from '../base/command-line/command.js';
@@ -29,6 +30,8 @@ const states: Readonly<Record<string, string>> = {
   unknown: 'Unknown',
   missing: 'Missing',
   'given-up': 'Given up',
+  incoming: 'Incoming',
+  'old-copy': 'Old copy',
 };
 
 const usersOf = ({ Services = [], Containers = [] }: Volume) => [
@@ -36,7 +39,10 @@ const usersOf = ({ Services = [], Containers = [] }: Volume) => [
   ...Containers.map((name) => `${name} (container)`),
 ];
 
-function describeState({ State = '', DiffersFor = [] }: Volume): string {
+function describeState({ State = '', DiffersFor = [], Move, Copy }: Volume): string {
+  if (Move) return `Moving to ${Move.ToNode}`;
+  if (Copy?.IsDiscarded) return 'Being removed';
+  if (Copy?.ExpiresAt) return `${states[State]}, until ${shortTime(Copy.ExpiresAt)}`;
   return `${states[State] ?? State}${DiffersFor.length > 0 ? ', options differ' : ''}`;
 }
 
@@ -49,7 +55,8 @@ const listing: ListFormat<Volume> = {
       name: 'Name',
       header: 'NAME',
       value: ({ Name = '' }) => Name,
-      cell: ({ Name = '', Anonymous }) => (Anonymous ? `${Name.slice(0, 12)} (${Anonymous.Target})` : Name),
+      cell: ({ Name = '', Anonymous, CopyOf }) =>
+        CopyOf ? `${CopyOf} (copy)` : Anonymous ? `${Name.slice(0, 12)} (${Anonymous.Target})` : Name,
     },
     { name: 'Node', header: 'NODE', value: ({ Node = '' }) => Node },
     { name: 'Driver', header: 'DRIVER', value: ({ Driver = '' }) => Driver },
@@ -79,7 +86,8 @@ async function listVolumes(context: CommandContext, filters: readonly Filter[], 
       throw new CliError(`${context.client.host} does not list the volumes of a cluster: that needs Shoal 0.3.0`);
     });
   for (const warning of Warnings) context.err.write(`Warning: ${oneLine(warning)}\n`);
-  return Volumes.sort((a, b) => compareNames(a.Name ?? '', b.Name ?? '') || compareNames(a.Node ?? '', b.Node ?? ''));
+  const nameOf = ({ CopyOf, Name = '' }: Volume) => CopyOf || Name;
+  return Volumes.sort((a, b) => compareNames(nameOf(a), nameOf(b)) || compareNames(a.Node ?? '', b.Node ?? ''));
 }
 
 export const volumeLs: CommandSpec = {

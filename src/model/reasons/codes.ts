@@ -106,6 +106,8 @@ export interface ReasonFacts {
   'node-removed': never;
   /** Its node is down, and no other task takes its place. It goes on if it still runs when the node is back. */
   'node-awaited': never;
+  /** It goes to these nodes with its volumes. The message of its status has the progress. */
+  'task-moves': 'move' | 'volumes';
 
   // Updates and canaries
 

@@ -1,4 +1,5 @@
 import type { Node, PortConfig, Service, Task } from '../../../model/api-types.js';
+import { hasReason } from '../../../model/reasons/reasons.js';
 import { formatHostIPs } from '../../../model/service/port-syntax.js';
 import { capital } from '../../../model/text.js';
 import { booleanFlag, type FlagValues } from '../../base/command-line/flag.js';
@@ -44,8 +45,10 @@ export const taskListing: ListFormat<Row> = {
     {
       name: 'CurrentState',
       header: 'CURRENT STATE',
-      value: ({ task, now_ms }) =>
-        `${capital(task.Status?.State ?? '')} ${ago(task.Status?.Timestamp, now_ms).toLowerCase()}`.trimEnd(),
+      value({ task: { Status }, now_ms }) {
+        const state = `${capital(Status?.State ?? '')} ${ago(Status?.Timestamp, now_ms).toLowerCase()}`.trimEnd();
+        return hasReason(Status, 'task-moves') ? `${state}, ${Status?.Message}` : state;
+      },
     },
     {
       name: 'Error',

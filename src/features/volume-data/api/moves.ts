@@ -11,6 +11,7 @@ import { toJSON } from '../../../model/encoding/message-json.js';
 import { ShoalError } from '../../../model/errors.js';
 import { nodeNameByID } from '../../../model/node/node-names.js';
 import type { Node, Volume, VolumeChange } from '../../../model/types.js';
+import { copyLabel } from '../../../model/volume/copies.js';
 import { nameOfVolume } from '../../../model/volume/storage.js';
 import type { View } from '../../../store/view.js';
 import { planMove } from '../changes/plan-move.js';
@@ -29,6 +30,8 @@ export async function startMove(api: Api, context: RequestContext): Promise<void
     const nodeOf = (reference: string | null) => (reference ? resolveReference(view, 'Node', reference) : undefined);
     const [from, to] = [nodeOf(context.query.get('node')), nodeOf(target)];
     const volume = volumeToMove(view, context.params.id!, from);
+    if (volume.Description?.Labels[copyLabel] !== undefined)
+      throw new ShoalError('failed-precondition', `${nameOfVolume(volume)} is part of a copy, which does not move`);
     const running = moveUnderWay(view, volume, to);
     const change =
       running ??

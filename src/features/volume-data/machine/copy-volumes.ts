@@ -1,23 +1,18 @@
 import type Docker from 'dockerode';
 import { ShoalError } from '../../../model/errors.js';
 import type { VolumeDescription } from '../../../model/types.js';
+import { copyLabel, copyVolumeName } from '../../../model/volume/copies.js';
 import { labelNames } from '../../../worker/container/labels.js';
 import { ignoreStatuses } from '../../../worker/engine/engine-requests.js';
 import type { VolumeUser } from '../../../worker/volumes/volume-machine.js';
 import { copierLabel } from './copier-containers.js';
 import type { EngineCalls } from './engine-calls.js';
 
-const copyLabel = 'shoal.copy';
 /** The engine deletes all files before it answers. */
 const removalTimeout_ms = 1_800_000;
 
 export type EngineVolume = Pick<Docker.VolumeInspectInfo, 'Name' | 'Driver' | 'Options' | 'Mountpoint'>;
 type NewVolume = Pick<VolumeDescription, 'Name' | 'Driver' | 'Options' | 'Labels'>;
-
-/** The engine's volume that has a copy's data of `volume`; without one, that which has its state. */
-export function copyVolumeName(copyID: string, volume?: string): string {
-  return volume === undefined ? `shoal-copy-${copyID}` : `shoal-copy-${copyID}-${volume}`;
-}
 
 /** All volumes of a copy, that of its state first. */
 export function copyVolumeNames(copyID: string, volumes: readonly string[]): string[] {

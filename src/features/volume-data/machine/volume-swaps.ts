@@ -3,14 +3,9 @@ import type { Clock } from '../../../model/async/clock.js';
 import { startDeadline } from '../../../model/async/stall-tolerant-clock.js';
 import { ShoalError } from '../../../model/errors.js';
 import type { VolumeDescription } from '../../../model/types.js';
+import { copyVolumeName } from '../../../model/volume/copies.js';
 import type { CopierContainers } from './copier-containers.js';
-import {
-  type CopyVolumes,
-  copyVolumeName,
-  copyVolumeNames,
-  type EngineVolume,
-  requirePlainVolume,
-} from './copy-volumes.js';
+import { type CopyVolumes, copyVolumeNames, type EngineVolume, requirePlainVolume } from './copy-volumes.js';
 import type { Swap, SwapAnswer, SwapRequest } from './swap-folders.js';
 
 /** It flushes a few folders, perhaps on a disk that has much else to write. */

@@ -1,0 +1,98 @@
+import { useEffect, useState } from 'preact/hooks';
+import { announce } from '../../../dashboard/components/announcer.js';
+import { Dialog } from '../../../dashboard/components/dialog.js';
+import { requestJSON } from '../../../dashboard/data/api.js';
+import { bytesText } from '../../../dashboard/data/format.js';
+import { useCluster } from '../../../dashboard/data/live-connection.js';
+import { joinedNames } from '../../../model/text.js';
+import type { ShownMove, ShownVolume } from './volume-state.js';
+
+/** Shows the dry run for the chosen node, and begins the move once the user agrees. */
+export function MoveDialog(props: { volume: ShownVolume; onBegun: () => void; onClose: () => void }) {
+  const { ID = '', Name, NodeID } = props.volume;
+  const nodes = useCluster()
+    .list('nodes')
+    .filter(({ id, state, availability }) => id !== NodeID && state === 'ready' && availability === 'active');
+  const [target, setTarget] = useState('');
+  const [plan, setPlan] = useState<ShownMove>();
+  const [problem, setProblem] = useState('');
+  const [isSending, setSending] = useState(false);
+  const path = `/shoal/volumes/${encodeURIComponent(ID)}/move`;
+  useEffect(() => {
+    const outdated = new AbortController();
+    const { signal } = outdated;
+    requestJSON<ShownMove>('POST', `${path}?dryRun=true`, { body: { Node: target }, signal }).then(
+      (found) => signal.aborted || setPlan(found),
+      (error: Error) => signal.aborted || setProblem(error.message),
+    );
+    return () => outdated.abort();
+  }, [path, target]);
+  const choose = (id: string) => {
+    setPlan(undefined);
+    setProblem('');
+    setTarget(id);
+  };
+  const begin = async () => {
+    setSending(true);
+    try {
+      await requestJSON('POST', path, { body: { Node: plan?.ToNodeID } });
+      announce(`The move of ${Name} has begun`);
+      props.onBegun();
+    } catch (error) {
+      setProblem((error as Error).message);
+      setSending(false);
+    }
+  };
+  const buttons = (
+    <>
+      <button type="button" onClick={props.onClose}>
+        Cancel
+      </button>
+      <button type="button" class="primary" disabled={plan === undefined || isSending} onClick={begin}>
+        {plan === undefined ? 'Move' : `Move to ${plan.ToNode}`}
+      </button>
+    </>
+  );
+  return (
+    <Dialog title={`Move ${Name}`} onClose={props.onClose} actions={buttons}>
+      <div class="change">
+        <label>
+          To
+          <select value={target} onChange={(event) => choose(event.currentTarget.value)}>
+            <option value="">Any node that can take it</option>
+            {nodes.map(({ id, name }) => (
+              <option key={id} value={id}>
+                {name}
+              </option>
+            ))}
+          </select>
+        </label>
+        {problem !== '' && (
+          <p role="alert" class="problem">
+            {problem}
+          </p>
+        )}
+        {plan !== undefined && <MovePlan plan={plan} />}
+        {plan === undefined && problem === '' && <p class="muted">Measuring …</p>}
+      </div>
+    </Dialog>
+  );
+}
+
+function MovePlan({ plan }: { plan: ShownMove }) {
+  const { Volumes = [], Services = [], FromNode, ToNode, TotalBytes = -1, Warnings = [] } = plan;
+  const size = TotalBytes < 0 ? '' : ` (${bytesText(TotalBytes)})`;
+  return (
+    <>
+      <p>{`${joinedNames(Volumes, 'and')}${size} will be copied from ${FromNode} to ${ToNode}. The old copy stays for a day.`}</p>
+      {Services.length > 0 && (
+        <p>{`The tasks of ${joinedNames(Services, 'and')} run meanwhile, then stop for a last pass, and start on ${ToNode}.`}</p>
+      )}
+      {Warnings.map((warning) => (
+        <p key={warning} class="change-warning">
+          {warning}
+        </p>
+      ))}
+    </>
+  );
+}

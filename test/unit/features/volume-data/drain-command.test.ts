@@ -1,0 +1,86 @@
+import assert from 'node:assert/strict';
+import { MovingCluster } from '../../../helpers/moving-cluster.js';
+
+describe('a drain of a node with volumes', () => {
+  let api: MovingCluster;
+  beforeEach(async () => {
+    api = await new MovingCluster().start();
+  });
+  afterEach(() => api.stop());
+
+  const availability = () => api.backend.view.get('Node', 'n2')?.Spec?.Availability;
+
+  it('begins its moves in the same transaction, and ends when the tasks run elsewhere', async () => {
+    const commits: string[][] = [];
+    api.backend.proposer.store.watch(({ changes }) => commits.push(changes.map(({ kind }) => kind)));
+    const steps = [() => api.fill(), () => api.complete(), () => api.startSuccessor()];
+    const { code, out, err } = await api.shoalWithSteps('node drain --rate 1m node2', steps);
+    assert.deepEqual([code, err, api.change.Rate], [0, '', 2 ** 20]);
+    assert.deepEqual(commits[0]?.sort(), ['Node', 'Volume', 'VolumeChange']);
+    assert.match(out, /^node2\n.*pass 2, 40%.*Moved shop_data to node\d.*\nnode2: drained\n$/s);
+  });
+
+  it('shows in a dry run where tasks go, and how much is copied', async () => {
+    const { code, out } = await api.shoal('node drain --dry-run node2');
+    assert.deepEqual([code, availability(), api.changes], [0, 'active', []]);
+    assert.match(out, /shop_db\.1 +replace +node2 -> node\d +.*with shop_data/);
+    assert.match(out, /shop_data would move from node2 to node\d, with the tasks of shop_db: 300MiB to copy/);
+  });
+
+  it('is refused as a whole if a volume cannot leave, unless the data is to stay', async () => {
+    await api.addService('pinned', '', 'pinned', ['node.hostname==node2']);
+    const { code, err } = await api.shoal('node drain node2');
+    assert.deepEqual([code, availability(), api.changes], [1, 'active', []]);
+    assert.match(err, /cannot leave node2:\n {2}pinned: pinned\.1 cannot run on .*shoal node drain --keep-data node2/s);
+    const kept = await api.shoal('node drain -d --keep-data node2');
+    assert.deepEqual([kept.code, availability(), api.changes], [0, 'drain', []]);
+    assert.match(kept.err, /shop_db\.1 .*shop_data/);
+  });
+
+  it('leaves a volume that a label keeps, and says so', async () => {
+    await api.addService('kept', '', 'kept', [], { Labels: { 'shoal.volume.placement': 'keep' } });
+    const { code, err } = await api.shoal('node drain -d node2');
+    assert.deepEqual([code, api.changes.length], [0, 1]);
+    assert.match(err, /^Not moved: kept: kept has the label shoal\.volume\.placement=keep\nkept\.1 /);
+  });
+
+  it('fails if a move does, and lets the task run until --keep-data stops it', async () => {
+    const { code, err } = await api.shoalWithSteps('node drain node2', [() => api.fail('no room')]);
+    assert.deepEqual([code, availability(), api.change.DefersDrain], [1, 'drain', true]);
+    assert.match(err, /has failed: no room\.\nThe data stays on node2.*\n.*--keep-data/);
+    assert.deepEqual(
+      (await api.problems()).map(({ Message }) => Message),
+      ['node2 is drained, but still runs shop_db.1'],
+    );
+    await api.shoal('node drain -d --keep-data node2');
+    assert.equal(api.change.DefersDrain, false);
+  });
+
+  it('follows the moves under way when it is run again, and cancels them at Ctrl-C', async () => {
+    await api.shoal('node drain -d node2');
+    const { code, err } = await api.shoalWithSteps('node drain node2', [(press) => press(), () => api.advance()]);
+    assert.deepEqual([code, api.changes.map(({ Phase }) => Phase)], [130, ['failed']]);
+    assert.match(err, /was cancelled\.\nThe data stays on node2, where the tasks of shop_db run as before/);
+  });
+
+  it('lets its moves go on after the timeout', async () => {
+    const { code, err } = await api.shoal('node drain -q --timeout 1s node2');
+    assert.deepEqual([code, api.change.IsCancelled], [1, false]);
+    assert.equal(err, 'after 1s these volumes are still moving: shop_data. The drain goes on.\n');
+  });
+
+  it('is a plain one at feature level 3', async () => {
+    api.pretendLevel(3);
+    const { code, out, err } = await api.shoal('node drain -d node2');
+    assert.deepEqual([code, out, availability(), api.changes], [0, 'node2\n', 'drain', []]);
+    assert.doesNotMatch(err, /shoal node drain/);
+  });
+
+  it('moves nothing by node update, which names the command that does', async () => {
+    const advice = /the volumes of shop_db stay on node2\. To take them along: shoal node drain node2/;
+    const dry = await api.shoal('node update --dry-run --availability drain node2');
+    assert.match(dry.out + dry.err, advice);
+    assert.match((await api.shoal('node update --availability drain node2')).err, advice);
+    assert.deepEqual([availability(), api.changes], ['drain', []]);
+  });
+});
