@@ -6,12 +6,11 @@ import { holdsTasks, isUnderWay, volumeNamesOf } from '../../../manager/volumes/
 import { isActive } from '../../../model/node/availability.js';
 import { nodeDisplayName } from '../../../model/node/node-names.js';
 import { hasReason } from '../../../model/reasons/reasons.js';
-import { isDesiredUp } from '../../../model/task/task-states.js';
 import type { Node, OperationInit, Task, VolumeChange, VolumeWorkInit } from '../../../model/types.js';
 import type { View } from '../../../store/view.js';
 import { volumeDataLabels } from '../labels.js';
 import { completeChange, failChange, formerCopyID } from './endings.js';
-import { groupOfVolume, type MovingGroup, mayRun, replicaName, tasksOfGroup } from './group.js';
+import { groupOfChange, liveTasksOf, type MovingGroup, mayRun, replicaName, tasksOfGroup } from './group.js';
 import { nodeObstacle, sourceObstacle, targetObstacle } from './obstacles.js';
 import { type ChangeAction, workIDOf, workOf } from './progress.js';
 
@@ -53,23 +52,18 @@ function nextStep(view: View, change: VolumeChange, now: number): Step {
   if (change.IsCancelled) return 'it was cancelled';
   const [from, to] = [view.get('Node', change.FromNodeID), view.get('Node', change.ToNodeID)];
   if (from === undefined || to === undefined) return 'one of its nodes was removed';
-  const names = volumeNamesOf(change);
-  const group = groupOfVolume(view, from.ID, names[0]!);
+  const group = groupOfChange(view, change);
   const move = { view, change, from, to, group, now };
   const obstacle = nodeObstacle(from) ?? nodeObstacle(to) ?? sourceObstacle(view, from, group) ?? failedWork(move);
   if (obstacle !== undefined) return obstacle;
   if (!isActive(to)) return `the availability of ${nodeDisplayName(to)} is ${to.Spec?.Availability}`;
-  const isHeld = holdsTasks(change);
-  // Replicas that only share namespaces leave the group as they stop, and their volumes with them.
-  const isSame = isHeld ? group.names.every((name) => names.includes(name)) : isDeepStrictEqual(group.names, names);
-  if (!isSame) return 'its services have other volumes now than when it began';
-  if (!isHeld && !isDeepStrictEqual(group.uses, change.Uses)) return update(move, { Uses: group.uses });
+  if (group.names.length > change.Volumes.length) return 'its services have other volumes now than when it began';
+  if (!holdsTasks(change))
+    return isDeepStrictEqual(group.uses, change.Uses) ? steps[change.Phase]!(move) : update(move, { Uses: group.uses });
   const known = new Set(change.Uses.map(replicaName));
   const added = group.uses.find((use) => !known.has(replicaName(use)));
   if (added !== undefined) return `${replicaName(added)} has begun to use its volumes`;
-  const whole = { ...move, group: { names, uses: change.Uses } };
-  const lost = isHeld ? (sourceObstacle(view, from, whole.group) ?? failedSuccessor(whole)) : undefined;
-  return lost ?? steps[change.Phase]?.(whole) ?? [];
+  return failedSuccessor(move) ?? steps[change.Phase]!(move);
 }
 
 const steps: Readonly<Record<string, (move: Move) => Step>> = {
@@ -124,7 +118,7 @@ const steps: Readonly<Record<string, (move: Move) => Step>> = {
 
   preparing(move) {
     const { change, now } = move;
-    const live = liveTasksOf(move);
+    const live = liveTasksIn(move);
     const successors = live.filter((task) => task.VolumeChangeID === change.ID);
     const isSucceeded = (task: Task) =>
       successors.some((one) => replicaName(one) === replicaName(task) && isReady(one));
@@ -162,17 +156,11 @@ function isReady(successor: Task): boolean {
   return isTaskPrepared(successor) || hasReason(Status, 'address-in-use') || hasReason(Status, 'namespaces');
 }
 
-function liveTasksOf({ view, change }: Move): Task[] {
-  return change.Uses.flatMap(({ ServiceName, Slot }) =>
-    [...view.tasksOfService(view.byName('Service', ServiceName)?.ID ?? '')].filter(
-      (task) => task.Slot === Slot && task.JobIteration === null && isDesiredUp(task),
-    ),
-  );
-}
+const liveTasksIn = ({ view, change }: Move) => change.Uses.flatMap((use) => liveTasksOf(view, use));
 
 function failedSuccessor(move: Move): string | undefined {
   const isUnplaced = (task: Task) => task.NodeID === '' && !isReady(task) && move.change.Phase === 'preparing';
-  const failed = liveTasksOf(move).find(
+  const failed = liveTasksIn(move).find(
     (task) => task.VolumeChangeID === move.change.ID && (!mayRun(task) || isUnplaced(task)),
   );
   return (

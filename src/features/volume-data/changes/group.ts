@@ -1,9 +1,10 @@
+import { volumeNamesOf } from '../../../manager/volumes/changes.js';
 import { currentData, dataOfTask, type ReplicaData } from '../../../manager/volumes/replica-data.js';
 import { namedVolumesOf, volumeNamesByNode } from '../../../manager/volumes/task-volumes.js';
 import { containerName } from '../../../model/task/task-names.js';
 import { isDesiredUp, isFinal } from '../../../model/task/task-states.js';
 import { compareCodeUnits } from '../../../model/text.js';
-import type { Task, VolumeUse } from '../../../model/types.js';
+import type { Task, VolumeChange, VolumeUse } from '../../../model/types.js';
 import type { View } from '../../../store/view.js';
 
 /** Volumes of one node, and replicas, that can only move together. Both lists are sorted. */
@@ -56,15 +57,40 @@ export function groupsOn(view: View, nodeID: string): MovingGroup[] {
   }
   return groups
     .filter(({ names }) => names.size > 0)
-    .map(({ names, uses }) => ({
-      names: [...names].sort(),
-      uses: [...uses].sort(([a], [b]) => compareCodeUnits(a, b)).map(([, use]) => use),
-    }));
+    .map(({ names, uses }) => ({ names: [...names].sort(), uses: inOrder(uses) }));
 }
 
 /** A volume that no replica has is a group by itself. */
 export function groupOfVolume(view: View, nodeID: string, name: string): MovingGroup {
   return groupsOn(view, nodeID).find(({ names }) => names.includes(name)) ?? { names: [name], uses: [] };
+}
+
+/**
+ * All that belongs to the volumes of the move by now. Shared namespaces show only while both tasks run: a replica that belongs to it by those alone
+ * stays while it is restarted, unless it gets a task on another node.
+ */
+export function groupOfChange(view: View, change: VolumeChange): MovingGroup {
+  const own = volumeNamesOf(change);
+  const groups = groupsOn(view, change.FromNodeID).filter(({ names }) => names.some((name) => own.includes(name)));
+  const isElsewhere = ({ NodeID, VolumeChangeID }: Task) =>
+    NodeID !== '' && NodeID !== change.FromNodeID && VolumeChangeID !== change.ID;
+  const staying = change.Uses.filter((use) => use.Sources.length === 0 && !liveTasksOf(view, use).some(isElsewhere));
+  const uses = [...staying, ...groups.flatMap((group) => group.uses)];
+  return {
+    names: [...new Set([...own, ...groups.flatMap(({ names }) => names)])].sort(),
+    uses: inOrder(new Map(uses.map((use) => [replicaName(use), use]))),
+  };
+}
+
+function inOrder(uses: ReadonlyMap<string, VolumeUse>): VolumeUse[] {
+  return [...uses].sort(([a], [b]) => compareCodeUnits(a, b)).map(([, use]) => use);
+}
+
+/** The tasks of the replica that are to run, on any node. Those of jobs are left to end. */
+export function liveTasksOf(view: View, { ServiceName, Slot }: VolumeUse): Task[] {
+  return [...view.tasksOfService(view.byName('Service', ServiceName)?.ID ?? '')].filter(
+    (task) => task.Slot === Slot && task.JobIteration === null && isDesiredUp(task),
+  );
 }
 
 /** The tasks on the node that have not ended, and mount one of the volumes or are of one of the replicas. */

@@ -4,17 +4,18 @@ import type { View } from '../../../store/view.js';
 import type { ServiceReconciler } from '../service-reconciler.js';
 import type { Slot } from '../slots/slot.js';
 import { hasContainerStarted, isTaskEnded } from '../slots/task-state.js';
+import { mayUseItsNode } from './volume-changes.js';
 
 // A task whose container shares namespaces with that of another service's task runs on the same node, starts after it, and is replaced once that one has
 // ended: what is left of a network without its container connects to nothing.
 
 /** What the slot's next task shares the namespaces of: another task, or undefined where none has started. */
 export function namespaceTask(reconciler: ServiceReconciler, serviceName: string, slot: Slot): Task | undefined {
-  const { view, plan, nodes } = reconciler.context;
+  const { view, plan } = reconciler.context;
   const service = view.byName('Service', serviceName);
   if (service === undefined) return undefined;
   const running = [...view.tasksOfService(service.ID)].filter(
-    (task) => hasContainerStarted(task) && plan.willBeDesiredUp(task) && nodes.condition(task.NodeID) === 'usable',
+    (task) => hasContainerStarted(task) && plan.willBeDesiredUp(task) && mayUseItsNode(reconciler.context, task),
   );
   if (reconciler.isGlobal) return running.find(({ NodeID }) => NodeID === slot.nodeID);
   const sameNumber = running.find(({ Slot }) => Slot === slot.number);

@@ -6,10 +6,13 @@ import type { Task, TaskSpec, VolumeChange } from '../../../model/types.js';
 import type { NodeExclusion, PlacementRequest } from '../../../scheduler/placement.js';
 import type { Replica } from '../../../scheduler/volume-locations.js';
 import type { View } from '../../../store/view.js';
-import { closedVolumes, deferredNodeOf, holdingChangeOf, holdsTasks } from '../../volumes/changes.js';
+import { closedVolumes, deferredNodeOf, holdingChangeOf, holdsTasks, replicaOf } from '../../volumes/changes.js';
 import { namedMountsOf, volumeNamesByNode } from '../../volumes/task-volumes.js';
+import type { ReconcileContext } from '../context.js';
+import { shouldRestart } from '../restarts/restart-attempts.js';
 import type { ServiceReconciler } from '../service-reconciler.js';
 import type { Slot } from '../slots/slot.js';
+import { isTaskEnded } from '../slots/task-state.js';
 import type { VolumeGroup, VolumePlacement } from './volumes.js';
 
 const replicaIn = ({ service }: ServiceReconciler, slot: number): Replica => ({
@@ -37,6 +40,11 @@ export function followVolumeChanges(reconciler: ServiceReconciler): ReadonlySet<
 
 function holdSlot(reconciler: ServiceReconciler, slot: Slot, { ID, Phase }: VolumeChange): void {
   const others = slot.live.filter((task) => task.VolumeChangeID !== ID && !reconciler.isNew(task));
+  const hasEndedForGood = (task: Task) => isTaskEnded(task) && !shouldRestart(reconciler, slot, task);
+  if (others.length > 0 && others.every(hasEndedForGood)) {
+    for (const task of [...slot.live]) reconciler.stopTask(slot, task, others.includes(task) ? 'shutdown' : 'remove');
+    return;
+  }
   if (others.length > 0 && !slot.live.some((task) => task.VolumeChangeID === ID)) {
     const successor = reconciler.createTask(slot, { replaces: slot.runningTask ?? others[0]! });
     Object.assign(successor, { DesiredState: 'ready', VolumeChangeID: ID });
@@ -55,8 +63,14 @@ function dropSuccessorsOfFailedChanges(reconciler: ServiceReconciler, slot: Slot
   };
   for (const task of slot.live.filter(isLeftOver)) {
     reconciler.stopTask(slot, task, 'remove');
-    if (slot.live.length === 0) reconciler.createTask(slot);
+    if (slot.live.length === 0) reconciler.createTask(slot, { replaces: task });
   }
+}
+
+/** Also a node that is drained, while the data of the task is to leave it, or could not. */
+export function mayUseItsNode({ view, nodes }: ReconcileContext, task: Task): boolean {
+  const condition = nodes.condition(task.NodeID);
+  return condition === 'usable' || (condition === 'drained' && deferredNodeOf(view, replicaOf(task)) === task.NodeID);
 }
 
 /** The move that the task is prepared for, while that holds it back. */
@@ -94,7 +108,7 @@ export function groupsWithChanges(
   return [...groupBy(judged, keyOf).values()].flatMap((alike): ChangeGroup[] => {
     const { to, reopened, exclusions } = alike[0]!;
     const only = to ?? reopened;
-    const some = alike.map(({ request }) => (only === undefined ? request : { ...request, targetNodeID: only }));
+    const some = alike.map(({ request }) => ({ ...request, targetNodeID: request.targetNodeID || only }));
     if (to !== undefined) return [{ requests: some }];
     return volumes.groupsOf(reconciler, spec, some).map((group) => ({
       ...group,

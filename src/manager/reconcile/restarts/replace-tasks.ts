@@ -1,7 +1,7 @@
 import type { Task } from '../../../model/types.js';
-import { deferredNodeOf, replicaOf } from '../../volumes/changes.js';
 import { isBeingMoved } from '../placement/rebalancing.js';
 import { hasLostNamespaces } from '../placement/shared-namespaces.js';
+import { mayUseItsNode } from '../placement/volume-changes.js';
 import type { ServiceReconciler } from '../service-reconciler.js';
 import type { Slot } from '../slots/slot.js';
 import { isPreempted, isTaskEnded, isTaskRunning } from '../slots/task-state.js';
@@ -45,10 +45,8 @@ function restartEndedTask(reconciler: ServiceReconciler, slot: Slot, task: Task)
 
 /** Whether the task may not stay on its node, or not as it is: the container is gone whose namespaces it shares. */
 export function mustRelocate({ context, nodes, specMatch }: ServiceReconciler, task: Task): boolean {
-  const condition = nodes.condition(task.NodeID);
-  const awaitsItsData = condition === 'drained' && deferredNodeOf(context.view, replicaOf(task)) === task.NodeID;
   return (
-    (condition !== 'usable' && !awaitsItsData) ||
+    !mayUseItsNode(context, task) ||
     !specMatch.mayKeepNode(task) ||
     !nodes.hasCapacityFor(task) ||
     isPreempted(task) ||
