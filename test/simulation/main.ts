@@ -11,6 +11,8 @@ import { simulateProxies } from './cluster/proxies/scenario.js';
 import { simulateRestarts } from './cluster/restarts/scenario.js';
 import { simulate as simulateCluster } from './cluster/scenario.js';
 import { simulateSchedules } from './cluster/schedules.js';
+import { simulateMovesBesideFeatures } from './cluster/volume-moves/neighbours.js';
+import { simulateVolumeMoves } from './cluster/volume-moves/scenario.js';
 import { simulateVolumes } from './cluster/volumes.js';
 import { simulate as simulateRaft } from './raft/scenario.js';
 
@@ -32,6 +34,8 @@ const scenarios = {
   moves: simulateMoves,
   outages: simulateOutages,
   volumes: simulateVolumes,
+  'volume-moves': simulateVolumeMoves,
+  'volume-neighbours': simulateMovesBesideFeatures,
   idle: simulateIdle,
   far: simulateFarApart,
   proxies: simulateProxies,

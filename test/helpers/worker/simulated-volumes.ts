@@ -8,6 +8,7 @@ export class SimulatedVolumes implements EngineVolumes {
   readonly all = new Map<string, VolumeDescription>();
   /** By image: the paths of its VOLUMEs. */
   readonly ofImages = new Map<string, readonly string[]>();
+  onStart: (container: SimulatedContainer) => void = () => {};
   private readonly mounted = new Map<string, (MountedVolume & { isAnonymous: boolean })[]>();
   private readonly listeners = new Map<(event: VolumeEvent) => void, (reason: string) => void>();
   private made = 0;
@@ -41,8 +42,9 @@ export class SimulatedVolumes implements EngineVolumes {
     this.mounted.set(id, volumes);
   }
 
-  containerStarted({ id }: SimulatedContainer): void {
-    for (const { name } of this.mounted.get(id) ?? []) this.send({ kind: 'mount', name });
+  containerStarted(container: SimulatedContainer): void {
+    this.onStart(container);
+    for (const { name } of this.mounted.get(container.id) ?? []) this.send({ kind: 'mount', name });
   }
 
   containerRemoved({ id }: SimulatedContainer): void {

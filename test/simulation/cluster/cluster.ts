@@ -63,6 +63,7 @@ export class Cluster {
       trace: this.trace,
       raft: this.raft,
       traffic: this.traffic,
+      hosts: this.hosts,
       founders,
       failed: (error: unknown) => this.failed(error),
       supportsLevel: (level: number) => this.managers.every(({ process }) => (process?.level ?? 0) >= level),

@@ -20,6 +20,8 @@ import type { Trace } from '../trace.js';
 import type { SimulatedTraffic } from '../workload/traffic.js';
 import { SimulatedDataPlane } from './data-plane.js';
 import { type EngineWitness, engineFor, WatchedEngine } from './engine.js';
+import { VolumeDisk } from './volume-disk.js';
+import { SimulatedVolumeMachine } from './volume-machine.js';
 import { SimulatedWatchdog } from './watchdog.js';
 
 /** What all hosts stand on. */
@@ -30,6 +32,7 @@ export interface Ground {
   trace: Trace;
   raft: Network;
   traffic: SimulatedTraffic;
+  hosts: readonly Host[];
   /** Nobody else of the cluster is known to a node that starts for the first time. */
   founders: readonly Member[];
   /** Something happened that must not. */
@@ -76,6 +79,7 @@ function asBuildOf(level: number, store: LeveledStateMachine): LeveledStateMachi
 export class Host {
   readonly disk = new SimulatedDisk();
   readonly engine: WatchedEngine;
+  readonly volumes: VolumeDisk;
   readonly watchdog: SimulatedWatchdog;
   /** How fast its clock goes. */
   rate = 1;
@@ -102,6 +106,7 @@ export class Host {
   ) {
     const { world, founders } = ground;
     this.engine = new WatchedEngine(world, witness(this));
+    this.volumes = new VolumeDisk(this.engine);
     this.watchdog = new SimulatedWatchdog(world, this);
     this.known = founders.map(({ nodeID: NodeID, address: Addr }) => ({ NodeID, Addr }));
     this.disk.faults.delay = () => world.sleep(this.diskDelay_ms * (0.5 + world.random.below(100) / 100));
@@ -243,6 +248,7 @@ export class Host {
       acceptsTunnelTraffic: false,
       tmpfsDirectory: undefined,
       watchdog: this.watchdog,
+      volumeMachine: new SimulatedVolumeMachine(ground, this, alive),
       onTLSChange: () => () => {},
       tlsInfo: () => ({ TrustRoot: '', CertIssuerSubject: '', CertIssuerPublicKey: '' }),
       events: {

@@ -110,7 +110,14 @@ export function checkPlacement(view: View, { index, changes, origin }: Commit): 
 function checkPlaced(view: View, index: number, task: Task): void {
   const node = view.get('Node', task.NodeID);
   assert.ok(node !== undefined, `entry ${index}: ${task.Name} is placed on ${task.NodeID}, which is no node`);
-  assert.equal(node.Spec?.Availability, 'active', `entry ${index}: ${task.Name} is placed on a node that takes none`);
+  const staysWithItsData = [...view.list('VolumeChange')].some(
+    ({ DefersDrain, FromNodeID, Uses }) =>
+      DefersDrain && FromNodeID === node.ID && Uses.some((use) => `${use.ServiceName}.${use.Slot}` === task.Name),
+  );
+  assert.ok(
+    node.Spec?.Availability === 'active' || staysWithItsData,
+    `entry ${index}: ${task.Name} is placed on a node that takes none`,
+  );
   // The one whose place it takes stops before it starts. Those of a spec that allows more may have come after it, in the same plan.
   const cameAfter = (other: Task) => other.Version?.Index === index && mostOnNode(other) > mostOnNode(task);
   const others = besides(view, node, task).filter(

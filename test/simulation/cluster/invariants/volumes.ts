@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { isEnabled } from '../../../../src/model/feature-level.js';
 import { isFinal } from '../../../../src/model/task/task-states.js';
-import type { Node, Task } from '../../../../src/model/types.js';
+import type { Node, Task, VolumeChange } from '../../../../src/model/types.js';
 import type { Commit, View } from '../../../../src/store/view.js';
 import { labelNames } from '../../../../src/worker/container/labels.js';
 import type { SimulatedContainer } from '../../../helpers/worker/simulated-container.js';
@@ -31,13 +31,15 @@ export class VolumeInvariants {
     if (origin === 'snapshot') return;
     const areKept = isEnabled('volume-locations', view.cluster());
     for (const { kind, before, after } of changes) {
+      if (kind === 'VolumeChange' && after !== undefined)
+        this.follow(index, after as VolumeChange, before as VolumeChange);
       const [was, is] = [before as Task | undefined, after as Task | undefined];
       if (kind !== 'Task' || is === undefined || is.TargetNodeID !== '') continue;
       for (const volume of volumesOf(is)) {
         const homes = this.homes.get(volume) ?? new Map<string, Home>();
         this.homes.set(volume, homes);
         if (is.NodeID !== '' && (was?.NodeID ?? '') === '') {
-          if (areKept) this.checkPlaced(view, index, is, volume, homes);
+          if (areKept && !isPreparedForMove(view, is)) this.checkPlaced(view, index, is, volume, homes);
           this.placed.add(`${volume} ${replicaOf(is)} ${is.NodeID}`);
         }
         const state = is.Status?.State ?? '';
@@ -47,6 +49,16 @@ export class VolumeInvariants {
         if (home?.nodeID === is.NodeID && Number.isFinite(home.since)) continue;
         const since = areKept ? index : Number.POSITIVE_INFINITY;
         homes.set(replicaOf(is), { nodeID: is.NodeID, since, created: is.CreatedIndex });
+      }
+    }
+  }
+
+  private follow(index: number, { Phase, Uses, ToNodeID }: VolumeChange, before: VolumeChange | undefined): void {
+    if (Phase !== 'done' || before?.Phase === 'done') return;
+    for (const use of Uses) {
+      for (const volume of use.Sources) {
+        const home = this.homes.get(volume)?.get(replicaOf(use));
+        if (home !== undefined) Object.assign(home, { nodeID: ToNodeID, since: index });
       }
     }
   }
@@ -103,7 +115,11 @@ export function checkAloneOnVolumes(
   }
 }
 
-function replicaOf({ ServiceName, Slot }: Task): string {
+function isPreparedForMove(view: View, { VolumeChangeID = '', NodeID, DesiredState }: Task): boolean {
+  return DesiredState === 'ready' && view.get('VolumeChange', VolumeChangeID)?.ToNodeID === NodeID;
+}
+
+function replicaOf({ ServiceName, Slot }: Pick<Task, 'ServiceName' | 'Slot'>): string {
   return `${ServiceName}.${Slot}`;
 }
 

@@ -1,0 +1,219 @@
+import assert from 'node:assert/strict';
+import { removeNode } from '../../../../src/manager/membership/removal.js';
+import { updateIfUnchanged } from '../../../../src/manager/replicated-store/optimistic-updates.js';
+import { seededRandom } from '../../../../src/model/random.js';
+import type { ServiceSpecInit } from '../../../../src/model/types.js';
+import { processClock, World } from '../../world.js';
+import { callApi } from '../features/api-calls.js';
+import { runSeed } from '../turns.js';
+import { type Move, MovingScenario, phases } from './moving-scenario.js';
+
+const roundsPerSeed = 7;
+
+function service(Name: string, sources: readonly string[], more: ServiceSpecInit = {}, Args: string[] = []) {
+  const Mounts = sources.map((Source, at) => ({ Type: 'volume', Source, Target: `/data${at}` }));
+  return { Name, ...more, TaskTemplate: { ...more.TaskTemplate, ContainerSpec: { Image: 'db', Mounts, Args } } };
+}
+
+const replicas = (Replicas: number) => ({ Mode: { Replicated: { Replicas } } });
+
+/** Services that use a volume whose name begins with `data`. The first is `db`; the others begin with that name. */
+const setups: Record<string, (db: string, data: string) => ServiceSpecInit[]> = {
+  'one replica': (db, data) => [service(db, [data])],
+  'two replicas': (db, data) => [service(db, [data], replicas(2))],
+  'a template': (db, data) => [service(db, [`${data}-{{.Task.Slot}}`], replicas(5))],
+  'two services': (db, data) => [service(db, [data]), service(`${db}-reader`, [data])],
+  'two volumes': (db, data) => [service(db, [data, `${data}-log`])],
+  'a chain': (db, data) => [service(db, [data, `${data}-log`]), service(`${db}-shipper`, [`${data}-log`])],
+  'a sidecar': (db, data) => [
+    service(db, [data]),
+    service(`${db}-side`, [], { Labels: { 'shoal.pid': `service:${db}` } }),
+  ],
+  'a sidecar with the volume': (db, data) => [
+    service(db, []),
+    service(`${db}-side`, [data], { Labels: { 'shoal.pid': `service:${db}` } }),
+  ],
+  'a sidecar with its own volume': (db, data) => [
+    service(db, [data]),
+    service(`${db}-side`, [`${data}-log`], { Labels: { 'shoal.pid': `service:${db}` } }),
+  ],
+  'at most one': (db, data) => [service(db, [data], { Labels: { 'shoal.at-most-one': 'true' } })],
+  'start-first': (db, data) => [service(db, [data], { UpdateConfig: { Parallelism: 1, Order: 'start-first' } })],
+  'no restarts': (db, data) => [service(db, [data], { TaskTemplate: { RestartPolicy: { Condition: 'none' } } })],
+  'no replicas': (db, data) => [service(db, [data])],
+  'a job': (db, data) => [
+    service(db, [data]),
+    service(`${db}-job`, [data], { Mode: { ReplicatedJob: { MaxConcurrent: 1, TotalCompletions: 1 } } }, ['sleep 1']),
+  ],
+};
+
+/** Volumes of services with other features are moved, while their owner changes them or something fails. */
+class NeighboursScenario extends MovingScenario {
+  private db = '';
+  private specs: ServiceSpecInit[] = [];
+
+  private readonly operations: Record<string, (move: Move) => unknown> = {
+    nothing: () => {},
+    'an update': () => this.update(this.oneOf(this.specs).Name!),
+    'an update of all': async () => {
+      for (const { Name } of this.specs) await this.update(Name!);
+    },
+    'a rollback': async () => {
+      await this.update(this.db);
+      await this.pass(this.world.between(0, 1_000));
+      await this.request(this.db, {}, '&rollback=previous');
+    },
+    'down and up': async () => {
+      const { Mode } = this.stored(this.db).Spec!;
+      await this.request(this.db, replicas(0));
+      await this.pass(this.world.between(0, 3_000));
+      await this.request(this.db, { Mode });
+    },
+    'removal and creation': async () => {
+      await this.remove();
+      await this.pass(this.world.between(0, 3_000));
+      await this.create(...this.specs);
+    },
+    'a new user': async ({ volumes }) => {
+      if (this.cluster.hosts.filter((host) => host.volumes.read(volumes[0]!)).length > 2) return;
+      this.specs.push(service(`${this.db}-late`, [volumes[0]!]));
+      await this.create(this.specs.at(-1)!);
+    },
+    'a crash of the program': ({ source, volumes }) => {
+      for (const { id } of source.volumes.usersOf(volumes)) source.engine.exit(id, 1);
+    },
+    'a pause of the source': async ({ source }) => {
+      await this.setAvailability([source], 'pause');
+      await this.pass(this.world.between(0, 3_000));
+      await this.activate();
+    },
+    'a drain of the target': async ({ target }) => {
+      await this.setAvailability([target], 'drain');
+      await this.pass(this.world.between(0, 5_000));
+      await this.setAvailability([target], 'active');
+    },
+    'start-empty': () =>
+      this.request(this.db, {}, '&startEmpty=1').then(
+        () => assert.fail('data that is being moved is given up'),
+        (error) => assert.equal(error.code, 'failed-precondition', error.message),
+      ),
+  };
+
+  async run(seed: number) {
+    await this.found();
+    const TaskHistoryRetentionLimit = this.oneOf([0, 1, 5]);
+    await this.propose(() => {
+      const cluster = this.view.cluster()!;
+      const Spec = { ...cluster.Spec!, Orchestration: { TaskHistoryRetentionLimit } };
+      return [updateIfUnchanged('Cluster', { ...cluster, Spec })];
+    });
+    const names = Object.keys(setups);
+    for (let round = 0; round < roundsPerSeed; round++)
+      await this.round(round, names[(seed * roundsPerSeed + round) % names.length]!);
+    await this.removeWorker();
+    return { trace: this.cluster.trace.digest(), ...this.counts, starts: this.databases.starts };
+  }
+
+  private async round(round: number, setup: string): Promise<void> {
+    const { world } = this;
+    const data = `data${round}`;
+    await this.setUp(`db${round}`, setups[setup]!(`db${round}`, data), setup);
+    if (setup === 'no replicas') {
+      await this.request(this.db, replicas(0));
+      await this.settle();
+    }
+    // A task that is never restarted survives neither the loss of its node nor its own end.
+    const events: typeof this.operations = world.oneIn(3) ? this.faults : this.operations;
+    const isFatal = (name: string) => setup === 'no restarts' && /source|target|leader|crash/.test(name);
+    const [name, event] = this.oneOf(Object.entries(events).filter(([name]) => !isFatal(name)));
+    const phase = this.oneOf(phases);
+    const volume = setup === 'a template' ? `${data}-${world.between(1, 5)}` : data;
+    const holders = this.holdersOf(volume);
+    const isDrain = holders.length > 1 || world.oneIn(3);
+    this.story = `${name} in the phase ${phase} of a ${isDrain ? 'drain' : 'move'} with ${setup}`;
+    const others = this.cluster.hosts.filter((host) => !holders.includes(host));
+    const move = await (isDrain ? this.drain(this.oneOf(holders)) : this.move(volume, this.oneOf(others)));
+    await this.reach(move, phase);
+    this.tell(this.story);
+    await event(move);
+    await this.pass(events === this.faults && world.oneIn(3) ? 25_000 : world.between(50, 3_000));
+    await this.recover();
+    if (setup === 'no replicas') {
+      await this.request(this.db, replicas(1));
+      await this.settle();
+    }
+    const isDone = this.checkEnd(move);
+    assert.ok(isDone || name !== 'nothing', `the move has failed after ${this.story}`);
+    await this.remove();
+    await this.activate();
+    await this.settle();
+  }
+
+  /** The worker is lost during a move from or to it, and removed. Only data that was nowhere else is lost with it. */
+  private async removeWorker(): Promise<void> {
+    const { cluster, world } = this;
+    const worker = cluster.hosts.at(-1)!;
+    const isSource = world.oneIn(2);
+    await this.setAvailability(isSource ? cluster.managers : [worker], 'pause');
+    await this.setUp('last', [service('last', ['last'])], 'one replica');
+    await this.activate();
+    const phase = this.oneOf(phases);
+    this.story = `the removal of the ${isSource ? 'source' : 'target'} in the phase ${phase}`;
+    const move = await this.move('last', isSource ? this.oneOf(cluster.managers) : worker);
+    await this.reach(move, phase);
+    this.tell(this.story);
+    worker.powerOff();
+    await this.pass(world.oneIn(2) ? 20_000 : world.between(100, 1_000));
+    const isDone = this.view.get('VolumeChange', move.id)!.Phase === 'done';
+    if (isSource !== isDone) this.databases.giveUp();
+    const clock = processClock(world, 1, () => true);
+    await this.complete(removeNode(cluster.leader!.manager!, clock, worker.nodeID, true));
+    await this.settle();
+  }
+
+  private async setUp(db: string, specs: ServiceSpecInit[], setup: string): Promise<void> {
+    [this.db, this.specs, this.story] = [db, specs, `the creation of ${setup}`];
+    for (const spec of specs) {
+      await this.create(spec);
+      await this.settle();
+    }
+  }
+
+  private remove(): Promise<void> {
+    return this.propose(() =>
+      this.specs.map(({ Name }) => ({ Action: 'remove', Kind: 'Service', ID: this.stored(Name!).ID })),
+    );
+  }
+
+  private update(name: string): Promise<void> {
+    const template = this.stored(name).Spec!.TaskTemplate!;
+    return this.request(name, { TaskTemplate: { ...template, ForceUpdate: template.ForceUpdate + 1 } });
+  }
+
+  /** Through the API's handler. As the command does, it reads the service again if that has changed meanwhile. */
+  private async request(name: string, changed: ServiceSpecInit, query = ''): Promise<void> {
+    const { ID, Version, Spec } = this.stored(name);
+    const path = `/services/${ID}/update?version=${Version!.Index}${query}`;
+    try {
+      await this.complete(callApi(this.world, this.cluster.leader!, 'POST', path, { ...Spec, ...changed }));
+    } catch (error) {
+      if (!/out of sequence/.test(String(error))) throw error;
+      await this.request(name, changed, query);
+    }
+  }
+
+  private async complete(work: Promise<unknown>): Promise<void> {
+    let hasEnded = false;
+    const note = () => (hasEnded = true);
+    work.then(note, note);
+    await this.pass(10_000, () => hasEnded);
+    assert.ok(hasEnded, 'a request got no answer');
+    await work;
+  }
+}
+
+export function simulateMovesBesideFeatures(seed: number) {
+  return runSeed('volume-neighbours', seed, (turns) =>
+    new NeighboursScenario(new World(seededRandom(seed), () => turns.settled()), { rebalances: true }).run(seed),
+  );
+}
