@@ -3,6 +3,7 @@ const benches: Record<string, () => Promise<{ run(args: string[]): Promise<void>
   api: () => import('./api/run.js'),
   cli: () => import('./cli.js'),
   converge: () => import('./converge/run.js'),
+  copier: () => import('./copier.js'),
   dashboard: () => import('./dashboard.js'),
   dns: () => import('./dns.js'),
   far: () => import('./converge/far-apart.js'),

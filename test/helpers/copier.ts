@@ -13,10 +13,15 @@ export interface RunningCopier {
   ended: Promise<number | null>;
 }
 
-/** The real program, as a child process. */
-export function startCopier(mode: 'send' | 'receive', folder: string, roots: readonly string[]): RunningCopier {
+/** The real program, as a child process. `node` is the command that runs it. */
+export function startCopier(
+  mode: 'send' | 'receive',
+  folder: string,
+  roots: readonly string[],
+  node: readonly string[] = [process.execPath],
+): RunningCopier {
   const program = join(packageRoot(), 'dist/bundle/volume-copier.js');
-  const child = spawn(process.execPath, [program, mode, folder, ...roots]);
+  const child = spawn(node[0] as string, [...node.slice(1), program, mode, folder, ...roots]);
   child.stderr.pipe(process.stderr, { end: false });
   const stream = Duplex.from({ readable: child.stdout, writable: child.stdin });
   return { child, stream, ended: once(child, 'exit').then(([code]) => code) };
@@ -29,10 +34,15 @@ export interface CopierFolders {
   targets: readonly string[];
 }
 
+export interface CopierOptions extends Partial<Pick<CopierEnds, 'rate' | 'clock'>> {
+  sendWith?: readonly string[];
+  receiveWith?: readonly string[];
+}
+
 /** Both programs, and the daemon's part between them. */
-export function startCopiers(folders: CopierFolders, options: Partial<Pick<CopierEnds, 'rate' | 'clock'>> = {}) {
-  const sender = startCopier('send', folders.scratch, folders.sources);
-  const receiver = startCopier('receive', folders.state, folders.targets);
+export function startCopiers(folders: CopierFolders, { sendWith, receiveWith, ...options }: CopierOptions = {}) {
+  const sender = startCopier('send', folders.scratch, folders.sources, sendWith);
+  const receiver = startCopier('receive', folders.state, folders.targets, receiveWith);
   const transfer = startTransfer({
     sender: sender.stream,
     receiver: receiver.stream,

@@ -1,0 +1,120 @@
+import { execFileSync, spawn } from 'node:child_process';
+import { randomBytes } from 'node:crypto';
+import { once } from 'node:events';
+import { closeSync, mkdirSync, mkdtempSync, openSync, readFileSync, writeFileSync, writeSync } from 'node:fs';
+import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { setTimeout } from 'node:timers/promises';
+import { parseArgs } from 'node:util';
+import { type RunningCopier, startCopiers } from '../test/helpers/copier.js';
+import { printTable } from './figures.js';
+
+const mebibyte = 1024 ** 2;
+const page_bytes = 8192;
+const table_mebibytes = 100;
+
+/**
+ * Passes over files like a database's, with both ends on this machine and the data in the page cache. Between the passes, every twelfth
+ * page changes in four fifths of the large files, as after a run of pgbench, and one small file in a hundred. All times include the flush.
+ */
+export async function run(args: string[]): Promise<void> {
+  const { values } = parseArgs({
+    args,
+    options: {
+      megabytes: { type: 'string', default: '1400' },
+      files: { type: 'string', default: '0' },
+      folder: { type: 'string', default: tmpdir() },
+    },
+  });
+  const base = mkdtempSync(join(values.folder, 'shoal-bench-copier-'));
+  const make = (name: string) => mkdirSync(join(base, name), { recursive: true }) as string;
+  const [source, target, other] = [make('source'), make('target'), make('other')];
+  const flush = () => execFileSync('sync', ['-f', base]);
+  const timed = async (work: () => unknown) => {
+    flush();
+    const start = performance.now();
+    await work();
+    return (performance.now() - start) / 1000;
+  };
+  let copiers: ReturnType<typeof startCopiers> | undefined;
+  try {
+    const change = fill(source, Number(values.megabytes), Number(values.files));
+    await setTimeout(2000); // the copier reads newer files twice
+    const tar_s = await timed(() => tarThroughSocket(source, other).then(flush));
+    const sent: number[] = [];
+    const first_s = await timed(async () => {
+      copiers = startCopiers({ scratch: make('scratch'), state: make('state'), sources: [source], targets: [target] });
+      sent.push((await copiers.transfer.pass({ isLast: false })).sent_bytes);
+    });
+    const { transfer, sender, receiver } = copiers as NonNullable<typeof copiers>;
+    change();
+    const last_s = await timed(async () => {
+      sent.push((await transfer.pass({ isLast: true })).sent_bytes);
+      await transfer.commit();
+    });
+    const rsync_s = await timed(() => {
+      execFileSync('rsync', ['-aHAX', '--delete', '--inplace', '--no-whole-file', `${source}/`, other]);
+      flush();
+    });
+    execFileSync('diff', ['-rq', source, target], { stdio: 'inherit' });
+
+    const row = (pass: string, own_s: number, sent_bytes = 0, beside: string, other_s: number) => [
+      ...[pass, own_s.toFixed(2), (sent_bytes / mebibyte).toFixed(0)],
+      ...[beside, other_s.toFixed(2), (own_s / other_s).toFixed(2)],
+    ];
+    printTable(
+      ['pass', 'copier, s', 'sent, MiB', 'beside', 's', 'ratio'],
+      [row('first', first_s, sent[0], 'tar', tar_s), row('last', last_s, sent[1], 'rsync', rsync_s)],
+    );
+    console.log(`peak memory: sender ${peakMemoryOf(sender)} MiB, receiver ${peakMemoryOf(receiver)} MiB`);
+  } finally {
+    await copiers?.close();
+    execFileSync('rm', ['-rf', base]);
+  }
+}
+
+/** Returns what changes the files. */
+function fill(source: string, mebibytes: number, files: number): () => void {
+  const tables = Array.from({ length: Math.ceil(mebibytes / table_mebibytes) }, (_, at) => ({
+    path: join(source, `table${at}`),
+    size: Math.min(table_mebibytes, mebibytes - at * table_mebibytes) * mebibyte,
+  }));
+  for (const { path, size } of tables) writeFileSync(path, randomBytes(size));
+  const folderOf = (file: number) => join(source, `folder${Math.floor(file / 1000)}`);
+  const writeSmall = (file: number, size: number) => writeFileSync(join(folderOf(file), `${file}`), randomBytes(size));
+  for (let file = 0; file < files; file++) {
+    if (file % 1000 === 0) mkdirSync(folderOf(file));
+    writeSmall(file, 1000);
+  }
+  return () => {
+    for (const { path, size } of tables.slice(0, Math.round(tables.length * 0.8))) {
+      const fd = openSync(path, 'r+');
+      for (let at = 0; at < size; at += 12 * page_bytes) writeSync(fd, randomBytes(page_bytes), 0, page_bytes, at);
+      closeSync(fd);
+    }
+    for (let file = 0; file < files; file += 100) writeSmall(file, 1100);
+  };
+}
+
+/** The two programs have the ends of one connection: nothing relays. */
+async function tarThroughSocket(source: string, target: string): Promise<void> {
+  const server = createServer({ pauseOnConnect: true }).listen(0, '127.0.0.1');
+  await once(server, 'listening');
+  const out = connect((server.address() as AddressInfo).port, '127.0.0.1');
+  const [[incoming]] = (await Promise.all([once(server, 'connection'), once(out, 'connect')])) as [[Socket], unknown];
+  const flags = ['--format=posix', '--xattrs', '--acls', '--sparse', '--numeric-owner', '-b', '256'];
+  const programs = [
+    spawn('tar', ['-c', ...flags, '-C', source, '.'], { stdio: ['ignore', out, 'inherit'] }),
+    spawn('tar', ['-xB', ...flags, '-C', target], { stdio: [incoming, 'ignore', 'inherit'] }),
+  ];
+  out.destroy();
+  incoming.destroy();
+  server.close();
+  const ends = await Promise.all(programs.map((program) => once(program, 'exit')));
+  if (ends.some(([code]) => code !== 0)) throw new Error('tar has failed');
+}
+
+function peakMemoryOf({ child }: RunningCopier): number {
+  return Math.round(Number(/VmHWM:\s*(\d+)/.exec(readFileSync(`/proc/${child.pid}/status`, 'utf8'))?.[1]) / 1024);
+}
