@@ -110,7 +110,8 @@ export class MovingCluster extends VolumeCluster {
   }
 
   startSuccessor(): void {
-    this.observeTask('successor', { State: 'running', Timestamp: '2030-01-01T00:00:02.500Z' });
+    const Operations = [{ Action: 'observe', Task: { ID: 'successor', Status: { State: 'running' } } }];
+    this.backend.commit({ Operations, Time: '2030-01-01T00:00:02.500Z' });
   }
 
   observeTask(ID: string, Status: TaskStatusInit): void {

@@ -1,6 +1,6 @@
 import type { Route } from '../../api/http/router.js';
 import { discardCopy, listCopies } from './api/copies.js';
-import { drainNode } from './api/drain-node.js';
+import { drainWithVolumes } from './api/drain-node.js';
 import { cancelMove, inspectMove, listMoves, startMove } from './api/moves.js';
 
 export const volumeDataRoutes: readonly Route[] = [
@@ -14,7 +14,7 @@ export const volumeDataRoutes: readonly Route[] = [
     method: 'POST',
     pattern: '/shoal/nodes/{id}/drain',
     access: 'operatorsOfAll',
-    handle: drainNode,
+    handle: drainWithVolumes,
     supportsDryRun: true,
   },
 ];

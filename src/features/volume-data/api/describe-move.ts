@@ -78,10 +78,10 @@ function startingReplica(view: View, change: VolumeChange, use: VolumeUse): Star
   const wanted = tasks.filter((task) => isDesiredUp(task) && !isFinal(task.Status?.State ?? ''));
   if (wanted.some(({ NodeID, Status }) => NodeID === nodeID && Status?.State === 'running')) return undefined;
   const failed = tasks.find(
-    ({ NodeID, Status, UpdatedAt }) =>
+    ({ NodeID, Status, CreatedAt }) =>
       NodeID === nodeID &&
       ['failed', 'rejected'].includes(Status?.State ?? '') &&
-      Date.parse(UpdatedAt) >= Date.parse(change.PhaseAt),
+      Date.parse(CreatedAt) >= Date.parse(change.CreatedAt),
   );
   const status = (failed ?? wanted[0])?.Status;
   if (!status) return undefined;

@@ -26,7 +26,7 @@ interface DrainPlan {
 }
 
 /** Drains a node and begins its moves in one transaction: a drain alone would stop the tasks with volumes at once. */
-export async function drainNode(api: Api, context: RequestContext): Promise<void> {
+export async function drainWithVolumes(api: Api, context: RequestContext): Promise<void> {
   const manager = requireManager(api);
   const body = new JSONBody((await readJSON(api, context)) ?? {});
   const [keepsData, rate] = [body.boolean('KeepData'), rateOfRequest(body)];
