@@ -1,15 +1,12 @@
-import { createReconcileContext } from '../../../manager/reconcile/create-context.js';
-import { nodePoolOf, occupancyOf } from '../../../manager/reconcile/placement/placement.js';
-import { ServiceReconciler } from '../../../manager/reconcile/service-reconciler.js';
 import { isUnderWay, replicaOf, volumeNamesOf } from '../../../manager/volumes/changes.js';
 import { volumeNamesByNode } from '../../../manager/volumes/task-volumes.js';
+import { unplaceableOn } from '../../../manager/volumes/trial-placement.js';
 import { levelOf, supportedLevelOf, versionOfLevel } from '../../../model/feature-level.js';
 import { isActive } from '../../../model/node/availability.js';
 import { nodeDisplayName } from '../../../model/node/node-names.js';
 import type { Random } from '../../../model/random.js';
 import { volumePlacementLabel } from '../../../model/service/local-volumes.js';
 import type { Node } from '../../../model/types.js';
-import { computePlacement } from '../../../scheduler/compute-placement.js';
 import type { View } from '../../../store/view.js';
 import { type MovingGroup, replicaName, tasksOfGroup } from './group.js';
 
@@ -90,14 +87,6 @@ export function placementObstacle(
   now_ms: number,
   random: Random,
 ): string | undefined {
-  const context = createReconcileContext(view, now_ms, random);
-  const groups = uses.flatMap((use) => {
-    const service = view.byName('Service', use.ServiceName);
-    if (service === undefined) return [];
-    const reconciler = new ServiceReconciler(context, service);
-    const requests = [{ id: replicaName(use), targetNodeID: to.ID }];
-    return { serviceID: service.ID, spec: reconciler.taskTemplate, requests, ...occupancyOf(reconciler) };
-  });
-  const [first] = computePlacement(nodePoolOf(context), groups).unplaced;
+  const [first] = unplaceableOn(view, to.ID, uses, now_ms, random);
   return first && `${first[0]} cannot run on ${nodeDisplayName(to)}: ${first[1].text}`;
 }
