@@ -2,7 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import type { Host } from '../src/lab/hosts/host.js';
 import { Lab } from '../src/lab/lab.js';
-import type { VolumeChange } from '../src/model/types.js';
+import type { VolumeMove } from '../src/model/types.js';
 import { api, eventually, formCluster, shoalOutput } from '../test/helpers/lab.js';
 import { loadImage } from '../test/helpers/real-programs/images.js';
 import { dataFolder, lockingServer } from '../test/helpers/real-programs/numbered-rows.js';
@@ -54,11 +54,11 @@ export async function run(args: string[]): Promise<void> {
       const restart = await gapOf('service update --force db');
       const home = (await shoal('service ps --filter desired-state=running --format {{.Node}} db')).trim();
       const pause = await gapOf(`volume move data ${lab.hosts.find(({ name }) => name !== home)!.name}`);
-      const move = (await api<VolumeChange[]>(manager, 'GET', '/shoal/volume-moves')).body.at(-1)!;
-      const took_ms = Date.parse(move.PhaseAt) - Date.parse(move.CreatedAt);
+      const move = (await api<{ Moves: VolumeMove[] }>(manager, 'GET', '/shoal/volume-moves')).body.Moves.at(-1)!;
+      const took_ms = Date.now() - Date.parse(move.CreatedAt);
       const sums = await pgbench.sums();
       if (new Set(sums).size !== 1) throw new Error(`the sums differ: ${sums}`);
-      const seconds = [move.LastPassMilliseconds, took_ms].map((time_ms) => (time_ms / 1000).toFixed(2));
+      const seconds = [move.PassMilliseconds, took_ms].map((time_ms) => (time_ms / 1000).toFixed(2));
       rows.push([(move.SentBytes / 1e6).toFixed(0), restart, pause, ...seconds]);
     }
     printTable(['sent, MB', 'no writes in a restart, s', 'in a move, s', 'last pass, s', 'whole move, s'], rows);

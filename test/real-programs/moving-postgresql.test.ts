@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import type { Host } from '../../src/lab/hosts/host.js';
-import type { VolumeChange } from '../../src/model/types.js';
+import type { VolumeMove } from '../../src/model/types.js';
 import { api, docker, eventually, formCluster, shoal, shoalOutput } from '../helpers/lab.js';
 import { loadImage } from '../helpers/real-programs/images.js';
 import { dataFolder, lockingServer, NumberedRows } from '../helpers/real-programs/numbered-rows.js';
@@ -48,9 +48,9 @@ describe('PostgreSQL under pgbench, whose volume moves', function () {
   });
   after(() => Promise.all([rows?.stop(), pgbench?.stop()]));
 
-  async function moves(seenBy = entrance()): Promise<VolumeChange[]> {
-    const { status, body } = await api<VolumeChange[]>(seenBy, 'GET', '/shoal/volume-moves');
-    return status === 200 ? body : [];
+  async function moves(seenBy = entrance()): Promise<VolumeMove[]> {
+    const { status, body } = await api<{ Moves: VolumeMove[] }>(seenBy, 'GET', '/shoal/volume-moves');
+    return status === 200 ? body.Moves : [];
   }
 
   async function places(): Promise<{ source: Host; target: Host }> {
@@ -104,10 +104,10 @@ describe('PostgreSQL under pgbench, whose volume moves', function () {
       const earlier = new Set((await moves()).map(({ ID }) => ID));
       const move = async () => (await moves()).find(({ ID }) => !earlier.has(ID));
       await run(`volume move --detach data ${target.name}`);
-      let seen: VolumeChange | undefined;
+      let seen: VolumeMove | undefined;
       const reaching = (isReached: (Phase: string) => boolean) => async () => {
         seen = await move();
-        return seen && isReached(seen.Phase) ? undefined : `the move is ${seen?.Phase}: ${seen?.Awaits}`;
+        return seen && isReached(seen.Phase) ? undefined : `the move is ${seen?.Phase}: ${seen?.Message}`;
       };
       await eventually(
         reaching((Phase) => Phase === 'failed' || phases.indexOf(Phase) >= phases.indexOf(phase)),
