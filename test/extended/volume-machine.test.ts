@@ -72,15 +72,17 @@ async function startNode(host: Host, number: number, authority: Authority) {
 
 describe('the volumes of real engines', function () {
   this.timeout(180_000);
-  const lab = useTestLab(2, { daemonFlags: undefined });
+  const plain = useTestLab(1, { daemonFlags: undefined });
+  // Its files have other owners on disk than its containers see.
+  const remapped = useTestLab(1, { daemonFlags: undefined, userNamespaces: true });
   type Node = Awaited<ReturnType<typeof startNode>>;
   let one: Node;
   let two: Node;
 
   before(async () => {
     const authority = await createAuthority(Date.now());
-    one = await startNode(lab().hosts[0]!, 1, authority);
-    two = await startNode(lab().hosts[1]!, 2, authority);
+    one = await startNode(plain().hosts[0]!, 1, authority);
+    two = await startNode(remapped().hosts[0]!, 2, authority);
   });
   after(() => Promise.all([one?.stop(), two?.stop()]));
 
@@ -170,6 +172,14 @@ describe('the volumes of real engines', function () {
     await two.run('rm', '--force', 'reader');
     assert.deepEqual(await two.machine.install(copy, [volume('logs')], id()), { hadData: false });
     assert.equal(await two.shell('logs', 'cat /data/log'), 'line');
+  });
+
+  it('stay as they are if their data is a mount point', async () => {
+    await one.shell('disk', 'echo kept > /data/file');
+    const folder = await one.run('volume', 'inspect', '-f', '{{.Mountpoint}}', 'disk');
+    assert.equal((await plain().hosts[0]!.exec(['mount', '--bind', folder, folder])).code, 0);
+    await assert.rejects(one.machine.setAside(id(), ['disk']), /a mount point or on another file system/);
+    assert.deepEqual([await one.volumes('disk'), await one.shell('disk', 'cat /data/file')], [['disk'], 'kept']);
   });
 
   it('are not created in order to be sent', async () => {

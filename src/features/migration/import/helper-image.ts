@@ -2,7 +2,6 @@ import { execFile, spawn } from 'node:child_process';
 import { promisify } from 'node:util';
 import type { Client } from '../../../cli/base/client/client.js';
 import { CliError } from '../../../cli/base/errors.js';
-import { librariesOf } from '../../../model/program-libraries.js';
 
 /** What the helper's container runs. Both are on every Linux machine. */
 const programs = ['/bin/cat', '/bin/sleep'];
@@ -25,7 +24,11 @@ export async function loadHelperImage(
     );
   }
   const files = new Set(programs);
-  for (const program of programs) for (const path of await librariesOf(program)) files.add(path);
+  for (const program of programs) {
+    // A program without libraries makes ldd fail.
+    const { stdout } = await run('ldd', [program]).catch(() => ({ stdout: '' }));
+    for (const [, path] of stdout.matchAll(/(\/\S+) \(0x[0-9a-f]+\)/g)) files.add(path!);
+  }
   const tar = spawn('tar', ['-C', '/', '--dereference', '-c', ...[...files].map((path) => path.slice(1))], {
     stdio: ['ignore', 'pipe', 'pipe'],
   });

@@ -1,14 +1,15 @@
+import { execFile } from 'node:child_process';
 import { createReadStream, existsSync } from 'node:fs';
 import { readFile, stat } from 'node:fs/promises';
 import { createRequire } from 'node:module';
 import { dirname, join } from 'node:path';
 import { pipeline } from 'node:stream/promises';
+import { promisify } from 'node:util';
 import tar from 'tar-stream';
 import type { Logger } from 'winston';
 import { installedBuild } from '../../../model/build.js';
 import { messageOf, ShoalError } from '../../../model/errors.js';
 import { packageRoot } from '../../../model/package-root.js';
-import { librariesOf } from '../../../model/program-libraries.js';
 import { ignoreStatuses } from '../../../worker/engine/engine-requests.js';
 import type { EngineCalls } from './engine-calls.js';
 
@@ -45,7 +46,7 @@ export class CopierImage {
 
   async #importIfMissing(): Promise<void> {
     if (await this.#exists()) return;
-    const libraries = await librariesOf(process.execPath);
+    const libraries = await runtimeLibraries().catch(cannotPack);
     const files = await imageFiles(libraries).catch(cannotPack);
     const upload = tar.pack();
     // The image has no cache of the loader, which finds libraries in unusual places.
@@ -83,6 +84,16 @@ export class CopierImage {
 
 function cannotPack(cause: unknown): never {
   throw new ShoalError('unavailable', `cannot make an image of Shoal's files: ${messageOf(cause)}`, { cause });
+}
+
+/** The loader and the libraries of Node.js. The loader of glibc lists them itself: a daemon's own image may have no `ldd`. */
+async function runtimeLibraries(): Promise<string[]> {
+  const env = { ...process.env, LD_TRACE_LOADED_OBJECTS: '1' };
+  const { stdout } = await promisify(execFile)(process.execPath, ['--version'], { env });
+  const paths = [...stdout.matchAll(/(\/\S+) \(0x[0-9a-f]+\)/g)].map(([, path]) => path!);
+  if (paths.length === 0)
+    throw new Error('volumes move only with a Node.js that uses glibc, such as that of its packages');
+  return paths;
 }
 
 /** The files of this machine, by their paths in the image. */
