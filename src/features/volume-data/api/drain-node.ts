@@ -29,14 +29,20 @@ interface DrainPlan {
 export async function drainWithVolumes(api: Api, context: RequestContext): Promise<void> {
   const manager = requireManager(api);
   const body = new JSONBody((await readJSON(api, context)) ?? {});
-  const [keepsData, rate] = [body.boolean('KeepData'), rateOfRequest(body)];
+  const [keepsData, rate, avoid] = [body.boolean('KeepData'), rateOfRequest(body), body.strings('Avoid')];
   const plan = async () => {
     const view = await manager.read();
     if (!keepsData) requireMoves(view);
     const node = resolveReference(view, 'Node', context.params.id!);
     const Spec = { ...node.Spec!, Availability: 'drain' };
     const drain = updateIfUnchanged('Node', { ...node, Spec });
-    return { view, node, Spec, drain, ...(keepsData ? planKeeping(view, node) : planMoving(api, view, node, rate)) };
+    return {
+      view,
+      node,
+      Spec,
+      drain,
+      ...(keepsData ? planKeeping(view, node) : planMoving(api, view, node, rate, avoid)),
+    };
   };
   let planned = await plan();
   const { view, node, Spec, drain, operations } = planned;
@@ -66,8 +72,9 @@ const changesFrom = (view: View, { ID }: Node) =>
   [...view.list('VolumeChange')].filter(({ FromNodeID }) => FromNodeID === ID);
 
 /** Throws rather than stop a task whose owner expects it to go along. */
-function planMoving(api: Api, view: View, node: Node, rate: number): DrainPlan {
-  const { moves, refused } = planDrain(view, node, rate, api.clock.now(), api.random);
+function planMoving(api: Api, view: View, node: Node, rate: number, avoid: readonly string[]): DrainPlan {
+  const avoided = avoid.map((reference) => resolveReference(view, 'Node', reference).ID);
+  const { moves, refused } = planDrain(view, node, rate, api.clock.now(), api.random, avoided);
   const name = nodeDisplayName(node);
   const obstacles = refused.filter(({ isByLabel }) => !isByLabel);
   const running = changesFrom(view, node).filter(isUnderWay);
@@ -77,7 +84,7 @@ function planMoving(api: Api, view: View, node: Node, rate: number): DrainPlan {
     const lines = obstacles.map(({ volumes, reason }) => `\n  ${volumes.join(', ')}: ${reason}`);
     throw new ShoalError(
       'failed-precondition',
-      `nothing was changed, as these volumes cannot leave ${name}:${lines.join('')}\nTo drain it nevertheless, and let the tasks with volumes wait for it: shoal node drain --keep-data ${name}`,
+      `${name} was not drained, as these volumes cannot leave it:${lines.join('')}\nTo drain it nevertheless, and let the tasks with volumes wait for it: shoal node drain --keep-data ${name}`,
     );
   }
   return {

@@ -42,6 +42,8 @@ interface Planning {
   random: Random;
   /** Moves that are not in the store yet. */
   planned: readonly VolumeChange[];
+  /** The ids of nodes that are drained next. */
+  avoided?: readonly string[];
 }
 
 /** The move of a volume, with all that belong to it, to be created. Throws `failed-precondition` with the reason why it cannot be made. */
@@ -53,14 +55,21 @@ export function planMove(view: View, { volume, to, rate }: MoveRequest, now_ms: 
   return move;
 }
 
-/** The moves of all volumes on the node that replicas of existing services have data in, but for those that are moving. */
-export function planDrain(view: View, from: Node, rate: number, now_ms: number, random: Random): DrainPlan {
+/** The moves of all volumes on the node that replicas of existing services have data in, but for those that are moving. `avoided`: see Planning. */
+export function planDrain(
+  view: View,
+  from: Node,
+  rate: number,
+  now_ms: number,
+  random: Random,
+  avoided: readonly string[] = [],
+): DrainPlan {
   const plan: DrainPlan = { moves: [], refused: [] };
   const moving = [...view.list('VolumeChange')].filter((one) => isUnderWay(one) && one.FromNodeID === from.ID);
   for (const group of groupsOn(view, from.ID)) {
     if (moving.flatMap(volumeNamesOf).some((name) => group.names.includes(name))) continue;
     if (!group.uses.some(({ ServiceName }) => view.byName('Service', ServiceName))) continue;
-    const move = moveOf({ view, from, rate, now_ms, random, planned: plan.moves }, group, undefined);
+    const move = moveOf({ view, from, rate, now_ms, random, planned: plan.moves, avoided }, group, undefined);
     if (typeof move !== 'string') plan.moves.push(move);
     else plan.refused.push({ volumes: group.names, reason: move, isByLabel: move === labelObstacle(view, group) });
   }
@@ -100,13 +109,13 @@ function moveOf(planning: Planning, group: MovingGroup, wanted: Node | undefined
 }
 
 /** The nodes with the fewest tasks first, counting those that moves will bring. */
-function candidatesOf({ view, from, planned }: Planning): Node[] {
+function candidatesOf({ view, from, planned, avoided = [] }: Planning): Node[] {
   const coming = [...planned, ...[...view.list('VolumeChange')].filter(isUnderWay)];
   const loadOf = ({ ID }: Node) =>
     [...view.tasksOfNode(ID)].filter(isDesiredUp).length +
     coming.filter(({ ToNodeID }) => ToNodeID === ID).flatMap(({ Uses }) => Uses).length;
   return [...view.list('Node')]
-    .filter((node) => node.ID !== from.ID && isSchedulable(node))
+    .filter((node) => node.ID !== from.ID && !avoided.includes(node.ID) && isSchedulable(node))
     .map((node) => ({ node, load: loadOf(node) }))
     .sort((a, b) => a.load - b.load)
     .map(({ node }) => node);

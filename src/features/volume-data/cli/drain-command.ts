@@ -28,7 +28,7 @@ const quietFlag = booleanFlag('quiet', 'Suppress progress output', { short: 'q' 
 const keepDataFlag = booleanFlag('keep-data', 'Move no volumes: their tasks stop, and wait for the node');
 
 interface DrainOptions {
-  body: { KeepData: boolean | undefined; Rate: number | undefined };
+  body: { KeepData: boolean | undefined; Rate: number | undefined; Avoid: readonly string[] };
   dryRun: 'text' | 'json' | undefined;
 }
 
@@ -37,7 +37,7 @@ export const nodeDrain: CommandSpec = {
   usage: '[OPTIONS] NODE [NODE...]',
   flags: [timeoutFlag, detachFlag, quietFlag, keepDataFlag, rateFlag, dryRunFlag],
   async run(context, values, references) {
-    const body = { KeepData: values.get(keepDataFlag), Rate: values.get(rateFlag) };
+    const body = { KeepData: values.get(keepDataFlag), Rate: values.get(rateFlag), Avoid: references };
     const options = { body, dryRun: values.get(dryRunFlag) };
     const start = async () => {
       const moves: Move[] = [];

@@ -31,10 +31,18 @@ describe('a drain of a node with volumes', () => {
     await api.addService('pinned', '', 'pinned', ['node.hostname==node2']);
     const { code, err } = await api.shoal('node drain node2');
     assert.deepEqual([code, availability(), api.changes], [1, 'active', []]);
-    assert.match(err, /cannot leave node2:\n {2}pinned: pinned\.1 cannot run on .*shoal node drain --keep-data node2/s);
+    assert.match(
+      err,
+      /node2 was not drained, as these volumes cannot leave it:\n {2}pinned: pinned\.1 cannot run on .*shoal node drain --keep-data node2/s,
+    );
     const kept = await api.shoal('node drain -d --keep-data node2');
     assert.deepEqual([kept.code, availability(), api.changes], [0, 'drain', []]);
     assert.match(kept.err, /shop_db\.1 .*shop_data/);
+  });
+
+  it('moves nothing to a node that the same command drains', async () => {
+    assert.equal((await api.shoal('node drain -d node2 node1')).code, 0);
+    assert.equal(api.change.ToNodeID, 'n3');
   });
 
   it('leaves a volume that a label keeps, and says so', async () => {
