@@ -31,7 +31,7 @@ export class ClusterInvariants {
   private readonly unwantedSince = new Map<string, number>();
   readonly rollouts = new RollingUpdateInvariants();
   readonly displacements = new DisplacementInvariants();
-  private readonly volumes = new VolumeInvariants();
+  readonly volumes = new VolumeInvariants();
   private readonly firstStarts = new FirstStartInvariants();
   private isUpgraded = false;
   readonly counts = { drains: 0, excused: 0, containers: 0 };

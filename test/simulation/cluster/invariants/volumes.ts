@@ -53,6 +53,11 @@ export class VolumeInvariants {
     }
   }
 
+  /** Its owner does without the data. */
+  giveUp(volume: string): void {
+    this.homes.delete(volume);
+  }
+
   private follow(index: number, { Phase, Uses, ToNodeID }: VolumeChange, before: VolumeChange | undefined): void {
     if (Phase !== 'done' || before?.Phase === 'done') return;
     for (const use of Uses) {

@@ -31,8 +31,9 @@ export class Databases {
     return content !== undefined && content.writes === this.confirmed.get(content.database);
   }
 
-  giveUp(): void {
-    for (const key of this.ofReplicas.keys()) this.givenUp.add(key);
+  giveUp(volume: string): void {
+    this.cluster.checks.volumes.giveUp(volume);
+    for (const key of this.ofReplicas.keys()) if (key.startsWith(`${volume} `)) this.givenUp.add(key);
   }
 
   private started(host: Host, container: SimulatedContainer): void {

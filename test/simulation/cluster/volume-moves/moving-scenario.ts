@@ -143,8 +143,8 @@ export abstract class MovingScenario extends ScriptedScenario {
     const at = () => phases.indexOf(this.changes.get(id)?.Phase as Phase);
     const hasFailed = () => this.changes.get(id)?.Phase === 'failed';
     await this.pass(60_000, () => at() >= phases.indexOf(phase) || hasFailed());
-    const { Phase, Error, Awaits } = this.changes.get(id)!;
-    assert.ok(at() >= phases.indexOf(phase), `${this.story}: without a fault the move is ${Phase}: ${Error}${Awaits}`);
+    const { Phase, Error: why, Awaits } = this.changes.get(id)!;
+    assert.ok(at() >= phases.indexOf(phase), `${this.story}: without a fault the move is ${Phase}: ${why}${Awaits}`);
     const entered = at();
     if (!this.world.oneIn(3)) await this.pass(this.world.between(0, 150), () => at() > entered);
   }

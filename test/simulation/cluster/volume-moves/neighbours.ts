@@ -39,6 +39,7 @@ const setups: Record<string, (db: string, data: string) => ServiceSpecInit[]> = 
   ],
   'at most one': (db, data) => [service(db, [data], { Labels: { 'shoal.at-most-one': 'true' } })],
   'start-first': (db, data) => [service(db, [data], { UpdateConfig: { Parallelism: 1, Order: 'start-first' } })],
+  'a published port': (db, data) => [service(db, [data], { EndpointSpec: { Ports: [{ TargetPort: 5432 }] } })],
   'no restarts': (db, data) => [service(db, [data], { TaskTemplate: { RestartPolicy: { Condition: 'none' } } })],
   'no replicas': (db, data) => [service(db, [data])],
   'a job': (db, data) => [
@@ -110,7 +111,7 @@ class NeighboursScenario extends MovingScenario {
     const names = Object.keys(setups);
     for (let round = 0; round < roundsPerSeed; round++)
       await this.round(round, names[(seed * roundsPerSeed + round) % names.length]!);
-    await this.removeWorker();
+    await this.loseWorker();
     return { trace: this.cluster.trace.digest(), ...this.counts, starts: this.databases.starts };
   }
 
@@ -144,13 +145,23 @@ class NeighboursScenario extends MovingScenario {
     }
     const isDone = this.checkEnd(move);
     assert.ok(isDone || name !== 'nothing', `the move has failed after ${this.story}`);
-    await this.remove();
     await this.activate();
+    if (setup === 'a template' && isDrain) await this.awaitRebalancing();
+    await this.remove();
     await this.settle();
   }
 
-  /** The worker is lost during a move from or to it, and removed. Only data that was nowhere else is lost with it. */
-  private async removeWorker(): Promise<void> {
+  /** A node is empty and active again, beside one with several replicas. */
+  private async awaitRebalancing(): Promise<void> {
+    await this.settle();
+    const state = () => [this.databases.starts, this.view.count('VolumeChange')];
+    const before = state();
+    await this.pass(30_000);
+    assert.deepEqual(state(), before, 'rebalancing moves a task with a volume');
+  }
+
+  /** The worker is lost during a move from or to it, and removed, or its data is given up. Only data that was nowhere else is lost with it. */
+  private async loseWorker(): Promise<void> {
     const { cluster, world } = this;
     const worker = cluster.hosts.at(-1)!;
     const isSource = world.oneIn(2);
@@ -158,14 +169,21 @@ class NeighboursScenario extends MovingScenario {
     await this.setUp('last', [service('last', ['last'])], 'one replica');
     await this.activate();
     const phase = this.oneOf(phases);
-    this.story = `the removal of the ${isSource ? 'source' : 'target'} in the phase ${phase}`;
+    this.story = `the loss of the ${isSource ? 'source' : 'target'} in the phase ${phase}`;
     const move = await this.move('last', isSource ? this.oneOf(cluster.managers) : worker);
     await this.reach(move, phase);
     this.tell(this.story);
     worker.powerOff();
-    await this.pass(world.oneIn(2) ? 20_000 : world.between(100, 1_000));
+    const isRemoved = world.oneIn(2);
+    await this.pass(isRemoved && world.oneIn(2) ? world.between(100, 1_000) : 25_000);
     const isDone = this.view.get('VolumeChange', move.id)!.Phase === 'done';
-    if (isSource !== isDone) this.databases.giveUp();
+    const isDataLost = isSource !== isDone;
+    if (isDataLost) this.databases.giveUp('last');
+    if (!isRemoved) {
+      if (isDataLost) await this.request('last', {}, '&startEmpty=1');
+      await this.pass(world.between(0, 3_000));
+      return this.recover();
+    }
     const clock = processClock(world, 1, () => true);
     await this.complete(removeNode(cluster.leader!.manager!, clock, worker.nodeID, true));
     await this.settle();

@@ -16,9 +16,9 @@ export function unsettled(cluster: Cluster): string | undefined {
 }
 
 function unsettledCopy({ hosts }: Cluster, view: View): string | undefined {
-  for (const { Purpose, NodeID, IsInPlace, IsDiscarded, Error } of view.list('VolumeCopy')) {
+  for (const { Purpose, NodeID, IsInPlace, IsDiscarded, Error: why } of view.list('VolumeCopy')) {
     const state = IsInPlace ? 'in place' : IsDiscarded ? 'discarded' : '';
-    if (state !== '' || Purpose === 'incoming') return `a copy on ${NodeID} is ${Purpose}, ${state}: ${Error}`;
+    if (state !== '' || Purpose === 'incoming') return `a copy on ${NodeID} is ${Purpose}, ${state}: ${why}`;
   }
   for (const { name, nodeID, volumes } of hosts) {
     if (view.get('Node', nodeID) === undefined) continue;
