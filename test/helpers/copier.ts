@@ -13,6 +13,27 @@ export interface RunningCopier {
   ended: Promise<number | null>;
 }
 
+/** `Duplex.from` would copy what it reads, which shows in the benchmark. */
+function joined({ stdin, stdout }: ChildProcessWithoutNullStreams): Duplex {
+  const stream = new Duplex({
+    highWaterMark: 1024 ** 2,
+    read: () => stdout.resume(),
+    writev(chunks, done) {
+      stdin.cork();
+      for (const [at, { chunk }] of chunks.entries()) stdin.write(chunk, at === chunks.length - 1 ? done : undefined);
+      stdin.uncork();
+    },
+    destroy(error, done) {
+      stdin.destroy();
+      stdout.destroy();
+      done(error);
+    },
+  });
+  stdout.on('data', (chunk) => stream.push(chunk) || stdout.pause()).on('end', () => stream.push(null));
+  for (const end of [stdin, stdout]) end.on('error', (error) => stream.destroy(error));
+  return stream;
+}
+
 /** The real program, as a child process. `node` is the command that runs it. */
 export function startCopier(
   mode: 'send' | 'receive',
@@ -23,7 +44,7 @@ export function startCopier(
   const program = join(packageRoot(), 'dist/bundle/volume-copier.js');
   const child = spawn(node[0] as string, [...node.slice(1), program, mode, folder, ...roots]);
   child.stderr.pipe(process.stderr, { end: false });
-  const stream = Duplex.from({ readable: child.stdout, writable: child.stdin });
+  const stream = joined(child);
   return { child, stream, ended: once(child, 'exit').then(([code]) => code) };
 }
 

@@ -25,6 +25,7 @@ const c = {
   syncfs: libc.func('int syncfs(int)'),
   poll: libc.func('int poll(void *, unsigned long, int)'),
   fcntl: libc.func('int fcntl(int, int, int)'),
+  setsockopt: libc.func('int setsockopt(int, int, int, void *, unsigned int)'),
   syscall: libc.func('long syscall(long, long, void *, long, long)'),
 };
 /** Older C libraries have no functions for these. */
@@ -244,7 +245,8 @@ export function becomesReady(fd: number, to: 'read' | 'write', within_ms: number
   return succeeds('poll', count, EINTR) && count > 0;
 }
 
-/** Fewer switches between processes, if it is a pipe and the kernel allows it. */
+/** Fewer switches between processes, where the kernel allows it. It is a pipe in a container, and a socket in a child of Node.js. */
 export function widenPipe(fd: number): void {
-  c.fcntl(fd, 1031, 1024 ** 2);
+  const [F_SETPIPE_SZ, SOL_SOCKET, SO_SNDBUF, bytes] = [1031, 1, 7, 1024 ** 2];
+  if (c.fcntl(fd, F_SETPIPE_SZ, bytes) < 0) c.setsockopt(fd, SOL_SOCKET, SO_SNDBUF, Int32Array.of(bytes), 4);
 }

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { existsSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { PassProgress } from '../../../../src/worker/volumes/volume-machine.js';
 import { assertSameTree, bashIn, nodeAnHourAhead, useCopierFolders } from '../../../helpers/copier-trees.js';
@@ -71,7 +71,8 @@ describe('the copier', () => {
   });
 
   it('notices writes through mmap', async () => {
-    const { source, target, start } = newFolders();
+    const { source, start } = newFolders();
+    const target = mkdtempSync('/dev/shm/shoal-copier-'); // a flush of the source's disk would do the sender's work
     bashIn(source, 'head -c 8K /dev/zero > small; head -c 2M /dev/zero > large');
     const script = `
 import mmap, os, sys
@@ -81,7 +82,7 @@ for line in sys.stdin:
     print(flush=True)`;
     const writer = spawn('python3', ['-c', script], { cwd: source });
     try {
-      const { transfer } = start({ sendWith: nodeAnHourAhead });
+      const { transfer } = start({ sendWith: nodeAnHourAhead }, [source], [target]);
       for (const pass of [early, early, last]) {
         writer.stdin.write('\n');
         await once(writer.stdout, 'data');
@@ -90,6 +91,7 @@ for line in sys.stdin:
       }
     } finally {
       writer.kill();
+      rmSync(target, { recursive: true });
     }
   });
 
