@@ -41,7 +41,7 @@ function plan(view: View, now: number): ControllerPlan {
     wakeAt: now,
   });
   for (const change of view.list('VolumeChange')) {
-    if (change.Phase === 'preparing') isDue(now + look_ms);
+    if (change.Phase === 'preparing' || change.Awaits !== '') isDue(now + look_ms);
     const operations = isUnderWay(change) ? advanceChange(view, change, now) : retire(view, change, isDue);
     if (operations.length > 0) return { ...commit(operations), ...outcomeOf(change, operations) };
   }

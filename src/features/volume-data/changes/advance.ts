@@ -23,12 +23,15 @@ import { type ChangeAction, workIDOf, workOf } from './progress.js';
 // | finishing  | the last pass                                                        | waits    |
 // | installing | the copy takes the volumes' names                                    | waits    |
 //
-// The source keeps its data untouched throughout, so the move can fail in any phase.
+// The source keeps its data untouched throughout, so the move can fail in any phase. Once the target has all of it, the loss of the source fails it no more.
 
 /** For the pull of an image. */
 const prepare_ms_max = 15 * 60_000;
 /** The same once a task has ended meanwhile: it is not restarted while its successor is prepared. */
 const prepareUnserved_ms_max = 15_000;
+
+/** For a node to report a volume that it has created or removed. */
+const report_ms_max = 60_000;
 
 interface Move {
   view: View;
@@ -51,6 +54,8 @@ export function advanceChange(view: View, change: VolumeChange, now: number): Op
 function nextStep(view: View, change: VolumeChange, now: number): Step {
   if (change.IsCancelled) return 'it was cancelled';
   const [from, to] = [view.get('Node', change.FromNodeID), view.get('Node', change.ToNodeID)];
+  if (change.Phase === 'installing' && from?.Status?.State !== 'ready' && to !== undefined)
+    return failedWork({ view, change }) ?? completeOnceInstalled({ view, change, now });
   if (from === undefined || to === undefined) return 'one of its nodes was removed';
   const group = groupOfChange(view, change);
   const move = { view, change, from, to, group, now };
@@ -76,14 +81,15 @@ const steps: Readonly<Record<string, (move: Move) => Step>> = {
       (nodes.includes(other.FromNodeID) || nodes.includes(other.ToNodeID));
     const other = [...view.list('VolumeChange')].find(isBusy);
     if (other !== undefined) return awaiting(move, 'another move of its nodes');
-    const isInTheWay = (name: string) =>
-      view.volumeOn(to.ID, name)?.IsGivenUp ||
-      [...view.list('VolumeCopy')].some(
-        (one) => one.IsInPlace && one.NodeID === to.ID && volumeNamesOf(one).includes(name),
-      );
-    const former = group.names.find(isInTheWay);
-    if (former !== undefined)
-      return awaiting(move, `the removal of the former volume ${former} on ${nodeDisplayName(to)}`);
+    const node = nodeDisplayName(to);
+    const inPlace = [...view.list('VolumeCopy')].filter(({ IsInPlace, NodeID }) => IsInPlace && NodeID === to.ID);
+    const former = inPlace.flatMap(volumeNamesOf).find((name) => group.names.includes(name));
+    if (former !== undefined) return awaiting(move, `${node} to set the former volume ${former} aside`);
+    const left = group.names.find((name) => view.volumeOn(to.ID, name)?.IsGivenUp);
+    if (left !== undefined) {
+      const failure = `${node} still has a former volume ${left}; remove it there with docker volume rm`;
+      return awaitingReport(move, `the removal of the former volume ${left} on ${node}`, failure);
+    }
     const { CopyID: ID, Stack, Volumes, Rate } = change;
     const usualRate = volumeDataLabels.rate.read(view.cluster()?.Spec?.Labels ?? {});
     return (
@@ -108,7 +114,10 @@ const steps: Readonly<Record<string, (move: Move) => Step>> = {
     const { view, from, to, group } = move;
     if (stateOf(move, 'create') !== 'done' || stateOf(move, 'send') !== 'settled') return [];
     const unreported = group.names.find((name) => view.volumeOn(to.ID, name) === undefined);
-    if (unreported !== undefined) return awaiting(move, `${nodeDisplayName(to)} to report the volume ${unreported}`);
+    if (unreported !== undefined) {
+      const failure = `the new volume ${unreported} was removed from ${nodeDisplayName(to)}`;
+      return awaitingReport(move, `${nodeDisplayName(to)} to report the volume ${unreported}`, failure);
+    }
     const tasks = tasksOfGroup(view, from.ID, group);
     const job = tasks.find(({ JobIteration }) => JobIteration !== null);
     if (job !== undefined) return awaiting(move, `the end of the job ${job.ServiceName}`);
@@ -145,10 +154,12 @@ const steps: Readonly<Record<string, (move: Move) => Step>> = {
     ];
   },
 
-  installing(move) {
-    return stateOf(move, 'install') === 'done' ? completeChange(move.view, move.change, move.now) : [];
-  },
+  installing: completeOnceInstalled,
 };
+
+function completeOnceInstalled(move: Pick<Move, 'view' | 'change' | 'now'>): OperationInit[] {
+  return stateOf(move, 'install') === 'done' ? completeChange(move.view, move.change, move.now) : [];
+}
 
 /** Some get their node only once the tasks before them have stopped, or the one whose namespaces they share has started. */
 function isReady(successor: Task): boolean {
@@ -169,7 +180,7 @@ function failedSuccessor(move: Move): string | undefined {
   );
 }
 
-function failedWork({ view, change }: Move): string | undefined {
+function failedWork({ view, change }: Pick<Move, 'view' | 'change'>): string | undefined {
   for (const action of ['create', 'send', 'install'] as const) {
     const status = workOf(view, change, action)?.Status;
     if (status?.State === 'failed') return status.Err;
@@ -177,7 +188,8 @@ function failedWork({ view, change }: Move): string | undefined {
   return undefined;
 }
 
-const stateOf = ({ view, change }: Move, action: ChangeAction) => workOf(view, change, action)?.Status?.State;
+const stateOf = ({ view, change }: Pick<Move, 'view' | 'change'>, action: ChangeAction) =>
+  workOf(view, change, action)?.Status?.State;
 
 function update({ change }: Move, fields: Partial<VolumeChange>): OperationInit[] {
   return [updateIfUnchanged('VolumeChange', { ...change, ...fields })];
@@ -189,6 +201,11 @@ function enter(move: Move, Phase: string, fields: Partial<VolumeChange> = {}): O
 
 function awaiting(move: Move, Awaits: string): OperationInit[] {
   return Awaits === move.change.Awaits ? [] : update(move, { Awaits });
+}
+
+function awaitingReport(move: Move, Awaits: string, failure: string): Step {
+  const isOverdue = Awaits === move.change.Awaits && move.now - Date.parse(move.change.UpdatedAt) >= report_ms_max;
+  return isOverdue ? failure : awaiting(move, Awaits);
 }
 
 function order(change: VolumeChange, Action: ChangeAction, fields: VolumeWorkInit): OperationInit {

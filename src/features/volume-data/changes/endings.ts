@@ -37,7 +37,7 @@ export function completeChange(view: View, change: VolumeChange, now: number): O
   }
   for (const name of volumeNamesOf(change)) {
     const [old, moved] = [view.volumeOn(FromNodeID, name), view.volumeOn(ToNodeID, name)];
-    const Owner = old?.Owner ?? null;
+    const Owner = old?.Owner ?? { Stack: change.Stack };
     if (moved) operations.push(updateIfUnchanged('Volume', { ...moved, Owner, IsUnwritten: false, IsGivenUp: false }));
   }
   const Size = sent?.TotalBytes ?? 0;
@@ -51,10 +51,12 @@ export function failChange(view: View, change: VolumeChange, now: number, why: s
   const operations = endChange(view, change, now, { Phase: 'failed', Error: why });
   if (view.get('Node', change.ToNodeID) === undefined) return operations;
   const [create, install] = [workOf(view, change, 'create'), workOf(view, change, 'install')];
-  if (create !== undefined && create.Status?.State !== 'failed')
-    operations.push(
-      ...leaveInPlace(view, change, now, { ID: `${change.CopyID}-left`, Purpose: 'replaced' }, change.ToNodeID),
-    );
+  if (create !== undefined && create.Status?.State !== 'failed') {
+    // Until the target has said that the volumes are new, they may be somebody's own.
+    const expiry = create.Status?.State === 'done' ? {} : { ExpiresAt: '' };
+    const left = { ID: `${change.CopyID}-left`, Purpose: 'replaced', ...expiry };
+    operations.push(...leaveInPlace(view, change, now, left, change.ToNodeID));
+  }
   if (install !== undefined && install.Status?.State !== 'failed') operations.push(keepFormer(change, now));
   return operations;
 }

@@ -1,5 +1,7 @@
 import { updateIfUnchanged } from '../../../manager/replicated-store/optimistic-updates.js';
-import type { OperationInit, VolumeCopy } from '../../../model/types.js';
+import { volumeNamesOf } from '../../../manager/volumes/changes.js';
+import { rejoinedNodes } from '../../../manager/volumes/rejoined-nodes.js';
+import type { OperationInit, Volume, VolumeCopy } from '../../../model/types.js';
 import type { View } from '../../../store/view.js';
 import { removeWork, workIDOf } from './progress.js';
 
@@ -16,8 +18,12 @@ export function tendCopy(view: View, copy: VolumeCopy, isDue: (at_ms: number) =>
   const forget: OperationInit[] = [{ Action: 'remove', Kind: 'VolumeCopy', ID }, ...(work ? [removeWork(work)] : [])];
   const update = (fields: Partial<VolumeCopy>) => updateIfUnchanged('VolumeCopy', { ...copy, ...fields });
   if (view.get('Node', NodeID) === undefined) return forget;
-  if (!IsInPlace && !IsDiscarded)
-    return ExpiresAt !== '' && isDue(Date.parse(ExpiresAt)) ? [update({ IsDiscarded: true })] : [];
+  const rejoined = view.get('Node', NodeID)?.Status?.State === 'down' ? rejoinedNodes(view).get(NodeID) : undefined;
+  if (rejoined !== undefined) return [update({ NodeID: rejoined.ID }), ...(work ? [removeWork(work)] : [])];
+  if (!IsInPlace && !IsDiscarded) {
+    const hasExpired = ExpiresAt !== '' && isDue(Date.parse(ExpiresAt));
+    return hasExpired && !mayBeTheLast(view, copy) ? [update({ IsDiscarded: true })] : [];
+  }
   if (work === undefined)
     return [
       { Action: 'create', VolumeWork: { ID: workIDOf(copy, Action), Action, NodeID, Stack, Volumes, CopyID: ID } },
@@ -30,4 +36,11 @@ export function tendCopy(view: View, copy: VolumeCopy, isDue: (at_ms: number) =>
   if (State !== 'done') return [];
   if (!IsInPlace) return forget;
   return [update({ IsInPlace: false, IsDiscarded: IsDiscarded || !HadData, Error: '' }), removeWork(work)];
+}
+
+/** Whether no node that is up has one of its volumes. */
+function mayBeTheLast(view: View, copy: VolumeCopy): boolean {
+  const isAtHand = ({ NodeID, IsMissing, IsGivenUp }: Volume) =>
+    !IsMissing && !IsGivenUp && view.get('Node', NodeID)?.Status?.State === 'ready';
+  return volumeNamesOf(copy).some((name) => ![...view.volumesNamed(name)].some(isAtHand));
 }
