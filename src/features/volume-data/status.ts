@@ -58,6 +58,10 @@ function moveProblem(view: View, change: VolumeChange, now_ms: number): Problem 
     Details: change.Error,
     Remedy: `The data is still on ${from}. Mend the cause, and try again:`,
     Command: `shoal volume move --from ${from} ${names[0]} ${to}`,
+    ...(view.get('Node', change.FromNodeID) === undefined && {
+      Remedy: 'The data is only on the node that was removed from the cluster. If you need it, keep its disk.',
+      Command: '',
+    }),
     Facts: { volumes: names.join(','), from, to },
   });
 }

@@ -1,6 +1,9 @@
 /** Of the engine's volumes that make up a VolumeCopy: its id. */
 export const copyLabel = 'shoal.copy';
 
+/** Of the containers that copy volumes: the id of their node. */
+export const copierLabel = 'shoal.copier';
+
 /** The engine's volume that has a copy's data of `volume`; without one, that which has its state. */
 export function copyVolumeName(copyID: string, volume?: string): string {
   return volume === undefined ? `shoal-copy-${copyID}` : `shoal-copy-${copyID}-${volume}`;

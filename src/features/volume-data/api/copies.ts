@@ -29,10 +29,11 @@ export async function discardCopy(api: Api, context: RequestContext): Promise<vo
     }
     if (!copy.IsDiscarded)
       await propose(api, manager, [updateIfUnchanged('VolumeCopy', { ...copy, IsDiscarded: true })]);
+    const node = nodeNameByID(view, copy.NodeID);
     const isUp = view.get('Node', copy.NodeID)?.Status?.State === 'ready';
-    sendWarnings(
-      context,
-      isUp ? [] : [`${nodeNameByID(view, copy.NodeID)} is down, and removes the copy when it is back`],
-    );
+    sendWarnings(context, [
+      ...(isUp ? [] : [`${node} is down, and removes the copy when it is back`]),
+      ...(copy.Error === '' ? [] : [`${node} cannot remove the copy until this is mended: ${copy.Error}`]),
+    ]);
   });
 }

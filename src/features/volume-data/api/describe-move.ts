@@ -31,6 +31,7 @@ export function describeMove(view: View, change: VolumeChange): VolumeMove {
     Services: [...new Set(change.Uses.map(({ ServiceName }) => ServiceName))].sort(),
     FromNodeID,
     FromNode: nodeNameByID(view, FromNodeID),
+    IsFromNodeRemoved: view.get('Node', FromNodeID) === undefined,
     ToNodeID,
     ToNode: nodeNameByID(view, ToNodeID),
     Phase,

@@ -71,12 +71,13 @@ export async function drainWithVolumes(api: Api, context: RequestContext): Promi
 const changesFrom = (view: View, { ID }: Node) =>
   [...view.list('VolumeChange')].filter(({ FromNodeID }) => FromNodeID === ID);
 
-/** Throws rather than stop a task whose owner expects it to go along. */
+/** Volumes that cannot leave stay, and their tasks wait. But it throws rather than stop one that a failed move has left running. */
 function planMoving(api: Api, view: View, node: Node, rate: number, avoid: readonly string[]): DrainPlan {
   const avoided = avoid.map((reference) => resolveReference(view, 'Node', reference).ID);
   const { moves, refused } = planDrain(view, node, rate, api.clock.now(), api.random, avoided);
   const name = nodeDisplayName(node);
-  const obstacles = refused.filter(({ isByLabel }) => !isByLabel);
+  const deferred = changesFrom(view, node).flatMap((change) => (change.DefersDrain ? volumeNamesOf(change) : []));
+  const obstacles = refused.filter(({ volumes }) => volumes.some((one) => deferred.includes(one)));
   const running = changesFrom(view, node).filter(isUnderWay);
   if (running.some(({ IsCancelled }) => IsCancelled))
     throw new ShoalError('conflict', `a move from ${name} is still being cancelled: try again in a moment`);
@@ -84,7 +85,7 @@ function planMoving(api: Api, view: View, node: Node, rate: number, avoid: reado
     const lines = obstacles.map(({ volumes, reason }) => `\n  ${volumes.join(', ')}: ${reason}`);
     throw new ShoalError(
       'failed-precondition',
-      `${name} was not drained, as these volumes cannot leave it:${lines.join('')}\nTo drain it nevertheless, and let the tasks with volumes wait for it: shoal node drain --keep-data ${name}`,
+      `these volumes still cannot leave ${name}, and their tasks run on:${lines.join('')}\nTo stop them, and let them wait for the node: shoal node drain --keep-data ${name}`,
     );
   }
   return {

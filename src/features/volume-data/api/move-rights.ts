@@ -6,7 +6,6 @@ import { ShoalError } from '../../../model/errors.js';
 import type { VolumeChange } from '../../../model/types.js';
 import { nameOfVolume } from '../../../model/volume/storage.js';
 import type { View } from '../../../store/view.js';
-import { volumeDataLabels } from '../labels.js';
 
 /**
  * Plans a move in the whole state. For a caller who is limited to stacks, throws `forbidden` if it would stop a service of others, take a volume of
@@ -29,13 +28,15 @@ export function planWithinStacks(caller: Caller, view: View, plan: (all: View) =
     change.Volumes.some(({ Name }) => isHidden(change.FromNodeID, Name) || isHidden(change.ToNodeID, Name))
   )
     throw refusal();
-  const limit = volumeDataLabels.rate.read(all.cluster()?.Spec?.Labels ?? {});
-  if (limit > 0 && (change.Rate < 0 || change.Rate > limit))
-    throw limitedError(
-      caller,
-      `all stacks share the disks, so it may not exceed the cluster's ${volumeDataLabels.rate.name}`,
-    );
+  if (change.Rate !== 0)
+    throw limitedError(caller, 'its moves have the rate of the cluster, as other moves wait for them');
   return change;
+}
+
+/** The task of a cancelled move stays on its node, so a cancellation must not hold up a drain that the caller could not end. */
+export function authorizeCancellation(caller: Caller, view: View, { FromNodeID }: VolumeChange): void {
+  if (caller.stack === '' || view.get('Node', FromNodeID)?.Spec?.Availability !== 'drain') return;
+  throw limitedError(caller, 'it cannot cancel a move from a node that is drained; ask an admin');
 }
 
 function namesHidden(view: View, message: string): boolean {

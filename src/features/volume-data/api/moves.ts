@@ -17,7 +17,7 @@ import type { View } from '../../../store/view.js';
 import { planMove } from '../changes/plan-move.js';
 import { describeMove } from './describe-move.js';
 import { operationsOfMove, rateOfRequest, requireMoves, withSizes } from './move-requests.js';
-import { planWithinStacks } from './move-rights.js';
+import { authorizeCancellation, planWithinStacks } from './move-rights.js';
 
 /** Answers 201 with a new move, and 200 with one that is under way already: so a request whose answer was lost can be sent again. */
 export async function startMove(api: Api, context: RequestContext): Promise<void> {
@@ -88,6 +88,7 @@ export async function cancelMove(api: Api, context: RequestContext): Promise<voi
     const view = await manager.read();
     const change = changeByID(view, context.params.id!);
     const cancelled = isUnderWay(change) && !change.IsCancelled ? { ...change, IsCancelled: true } : undefined;
+    if (cancelled) authorizeCancellation(context.caller, view, change);
     if (cancelled) await propose(api, manager, [updateIfUnchanged('VolumeChange', cancelled)]);
     sendJSON(context, 200, toJSON('VolumeMove', describeMove(view, cancelled ?? change)));
   });

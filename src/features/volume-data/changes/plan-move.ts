@@ -30,8 +30,7 @@ export interface MoveRequest {
 
 export interface DrainPlan {
   moves: VolumeChange[];
-  /** `isByLabel`: their owner wants them to stay. */
-  refused: { volumes: string[]; reason: string; isByLabel: boolean }[];
+  refused: { volumes: string[]; reason: string }[];
 }
 
 interface Planning {
@@ -71,7 +70,7 @@ export function planDrain(
     if (!group.uses.some(({ ServiceName }) => view.byName('Service', ServiceName))) continue;
     const move = moveOf({ view, from, rate, now_ms, random, planned: plan.moves, avoided }, group, undefined);
     if (typeof move !== 'string') plan.moves.push(move);
-    else plan.refused.push({ volumes: group.names, reason: move, isByLabel: move === labelObstacle(view, group) });
+    else plan.refused.push({ volumes: group.names, reason: move });
   }
   return plan;
 }

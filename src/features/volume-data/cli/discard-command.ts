@@ -32,7 +32,7 @@ export const volumeDiscard: CommandSpec = {
       }
       const { ID = '', Volumes = [], Node } = found[0]!;
       printWarnings(context, await context.client.delete(objectPath('shoal/volume-copies', ID)));
-      context.out.write(`${Node} removes the old copy of ${Volumes.join(', ')}\n`);
+      context.out.write(`${Node} is to remove the old copy of ${Volumes.join(', ')}\n`);
     });
   },
 };

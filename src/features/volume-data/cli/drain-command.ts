@@ -1,6 +1,6 @@
 import { objectPath } from '../../../cli/base/client/client.js';
 import type { CommandSpec } from '../../../cli/base/command-line/command.js';
-import { booleanFlag, valueFlag } from '../../../cli/base/command-line/flag.js';
+import { booleanFlag, type FlagValues, valueFlag } from '../../../cli/base/command-line/flag.js';
 import type { CommandContext } from '../../../cli/base/context.js';
 import { CliError, DaemonError, forEachReference } from '../../../cli/base/errors.js';
 import { interruptible } from '../../../cli/base/interrupt.js';
@@ -13,6 +13,7 @@ import { printCostOfDrain, updateNodes } from '../../../cli/node/common.js';
 import { waitUntilDrained } from '../../../cli/node/drain.js';
 import type { Node } from '../../../model/api-types.js';
 import type { ApiType } from '../../../model/encoding/api-type.js';
+import { joinedNames } from '../../../model/text.js';
 import type { NodeDrain } from '../../../model/types.js';
 import { hasEnded } from '../move-words.js';
 import { cancelMoves, followMoves, planText, reportMoves, volumesOfMove } from './follow-moves.js';
@@ -39,38 +40,63 @@ export const nodeDrain: CommandSpec = {
   async run(context, values, references) {
     const body = { KeepData: values.get(keepDataFlag), Rate: values.get(rateFlag), Avoid: references };
     const options = { body, dryRun: values.get(dryRunFlag) };
+    const staying: string[] = [];
     const start = async () => {
       const moves: Move[] = [];
-      await forEachReference(references, async (one) => void moves.push(...(await drain(context, one, options))));
+      await forEachReference(references, async (reference) => {
+        const { Moves = [], Kept = [] } = await drain(context, reference, options);
+        moves.push(...Moves);
+        const names = Kept.flatMap(({ Volumes = [] }) => Volumes);
+        if (names.length > 0) staying.push(`${reference} still has the data of ${joinedNames(names, 'and')}`);
+      });
       return moves;
     };
-    if (values.get(detachFlag) || options.dryRun !== undefined) return void (await start());
-    const lines = values.get(quietFlag) ? silentLines : createProgressLines(context.out);
-    const [start_ms, timeout_ms] = [context.clock.monotonic(), values.get(timeoutFlag) ?? Number.POSITIVE_INFINITY];
-    const stops = () => context.clock.monotonic() - start_ms >= timeout_ms;
-    const followed = await interruptible(context, async (signal) => ({
-      moves: await followMoves(context, await start(), lines, { signal, stops }),
-      isInterrupted: signal.aborted,
-    }));
-    const { isInterrupted } = followed;
-    const moves = isInterrupted ? await cancelMoves(context, followed.moves, lines) : followed.moves;
-    const advice =
-      'The drain stays in force for all other tasks. Run this command again to move the rest, or with --keep-data to stop it.';
-    reportMoves(moves, lines, { isInterrupted, advice });
-    const unfinished = moves.filter((move) => !hasEnded(move)).map(volumesOfMove);
-    if (unfinished.length > 0) {
-      const time = formatDuration(timeout_ms * 1e6);
-      throw new CliError(`after ${time} these volumes are still moving: ${unfinished.join(', ')}. The drain goes on.`);
+    try {
+      if (values.get(detachFlag) || options.dryRun !== undefined) await start();
+      else await followDrain(context, values, references, start);
+    } finally {
+      const verb = options.dryRun === undefined ? 'wait' : 'would wait';
+      for (const text of staying)
+        context.err.write(`Warning: ${text}, whose tasks ${verb} until the node is active again.\n`);
     }
-    if (isInterrupted) return lines.message('The nodes are being drained in the background.');
-    // Lines below the messages: those above cannot be redrawn any more.
-    const below = values.get(quietFlag) ? silentLines : createProgressLines(context.out);
-    await waitUntilDrained(context, references, below, { start_ms, timeout_ms });
   },
 };
 
-/** Returns the moves from the node. Where the cluster moves no volumes yet, it is a plain drain. */
-async function drain(context: CommandContext, reference: string, { body, dryRun }: DrainOptions): Promise<Move[]> {
+async function followDrain(
+  context: CommandContext,
+  values: FlagValues,
+  references: readonly string[],
+  start: () => Promise<Move[]>,
+): Promise<void> {
+  const lines = values.get(quietFlag) ? silentLines : createProgressLines(context.out);
+  const [start_ms, timeout_ms] = [context.clock.monotonic(), values.get(timeoutFlag) ?? Number.POSITIVE_INFINITY];
+  const stops = () => context.clock.monotonic() - start_ms >= timeout_ms;
+  const followed = await interruptible(context, async (signal) => ({
+    moves: await followMoves(context, await start(), lines, { signal, stops }),
+    isInterrupted: signal.aborted,
+  }));
+  const { isInterrupted } = followed;
+  const moves = isInterrupted ? await cancelMoves(context, followed.moves, lines) : followed.moves;
+  const advice =
+    'The drain stays in force for all other tasks. Run this command again to move the rest, or with --keep-data to stop it.';
+  reportMoves(moves, lines, { isInterrupted, advice });
+  const unfinished = moves.filter((move) => !hasEnded(move)).map(volumesOfMove);
+  if (unfinished.length > 0) {
+    const time = formatDuration(timeout_ms * 1e6);
+    throw new CliError(`after ${time} these volumes are still moving: ${unfinished.join(', ')}. The drain goes on.`);
+  }
+  if (isInterrupted) return lines.message('The nodes are being drained in the background.');
+  // Lines below the messages: those above cannot be redrawn any more.
+  const below = values.get(quietFlag) ? silentLines : createProgressLines(context.out);
+  await waitUntilDrained(context, references, below, { start_ms, timeout_ms });
+}
+
+/** Where the cluster moves no volumes yet, it is a plain drain. */
+async function drain(
+  context: CommandContext,
+  reference: string,
+  { body, dryRun }: DrainOptions,
+): Promise<ApiType<NodeDrain>> {
   const query = dryRun === undefined ? {} : dryRunQuery;
   let answer: ApiType<NodeDrain>;
   try {
@@ -79,24 +105,24 @@ async function drain(context: CommandContext, reference: string, { body, dryRun 
     if (!lacksMoves(thrown) && !(thrown instanceof DaemonError && thrown.code === 'not-supported')) throw thrown;
     const drained = ({ Spec }: Node) => ({ ...Spec, Availability: 'drain' });
     await updateNodes(context, [reference], drained, () => reference, dryRun);
-    return [];
+    return {};
   }
   const { Moves = [], Kept = [], Preview = {} } = answer;
   if (dryRun === 'json') {
     context.out.write(`${JSON.stringify(answer, undefined, 4)}\n`);
-    return [];
+    return answer;
   }
   for (const { Volumes = [], Reason = '' } of Kept)
-    context.err.write(`Not moved: ${Volumes.join(', ')}: ${oneLine(Reason)}\n`);
+    context.err.write(`Warning: ${joinedNames(Volumes, 'and')} cannot leave ${reference}: ${oneLine(Reason)}\n`);
   if (dryRun === undefined) {
     printCostOfDrain(context, Preview);
     context.out.write(`${reference}\n`);
-    return Moves;
+    return answer;
   }
   printPreview(context, Preview, dryRun);
   for (const move of Moves) {
     printWarnings(context, move);
     context.out.write(`${planText(move)}\n`);
   }
-  return [];
+  return answer;
 }

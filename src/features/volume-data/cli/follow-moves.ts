@@ -86,7 +86,10 @@ export function failureText(move: Move): string {
       : Services.length > 0
         ? `, where the tasks of ${joinedNames(Services, 'and')} run as before`
         : '';
-  return `The move of ${volumesOfMove(move)} to ${ToNode} ${end}.\nThe data stays on ${FromNode}${tasks}.`;
+  const data = move.IsFromNodeRemoved
+    ? 'The data is only on the node that was removed from the cluster'
+    : `The data stays on ${FromNode}${tasks}`;
+  return `The move of ${volumesOfMove(move)} to ${ToNode} ${end}.\n${data}.`;
 }
 
 export function successText(move: Move): string {

@@ -2,13 +2,11 @@ import type { Socket } from 'node:net';
 import type { Logger } from 'winston';
 import { LogFrameDecoder, stdoutStream } from '../../../model/encoding/log-frames.js';
 import { codeOf, messageOf, ShoalError } from '../../../model/errors.js';
+import { copierLabel } from '../../../model/volume/copies.js';
 import { ignoreStatuses } from '../../../worker/engine/engine-requests.js';
 import { ByteChannel } from './byte-channel.js';
 import { CopierImage, type CopierProgram, copierCommand } from './copier-image.js';
 import type { EngineCalls } from './engine-calls.js';
-
-/** On the containers, with the id of their node. */
-export const copierLabel = 'shoal.copier';
 
 const frame_bytes_max = 16 * 1024 * 1024;
 const complaint_max = 1_000;

@@ -1,11 +1,10 @@
 import type Docker from 'dockerode';
 import { ShoalError } from '../../../model/errors.js';
 import type { VolumeDescription } from '../../../model/types.js';
-import { copyLabel, copyVolumeName } from '../../../model/volume/copies.js';
+import { copierLabel, copyLabel, copyVolumeName } from '../../../model/volume/copies.js';
 import { labelNames } from '../../../worker/container/labels.js';
 import { ignoreStatuses } from '../../../worker/engine/engine-requests.js';
 import type { VolumeUser } from '../../../worker/volumes/volume-machine.js';
-import { copierLabel } from './copier-containers.js';
 import type { EngineCalls } from './engine-calls.js';
 
 /** The engine deletes all files before it answers. */

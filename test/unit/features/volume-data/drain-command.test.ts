@@ -27,17 +27,36 @@ describe('a drain of a node with volumes', () => {
     assert.match(out, /shop_data would move from node2 to node\d, with the tasks of shop_db: 300MiB to copy/);
   });
 
-  it('is refused as a whole if a volume cannot leave, unless the data is to stay', async () => {
+  it('leaves a volume that cannot move, and warns of that first and last', async () => {
     await api.addService('pinned', '', 'pinned', ['node.hostname==node2']);
-    const { code, err } = await api.shoal('node drain node2');
-    assert.deepEqual([code, availability(), api.changes], [1, 'active', []]);
+    assert.match(
+      (await api.shoal('node drain --dry-run node2')).err,
+      /^Warning: pinned cannot leave node2.*would wait/s,
+    );
+    const stop = () => api.observeTask('task1pinned', { State: 'shutdown' });
+    const steps = [stop, () => api.fill(), () => api.complete(), () => api.startSuccessor()];
+    const { code, err } = await api.shoalWithSteps('node drain node2', steps);
+    assert.deepEqual([code, availability(), api.changes.length], [0, 'drain', 1]);
+    assert.match(err, /^Warning: pinned cannot leave node2: pinned\.1 cannot run on /);
     assert.match(
       err,
-      /node2 was not drained, as these volumes cannot leave it:\n {2}pinned: pinned\.1 cannot run on .*shoal node drain --keep-data node2/s,
+      /\nWarning: node2 still has the data of pinned, whose tasks wait until the node is active again\.\n$/,
     );
-    const kept = await api.shoal('node drain -d --keep-data node2');
-    assert.deepEqual([kept.code, availability(), api.changes], [0, 'drain', []]);
-    assert.match(kept.err, /shop_db\.1 .*shop_data/);
+  });
+
+  it('moves nothing with --keep-data', async () => {
+    const { code, err } = await api.shoal('node drain -d --keep-data node2');
+    assert.deepEqual([code, availability(), api.changes], [0, 'drain', []]);
+    assert.match(err, /shop_db\.1 .*shop_data/);
+  });
+
+  it('does not stop a task that a failed move has left running, if its volume still cannot leave', async () => {
+    await api.shoal('node drain -d node2');
+    api.fail('node3 is down');
+    for (const node of ['node1', 'node3']) api.observeNode(node, { Status: { State: 'down' } });
+    const { code, err } = await api.shoal('node drain node2');
+    assert.deepEqual([code, api.change.DefersDrain], [1, true]);
+    assert.match(err, /still cannot leave node2.*shop_data: no other node.*shoal node drain --keep-data node2/s);
   });
 
   it('moves nothing to a node that the same command drains', async () => {
@@ -49,7 +68,7 @@ describe('a drain of a node with volumes', () => {
     await api.addService('kept', '', 'kept', [], { Labels: { 'shoal.volume.placement': 'keep' } });
     const { code, err } = await api.shoal('node drain -d node2');
     assert.deepEqual([code, api.changes.length], [0, 1]);
-    assert.match(err, /^Not moved: kept: kept has the label shoal\.volume\.placement=keep\nkept\.1 /);
+    assert.match(err, /^Warning: kept cannot leave node2: kept has the label shoal\.volume\.placement=keep\nkept\.1 /);
   });
 
   it('fails if a move does, and lets the task run until --keep-data stops it', async () => {

@@ -54,6 +54,16 @@ describe('shoal volume move', () => {
     assert.deepEqual(await api.problems(), []);
   });
 
+  it('does not say that the data is safe if its node was removed', async () => {
+    const remove = () => {
+      api.commit({ Action: 'remove', Kind: 'Node', ID: 'n2' });
+      api.advance();
+    };
+    const gone = /The data is only on the node that was removed/;
+    assert.match((await api.shoalWithSteps(move, [remove])).err, gone);
+    assert.match((await api.problems())[0]!.Remedy!, gone);
+  });
+
   it('fails if the task does so on the new node', async () => {
     const crash = () => api.observeTask('successor', { State: 'failed', Err: 'exit 3' });
     const { code, out, err } = await api.shoalWithSteps(move, [() => api.fill(), () => api.complete(), crash]);
@@ -164,7 +174,7 @@ describe('shoal volume move', () => {
 
     it('can be discarded', async () => {
       assert.equal((await api.shoal('volume discard --node node3 shop_data')).code, 1);
-      assert.equal((await api.shoal('volume discard shop_data')).out, 'node2 removes the old copy of shop_data\n');
+      assert.equal((await api.shoal('volume discard shop_data')).out, 'node2 is to remove the old copy of shop_data\n');
       assert.equal(oldCopy().IsDiscarded, true);
     });
 
@@ -172,6 +182,7 @@ describe('shoal volume move', () => {
       api.commit(updateIfUnchanged('VolumeCopy', { ...oldCopy(), Error: 'volume is in use' }));
       const [{ Message, Details } = {}] = await api.problems();
       assert.deepEqual([Message, Details], ['node2 cannot remove its old copy of shop_data', 'volume is in use']);
+      assert.match((await api.shoal('volume discard shop_data')).err, /until this is mended: volume is in use/);
     });
   });
 });

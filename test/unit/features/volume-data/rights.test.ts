@@ -61,9 +61,11 @@ describe('an access token, in moves of volumes,', () => {
     await assertRefused(/blog/);
   });
 
-  it("may copy slower than the cluster's rate, but not faster", async () => {
-    for (const Rate of [-1, 2 ** 30]) assert.equal((await move(shop, { Rate })).status, 403);
-    assert.equal((await move(shop, { Rate: 2 ** 20 })).status, 201);
+  it('holds up no drain, by a rate of its own or by a cancellation', async () => {
+    for (const Rate of [-1, 2 ** 16]) assert.equal((await move(shop, { Rate })).status, 403);
+    await api.call('POST', '/shoal/nodes/node2/drain');
+    const { status } = await api.call('POST', `/shoal/volume-moves/${api.change.ID}/cancel`, undefined, shop);
+    assert.deepEqual([status, api.change.IsCancelled], [403, false]);
   });
 
   it('sees and discards the old copies of its stacks only', async () => {
