@@ -9,7 +9,16 @@ import type { ValueParser } from './label-values.js';
 export type LabelMap = Readonly<Record<string, string>>;
 
 /** What can have labels. `file`: a secret or config. */
-export type LabelPlace = 'service' | 'node' | 'cluster' | 'network' | 'container' | 'engine' | 'image' | 'file';
+export type LabelPlace =
+  | 'service'
+  | 'node'
+  | 'cluster'
+  | 'network'
+  | 'container'
+  | 'engine'
+  | 'image'
+  | 'file'
+  | 'volume';
 
 export type TrafficOptions = Pick<Route, 'CountsTraffic' | 'StartsOnDemand'>;
 

@@ -35,7 +35,9 @@ export async function startMove(api: Api, context: RequestContext): Promise<void
     const running = moveUnderWay(view, volume, to);
     const change =
       running ??
-      planWithinStacks(context.caller, view, (all) => planMove(all, { volume, to, rate }, api.clock.now(), api.random));
+      planWithinStacks(context.caller, view, volume, (all) =>
+        planMove(all, { volume, to, rate }, api.clock.now(), api.random),
+      );
     const isNew = running === undefined && !isDryRun(context);
     if (isNew) await propose(api, manager, operationsOfMove(view, change));
     const move = describeMove(view, change);
