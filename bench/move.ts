@@ -55,13 +55,11 @@ export async function run(args: string[]): Promise<void> {
       const home = (await shoal('service ps --filter desired-state=running --format {{.Node}} db')).trim();
       const pause = await gapOf(`volume move data ${lab.hosts.find(({ name }) => name !== home)!.name}`);
       const move = (await api<{ Moves: VolumeMove[] }>(manager, 'GET', '/shoal/volume-moves')).body.Moves.at(-1)!;
-      const took_ms = Date.now() - Date.parse(move.CreatedAt);
       const sums = await pgbench.sums();
       if (new Set(sums).size !== 1) throw new Error(`the sums differ: ${sums}`);
-      const seconds = [move.PassMilliseconds, took_ms].map((time_ms) => (time_ms / 1000).toFixed(2));
-      rows.push([(move.SentBytes / 1e6).toFixed(0), restart, pause, ...seconds]);
+      rows.push([(move.SentBytes / 1e6).toFixed(0), restart, pause, (move.PassMilliseconds / 1000).toFixed(2)]);
     }
-    printTable(['sent, MB', 'no writes in a restart, s', 'in a move, s', 'last pass, s', 'whole move, s'], rows);
+    printTable(['sent, MB', 'no writes in a restart, s', 'in a move, s', 'last pass, s'], rows);
   } finally {
     await pgbench.stop();
     await lab.down();
