@@ -15,6 +15,7 @@ function setUp({ rate = 0, isReceiverStuck = false } = {}) {
   const received = { bytes: 0 };
   const sender = new Duplex({ read() {}, write: (_chunk, _encoding, done) => done() });
   const receiver = new Duplex({
+    writableHighWaterMark: piece_bytes, // the default depends on the version of Node.js
     read() {},
     write(chunk, _encoding, done) {
       received.bytes += chunk.length;
