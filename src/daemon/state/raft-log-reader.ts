@@ -4,7 +4,7 @@ import { messageOf, ShoalError } from '../../model/errors.js';
 import type { Operation } from '../../model/types.js';
 import type { Entry, Membership } from '../../raft/core/types.js';
 import type { Disk } from '../../raft/log/disk.js';
-import { type Inspection, inspectLog, isLogEncrypted } from '../../raft/log/inspect-log.js';
+import { type Inspection, inspectLiveLog, inspectLog, isLogEncrypted } from '../../raft/log/inspect-log.js';
 import { readOnlyDisk } from '../../raft/log/node-disk.js';
 import { recordTypes } from '../../raft/log/record.js';
 import type { RecordCipher } from '../../raft/log/record-cipher.js';
@@ -60,7 +60,7 @@ export class RaftLogReader {
   }
 
   inspect(): Promise<Inspection> {
-    return inspectLog(this.disk, { sealer: this.sealer });
+    return inspectLiveLog(this.disk, this.sealer);
   }
 
   /** Calls `line` for each record of the log in the order they were written, as far as they can be read. */

@@ -68,6 +68,23 @@ export async function inspectLog(
   };
 }
 
+const readings_max = 5;
+
+/** The same for a member that may be running. One that takes a snapshot removes files under the reader: what seems wrong then is read again. */
+export async function inspectLiveLog(disk: Disk, sealer: RecordCipher | undefined): Promise<Inspection> {
+  const names = async () => (await disk.list()).sort().join('/');
+  for (let reading = 1; ; reading++) {
+    const before = await names();
+    const holds = async () => reading === readings_max || (await names()) === before;
+    try {
+      const inspection = await inspectLog(disk, { sealer });
+      if (inspection.damage === undefined || (await holds())) return inspection;
+    } catch (error) {
+      if (await holds()) throw error;
+    }
+  }
+}
+
 /** Whether the log is encrypted: its first readable record is not the head of an unencrypted segment. */
 export async function isLogEncrypted(disk: Disk): Promise<boolean> {
   const name = (await disk.list()).filter((each) => segmentNumber(each) !== undefined).sort()[0];

@@ -3,7 +3,7 @@ import fc from 'fast-check';
 import { ShoalError } from '../../../../src/model/errors.js';
 import type { Entry } from '../../../../src/raft/core/types.js';
 import type { OpenOptions } from '../../../../src/raft/log/disk.js';
-import { inspectLog } from '../../../../src/raft/log/inspect-log.js';
+import { inspectLiveLog, inspectLog } from '../../../../src/raft/log/inspect-log.js';
 import { headerBytes, recordHeader, wasDurableBeyond } from '../../../../src/raft/log/record.js';
 import { RaftStorage } from '../../../../src/raft/log/storage.js';
 import { SimulatedDisk } from '../../../helpers/raft/simulated-disk.js';
@@ -181,5 +181,31 @@ describe('the files of a log', () => {
     };
     const { damage } = await inspectLog(huge);
     assert.match(damage ?? '', /it is 1099511627776 bytes long/);
+  });
+});
+
+describe('the files of a member that runs', () => {
+  it('are found sound, before whichever of them a snapshot replaces some', async () => {
+    for (let at = 1, hasReplaced = true; hasReplaced; at++) {
+      const device = await sound();
+      const disk = device.mount();
+      const { storage } = await RaftStorage.open(disk, { segmentBytes });
+      let opened = 0;
+      const reader = {
+        ...disk,
+        list: () => disk.list(),
+        async open(name: string) {
+          if (++opened === at) {
+            await storage.saveSnapshot({ index: 19, term: 1, membership }, chunks('d'));
+            await storage.compact({ index: 19, term: 1, membership }, 19);
+          }
+          return disk.open(name);
+        },
+      };
+      const { damage, last } = await inspectLiveLog(reader, undefined);
+      assert.deepEqual([damage, last.index], [undefined, 20]);
+      hasReplaced = opened >= at;
+      await storage.close();
+    }
   });
 });
