@@ -101,7 +101,9 @@ describe('a database with a local volume on three nodes', function () {
     const preview = await shoal(first(), ...drain, '--dry-run', home().name);
     assert.match(preview.stdout, /shop_db\.1 +wait .*waits for .*, which has the volume shop_data \(drained\)/);
     const drained = await shoal(first(), ...drain, home().name);
-    assert.match(drained.stderr, /^shop_db\.1 waits for .*, which has the volume shop_data \(drained\); /);
+    const [hint, cost = ''] = drained.stderr.split('\n');
+    assert.match(hint!, new RegExp(`^this moves no data: .* shoal node drain ${home().name}$`));
+    assert.match(cost, /^shop_db\.1 waits for .*, which has the volume shop_data \(drained\); /);
     await waits('shop_db', 'drained');
     const update = await shoal(first(), 'service', 'update', '--start-empty', 'shop_db');
     assert.equal(update.code, 0, update.stderr);
