@@ -97,7 +97,7 @@ const steps: Readonly<Record<string, (move: Move) => Step>> = {
         ...enter(move, 'filling'),
         {
           Action: 'create',
-          VolumeCopy: { ID, Purpose: 'incoming', Stack, Volumes, NodeID: to.ID, SourceNodeID: from.ID },
+          VolumeCopy: { ID, Purpose: 'incoming', Stack, Volumes, NodeID: to.ID },
         },
         order(change, 'create', { NodeID: to.ID }),
         order(change, 'send', {

@@ -94,6 +94,7 @@ function moveOf(planning: Planning, group: MovingGroup, wanted: Node | undefined
   );
   return complete('VolumeChange', {
     ID: newID(random),
+    Kind: 'move',
     Stack: stacks.size === 1 ? [...stacks][0] : '',
     Volumes: volumes.map(({ Description }) => ({ ...Description, Mountpoint: '' })),
     Uses: group.uses,
