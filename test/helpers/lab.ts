@@ -143,7 +143,9 @@ export function pauseAfter(began: number, pause_ms: number): Promise<void> {
 async function resultOrTimeout(look: () => Promise<string | undefined>, limit_ms: number): Promise<string | undefined> {
   let timer: NodeJS.Timeout | undefined;
   const late = new Promise<string>((resolve) => {
-    timer = setTimeout(() => resolve('the check did not finish'), Math.max(0, limit_ms));
+    // The last check is usually cut off by the limit. Only the time tells that from one that hangs.
+    const left_ms = Math.max(0, Math.round(limit_ms));
+    timer = setTimeout(() => resolve(`the last check did not finish in the ${left_ms} ms that were left`), left_ms);
   });
   try {
     return await Promise.race([look().catch((error: Error) => error.message), late]);
