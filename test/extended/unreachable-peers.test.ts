@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import type { Host } from '../../src/lab/hosts/host.js';
+import { probePort } from '../../src/network/kernel/identifiers.js';
 import {
   api,
   docker,
@@ -66,6 +67,13 @@ describe('a node that cannot reach its peers', function () {
     const filter = (rule: string) =>
       onHost(host(1), `nft 'table ip test { chain arriving { type filter hook ${rule}; }; }'`);
     try {
+      // The hard case is an idle node, whose probes of direct routing are still answered: they have another source. Two are seconds apart.
+      const mac = await onHost(last(), 'cat /sys/class/net/eth0/address');
+      await filter(`prerouting priority -400; ether saddr ${mac} tcp dport ${probePort} counter`);
+      await eventually(async () => {
+        const rules = await onHost(host(1), 'nft list table ip test');
+        return Number(/packets (\d+)/.exec(rules)?.[1]) >= 2 ? undefined : rules;
+      });
       await filter(`prerouting priority -400; ip saddr ${last().address} drop`);
       await avoids(host(1));
       // Direct routing may still be giving the link up, which is a difference for a moment.

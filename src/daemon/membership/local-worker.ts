@@ -132,7 +132,6 @@ export function startLocalWorker(
       ...('epoch' in encryption && { encryption }),
       directRouting: new DirectRouting({
         probePath: (from, to) => probePath(from, to, clock),
-        onAnswer: (peer) => peers.heardFrom(peer),
         clock,
         random,
         log: networksLog,

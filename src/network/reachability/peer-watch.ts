@@ -19,7 +19,7 @@ const round_ms = 1_000;
 const checksPerRound_max = 32;
 /** Rounds in which all peers are checked after a sign of traffic or trouble: clients that wait for a dead peer send next to nothing. */
 const alertRounds = 3;
-/** Rounds between two checks of a peer without such a sign. Longer than direct routing takes between its probes, which then suffice. */
+/** Rounds between two checks of a peer without such a sign. Answers to the probes of direct routing replace none: they say nothing of the tunnel. */
 const quietRounds = 6;
 /** Rounds between two such checks, however many peers there are. */
 const quietSpacing = 3;
@@ -31,7 +31,7 @@ interface WatchedPeer {
   /** Undefined before the first check. */
   result: CheckResult | undefined;
   isUnreachable: boolean;
-  /** The round of its last check, or other sign of life. */
+  /** The round of its last check. */
   round: number;
   /** Of the check that is under way. */
   cancel: (() => void) | undefined;
@@ -80,12 +80,6 @@ export class PeerWatch {
     const wasAlert = this.round < this.alertUntil;
     this.alertUntil = this.round + alertRounds;
     if (!wasAlert) this.startChecks();
-  }
-
-  /** The peer's kernel has answered something else, which spares a quiet node a probe. */
-  heardFrom(nodeID: string): void {
-    const peer = this.peers.get(nodeID);
-    if (peer?.result === 'answered' && this.round >= this.alertUntil) peer.round = this.round;
   }
 
   close(): void {

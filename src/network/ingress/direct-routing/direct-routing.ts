@@ -7,8 +7,6 @@ import { type DirectPeers, directRouteTo, type SharedLink } from './layer2-peers
 export interface DirectRoutingOptions extends Runtime {
   /** Whether a packet between these addresses is answered outside the tunnel. Never rejects. */
   probePath: (from: string, to: string) => Promise<boolean>;
-  /** Called for each probe that a node has answered. */
-  onAnswer?: (nodeID: string) => void;
 }
 
 /** How often a node is probed. */
@@ -98,7 +96,6 @@ export class DirectRouting {
     const { Address: address } = probed.peer;
     const isOpen = await probePath(tunnelAddress(self), peerPairAddress(self, probed.peer, 'probe'));
     if (this.probed.get(id) !== probed) return; // no longer planned
-    if (isOpen) this.options.onAnswer?.(id);
     probed.failures = isOpen ? 0 : probed.failures + 1;
     const again = exponentialDelay(probed.failures, probeInterval_ms, probeInterval_ms_max);
     const pause_ms = Math.max(again, this.probed.size * spacing_ms);

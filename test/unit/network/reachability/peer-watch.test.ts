@@ -111,6 +111,18 @@ describe('a node that cannot reach a peer', () => {
     assert.deepEqual(node.nodesOf(80), ['n1', 'n3']);
   });
 
+  it('notices that within 9 s when it is idle, or forwards only one client’s unanswered packets', async () => {
+    for (const forwarded of [0, 1]) {
+      const node = new ProbingNode();
+      node.traffic.forwarded = forwarded;
+      await node.receive({ Routes: [web] });
+      await node.clock.advance(20_100);
+      node.fate = ({ host }) => (host === '246.196.0.2' ? 'lost' : 'answered');
+      await node.clock.advance(9_000);
+      assert.deepEqual(node.nodesOf(80), ['n1', 'n3']);
+    }
+  });
+
   it('probes outside the tunnel where either end balances in user space', async () => {
     for (const [balancesInKernel, ContainerAddress] of [
       [false, '172.17.0.2'],
@@ -206,14 +218,10 @@ describe('a working peer stays in rotation', () => {
 });
 
 describe('the cost of probing peers', () => {
-  const probesInAMinute = async (node: ProbingNode, eachFiveSeconds = () => {}) => {
+  const probesInAMinute = async (node: ProbingNode) => {
     await node.clock.advance(20_000);
-    eachFiveSeconds();
     node.probes.length = 0;
-    for (let done = 0; done < 12; done++) {
-      await node.clock.advance(5_000);
-      eachFiveSeconds();
-    }
+    await node.clock.advance(60_000);
     return node.probes.length;
   };
   const hundred = { Peers: peersUpTo(100), Routes: [portOn(80, [...Array(101).keys()].slice(1))] };
@@ -237,12 +245,11 @@ describe('the cost of probing peers', () => {
     assert.equal(await probesInAMinute(node), 20);
   });
 
-  it('is no probe on an idle node whose peers answer those of direct routing', async () => {
+  it('is no more where the kernel forwards only the probes of direct routing', async () => {
     const node = new ProbingNode();
     node.traffic.forwarded = 2;
     await node.receive({ Routes: [web] });
-    const hear = () => all.map((id) => node.watch.heardFrom(id));
-    assert.equal(await probesInAMinute(node, hear), 0);
+    assert.equal(await probesInAMinute(node), 20);
   });
 
   for (const [sign, give, within_ms] of [
