@@ -12,8 +12,17 @@ export interface VolumeMachine {
   /** The containers that mount one of the volumes, stopped ones too, but for the machine's own. */
   users(volumes: readonly string[]): Promise<VolumeUser[]>;
 
-  /** Begins to fill a copy on another node, anew. Throws if a volume does not exist: it must never be created, and sent empty. */
+  /**
+   * Begins to fill a copy, anew: on another node, or on this one, which needs no permit. Throws if a volume does not exist: it must never be created,
+   * and sent empty. A copy that was ever committed is never emptied: this call or the first pass throws.
+   */
   send(request: TransferRequest, signal: AbortSignal): Promise<Transfer>;
+
+  /**
+   * Pauses every running container that mounts one of the volumes. They go on after `limit_ms` at the latest, also if the daemon dies or hangs.
+   * Freezes of the same volumes may overlap: the earliest limit ends all of them.
+   */
+  freeze(volumes: readonly string[], limit_ms: number): Promise<Freeze>;
 
   /** The transfers that other nodes may make to this one from now on. Others end. */
   accept(permits: readonly TransferPermit[]): void;
@@ -21,7 +30,8 @@ export interface VolumeMachine {
   /**
    * Makes the data of a copy that of the volumes, which are created if need be, on disk when it resolves. What they had becomes the copy `formerCopyID`,
    * unless they were empty. Throws, and then has changed nothing, if the copy is missing or incomplete, or a running container mounts a volume.
-   * It gives the same answer again until the copy is removed.
+   * It gives the same answer again until the copy is removed. It ends the transfers to the copy and from the volumes; a commit that was under way
+   * takes effect first, or not at all.
    */
   install(copyID: string, volumes: readonly VolumeDescription[], formerCopyID: string): Promise<{ hadData: boolean }>;
 
@@ -36,6 +46,14 @@ export interface VolumeMachine {
 
   /** Ends all transfers. */
   close(): Promise<void>;
+}
+
+export interface Freeze {
+  /**
+   * Lets the containers go on. Throws if the volumes may have been written to meanwhile, because the limit has passed, somebody has unpaused a
+   * container, or one has started: what was read must not be committed then.
+   */
+  thaw(): Promise<void>;
 }
 
 export interface VolumeUser {
@@ -64,7 +82,10 @@ export interface Transfer {
    * is known that the copy has too little room. `isLast`: a service waits for it, so the rate is not limited.
    */
   pass(options: { isLast: boolean; onProgress?(progress: PassProgress): void }): Promise<PassProgress>;
-  /** Makes the state of the last pass that of the copy, on disk. Until then the copy is incomplete. */
+  /**
+   * Makes the state of the last pass that of the copy, on disk. Until the first commit the copy is incomplete; from then on it is always whole:
+   * later passes take effect at their commit, all or not at all, whichever side dies when.
+   */
   commit(): Promise<void>;
   /** Never rejects. It does not wait for what is left to be cleaned up. */
   close(): Promise<void>;

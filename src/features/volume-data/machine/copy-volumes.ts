@@ -72,7 +72,7 @@ export class CopyVolumes {
     await Promise.all(names.map((name) => this.remove(name).catch(ignoreStatuses(409))));
   }
 
-  async users(volumes: readonly string[]): Promise<(VolumeUser & { id: string })[]> {
+  async users(volumes: readonly string[]): Promise<(VolumeUser & { id: string; isPaused: boolean })[]> {
     if (volumes.length === 0) return [];
     const query = { all: true, filters: JSON.stringify({ volume: volumes }) };
     const found = await this.engine.request<Docker.ContainerInfo[]>('a list', 'GET', '/containers/json', { query });
@@ -83,6 +83,7 @@ export class CopyVolumes {
         name: Names?.[0]?.slice(1) ?? Id,
         isTask: Labels?.[labelNames.taskID] !== undefined,
         isRunning: ['running', 'paused', 'restarting'].includes(State),
+        isPaused: State === 'paused',
       }));
   }
 

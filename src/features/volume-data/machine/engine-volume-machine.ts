@@ -5,6 +5,7 @@ import type { VolumeDescription } from '../../../model/types.js';
 import type { Dialer, IdentityOf } from '../../../security/identity.js';
 import type { EngineAccess } from '../../../worker/engine/engine-requests.js';
 import type {
+  Freeze,
   Transfer,
   TransferPermit,
   TransferRequest,
@@ -15,6 +16,7 @@ import { startTransfer } from '../copier/transfer.js';
 import { CopierContainers, type RunningCopier } from './copier-containers.js';
 import { CopyVolumes, copyVolumeNames, requirePlainVolume } from './copy-volumes.js';
 import { EngineCalls } from './engine-calls.js';
+import { Freezes } from './freezes.js';
 import { IncomingTransfers } from './incoming-transfers.js';
 import { callReceiver, type FillCall } from './transfer-call.js';
 import { VolumeSwaps } from './volume-swaps.js';
@@ -37,6 +39,7 @@ export class EngineVolumeMachine implements VolumeMachine {
   readonly #containers: CopierContainers;
   readonly #swaps: VolumeSwaps;
   readonly #incoming: IncomingTransfers;
+  readonly #freezes: Freezes;
   readonly #closing = new AbortController();
   /** By the id of a copy that has work, or a copier that may still write to it. */
   readonly #copies = new Map<string, { queue: SerialQueue; calls: number; receiver?: RunningCopier | undefined }>();
@@ -46,6 +49,7 @@ export class EngineVolumeMachine implements VolumeMachine {
     this.#volumes = new CopyVolumes(engine);
     this.#containers = new CopierContainers(engine, options.nodeID, options.log);
     this.#swaps = new VolumeSwaps(this.#volumes, this.#containers, options.clock);
+    this.#freezes = new Freezes(engine, this.#volumes, options.clock);
     this.#incoming = new IncomingTransfers({
       ...options,
       startReceiver: (permit, signal) => this.#startReceiver(permit, signal),
@@ -61,25 +65,27 @@ export class EngineVolumeMachine implements VolumeMachine {
   }
 
   async send(request: TransferRequest, cancelled: AbortSignal): Promise<Transfer> {
-    const { dialer, clock } = this.options;
+    const { dialer, clock, nodeID } = this.options;
     const { volumes: names, rate, peer } = request;
     await this.#requireVolumes(names); // before the peer empties its copy
     const signals = [cancelled, this.#closing.signal];
-    const { channel: receiver, ready } = callReceiver(request, dialer, clock);
+    const call = peer.nodeID === nodeID ? undefined : callReceiver(request, dialer, clock);
+    const receiving = call ? Promise.resolve(call) : this.#startReceiver(request, cancelled);
     const starting = this.#startSender(request);
     const end = (error?: Error) => {
       for (const signal of signals) signal.removeEventListener('abort', onAbort);
-      receiver.destroy(error);
-      starting.then(
-        ({ channel }) => channel.destroy(error),
-        () => {}, // it is thrown below
-      );
+      for (const side of [starting, receiving]) {
+        side.then(
+          ({ channel }) => channel.destroy(error),
+          () => {}, // it is thrown below
+        );
+      }
     };
     const onAbort = () => end(new ShoalError('unavailable', 'the transfer was cancelled'));
     for (const signal of signals) signal.addEventListener('abort', onAbort);
     if (signals.some(({ aborted }) => aborted)) onAbort();
     try {
-      const [{ channel: sender }] = await Promise.all([starting, ready]);
+      const [{ channel: sender }, { channel: receiver }] = await Promise.all([starting, receiving, call?.ready]);
       if (receiver.errored) throw receiver.errored;
       const transfer = startTransfer({ sender, receiver, rate, clock, names, peerName: peer.name });
       return {
@@ -91,6 +97,10 @@ export class EngineVolumeMachine implements VolumeMachine {
       end();
       throw error;
     }
+  }
+
+  freeze(volumes: readonly string[], limit_ms: number): Promise<Freeze> {
+    return this.#freezes.freeze(volumes, limit_ms);
   }
 
   accept(permits: readonly TransferPermit[]): void {
@@ -148,7 +158,7 @@ export class EngineVolumeMachine implements VolumeMachine {
     });
   }
 
-  #startReceiver({ copyID, volumes }: TransferPermit, signal: AbortSignal): Promise<RunningCopier> {
+  #startReceiver({ copyID, volumes }: TransferPermit | TransferRequest, signal: AbortSignal): Promise<RunningCopier> {
     return this.#alone(copyID, async () => {
       signal.throwIfAborted();
       await this.#volumes.createCopy(copyID, volumes);

@@ -34,6 +34,10 @@ export class NodeVolumeMachine implements VolumeMachine {
     return (await this.#load()).send(request, signal);
   }
 
+  async freeze(volumes: readonly string[], limit_ms: number) {
+    return (await this.#load()).freeze(volumes, limit_ms);
+  }
+
   accept(permits: readonly TransferPermit[]): void {
     this.#permits = permits;
     this.#machine?.accept(permits);

@@ -1,6 +1,7 @@
 import { ShoalError } from '../../../../src/model/errors.js';
 import type { VolumeDescription } from '../../../../src/model/types.js';
 import type {
+  Freeze,
   Transfer,
   TransferPermit,
   TransferRequest,
@@ -46,6 +47,18 @@ export class SimulatedVolumeMachine implements VolumeMachine {
     );
   }
 
+  /** Simulated containers go on: a pass reads all volumes at one moment. */
+  async freeze(_volumes: readonly string[], limit_ms: number): Promise<Freeze> {
+    let hasExpired = false;
+    await this.step(() => this.ground.world.after(limit_ms, () => (hasExpired = true)));
+    return {
+      thaw: () =>
+        this.step(() => {
+          if (hasExpired) throw new ShoalError('conflict', 'the limit of the pause has passed');
+        }),
+    };
+  }
+
   accept(permits: readonly TransferPermit[]): void {
     this.receiver.permits = permits;
   }
@@ -58,7 +71,8 @@ export class SimulatedVolumeMachine implements VolumeMachine {
     const receiver = peer?.volumes.receiver;
     const copy: StoredCopy = { contents: new Map(), isComplete: false };
     let isClosed = false;
-    const isHeard = () => links.passes(host.name, peer!.name) && links.passes(peer!.name, host.name);
+    const isLocal = peer === host;
+    const isHeard = () => isLocal || (links.passes(host.name, peer!.name) && links.passes(peer!.name, host.name));
     const isPermitted = ({ workID, copyID, fromNodeID }: TransferPermit) =>
       workID === request.workID && copyID === request.copyID && fromNodeID === host.nodeID;
     /** After some time `effect` happens at the peer, unless the transfer has broken. */
@@ -68,7 +82,7 @@ export class SimulatedVolumeMachine implements VolumeMachine {
       if (signal.aborted || isClosed || this.isClosed) throw new ShoalError('unavailable', 'the transfer was ended');
       if (peer === undefined || !isHeard() || !receiver?.alive())
         throw new ShoalError('unavailable', `the connection to ${request.peer.name} is lost`);
-      if (!receiver.permits.some(isPermitted))
+      if (!isLocal && !receiver.permits.some(isPermitted))
         throw new ShoalError('forbidden', `${request.peer.name} does not expect this transfer`);
       const missing = request.volumes.find((name) => !disk.has(name));
       if (missing !== undefined) throw new ShoalError('not-found', `there is no volume ${missing}`);
@@ -78,10 +92,15 @@ export class SimulatedVolumeMachine implements VolumeMachine {
       if (peer!.volumes.isFull) throw new ShoalError('failed-precondition', `${peer!.name} has too little room`);
     };
     for (let waited_ms = 0; waited_ms < silence_ms && !signal.aborted; waited_ms += 200) {
-      if (receiver?.permits.some(isPermitted)) break;
+      if (isLocal || receiver?.permits.some(isPermitted)) break;
       await this.step(() => {}, 160); // the peer may get its orders later
     }
-    await exchange(world.between(10, 200), () => peer!.volumes.copies.set(request.copyID, copy));
+    await exchange(world.between(10, 200), () => {
+      if (peer!.volumes.copies.get(request.copyID)?.isComplete)
+        throw new ShoalError('failed-precondition', `the copy ${request.copyID} was committed`);
+      peer!.volumes.copies.set(request.copyID, copy);
+    });
+    const journal: StoredCopy['contents'] = new Map();
     const total_bytes = volume_bytes * request.volumes.length;
     let passes = 0;
     return {
@@ -90,9 +109,8 @@ export class SimulatedVolumeMachine implements VolumeMachine {
         const sent_bytes = passes === 1 ? total_bytes : total_bytes / 100;
         await exchange(time_ms, () => {
           requireRoom();
-          copy.isComplete = false;
           for (const name of request.volumes) {
-            copy.contents.set(name, disk.read(name));
+            journal.set(name, disk.read(name));
             disk.onRead(name);
           }
         });
@@ -101,7 +119,9 @@ export class SimulatedVolumeMachine implements VolumeMachine {
         return { done_bytes: total_bytes, total_bytes, sent_bytes };
       },
       commit: async () => {
-        await exchange(world.between(5, 100), () => (copy.isComplete = true));
+        await exchange(world.between(5, 100), () =>
+          Object.assign(copy, { contents: new Map(journal), isComplete: true }),
+        );
         await exchange(world.between(1, 20), () => {});
       },
       close: async () => {
