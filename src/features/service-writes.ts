@@ -4,3 +4,4 @@ export { leaseRules } from './leases/service-writes.js';
 export { takeoverRules } from './migration/takeover-rules.js';
 export { scheduleRules } from './schedules/service-writes.js';
 export { volumeDataRules } from './volume-data/service-writes.js';
+export { standbyRules } from './volume-data/standby/service-writes.js';

@@ -1,12 +1,7 @@
 import { ShoalError } from '../../../model/errors.js';
-import type { PassProgress, Transfer } from '../../../worker/volumes/volume-machine.js';
+import { Passes } from './passes.js';
 import { namesIn, type WorkContext } from './work-context.js';
 
-/** A pause that another pass would not shorten noticeably. */
-const shortPass_ms = 300;
-/** A pass that takes more than this share of the one before it ends the series. */
-const gainingShare_max = 0.7;
-const passesInSeries_max = 8;
 /** Between passes while the move waits for something else: long enough that its tasks seldom stop during one. */
 const rest_ms_min = 15_000;
 const restPerPass = 3;
@@ -21,50 +16,22 @@ export async function sendVolumes(context: WorkContext): Promise<void> {
   const peer = { nodeID: work.PeerNodeID, address: order.PeerAddr, name: order.PeerName };
   const transfer = await machine.send({ workID: work.ID, copyID: work.CopyID, volumes, peer, rate: work.Rate }, signal);
   try {
-    const pass = passesOf(context, transfer);
-    let took_ms = await pass(false);
-    for (let count = 1; count < passesInSeries_max && took_ms > shortPass_ms; count++) {
-      const before_ms = took_ms;
-      took_ms = await pass(false);
-      if (took_ms > before_ms * gainingShare_max) break;
-    }
+    const passes = new Passes(context, transfer);
+    let took_ms = await passes.untilSettled();
     for (let settled_ms = clock.monotonic(); context.work.Passes !== 'last'; ) {
       signal.throwIfAborted();
       context.report({ State: 'settled' });
       const left_ms = settled_ms + Math.max(rest_ms_min, restPerPass * took_ms) - clock.monotonic();
       if (left_ms > 0 || context.work.Passes !== 'more') await context.untilChange(left_ms > 0 ? left_ms : rest_ms_min);
       else {
-        took_ms = await pass(false);
+        took_ms = await passes.make();
         settled_ms = clock.monotonic();
       }
     }
-    await whileUnused(context, () => pass(true));
+    await whileUnused(context, () => passes.make({ isLast: true, commits: true }));
   } finally {
     await transfer.close();
   }
-}
-
-/** Returns a function that makes and reports a pass, and resolves with its time in milliseconds. The last one includes the commit. */
-function passesOf({ clock, report, signal }: WorkContext, transfer: Transfer): (isLast: boolean) => Promise<number> {
-  let [Pass, sent_bytes] = [0, 0];
-  const onProgress = (progress: PassProgress) =>
-    report({
-      DoneBytes: progress.done_bytes,
-      TotalBytes: progress.total_bytes,
-      SentBytes: sent_bytes + progress.sent_bytes,
-    });
-  return async (isLast) => {
-    signal.throwIfAborted();
-    const began_ms = clock.monotonic();
-    report({ State: 'working', Pass: ++Pass, DoneBytes: 0 });
-    const result = await transfer.pass({ isLast, onProgress });
-    if (isLast) await transfer.commit();
-    onProgress(result);
-    sent_bytes += result.sent_bytes;
-    const PassMilliseconds = Math.round(clock.monotonic() - began_ms);
-    report({ PassMilliseconds });
-    return PassMilliseconds;
-  };
 }
 
 /** Throws if a container has had one of the volumes during `read`, also one that has come and gone. */

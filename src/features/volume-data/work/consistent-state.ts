@@ -1,0 +1,53 @@
+import { messageOf, ShoalError } from '../../../model/errors.js';
+import type { Transfer } from '../../../worker/volumes/volume-machine.js';
+import { volumeDataLabels } from '../labels.js';
+import { Passes } from './passes.js';
+import { namesIn, type WorkContext } from './work-context.js';
+
+export interface ConsistentState {
+  /** By `clock.monotonic()`: the state has every write before it. */
+  frozenAt_ms: number;
+  /** 0 if no container ran. */
+  pause_ms: number;
+}
+
+/** The volumes did not stand still for a whole pass. Nothing was committed, and the transfer can go on. */
+export class SpoiledFreeze extends ShoalError {
+  constructor(message: string) {
+    super('unavailable', message);
+  }
+}
+
+/**
+ * Gives the copy a state that the volumes had at one moment, as after a power cut: passes while their containers run, and one while those are paused,
+ * for `work.MaxPauseMilliseconds` at most.
+ */
+export async function takeConsistentState(context: WorkContext, transfer: Transfer): Promise<ConsistentState> {
+  const { machine, clock, signal } = context;
+  const names = namesIn(context.work);
+  const passes = new Passes(context, transfer);
+  await passes.untilSettled();
+  const isInUse = (await machine.users(names)).some(({ isRunning }) => isRunning);
+  signal.throwIfAborted();
+  const limit_ms = context.work.MaxPauseMilliseconds || volumeDataLabels.maxPause.read({});
+  const frozenAt_ms = clock.monotonic();
+  const freeze = await machine.freeze(names, limit_ms).catch((error) => {
+    throw new SpoiledFreeze(messageOf(error));
+  });
+  let trouble: string | undefined;
+  try {
+    await passes.make({ isLast: true });
+  } finally {
+    trouble = await freeze.thaw().then(() => undefined, messageOf);
+  }
+  const took_ms = Math.ceil(clock.monotonic() - frozenAt_ms);
+  const pause_ms = isInUse ? Math.min(took_ms, limit_ms) : 0;
+  context.report({ PauseMilliseconds: pause_ms });
+  if (trouble !== undefined) {
+    const need = `; the pass took ${(took_ms / 1000).toFixed(1)} s, which ${volumeDataLabels.maxPause} must allow`;
+    throw new SpoiledFreeze(trouble + (took_ms >= limit_ms ? need : ''));
+  }
+  signal.throwIfAborted();
+  await transfer.commit();
+  return { frozenAt_ms, pause_ms };
+}
