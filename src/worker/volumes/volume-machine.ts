@@ -1,4 +1,5 @@
 import type { VolumeDescription } from '../../model/types.js';
+import type { BackupMachine } from './backup-machine.js';
 
 /**
  * What a node can do with the data of its volumes. A *copy* has the data of one or more volumes, of one moment, under names that no task mounts.
@@ -6,6 +7,8 @@ import type { VolumeDescription } from '../../model/types.js';
  * at any point.
  */
 export interface VolumeMachine {
+  readonly backups?: BackupMachine;
+
   /** Creates empty volumes with these names, options and labels. Throws if one exists and has data. */
   create(volumes: readonly VolumeDescription[]): Promise<void>;
 

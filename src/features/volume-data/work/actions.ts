@@ -1,3 +1,4 @@
+import { backUp, listSnapshots, restoreSnapshot } from '../restic/actions.js';
 import { sendVolumes } from './send.js';
 import { namesIn, type WorkContext } from './work-context.js';
 
@@ -12,4 +13,7 @@ export const workActions: Readonly<Record<string, (context: WorkContext) => Prom
     report({ HadData: (await machine.setAside(work.CopyID, namesIn(work))).hadData });
   },
   remove: ({ machine, work }) => machine.remove(work.CopyID),
+  backup: backUp,
+  snapshots: listSnapshots,
+  restore: restoreSnapshot,
 };

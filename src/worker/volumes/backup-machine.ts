@@ -1,0 +1,49 @@
+import type { BackupAccess, BackupSnapshot } from '../../model/types.js';
+
+/**
+ * What a node can do with repositories of backups. All calls throw ShoalError with a message for users that has neither password nor credentials,
+ * end within a bounded time once their signal is aborted, and may be repeated after a crash at any point.
+ */
+export interface BackupMachine {
+  /** Throws unless backups can be saved in it. `mayCreate`: one that does not exist is created, also if other nodes do the same. */
+  prepare(use: RepositoryUse, options: { mayCreate: boolean }): Promise<void>;
+
+  /** Makes one snapshot. If it throws, there is none, or one that has all the data. */
+  save(use: RepositoryUse, request: SaveRequest): Promise<BackupSnapshot>;
+
+  /** Removes the snapshots of a series that no rule of `keep` (as in BackupOrder; at least one) keeps, and their data. */
+  forget(use: RepositoryUse, series: string, keep: Readonly<Record<string, number>>): Promise<void>;
+
+  /** All snapshots that Shoal has made, the oldest first. */
+  list(use: RepositoryUse): Promise<BackupSnapshot[]>;
+
+  /** Fills a copy on this node, anew. It is complete, and on disk, if this resolves, and never without all the data. */
+  restore(use: RepositoryUse, request: RestoreRequest): Promise<void>;
+}
+
+/** One work's use of a repository. */
+export interface RepositoryUse {
+  workID: string;
+  location: string;
+  access: BackupAccess;
+  /** Bytes a second; 0: no limit. */
+  rate: number;
+  signal: AbortSignal;
+  /** Of `save` and `restore`. `total_bytes` is 0 while it is not known. */
+  onProgress(progress: { done_bytes: number; total_bytes: number }): void;
+}
+
+export interface SaveRequest {
+  series: string;
+  stack: string;
+  volumes: readonly string[];
+  /** A complete copy of the volumes on this node, or the standard output of a command that succeeds in a running task, and prints something. */
+  source: { copyID: string } | { taskID: string; command: readonly string[] };
+}
+
+export interface RestoreRequest {
+  snapshotID: string;
+  copyID: string;
+  /** The volumes of the copy, each with its name in the snapshot. */
+  volumes: readonly { name: string; source: string }[];
+}
