@@ -5,8 +5,8 @@ import type { BackupAccess, BackupSnapshot } from '../../model/types.js';
  * end within a bounded time once their signal is aborted, and may be repeated after a crash at any point.
  */
 export interface BackupMachine {
-  /** Throws unless backups can be saved in it. `mayCreate`: one that does not exist is created, also if other nodes do the same. */
-  prepare(use: RepositoryUse, options: { mayCreate: boolean }): Promise<void>;
+  /** Throws unless backups can be saved in it. `mayCreate`: one that does not exist is created; two nodes must not do that at once. */
+  prepare(use: RepositoryUse, options: { series: string; mayCreate: boolean }): Promise<void>;
 
   /** Makes one snapshot. If it throws, there is none, or one that has all the data. */
   save(use: RepositoryUse, request: SaveRequest): Promise<BackupSnapshot>;
@@ -31,6 +31,8 @@ export interface RepositoryUse {
   signal: AbortSignal;
   /** Of `save` and `restore`. `total_bytes` is 0 while it is not known. */
   onProgress(progress: { done_bytes: number; total_bytes: number }): void;
+  /** Whether it waits for a lock that another has on the repository. */
+  onLockedOut(isLockedOut: boolean): void;
 }
 
 export interface SaveRequest {

@@ -13,7 +13,7 @@ export async function backUp(context: WorkContext): Promise<void> {
   const { Series, Command, TaskID, Keep, ExpectsRepository } = given(work.Backup, 'what to back up');
   const { backups, use } = open(context, work.Repository);
   // First, so that no task stands still for a backup that cannot be saved.
-  await backups.prepare(use, { mayCreate: !ExpectsRepository });
+  await backups.prepare(use, { series: Series, mayCreate: !ExpectsRepository });
   const isDump = Command.length > 0;
   if (!isDump) await stage(context);
   report({ Step: 'saving', DoneBytes: 0 });
@@ -76,6 +76,7 @@ function open({ machine, work, order, signal, report }: WorkContext, repository:
     rate: work.Rate,
     signal,
     onProgress: ({ done_bytes, total_bytes }) => report({ DoneBytes: done_bytes, TotalBytes: total_bytes }),
+    onLockedOut: (IsLockedOut) => report({ IsLockedOut }),
   };
   return { backups: machine.backups, use };
 }
