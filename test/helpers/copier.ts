@@ -1,7 +1,8 @@
 import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process';
-import { once } from 'node:events';
+import { EventEmitter, once } from 'node:events';
 import { join } from 'node:path';
 import { Duplex } from 'node:stream';
+import { CopierFrames } from '../../src/features/volume-data/copier/protocol.js';
 import { type CopierEnds, startTransfer } from '../../src/features/volume-data/copier/transfer.js';
 import { systemClock } from '../../src/model/async/clock.js';
 import { packageRoot } from '../../src/model/package-root.js';
@@ -36,7 +37,7 @@ function joined({ stdin, stdout }: ChildProcessWithoutNullStreams): Duplex {
 
 /** The real program, as a child process. `node` is the command that runs it. */
 export function startCopier(
-  mode: 'send' | 'receive',
+  mode: 'send' | 'receive' | 'finish',
   folder: string,
   roots: readonly string[],
   node: readonly string[] = [process.execPath],
@@ -77,5 +78,13 @@ export function startCopiers(folders: CopierFolders, { sendWith, receiveWith, ..
     await transfer.close();
     await Promise.all([sender.ended, receiver.ended]);
   };
-  return { sender, receiver, transfer, close };
+  const reports = new EventEmitter();
+  let passes = 0;
+  const frames = new CopierFrames(({ is }) => is === 'applied' && reports.emit('applied', ++passes));
+  receiver.stream.on('data', (chunk) => frames.push(chunk));
+  /** A last pass does not wait for the receiver. This waits until it is through with so many. */
+  const applied = async (count: number) => {
+    while (passes < count) await once(reports, 'applied');
+  };
+  return { sender, receiver, transfer, applied, close };
 }

@@ -1,5 +1,5 @@
 // `volume-copier.js send SCRATCH ROOT...` and `volume-copier.js receive STATE ROOT...`: the two ends of a transfer (protocol.ts).
-// They end when their standard input does.
+// `volume-copier.js finish STATE ROOT...` completes a commit that the receiver was at when it died. They end when their standard input does.
 import { messageOf } from '../../../model/errors.js';
 import { CopierRefusal, DaemonGone, DaemonLink } from './daemon-link.js';
 import type { CopierTrouble } from './protocol.js';
@@ -18,14 +18,15 @@ function troubleOf(error: unknown, { root, path }: ReturnType<CopySender['place'
 }
 
 async function main([mode, folder, ...roots]: string[]): Promise<void> {
-  if ((mode !== 'send' && mode !== 'receive') || folder === undefined || roots.length === 0) {
-    console.error('usage: volume-copier.js send SCRATCH ROOT... | receive STATE ROOT...');
+  if ((mode !== 'send' && mode !== 'receive' && mode !== 'finish') || folder === undefined || roots.length === 0) {
+    console.error('usage: volume-copier.js send SCRATCH ROOT... | receive STATE ROOT... | finish STATE ROOT...');
     process.exit(2);
   }
   const link = new DaemonLink();
   const side = mode === 'send' ? new CopySender(link) : new CopyReceiver(link);
   try {
-    await side.run(folder, roots);
+    if (mode === 'finish' && side instanceof CopyReceiver) await side.finish(folder, roots);
+    else await side.run(folder, roots);
   } catch (error) {
     if (error instanceof DaemonGone) throw error;
     process.exitCode = 1;

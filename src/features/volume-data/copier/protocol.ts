@@ -10,15 +10,19 @@ export type CopierCommand = { do: 'pass'; isLast: boolean; rate: number } | { do
 export type CopierReport =
   | { is: 'alive' }
   | { is: 'progress' | 'passed'; done_bytes: number; total_bytes: number; sent_bytes: number }
-  | { is: 'applied' | 'committed' }
+  | { is: 'applied' | 'committed' | 'finished' }
   | CopierTrouble;
 
 /** `root` is a position in the list of volumes, and `path` is below it. */
 export type CopierTrouble =
   | { is: 'failed'; text: string; root?: number; path?: string }
   | { is: 'full' }
+  | { is: 'committed-before' }
   | { is: 'no-inodes'; needed: number; free: number }
   | { is: 'no-room'; needed_bytes: number; free_bytes: number; reserve_bytes: number };
+
+/** A program gives a sign of life every second, also while it has nothing to do. */
+export const longestSilence_ms = 20_000;
 
 /** A frame begins with the length of its content (32 bits, little-endian) and its kind (8 bits). So does a record. */
 export const frameHeader_bytes = 5;

@@ -1,19 +1,28 @@
-import { open, rm } from 'node:fs/promises';
-import { join } from 'node:path';
-import type { DaemonLink } from './daemon-link.js';
+import { closeSync, openSync } from 'node:fs';
+import { CopyState } from './copy-state.js';
+import { CopierRefusal, type DaemonLink } from './daemon-link.js';
+import { JournalWriter, journalSource } from './journal.js';
 import { badStream, type RecordFields, RecordReader, recordKinds, streamVersion } from './records.js';
 import { openRootFolder } from './system-calls.js';
 import { TargetDisks } from './target-disks.js';
-import { emptyFolder, TreeReceiver } from './tree-receiver.js';
+import { emptyFolder, type RootReceiver, TreeReceiver } from './tree-receiver.js';
+import { type Growth, TreeRehearsal } from './tree-rehearsal.js';
 
-async function syncPath(path: string, flags: 'r' | 'w'): Promise<void> {
-  const file = await open(path, flags);
-  await file.sync().finally(() => file.close());
+interface Copy {
+  state: CopyState;
+  roots: readonly number[];
+  disks: TargetDisks;
 }
 
-/** The program that writes the copy. The file `complete` in its state folder exists only while the roots are a whole copy, on disk. */
+/** Where the records of passes go. */
+interface Destination {
+  enter(position: number, root: number): RootReceiver;
+  journal?: JournalWriter;
+}
+
+/** The program that writes the copy: into the roots until the first commit, and through a journal from then on. */
 export class CopyReceiver {
-  private volume: TreeReceiver | undefined;
+  private volume: RootReceiver | undefined;
 
   constructor(private readonly link: DaemonLink) {}
 
@@ -21,31 +30,107 @@ export class CopyReceiver {
     return { root: this.volume?.root, path: this.volume?.path() ?? [] };
   }
 
-  /** Returns after the commit. */
-  async run(state: string, paths: readonly string[]): Promise<void> {
+  /** Goes on until its input ends. */
+  async run(folder: string, paths: readonly string[]): Promise<never> {
     const { link } = this;
-    const complete = join(state, 'complete');
-    await link.during(rm(complete, { force: true }).then(() => syncPath(state, 'r')));
+    const state = new CopyState(link, folder);
+    if (state.wasCommitted) throw new CopierRefusal({ is: 'committed-before' });
     const roots = paths.map(openRootFolder);
     for (const root of roots) emptyFolder(root, () => link.tick());
-
-    const disks = new TargetDisks(link, roots);
+    const copy = { state, roots, disks: new TargetDisks(link, [...roots, state.fd]) };
     const records = new RecordReader(link);
     checkBeginning(records.next(), roots.length);
-    const commit = await this.receivePasses(records, roots, disks);
-    if (commit.text() !== records.finishDigest()) throw badStream('what arrived is not what was sent');
-    await disks.flush();
-    await link.during(syncPath(complete, 'w').then(() => syncPath(state, 'r')));
-    link.report({ is: 'committed' });
+
+    await this.receiveInPlace(copy, records);
+    for (;;) {
+      link.report({ is: 'committed' });
+      await this.receiveIntoJournal(copy, records);
+      await this.applyJournal(copy);
+    }
   }
 
-  /** Returns the record that commits them. */
-  private async receivePasses(records: RecordReader, roots: number[], disks: TargetDisks): Promise<RecordFields> {
+  /** Completes what a receiver has committed, if it has not done so itself. */
+  async finish(folder: string, paths: readonly string[]): Promise<void> {
+    const state = new CopyState(this.link, folder);
+    state.dropUncommittedJournal();
+    if (state.isApplying) {
+      const roots = state.inOrderOfJournal(paths.map(openRootFolder));
+      await this.applyJournal({ state, roots, disks: new TargetDisks(this.link, roots) });
+    }
+    this.link.report({ is: 'finished' });
+  }
+
+  private async receiveInPlace(copy: Copy, records: RecordReader): Promise<void> {
+    const onWrite = (bytes: number) => this.wroteAboveReserve(copy, bytes);
+    await this.receivePasses(copy, records, { enter: (position, root) => new TreeReceiver(position, root, onWrite) });
+    await copy.disks.flush();
+    await copy.state.markComplete(copy.roots);
+  }
+
+  private async receiveIntoJournal(copy: Copy, records: RecordReader): Promise<void> {
+    const { state, roots, disks } = copy;
+    const growth = roots.map(() => ({ bytes: 0, files: 0 }));
+    const journal = new JournalWriter(state, (bytes) => this.wroteAboveReserve(copy, bytes));
+    const enter = (position: number) => new TreeRehearsal(position, state.fd, growth[position] as Growth);
+    try {
+      await this.receivePasses(copy, records, { enter, journal });
+      disks.expect(growth);
+    } catch (error) {
+      journal.close();
+      state.dropUncommittedJournal();
+      throw error;
+    }
+    await state.commitJournal();
+  }
+
+  /**
+   * May be broken off and repeated. A pass can be applied on top of any part of itself, since it deals with each name once: what it
+   * changes in place or links to is, at that point and ever after, what the sender meant.
+   */
+  private async applyJournal(copy: Copy): Promise<void> {
+    const { state, disks } = copy;
+    // It may take from the reserve: stopping would leave no state at all.
     const onWrite = (bytes: number) => {
       disks.wrote(bytes);
       this.link.tick();
     };
-    for (let hasPassed = false; ; ) {
+    const enter = (position: number, root: number) => new TreeReceiver(position, root, onWrite);
+    for (const file of state.journalFiles()) {
+      const fd = openSync(file, 'r');
+      const end = await this.receiveRoots(copy, new RecordReader(journalSource(fd)), { enter });
+      if (end.kind !== recordKinds.passed) throw outOfPlace(end);
+      closeSync(fd);
+      await disks.flush();
+      await state.markApplied(file);
+    }
+    await state.markAllApplied();
+  }
+
+  /** Returns once a commit has shown that all has arrived. */
+  private async receivePasses(copy: Copy, records: RecordReader, destination: Destination): Promise<void> {
+    const { roots, disks } = copy;
+    const { journal } = destination;
+    for (let mayCommit = journal !== undefined; ; ) {
+      const before = records.count;
+      const fields = await this.receiveRoots(copy, records, destination);
+      if (fields.kind === recordKinds.growth) {
+        disks.expect(roots.map(() => ({ bytes: fields.number(), files: fields.number() })));
+      } else if (fields.kind === recordKinds.passed) {
+        if (journal) await journal.endPass(records.bytes());
+        // While the service still runs, so that the commit has only the last pass to flush.
+        else if (!fields.count()) await disks.flush();
+        this.link.report({ is: 'applied' });
+      } else if (fields.kind === recordKinds.commit && mayCommit && records.count === before + 1) {
+        if (fields.text() !== records.takeDigest()) throw badStream('what arrived is not what was sent');
+        return;
+      } else throw outOfPlace(fields);
+      mayCommit = fields.kind === recordKinds.passed;
+    }
+  }
+
+  /** Returns the first record that belongs to no root. */
+  private async receiveRoots({ roots, disks }: Copy, records: RecordReader, { enter, journal }: Destination) {
+    for (;;) {
       if (disks.isFlushDue) await disks.startFlush();
       const fields = records.next();
       if (this.volume) {
@@ -55,19 +140,20 @@ export class CopyReceiver {
         const position = fields.count();
         const root = roots[position];
         if (root === undefined) throw badStream(`there is no volume ${position}`);
-        this.volume = new TreeReceiver(position, root, onWrite);
-      } else if (fields.kind === recordKinds.growth) {
-        disks.expect(roots.map(() => ({ bytes: fields.number(), files: fields.number() })));
-      } else if (fields.kind === recordKinds.passed) {
-        // While the service still runs, so that the commit has only the last pass to flush.
-        if (!fields.count()) await disks.flush();
-        this.link.report({ is: 'applied' });
-      } else if (fields.kind === recordKinds.commit && hasPassed) return fields;
-      else throw badStream(`a record of kind ${fields.kind} is out of place`);
-      hasPassed = fields.kind === recordKinds.passed;
+        this.volume = enter(position, root);
+      } else return fields;
+      journal?.add(records.bytes());
     }
   }
+
+  private wroteAboveReserve({ disks }: Copy, bytes: number): void {
+    disks.wrote(bytes);
+    disks.checkReserve();
+    this.link.tick();
+  }
 }
+
+const outOfPlace = ({ kind }: RecordFields) => badStream(`a record of kind ${kind} is out of place`);
 
 function checkBeginning(fields: RecordFields, roots: number): void {
   if (fields.kind !== recordKinds.begin) throw badStream('it has no beginning');

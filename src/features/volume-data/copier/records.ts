@@ -29,30 +29,35 @@ export const recordKinds = {
   remove: 11,
   /** Whether it was the last. */
   passed: 12,
-  /** The digest of all before this record. */
+  /** The digest of all before this record, from the commit before on. */
   commit: 13,
 } as const;
 
-export const streamVersion = 1;
+export const streamVersion = 2;
 const longestRecord_bytes = 4 * 1024 ** 2;
 const batch_bytes = 128 * 1024;
 
 export const badStream = (why: string) => new Error(`the stream of data is damaged: ${why}`);
+
+const newMac = () => createCipheriv('aes-128-gcm', Buffer.alloc(16), Buffer.alloc(12));
 
 /**
  * Finds bytes that were lost, repeated or changed on the way; TLS keeps attackers out. It is GMAC, which covers the length too,
  * and takes a fifth of the time of SHA-256.
  */
 class StreamDigest {
-  private readonly mac = createCipheriv('aes-128-gcm', Buffer.alloc(16), Buffer.alloc(12));
+  private mac = newMac();
 
   add(bytes: Buffer): void {
     this.mac.setAAD(bytes);
   }
 
-  finish(): string {
-    this.mac.final();
-    return this.mac.getAuthTag().toString('hex');
+  /** And begins anew. */
+  take(): string {
+    const { mac } = this;
+    this.mac = newMac();
+    mac.final();
+    return mac.getAuthTag().toString('hex');
   }
 }
 
@@ -63,7 +68,6 @@ export class RecordWriter {
   private readonly buffer = Buffer.allocUnsafeSlow(batch_bytes + longestRecord_bytes);
   private at: number = frameHeader_bytes;
   private recordAt = 0;
-  private isCommitted = false;
 
   constructor(private readonly link: DaemonLink) {}
 
@@ -103,15 +107,14 @@ export class RecordWriter {
     this.buffer[4] = frameKinds.stream;
     this.link.write(this.buffer.subarray(0, this.at));
     if (more) this.link.write(more);
-    if (!this.isCommitted) this.digest.add(this.buffer.subarray(frameHeader_bytes, this.at));
+    this.digest.add(this.buffer.subarray(frameHeader_bytes, this.at));
     if (more) this.digest.add(more);
     this.at = frameHeader_bytes;
   }
 
   commit(): void {
     this.flush();
-    this.isCommitted = true;
-    this.begin('commit').text(this.digest.finish()).end();
+    this.begin('commit').text(this.digest.take()).end();
     this.flush();
   }
 }
@@ -164,7 +167,14 @@ export class RecordFields {
   }
 }
 
+export interface RecordSource {
+  /** Waits for at least one byte, and says how many it read. */
+  read(into: Buffer, at: number): number;
+}
+
 export class RecordReader {
+  /** Of the records that were read. */
+  count = 0;
   private readonly digest = new StreamDigest();
   private readonly buffer = Buffer.allocUnsafeSlow(longestRecord_bytes);
   private digestedTo = 0;
@@ -172,7 +182,7 @@ export class RecordReader {
   private at = 0;
   private end = 0;
 
-  constructor(private readonly link: DaemonLink) {}
+  constructor(private readonly source: RecordSource) {}
 
   next(): RecordFields {
     this.fill(frameHeader_bytes);
@@ -181,14 +191,21 @@ export class RecordReader {
     this.fill(length);
     this.recordAt = this.at;
     this.at += length;
+    this.count++;
     const kind = this.buffer.readUInt8(this.recordAt + 4);
     return new RecordFields(kind, this.buffer, this.recordAt + frameHeader_bytes, this.at);
   }
 
-  /** Of all before the record that was read last. */
-  finishDigest(): string {
+  /** The whole of the record that was read last. */
+  bytes(): Buffer {
+    return this.buffer.subarray(this.recordAt, this.at);
+  }
+
+  /** Of all before the record that was read last, with which the next digest begins. */
+  takeDigest(): string {
     this.digest.add(this.buffer.subarray(this.digestedTo, this.recordAt));
-    return this.digest.finish();
+    this.digestedTo = this.recordAt;
+    return this.digest.take();
   }
 
   private fill(length: number): void {
@@ -200,6 +217,6 @@ export class RecordReader {
       this.end -= this.at;
       this.at = this.digestedTo = 0;
     }
-    while (this.end - this.at < length) this.end += this.link.read(this.buffer, this.end);
+    while (this.end - this.at < length) this.end += this.source.read(this.buffer, this.end);
   }
 }

@@ -31,8 +31,8 @@ export class CopySender {
     return { root: this.volume?.root, path: this.volume?.path() ?? [] };
   }
 
-  /** Returns after the commit. */
-  async run(scratch: string, paths: readonly string[]): Promise<void> {
+  /** Goes on until its input ends. */
+  async run(scratch: string, paths: readonly string[]): Promise<never> {
     const out = new RecordWriter(this.link);
     const blocks = new BlockSender(scratch, out, (bytes) => this.onRead(bytes));
     const tools = { link: this.link, out, tree: new SentTree(scratch), blocks };
@@ -42,9 +42,11 @@ export class CopySender {
       size: new VolumeSize(),
     }));
     out.begin('begin').number(streamVersion).number(roots.length).end();
-    for (let command = this.nextCommand(); command.do === 'pass'; command = this.nextCommand())
-      await this.pass(tools, roots, command);
-    out.commit();
+    for (;;) {
+      const command = this.nextCommand();
+      if (command.do === 'pass') await this.pass(tools, roots, command);
+      else out.commit();
+    }
   }
 
   private nextCommand(): CopierCommand {

@@ -15,7 +15,12 @@ const inodeFields = [
   'hashesAt',
   'hashRoom',
 ] as const;
-const nameFields = ['folder', 'nextName', 'inode'] as const;
+const nameFields = [
+  'folder',
+  'nextName',
+  'inode',
+  'metIn', // the last pass that did more than find it unchanged
+] as const;
 
 /** A file, folder or the like that the receiver has. */
 export type SentInode = DiskRow<(typeof inodeFields)[number]>;
@@ -63,10 +68,15 @@ export class SentTree {
   }
 
   /** The caller saves the folder. */
-  addName(folder: SentInode, text: string): SentName {
-    const name = this.names.add({ folder: folder.id, nextName: folder.firstName }, `${folder.id}/${text}`);
+  addName(folder: SentInode, text: string, metIn: number): SentName {
+    const name = this.names.add({ folder: folder.id, nextName: folder.firstName, metIn }, `${folder.id}/${text}`);
     folder.firstName = name.id;
     return name;
+  }
+
+  meet(name: SentName, pass: number): void {
+    name.metIn = pass;
+    this.names.save(name);
   }
 
   point(name: SentName, inode: number): void {

@@ -23,6 +23,7 @@ const c = {
   fallocate: libc.func('int fallocate(int, int, int64_t, int64_t)'),
   syncRange: libc.func('int sync_file_range(int, int64_t, int64_t, unsigned int)'),
   syncfs: libc.func('int syncfs(int)'),
+  flock: libc.func('int flock(int, int)'),
   poll: libc.func('int poll(void *, unsigned long, int)'),
   fcntl: libc.func('int fcntl(int, int, int)'),
   setsockopt: libc.func('int setsockopt(int, int, int, void *, unsigned int)'),
@@ -36,7 +37,7 @@ const O_PATH = 0o10000000;
 const AT_SYMLINK_NOFOLLOW = 0x100;
 const AT_REMOVEDIR = 0x200;
 const AT_EMPTY_PATH = 0x1000;
-const { EEXIST, EINTR, ENOENT, ENXIO, EOPNOTSUPP, EPERM } = system.errno;
+const { EAGAIN, EEXIST, EINTR, ENOENT, ENXIO, EOPNOTSUPP, EPERM } = system.errno;
 
 export const libcFunction = (declaration: string) => libc.func(declaration);
 export const lastErrno = () => koffi.errno();
@@ -234,6 +235,9 @@ export async function syncFileSystem(fd: number): Promise<void> {
     }),
   );
 }
+
+/** False if another program has the lock. It lasts until the descriptor is closed. */
+export const tryLock = (fd: number) => succeeds('flock', c.flock(fd, 2 | 4), EAGAIN);
 
 const polled = new Int32Array(2);
 

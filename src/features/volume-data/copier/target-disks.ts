@@ -38,10 +38,13 @@ export class TargetDisks {
     }
   }
 
-  /** Throws once the reserve is touched: the volumes may have grown, and others write too. */
   wrote(bytes: number): void {
     this.unflushed_bytes += bytes;
     this.unchecked_bytes += bytes;
+  }
+
+  /** Throws once the reserve is touched: the volumes may have grown, and others write too. */
+  checkReserve(): void {
     if (this.unchecked_bytes < checkEvery_bytes) return;
     this.unchecked_bytes = 0;
     for (const { fd } of this.disks.values()) {

@@ -2,7 +2,7 @@ import type { Duplex } from 'node:stream';
 import type { Clock } from '../../../model/async/clock.js';
 import { messageOf, ShoalError } from '../../../model/errors.js';
 import type { PassProgress, Transfer } from '../../../worker/volumes/volume-machine.js';
-import { type CopierCommand, CopierFrames, type CopierReport, type CopierTrouble } from './protocol.js';
+import { type CopierCommand, CopierFrames, type CopierReport, longestSilence_ms } from './protocol.js';
 
 export interface CopierEnds {
   /** Standard input and output of `volume-copier.js send`. */
@@ -19,7 +19,6 @@ export interface CopierEnds {
 
 type Side = 'sender' | 'receiver';
 
-const longestSilence_ms = 20_000;
 /** So much time that was not used may be made up for: timers are late. */
 const burst_ms = 50;
 
@@ -34,6 +33,8 @@ class Relay implements Transfer {
   private readonly heardAt: Record<Side, number>;
   /** Why the sender is not read at present. */
   private readonly holds = new Set<'rate' | 'receiver'>();
+  /** The passes that were ordered, and that the receiver is not through with. */
+  private unapplied = 0;
   private rate = 0;
   /** When the rate allows what has been relayed so far. */
   private paidAt = 0;
@@ -52,15 +53,15 @@ class Relay implements Transfer {
   pass({ isLast, onProgress }: Parameters<Transfer['pass']>[0]): Promise<PassProgress> {
     this.rate = isLast ? 0 : this.ends.rate;
     let result: PassProgress | undefined;
-    let isApplied = false;
+    this.unapplied++;
     return this.command({ do: 'pass', isLast, rate: this.rate }, (side, report) => {
-      if (side === 'receiver') isApplied ||= report.is === 'applied';
-      else if (report.is === 'progress' || report.is === 'passed') {
+      if (side === 'sender' && (report.is === 'progress' || report.is === 'passed')) {
         const { is, ...progress } = report;
         if (is === 'passed') result = progress;
         onProgress?.(progress);
       }
-      return isApplied ? result : undefined;
+      // Tasks wait for the last pass. After another, the receiver must catch up, or the last would have to wait for it.
+      return isLast || this.unapplied === 0 ? result : undefined;
     });
   }
 
@@ -109,13 +110,15 @@ class Relay implements Transfer {
   }
 
   private hear(side: Side, report: CopierReport): void {
-    if (report.is === 'failed' || report.is === 'full' || report.is === 'no-room' || report.is === 'no-inodes') {
-      const code = report.is === 'failed' ? 'unavailable' : 'failed-precondition';
-      this.fail(new ShoalError(code, `${this.heading()}: ${this.explain(side, report)}`));
-    } else this.call?.onReport(side, report);
+    if (side === 'receiver' && report.is === 'applied') this.unapplied--;
+    const trouble = this.explain(side, report);
+    const code = report.is === 'failed' ? 'unavailable' : 'failed-precondition';
+    if (trouble === undefined) this.call?.onReport(side, report);
+    else this.fail(new ShoalError(code, `${this.heading()}: ${trouble}`));
   }
 
-  private explain(side: Side, trouble: CopierTrouble): string {
+  /** Undefined if it is no trouble. */
+  private explain(side: Side, trouble: CopierReport): string | undefined {
     const { names, peerName } = this.ends;
     const remedy = 'Make room there, or choose another node';
     switch (trouble.is) {
@@ -130,11 +133,15 @@ class Relay implements Transfer {
         return side === 'receiver'
           ? `too little room on ${peerName}: its disk is full. ${remedy}`
           : 'the disk of the sending node is too full for the list of what was sent (0.4 % of the data). Make room there';
+      case 'committed-before':
+        return `the copy on ${peerName} has been completed before, and is not filled again. Make a new copy`;
       case 'failed': {
         const volume = names[trouble.root ?? -1];
         const place = volume === undefined ? '' : ` at ${JSON.stringify(`/${trouble.path ?? ''}`)} in ${volume}`;
         return `${this.nameOf(side)} failed${place}: ${trouble.text}`;
       }
+      default:
+        return undefined;
     }
   }
 

@@ -54,11 +54,46 @@ export function emptyFolder(top: number, tick: () => void): void {
   }
 }
 
+/** There may be nothing of that name: a journal is applied again after a crash. */
+export function removeAt(folder: number, name: string, tick: () => void): void {
+  const type = statusAt(folder, name)?.type;
+  if (type === S_IFDIR) closing(openFolderAt(folder, name), (fd) => emptyFolder(fd, tick));
+  if (type !== undefined) unlinkAt(folder, name, type === S_IFDIR);
+}
+
+/** `make` returns false if the name is taken. */
+function replaceAt(folder: number, name: string, tick: () => void, make: () => boolean): void {
+  if (make()) return;
+  removeAt(folder, name, tick);
+  if (!make()) throw new Error('another program has made it');
+}
+
+export function makeSpecial(folder: number, name: string, fields: RecordFields, tick: () => void): void {
+  const [type, represents, target] = [fields.count(), fields.count(), fields.text()];
+  if (!specialTypes.includes(type)) throw badStream(`${type} is no type of file`);
+  replaceAt(folder, name, tick, () =>
+    type === S_IFLNK ? makeSymlinkAt(folder, name, target) : makeSpecialAt(folder, name, type, represents),
+  );
+  const pinned = pinAt(folder, name);
+  if (pinned === undefined) throw new Error('another program has removed it');
+  closing(pinned, () => applyMetadata(fields, pinned, type));
+}
+
+/** Takes the records of one root, from the one after `root` to the `close` that leaves it. */
+export interface RootReceiver {
+  readonly root: number;
+  readonly hasLeftRoot: boolean;
+  /** Where it is. */
+  path(): string[];
+  apply(fields: RecordFields): void;
+}
+
 /** Carries out the records of one root. It follows no symbolic link, and opens only files and folders. */
-export class TreeReceiver {
+export class TreeReceiver implements RootReceiver {
   private readonly folders: { fd: number; name: string }[];
   private file: OpenFile | undefined;
   private current: string | undefined;
+  private readonly tick = () => this.onWrite(0);
 
   constructor(
     readonly root: number,
@@ -73,7 +108,6 @@ export class TreeReceiver {
     return this.folders.length === 0;
   }
 
-  /** Where it is. */
   path(): string[] {
     return [...this.folders.slice(1).map(({ name }) => name), ...(this.current === undefined ? [] : [this.current])];
   }
@@ -95,21 +129,21 @@ export class TreeReceiver {
     this.onWrite(entry_bytes);
     switch (fields.kind) {
       case recordKinds.folder:
-        if (fields.count()) this.replace(folder, name, () => makeFolderAt(folder, name));
+        if (fields.count()) replaceAt(folder, name, this.tick, () => makeFolderAt(folder, name));
         this.folders.push({ fd: openFolderAt(folder, name), name });
         break;
       case recordKinds.file:
-        if (fields.count()) this.replace(folder, name, () => this.createFile(folder, name, fields));
+        if (fields.count()) replaceAt(folder, name, this.tick, () => this.createFile(folder, name, fields));
         else this.openFile(folder, name, fields.count());
         break;
       case recordKinds.special:
-        this.makeSpecial(folder, name, fields);
+        makeSpecial(folder, name, fields, this.tick);
         break;
       case recordKinds.link:
         this.makeLink(folder, name, fields);
         break;
       case recordKinds.remove:
-        this.remove(folder, name);
+        removeAt(folder, name, this.tick);
         break;
       default:
         throw badStream(`a record of kind ${fields.kind} is out of place`);
@@ -164,34 +198,10 @@ export class TreeReceiver {
     this.file = { fd, size, reached: size, dirty_bytes: 0 };
   }
 
-  private makeSpecial(folder: number, name: string, fields: RecordFields): void {
-    const [type, represents, target] = [fields.count(), fields.count(), fields.text()];
-    if (!specialTypes.includes(type)) throw badStream(`${type} is no type of file`);
-    this.replace(folder, name, () =>
-      type === S_IFLNK ? makeSymlinkAt(folder, name, target) : makeSpecialAt(folder, name, type, represents),
-    );
-    const pinned = pinAt(folder, name);
-    if (pinned === undefined) throw new Error('another program has removed it');
-    closing(pinned, () => applyMetadata(fields, pinned, type));
-  }
-
   private makeLink(folder: number, name: string, fields: RecordFields): void {
     let from = openFolderAt(this.rootFolder, '.');
     let fromName = fields.name();
     for (; fields.hasMore(); fromName = fields.name()) from = closing(from, (fd) => openFolderAt(fd, fromName));
-    closing(from, (fd) => this.replace(folder, name, () => makeHardLinkAt(folder, name, fd, fromName)));
-  }
-
-  /** `make` returns false if the name is taken. */
-  private replace(folder: number, name: string, make: () => boolean): void {
-    if (make()) return;
-    this.remove(folder, name);
-    if (!make()) throw new Error('another program has made it');
-  }
-
-  private remove(folder: number, name: string): void {
-    const isFolder = statusAt(folder, name)?.type === S_IFDIR;
-    if (isFolder) closing(openFolderAt(folder, name), (fd) => emptyFolder(fd, () => this.onWrite(0)));
-    unlinkAt(folder, name, isFolder);
+    closing(from, (fd) => replaceAt(folder, name, this.tick, () => makeHardLinkAt(folder, name, fd, fromName)));
   }
 }

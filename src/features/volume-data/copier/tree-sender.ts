@@ -119,6 +119,8 @@ export class TreeSender {
   private async visit(folder: OpenFolder, text: string): Promise<void> {
     const { tree } = this.tools;
     const name = tree.find(folder.sent, text);
+    // A folder that changes may list a name twice. A pass that dealt with it twice could not be repeated from a journal.
+    if (name?.metIn === this.pass.number) return;
     let sent = name?.inode ? tree.inodes.get(name.inode) : undefined;
     if (sent && sent.type !== S_IFDIR && sent.claimedIn === 0) {
       const status = statusAt(folder.fd, text);
@@ -133,8 +135,9 @@ export class TreeSender {
         this.remove(name);
         sent = undefined;
       }
-      if (!name) this.announceFolders(); // so that the folder is saved, with its new name
-      const entry = name ?? tree.addName(folder.sent, text);
+      if (name) tree.meet(name, this.pass.number);
+      else this.announceFolders(); // so that the folder is saved, with its new name
+      const entry = name ?? tree.addName(folder.sent, text, this.pass.number);
       if (status.type === S_IFDIR) this.enter(pinned, text, status, sent ?? this.create(entry, S_IFDIR), !sent);
       else if (!this.sendAsLink(entry, status)) await this.sendInode(pinned, entry, status, sent);
       this.size.add(status);

@@ -55,10 +55,10 @@ describe('the copier, with random trees', () => {
       for (const [round, lines] of changes.entries()) {
         // Many changes are impossible, such as a move of a folder into itself.
         bashIn(source, `set +e +o pipefail; exec 2>/dev/null; ${prelude}\n${lines.join('\n')}\ntrue`);
-        await transfer.pass({ isLast: round === changes.length - 1 });
+        await transfer.pass({ isLast: round === 3 });
+        if (round >= 2) await transfer.commit();
         assertSameTree(target, source);
       }
-      await transfer.commit();
       await close();
     });
     await fc.assert(property, { numRuns: Number(process.env.COPIER_TREES ?? 8), endOnFailure: true });

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import type { PassProgress } from '../../../../src/worker/volumes/volume-machine.js';
 import { assertSameTree, bashIn, nodeAnHourAhead, useCopierFolders } from '../../../helpers/copier-trees.js';
@@ -26,7 +26,6 @@ describe('the copier', () => {
     );
     bashIn(second, 'echo c > other');
     bashIn(target, 'mkdir -p left/over; echo d > left/over/file; setfattr -n user.old -v 1 .');
-    writeFileSync(join(state, 'complete'), '');
 
     const { transfer, sender, receiver, close } = start({}, [source, second], [target, secondTarget]);
     await transfer.pass(last);
@@ -56,6 +55,7 @@ describe('the copier', () => {
     assert.deepEqual([second.done_bytes, Math.floor(second.sent_bytes / 1024)], [10 * mebibyte, 8]);
     const isInMemory = bashIn(source, 'stat -f -c %T .') === 'tmpfs\n'; // where no time tells of writes through mmap
     assert.equal(Math.floor((bytesReadBy(sender.child.pid) - readBefore) / mebibyte), isInMemory ? 10 : 2);
+    await transfer.commit();
     assertSameTree(target, source);
   });
 
@@ -83,10 +83,11 @@ for line in sys.stdin:
     const writer = spawn('python3', ['-c', script], { cwd: source });
     try {
       const { transfer } = start({ sendWith: nodeAnHourAhead }, [source], [target]);
-      for (const pass of [early, early, last]) {
+      for (const pass of [early, early, last, early, last, last, early, early, last]) {
         writer.stdin.write('\n');
         await once(writer.stdout, 'data');
         await transfer.pass(pass);
+        await transfer.commit();
         assertSameTree(target, source);
       }
     } finally {
@@ -107,6 +108,7 @@ for line in sys.stdin:
     assert.equal(mebibytesIn(target), 3);
     bashIn(source, 'fallocate -p -o 500001M -l 1M disk; truncate -s 2T disk');
     assert.ok((await transfer.pass(last)).sent_bytes < 1024);
+    await transfer.commit();
     assert.deepEqual([mebibytesIn(target), mebibytesIn(scratch)], [2, 0]);
     assert.equal(statSync(join(target, 'disk')).size, 2 * 1024 ** 4);
     bashIn(source, `cmp -i 499999M -n 5M disk ${target}/disk`);
@@ -126,6 +128,7 @@ open('one', 'w').write('deep'); os.link('one', 'two'); os.link('one', 'three', d
     assert.equal(list(target), list(source));
     bashIn(source, 'rm -r level-down');
     await transfer.pass(last);
+    await transfer.commit();
     assertSameTree(target, source);
   });
 
@@ -147,11 +150,12 @@ while True:
     const before = describeOutside();
     const swapper = spawn('python3', ['-c', swap], { cwd: source });
     const ended = once(swapper, 'exit');
-    const { transfer } = start();
+    const { transfer, applied } = start();
     try {
       await once(swapper.stdout, 'data');
       for (let pass = 0; pass < 60; pass++) {
         await transfer.pass(last); // which does not wait for the disk
+        await applied(pass + 1);
         assert.equal(bashIn(target, 'grep -rl -D skip secret . || [ $? = 1 ]'), '');
       }
       assert.equal(swapper.exitCode, null);
@@ -160,6 +164,7 @@ while True:
       await ended;
     }
     await transfer.pass(last);
+    await transfer.commit();
     assertSameTree(target, source);
     assert.equal(describeOutside(), before);
   });
@@ -196,7 +201,10 @@ while True:
       await transfer.pass(early);
       await transfer.pass(early);
       bashIn(source, 'cp one two');
-      await assert.rejects(transfer.pass(last), /too little room on node2: its disk is full/);
+      await assert.rejects(
+        transfer.pass(last).then(() => transfer.commit()),
+        /too little room on node2: its disk is full/,
+      );
       await assert.rejects(transfer.commit(), /its disk is full/);
     });
 
