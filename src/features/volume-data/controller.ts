@@ -14,13 +14,13 @@ const look_ms = 5_000;
 /** A dry run has no nodes that would do the work. */
 export const createVolumeDataController: FeatureController = ({ monotonic_ms }) => monotonic_ms && controller;
 
-/** Takes moves of volumes through their phases, and has nodes set aside and remove what they leave behind. */
+/** Takes changes of volumes through their phases, and has nodes set aside and remove what they leave behind. */
 const controller: Controller = { name: 'volume data', concerns, plan };
 
 function concerns({ kind, before, after }: Change, view: View): boolean {
   if (kind === 'VolumeChange' || kind === 'VolumeCopy' || kind === 'VolumeWork') return true;
   if (view.count('VolumeChange') + view.count('VolumeCopy') === 0) return false;
-  if (kind !== 'Task') return ['Node', 'Service', 'Volume', 'VolumeLocation'].includes(kind);
+  if (kind !== 'Task') return ['Lease', 'Node', 'Service', 'Volume', 'VolumeLocation'].includes(kind);
   const { NodeID, ServiceName } = (after ?? before) as Task;
   return [...view.list('VolumeChange')].some(
     (change) =>
@@ -64,6 +64,6 @@ function retire(view: View, change: VolumeChange, isDue: (at_ms: number) => bool
 function outcomeOf(before: VolumeChange, operations: readonly OperationInit[]): Pick<ControllerPlan, 'outcome'> {
   const { Phase: phase, Error: reason } = operations.find((one) => one.VolumeChange)?.VolumeChange ?? before;
   if (phase === before.Phase) return {};
-  const details = { volumes: volumeNamesOf(before), phase, ...(reason && { reason }) };
-  return { outcome: { message: 'a move of volumes is in another phase', details } };
+  const details = { kind: before.Kind, volumes: volumeNamesOf(before), phase, ...(reason && { reason }) };
+  return { outcome: { message: 'a change of volumes is in another phase', details } };
 }

@@ -2,12 +2,17 @@ import type { Task, VolumeChange, VolumeCopy } from '../../model/types.js';
 import type { Replica } from '../../scheduler/volume-locations.js';
 import type { View } from '../../store/view.js';
 
-// What the planning of tasks asks about moves of volumes, which src/features/volume-data/ carries out.
+// What the planning of tasks asks about moves, promotions and restores of volumes, which src/features/volume-data/ carries out.
 
 const holdingPhases: readonly string[] = ['preparing', 'stopping', 'finishing', 'installing'];
 
 export function isUnderWay({ Phase }: VolumeChange): boolean {
   return Phase !== 'done' && Phase !== 'failed';
+}
+
+/** Whether it gives the volumes the data of a copy or a backup. */
+export function replacesData({ Kind }: VolumeChange): boolean {
+  return Kind === 'promotion' || Kind === 'restore';
 }
 
 /** Whether the change decides which tasks its replicas have, and none of them may start. */
@@ -41,14 +46,24 @@ export function deferredNodeOf(view: View, replica: Replica): string | undefined
   return changeOf(view, replica, ({ DefersDrain }) => DefersDrain)?.FromNodeID;
 }
 
-/** By id of a node: the names under which it has, or may have, something else than current data. */
-export function closedVolumes(view: View): { nodeID: string; names: string[] }[] {
-  const closed = [...view.list('VolumeCopy')]
+/** Names under which a node has, or may have, something else than current data. */
+export interface ClosedVolumes {
+  /** Undefined: every node. The volumes are about to be restored, and a task elsewhere would get empty ones. */
+  nodeID: string | undefined;
+  names: string[];
+  /** The kind of the change. */
+  kind: string;
+}
+
+export function closedVolumes(view: View): ClosedVolumes[] {
+  const closed: ClosedVolumes[] = [...view.list('VolumeCopy')]
     .filter(({ IsInPlace }) => IsInPlace)
-    .map((copy) => ({ nodeID: copy.NodeID, names: volumeNamesOf(copy) }));
-  for (const change of view.list('VolumeChange')) {
-    if (isUnderWay(change)) closed.push({ nodeID: change.ToNodeID, names: volumeNamesOf(change) });
-    if (holdsTasks(change)) closed.push({ nodeID: change.FromNodeID, names: volumeNamesOf(change) });
+    .map((copy) => ({ nodeID: copy.NodeID, names: volumeNamesOf(copy), kind: 'move' }));
+  for (const change of [...view.list('VolumeChange')].filter(isUnderWay)) {
+    const { FromNodeID, ToNodeID, Kind: kind } = change;
+    const close = (nodeID: string | undefined) => closed.push({ nodeID, names: volumeNamesOf(change), kind });
+    if (FromNodeID !== ToNodeID) close(FromNodeID === '' ? undefined : ToNodeID);
+    if (FromNodeID !== '' && holdsTasks(change)) close(FromNodeID);
   }
   return closed;
 }

@@ -14,7 +14,7 @@ export function forgetMoves(view: View): OperationInit[] {
     ...[...view.list('VolumeWork')].map(removalOf('VolumeWork')),
     ...copies.filter(({ IsInPlace }) => IsInPlace).map(removalOf('VolumeCopy')),
     ...copies
-      .filter(({ Purpose }) => Purpose === 'incoming')
+      .filter(({ Purpose }) => Purpose === 'incoming' || Purpose === 'staged')
       .map((copy) => updateIfUnchanged('VolumeCopy', { ...copy, IsDiscarded: true })),
   ];
 }

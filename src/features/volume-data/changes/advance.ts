@@ -2,17 +2,30 @@ import { isDeepStrictEqual } from 'node:util';
 import { isUpdating } from '../../../manager/reconcile/policy.js';
 import { isTaskPrepared, isTaskRunning } from '../../../manager/reconcile/slots/task-state.js';
 import { updateIfUnchanged } from '../../../manager/replicated-store/optimistic-updates.js';
-import { holdsTasks, isUnderWay, volumeNamesOf } from '../../../manager/volumes/changes.js';
+import { holdsTasks, isUnderWay, replacesData } from '../../../manager/volumes/changes.js';
 import { isActive } from '../../../model/node/availability.js';
 import { nodeDisplayName } from '../../../model/node/node-names.js';
 import { hasReason } from '../../../model/reasons/reasons.js';
-import type { Node, OperationInit, Task, VolumeChange, VolumeWorkInit } from '../../../model/types.js';
+import type { Node, OperationInit, Task, VolumeChange } from '../../../model/types.js';
 import type { View } from '../../../store/view.js';
-import { volumeDataLabels } from '../labels.js';
 import { completeChange, failChange, formerCopyID } from './endings.js';
 import { groupOfChange, liveTasksOf, type MovingGroup, mayRun, replicaName, tasksOfGroup } from './group.js';
 import { nodeObstacle, sourceObstacle, targetObstacle } from './obstacles.js';
-import { type ChangeAction, workIDOf, workOf } from './progress.js';
+import { workOf } from './progress.js';
+import { stepOfReplacement } from './replace-data.js';
+import {
+  awaiting,
+  awaitingReport,
+  awaitingSetAside,
+  enter,
+  failedWork,
+  order,
+  rateOf,
+  type Stage,
+  type Step,
+  stateOf,
+  update,
+} from './steps.js';
 
 // | phase      | what happens                                                         | the task |
 // |------------|----------------------------------------------------------------------|----------|
@@ -30,24 +43,15 @@ const prepare_ms_max = 15 * 60_000;
 /** The same once a task has ended meanwhile: it is not restarted while its successor is prepared. */
 const prepareUnserved_ms_max = 15_000;
 
-/** For a node to report a volume that it has created or removed. */
-const report_ms_max = 60_000;
-
-interface Move {
-  view: View;
-  change: VolumeChange;
+interface Move extends Stage {
   from: Node;
   to: Node;
   group: MovingGroup;
-  now: number;
 }
 
-/** Why the move fails; or what to write, which may be nothing. */
-type Step = string | OperationInit[];
-
-/** The next step of a move that is under way. */
+/** The next step of a change that is under way. */
 export function advanceChange(view: View, change: VolumeChange, now: number): OperationInit[] {
-  const step = nextStep(view, change, now);
+  const step = replacesData(change) ? stepOfReplacement({ view, change, now }) : nextStep(view, change, now);
   return typeof step === 'string' ? failChange(view, change, now, step) : step;
 }
 
@@ -55,7 +59,7 @@ function nextStep(view: View, change: VolumeChange, now: number): Step {
   if (change.IsCancelled) return 'it was cancelled';
   const [from, to] = [view.get('Node', change.FromNodeID), view.get('Node', change.ToNodeID)];
   if (change.Phase === 'installing' && from?.Status?.State !== 'ready' && to !== undefined)
-    return failedWork({ view, change }) ?? completeOnceInstalled({ view, change, now });
+    return failedWork({ view, change, now }) ?? completeOnceInstalled({ view, change, now });
   if (from === undefined || to === undefined) return 'one of its nodes was removed';
   const group = groupOfChange(view, change);
   const move = { view, change, from, to, group, now };
@@ -82,16 +86,14 @@ const steps: Readonly<Record<string, (move: Move) => Step>> = {
     const other = [...view.list('VolumeChange')].find(isBusy);
     if (other !== undefined) return awaiting(move, 'another move of its nodes');
     const node = nodeDisplayName(to);
-    const inPlace = [...view.list('VolumeCopy')].filter(({ IsInPlace, NodeID }) => IsInPlace && NodeID === to.ID);
-    const former = inPlace.flatMap(volumeNamesOf).find((name) => group.names.includes(name));
-    if (former !== undefined) return awaiting(move, `${node} to set the former volume ${former} aside`);
+    const settingAside = awaitingSetAside(move, to);
+    if (settingAside !== undefined) return settingAside;
     const left = group.names.find((name) => view.volumeOn(to.ID, name)?.IsGivenUp);
     if (left !== undefined) {
       const failure = `${node} still has a former volume ${left}; remove it there with docker volume rm`;
       return awaitingReport(move, `the removal of the former volume ${left} on ${node}`, failure);
     }
-    const { CopyID: ID, Stack, Volumes, Rate } = change;
-    const usualRate = volumeDataLabels.rate.read(view.cluster()?.Spec?.Labels ?? {});
+    const { CopyID: ID, Stack, Volumes } = change;
     return (
       targetObstacle(view, from, to, group) ?? [
         ...enter(move, 'filling'),
@@ -103,7 +105,7 @@ const steps: Readonly<Record<string, (move: Move) => Step>> = {
         order(change, 'send', {
           NodeID: from.ID,
           PeerNodeID: to.ID,
-          Rate: Math.max(Rate || usualRate, 0),
+          Rate: rateOf(move),
           Passes: 'more',
         }),
       ]
@@ -157,7 +159,7 @@ const steps: Readonly<Record<string, (move: Move) => Step>> = {
   installing: completeOnceInstalled,
 };
 
-function completeOnceInstalled(move: Pick<Move, 'view' | 'change' | 'now'>): OperationInit[] {
+function completeOnceInstalled(move: Stage): OperationInit[] {
   return stateOf(move, 'install') === 'done' ? completeChange(move.view, move.change, move.now) : [];
 }
 
@@ -178,39 +180,6 @@ function failedSuccessor(move: Move): string | undefined {
     failed &&
     `${failed.Name} cannot run on ${nodeDisplayName(move.to)}: ${failed.Status?.Err || failed.Status?.Message}`
   );
-}
-
-function failedWork({ view, change }: Pick<Move, 'view' | 'change'>): string | undefined {
-  for (const action of ['create', 'send', 'install'] as const) {
-    const status = workOf(view, change, action)?.Status;
-    if (status?.State === 'failed') return status.Err;
-  }
-  return undefined;
-}
-
-const stateOf = ({ view, change }: Pick<Move, 'view' | 'change'>, action: ChangeAction) =>
-  workOf(view, change, action)?.Status?.State;
-
-function update({ change }: Move, fields: Partial<VolumeChange>): OperationInit[] {
-  return [updateIfUnchanged('VolumeChange', { ...change, ...fields })];
-}
-
-function enter(move: Move, Phase: string, fields: Partial<VolumeChange> = {}): OperationInit[] {
-  return update(move, { Phase, PhaseAt: new Date(move.now).toISOString(), Awaits: '', ...fields });
-}
-
-function awaiting(move: Move, Awaits: string): OperationInit[] {
-  return Awaits === move.change.Awaits ? [] : update(move, { Awaits });
-}
-
-function awaitingReport(move: Move, Awaits: string, failure: string): Step {
-  const isOverdue = Awaits === move.change.Awaits && move.now - Date.parse(move.change.UpdatedAt) >= report_ms_max;
-  return isOverdue ? failure : awaiting(move, Awaits);
-}
-
-function order(change: VolumeChange, Action: ChangeAction, fields: VolumeWorkInit): OperationInit {
-  const { Stack, Volumes, CopyID } = change;
-  return { Action: 'create', VolumeWork: { ID: workIDOf(change, Action), Action, Stack, Volumes, CopyID, ...fields } };
 }
 
 function setPasses({ view, change }: Move, Passes: 'rest' | 'last'): OperationInit {

@@ -1,29 +1,31 @@
 import { updateIfUnchanged } from '../../../manager/replicated-store/optimistic-updates.js';
-import { replicaOf, volumeNamesOf } from '../../../manager/volumes/changes.js';
+import { replacesData, replicaOf, volumeNamesOf } from '../../../manager/volumes/changes.js';
 import { currentData, volumeLocationID, writeLocation } from '../../../manager/volumes/replica-data.js';
-import type { OperationInit, VolumeChange, VolumeCopyInit } from '../../../model/types.js';
+import { standbysOf } from '../../../manager/volumes/standby.js';
+import type { OperationInit, VolumeChange, VolumeCopy, VolumeCopyInit } from '../../../model/types.js';
 import type { View } from '../../../store/view.js';
-import { removeWork, workOf } from './progress.js';
+import { changeActions, progressOf, removeWork, workOf } from './progress.js';
 
-/** For old copies, and for moves that have ended. */
+/** For the old copies of moves, and for changes that have ended. */
 export const keep_ms = 24 * 3_600_000;
 
 /** The copy of what the target had under the volumes' names. */
-export const formerCopyID = ({ CopyID }: VolumeChange): string => `${CopyID}-former`;
+export const formerCopyID = ({ ID }: VolumeChange): string => `${ID}-former`;
 
-/** The copy that a move leaves on the node that it comes from. */
-export const oldCopyID = ({ CopyID }: VolumeChange): string => `${CopyID}-old`;
+/** The copy that a change leaves on the node that it comes from. */
+export const oldCopyID = ({ ID }: VolumeChange): string => `${ID}-old`;
 
 /** The one transaction after which the data is on the new node, and its tasks may start there. */
 export function completeChange(view: View, change: VolumeChange, now: number): OperationInit[] {
   const { FromNodeID, ToNodeID } = change;
-  const sent = workOf(view, change, 'send')?.Status;
+  const sent = progressOf(view, change);
   const operations = endChange(view, change, now, {
     Phase: 'done',
     DefersDrain: false,
     SentBytes: sent?.SentBytes ?? 0,
     LastPassMilliseconds: sent?.PassMilliseconds ?? 0,
   });
+  operations.push(...changeCopy(view, change, { IsDiscarded: true }), ...followWithStandbys(view, change));
   const current = currentData(view);
   for (const use of change.Uses) {
     const replica = replicaOf(use);
@@ -40,35 +42,51 @@ export function completeChange(view: View, change: VolumeChange, now: number): O
     const Owner = old?.Owner ?? { Stack: change.Stack };
     if (moved) operations.push(updateIfUnchanged('Volume', { ...moved, Owner, IsUnwritten: false, IsGivenUp: false }));
   }
-  const Size = sent?.TotalBytes ?? 0;
-  operations.push(...leaveInPlace(view, change, now, { ID: oldCopyID(change), Purpose: 'moved', Size }, FromNodeID));
+  const old = replacesData(change) ? { Purpose: 'outdated' } : { Purpose: 'moved', Size: sent?.TotalBytes ?? 0 };
+  if (FromNodeID !== '' && FromNodeID !== ToNodeID)
+    operations.push(...leaveInPlace(view, change, now, { ID: oldCopyID(change), ...old }, FromNodeID));
   if (workOf(view, change, 'install')?.Status?.HadData) operations.push(keepFormer(change, now));
   return operations;
+}
+
+/** Standby copies stay useful until their volumes' new node has filled others. */
+function followWithStandbys(view: View, change: VolumeChange): OperationInit[] {
+  const standbys = volumeNamesOf(change).flatMap((name) => standbysOf(view, change.FromNodeID, name));
+  return [...new Set(standbys)]
+    .filter(({ ID, SourceNodeID }) => ID !== change.CopyID && SourceNodeID !== change.ToNodeID)
+    .map((copy) => updateIfUnchanged('VolumeCopy', { ...copy, SourceNodeID: change.ToNodeID }));
 }
 
 /** The data stays where it was. What the target has got under the volumes' names is set aside. */
 export function failChange(view: View, change: VolumeChange, now: number, why: string): OperationInit[] {
   const operations = endChange(view, change, now, { Phase: 'failed', Error: why });
-  if (view.get('Node', change.ToNodeID) === undefined) return operations;
   const [create, install] = [workOf(view, change, 'create'), workOf(view, change, 'install')];
-  if (create !== undefined && create.Status?.State !== 'failed') {
+  const isRefused = install?.Status?.State === 'failed' && !install.Status.IsUndecided;
+  const mayBeInstalled = change.Phase === 'installing' && !isRefused;
+  if (change.Kind !== 'promotion') operations.push(...changeCopy(view, change, { IsDiscarded: true }));
+  else if (mayBeInstalled) operations.push(...changeCopy(view, change, { Purpose: 'outdated', ExpiresAt: '' }));
+  if (view.get('Node', change.ToNodeID) === undefined) return operations;
+  if (mayBeInstalled || (create !== undefined && create.Status?.State !== 'failed')) {
     // Until the target has said that the volumes are new, they may be somebody's own.
-    const expiry = create.Status?.State === 'done' ? {} : { ExpiresAt: '' };
-    const left = { ID: `${change.CopyID}-left`, Purpose: 'replaced', ...expiry };
+    const expiry = create?.Status?.State === 'done' ? {} : { ExpiresAt: '' };
+    const left = { ID: `${change.ID}-left`, Purpose: 'replaced', ...expiry };
     operations.push(...leaveInPlace(view, change, now, left, change.ToNodeID));
   }
-  if (install !== undefined && install.Status?.State !== 'failed') operations.push(keepFormer(change, now));
+  if (mayBeInstalled) operations.push(keepFormer(change, now));
   return operations;
 }
 
 function endChange(view: View, change: VolumeChange, now: number, fields: Partial<VolumeChange>): OperationInit[] {
   const PhaseAt = new Date(now).toISOString();
-  const incoming = view.get('VolumeCopy', change.CopyID);
   return [
     updateIfUnchanged('VolumeChange', { ...change, PhaseAt, Awaits: '', ...fields }),
-    ...(['create', 'send', 'install'] as const).flatMap((action) => workOf(view, change, action) ?? []).map(removeWork),
-    ...(incoming ? [updateIfUnchanged('VolumeCopy', { ...incoming, IsDiscarded: true })] : []),
+    ...changeActions.flatMap((action) => workOf(view, change, action) ?? []).map(removeWork),
   ];
+}
+
+function changeCopy(view: View, { CopyID }: VolumeChange, fields: Partial<VolumeCopy>): OperationInit[] {
+  const copy = view.get('VolumeCopy', CopyID);
+  return copy ? [updateIfUnchanged('VolumeCopy', { ...copy, ...fields })] : [];
 }
 
 function keepFormer(change: VolumeChange, now: number): OperationInit {
@@ -90,9 +108,8 @@ function leaveInPlace(
   ];
 }
 
-function keepCopy({ Stack, Volumes }: VolumeChange, now: number, copy: VolumeCopyInit): OperationInit {
-  return {
-    Action: 'create',
-    VolumeCopy: { Stack, Volumes, ExpiresAt: new Date(now + keep_ms).toISOString(), ...copy },
-  };
+/** Only the old copy of a move expires: the volumes have all of its data. */
+function keepCopy(change: VolumeChange, now: number, copy: VolumeCopyInit): OperationInit {
+  const ExpiresAt = replacesData(change) ? '' : new Date(now + keep_ms).toISOString();
+  return { Action: 'create', VolumeCopy: { Stack: change.Stack, Volumes: change.Volumes, ExpiresAt, ...copy } };
 }

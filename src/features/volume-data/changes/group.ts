@@ -4,7 +4,7 @@ import { namedVolumesOf, volumeNamesByNode } from '../../../manager/volumes/task
 import { containerName } from '../../../model/task/task-names.js';
 import { isDesiredUp, isFinal } from '../../../model/task/task-states.js';
 import { compareCodeUnits } from '../../../model/text.js';
-import type { Task, VolumeChange, VolumeUse } from '../../../model/types.js';
+import type { Lease, Task, VolumeChange, VolumeUse } from '../../../model/types.js';
 import type { View } from '../../../store/view.js';
 
 /** Volumes of one node, and replicas, that can only move together. Both lists are sorted. */
@@ -60,9 +60,17 @@ export function groupsOn(view: View, nodeID: string): MovingGroup[] {
     .map(({ names, uses }) => ({ names: [...names].sort(), uses: inOrder(uses) }));
 }
 
-/** A volume that no replica has is a group by itself. */
-export function groupOfVolume(view: View, nodeID: string, name: string): MovingGroup {
-  return groupsOn(view, nodeID).find(({ names }) => names.includes(name)) ?? { names: [name], uses: [] };
+export const groupOfVolume = (view: View, nodeID: string, name: string): MovingGroup =>
+  groupOfVolumes(view, nodeID, [name]);
+
+/** The volumes, with all that belongs to them on the node. `nodeID` may be ''. */
+export function groupOfVolumes(view: View, nodeID: string, own: readonly string[]): MovingGroup {
+  const all = nodeID === '' ? [] : groupsOn(view, nodeID);
+  const groups = all.filter(({ names }) => names.some((name) => own.includes(name)));
+  return {
+    names: [...new Set([...own, ...groups.flatMap(({ names }) => names)])].sort(),
+    uses: inOrder(new Map(groups.flatMap(({ uses }) => uses).map((use) => [replicaName(use), use]))),
+  };
 }
 
 /**
@@ -70,16 +78,11 @@ export function groupOfVolume(view: View, nodeID: string, name: string): MovingG
  * stays while it is restarted, unless it gets a task on another node.
  */
 export function groupOfChange(view: View, change: VolumeChange): MovingGroup {
-  const own = volumeNamesOf(change);
-  const groups = groupsOn(view, change.FromNodeID).filter(({ names }) => names.some((name) => own.includes(name)));
+  const { names, uses: found } = groupOfVolumes(view, change.FromNodeID, volumeNamesOf(change));
   const isElsewhere = ({ NodeID, VolumeChangeID }: Task) =>
     NodeID !== '' && NodeID !== change.FromNodeID && VolumeChangeID !== change.ID;
   const staying = change.Uses.filter((use) => use.Sources.length === 0 && !liveTasksOf(view, use).some(isElsewhere));
-  const uses = [...staying, ...groups.flatMap((group) => group.uses)];
-  return {
-    names: [...new Set([...own, ...groups.flatMap(({ names }) => names)])].sort(),
-    uses: inOrder(new Map(uses.map((use) => [replicaName(use), use]))),
-  };
+  return { names, uses: inOrder(new Map([...staying, ...found].map((use) => [replicaName(use), use]))) };
 }
 
 function inOrder(uses: ReadonlyMap<string, VolumeUse>): VolumeUse[] {
@@ -100,4 +103,10 @@ export function tasksOfGroup(view: View, nodeID: string, { names, uses }: Moving
   return [...view.tasksOfNode(nodeID)].filter(
     (task) => mayRun(task) && (replicas.has(replicaName(task)) || mountsOne(task)),
   );
+}
+
+/** A lease under which a task of one of the replicas may still run on the node. */
+export function leaseOfGroup(view: View, nodeID: string, { uses }: MovingGroup): Lease | undefined {
+  const replicas = new Set(uses.map(replicaName));
+  return [...view.list('Lease')].find((lease) => lease.NodeID === nodeID && replicas.has(replicaName(lease)));
 }

@@ -1,16 +1,16 @@
-import { isUnderWay, replicaOf, volumeNamesOf } from '../../../manager/volumes/changes.js';
+import { isUnderWay, replacesData, replicaOf, volumeNamesOf } from '../../../manager/volumes/changes.js';
 import { volumeNamesByNode } from '../../../manager/volumes/task-volumes.js';
 import { unplaceableOn } from '../../../manager/volumes/trial-placement.js';
 import { levelOf, supportedLevelOf, versionOfLevel } from '../../../model/feature-level.js';
 import { isActive } from '../../../model/node/availability.js';
-import { nodeDisplayName } from '../../../model/node/node-names.js';
+import { nodeDisplayName, nodeNameByID } from '../../../model/node/node-names.js';
 import type { Random } from '../../../model/random.js';
 import { volumePlacementLabel } from '../../../model/service/local-volumes.js';
-import type { Node } from '../../../model/types.js';
+import type { Node, VolumeDescription } from '../../../model/types.js';
 import type { View } from '../../../store/view.js';
 import { type MovingGroup, replicaName, tasksOfGroup } from './group.js';
 
-// Why a move cannot be made: each function returns a sentence for users, or undefined.
+// Why a change cannot be made: each function returns a sentence for users, or undefined.
 
 export function nodeObstacle(node: Node): string | undefined {
   const level = levelOf('volume-data');
@@ -31,12 +31,21 @@ export function sourceObstacle(view: View, from: Node, group: MovingGroup): stri
   for (const name of group.names) {
     const volume = view.volumeOn(from.ID, name);
     if (!volume?.Description || volume.IsMissing) return `${node} does not have the volume ${name}`;
-    const { Driver, Options, Anonymous } = volume.Description;
-    if (Anonymous !== null) return `${name} is an anonymous volume, which no other task gets`;
-    if (Driver !== 'local' || Object.keys(Options).length > 0)
-      return `the volume ${name} has a driver or options, so its data is not in the engine's own folder`;
+    const obstacle = kindObstacle(volume.Description);
+    if (obstacle !== undefined) return obstacle;
     if (volume.IsGivenUp) return `the data of the volume ${name} on ${node} was given up, or has moved`;
   }
+  return strangerObstacle(view, from, group);
+}
+
+function kindObstacle({ Name, Driver, Options, Anonymous }: VolumeDescription): string | undefined {
+  if (Anonymous !== null) return `${Name} is an anonymous volume, which no other task gets`;
+  if (Driver === 'local' && Object.keys(Options).length === 0) return undefined;
+  return `the volume ${Name} has a driver or options, so its data is not in the engine's own folder`;
+}
+
+/** A task that mounts the volumes, and that a change cannot hold. */
+function strangerObstacle(view: View, from: Node, group: MovingGroup): string | undefined {
   const replicas = new Set(group.uses.map(replicaName));
   const other = tasksOfGroup(view, from.ID, group).find((task) => !replicas.has(replicaName(task)));
   return other && `${other.ServiceName} mounts it too, and is global or has ${volumePlacementLabel.name}=ignore`;
@@ -44,6 +53,18 @@ export function sourceObstacle(view: View, from: Node, group: MovingGroup): stri
 
 /** What has to do with names. A volume that the node is setting aside is none: the move waits for that. */
 export function targetObstacle(view: View, from: Node, to: Node, group: MovingGroup): string | undefined {
+  const copied = [...view.list('VolumeCopy')].filter(({ NodeID }) => NodeID === to.ID).flatMap(volumeNamesOf);
+  return nameObstacle(view, from, to, group, copied);
+}
+
+/** `replaceable`: the names under which the target may have data that was given up. */
+function nameObstacle(
+  view: View,
+  from: Node,
+  to: Node,
+  group: MovingGroup,
+  replaceable: readonly string[],
+): string | undefined {
   const node = nodeDisplayName(to);
   if (!isActive(to)) return `the availability of ${node} is ${to.Spec?.Availability}`;
   for (const use of group.uses) {
@@ -52,29 +73,51 @@ export function targetObstacle(view: View, from: Node, to: Node, group: MovingGr
       if (nameOn(from.ID) !== nameOn(to.ID)) return `the name of the volume ${source} depends on its node`;
     }
   }
-  const copied = [...view.list('VolumeCopy')].filter(({ NodeID }) => NodeID === to.ID).flatMap(volumeNamesOf);
   for (const name of group.names) {
     const volume = view.volumeOn(to.ID, name);
-    if (volume !== undefined && !volume.IsUnwritten && !(volume.IsGivenUp && copied.includes(name)))
+    if (volume !== undefined && !volume.IsUnwritten && !(volume.IsGivenUp && replaceable.includes(name)))
       return `${node} has a volume ${name} already; if nothing needs it, remove it there with docker volume rm`;
   }
   const other = tasksOfGroup(view, to.ID, { names: group.names, uses: [] }).find((task) => !task.VolumeChangeID);
   return other && `${other.Name} on ${node} mounts a volume of that name`;
 }
 
-/** Another move that is under way, and takes these volumes, or brings some of their names to the target. */
+/** Why the volumes `names`, which belong to `group` on `from`, cannot get other data on `to`. */
+export function replacementObstacle(
+  view: View,
+  from: Node | undefined,
+  to: Node,
+  names: readonly string[],
+  group: MovingGroup,
+): string | undefined {
+  for (const name of names) {
+    const there = view.volumeOn(to.ID, name)?.Description;
+    const obstacle = there ? kindObstacle(there) : undefined;
+    if (obstacle !== undefined) return obstacle;
+    const other = from ? undefined : [...view.volumesNamed(name)].find(({ IsGivenUp }) => !IsGivenUp);
+    if (other !== undefined) return `${nodeNameByID(view, other.NodeID)} has a volume ${name}`;
+  }
+  const stranger = from?.Status?.State === 'ready' ? strangerObstacle(view, from, group) : undefined;
+  if (stranger !== undefined || from?.ID === to.ID) return stranger;
+  const left = group.names.find((name) => !names.includes(name));
+  if (left !== undefined) return `its tasks need the volume ${left} too, which would stay on ${nodeDisplayName(from!)}`;
+  return nameObstacle(view, from ?? to, to, group, names);
+}
+
+/** Another change that is under way, and takes these volumes, or brings some of their names to the target. */
 export function rivalObstacle(
   view: View,
-  from: Node,
+  from: Node | undefined,
   to: Node | undefined,
   { names }: MovingGroup,
 ): string | undefined {
   for (const change of [...view.list('VolumeChange')].filter(isUnderWay)) {
     const name = volumeNamesOf(change).find((one) => names.includes(one));
-    const meets = change.FromNodeID === from.ID || [from.ID, to?.ID].includes(change.ToNodeID);
+    const meets = change.FromNodeID === (from?.ID ?? '') || [from?.ID, to?.ID].includes(change.ToNodeID);
     const target = view.get('Node', change.ToNodeID);
-    if (name !== undefined && meets)
-      return `a volume ${name} is moving to ${target ? nodeDisplayName(target) : 'a node'}`;
+    if (name === undefined || !meets) continue;
+    const what = replacesData(change) ? `part of a ${change.Kind} on` : 'moving to';
+    return `a volume ${name} is ${what} ${target ? nodeDisplayName(target) : 'a node'}`;
   }
   return undefined;
 }

@@ -1,5 +1,5 @@
 import { updateIfUnchanged } from '../../../manager/replicated-store/optimistic-updates.js';
-import { volumeNamesOf } from '../../../manager/volumes/changes.js';
+import { isUnderWay, volumeNamesOf } from '../../../manager/volumes/changes.js';
 import { rejoinedNodes } from '../../../manager/volumes/rejoined-nodes.js';
 import type { OperationInit, Volume, VolumeCopy } from '../../../model/types.js';
 import type { View } from '../../../store/view.js';
@@ -22,7 +22,7 @@ export function tendCopy(view: View, copy: VolumeCopy, isDue: (at_ms: number) =>
   if (rejoined !== undefined) return [update({ NodeID: rejoined.ID }), ...(work ? [removeWork(work)] : [])];
   if (!IsInPlace && !IsDiscarded) {
     const hasExpired = ExpiresAt !== '' && isDue(Date.parse(ExpiresAt));
-    return hasExpired && !mayBeTheLast(view, copy) ? [update({ IsDiscarded: true })] : [];
+    return hasExpired && !mayBeTheLast(view, copy) && !isPromoted(view, copy) ? [update({ IsDiscarded: true })] : [];
   }
   if (work === undefined)
     return [
@@ -43,4 +43,8 @@ function mayBeTheLast(view: View, copy: VolumeCopy): boolean {
   const isAtHand = ({ NodeID, IsMissing, IsGivenUp }: Volume) =>
     !IsMissing && !IsGivenUp && view.get('Node', NodeID)?.Status?.State === 'ready';
   return volumeNamesOf(copy).some((name) => ![...view.volumesNamed(name)].some(isAtHand));
+}
+
+function isPromoted(view: View, { ID }: VolumeCopy): boolean {
+  return [...view.list('VolumeChange')].some((change) => change.CopyID === ID && isUnderWay(change));
 }

@@ -2,11 +2,8 @@ import { isUnderWay, volumeNamesOf } from '../../../manager/volumes/changes.js';
 import { complete } from '../../../model/encoding/codec.js';
 import { ShoalError } from '../../../model/errors.js';
 import { newID } from '../../../model/ids.js';
-import { isSchedulable } from '../../../model/node/availability.js';
 import { nodeDisplayName } from '../../../model/node/node-names.js';
 import type { Random } from '../../../model/random.js';
-import { isDesiredUp } from '../../../model/task/task-states.js';
-import { joinedNames } from '../../../model/text.js';
 import type { Node, Volume, VolumeChange } from '../../../model/types.js';
 import { nameOfVolume } from '../../../model/volume/storage.js';
 import type { View } from '../../../store/view.js';
@@ -19,6 +16,7 @@ import {
   sourceObstacle,
   targetObstacle,
 } from './obstacles.js';
+import { candidateNodes, firstFit } from './targets.js';
 
 export interface MoveRequest {
   volume: Volume;
@@ -85,7 +83,16 @@ function moveOf(planning: Planning, group: MovingGroup, wanted: Node | undefined
     rivalObstacle(view, from, undefined, group) ??
     sourceObstacle(view, from, group);
   if (obstacle !== undefined) return obstacle;
-  const to = targetOf(planning, group, wanted ? [wanted] : candidatesOf(planning));
+  const candidates = wanted ? [wanted] : candidateNodes(view, [from.ID, ...(planning.avoided ?? [])], planning.planned);
+  const to = firstFit(
+    candidates,
+    group,
+    (node) =>
+      nodeObstacle(node) ??
+      rivalObstacle(view, from, node, group) ??
+      targetObstacle(view, from, node, group) ??
+      placementObstacle(view, node, group, planning.now_ms, random),
+  );
   if (typeof to === 'string') return to;
   const volumes = group.names.map((name) => view.volumeOn(from.ID, name)!);
   const stacks = new Set(volumes.map(({ Owner }) => Owner?.Stack ?? ''));
@@ -106,36 +113,4 @@ function moveOf(planning: Planning, group: MovingGroup, wanted: Node | undefined
     DefersDrain: from.Spec?.Availability !== 'drain' || wasDeferred,
     Rate: planning.rate,
   });
-}
-
-/** The nodes with the fewest tasks first, counting those that moves will bring. */
-function candidatesOf({ view, from, planned, avoided = [] }: Planning): Node[] {
-  const coming = [...planned, ...[...view.list('VolumeChange')].filter(isUnderWay)];
-  const loadOf = ({ ID }: Node) =>
-    [...view.tasksOfNode(ID)].filter(isDesiredUp).length +
-    coming.filter(({ ToNodeID }) => ToNodeID === ID).flatMap(({ Uses }) => Uses).length;
-  return [...view.list('Node')]
-    .filter((node) => node.ID !== from.ID && !avoided.includes(node.ID) && isSchedulable(node))
-    .map((node) => ({ node, load: loadOf(node) }))
-    .sort((a, b) => a.load - b.load)
-    .map(({ node }) => node);
-}
-
-/** Each try looks at all tasks of the cluster. */
-const tries_max = 200;
-const reasons_max = 3;
-
-function targetOf({ view, from, now_ms, random }: Planning, group: MovingGroup, nodes: readonly Node[]): Node | string {
-  const reasons: string[] = [];
-  for (const to of nodes.slice(0, tries_max)) {
-    const obstacle =
-      nodeObstacle(to) ??
-      rivalObstacle(view, from, to, group) ??
-      targetObstacle(view, from, to, group) ??
-      placementObstacle(view, to, group, now_ms, random);
-    if (obstacle === undefined) return to;
-    reasons.push(obstacle);
-  }
-  if (reasons.length === 0) return `no other node is ready and active for ${joinedNames(group.names, 'and')}`;
-  return [...new Set(reasons)].slice(0, reasons_max).join('; ');
 }

@@ -1,7 +1,8 @@
 import type { OperationInit, VolumeChange, VolumeWork, VolumeWorkStatus } from '../../../model/types.js';
 import type { View } from '../../../store/view.js';
 
-export type ChangeAction = 'create' | 'send' | 'install';
+export const changeActions = ['create', 'send', 'restore', 'install'] as const;
+export type ChangeAction = (typeof changeActions)[number];
 
 /** Work is named after the change or the copy that it is for. */
 export const workIDOf = (owner: { ID: string }, action: string): string => `${owner.ID}.${action}`;
@@ -10,9 +11,9 @@ export function workOf(view: View, change: VolumeChange, action: ChangeAction): 
   return view.get('VolumeWork', workIDOf(change, action));
 }
 
-/** Undefined before the first report of the sending node, and once the move has ended. */
+/** Undefined before the first report of the node that fills the copy, and once the change has ended. */
 export function progressOf(view: View, change: VolumeChange): VolumeWorkStatus | undefined {
-  return workOf(view, change, 'send')?.Status ?? undefined;
+  return workOf(view, change, change.Kind === 'restore' ? 'restore' : 'send')?.Status ?? undefined;
 }
 
 /** Whatever its node has reported meanwhile. */

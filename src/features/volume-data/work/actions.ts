@@ -1,3 +1,4 @@
+import { codeOf } from '../../../model/errors.js';
 import { backUp, listSnapshots, restoreSnapshot } from '../restic/actions.js';
 import { sendVolumes } from './send.js';
 import { namesIn, type WorkContext } from './work-context.js';
@@ -7,7 +8,11 @@ export const workActions: Readonly<Record<string, (context: WorkContext) => Prom
   create: ({ machine, work }) => machine.create(work.Volumes),
   send: sendVolumes,
   async install({ machine, work, report }) {
-    report({ HadData: (await machine.install(work.CopyID, work.Volumes, work.FormerCopyID)).hadData });
+    const { hadData } = await machine.install(work.CopyID, work.Volumes, work.FormerCopyID).catch((error) => {
+      report({ IsUndecided: codeOf(error) !== 'not-found' && codeOf(error) !== 'failed-precondition' });
+      throw error;
+    });
+    report({ HadData: hadData });
   },
   async 'set-aside'({ machine, work, report }) {
     report({ HadData: (await machine.setAside(work.CopyID, namesIn(work))).hadData });

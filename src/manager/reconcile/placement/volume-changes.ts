@@ -6,7 +6,16 @@ import type { Task, TaskSpec, VolumeChange } from '../../../model/types.js';
 import type { NodeExclusion, PlacementRequest } from '../../../scheduler/placement.js';
 import type { Replica } from '../../../scheduler/volume-locations.js';
 import type { View } from '../../../store/view.js';
-import { closedVolumes, deferredNodeOf, holdingChangeOf, holdsTasks, replicaOf } from '../../volumes/changes.js';
+import {
+  type ClosedVolumes,
+  closedVolumes,
+  deferredNodeOf,
+  holdingChangeOf,
+  holdsTasks,
+  replacesData,
+  replicaOf,
+  volumeNamesOf,
+} from '../../volumes/changes.js';
 import { namedMountsOf, volumeNamesByNode } from '../../volumes/task-volumes.js';
 import type { ReconcileContext } from '../context.js';
 import { shouldRestart } from '../restarts/restart-attempts.js';
@@ -21,8 +30,8 @@ const replicaIn = ({ service }: ServiceReconciler, slot: number): Replica => ({
 });
 
 /**
- * Plans the slots whose volumes are moving, and returns them: no other rule applies to those. Each gets one successor, which is prepared on the new node
- * and starts once the move is done. If the move fails, that successor goes, and the slot gets a task where its data still is.
+ * Plans the slots whose volumes are changing, and returns them: no other rule applies to those. Each gets one successor, which starts once the change is
+ * done; that of a move is prepared on the new node before. If the change fails, the successor goes, and the slot gets a task where its data still is.
  */
 export function followVolumeChanges(reconciler: ServiceReconciler): ReadonlySet<Slot> {
   const { view } = reconciler.context;
@@ -73,7 +82,7 @@ export function mayUseItsNode({ view, nodes }: ReconcileContext, task: Task): bo
   return condition === 'usable' || (condition === 'drained' && deferredNodeOf(view, replicaOf(task)) === task.NodeID);
 }
 
-/** The move that the task is prepared for, while that holds it back. */
+/** The change that the task was created for, while that holds it back. */
 export function awaitedChangeOf(view: View, { VolumeChangeID }: Task): VolumeChange | undefined {
   const change = VolumeChangeID === undefined ? undefined : view.get('VolumeChange', VolumeChangeID);
   return change !== undefined && holdsTasks(change) ? change : undefined;
@@ -96,11 +105,12 @@ export function groupsWithChanges(
     const replica = replicaIn(reconciler, request.slot ?? 0);
     const task = reconciler.slots.get(String(replica.slot))?.live.find(({ ID }) => ID === request.id);
     const deferred = view.get('Node', deferredNodeOf(view, replica) ?? '');
+    const awaited = task && awaitedChangeOf(view, task);
     return {
       request,
-      to: task && awaitedChangeOf(view, task)?.ToNodeID,
+      to: awaited?.ToNodeID,
       reopened: deferred && !isActive(deferred) ? deferred.ID : undefined,
-      exclusions: closedNodesFor(view, closed, spec, replica),
+      exclusions: awaited ? untilInstalled(view, awaited) : closedNodesFor(view, closed, spec, replica),
     };
   });
   const keyOf = ({ to, reopened, exclusions }: (typeof judged)[number]) =>
@@ -109,7 +119,7 @@ export function groupsWithChanges(
     const { to, reopened, exclusions } = alike[0]!;
     const only = to ?? reopened;
     const some = alike.map(({ request }) => ({ ...request, targetNodeID: request.targetNodeID || only }));
-    if (to !== undefined) return [{ requests: some }];
+    if (to !== undefined) return [{ requests: some, exclusions }];
     return volumes.groupsOf(reconciler, spec, some).map((group) => ({
       ...group,
       exclusions: [...exclusions, ...(group.exclusions ?? [])],
@@ -118,19 +128,25 @@ export function groupsWithChanges(
   });
 }
 
-function closedNodesFor(
-  view: View,
-  closed: ReturnType<typeof closedVolumes>,
-  spec: TaskSpec,
-  replica: Replica,
-): NodeExclusion[] {
+/** The engine fills an empty volume from the image when it creates a container, which must not happen during the swap. A move waits for that first. */
+function untilInstalled(view: View, change: VolumeChange): NodeExclusion[] {
+  return replacesData(change) ? exclusionOf(view, change.ToNodeID, volumeNamesOf(change)[0]!, change.Kind) : [];
+}
+
+function closedNodesFor(view: View, closed: ClosedVolumes[], spec: TaskSpec, replica: Replica): NodeExclusion[] {
   return namedMountsOf(spec).flatMap(({ Source }) => {
     const nameOn = volumeNamesByNode(view, Source, replica);
-    return closed.flatMap(({ nodeID, names }) => {
-      const [node, volume] = [view.get('Node', nodeID), nameOn(nodeID)];
-      if (node === undefined || !names.includes(volume)) return [];
-      const text = `the volume ${volume} on ${nodeDisplayName(node)} is part of a move`;
-      return { nodeIDs: new Set([nodeID]), why: explained(text, reason('volume-moving', { volume }, [node])) };
+    return closed.flatMap(({ nodeID, names, kind }) => {
+      const volume = nameOn(nodeID ?? '');
+      return names.includes(volume) ? exclusionOf(view, nodeID, volume, kind) : [];
     });
   });
+}
+
+function exclusionOf(view: View, nodeID: string | undefined, volume: string, kind: string): NodeExclusion[] {
+  const node = view.get('Node', nodeID ?? '');
+  if (node === undefined && nodeID !== undefined) return [];
+  const text = `the volume ${volume}${node ? ` on ${nodeDisplayName(node)}` : ''} is part of a ${kind}`;
+  const nodeIDs = new Set((node ? [node] : [...view.list('Node')]).map(({ ID }) => ID));
+  return [{ nodeIDs, why: explained(text, reason('volume-moving', { volume }, node ? [node] : [])) }];
 }

@@ -61,7 +61,7 @@ describe('a move of volumes', () => {
   it('never removes by itself what the target had before it said that the volumes are new', () => {
     const cluster = clusterWith(...nodes, move('filling', { IsCancelled: true }), work('create', 'working'));
     cluster.advance();
-    assert.equal(cluster.store.get('VolumeCopy', 'copy-left')!.ExpiresAt, '');
+    assert.equal(cluster.store.get('VolumeCopy', 'move-left')!.ExpiresAt, '');
   });
 
   it('waits for a minute only if a former volume stays on the target, or the new one is gone', () => {

@@ -74,7 +74,7 @@ describe('an access token, in moves of volumes,', () => {
       (await api.call('GET', '/shoal/volumes', undefined, token)).body.Volumes.map(({ State }: never) => State);
     assert.deepEqual([await states(shop), await states(blog)], [['old-copy', 'in-use'], []]);
     assert.deepEqual((await api.call('GET', '/shoal/volume-copies', undefined, blog)).body, { Copies: [] });
-    const path = `/shoal/volume-copies/${api.change.CopyID}-old`;
+    const path = `/shoal/volume-copies/${api.change.ID}-old`;
     assert.equal((await api.call('DELETE', path, undefined, blog)).status, 404);
     assert.equal((await api.call('DELETE', path, undefined, shop)).status, 200);
   });

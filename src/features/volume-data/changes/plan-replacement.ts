@@ -1,0 +1,119 @@
+import { volumeNamesOf } from '../../../manager/volumes/changes.js';
+import { complete } from '../../../model/encoding/codec.js';
+import { ShoalError } from '../../../model/errors.js';
+import { newID } from '../../../model/ids.js';
+import { nodeNameByID } from '../../../model/node/node-names.js';
+import type { Random } from '../../../model/random.js';
+import { joinedNames } from '../../../model/text.js';
+import type {
+  Node,
+  RestoreOrder,
+  VolumeChange,
+  VolumeChangeInit,
+  VolumeCopy,
+  VolumeDescription,
+} from '../../../model/types.js';
+import type { View } from '../../../store/view.js';
+import { groupOfVolumes } from './group.js';
+import { nodeObstacle, placementObstacle, replacementObstacle, rivalObstacle } from './obstacles.js';
+import { candidateNodes, firstFit } from './targets.js';
+
+export interface PromotionRequest {
+  copy: VolumeCopy;
+  /** The node whose volumes it replaces, where several have some of these names. */
+  from?: Node | undefined;
+}
+
+export interface RestoreRequest {
+  /** One for each of the order's sources. */
+  volumes: readonly VolumeDescription[];
+  stack: string;
+  /** The node that has the volumes now. It may be down. */
+  from: Node | undefined;
+  /** Undefined: `from` if that is up, or else any node that can take them. */
+  to: Node | undefined;
+  restore: RestoreOrder;
+  stateAt: string;
+}
+
+/** The change by which the volumes continue from the copy, to be created. Throws `failed-precondition` with the reason why they cannot. */
+export function planPromotion(view: View, request: PromotionRequest, now_ms: number, random: Random): VolumeChange {
+  const change = promotionOf(view, request, now_ms, random);
+  if (typeof change !== 'string') return change;
+  throw new ShoalError('failed-precondition', `cannot promote the copy of ${listOf(request.copy)}: ${change}`);
+}
+
+/** Or why there is none. */
+export function promotionOf(
+  view: View,
+  request: PromotionRequest,
+  now_ms: number,
+  random: Random,
+): VolumeChange | string {
+  const { ID: CopyID, Purpose, Stack, Volumes, NodeID, StateAt, IsInPlace, IsDiscarded } = request.copy;
+  const to = view.get('Node', NodeID);
+  if (to === undefined || IsDiscarded) return 'it is being removed';
+  if (IsInPlace) return `${nodeNameByID(view, NodeID)} has not set it aside yet`;
+  if (Purpose === 'incoming' || Purpose === 'staged' || (Purpose === 'standby' && StateAt === ''))
+    return 'it is not complete';
+  const sources = request.from ? [request.from] : nodesReplacedBy(view, request.copy);
+  if (sources.length > 1) {
+    const nodes = sources.map(({ ID }) => nodeNameByID(view, ID));
+    return `${joinedNames(nodes, 'and')} have such volumes; say with --from which it replaces`;
+  }
+  const fields = { Kind: 'promotion', Stack, Volumes, CopyID, StateAt };
+  return replacementOf(view, fields, sources[0], [to], now_ms, random);
+}
+
+/** The nodes whose volumes the copy may be a state of. */
+function nodesReplacedBy(view: View, copy: VolumeCopy): Node[] {
+  const volumes = volumeNamesOf(copy).flatMap((name) => [...view.volumesNamed(name)]);
+  const ids = new Set(volumes.filter(({ IsGivenUp }) => !IsGivenUp).map(({ NodeID }) => NodeID));
+  const own = [copy.SourceNodeID, copy.NodeID].find((id) => ids.has(id));
+  return (own === undefined ? [...ids] : [own]).flatMap((id) => view.get('Node', id) ?? []);
+}
+
+/** The change by which the volumes get the data of a backup, to be created. Throws `failed-precondition` with the reason why they cannot. */
+export function planRestore(view: View, request: RestoreRequest, now_ms: number, random: Random): VolumeChange {
+  const { from, stack: Stack, restore: Restore, stateAt: StateAt } = request;
+  const wanted = request.to ?? (from?.Status?.State === 'ready' ? from : undefined);
+  const Volumes = request.volumes.map((volume) => ({ ...volume, Mountpoint: '' }));
+  const fields = { Kind: 'restore', Stack, Volumes, CopyID: newID(random), StateAt, Restore };
+  const change = replacementOf(view, fields, from, wanted ? [wanted] : candidateNodes(view, []), now_ms, random);
+  if (typeof change !== 'string') return change;
+  throw new ShoalError('failed-precondition', `cannot restore ${listOf(fields)}: ${change}`);
+}
+
+function replacementOf(
+  view: View,
+  fields: VolumeChangeInit & Pick<VolumeChange, 'Volumes'>,
+  from: Node | undefined,
+  candidates: readonly Node[],
+  now_ms: number,
+  random: Random,
+): VolumeChange | string {
+  const names = volumeNamesOf(fields);
+  const group = groupOfVolumes(view, from?.ID ?? '', names);
+  const to = firstFit(
+    candidates,
+    group,
+    (node) =>
+      nodeObstacle(node) ??
+      rivalObstacle(view, from, node, group) ??
+      replacementObstacle(view, from, node, names, group) ??
+      (node.ID === from?.ID ? undefined : placementObstacle(view, node, group, now_ms, random)),
+  );
+  if (typeof to === 'string') return to;
+  return complete('VolumeChange', {
+    ...fields,
+    ID: newID(random),
+    Uses: group.uses,
+    FromNodeID: from?.ID ?? '',
+    ToNodeID: to.ID,
+    Phase: 'waiting',
+    PhaseAt: new Date(now_ms).toISOString(),
+    IsSourceLost: from !== undefined && from.Status?.State !== 'ready',
+  });
+}
+
+const listOf = (owner: Pick<VolumeCopy, 'Volumes'>) => joinedNames(volumeNamesOf(owner), 'and');

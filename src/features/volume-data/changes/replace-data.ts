@@ -1,0 +1,122 @@
+import { isDeepStrictEqual } from 'node:util';
+import { holdsTasks, volumeNamesOf } from '../../../manager/volumes/changes.js';
+import { nodeDisplayName } from '../../../model/node/node-names.js';
+import { isDesiredUp } from '../../../model/task/task-states.js';
+import type { Node, OperationInit } from '../../../model/types.js';
+import { completeChange, formerCopyID } from './endings.js';
+import { groupOfChange, leaseOfGroup, type MovingGroup, replicaName, tasksOfGroup } from './group.js';
+import { nodeObstacle, replacementObstacle } from './obstacles.js';
+import { removeWork, workOf } from './progress.js';
+import {
+  awaiting,
+  awaitingSetAside,
+  enter,
+  failedWork,
+  order,
+  rateOf,
+  type Stage,
+  type Step,
+  stateOf,
+  update,
+} from './steps.js';
+
+// The phases of a promotion and of a restore.
+//
+// | phase      | what happens                                                     | the task |
+// |------------|------------------------------------------------------------------|----------|
+// | waiting    | the target sets former volumes of these names aside              | serves   |
+// | filling    | a restore fills a copy on the target                             | serves   |
+// | stopping   | the tasks stop; on a node that is down, their leases end         | stops    |
+// | installing | the copy takes the volumes' names, and what they had is kept     | waits    |
+
+/** Before an installation that was interrupted is ordered again. */
+const repeat_ms = 2_000;
+
+interface Replacement extends Stage {
+  /** Undefined if no node has the volumes. */
+  from: Node | undefined;
+  to: Node;
+  group: MovingGroup;
+}
+
+const isUp = (node: Node | undefined) => node?.Status?.State === 'ready';
+
+export function stepOfReplacement(stage: Stage): Step {
+  const { view, change } = stage;
+  const [from, to] = [view.get('Node', change.FromNodeID), view.get('Node', change.ToNodeID)];
+  if (to !== undefined && change.Phase === 'installing') return installing(stage, to);
+  if (change.IsCancelled) return 'it was cancelled';
+  if (to === undefined || (from === undefined && change.FromNodeID !== '')) return 'one of its nodes was removed';
+  if (change.IsSourceLost && isUp(from)) return `${nodeDisplayName(from!)} is back, with newer data`;
+  const group = groupOfChange(view, change);
+  const obstacle =
+    nodeObstacle(to) ?? failedWork(stage) ?? replacementObstacle(view, from, to, volumeNamesOf(change), group);
+  if (obstacle !== undefined) return obstacle;
+  // Replicas that join are held too. Those that leave while they are held keep their place in it, as their tasks are stopped for it.
+  const known = new Set(change.Uses.map(replicaName));
+  const added = group.uses.filter((use) => !known.has(replicaName(use)));
+  const Uses = holdsTasks(change) ? [...change.Uses, ...added] : group.uses;
+  if (!isDeepStrictEqual(Uses, change.Uses)) return update(stage, { Uses });
+  return steps[change.Phase]!({ ...stage, from, to, group: { ...group, uses: Uses } });
+}
+
+const steps: Readonly<Record<string, (replacement: Replacement) => Step>> = {
+  waiting(replacement) {
+    const { change, to } = replacement;
+    const { CopyID: ID, Stack, Volumes, Restore } = change;
+    const settingAside = awaitingSetAside(replacement, to);
+    if (settingAside !== undefined) return settingAside;
+    if (Restore === null) return stopTasks(replacement);
+    return [
+      ...enter(replacement, 'filling'),
+      { Action: 'create', VolumeCopy: { ID, Purpose: 'incoming', Stack, Volumes, NodeID: to.ID } },
+      order(change, 'restore', { NodeID: to.ID, Restore, Rate: rateOf(replacement) }),
+    ];
+  },
+
+  filling: (replacement) => (stateOf(replacement, 'restore') === 'done' ? stopTasks(replacement) : []),
+
+  stopping(replacement) {
+    const { view, change, from, to, group, now } = replacement;
+    const tasks = from ? tasksOfGroup(view, from.ID, group) : [];
+    if (isUp(from) ? tasks.length > 0 : tasks.some(isDesiredUp)) return [];
+    const lease = from && leaseOfGroup(view, from.ID, group);
+    if (lease !== undefined) return awaiting(replacement, `the lease of ${replicaName(lease)} to end`);
+    const copy = view.get('VolumeCopy', change.CopyID);
+    if (copy === undefined || copy.IsDiscarded) return 'its copy was discarded';
+    const StateAt = copy.StateAt || change.StateAt;
+    const LossMilliseconds = change.Kind === 'promotion' && StateAt !== '' ? Math.max(now - Date.parse(StateAt), 0) : 0;
+    if (change.MaxLossMilliseconds > 0 && LossMilliseconds > change.MaxLossMilliseconds)
+      return 'its copy has become too old meanwhile';
+    return [...enter(replacement, 'installing', { StateAt, LossMilliseconds }), orderInstallation(replacement, to)];
+  },
+};
+
+/** Jobs are left to end, and the others serve meanwhile. */
+function stopTasks(replacement: Replacement): Step {
+  const { view, from, group, now } = replacement;
+  const job = isUp(from) && tasksOfGroup(view, from!.ID, group).find(({ JobIteration }) => JobIteration !== null);
+  if (job) return awaiting(replacement, `the end of the job ${job.ServiceName}`);
+  return enter(replacement, 'stopping', { StoppedAt: new Date(now).toISOString() });
+}
+
+/** In place, nothing may start on the volumes before the node has said which data they have. So that is waited for, however long it takes. */
+function installing(stage: Stage, to: Node): Step {
+  const { view, change, now } = stage;
+  const node = nodeDisplayName(to);
+  const work = workOf(view, change, 'install');
+  if (work === undefined) return [orderInstallation(stage, to)];
+  const { State, Err = '', IsUndecided } = work.Status ?? {};
+  if (State === 'failed' && !IsUndecided) return Err;
+  const unreported = volumeNamesOf(change).find((name) => view.volumeOn(to.ID, name)?.IsMissing !== false);
+  if (State === 'done' && unreported === undefined) return completeChange(view, change, now);
+  if (!isUp(to)) return change.FromNodeID === to.ID ? awaiting(stage, `${node} to come back`) : `${node} is down`;
+  if (State === 'done') return awaiting(stage, `${node} to report the volume ${unreported}`);
+  if (State !== 'failed') return [];
+  if (change.IsCancelled && change.FromNodeID !== to.ID) return 'it was cancelled';
+  return now - Date.parse(work.UpdatedAt) >= repeat_ms ? [removeWork(work)] : awaiting(stage, `another try: ${Err}`);
+}
+
+function orderInstallation({ change }: Stage, to: Node): OperationInit {
+  return order(change, 'install', { NodeID: to.ID, FormerCopyID: formerCopyID(change) });
+}
