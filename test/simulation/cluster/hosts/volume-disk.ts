@@ -2,11 +2,24 @@ import type { VolumeDescription } from '../../../../src/model/types.js';
 import type { TransferPermit } from '../../../../src/worker/volumes/volume-machine.js';
 import type { SimulatedContainer } from '../../../helpers/worker/simulated-container.js';
 import type { WatchedEngine } from './engine.js';
+import type { Repository } from './repository.js';
 
 /** What a volume holds: the first `writes` writes to a database. */
 export interface Content {
   readonly database: string;
   readonly writes: number;
+  /** It was read while it was written to: the database never was in this state. */
+  readonly isTorn?: true;
+}
+
+/** Where work on a node's volumes has got to. */
+export type Moment = 'opened' | 'reading' | 'frozen' | 'thawed' | 'committed' | 'saving' | 'saved';
+
+/** A transfer that has not ended. */
+export interface OpenTransfer {
+  copyID: string;
+  volumes: readonly string[];
+  end(): void;
 }
 
 export interface StoredCopy {
@@ -28,8 +41,18 @@ export class VolumeDisk {
   isFull = false;
   /** Of the daemon that runs. Each start of one has an object of its own. */
   receiver: { permits: readonly TransferPermit[]; alive(): boolean } | undefined;
-  /** A pass has read the volume. */
-  onRead: (name: string) => void = () => {};
+  /** Transfers from this host, and to it. */
+  readonly outgoing = new Set<OpenTransfer>();
+  readonly incoming = new Set<OpenTransfer>();
+  /** The containers that each freeze holds. */
+  readonly freezes = new Set<readonly SimulatedContainer[]>();
+  /** The one that this host can reach. */
+  repository: Repository | undefined;
+  /** A write to the volume would be most awkward now: a pass has just read it, or a freeze begins or has ended. */
+  onChance: (name: string) => void = () => {};
+  onMoment: (moment: Moment) => void = () => {};
+  /** A copy on this host has become complete, or has another state. */
+  onCommit: (copyID: string, copy: StoredCopy) => void = () => {};
   /** By the engine's object: a volume that is removed and created again is empty. */
   private readonly contents = new WeakMap<VolumeDescription, Content>();
 
@@ -48,6 +71,27 @@ export class VolumeDisk {
     const volume = this.engine.volumes.all.get(name)!;
     if (content === undefined) this.contents.delete(volume);
     else this.contents.set(volume, content);
+  }
+
+  isFrozen(container: SimulatedContainer): boolean {
+    return [...this.freezes].some((held) => held.includes(container));
+  }
+
+  /** The containers that can write to the volume now. */
+  writersOf(name: string): SimulatedContainer[] {
+    return this.usersOf([name]).filter((one) => one.phase === 'running' && !this.isFrozen(one));
+  }
+
+  commit(copyID: string, contents: StoredCopy['contents']): void {
+    const copy = { contents, isComplete: true };
+    this.copies.set(copyID, copy);
+    this.onCommit(copyID, copy);
+  }
+
+  /** Ends the transfers to the copy, and those from the volumes. */
+  endTransfers(copyID: string, names: readonly string[] = []): void {
+    for (const one of this.incoming) if (one.copyID === copyID) one.end();
+    for (const one of this.outgoing) if (one.volumes.some((name) => names.includes(name))) one.end();
   }
 
   usersOf(names: readonly string[]): SimulatedContainer[] {

@@ -20,8 +20,8 @@ export class Databases {
   constructor(private readonly cluster: Cluster) {
     for (const host of cluster.hosts) {
       host.engine.volumes.onStart = (container) => this.guarded(() => this.started(host, container));
-      host.volumes.onRead = (name) => {
-        const user = host.volumes.usersOf([name]).find(({ phase }) => phase === 'running');
+      host.volumes.onChance = (name) => {
+        const [user] = host.volumes.writersOf(name);
         if (user !== undefined) this.guarded(() => this.write(host, name, user));
       };
     }

@@ -5,12 +5,11 @@ import { complete } from '../../../../src/model/encoding/codec.js';
 import { newID } from '../../../../src/model/ids.js';
 import { withStoredDefaults } from '../../../../src/model/service/spec-defaults.js';
 import type { OperationInit, ServiceSpecInit, VolumeChange } from '../../../../src/model/types.js';
-import type { Commit, View } from '../../../../src/store/view.js';
+import type { Commit } from '../../../../src/store/view.js';
 import type { Host } from '../hosts/host.js';
 import type { Content } from '../hosts/volume-disk.js';
-import { ScriptedScenario } from '../scripted-scenario.js';
+import { DataScenario } from './data-scenario.js';
 import { Databases } from './databases.js';
-import { unsettled } from './unsettled.js';
 
 export const phases = ['waiting', 'filling', 'preparing', 'stopping', 'finishing', 'installing', 'done'] as const;
 export type Phase = (typeof phases)[number];
@@ -23,11 +22,9 @@ export interface Move {
 }
 
 /** What the scenarios with moves of volumes do and check alike. */
-export abstract class MovingScenario extends ScriptedScenario {
+export abstract class MovingScenario extends DataScenario {
   protected readonly databases = new Databases(this.cluster);
   protected readonly counts = { done: 0, failed: 0 };
-  /** What has happened to the latest move, for messages. */
-  protected story = 'the creation';
   /** The latest state of each change: the store does not keep them for ever. */
   private readonly changes = new Map<string, VolumeChange>();
   /** What the source had when a change was done, by its id. */
@@ -49,18 +46,8 @@ export abstract class MovingScenario extends ScriptedScenario {
     return {
       [`dead daemon of the ${whom}`]: (move) => hostOf(move).kill(),
       [`power cut of the ${whom}`]: (move) => hostOf(move).powerOff(),
-      [`cut of the ${whom}`]: (move) => {
-        const host = hostOf(move);
-        for (const other of this.cluster.hosts.filter((one) => one !== host)) {
-          this.cluster.cut(host, other);
-          this.cluster.cut(other, host);
-        }
-      },
+      [`cut of the ${whom}`]: (move) => this.isolate(hostOf(move)),
     };
-  }
-
-  protected get view(): View {
-    return this.cluster.leader!.view!;
   }
 
   protected async found(): Promise<void> {
@@ -81,17 +68,6 @@ export abstract class MovingScenario extends ScriptedScenario {
       const { volumes } = this.hostOf(is.FromNodeID);
       this.leftBehind.set(id, new Map(is.Volumes.map(({ Name }) => [Name, volumes.read(Name)])));
     }
-  }
-
-  protected check(_view: View): void {}
-
-  protected tell(what: string): void {
-    this.cluster.trace.add(what);
-    if (process.env.SIMULATION_LOG !== undefined) console.log(Math.round(this.world.now_ms), '***', what);
-  }
-
-  protected hostOf(nodeID: string): Host {
-    return this.cluster.hosts.find((host) => host.nodeID === nodeID)!;
   }
 
   protected holdersOf(volume: string): Host[] {
@@ -159,17 +135,6 @@ export abstract class MovingScenario extends ScriptedScenario {
     await this.settle();
   }
 
-  protected async settle(): Promise<void> {
-    const deadline_ms = this.world.now_ms + 180_000;
-    // Twice in a row: what a node has to tell of its absence may be under way.
-    for (let calm = 0; calm < 2; ) {
-      await this.pass(400);
-      const lack = unsettled(this.cluster);
-      calm = lack === undefined ? calm + 1 : 0;
-      assert.ok(this.world.now_ms < deadline_ms || lack === undefined, `after ${this.story}: ${lack}`);
-    }
-  }
-
   /** Of a move that has ended, once the cluster has settled. Returns whether it is done. */
   protected checkEnd({ id, source, target, volumes }: Move): boolean {
     const isDone = this.changes.get(id)!.Phase === 'done';
@@ -188,11 +153,5 @@ export abstract class MovingScenario extends ScriptedScenario {
       assert.ok(old !== undefined && isKept, `${what} ${source.name} has no whole copy of ${name}`);
     }
     return isDone;
-  }
-
-  protected async activate(): Promise<void> {
-    const isClosed = ({ nodeID }: Host) => (this.view.get('Node', nodeID)?.Spec?.Availability ?? 'active') !== 'active';
-    const closed = this.cluster.hosts.filter(isClosed);
-    if (closed.length > 0) await this.setAvailability(closed, 'active');
   }
 }

@@ -4,49 +4,11 @@ import { updateIfUnchanged } from '../../../../src/manager/replicated-store/opti
 import { seededRandom } from '../../../../src/model/random.js';
 import type { ServiceSpecInit } from '../../../../src/model/types.js';
 import { processClock, World } from '../../world.js';
-import { callApi } from '../features/api-calls.js';
 import { runSeed } from '../turns.js';
 import { type Move, MovingScenario, phases } from './moving-scenario.js';
+import { replicas, service, setups } from './setups.js';
 
 const roundsPerSeed = 7;
-
-function service(Name: string, sources: readonly string[], more: ServiceSpecInit = {}, Args: string[] = []) {
-  const Mounts = sources.map((Source, at) => ({ Type: 'volume', Source, Target: `/data${at}` }));
-  return { Name, ...more, TaskTemplate: { ...more.TaskTemplate, ContainerSpec: { Image: 'db', Mounts, Args } } };
-}
-
-const replicas = (Replicas: number) => ({ Mode: { Replicated: { Replicas } } });
-
-/** Services that use a volume whose name begins with `data`. The first is `db`; the others begin with that name. */
-const setups: Record<string, (db: string, data: string) => ServiceSpecInit[]> = {
-  'one replica': (db, data) => [service(db, [data])],
-  'two replicas': (db, data) => [service(db, [data], replicas(2))],
-  'a template': (db, data) => [service(db, [`${data}-{{.Task.Slot}}`], replicas(5))],
-  'two services': (db, data) => [service(db, [data]), service(`${db}-reader`, [data])],
-  'two volumes': (db, data) => [service(db, [data, `${data}-log`])],
-  'a chain': (db, data) => [service(db, [data, `${data}-log`]), service(`${db}-shipper`, [`${data}-log`])],
-  'a sidecar': (db, data) => [
-    service(db, [data]),
-    service(`${db}-side`, [], { Labels: { 'shoal.pid': `service:${db}` } }),
-  ],
-  'a sidecar with the volume': (db, data) => [
-    service(db, []),
-    service(`${db}-side`, [data], { Labels: { 'shoal.pid': `service:${db}` } }),
-  ],
-  'a sidecar with its own volume': (db, data) => [
-    service(db, [data]),
-    service(`${db}-side`, [`${data}-log`], { Labels: { 'shoal.pid': `service:${db}` } }),
-  ],
-  'at most one': (db, data) => [service(db, [data], { Labels: { 'shoal.at-most-one': 'true' } })],
-  'start-first': (db, data) => [service(db, [data], { UpdateConfig: { Parallelism: 1, Order: 'start-first' } })],
-  'a published port': (db, data) => [service(db, [data], { EndpointSpec: { Ports: [{ TargetPort: 5432 }] } })],
-  'no restarts': (db, data) => [service(db, [data], { TaskTemplate: { RestartPolicy: { Condition: 'none' } } })],
-  'no replicas': (db, data) => [service(db, [data])],
-  'a job': (db, data) => [
-    service(db, [data]),
-    service(`${db}-job`, [data], { Mode: { ReplicatedJob: { MaxConcurrent: 1, TotalCompletions: 1 } } }, ['sleep 1']),
-  ],
-};
 
 /** Volumes of services with other features are moved, while their owner changes them or something fails. */
 class NeighboursScenario extends MovingScenario {
@@ -201,32 +163,6 @@ class NeighboursScenario extends MovingScenario {
     return this.propose(() =>
       this.specs.map(({ Name }) => ({ Action: 'remove', Kind: 'Service', ID: this.stored(Name!).ID })),
     );
-  }
-
-  private update(name: string): Promise<void> {
-    const template = this.stored(name).Spec!.TaskTemplate!;
-    return this.request(name, { TaskTemplate: { ...template, ForceUpdate: template.ForceUpdate + 1 } });
-  }
-
-  /** Through the API's handler. As the command does, it reads the service again if that has changed meanwhile. */
-  private async request(name: string, changed: ServiceSpecInit, query = ''): Promise<void> {
-    const { ID, Version, Spec } = this.stored(name);
-    const path = `/services/${ID}/update?version=${Version!.Index}${query}`;
-    try {
-      await this.complete(callApi(this.world, this.cluster.leader!, 'POST', path, { ...Spec, ...changed }));
-    } catch (error) {
-      if (!/out of sequence/.test(String(error))) throw error;
-      await this.request(name, changed, query);
-    }
-  }
-
-  private async complete(work: Promise<unknown>): Promise<void> {
-    let hasEnded = false;
-    const note = () => (hasEnded = true);
-    work.then(note, note);
-    await this.pass(10_000, () => hasEnded);
-    assert.ok(hasEnded, 'a request got no answer');
-    await work;
   }
 }
 

@@ -3,22 +3,24 @@ import type { View } from '../../../../src/store/view.js';
 import type { Cluster } from '../cluster.js';
 import { taskOf } from '../hosts/engine.js';
 
-/** What is still under way, or stuck; undefined once nothing is. */
+/** What is still under way, or stuck; undefined once nothing is. The work that keeps a standby copy never ends. */
 export function unsettled(cluster: Cluster): string | undefined {
   const view = cluster.leader?.view;
   if (view === undefined) return 'nobody leads';
   for (const { ID, Status } of view.list('Node')) if (Status?.State !== 'ready') return `${ID} is ${Status?.State}`;
-  for (const { Phase, Awaits } of view.list('VolumeChange'))
-    if (Phase !== 'done' && Phase !== 'failed') return `a move is ${Phase}: ${Awaits}`;
+  for (const { Kind, Phase, Awaits } of view.list('VolumeChange'))
+    if (Phase !== 'done' && Phase !== 'failed') return `a ${Kind} is ${Phase}: ${Awaits}`;
   for (const { Action, NodeID, Status } of view.list('VolumeWork'))
-    return `the work ${Action} of ${NodeID} is ${Status?.State}: ${Status?.Err}`;
+    if (Action !== 'keep' || Status?.State === 'failed')
+      return `the work ${Action} of ${NodeID} is ${Status?.State}: ${Status?.Err}`;
   return unsettledCopy(cluster, view) ?? unsettledTask(cluster, view);
 }
 
 function unsettledCopy({ hosts }: Cluster, view: View): string | undefined {
   for (const { Purpose, NodeID, IsInPlace, IsDiscarded, Error: why } of view.list('VolumeCopy')) {
     const state = IsInPlace ? 'in place' : IsDiscarded ? 'discarded' : '';
-    if (state !== '' || Purpose === 'incoming') return `a copy on ${NodeID} is ${Purpose}, ${state}: ${why}`;
+    if (state !== '' || Purpose === 'incoming' || Purpose === 'staged')
+      return `a copy on ${NodeID} is ${Purpose}, ${state}: ${why}`;
   }
   for (const { name, nodeID, volumes } of hosts) {
     if (view.get('Node', nodeID) === undefined) continue;

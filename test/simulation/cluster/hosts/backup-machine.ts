@@ -1,0 +1,111 @@
+import { createHash } from 'node:crypto';
+import { complete } from '../../../../src/model/encoding/codec.js';
+import { ShoalError } from '../../../../src/model/errors.js';
+import type { BackupSnapshot } from '../../../../src/model/types.js';
+import type {
+  BackupMachine,
+  RepositoryUse,
+  RestoreRequest,
+  SaveRequest,
+} from '../../../../src/worker/volumes/backup-machine.js';
+import { processClock } from '../../world.js';
+import { taskOf } from './engine.js';
+import type { MachineSteps } from './machine-steps.js';
+import type { Repository } from './repository.js';
+import type { StoredCopy } from './volume-disk.js';
+import { volume_bytes } from './volume-transfer.js';
+
+/** What a simulated daemon does with its host's repository. Of the rules of retention it knows `last`. */
+export class SimulatedBackupMachine implements BackupMachine {
+  constructor(private readonly steps: MachineSteps) {}
+
+  prepare(use: RepositoryUse, { mayCreate }: { mayCreate: boolean }): Promise<void> {
+    return this.inRepository(use, () => {}, mayCreate);
+  }
+
+  async save(use: RepositoryUse, request: SaveRequest): Promise<BackupSnapshot> {
+    const { series: Series, stack: Stack, volumes, source } = request;
+    const disk = this.steps.host.volumes;
+    const Time = new Date(
+      processClock(this.steps.ground.world, this.steps.host.rate, this.steps.alive, this.steps.host.error).now(),
+    ).toISOString();
+    const contents = await this.inRepository(use, () => {
+      disk.onMoment('saving');
+      return this.read(request);
+    });
+    const Size = volume_bytes * volumes.length;
+    use.onProgress({ done_bytes: Size / 2, total_bytes: Size });
+    await this.steps.take(() => {}, this.steps.ground.world.between(100, 1_500));
+    return this.inRepository(use, (repository) => {
+      // Reading goes on until the end, and the program would save a folder that has been emptied meanwhile.
+      if ('copyID' in source && disk.copies.get(source.copyID)?.contents !== contents) contents.clear();
+      const ID = createHash('sha256').update(String(repository.made.length)).digest('hex');
+      const fields = { ID, Time, Series, Stack, Size, Volumes: [...volumes], IsDump: 'taskID' in source };
+      const snapshot = { description: complete('BackupSnapshot', fields), contents, workID: use.workID };
+      repository.snapshots.push(snapshot);
+      repository.made.push(snapshot);
+      repository.onSave(snapshot);
+      disk.onMoment('saved');
+      return snapshot.description;
+    });
+  }
+
+  forget(use: RepositoryUse, series: string, keep: Readonly<Record<string, number>>): Promise<void> {
+    return this.inRepository(use, (repository) => {
+      const ofSeries = repository.snapshots.filter(({ description }) => description.Series === series);
+      const dropped = ofSeries.slice(0, -(keep.last ?? ofSeries.length));
+      repository.snapshots = repository.snapshots.filter((one) => !dropped.includes(one));
+    });
+  }
+
+  list(use: RepositoryUse): Promise<BackupSnapshot[]> {
+    return this.inRepository(use, ({ snapshots }) => snapshots.map(({ description }) => description));
+  }
+
+  async restore(use: RepositoryUse, { snapshotID, copyID, volumes }: RestoreRequest): Promise<void> {
+    const disk = this.steps.host.volumes;
+    const find = ({ snapshots }: Repository) => {
+      const found = snapshots.find(({ description }) => description.ID === snapshotID);
+      if (found === undefined) throw new ShoalError('not-found', `there is no snapshot ${snapshotID}`);
+      const missing = volumes.find(({ source }) => !found.contents.has(source));
+      if (missing !== undefined) throw new ShoalError('not-found', `the snapshot has no volume ${missing.source}`);
+      if (disk.isFull) throw new ShoalError('failed-precondition', `${this.steps.host.name} has too little room`);
+      return found;
+    };
+    await this.inRepository(use, (repository) => {
+      find(repository);
+      disk.copies.set(copyID, { contents: new Map(), isComplete: false });
+    });
+    await this.steps.take(() => {}, this.steps.ground.world.between(100, 1_000));
+    await this.inRepository(use, (repository) => {
+      const { contents } = find(repository);
+      disk.commit(copyID, new Map(volumes.map(({ name, source }) => [name, contents.get(source)])));
+    });
+  }
+
+  private read({ source, volumes }: SaveRequest): StoredCopy['contents'] {
+    const disk = this.steps.host.volumes;
+    if ('copyID' in source) {
+      const copy = disk.copies.get(source.copyID);
+      if (!copy?.isComplete) throw new ShoalError('failed-precondition', `the copy ${source.copyID} is not complete`);
+      return copy.contents;
+    }
+    if (!disk.engine.running().some((one) => taskOf(one) === source.taskID))
+      throw new ShoalError('failed-precondition', `the task ${source.taskID} does not run`);
+    return new Map(volumes.map((name) => [name, disk.read(name)]));
+  }
+
+  private inRepository<T>(use: RepositoryUse, effect: (repository: Repository) => T, mayCreate = false): Promise<T> {
+    return this.steps.inEngine(() => {
+      const { repository } = this.steps.host.volumes;
+      if (use.signal.aborted || !this.steps.alive()) throw new ShoalError('unavailable', 'the work was ended');
+      if (repository?.location !== use.location || !repository.isReachable)
+        throw new ShoalError('unavailable', `${use.location} cannot be reached`);
+      if (Buffer.from(use.access.Password).toString() !== repository.password)
+        throw new ShoalError('forbidden', `the password of ${use.location} is wrong`);
+      repository.exists ||= mayCreate;
+      if (!repository.exists) throw new ShoalError('not-found', `there is no repository at ${use.location}`);
+      return effect(repository);
+    });
+  }
+}

@@ -1,0 +1,25 @@
+import type { BackupSnapshot } from '../../../../src/model/types.js';
+import type { StoredCopy } from './volume-disk.js';
+
+export interface StoredSnapshot {
+  description: BackupSnapshot;
+  contents: StoredCopy['contents'];
+  /** The work that has made it. */
+  workID: string;
+}
+
+/** A repository of backups outside the cluster. */
+export class Repository {
+  /** The oldest first. */
+  snapshots: StoredSnapshot[] = [];
+  /** With those that were forgotten. */
+  readonly made: StoredSnapshot[] = [];
+  exists = false;
+  isReachable = true;
+  onSave: (snapshot: StoredSnapshot) => void = () => {};
+
+  constructor(
+    readonly location: string,
+    readonly password: string,
+  ) {}
+}
