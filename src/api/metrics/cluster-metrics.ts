@@ -63,7 +63,7 @@ export async function addClusterMetrics(
   for (const { Code: code, Severity: severity, Facts } of board.report(facts, now_ms).Problems) {
     scrape.add('shoal_problems', 1, { code, severity, service: Facts.service ?? '', node: Facts.node ?? '' });
   }
-  await addServices(scrape, view, (service) => board.judge(service, now_ms), addresses);
+  await addServices(scrape, view, (service) => board.judge(service, now_ms), addresses, now_ms);
   for (const network of view.list('Network')) {
     if (isPerNode(network)) continue; // the nodes assign its addresses
     const free = assignableCount(network) - (addresses.get(network.ID) ?? 0);
@@ -130,6 +130,7 @@ async function addServices(
   view: View,
   judge: (service: Service) => Judgement,
   addresses: Map<string, number>,
+  now_ms: number,
 ): Promise<void> {
   let counted = 0;
   for (const service of [...view.list('Service')]) {
@@ -143,7 +144,7 @@ async function addServices(
     scrape.add('shoal_service_running_replicas', RunningTasks, name);
     if (Update) scrape.add('shoal_service_update_state', 1, { ...name, state: Update.State });
     for (const [metric, { read }] of featureGauges) {
-      const value = read(service, judgement);
+      const value = read(service, judgement, { view, service, now_ms });
       if (typeof value === 'number') scrape.add(metric, value, name);
       else if (value !== undefined) scrape.add(metric, 1, { ...name, state: value });
     }

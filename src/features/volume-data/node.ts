@@ -4,6 +4,11 @@ import type { NodeFeature, NodeSurroundings } from '../../worker/tasks/node-feat
 import { RunningWork } from './work/running-work.js';
 import { namesIn } from './work/work-context.js';
 
+/** They pause the containers that mount their volumes. */
+const copyingActions = ['keep', 'backup'];
+/** None of them changes a volume under its own name. */
+const longActions = [...copyingActions, 'send', 'restore'];
+
 /** Does the work with volumes that managers order from this node. */
 export class VolumeWorker implements NodeFeature {
   readonly #ordered = new Map<string, RunningWork>();
@@ -39,7 +44,10 @@ export class VolumeWorker implements NodeFeature {
       const known = this.#ordered.get(keyOf(order.Work));
       known?.follow(order);
       if (known !== undefined) continue;
-      const surroundings = { machine, send, clock, volumes: this.engine.volumes };
+      const { Work } = order;
+      const isCopiedByOthers = () =>
+        this.#sharingVolumes(Work).some(({ work }) => work.ID !== Work.ID && copyingActions.includes(work.Action));
+      const surroundings = { machine, send, clock, isCopiedByOthers, volumes: this.engine.volumes };
       const running = new RunningWork(order, surroundings, this.#earlierWork(order.Work));
       this.#ordered.set(keyOf(order.Work), running);
       this.#running.add(running);
@@ -52,14 +60,18 @@ export class VolumeWorker implements NodeFeature {
     for (const running of this.#ordered.values()) running.withdraw();
   }
 
-  /** An installation that was withdrawn must have ended before its volumes are set aside, or its copy is removed. A transfer that goes on is not waited for. */
+  /** An installation that was withdrawn must have ended before its volumes are set aside, or its copy is removed. Long work that goes on is not waited for. */
   #earlierWork(work: VolumeWork): Promise<unknown> {
     const ordered = new Set(this.#ordered.values());
-    const earlier = [...this.#running].filter(
-      (other) =>
-        !(other.work.Action === 'send' && ordered.has(other)) &&
-        namesIn(other.work).some((name) => namesIn(work).includes(name)),
+    const earlier = this.#sharingVolumes(work).filter(
+      (other) => !(longActions.includes(other.work.Action) && ordered.has(other)),
     );
     return Promise.all(earlier.map(({ ended }) => ended));
+  }
+
+  #sharingVolumes(work: VolumeWork): RunningWork[] {
+    // For a list of snapshots, names are only a filter.
+    const usedBy = (one: VolumeWork) => (one.Action === 'snapshots' ? [] : namesIn(one));
+    return [...this.#running].filter((other) => usedBy(other.work).some((name) => usedBy(work).includes(name)));
   }
 }

@@ -35,7 +35,11 @@ export interface FeatureStatus {
   gauges?: Readonly<
     Record<
       string,
-      { help: string; isState?: true; read(service: Service, judgement: Judgement): number | string | undefined }
+      {
+        help: string;
+        isState?: true;
+        read(service: Service, judgement: Judgement, of: JudgedService): number | string | undefined;
+      }
     >
   >;
 }

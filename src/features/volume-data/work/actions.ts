@@ -1,5 +1,6 @@
 import { codeOf } from '../../../model/errors.js';
 import { backUp, listSnapshots, restoreSnapshot } from '../restic/actions.js';
+import { keepCopy } from './keep.js';
 import { sendVolumes } from './send.js';
 import { namesIn, type WorkContext } from './work-context.js';
 
@@ -7,6 +8,7 @@ import { namesIn, type WorkContext } from './work-context.js';
 export const workActions: Readonly<Record<string, (context: WorkContext) => Promise<void>>> = {
   create: ({ machine, work }) => machine.create(work.Volumes),
   send: sendVolumes,
+  keep: keepCopy,
   async install({ machine, work, report }) {
     const { hadData } = await machine.install(work.CopyID, work.Volumes, work.FormerCopyID).catch((error) => {
       report({ IsUndecided: codeOf(error) !== 'not-found' && codeOf(error) !== 'failed-precondition' });

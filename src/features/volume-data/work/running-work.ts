@@ -9,7 +9,9 @@ import type { WorkContext } from './work-context.js';
 /** Each report is an entry in Raft's log. */
 const report_ms = 1_000;
 
-type Surroundings = Pick<WorkContext, 'machine' | 'volumes' | 'clock'> & { send(report: VolumeWorkReport): void };
+type Surroundings = Pick<WorkContext, 'machine' | 'volumes' | 'clock' | 'isCopiedByOthers'> & {
+  send(report: VolumeWorkReport): void;
+};
 
 /** One work on its node. It reports its status until its order shows that the store has it. */
 export class RunningWork {

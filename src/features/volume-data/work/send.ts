@@ -5,6 +5,7 @@ import { namesIn, type WorkContext } from './work-context.js';
 /** Between passes while the move waits for something else: long enough that its tasks seldom stop during one. */
 const rest_ms_min = 15_000;
 const restPerPass = 3;
+const othersLook_ms = 50;
 
 /** Fills the copy on another node: passes while the tasks serve, and a last one when the order says that they have stopped. */
 export async function sendVolumes(context: WorkContext): Promise<void> {
@@ -28,6 +29,8 @@ export async function sendVolumes(context: WorkContext): Promise<void> {
         settled_ms = clock.monotonic();
       }
     }
+    // The leader withdraws such work when the tasks are held. A copier that it was just starting would pass for a user.
+    while (context.isCopiedByOthers() && !signal.aborted) await context.untilChange(othersLook_ms);
     await whileUnused(context, () => passes.make({ isLast: true, commits: true }));
   } finally {
     await transfer.close();

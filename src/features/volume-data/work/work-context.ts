@@ -15,6 +15,8 @@ export interface WorkContext {
   signal: AbortSignal;
   /** Resolves when there is a newer order, or none any more; after `limit_ms` at the latest. */
   untilChange(limit_ms: number): Promise<void>;
+  /** Whether work that copies the volumes while they are in use has not ended yet, this one aside. */
+  isCopiedByOthers(): boolean;
   report(status: Partial<VolumeWorkStatus>): void;
 }
 

@@ -7,7 +7,12 @@ const slots = 'manager/reconcile/placement/volume-changes.js';
 
 // `npm run simulate:mutants -- volume-moves`
 export const volumeMoveMutants: readonly Mutant[] = [
-  { name: 'a move without a last pass', file: send, find: '() => pass(true)', replace: '() => transfer.commit()' },
+  {
+    name: 'a move without a last pass',
+    file: send,
+    find: '() => passes.make({ isLast: true, commits: true })',
+    replace: '() => transfer.commit()',
+  },
   {
     name: 'a place that changes before the copy is installed',
     file: advance,

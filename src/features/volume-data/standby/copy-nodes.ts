@@ -1,0 +1,83 @@
+import { isActive, isSchedulable } from '../../../model/node/availability.js';
+import { parseConstraints, satisfies } from '../../../model/node/constraints.js';
+import { nodeDisplayName } from '../../../model/node/node-names.js';
+import { isDesiredUp } from '../../../model/task/task-states.js';
+import type { Node, VolumeWork } from '../../../model/types.js';
+import { nodeObstacle, placementObstacle, sourceObstacle, targetObstacle } from '../changes/obstacles.js';
+import type { KeptGroup, Planning } from './planning.js';
+import { hasFailed, hasOneOf, isComplete } from './standby-objects.js';
+
+/** That a node sends or receives at once. Each has the cluster's rate. */
+const firstFills_max = 2;
+/** Each try looks at all tasks of the cluster. */
+const tries_max = 20;
+const reasons_max = 3;
+
+/** Why the node is no place for a copy of the group, for reasons that last: a lack of room may be over when the copy is needed. */
+export function misfitOf({ view, changes }: Planning, group: KeptGroup, node: Node): string | undefined {
+  const name = nodeDisplayName(node);
+  if (node.ID === group.source.ID) return `${name} has the volumes themselves`;
+  if (node.Spec?.Availability === 'drain') return `${name} is drained`;
+  for (const { ServiceName } of group.uses) {
+    const constraints = view.byName('Service', ServiceName)?.Spec?.TaskTemplate?.Placement?.Constraints ?? [];
+    if (!satisfies(node, parseConstraints(constraints)))
+      return `${name} does not meet the constraints of ${ServiceName}`;
+  }
+  if (changes.some((change) => change.ToNodeID === node.ID && hasOneOf(group.names, change))) return undefined;
+  const taken = group.names.find((one) => {
+    const volume = view.volumeOn(node.ID, one);
+    return volume !== undefined && !volume.IsUnwritten && !volume.IsGivenUp;
+  });
+  return taken && `${name} has a volume ${taken} already; if nothing needs it, remove it there with docker volume rm`;
+}
+
+/**
+ * The node for one more copy; or why there is none; or undefined while other first fills go first. `taken`: the ids of nodes that are out of the
+ * question. `shunned`: that of one which is tried last.
+ */
+export function nodeForCopy(
+  planning: Planning,
+  group: KeptGroup,
+  taken: readonly string[],
+  shunned: string | undefined,
+): Node | string | undefined {
+  const { view, now, random, changes } = planning;
+  const { source } = group;
+  if (isBusy(planning, source)) return undefined;
+  const obstacle = nodeObstacle(source) ?? sourceObstacle(view, source, group);
+  if (obstacle !== undefined) return obstacle;
+  const targets = changes.filter((change) => hasOneOf(group.names, change)).map(({ ToNodeID }) => ToNodeID);
+  const others = [...view.list('Node')].filter(({ ID }) => ![source.ID, ...taken, ...targets].includes(ID));
+  const reasons: string[] = [];
+  let tries = 0;
+  for (const node of inOrder(planning, group, others.filter(isSchedulable), shunned)) {
+    let reason = nodeObstacle(node) ?? misfitOf(planning, group, node) ?? targetObstacle(view, source, node, group);
+    if (reason === undefined && isBusy(planning, node)) return undefined;
+    if (reason === undefined && ++tries > tries_max) break;
+    reason ??= placementObstacle(view, node, group, now, random);
+    if (reason === undefined) return node;
+    reasons.push(reason);
+  }
+  for (const node of others.filter((one) => !isSchedulable(one)))
+    reasons.push(`${nodeDisplayName(node)} is ${isActive(node) ? 'down' : 'drained or paused'}`);
+  const none = taken.length > 0 ? 'each other node has a copy already' : 'the cluster has no other node';
+  return [...new Set(reasons)].slice(0, reasons_max).join('; ') || none;
+}
+
+function isBusy({ keeps }: Planning, { ID }: Node): boolean {
+  const isFilling = (work: VolumeWork) => !hasFailed(work) && work.Round === 1 && work.RoundEndedAt === '';
+  return (
+    keeps.filter((work) => isFilling(work) && [work.NodeID, work.PeerNodeID].includes(ID)).length >= firstFills_max
+  );
+}
+
+/** A node with a former copy first, so that copies do not wander; then those with the fewest copies, and the fewest tasks. */
+function inOrder({ view, standbys }: Planning, group: KeptGroup, nodes: Node[], shunned: string | undefined): Node[] {
+  const ranked = nodes.map((node) => ({
+    node,
+    rank: node.ID === shunned ? 2 : group.standbys.some((one) => one.NodeID === node.ID && isComplete(one)) ? 0 : 1,
+    copies: standbys.filter(({ NodeID }) => NodeID === node.ID).length,
+    tasks: [...view.tasksOfNode(node.ID)].filter(isDesiredUp).length,
+  }));
+  return ranked.sort((a, b) => a.rank - b.rank || a.copies - b.copies || a.tasks - b.tasks).map(({ node }) => node);
+}

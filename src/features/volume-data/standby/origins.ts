@@ -1,0 +1,46 @@
+import { volumeNamesOf } from '../../../manager/volumes/changes.js';
+import { nodeDisplayName } from '../../../model/node/node-names.js';
+import type { OperationInit, VolumeCopy } from '../../../model/types.js';
+import { copyVolumeName } from '../../../model/volume/copies.js';
+import type { View } from '../../../store/view.js';
+import type { MovingGroup } from '../changes/group.js';
+import { discardStandby, isComplete, lastStateOf, outdateStandby, updateCopy } from './standby-objects.js';
+
+// What becomes of a standby when something happens to the volumes that it was made of, or to its own.
+
+/** Follows its volumes to the node as which their machine has joined again, and ends it as a standby once they are no current data any more. */
+export function followOrigin(view: View, copy: VolumeCopy, groups: readonly MovingGroup[]): OperationInit | undefined {
+  const { SourceNodeID, Origin } = copy;
+  const knownIDs = Origin?.NodeID === SourceNodeID ? Origin.VolumeIDs : undefined;
+  const [NodeID, ...others] = new Set(knownIDs?.map((id) => view.get('Volume', id)?.NodeID));
+  if (NodeID !== undefined && NodeID !== SourceNodeID && others.length === 0)
+    return updateCopy(copy, { SourceNodeID: NodeID, Origin: { NodeID, VolumeIDs: knownIDs } });
+  const names = volumeNamesOf(copy);
+  const volumes = names.flatMap((name) => view.volumeOn(SourceNodeID, name) ?? []);
+  const end = () => (lastStateOf(copy) === '' ? discardStandby(copy) : outdateStandby(copy));
+  if (view.get('Node', SourceNodeID) === undefined || volumes.some((one) => one.IsMissing || one.IsGivenUp))
+    return end();
+  if (knownIDs === undefined) {
+    // A VolumeChange has given it another source, which may not have reported the volumes yet.
+    const VolumeIDs = volumes.map(({ ID }) => ID);
+    return volumes.length < names.length
+      ? undefined
+      : updateCopy(copy, { Origin: { NodeID: SourceNodeID, VolumeIDs } });
+  }
+  const areSame = knownIDs.every((id) => volumes.some(({ ID }) => ID === id));
+  const areCurrent = groups.some((group) => names.every((name) => group.names.includes(name)));
+  return areSame && areCurrent ? undefined : end();
+}
+
+/** For a standby that nothing feeds: while a copier mounts its volumes, nobody can remove them. A disk that was missing may come back. */
+export function followOwnVolumes(view: View, copy: VolumeCopy): OperationInit | undefined {
+  const node = view.get('Node', copy.NodeID);
+  if (node?.Status?.State !== 'ready' || lastStateOf(copy) === '') return undefined;
+  const isThere = [undefined, ...volumeNamesOf(copy)].every(
+    (name) => view.volumeOn(node.ID, copyVolumeName(copy.ID, name))?.IsMissing === false,
+  );
+  if (isThere === isComplete(copy)) return undefined;
+  if (isThere) return updateCopy(copy, { StateAt: copy.MissingStateAt, MissingStateAt: '', Error: '' });
+  const why = `the volumes of the copy have disappeared from ${nodeDisplayName(node)}`;
+  return updateCopy(copy, { StateAt: '', MissingStateAt: copy.StateAt, Error: why });
+}

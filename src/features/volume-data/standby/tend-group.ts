@@ -1,0 +1,57 @@
+import { isDeepStrictEqual } from 'node:util';
+import { updateIfUnchanged } from '../../../manager/replicated-store/optimistic-updates.js';
+import { volumeNamesOf } from '../../../manager/volumes/changes.js';
+import { nodeNameByID } from '../../../model/node/node-names.js';
+import { compareCodeUnits } from '../../../model/text.js';
+import type { OperationInit, VolumeCopy, VolumeWork } from '../../../model/types.js';
+import { removeWork } from '../changes/progress.js';
+import { misfitOf } from './copy-nodes.js';
+import { orderLackingCopy } from './new-copies.js';
+import type { KeptGroup, Planning } from './planning.js';
+import { orderRound } from './rounds.js';
+import { discardStandby, hasFailed, isComplete, lastStateOf, outdateStandby } from './standby-objects.js';
+
+/** The next step for the copies of volumes that are current data on a node that is up. */
+export function tendGroup(planning: Planning, group: KeptGroup): OperationInit[] {
+  if (group.copies === 0) return [...group.keeps.map(removeWork), ...group.standbys.map(discardStandby)];
+  const running = group.keeps.filter((work) => !hasFailed(work));
+  const ended = running.flatMap((work) => endOf(planning, group, work) ?? []);
+  if (ended.length > 0) return ended;
+
+  const workOf = (copy: VolumeCopy) => running.find(({ CopyID }) => CopyID === copy.ID);
+  const fed = group.standbys.filter(workOf).sort((a, b) => compareCodeUnits(b.StateAt, a.StateAt));
+  const fitting = fed.filter((copy) => !misfitOf(planning, group, planning.view.get('Node', copy.NodeID)!));
+  const counted = fitting.slice(0, group.copies);
+  const good = counted.filter(isComplete);
+  // One on a node that is to lose it stays fresh until there are enough others.
+  const spare = fed.filter((copy) => !counted.includes(copy) && (!isComplete(copy) || good.length === group.copies));
+  if (spare.length > 0) return spare.map((copy) => removeWork(workOf(copy)!));
+
+  const former = group.standbys.filter((copy) => !fed.includes(copy));
+  return [
+    ...running.flatMap((work) => orderRound(planning, group, work)),
+    ...former.flatMap((copy) => retire(copy, good, group.copies) ?? []),
+    ...orderLackingCopy(planning, group, counted),
+  ];
+}
+
+/** For work that cannot go on. Its copy stays as it is. */
+function endOf({ view }: Planning, group: KeptGroup, work: VolumeWork): OperationInit | undefined {
+  const copy = group.standbys.find(({ ID }) => ID === work.CopyID);
+  const peer = view.get('Node', work.PeerNodeID);
+  if (peer === undefined || copy?.NodeID !== peer.ID || !isDeepStrictEqual(volumeNamesOf(work), group.names))
+    return removeWork(work);
+  if (peer.Status?.State !== 'down') return undefined;
+  const Status = { ...work.Status, State: 'failed', Err: `${nodeNameByID(view, peer.ID)} is down` };
+  return updateIfUnchanged('VolumeWork', { ...work, Status });
+}
+
+/** For a copy that nothing feeds any more. */
+function retire(copy: VolumeCopy, good: readonly VolumeCopy[], wanted: number): OperationInit | undefined {
+  if (lastStateOf(copy) === '') return discardStandby(copy);
+  const newer = good.filter(({ StateAt }) => StateAt >= lastStateOf(copy));
+  if (newer.length < wanted && !newer.some(({ NodeID }) => NodeID === copy.NodeID)) return undefined;
+  // A volume that is removed and created again between two reports of its node looks like the same.
+  const isEmptied = isComplete(copy) && copy.Size > 0 && newer.every(({ Size }) => Size === 0);
+  return isEmptied ? outdateStandby(copy) : discardStandby(copy);
+}

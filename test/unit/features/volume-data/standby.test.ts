@@ -1,0 +1,318 @@
+import assert from 'node:assert/strict';
+import { standbyRules } from '../../../../src/features/volume-data/standby/service-writes.js';
+import { replacesTasks } from '../../../../src/manager/reconcile/updates/replaces-tasks.js';
+import { copyVolumeName } from '../../../../src/model/volume/copies.js';
+import { StandbyCluster, volumeOn } from '../../../helpers/standby-cluster.js';
+
+const minute_ms = 60_000;
+const asking = (copies: number, interval = '1m') => ({
+  'shoal.volume.copies': String(copies),
+  'shoal.volume.interval': interval,
+});
+
+/** The service db runs on a, and its copies are complete. */
+function protectedCluster(copies = 1, nodeIDs?: string[]): StandbyCluster {
+  const cluster = new StandbyCluster(nodeIDs);
+  cluster.addService('db', asking(copies));
+  cluster.endRounds();
+  return cluster;
+}
+
+const change = (cluster: StandbyCluster, fields: object) => ({
+  VolumeChange: { ID: 'change', Volumes: cluster.copies[0]!.Volumes, FromNodeID: 'a', ...fields },
+});
+
+describe('the labels of standby copies', () => {
+  it('replace no task, and warn where they have no effect', () => {
+    const service = protectedCluster().store.get('Service', 'db')!;
+    const spec = service.Spec!;
+    assert.equal(
+      replacesTasks(service, { ...spec, Labels: { ...asking(3, '9s'), 'shoal.volume.max-pause': '1s' } }),
+      false,
+    );
+    assert.deepEqual(standbyRules.specWarnings!(spec), []);
+    assert.match(standbyRules.specWarnings!({ ...spec, TaskTemplate: null })[0]!, /mounts no named local volume/);
+    const Labels = { 'shoal.volume.interval': '1m' };
+    assert.match(standbyRules.specWarnings!({ ...spec, Labels })[0]!, /without shoal.volume.copies/);
+  });
+
+  it('give services that share a volume the most copies, the shortest interval and the pause that one names', () => {
+    const cluster = new StandbyCluster();
+    cluster.addService('db', asking(1, '10s'), 'data');
+    cluster.addService('indexer', { ...asking(2, '1h'), 'shoal.volume.max-pause': '2m' }, 'data');
+    assert.deepEqual(
+      cluster.works.map((work) => [work.PeerNodeID, work.IntervalMilliseconds, work.MaxPauseMilliseconds, work.Rate]),
+      ['b', 'c'].map((node) => [node, 10_000, 120_000, 80 * 2 ** 20]),
+    );
+  });
+});
+
+describe('the node of a standby copy', () => {
+  it('is up, active, new enough, could run the task and has no volume of that name', () => {
+    const cluster = new StandbyCluster(['a', 'down', 'paused', 'barred', 'taken', 'small']);
+    cluster.addNode('old', {});
+    cluster.setState('down', 'down');
+    cluster.update('Node', 'paused', { Spec: { Availability: 'pause' } });
+    cluster.create(volumeOn('taken', 'db-data'));
+    const [Placement, Resources] = [{ Constraints: ['node.hostname!=barred'] }, { Reservations: { MemoryBytes: 1e9 } }];
+    cluster.addService('db', asking(1), 'db-data', { Placement, Resources });
+    assert.deepEqual(cluster.shown, []);
+    assert.match(
+      cluster.problems.join(),
+      /^No node can keep a copy .*barred does not meet.*taken has a volume.*small: /,
+    );
+    const entries = cluster.entries;
+    cluster.wait(10 * minute_ms);
+    assert.equal(cluster.entries, entries);
+    cluster.addNode('fit');
+    const Description = { ...cluster.store.get('Node', 'fit')!.Description, Resources: { MemoryBytes: 2e9 } };
+    cluster.commit({ Action: 'observe', Node: { ID: 'fit', Description } });
+    cluster.wait(10_000);
+    assert.deepEqual([cluster.shown, cluster.problems], [['incomplete standby on fit'], []]);
+  });
+
+  it('is another for each copy, and a lack of nodes is a problem', () => {
+    const cluster = protectedCluster(3);
+    assert.deepEqual(cluster.shown, ['standby on b', 'standby on c']);
+    cluster.wait(10_000);
+    assert.match(cluster.problems.join(), /each other node has a copy already$/);
+  });
+
+  it('has the fewest copies, and no node has more than two first fills at once', () => {
+    const cluster = new StandbyCluster();
+    for (const name of ['one', 'two', 'three', 'four']) cluster.addService(name, asking(1));
+    assert.equal(cluster.works.length, 2);
+    cluster.endRounds();
+    assert.deepEqual(cluster.copies.map(({ NodeID }) => NodeID).sort(), ['b', 'b', 'c', 'c']);
+  });
+
+  it('keeps its copy fresh after a drain, until another node has a complete one', () => {
+    const cluster = protectedCluster();
+    cluster.update('Node', 'b', { Spec: { Availability: 'drain' } });
+    assert.deepEqual([cluster.shown, cluster.works.length], [['standby on b', 'incomplete standby on c'], 2]);
+    cluster.endRounds();
+    assert.deepEqual([cluster.shown, cluster.works.length], [['standby on c'], 1]);
+  });
+
+  it('is waited for through a short outage, and replaced after a long one', () => {
+    const cluster = protectedCluster();
+    cluster.setState('b', 'down');
+    cluster.wait(4 * minute_ms);
+    assert.deepEqual(cluster.shown, ['standby on b']);
+    assert.match(cluster.problems.join(), /^b cannot get a new copy of db-data from a; .* 4m0s old: b is down$/);
+    cluster.setState('b', 'ready');
+    cluster.endRounds();
+    assert.deepEqual([cluster.shown, cluster.problems], [['standby on b'], []]);
+    cluster.setState('b', 'down');
+    cluster.wait(5 * minute_ms - 1);
+    assert.deepEqual(cluster.shown, ['standby on b']);
+    cluster.wait(1);
+    assert.deepEqual(cluster.shown, ['standby on b', 'incomplete standby on c']);
+    cluster.endRounds();
+    assert.deepEqual([cluster.shown, cluster.problems], [['standby on c'], []]);
+  });
+});
+
+describe('the rounds of a standby copy', () => {
+  it('date it by their order and what the node has measured, also with another leader, in two entries of the leader', () => {
+    const cluster = protectedCluster();
+    const { entries } = cluster;
+    cluster.wait(minute_ms - 1);
+    assert.equal(cluster.works[0]!.Round, 1);
+    cluster.wait(7_001);
+    cluster.elect();
+    cluster.endRounds({ StateAfterMilliseconds: 2_000, PauseMilliseconds: 250 });
+    assert.equal(cluster.copies[0]!.StateAt, '2027-01-01T00:01:02.000Z');
+    assert.equal(cluster.entries - entries, 2);
+    assert.deepEqual(cluster.gaugesOf('db'), [1, 5, 0.25]);
+  });
+
+  it('leave it as it is when their freeze fails, say why, and are repeated ever more seldom', () => {
+    const cluster = protectedCluster();
+    const { StateAt } = cluster.copies[0]!;
+    cluster.wait(minute_ms);
+    for (const [at, wait_ms] of [5_000, 10_000, 20_000].entries()) {
+      cluster.endRounds({ SkippedRounds: at + 1, Err: 'too long' });
+      cluster.wait(wait_ms - 1);
+      assert.equal(cluster.works[0]!.Round, at + 2);
+      cluster.wait(1);
+      assert.equal(cluster.works[0]!.Round, at + 3);
+    }
+    assert.equal(cluster.copies[0]!.StateAt, StateAt);
+    assert.match(cluster.problems.join(), /cannot get a new copy.*: too long$/);
+  });
+
+  it('let tasks run for as long as they were paused', () => {
+    const cluster = protectedCluster();
+    cluster.setLabels('db', asking(1, '5s'));
+    cluster.wait(25_000);
+    cluster.endRounds({ PauseMilliseconds: 20_000 });
+    cluster.wait(19_999);
+    assert.equal(cluster.works[0]!.Round, 2);
+    cluster.wait(1);
+    assert.equal(cluster.works[0]!.Round, 3);
+  });
+
+  it('are a problem once the copy is older than two intervals and the time of a round', () => {
+    const cluster = new StandbyCluster();
+    cluster.addService('db', asking(1));
+    assert.deepEqual(cluster.gaugesOf('db'), [0, undefined, undefined]);
+    cluster.endRounds({ RoundMilliseconds: 3_000 });
+    cluster.wait(2 * minute_ms + 3_000);
+    assert.deepEqual(cluster.problems, []);
+    cluster.wait(1);
+    assert.match(cluster.problems.join(), /^The copy of db-data on b is 2m3s old/);
+  });
+
+  it('go on for a service without tasks', () => {
+    const cluster = protectedCluster();
+    const VolumeLocation = { ID: 'db-data/db.1', Volume: 'db-data', ServiceName: 'db', Slot: 1, NodeID: 'a' };
+    cluster.commit({ Action: 'remove', Kind: 'Task', ID: 'db.1' }, { Action: 'create', VolumeLocation });
+    cluster.wait(minute_ms);
+    assert.deepEqual([cluster.shown, cluster.works[0]!.Round], [['standby on b'], 2]);
+  });
+});
+
+describe('a complete standby copy', () => {
+  it('outlasts failed work, which is ordered again with backoff, and on another node if it fails again', () => {
+    const cluster = protectedCluster();
+    const { ID } = cluster.copies[0]!;
+    for (const [wait_ms, node] of [
+      [5_000, 'b'],
+      [10_000, 'c'],
+      [20_000, 'b'],
+    ] as const) {
+      cluster.fail(cluster.works[0]!);
+      cluster.wait(wait_ms - 1);
+      assert.deepEqual([cluster.copies.map((copy) => copy.ID), cluster.works], [[ID], []]);
+      assert.match(cluster.problems.join(), /the connection broke$/);
+      cluster.wait(1);
+      assert.deepEqual(cluster.shown, ['standby on b', `incomplete standby on ${node}`]);
+    }
+    cluster.endRounds();
+    assert.deepEqual([cluster.shown, cluster.problems], [['standby on b'], []]);
+    assert.notEqual(cluster.copies[0]!.ID, ID);
+  });
+
+  it('is discarded when fewer are asked for, but not while its source is down', () => {
+    const cluster = protectedCluster(2);
+    cluster.setLabels('db', asking(1));
+    assert.deepEqual([cluster.shown, cluster.works.length], [['standby on b'], 1]);
+    cluster.setState('a', 'down');
+    assert.equal(cluster.store.count('VolumeWork'), 0);
+    cluster.setLabels('db', {});
+    cluster.wait(60 * minute_ms);
+    assert.deepEqual(cluster.shown, ['standby on b']);
+    cluster.setState('a', 'ready');
+    assert.deepEqual(cluster.shown, []);
+  });
+
+  const losses: Record<string, (cluster: StandbyCluster) => void> = {
+    'is missing': (cluster) => cluster.update('Volume', 'db-data@a', { IsMissing: true }),
+    'is given up': (cluster) => cluster.update('Volume', 'db-data@a', { IsGivenUp: true }),
+    'is removed': (cluster) => cluster.remove('Volume', 'db-data@a'),
+    'is created anew': (cluster) =>
+      cluster.commit(
+        { Action: 'remove', Kind: 'Volume', ID: 'db-data@a' },
+        { Action: 'create', ...volumeOn('a', 'db-data', {}, 'new') },
+      ),
+    'is on a node that is removed': (cluster) => cluster.remove('Node', 'a'),
+  };
+  for (const [what, lose] of Object.entries(losses)) {
+    it(`is kept as outdated, and fed no more, when its volume ${what}`, () => {
+      const cluster = protectedCluster();
+      const { ID, StateAt } = cluster.copies[0]!;
+      lose(cluster);
+      assert.ok(cluster.works.every(({ CopyID }) => CopyID !== ID));
+      cluster.endRounds();
+      cluster.setLabels('db', {});
+      assert.deepEqual(
+        cluster.copies.map((copy) => [copy.ID, copy.Purpose, copy.StateAt, copy.ExpiresAt]),
+        [[ID, 'outdated', StateAt, '']],
+      );
+    });
+  }
+
+  it('is kept as outdated when the next copy is empty', () => {
+    const cluster = protectedCluster();
+    cluster.fail(cluster.works[0]!);
+    cluster.wait(5_000);
+    cluster.endRounds({ TotalBytes: 0 });
+    assert.deepEqual(cluster.shown, ['outdated on b', 'standby on b']);
+  });
+
+  it('follows a source that joins again as another node', () => {
+    const cluster = protectedCluster();
+    cluster.setState('a', 'down');
+    cluster.addNode('again');
+    const location = { ID: 'db-data/db.1', Volume: 'db-data', ServiceName: 'db', Slot: 1, TaskIndex: 1_000 };
+    cluster.commit(cluster.updateOf('Volume', 'db-data@a', { NodeID: 'again' }), {
+      Action: 'create',
+      VolumeLocation: { ...location, NodeID: 'again' },
+    });
+    cluster.remove('Node', 'a');
+    assert.deepEqual(cluster.shown, ['standby on b', 'incomplete standby on b']);
+    assert.ok(cluster.copies.every(({ SourceNodeID }) => SourceNodeID === 'again'));
+  });
+
+  it('does not count while its own volumes are gone, and is not discarded for that', () => {
+    const cluster = protectedCluster();
+    const { ID, StateAt } = cluster.copies[0]!;
+    const name = copyVolumeName(ID, 'db-data');
+    cluster.setState('a', 'down');
+    cluster.remove('Volume', `${name}@b`);
+    assert.deepEqual([cluster.shown, cluster.gaugesOf('db')[0]], [['incomplete standby on b'], 0]);
+    assert.match(cluster.copies[0]!.Error, /have disappeared from b/);
+    cluster.create(volumeOn('b', name));
+    assert.deepEqual([cluster.copies[0]!.StateAt, cluster.copies[0]!.Error], [StateAt, '']);
+  });
+
+  it('is fed during a move until its tasks are held, and made anew if the move fails', () => {
+    const cluster = protectedCluster();
+    cluster.create(change(cluster, { Kind: 'move', ToNodeID: 'c', Phase: 'filling' }));
+    assert.equal(cluster.works.length, 1);
+    cluster.update('VolumeChange', 'change', { Phase: 'preparing' });
+    cluster.wait(minute_ms);
+    assert.deepEqual([cluster.shown, cluster.store.count('VolumeWork')], [['standby on b'], 0]);
+    cluster.update('VolumeChange', 'change', { Phase: 'failed' });
+    assert.deepEqual(cluster.shown, ['standby on b', 'incomplete standby on b']);
+  });
+
+  it('is left alone while it is being promoted, whatever happens to its source', () => {
+    const cluster = protectedCluster();
+    const [copy] = cluster.copies;
+    cluster.create(change(cluster, { Kind: 'promotion', ToNodeID: 'b', CopyID: copy!.ID, Phase: 'waiting' }));
+    cluster.setLabels('db', {});
+    cluster.remove('Node', 'a');
+    assert.deepEqual([cluster.copies, cluster.works], [[copy], []]);
+  });
+
+  it('is made again when its owner discards it', () => {
+    const cluster = protectedCluster(1, ['a', 'b']);
+    cluster.update('VolumeCopy', cluster.copies[0]!.ID, { IsDiscarded: true });
+    assert.deepEqual([cluster.shown, cluster.works.length], [['incomplete standby on b'], 1]);
+  });
+});
+
+describe('the controller of standby copies', () => {
+  it('makes no plan in a cluster without its labels', () => {
+    const cluster = new StandbyCluster();
+    const { plans } = cluster;
+    cluster.addService('db', {});
+    cluster.setState('b', 'down');
+    cluster.wait(60 * minute_ms);
+    assert.equal(cluster.plans, plans);
+  });
+
+  it('looks at no task for a round, nor when a task of another service changes', () => {
+    const cluster = protectedCluster();
+    cluster.addService('other', {});
+    const list = cluster.store.list.bind(cluster.store);
+    const kinds = new Set<string>();
+    Object.assign(cluster.store, { list: (kind: 'Task') => kinds.add(kind) && list(kind) });
+    cluster.update('Task', 'other.1', { DesiredState: 'shutdown' });
+    cluster.wait(minute_ms);
+    cluster.endRounds();
+    assert.deepEqual([kinds.has('VolumeCopy'), kinds.has('Task')], [true, false]);
+  });
+});
