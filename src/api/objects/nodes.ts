@@ -19,6 +19,7 @@ import {
 } from '../http/request-context.js';
 import { sendJSON, sendWarnings } from '../http/response.js';
 import type { Route } from '../http/router.js';
+import { copyWarningsOfDrain, copyWarningsOfRemoval, requireNoStandbyToPromote } from '../volumes/copy-warnings.js';
 import { isDryRun, sendDryRun, specChanges } from './dry-run.js';
 import { outOfSequenceError, propose } from './propose.js';
 import { resolveReference } from './resolve-reference.js';
@@ -95,7 +96,11 @@ async function update(api: Api, context: RequestContext): Promise<void> {
   const warnings = labelWarnings('node', spec.Labels);
   if (isDryRun(context)) {
     if (spec.Availability === 'drain')
-      warnings.push(...anonymousDataOfNode(view, node.ID), ...stayingDataOfNode(view, node));
+      warnings.push(
+        ...anonymousDataOfNode(view, node.ID),
+        ...stayingDataOfNode(view, node),
+        ...copyWarningsOfDrain(view, node),
+      );
     return sendDryRun(api, context, manager, [operation], specChanges('NodeSpec', node.Spec, spec), warnings);
   }
   await propose(api, manager, [operation]);
@@ -111,6 +116,9 @@ async function remove(api: Api, context: RequestContext): Promise<void> {
     ([volume, services]) =>
       `the volume ${volume} of ${services.join(', ')} stays behind on ${name}: other nodes start with an empty one, or with an older one that they have`,
   );
-  await manager.removeNode(node, booleanParameter(context, 'force'));
+  Warnings.push(...copyWarningsOfRemoval(view, node));
+  const isForced = booleanParameter(context, 'force');
+  if (!isForced && node.Status?.State !== 'ready') requireNoStandbyToPromote(view, node);
+  await manager.removeNode(node, isForced);
   sendWarnings(context, Warnings);
 }

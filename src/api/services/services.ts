@@ -36,6 +36,7 @@ import { isDryRun, sendDryRun, specChanges } from '../objects/dry-run.js';
 import { outOfSequenceError, propose } from '../objects/propose.js';
 import { resolveReference } from '../objects/resolve-reference.js';
 import { checkVolumes } from '../volumes/check-volumes.js';
+import { copyWarningsOfGivingUp } from '../volumes/copy-warnings.js';
 import { imagePinChanges, keepImagePin, keepsMixedImages, pinServiceImage } from './image-pins.js';
 import { nextJobStatus } from './job-iterations.js';
 import { generateServiceName } from './name-generator.js';
@@ -166,10 +167,9 @@ async function update(api: Api, context: RequestContext): Promise<void> {
       service.PreviousRegistryAuth = rollbackRegistryAuth(current, service.PreviousSpec);
       if (keepsMixedImages(current, service.Spec!)) service.UpdateStatus = updateInProgress(timestamp(api.clock));
     }
-    const operations: OperationInit[] = [
-      updateIfUnchanged('Service', { ...service, BackgroundWrites: null }),
-      ...(startsEmpty ? giveUpVolumes(withAllVolumes(view), current, api.clock.now()) : []),
-    ];
+    const givingUp = startsEmpty ? giveUpVolumes(withAllVolumes(view), current, api.clock.now()) : [];
+    const operations = [updateIfUnchanged('Service', { ...service, BackgroundWrites: null }), ...givingUp];
+    warnings.push(...copyWarningsOfGivingUp(view, givingUp));
     warnings.push(...checkVolumes(context.caller, view, service, rollback !== ''));
     warnings.push(...anonymousDataOfUpdate(view, current, service.Spec!));
     if (isDryRun(context)) {

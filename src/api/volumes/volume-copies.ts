@@ -1,4 +1,5 @@
 import { isUnderWay, volumeNamesOf } from '../../manager/volumes/changes.js';
+import { standbysOf } from '../../manager/volumes/standby.js';
 import { complete } from '../../model/encoding/codec.js';
 import { nodeNameByID } from '../../model/node/node-names.js';
 import type { Volume, VolumeCopy, VolumeCopyDetails, VolumeDetails } from '../../model/types.js';
@@ -6,11 +7,36 @@ import { copyLabel, copyVolumeName } from '../../model/volume/copies.js';
 import { nameOfVolume } from '../../model/volume/storage.js';
 import type { View } from '../../store/view.js';
 import { wholeView } from '../access/visible-view.js';
+import { shownText } from './shown-text.js';
 
-// What moves add to the list of volumes. Each `view` is the caller's.
+// What copies and changes add to the list of volumes. Each `view` is the caller's.
+
+const promotablePurposes: readonly string[] = ['moved', 'replaced', 'outdated', 'standby'];
+
+/** Whether it is complete, and set aside. */
+export function isPromotable({ Purpose, StateAt, IsInPlace, IsDiscarded }: VolumeCopy): boolean {
+  return (
+    promotablePurposes.includes(Purpose) && !IsInPlace && !IsDiscarded && (Purpose !== 'standby' || StateAt !== '')
+  );
+}
+
+/** Of a standby: whether the volumes that it follows are out of reach. */
+export function hasLostSource(view: View, copy: VolumeCopy): boolean {
+  const volumes = volumeNamesOf(copy).map((name) => wholeView(view).volumeOn(copy.SourceNodeID, name));
+  const isUp = view.get('Node', copy.SourceNodeID)?.Status?.State === 'ready';
+  return !isUp || volumes.some((volume) => volume === undefined || volume.IsMissing || volume.IsGivenUp);
+}
+
+/** The newest first, then those that are not complete yet. */
+export function standbysFrom(view: View, nodeID: string, name: string): VolumeCopy[] {
+  const isFilling = (copy: VolumeCopy) =>
+    copy.Purpose === 'standby' && copy.SourceNodeID === nodeID && copy.StateAt === '' && !copy.IsDiscarded;
+  const filling = [...view.list('VolumeCopy')].filter((copy) => isFilling(copy) && volumeNamesOf(copy).includes(name));
+  return [...standbysOf(view, nodeID, name), ...filling];
+}
 
 export function describeCopy(view: View, copy: VolumeCopy): VolumeCopyDetails {
-  const { ID, CreatedAt, Purpose, NodeID, ExpiresAt, IsDiscarded } = copy;
+  const { ID, CreatedAt, Purpose, NodeID, SourceNodeID, StateAt, ExpiresAt, IsDiscarded } = copy;
   return {
     ID,
     CreatedAt,
@@ -18,10 +44,15 @@ export function describeCopy(view: View, copy: VolumeCopy): VolumeCopyDetails {
     Volumes: volumeNamesOf(copy),
     NodeID,
     Node: nodeNameByID(view, NodeID),
+    SourceNodeID,
+    SourceNode: nodeNameByID(view, SourceNodeID),
+    StateAt,
     Size: copy.Size || -1,
     ExpiresAt,
     IsDiscarded,
-    Error: copy.Error,
+    IsPromotable: isPromotable(copy),
+    IsSourceLost: Purpose === 'standby' && hasLostSource(view, copy),
+    Error: shownText(view, copy.Error, copy),
   };
 }
 
@@ -42,7 +73,7 @@ export function listedVolumesOf(view: View, nodeID: string): Volume[] {
   });
 }
 
-/** Of a volume that moves, is to get the data of a move, or has what one has left. */
+/** Of a volume that is part of a copy, has standbys, or takes part in a change. */
 export function moveDetailsOf(view: View, volume: Volume): Partial<VolumeDetails> {
   const [name, { NodeID }] = [nameOfVolume(volume), volume];
   const inPlace = [...view.list('VolumeCopy')].find(
@@ -50,13 +81,15 @@ export function moveDetailsOf(view: View, volume: Volume): Partial<VolumeDetails
   );
   const part = inPlace ? { copy: inPlace, of: name } : partOfCopy(view, volume);
   if (part !== undefined) {
-    const State = part.copy.Purpose === 'incoming' ? 'incoming' : 'old-copy';
+    const State = ['moved', 'replaced'].includes(part.copy.Purpose) ? 'old-copy' : part.copy.Purpose;
     return { State, Copy: describeCopy(view, part.copy), CopyOf: part.of ?? '' };
   }
   const changes = [...view.list('VolumeChange')].filter((one) => isUnderWay(one) && volumeNamesOf(one).includes(name));
-  if (changes.some(({ ToNodeID }) => ToNodeID === NodeID)) return { State: 'incoming' };
+  if (changes.some(({ FromNodeID, ToNodeID }) => ToNodeID === NodeID && FromNodeID !== NodeID))
+    return { State: 'incoming' };
+  const Standbys = standbysFrom(view, NodeID, name).map((copy) => describeCopy(view, copy));
   const change = changes.find(({ FromNodeID }) => FromNodeID === NodeID);
-  if (change === undefined) return {};
-  const { ID, ToNodeID, Phase } = change;
-  return { Move: { ID, ToNodeID, ToNode: nodeNameByID(view, ToNodeID), Phase } };
+  if (change === undefined) return { Standbys };
+  const { ID, Kind, ToNodeID, Phase } = change;
+  return { Standbys, Move: { ID, Kind, ToNodeID, ToNode: nodeNameByID(view, ToNodeID), Phase } };
 }

@@ -13,7 +13,18 @@ import type { EngineUsage } from './engine-usage.js';
 import { type MountedNames, mountedNamesOf } from './mounted-names.js';
 import { moveDetailsOf } from './volume-copies.js';
 
-export const volumeStates = ['in-use', 'unused', 'unknown', 'missing', 'given-up', 'incoming', 'old-copy'] as const;
+export const volumeStates = [
+  'in-use',
+  'unused',
+  'unknown',
+  'missing',
+  'given-up',
+  'incoming',
+  'old-copy',
+  'standby',
+  'staged',
+  'outdated',
+] as const;
 
 /** Describes the volumes of a node to a caller. Users that the caller does not see count for the state, and are not named. */
 export class VolumesOfNode {

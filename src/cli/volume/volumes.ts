@@ -1,6 +1,6 @@
 import type { ApiType } from '../../model/encoding/api-type.js';
 import { abbreviatedList } from '../../model/node/node-names.js';
-import type { VolumeDetails, VolumeList } from '../../model/types.js';
+import type { VolumeCopyDetails, VolumeDetails, VolumeList } from '../../model/types.js';
 import { shortTime } from '../../model/wording.js';
 import { objectPath } from '../base/client/client.js';
 import { encodeFilters, filterFlag } from '../base/client/filter.js';
@@ -13,7 +13,7 @@ import { labelColumns } from '../base/output/labels.js';
 import { formatList, type ListFormat, listFormatFlag, quietFlag } from '../base/output/list-format.js';
 import { compareNames } from '../base/output/name-order.js';
 import { oneLine } from '../base/output/table.js';
-import { formatBytes } from '../base/output/units.js';
+import { formatBytes, humanDuration } from '../base/output/units.js';
 
 type Volume = ApiType<VolumeDetails>;
 type Filter = readonly [string, string];
@@ -32,6 +32,14 @@ const states: Readonly<Record<string, string>> = {
   'given-up': 'Given up',
   incoming: 'Incoming',
   'old-copy': 'Old copy',
+  staged: 'Staged for a backup',
+  outdated: 'Outdated, until discarded',
+};
+
+const changes: Readonly<Record<string, string>> = {
+  move: 'Moving to',
+  promotion: 'Promoting its copy on',
+  restore: 'Being restored on',
 };
 
 const usersOf = ({ Services = [], Containers = [] }: Volume) => [
@@ -39,14 +47,19 @@ const usersOf = ({ Services = [], Containers = [] }: Volume) => [
   ...Containers.map((name) => `${name} (container)`),
 ];
 
-function describeState({ State = '', DiffersFor = [], Move, Copy }: Volume): string {
-  if (Move) return `Moving to ${Move.ToNode}`;
+function ageOf({ StateAt }: ApiType<VolumeCopyDetails>, now_ms: number): string {
+  return StateAt ? `${humanDuration(Math.max(0, now_ms - Date.parse(StateAt))).toLowerCase()} old` : 'not complete yet';
+}
+
+function describeState({ State = '', DiffersFor = [], Move, Copy }: Volume, now_ms: number): string {
+  if (Move) return `${changes[Move.Kind ?? 'move']} ${Move.ToNode}`;
   if (Copy?.IsDiscarded) return 'Being removed';
+  if (Copy?.Purpose === 'standby') return `Standby for ${Copy.SourceNode}, ${ageOf(Copy, now_ms)}`;
   if (Copy?.ExpiresAt) return `${states[State]}, until ${shortTime(Copy.ExpiresAt)}`;
   return `${states[State] ?? State}${DiffersFor.length > 0 ? ', options differ' : ''}`;
 }
 
-const listing: ListFormat<Volume> = {
+const listingAt = (now_ms: number): ListFormat<Volume> => ({
   table: ['ID', 'Name', 'Node', 'Driver', 'Storage', 'Size', 'State', 'Owner', 'Users'],
   id: ({ ID = '' }) => ID,
   columns: [
@@ -62,7 +75,7 @@ const listing: ListFormat<Volume> = {
     { name: 'Driver', header: 'DRIVER', value: ({ Driver = '' }) => Driver },
     { name: 'Storage', header: 'STORAGE', value: ({ Storage = '' }) => Storage },
     { name: 'Size', header: 'SIZE', value: ({ Size = -1 }) => (Size < 0 ? 'N/A' : formatBytes(Number(Size))) },
-    { name: 'State', header: 'STATE', value: describeState },
+    { name: 'State', header: 'STATE', value: (volume) => describeState(volume, now_ms) },
     { name: 'Owner', header: 'OWNER', value: ({ Owner }) => Owner?.Stack || Owner?.ServiceName || '' },
     {
       name: 'Users',
@@ -71,10 +84,16 @@ const listing: ListFormat<Volume> = {
       cell: (volume) => abbreviatedList(usersOf(volume)),
     },
     { name: 'Tasks', header: 'TASKS', value: ({ Tasks = [] }) => Tasks.join(', ') },
+    { name: 'Copy', header: 'COPY', value: ({ Copy }) => Copy?.ID ?? '' },
+    {
+      name: 'Standbys',
+      header: 'STANDBYS',
+      value: ({ Standbys = [] }) => Standbys.map((copy) => `${copy.Node} (${ageOf(copy, now_ms)})`).join(', '),
+    },
     { name: 'Mountpoint', header: 'MOUNTPOINT', value: ({ Mountpoint = '' }) => Mountpoint },
     ...labelColumns<Volume>(({ Labels }) => Labels),
   ],
-};
+});
 
 /** By name, then by node. Prints what the daemon could not find out. */
 async function listVolumes(context: CommandContext, filters: readonly Filter[], usage: boolean): Promise<Volume[]> {
@@ -98,7 +117,7 @@ export const volumeLs: CommandSpec = {
     const needsUsage =
       !values.get(quietFlag) || values.has(listFormatFlag) || filters.some(([name]) => name === 'state');
     const volumes = await listVolumes(context, filters, needsUsage && !values.get(noSizeFlag));
-    context.out.write(await formatList(listing, volumes, values));
+    context.out.write(await formatList(listingAt(context.clock.now()), volumes, values));
   },
 };
 

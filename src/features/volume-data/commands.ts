@@ -3,11 +3,14 @@ import { entry, type FeatureCommands, shoalEntry } from '../../cli/base/command-
 export const volumeDataCommands: FeatureCommands = {
   group: 'volume',
   commands: [
-    entry('discard', 'Remove the old copy that a move has left of a volume', () =>
+    entry('discard', 'Remove a copy of a volume, such as the old one that a move has left', () =>
       import('./cli/discard-command.js').then((m) => m.volumeDiscard),
     ),
     entry('move', 'Move a volume to another node, with the tasks that use it', () =>
       import('./cli/move-command.js').then((m) => m.volumeMove),
+    ),
+    entry('promote', 'Continue from a copy of a volume, as when its node is lost', () =>
+      import('./cli/promote-command.js').then((m) => m.volumePromote),
     ),
   ],
 };

@@ -2,9 +2,17 @@ import type { Route } from '../../api/http/router.js';
 import { discardCopy, listCopies } from './api/copies.js';
 import { drainWithVolumes } from './api/drain-node.js';
 import { cancelMove, inspectMove, listMoves, startMove } from './api/moves.js';
+import { startPromotion } from './api/promotions.js';
 
 export const volumeDataRoutes: readonly Route[] = [
   { method: 'POST', pattern: '/shoal/volumes/{id}/move', access: 'operators', handle: startMove, supportsDryRun: true },
+  {
+    method: 'POST',
+    pattern: '/shoal/volumes/{id}/promote',
+    access: 'operators',
+    handle: startPromotion,
+    supportsDryRun: true,
+  },
   { method: 'GET', pattern: '/shoal/volume-moves', access: 'viewers', handle: listMoves },
   { method: 'GET', pattern: '/shoal/volume-moves/{id}', access: 'viewers', handle: inspectMove },
   { method: 'POST', pattern: '/shoal/volume-moves/{id}/cancel', access: 'operators', handle: cancelMove },

@@ -1,20 +1,30 @@
 import type { ServiceRules } from '../../api/services/service-rules.js';
 import { isUnderWay, volumeNamesOf } from '../../manager/volumes/changes.js';
+import { nodeNameByID } from '../../model/node/node-names.js';
 import { reason } from '../../model/reasons/reasons.js';
 import { isFinal } from '../../model/task/task-states.js';
-import { describeMove } from './api/describe-move.js';
+import { messageOfChange } from './api/describe-move.js';
 import { replicaName } from './changes/group.js';
+
+const doing: Readonly<Record<string, string>> = {
+  move: 'moves to',
+  promotion: 'continues from a copy on',
+  restore: 'is restored on',
+};
 
 export const volumeDataRules: ServiceRules = {
   shownTask(task, view) {
     if (task.Status === null || isFinal(task.Status.State)) return task;
     for (const change of view.list('VolumeChange')) {
-      if (!isUnderWay(change) || change.FromNodeID !== task.NodeID) continue;
+      // The task of a node that is down has been replaced by one that waits, and that is the one which users look at.
+      const isConcerned =
+        change.FromNodeID === task.NodeID || (change.Kind !== 'move' && task.DesiredState !== 'shutdown');
+      if (!isUnderWay(change) || !isConcerned) continue;
       if (!change.Uses.some((use) => replicaName(use) === replicaName(task))) continue;
-      const { ToNode, Message } = describeMove(view, change);
+      const Message = `${doing[change.Kind]} ${nodeNameByID(view, change.ToNodeID)}: ${messageOfChange(view, change)}`;
       const facts = { move: change.ID, volumes: volumeNamesOf(change).join(',') };
       const Reasons = [...task.Status.Reasons, reason('task-moves', facts, [{ ID: change.ToNodeID }])];
-      return { ...task, Status: { ...task.Status, Message: `moves to ${ToNode}: ${Message}`, Reasons } };
+      return { ...task, Status: { ...task.Status, Message, Reasons } };
     }
     return task;
   },

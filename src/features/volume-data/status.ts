@@ -1,13 +1,17 @@
+import { shownText } from '../../api/volumes/shown-text.js';
 import { type FeatureStatus, newProblem } from '../../manager/status/judgement.js';
 import { volumeNamesOf } from '../../manager/volumes/changes.js';
 import { nodeNameByID } from '../../model/node/node-names.js';
 import type { Problem } from '../../model/status/report.js';
 import { joinedNames } from '../../model/text.js';
 import type { VolumeChange, VolumeCopy } from '../../model/types.js';
+import { copyVolumeName } from '../../model/volume/copies.js';
+import { shortTime } from '../../model/wording.js';
 import type { View } from '../../store/view.js';
 import { mayRun, replicaName } from './changes/group.js';
+import { formatSpan, wordsOf } from './move-words.js';
 
-/** A failed move has changed nothing, and nobody can dismiss it: it is only there for those who did not wait for its end. */
+/** A failed change has changed nothing, and nobody can dismiss it: it is only there for those who did not wait for its end. */
 const failureShown_ms = 3_600_000;
 
 export const volumeDataStatus: FeatureStatus = {
@@ -25,14 +29,17 @@ export const volumeDataStatus: FeatureStatus = {
       ...changes
         .filter((change, at) => change.Phase === 'failed' && isLast(change, at))
         .flatMap((change) => drainProblem(view, change) ?? moveProblem(view, change, now_ms) ?? []),
-      ...[...view.list('VolumeCopy')].filter((copy) => copy.Error !== '').map((copy) => copyProblem(view, copy)),
+      ...changes
+        .filter(({ Phase, MaxLossMilliseconds }) => Phase === 'done' && MaxLossMilliseconds > 0)
+        .map((change) => failoverProblem(view, change)),
+      ...[...view.list('VolumeCopy')].flatMap((copy) => copyProblem(view, copy) ?? outdatedProblem(view, copy) ?? []),
     ];
   },
 };
 
 function drainProblem(view: View, change: VolumeChange): Problem | undefined {
   const from = view.get('Node', change.FromNodeID);
-  if (!change.DefersDrain || from?.Spec?.Availability !== 'drain') return undefined;
+  if (change.Kind !== 'move' || !change.DefersDrain || from?.Spec?.Availability !== 'drain') return undefined;
   const replicas = change.Uses.map(replicaName);
   const staying = [...view.tasksOfNode(from.ID)].filter(mayRun).map(replicaName);
   const names = replicas.filter((name) => staying.includes(name));
@@ -41,7 +48,7 @@ function drainProblem(view: View, change: VolumeChange): Problem | undefined {
   return newProblem('drain-unfinished', change.ID, {
     Severity: 'warning',
     Message: `${node} is drained, but still runs ${joinedNames(names, 'and')}`,
-    Details: `The move of ${joinedNames(volumeNamesOf(change), 'and')} to ${nodeNameByID(view, change.ToNodeID)} has failed: ${change.Error}`,
+    Details: `The move of ${joinedNames(volumeNamesOf(change), 'and')} to ${nodeNameByID(view, change.ToNodeID)} has failed: ${shownText(view, change.Error, change)}`,
     Remedy: 'Do not switch it off yet. Mend the cause and drain it again; or add --keep-data, which stops the tasks.',
     Command: `shoal node drain ${node}`,
     Facts: { node, nodeID: from.ID, volumes: volumeNamesOf(change).join(',') },
@@ -52,27 +59,85 @@ function moveProblem(view: View, change: VolumeChange, now_ms: number): Problem 
   if (change.IsCancelled || now_ms - Date.parse(change.PhaseAt) >= failureShown_ms) return undefined;
   const names = volumeNamesOf(change);
   const [from, to] = [nodeNameByID(view, change.FromNodeID), nodeNameByID(view, change.ToNodeID)];
+  const [Details, Facts] = [shownText(view, change.Error, change), { volumes: names.join(','), from, to }];
+  if (change.Kind !== 'move') {
+    const mayRepeat = change.Kind === 'promotion' && view.get('VolumeCopy', change.CopyID)?.IsDiscarded === false;
+    return newProblem(change.Kind === 'restore' ? 'volume-restore-failed' : 'volume-promotion-failed', change.ID, {
+      Severity: 'warning',
+      Message: `The ${wordsOf(change).noun} of ${joinedNames(names, 'and')} on ${to} has failed`,
+      Details,
+      Remedy: `Mend the cause, and try again${mayRepeat ? ':' : '.'}`,
+      Command: mayRepeat ? `shoal volume promote --copy ${change.CopyID} ${names[0]}` : '',
+      Facts,
+    });
+  }
   return newProblem('volume-move-failed', change.ID, {
     Severity: 'warning',
     Message: `The move of ${joinedNames(names, 'and')} to ${to} has failed`,
-    Details: change.Error,
+    Details,
     Remedy: `The data is still on ${from}. Mend the cause, and try again:`,
     Command: `shoal volume move --from ${from} ${names[0]} ${to}`,
     ...(view.get('Node', change.FromNodeID) === undefined && {
       Remedy: 'The data is only on the node that was removed from the cluster. If you need it, keep its disk.',
       Command: '',
     }),
-    Facts: { volumes: names.join(','), from, to },
+    Facts,
   });
 }
 
-function copyProblem(view: View, copy: VolumeCopy): Problem {
-  const [names, node] = [volumeNamesOf(copy), nodeNameByID(view, copy.NodeID)];
+/** For as long as the change is stored, which is a day: nobody may have been there to see it. */
+function failoverProblem(view: View, change: VolumeChange): Problem {
+  const names = volumeNamesOf(change);
+  const [from, to] = [nodeNameByID(view, change.FromNodeID), nodeNameByID(view, change.ToNodeID)];
+  return newProblem('volume-failed-over', change.ID, {
+    Severity: 'warning',
+    Message: `${joinedNames(names, 'and')} went on from the copy on ${to}: the writes of at most ${formatSpan(change.LossMilliseconds)} are lost`,
+    Details: `${from} was down, so the copy was promoted automatically at ${shortTime(change.PhaseAt)}. It has every write before ${shortTime(change.StateAt)}.`,
+    Remedy: `If you need the later writes, look for them in the outdated copy once ${from} is back. This notice ends after a day.`,
+    Facts: { volumes: names.join(','), from, to, stateAt: change.StateAt, loss_ms: String(change.LossMilliseconds) },
+  });
+}
+
+function factsOfCopy(view: View, copy: VolumeCopy) {
+  const node = nodeNameByID(view, copy.NodeID);
+  return { node, nodeID: copy.NodeID, volumes: volumeNamesOf(copy).join(','), copy: copy.ID };
+}
+
+function copyProblem(view: View, copy: VolumeCopy): Problem | undefined {
+  if (copy.Error === '') return undefined;
+  const [names, Facts] = [joinedNames(volumeNamesOf(copy), 'and'), factsOfCopy(view, copy)];
+  const Details = shownText(view, copy.Error, copy);
+  if (copy.Purpose === 'standby' && !copy.IsDiscarded) {
+    const state = copy.StateAt ? `It has the state of ${shortTime(copy.StateAt)}` : 'It is not complete yet';
+    return newProblem('volume-standby-failed', copy.ID, {
+      Severity: 'warning',
+      Message: `The standby copy of ${names} on ${Facts.node} could not be brought up to date`,
+      Details,
+      Remedy: `${state}. Mend the cause; it is tried again by itself.`,
+      Facts,
+    });
+  }
   return newProblem('volume-copy-stuck', copy.ID, {
     Severity: 'warning',
-    Message: `${node} cannot ${copy.IsInPlace ? 'set aside' : 'remove'} its old copy of ${joinedNames(names, 'and')}`,
-    Details: copy.Error,
+    Message: `${Facts.node} cannot ${copy.IsInPlace ? 'set aside' : 'remove'} its old copy of ${names}`,
+    Details,
     Remedy: 'Mend the cause there, such as a container that mounts the copy. It is tried again by itself.',
-    Facts: { node, nodeID: copy.NodeID, volumes: names.join(',') },
+    Facts,
+  });
+}
+
+function outdatedProblem(view: View, copy: VolumeCopy): Problem | undefined {
+  if (copy.Purpose !== 'outdated' || copy.IsDiscarded) return undefined;
+  const [names, Facts] = [volumeNamesOf(copy), factsOfCopy(view, copy)];
+  const files = copy.IsInPlace
+    ? `${Facts.node} sets it aside as soon as it can.`
+    : `Its files are in the engine's volume ${copyVolumeName(copy.ID, names[0])} there.`;
+  return newProblem('volume-copy-outdated', copy.ID, {
+    Severity: 'warning',
+    Message: `${Facts.node} has an outdated copy of ${joinedNames(names, 'and')}`,
+    Details: `Its tasks have gone on without it since ${shortTime(copy.CreatedAt)}, so it may have writes that the current data lacks. ${files}`,
+    Remedy: `Take from it what you need, or go back to it with "shoal volume promote --copy ${copy.ID} ${names[0]}". Otherwise remove it:`,
+    Command: `shoal volume discard ${copy.ID}`,
+    Facts,
   });
 }

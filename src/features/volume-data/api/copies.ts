@@ -1,11 +1,19 @@
-import { type Api, type RequestContext, requireManager } from '../../../api/http/request-context.js';
+import { wholeView } from '../../../api/access/visible-view.js';
+import { type Api, booleanParameter, type RequestContext, requireManager } from '../../../api/http/request-context.js';
 import { sendJSON, sendWarnings } from '../../../api/http/response.js';
 import { propose } from '../../../api/objects/propose.js';
-import { describeCopy } from '../../../api/volumes/volume-copies.js';
+import { shownText } from '../../../api/volumes/shown-text.js';
+import { describeCopy, hasLostSource, isPromotable } from '../../../api/volumes/volume-copies.js';
 import { retryOnConflict, updateIfUnchanged } from '../../../manager/replicated-store/optimistic-updates.js';
+import { isUnderWay, volumeNamesOf } from '../../../manager/volumes/changes.js';
 import { toJSON } from '../../../model/encoding/message-json.js';
 import { ShoalError } from '../../../model/errors.js';
 import { nodeNameByID } from '../../../model/node/node-names.js';
+import { joinedNames } from '../../../model/text.js';
+import type { VolumeCopy } from '../../../model/types.js';
+import type { View } from '../../../store/view.js';
+import { mayBeTheLast } from '../changes/old-copies.js';
+import { isBeyondCancelling, wordsOf } from '../move-words.js';
 
 export async function listCopies(api: Api, context: RequestContext): Promise<void> {
   const view = await requireManager(api).read();
@@ -13,27 +21,53 @@ export async function listCopies(api: Api, context: RequestContext): Promise<voi
   sendJSON(context, 200, toJSON('VolumeCopyList', { Copies }));
 }
 
-/** Has its node remove an old copy, with all volumes in it. */
+/** Has its node remove a copy, with all volumes in it. One that may be all that is left of them needs `?force=true`. */
 export async function discardCopy(api: Api, context: RequestContext): Promise<void> {
   const manager = requireManager(api);
-  const id = context.params.id!;
+  const [id, isForced] = [context.params.id!, booleanParameter(context, 'force')];
   await retryOnConflict(async () => {
     const view = await manager.read();
     const copy = view.get('VolumeCopy', id);
     if (copy === undefined) throw new ShoalError('not-found', `copy ${id} not found`);
-    if (copy.Purpose === 'incoming' && !copy.IsDiscarded) {
-      throw new ShoalError(
-        'failed-precondition',
-        `a move is filling this copy: end it by "shoal volume move --cancel ${copy.Volumes[0]?.Name}"`,
-      );
-    }
-    if (!copy.IsDiscarded)
+    if (!copy.IsDiscarded) {
+      const all = wholeView(view);
+      const refusal = useOf(all, copy) ?? (isForced ? undefined : lossOf(all, copy));
+      if (refusal !== undefined) throw new ShoalError('failed-precondition', refusal);
       await propose(api, manager, [updateIfUnchanged('VolumeCopy', { ...copy, IsDiscarded: true })]);
-    const node = nodeNameByID(view, copy.NodeID);
-    const isUp = view.get('Node', copy.NodeID)?.Status?.State === 'ready';
-    sendWarnings(context, [
-      ...(isUp ? [] : [`${node} is down, and removes the copy when it is back`]),
-      ...(copy.Error === '' ? [] : [`${node} cannot remove the copy until this is mended: ${copy.Error}`]),
-    ]);
+    }
+    sendWarnings(context, warningsOf(view, copy));
   });
+}
+
+/** Why the copy is needed now. */
+function useOf(view: View, copy: VolumeCopy): string | undefined {
+  const change = [...view.list('VolumeChange')].find((one) => isUnderWay(one) && one.CopyID === copy.ID);
+  if (change !== undefined) {
+    const { noun, command } = wordsOf(change);
+    if (isBeyondCancelling(change)) return `a ${noun} is putting this copy in place`;
+    return `a ${noun} uses this copy: end it by "shoal volume ${command} --cancel ${copy.Volumes[0]?.Name}"`;
+  }
+  return copy.Purpose === 'staged' ? 'a backup reads this copy, and removes it when it ends' : undefined;
+}
+
+function lossOf(view: View, copy: VolumeCopy): string | undefined {
+  const hasData = isPromotable(copy) || copy.IsInPlace;
+  if (!hasData || !(copy.Purpose === 'standby' ? hasLostSource(view, copy) : mayBeTheLast(view, copy)))
+    return undefined;
+  const names = volumeNamesOf(copy);
+  return `this copy may be all that is left of ${joinedNames(names, 'and')}, as no node that is up has the current data. To continue from it: "shoal volume promote --copy ${copy.ID} ${names[0]}"; to remove it all the same, add --force`;
+}
+
+function warningsOf(view: View, copy: VolumeCopy): string[] {
+  const node = nodeNameByID(view, copy.NodeID);
+  const isUp = view.get('Node', copy.NodeID)?.Status?.State === 'ready';
+  const isFed = copy.Purpose === 'standby' && !copy.IsDiscarded;
+  const error = isFed ? '' : shownText(view, copy.Error, copy);
+  return [
+    ...(isUp ? [] : [`${node} is down, and removes the copy when it is back`]),
+    ...(error === '' ? [] : [`${node} cannot remove the copy until this is mended: ${error}`]),
+    ...(isFed && !hasLostSource(view, copy)
+      ? ['a new standby copy is made for as long as the label shoal.volume.copies of its service asks for one']
+      : []),
+  ];
 }

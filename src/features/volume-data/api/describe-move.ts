@@ -1,70 +1,99 @@
-import { wholeView } from '../../../api/access/visible-view.js';
+import { isLimitedView, wholeView } from '../../../api/access/visible-view.js';
+import { shownText } from '../../../api/volumes/shown-text.js';
 import { isUnderWay, volumeNamesOf } from '../../../manager/volumes/changes.js';
 import { complete } from '../../../model/encoding/codec.js';
 import { nodeNameByID } from '../../../model/node/node-names.js';
 import { isDesiredUp, isFinal } from '../../../model/task/task-states.js';
-import type {
-  StartingReplica,
-  Task,
-  VolumeChange,
-  VolumeMove,
-  VolumeUse,
-  VolumeWorkStatus,
-} from '../../../model/types.js';
+import { joinedNames } from '../../../model/text.js';
+import type { StartingReplica, Task, VolumeChange, VolumeMove, VolumeUse } from '../../../model/types.js';
 import type { View } from '../../../store/view.js';
-import { oldCopyID } from '../changes/endings.js';
+import { formerCopyID, oldCopyID } from '../changes/endings.js';
 import { replicaName } from '../changes/group.js';
 import { progressOf } from '../changes/progress.js';
-import { formatSeconds, percentOf } from '../move-words.js';
+import { formatSeconds, percentOf, wordsOf } from '../move-words.js';
 
-/** A move as the API shows it. `view`: as the caller sees it, who must see the move. */
+/** A change of any kind as the API shows it. `view`: as the caller sees it, who must see the change. */
 export function describeMove(view: View, change: VolumeChange): VolumeMove {
-  const { ID, CreatedAt, FromNodeID, ToNodeID, Phase, IsCancelled } = change;
-  const progress = isUnderWay(change) ? progressOf(wholeView(view), change) : undefined;
+  const { ID, CreatedAt, Kind, FromNodeID, ToNodeID, Phase, IsCancelled, CopyID, StateAt, LossMilliseconds } = change;
+  const progress = progressWhileUnderWay(view, change);
   const Starting = isUnderWay(change) ? [] : change.Uses.flatMap((use) => startingReplica(view, change, use) ?? []);
-  const left = view.get('VolumeCopy', oldCopyID(change));
+  const replaced = Kind === 'move' ? undefined : view.get('VolumeCopy', formerCopyID(change));
+  const left = view.get('VolumeCopy', oldCopyID(change)) ?? replaced;
   const oldCopy = left?.IsDiscarded ? undefined : left;
+  const uses = change.Uses.filter(({ ServiceName }) => !isLimitedView(view) || view.byName('Service', ServiceName));
   return complete('VolumeMove', {
     ID,
     CreatedAt,
+    Kind,
     Volumes: volumeNamesOf(change),
-    Services: [...new Set(change.Uses.map(({ ServiceName }) => ServiceName))].sort(),
+    Services: servicesOf(uses),
     FromNodeID,
     FromNode: nodeNameByID(view, FromNodeID),
-    IsFromNodeRemoved: view.get('Node', FromNodeID) === undefined,
+    IsFromNodeRemoved: FromNodeID !== '' && view.get('Node', FromNodeID) === undefined,
     ToNodeID,
     ToNode: nodeNameByID(view, ToNodeID),
     Phase,
-    Message: messageOfMove(change, progress),
-    Error: change.Error,
+    Message: messageOfChange(view, change),
+    Error: shownText(view, change.Error, change),
     IsCancelled,
     Pass: progress?.Pass ?? 0,
     DoneBytes: progress?.DoneBytes ?? 0,
-    TotalBytes: progress?.TotalBytes || left?.Size || -1,
+    TotalBytes: progress?.TotalBytes || (Kind === 'move' ? left : view.get('VolumeCopy', CopyID))?.Size || -1,
     SentBytes: progress?.SentBytes ?? change.SentBytes,
     PassMilliseconds: progress?.PassMilliseconds ?? change.LastPassMilliseconds,
     PauseMilliseconds: Phase === 'done' && Starting.length === 0 ? pauseOf_ms(view, change) : 0,
     Starting,
     OldCopyID: oldCopy?.ID ?? '',
+    OldCopyNode: oldCopy ? nodeNameByID(view, oldCopy.NodeID) : '',
     OldCopyExpiresAt: oldCopy?.ExpiresAt ?? '',
+    CopyID,
+    StateAt,
+    LossMilliseconds,
+    IsAutomatic: change.MaxLossMilliseconds > 0,
+    Warnings: Phase === 'failed' ? [] : secondTaskWarnings(view, change, uses),
   });
 }
 
-function messageOfMove({ Phase, Awaits, IsCancelled }: VolumeChange, progress: VolumeWorkStatus | undefined): string {
-  if (Phase === 'done') return 'moved';
+const servicesOf = (uses: readonly VolumeUse[]) => [...new Set(uses.map(({ ServiceName }) => ServiceName))].sort();
+
+const progressWhileUnderWay = (view: View, change: VolumeChange) =>
+  isUnderWay(change) ? progressOf(wholeView(view), change) : undefined;
+
+/** What it does now, for people. */
+export function messageOfChange(view: View, change: VolumeChange): string {
+  const { Kind, Phase, IsCancelled } = change;
+  if (Phase === 'done') return wordsOf(change).done;
   if (Phase === 'failed') return IsCancelled ? 'cancelled' : 'failed';
   if (IsCancelled) return 'cancelling';
-  const pass = progress?.Pass ? `pass ${progress.Pass}, ${percentOf(progress.DoneBytes, progress.TotalBytes)}%` : '';
+  const { Pass, DoneBytes = 0, TotalBytes = 0, PassMilliseconds } = progressWhileUnderWay(view, change) ?? {};
+  const percent = `${percentOf(DoneBytes, TotalBytes)}%`;
+  const copying = Pass ? `pass ${Pass}, ${percent}` : 'beginning to copy';
   const doing: Readonly<Record<string, string>> = {
-    filling: pass || 'beginning to copy',
+    filling: Kind === 'restore' ? `reading the backup${TotalBytes > 0 ? `, ${percent}` : ''}` : copying,
     preparing: 'preparing the new tasks',
     stopping: 'stopping the tasks',
     finishing: 'last pass',
     installing: 'putting the data in place',
   };
-  const last_ms = ['filling', 'preparing'].includes(Phase) ? progress?.PassMilliseconds : 0;
+  const last_ms = Kind === 'move' && ['filling', 'preparing'].includes(Phase) ? PassMilliseconds : 0;
   const pause = last_ms ? `; expected pause: a restart and ${formatSeconds(last_ms)}` : '';
-  return `${doing[Phase] ?? Phase}${Awaits === '' ? '' : ` (${Awaits})`}${pause}`;
+  const awaits = shownText(view, change.Awaits, change);
+  return `${doing[Phase] ?? Phase}${awaits === '' ? '' : ` (${awaits})`}${pause}`;
+}
+
+/** Only a lease ends a task on a node that the managers do not reach. */
+function secondTaskWarnings(view: View, { Kind, FromNodeID }: VolumeChange, uses: readonly VolumeUse[]): string[] {
+  if (Kind === 'move' || FromNodeID === '' || view.get('Node', FromNodeID)?.Status?.State === 'ready') return [];
+  const mayRunOn = ({ NodeID, Spec, Status }: Task) =>
+    NodeID === FromNodeID &&
+    !Spec?.LeaseMilliseconds &&
+    (!isFinal(Status?.State ?? '') || Status?.State === 'orphaned');
+  const services = servicesOf(uses.filter((use) => tasksOfUse(view, use).some(mayRunOn)));
+  if (services.length === 0) return [];
+  const node = nodeNameByID(view, FromNodeID);
+  return [
+    `if ${node} is only cut off, ${joinedNames(services, 'and')} may still run there and confirm writes, which are lost too: make sure that it is switched off. A service with --at-most-one stops by itself`,
+  ];
 }
 
 export function tasksOfUse(view: View, { ServiceName, Slot }: VolumeUse): Task[] {

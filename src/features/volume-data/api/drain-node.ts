@@ -4,6 +4,7 @@ import { sendJSON } from '../../../api/http/response.js';
 import { isDryRun, specChanges } from '../../../api/objects/dry-run.js';
 import { propose } from '../../../api/objects/propose.js';
 import { resolveReference } from '../../../api/objects/resolve-reference.js';
+import { copyWarningsOfDrain } from '../../../api/volumes/copy-warnings.js';
 import { previewChange, previewNodesOf } from '../../../manager/dry-run/preview.js';
 import { retryOnConflict, updateIfUnchanged } from '../../../manager/replicated-store/optimistic-updates.js';
 import { anonymousDataOfNode } from '../../../manager/volumes/anonymous-data.js';
@@ -15,6 +16,7 @@ import type { KeptVolumes, Node, OperationInit, PreviewTask, VolumeChange } from
 import type { View } from '../../../store/view.js';
 import { replicaName } from '../changes/group.js';
 import { planDrain } from '../changes/plan-move.js';
+import { wordsOf } from '../move-words.js';
 import { describeMove } from './describe-move.js';
 import { operationsOfMove, rateOfRequest, requireMoves, withSizes } from './move-requests.js';
 
@@ -46,7 +48,7 @@ export async function drainWithVolumes(api: Api, context: RequestContext): Promi
   };
   let planned = await plan();
   const { view, node, Spec, drain, operations } = planned;
-  const Warnings = anonymousDataOfNode(view, node.ID);
+  const Warnings = [...anonymousDataOfNode(view, node.ID), ...copyWarningsOfDrain(view, node)];
   // Without the moves: no node of the simulation would do their work.
   const found = await previewChange(view, [drain, ...(keepsData ? operations : [])], api.clock.now(), api.random);
   if (!isDryRun(context)) {
@@ -79,6 +81,13 @@ function planMoving(api: Api, view: View, node: Node, rate: number, avoid: reado
   const deferred = changesFrom(view, node).flatMap((change) => (change.DefersDrain ? volumeNamesOf(change) : []));
   const obstacles = refused.filter(({ volumes }) => volumes.some((one) => deferred.includes(one)));
   const running = changesFrom(view, node).filter(isUnderWay);
+  const arriving = [...view.list('VolumeChange')].find(
+    (one) => isUnderWay(one) && one.Kind !== 'move' && one.ToNodeID === node.ID,
+  );
+  if (arriving !== undefined) {
+    const what = `${wordsOf(arriving).noun} of ${volumeNamesOf(arriving).join(', ')}`;
+    throw new ShoalError('conflict', `a ${what} on ${name} is under way: wait for its end, or cancel it`);
+  }
   if (running.some(({ IsCancelled }) => IsCancelled))
     throw new ShoalError('conflict', `a move from ${name} is still being cancelled: try again in a moment`);
   if (obstacles.length > 0) {
@@ -99,7 +108,11 @@ function planMoving(api: Api, view: View, node: Node, rate: number, avoid: reado
 function planKeeping(view: View, node: Node): DrainPlan {
   const ended = changesFrom(view, node)
     .filter(({ DefersDrain }) => DefersDrain)
-    .map((change) => ({ ...change, DefersDrain: false, IsCancelled: change.IsCancelled || isUnderWay(change) }));
+    .map((change) => ({
+      ...change,
+      DefersDrain: false,
+      IsCancelled: change.IsCancelled || (change.Kind === 'move' && isUnderWay(change)),
+    }));
   return { changes: [], kept: [], operations: ended.map((change) => updateIfUnchanged('VolumeChange', change)) };
 }
 

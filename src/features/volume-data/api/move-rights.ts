@@ -1,8 +1,11 @@
 import type { Caller } from '../../../api/access/caller.js';
 import { wholeView } from '../../../api/access/visible-view.js';
 import { limitedError } from '../../../api/access/volume-rules.js';
+import { shownText } from '../../../api/volumes/shown-text.js';
+import { volumeNamesOf } from '../../../manager/volumes/changes.js';
 import { matchesStack } from '../../../model/access/roles.js';
-import type { Volume, VolumeChange } from '../../../model/types.js';
+import { ShoalError } from '../../../model/errors.js';
+import type { Volume, VolumeChange, VolumeCopy } from '../../../model/types.js';
 import { nameOfVolume } from '../../../model/volume/storage.js';
 import type { View } from '../../../store/view.js';
 import { groupOfVolume, tasksOfGroup } from '../changes/group.js';
@@ -19,7 +22,7 @@ export function planWithinStacks(
 ): VolumeChange {
   const all = wholeView(view);
   if (caller.stack === '') return plan(all);
-  const refusal = () => limitedError(caller, 'the move concerns a service or a volume of none of them; ask an admin');
+  const refusal = () => limitedError(caller, concernsOthers('move'));
   if (!seesGroupOf(view, volume)) throw refusal();
   const change = plan(all);
   const displaces = change.Volumes.some(({ Name }) => isHidden(view, change.ToNodeID, Name));
@@ -29,9 +32,43 @@ export function planWithinStacks(
   return change;
 }
 
+/** The same for the promotion of a copy that the caller sees. */
+export function planReplacementWithinStacks(
+  caller: Caller,
+  view: View,
+  copy: VolumeCopy,
+  plan: (all: View) => VolumeChange,
+): VolumeChange {
+  let change: VolumeChange;
+  try {
+    change = plan(wholeView(view));
+  } catch (thrown) {
+    const namesOthers = thrown instanceof ShoalError && shownText(view, thrown.message, copy) !== thrown.message;
+    throw namesOthers ? limitedError(caller, concernsOthers('promotion')) : thrown;
+  }
+  authorizeReplacement(caller, view, change);
+  return change;
+}
+
+/** Throws `forbidden` if a promotion or a restore would stop a service of others, or replace a volume of theirs. `view`: as the caller sees it. */
+export function authorizeReplacement(caller: Caller, view: View, change: VolumeChange): void {
+  if (caller.stack === '') return;
+  const [all, names, nodeIDs] = [wholeView(view), volumeNamesOf(change), [change.FromNodeID, change.ToNodeID]];
+  const mounting = nodeIDs.flatMap((id) => (id === '' ? [] : tasksOfGroup(all, id, { names, uses: [] })));
+  const isOwn =
+    matchesStack(caller.stack, change.Stack) &&
+    nodeIDs.every((id) => names.every((name) => !isHidden(view, id, name))) &&
+    [...change.Uses, ...mounting].every(
+      ({ ServiceName }) => view.byName('Service', ServiceName) || !all.byName('Service', ServiceName),
+    );
+  if (!isOwn) throw limitedError(caller, concernsOthers(change.Kind));
+}
+
+const concernsOthers = (kind: string) => `the ${kind} concerns a service or a volume of none of them; ask an admin`;
+
 /** The task of a cancelled move stays on its node, so a cancellation must not hold up a drain that the caller could not end. */
-export function authorizeCancellation(caller: Caller, view: View, { FromNodeID }: VolumeChange): void {
-  if (caller.stack === '' || view.get('Node', FromNodeID)?.Spec?.Availability !== 'drain') return;
+export function authorizeCancellation(caller: Caller, view: View, { Kind, FromNodeID }: VolumeChange): void {
+  if (caller.stack === '' || Kind !== 'move' || view.get('Node', FromNodeID)?.Spec?.Availability !== 'drain') return;
   throw limitedError(caller, 'it cannot cancel a move from a node that is drained; ask an admin');
 }
 

@@ -15,6 +15,7 @@ import { copyLabel } from '../../../model/volume/copies.js';
 import { nameOfVolume } from '../../../model/volume/storage.js';
 import type { View } from '../../../store/view.js';
 import { planMove } from '../changes/plan-move.js';
+import { isBeyondCancelling, wordsOf } from '../move-words.js';
 import { describeMove } from './describe-move.js';
 import { operationsOfMove, rateOfRequest, requireMoves, withSizes } from './move-requests.js';
 import { authorizeCancellation, planWithinStacks } from './move-rights.js';
@@ -52,23 +53,29 @@ function volumeToMove(view: View, reference: string, from: Node | undefined): Vo
     (one) => isUnderWay(one) && volumeNamesOf(one).includes(reference),
   );
   const isCurrent = ({ NodeID, IsGivenUp, IsMissing }: Volume) =>
-    !IsGivenUp && !IsMissing && !moves.some(({ ToNodeID }) => ToNodeID === NodeID);
+    !IsGivenUp && !IsMissing && !moves.some(({ FromNodeID, ToNodeID }) => ToNodeID === NodeID && FromNodeID !== NodeID);
   const current = from === undefined ? [...view.volumesNamed(reference)].filter(isCurrent) : [];
   return current.length === 1 ? current[0]! : resolveVolume(view, reference, from);
 }
 
-/** Throws `conflict` if it goes to another node, or is being cancelled. */
+/** Throws `conflict` if it goes to another node, is being cancelled, or is no move. */
 function moveUnderWay(view: View, volume: Volume, to: Node | undefined): VolumeChange | undefined {
   const reference = nameOfVolume(volume);
   const change = [...view.list('VolumeChange')].find(
     (one) => isUnderWay(one) && one.FromNodeID === volume.NodeID && volumeNamesOf(one).includes(reference),
   );
   if (change === undefined) return undefined;
-  if (change.IsCancelled) throw new ShoalError('conflict', `the last move of ${reference} is still being cancelled`);
-  if (to === undefined || to.ID === change.ToNodeID) return change;
+  const { noun, command } = wordsOf(change);
+  if (change.IsCancelled) throw new ShoalError('conflict', `the last ${noun} of ${reference} is still being cancelled`);
+  if (change.Kind === 'move' && (to === undefined || to.ID === change.ToNodeID)) return change;
+  const target = nodeNameByID(view, change.ToNodeID);
+  const state =
+    change.Kind === 'move'
+      ? `${reference} is on its way to ${target}`
+      : `a ${noun} of ${reference} on ${target} is under way`;
   throw new ShoalError(
     'conflict',
-    `${reference} is on its way to ${nodeNameByID(view, change.ToNodeID)}: wait for that, or end it by "shoal volume move --cancel ${reference}"`,
+    `${state}: wait for that, or end it by "shoal volume ${command} --cancel ${reference}"`,
   );
 }
 
@@ -90,6 +97,13 @@ export async function cancelMove(api: Api, context: RequestContext): Promise<voi
     const view = await manager.read();
     const change = changeByID(view, context.params.id!);
     const cancelled = isUnderWay(change) && !change.IsCancelled ? { ...change, IsCancelled: true } : undefined;
+    if (cancelled && isBeyondCancelling(change)) {
+      const what = `${wordsOf(change).noun} of ${volumeNamesOf(change).join(', ')}`;
+      throw new ShoalError(
+        'failed-precondition',
+        `it is too late to cancel the ${what}: the data is being put in place`,
+      );
+    }
     if (cancelled) authorizeCancellation(context.caller, view, change);
     if (cancelled) await propose(api, manager, [updateIfUnchanged('VolumeChange', cancelled)]);
     sendJSON(context, 200, toJSON('VolumeMove', describeMove(view, cancelled ?? change)));

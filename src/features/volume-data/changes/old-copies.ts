@@ -39,7 +39,7 @@ export function tendCopy(view: View, copy: VolumeCopy, isDue: (at_ms: number) =>
 }
 
 /** Whether no node that is up has one of its volumes. */
-function mayBeTheLast(view: View, copy: VolumeCopy): boolean {
+export function mayBeTheLast(view: View, copy: VolumeCopy): boolean {
   const isAtHand = ({ NodeID, IsMissing, IsGivenUp }: Volume) =>
     !IsMissing && !IsGivenUp && view.get('Node', NodeID)?.Status?.State === 'ready';
   return volumeNamesOf(copy).some((name) => ![...view.volumesNamed(name)].some(isAtHand));

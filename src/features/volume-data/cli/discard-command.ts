@@ -1,38 +1,57 @@
 import { objectPath } from '../../../cli/base/client/client.js';
 import type { CommandSpec } from '../../../cli/base/command-line/command.js';
-import { textFlag } from '../../../cli/base/command-line/flag.js';
+import { booleanFlag, textFlag } from '../../../cli/base/command-line/flag.js';
 import { CliError, forEachReference } from '../../../cli/base/errors.js';
 import { printWarnings } from '../../../cli/base/output/warnings.js';
 import { getNode } from '../../../cli/node/common.js';
 import type { ApiType } from '../../../model/encoding/api-type.js';
-import type { VolumeCopyList } from '../../../model/types.js';
+import type { VolumeCopyDetails, VolumeCopyList } from '../../../model/types.js';
+import { shortTime } from '../../../model/wording.js';
 import { explainOldDaemon } from './move-client.js';
 
 const nodeFlag = textFlag('node', 'Only the copy on this node', { values: 'node' });
+const forceFlag = booleanFlag('force', 'Also if it may be all that is left of a volume that is lost', { short: 'f' });
 
-/** Removes no current data: an operand is the name of a volume that an old copy has, or the ID of a copy. */
+type Copy = ApiType<VolumeCopyDetails>;
+
+const nouns: Readonly<Record<string, string>> = { standby: 'standby copy', outdated: 'outdated copy' };
+
+/** Removes no current data: an operand is the name of a volume that a copy has, or the ID of a copy. */
 export const volumeDiscard: CommandSpec = {
   usage: '[OPTIONS] VOLUME [VOLUME...]',
-  flags: [nodeFlag],
+  flags: [forceFlag, nodeFlag],
   async run(context, values, references) {
     const { Copies = [] } = await context.client
       .get<ApiType<VolumeCopyList>>('/shoal/volume-copies')
       .catch((thrown) => explainOldDaemon(context, thrown));
     const node = values.get(nodeFlag);
     const nodeID = node && (await getNode(context, node)).ID;
-    const old = Copies.filter(
-      (one) => one.Purpose !== 'incoming' && !one.IsDiscarded && (!nodeID || one.NodeID === nodeID),
-    );
+    const copies = Copies.filter((one) => !one.IsDiscarded && (!nodeID || one.NodeID === nodeID));
     await forEachReference(references, async (reference) => {
-      const found = old.filter(({ ID, Volumes }) => ID === reference || Volumes?.includes(reference));
-      if (found.length === 0) throw new CliError(`${reference} has no old copy${node ? ` on ${node}` : ''}`);
-      if (found.length > 1) {
-        const choices = found.map(({ ID, Node, CreatedAt }) => `\n  ${ID} on ${Node}, from ${CreatedAt}`);
-        throw new CliError(`${reference} has several old copies: give --node, or one of these IDs${choices.join('')}`);
-      }
-      const { ID = '', Volumes = [], Node } = found[0]!;
-      printWarnings(context, await context.client.delete(objectPath('shoal/volume-copies', ID)));
-      context.out.write(`${Node} is to remove the old copy of ${Volumes.join(', ')}\n`);
+      const copy = copies.find(({ ID }) => ID === reference) ?? copyOfVolume(copies, reference, node);
+      const { ID = '', Purpose = '', Volumes = [], Node } = copy;
+      const query = { force: values.get(forceFlag) || undefined };
+      printWarnings(context, await context.client.delete(objectPath('shoal/volume-copies', ID), { query }));
+      context.out.write(`${Node} is to remove the ${nouns[Purpose] ?? 'old copy'} of ${Volumes.join(', ')}\n`);
     });
   },
 };
+
+/** A standby is meant only if its node is named and has no other copy: a command that is run twice must not take it. */
+function copyOfVolume(copies: readonly Copy[], name: string, node: string | undefined): Copy {
+  const having = (...purposes: string[]) =>
+    copies.filter(({ Purpose = '', Volumes }) => purposes.includes(Purpose) && Volumes?.includes(name));
+  const [old, standbys] = [having('moved', 'replaced', 'outdated'), having('standby')];
+  const found = old.length === 0 && node ? standbys : old;
+  if (found.length === 1) return found[0]!;
+  if (found.length > 1)
+    throw new CliError(`${name} has several copies: give --node, or one of these IDs${choicesOf(found)}`);
+  const others = standbys.length > 0 ? `. For a standby copy give --node, or its ID${choicesOf(standbys)}` : '';
+  throw new CliError(`${name} has no old copy${node ? ` on ${node}` : ''}${others}`);
+}
+
+function choicesOf(copies: readonly Copy[]): string {
+  const lineOf = ({ ID, Purpose, Node, StateAt, CreatedAt }: Copy) =>
+    `\n  ${ID}: ${Purpose}, on ${Node}, of ${shortTime(StateAt || CreatedAt)}`;
+  return copies.map(lineOf).join('');
+}

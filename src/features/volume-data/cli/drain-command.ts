@@ -16,8 +16,9 @@ import type { ApiType } from '../../../model/encoding/api-type.js';
 import { joinedNames } from '../../../model/text.js';
 import type { NodeDrain } from '../../../model/types.js';
 import { hasEnded } from '../move-words.js';
-import { cancelMoves, followMoves, planText, reportMoves, volumesOfMove } from './follow-moves.js';
+import { cancelMoves, followMoves, reportMoves } from './follow-moves.js';
 import { lacksMoves, type Move, rateFlag } from './move-client.js';
+import { planText, volumesOfMove } from './move-texts.js';
 
 const timeoutFlag = valueFlag('timeout', 'duration', 'Fail if tasks still run there after this time', (text) => {
   const timeout_ms = parseDuration(text) / 1e6;
@@ -122,7 +123,7 @@ async function drain(
   printPreview(context, Preview, dryRun);
   for (const move of Moves) {
     printWarnings(context, move);
-    context.out.write(`${planText(move)}\n`);
+    context.out.write(`${planText(move, context.clock.now())}\n`);
   }
   return answer;
 }

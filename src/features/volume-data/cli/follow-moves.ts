@@ -1,17 +1,19 @@
 import type { CommandContext } from '../../../cli/base/context.js';
 import { CliError } from '../../../cli/base/errors.js';
+import { interruptible } from '../../../cli/base/interrupt.js';
 import type { ProgressLines } from '../../../cli/base/output/progress-lines.js';
 import { oneLine } from '../../../cli/base/output/table.js';
 import { formatBytes } from '../../../cli/base/output/units.js';
-import { joinedNames } from '../../../model/text.js';
-import { shortTime } from '../../../model/wording.js';
-import { formatSeconds, hasEnded } from '../move-words.js';
-import { type Move, pathOfMove, patiently } from './move-client.js';
+import { printWarnings } from '../../../cli/base/output/warnings.js';
+import { getNode } from '../../../cli/node/common.js';
+import { type ChangeKind, hasEnded } from '../move-words.js';
+import { explainOldDaemon, type Move, pathOfMove, patiently } from './move-client.js';
+import { failureText, planText, subjectOf, successText } from './move-texts.js';
+
+// A move here is a change of any kind: also a promotion or a restore.
 
 const poll_ms = 200;
 const interruptedExitCode = 130;
-
-export const volumesOfMove = ({ Volumes = [] }: Move) => joinedNames(Volumes, 'and');
 
 /** Nothing more is to come of it. */
 function isSettled({ Phase, Starting = [] }: Move): boolean {
@@ -27,7 +29,7 @@ export async function followMoves(
 ): Promise<Move[]> {
   const moves = [...given];
   for (;;) {
-    for (const move of moves) lines.show({ id: `${volumesOfMove(move)} to ${move.ToNode}`, text: progressText(move) });
+    for (const move of moves) lines.show({ id: subjectOf(move), text: progressText(move) });
     if (moves.every(isSettled) || signal?.aborted || stops?.(moves)) return moves;
     await context.sleep(poll_ms, signal);
     for (const [at, move] of moves.entries()) {
@@ -76,37 +78,50 @@ export function reportMoves(
     throw new CliError(failures.join('\n'), isInterrupted ? { exitCode: interruptedExitCode } : {});
 }
 
-export function failureText(move: Move): string {
-  const { IsCancelled, Error: error = '', FromNode, ToNode, Services = [], Starting = [] } = move;
-  const end = IsCancelled ? 'was cancelled' : `has failed: ${oneLine(error).replace(/\.$/, '')}`;
-  const waiting = Starting.map(({ Name, Message = '' }) => `${Name} (${oneLine(Message)})`);
-  const tasks =
-    waiting.length > 0
-      ? `, where ${joinedNames(waiting, 'and')} will start again`
-      : Services.length > 0
-        ? `, where the tasks of ${joinedNames(Services, 'and')} run as before`
-        : '';
-  const data = move.IsFromNodeRemoved
-    ? 'The data is only on the node that was removed from the cluster'
-    : `The data stays on ${FromNode}${tasks}`;
-  return `The move of ${volumesOfMove(move)} to ${ToNode} ${end}.\n${data}.`;
+/** Follows what `start` begins, cancels it at Ctrl-C, and reports its end. */
+export async function followToEnd(
+  context: CommandContext,
+  start: () => Promise<Move>,
+  lines: ProgressLines,
+): Promise<void> {
+  const { moves, isInterrupted } = await interruptible(context, async (signal) => ({
+    moves: await followMoves(context, [await start()], lines, { signal }),
+    isInterrupted: signal.aborted,
+  }));
+  reportMoves(isInterrupted ? await cancelMoves(context, moves, lines) : moves, lines, { isInterrupted });
 }
 
-export function successText(move: Move): string {
-  const { FromNode, ToNode, Services = [], SentBytes = 0, PauseMilliseconds, OldCopyID, OldCopyExpiresAt } = move;
-  const pause = PauseMilliseconds
-    ? `; ${joinedNames(Services, 'and')} paused for ${formatSeconds(PauseMilliseconds)}`
-    : '';
-  const moved = `Moved ${volumesOfMove(move)} to ${ToNode}: ${formatBytes(SentBytes)} sent${pause}.`;
-  if (!OldCopyID) return moved;
-  const until = OldCopyExpiresAt ? ` until ${shortTime(OldCopyExpiresAt)}` : '';
-  return `${moved}\nThe old copy stays on ${FromNode}${until}. To remove it now: shoal volume discard --node ${FromNode} ${move.Volumes?.[0]}`;
+export function printPlan(context: CommandContext, move: Move, form: 'text' | 'json'): void {
+  if (form === 'json') return void context.out.write(`${JSON.stringify(move, undefined, 4)}\n`);
+  printWarnings(context, move);
+  context.out.write(`Dry run: nothing was changed.\n${planText(move, context.clock.now())}\n`);
 }
 
-/** Of a dry run. */
-export function planText(move: Move): string {
-  const { FromNode, ToNode, Services = [], TotalBytes = -1 } = move;
-  const size = TotalBytes < 0 ? 'size not known' : `${formatBytes(TotalBytes)} to copy`;
-  const tasks = Services.length > 0 ? `, with the tasks of ${joinedNames(Services, 'and')}` : '';
-  return `${volumesOfMove(move)} would move from ${FromNode} to ${ToNode}${tasks}: ${size}.`;
+/** For `--cancel`. `reference`: the name of a volume, or the ID of the change. */
+export async function cancelChange(
+  context: CommandContext,
+  kind: ChangeKind,
+  reference: string,
+  from: string | undefined,
+  lines: ProgressLines,
+): Promise<void> {
+  const { Moves } = await context.client
+    .get<{ Moves: Move[] }>('/shoal/volume-moves')
+    .catch((thrown) => explainOldDaemon(context, thrown));
+  const nodeID = from && (await getNode(context, from)).ID;
+  const found = Moves.filter(
+    (move) =>
+      move.Kind === kind &&
+      !hasEnded(move) &&
+      (move.ID === reference || move.Volumes?.includes(reference)) &&
+      (!nodeID || move.FromNodeID === nodeID),
+  );
+  if (found.length === 0) throw new CliError(`no ${kind} of ${reference} is under way`);
+  if (found.length > 1) {
+    const nodes = found.map(({ FromNode }) => FromNode).join(', ');
+    throw new CliError(`${reference} has a ${kind} from several nodes (${nodes}): choose one with --from`);
+  }
+  const [move] = await cancelMoves(context, found, lines);
+  if (move!.Phase === 'done') throw new CliError(`It was too late to cancel.\n${successText(move!)}`);
+  lines.message(failureText(move!));
 }

@@ -42,7 +42,7 @@ export async function patiently<T>(
       if (!(thrown instanceof CliError)) throw thrown;
       if (thrown instanceof DaemonError && ![502, 503, 504].includes(thrown.status)) throw thrown;
       if (context.clock.monotonic() >= end_ms)
-        throw new CliError(`${thrown.message}\nThe move goes on without this command: run it again to follow it.`);
+        throw new CliError(`${thrown.message}\nThe cluster goes on without this command: run it again to follow it.`);
     }
     await context.sleep(pause_ms, signal);
   }

@@ -17,7 +17,7 @@ export const expectedAccess: Record<RouteAccess, string> = {
     POST /services/create, POST /services/{id}/update, DELETE /services/{id}, POST /shoal/services/{id}/pause, POST /shoal/services/{id}/resume,
     POST /shoal/services/{id}/promote, GET /shoal/tasks/{id}/shell, POST /secrets/create, POST /secrets/{id}/update, DELETE /secrets/{id},
     POST /configs/create, POST /configs/{id}/update, DELETE /configs/{id}, POST /networks/create, DELETE /networks/{id},
-    POST /shoal/volumes/{id}/move, POST /shoal/volume-moves/{id}/cancel, DELETE /shoal/volume-copies/{id}`,
+    POST /shoal/volumes/{id}/move, POST /shoal/volumes/{id}/promote, POST /shoal/volume-moves/{id}/cancel, DELETE /shoal/volume-copies/{id}`,
   operatorsOfAll: `
     POST /nodes/{id}/update, POST /shoal/nodes/{id}/drain`,
   admins: `

@@ -1,0 +1,139 @@
+import { wholeView } from '../../../api/access/visible-view.js';
+import { JSONBody, readJSON } from '../../../api/http/request-body.js';
+import { type Api, type RequestContext, requireManager } from '../../../api/http/request-context.js';
+import { sendJSON } from '../../../api/http/response.js';
+import { isDryRun } from '../../../api/objects/dry-run.js';
+import { propose } from '../../../api/objects/propose.js';
+import { resolveReference } from '../../../api/objects/resolve-reference.js';
+import { hasLostSource, isPromotable } from '../../../api/volumes/volume-copies.js';
+import { retryOnConflict, updateIfUnchanged } from '../../../manager/replicated-store/optimistic-updates.js';
+import { isUnderWay, volumeNamesOf } from '../../../manager/volumes/changes.js';
+import { standbysOf } from '../../../manager/volumes/standby.js';
+import { toJSON } from '../../../model/encoding/message-json.js';
+import { ShoalError } from '../../../model/errors.js';
+import { nodeNameByID } from '../../../model/node/node-names.js';
+import type { VolumeChange, VolumeCopy } from '../../../model/types.js';
+import { shortTime } from '../../../model/wording.js';
+import type { View } from '../../../store/view.js';
+import { planPromotion } from '../changes/plan-replacement.js';
+import { describeMove } from './describe-move.js';
+import { operationsOfMove, requireMoves } from './move-requests.js';
+import { planReplacementWithinStacks } from './move-rights.js';
+
+interface Wanted {
+  name: string;
+  /** The node that had the volume; undefined for any. */
+  fromID: string | undefined;
+  /** '': the newest standby. */
+  copyID: string;
+}
+
+/** Answers 201 with a new promotion, and 200 with one that is under way already: so a request whose answer was lost can be sent again. */
+export async function startPromotion(api: Api, context: RequestContext): Promise<void> {
+  const manager = requireManager(api);
+  const copyID = new JSONBody((await readJSON(api, context)) ?? {}).string('Copy');
+  await retryOnConflict(async () => {
+    const view = await manager.read();
+    requireMoves(view);
+    const wanted = { name: context.params.id!, fromID: sourceOfRequest(view, context), copyID };
+    const running = promotionUnderWay(view, wanted);
+    if (running !== undefined) return sendJSON(context, 200, toJSON('VolumeMove', describeMove(view, running)));
+    const copy = copyID === '' ? newestStandby(view, wanted) : namedCopy(view, wanted);
+    const stored = wholeView(view).get('VolumeCopy', copy.ID)!;
+    const from = copyID === '' ? undefined : view.get('Node', wanted.fromID ?? '');
+    const planned = planReplacementWithinStacks(context.caller, view, copy, (all) =>
+      planPromotion(all, { copy: stored, from }, api.clock.now(), api.random),
+    );
+    // What a change has left behind was current until then.
+    const change = { ...planned, StateAt: planned.StateAt || copy.CreatedAt };
+    if (copyID === '') requireNoCurrentData(view, change);
+    // Writes the copy too, unchanged: of this and a request to discard it, the second is rejected.
+    if (!isDryRun(context))
+      await propose(api, manager, [...operationsOfMove(view, change), updateIfUnchanged('VolumeCopy', stored)]);
+    sendJSON(context, isDryRun(context) ? 200 : 201, toJSON('VolumeMove', describeMove(view, change)));
+  });
+}
+
+/** Tasks may have gone on with empty volumes since the copy's source was lost. */
+function requireNoCurrentData(view: View, change: VolumeChange): void {
+  const { FromNodeID, CopyID } = change;
+  const isAtHand = (name: string) => view.volumeOn(FromNodeID, name)?.IsMissing === false;
+  const names = volumeNamesOf(change);
+  if (view.get('Node', FromNodeID)?.Status?.State !== 'ready' || !names.every(isAtHand)) return;
+  throw new ShoalError(
+    'failed-precondition',
+    `${nodeNameByID(view, FromNodeID)} is up and has ${names.join(', ')}. To replace that with the standby copy, add --copy ${CopyID}`,
+  );
+}
+
+/** A node that was removed is known by its ID alone. */
+function sourceOfRequest(view: View, { query }: RequestContext): string | undefined {
+  const reference = query.get('node');
+  if (!reference) return undefined;
+  const isSource = [...view.list('VolumeCopy')].some(({ SourceNodeID }) => SourceNodeID === reference);
+  return isSource ? reference : resolveReference(view, 'Node', reference).ID;
+}
+
+function promotionUnderWay(view: View, { name, fromID, copyID }: Wanted): VolumeChange | undefined {
+  return [...view.list('VolumeChange')].find(
+    (one) =>
+      one.Kind === 'promotion' &&
+      isUnderWay(one) &&
+      !one.IsCancelled &&
+      volumeNamesOf(one).includes(name) &&
+      one.FromNodeID === (fromID ?? one.FromNodeID) &&
+      one.CopyID === (copyID || one.CopyID),
+  );
+}
+
+const copiesOf = (view: View, name: string) =>
+  [...view.list('VolumeCopy')].filter((copy) => volumeNamesOf(copy).includes(name));
+
+function choicesOf(view: View, copies: readonly VolumeCopy[]): string {
+  const lineOf = ({ ID, Purpose, NodeID, StateAt, CreatedAt }: VolumeCopy) =>
+    `\n  ${ID}: ${Purpose}, on ${nodeNameByID(view, NodeID)}, of ${shortTime(StateAt || CreatedAt)}`;
+  return copies.filter(isPromotable).map(lineOf).join('');
+}
+
+/** Only by its whole ID: those of the copies that one change has left begin alike. */
+function namedCopy(view: View, { name, copyID }: Wanted): VolumeCopy {
+  const copies = copiesOf(view, name);
+  const copy = copies.find(({ ID }) => ID === copyID);
+  if (copy !== undefined) return copy;
+  const choices = choicesOf(view, copies);
+  throw new ShoalError('not-found', `${name} has no copy ${copyID}${choices && `. It has these:${choices}`}`);
+}
+
+function newestStandby(view: View, { name, fromID }: Wanted): VolumeCopy {
+  const copies = copiesOf(view, name);
+  const refusal = (text: string) => {
+    const choices = choicesOf(view, copies);
+    const other = `. To go back to one of these copies, and lose what was written since, add --copy ID:${choices}`;
+    return new ShoalError('failed-precondition', `${text}${choices && other}`);
+  };
+  const standbys = copies.filter(
+    (copy) => copy.Purpose === 'standby' && isPromotable(copy) && copy.SourceNodeID === (fromID ?? copy.SourceNodeID),
+  );
+  if (standbys.length === 0) {
+    if (copies.length === 0 && [...view.volumesNamed(name)].length === 0)
+      throw new ShoalError('not-found', `volume ${name} not found`);
+    throw refusal(`${name}${fromID ? ` of ${nodeNameByID(view, fromID)}` : ''} has no complete standby copy`);
+  }
+  const namesOf = (ids: readonly string[]) => [...new Set(ids)].map((id) => nodeNameByID(view, id)).join(', ');
+  const lost = [...new Set(standbys.filter((copy) => hasLostSource(view, copy)).map((copy) => copy.SourceNodeID))];
+  if (lost.length === 0) {
+    const nodes = namesOf(standbys.map(({ SourceNodeID }) => SourceNodeID));
+    throw refusal(`${name} is on ${nodes}, which is up: "shoal volume move ${name}" takes it elsewhere without a loss`);
+  }
+  if (lost.length > 1)
+    throw new ShoalError(
+      'invalid-argument',
+      `${name} is lost on several nodes (${namesOf(lost)}): choose one with --from`,
+    );
+  const ofLost = standbysOf(view, lost[0]!, name);
+  const newest = ofLost.find(({ NodeID }) => view.get('Node', NodeID)?.Status?.State === 'ready');
+  if (newest !== undefined) return newest;
+  throw refusal(
+    `the standby copies of ${name} are on nodes that are down: ${namesOf(ofLost.map((one) => one.NodeID))}`,
+  );
+}

@@ -1,0 +1,82 @@
+import { oneLine } from '../../../cli/base/output/table.js';
+import { formatBytes } from '../../../cli/base/output/units.js';
+import { joinedNames } from '../../../model/text.js';
+import { shortTime } from '../../../model/wording.js';
+import { formatSeconds, formatSpan, wordsOf } from '../move-words.js';
+import type { Move } from './move-client.js';
+
+// What commands say of a move, a promotion or a restore before and after it.
+
+export const volumesOfMove = ({ Volumes = [] }: Move) => joinedNames(Volumes, 'and');
+
+/** `db-data to node3` */
+export const subjectOf = (move: Move) => `${volumesOfMove(move)} ${move.Kind === 'move' ? 'to' : 'on'} ${move.ToNode}`;
+
+export function failureText(move: Move): string {
+  const { IsCancelled, Error: error = '' } = move;
+  const end = IsCancelled ? 'was cancelled' : `has failed: ${oneLine(error).replace(/\.$/, '')}`;
+  return `The ${wordsOf(move).noun} of ${subjectOf(move)} ${end}.\n${whereDataStays(move)}.`;
+}
+
+function whereDataStays({ Kind, FromNode, IsFromNodeRemoved, Services = [], Starting = [] }: Move): string {
+  const waiting = Starting.map(({ Name, Message = '' }) => `${Name} (${oneLine(Message)})`);
+  if (Kind !== 'move') {
+    const tasks = waiting.length > 0 ? `; not running: ${joinedNames(waiting, 'and')}` : '';
+    return `${FromNode && !IsFromNodeRemoved ? `The current data is still that on ${FromNode}` : 'No node has current data'}${tasks}`;
+  }
+  if (IsFromNodeRemoved) return 'The data is only on the node that was removed from the cluster';
+  if (waiting.length > 0) return `The data stays on ${FromNode}, where ${joinedNames(waiting, 'and')} will start again`;
+  const tasks = Services.length > 0 ? `, where the tasks of ${joinedNames(Services, 'and')} run as before` : '';
+  return `The data stays on ${FromNode}${tasks}`;
+}
+
+export function successText(move: Move): string {
+  const { Kind, Volumes = [], OldCopyID, OldCopyNode, OldCopyExpiresAt } = move;
+  const done = Kind === 'move' ? movedText(move) : replacedText(move);
+  if (!OldCopyID) return done;
+  const until = OldCopyExpiresAt ? ` until ${shortTime(OldCopyExpiresAt)}` : '';
+  if (Kind === 'move')
+    return `${done}\nThe old copy stays on ${OldCopyNode}${until}. To remove it now: shoal volume discard --node ${OldCopyNode} ${Volumes[0]}`;
+  return [
+    done,
+    `The former data is kept on ${OldCopyNode}${until}.`,
+    `  To go back to it: shoal volume promote --copy ${OldCopyID} ${Volumes[0]}`,
+    `  To remove it:     shoal volume discard ${OldCopyID}`,
+  ].join('\n');
+}
+
+function movedText(move: Move): string {
+  const { Services = [], SentBytes = 0, PauseMilliseconds } = move;
+  const pause = PauseMilliseconds
+    ? `; ${joinedNames(Services, 'and')} paused for ${formatSeconds(PauseMilliseconds)}`
+    : '';
+  return `Moved ${subjectOf(move)}: ${formatBytes(SentBytes)} sent${pause}.`;
+}
+
+function replacedText(move: Move): string {
+  const { Kind, StateAt, LossMilliseconds } = move;
+  const state = StateAt ? ` as of ${shortTime(StateAt)}` : '';
+  const loss = LossMilliseconds ? `: the writes of at most ${formatSpan(LossMilliseconds)} are lost` : '';
+  return `${Kind === 'restore' ? 'Restored' : 'Promoted the copy of'} ${subjectOf(move)}${state}${loss}.`;
+}
+
+/** Of a dry run. */
+export function planText(move: Move, now_ms: number): string {
+  if (move.Kind !== 'move') return replacementText(move, now_ms, true);
+  const { FromNode, ToNode, Services = [], TotalBytes = -1 } = move;
+  const size = TotalBytes < 0 ? 'size not known' : `${formatBytes(TotalBytes)} to copy`;
+  const tasks = Services.length > 0 ? `, with the tasks of ${joinedNames(Services, 'and')}` : '';
+  return `${volumesOfMove(move)} would move from ${FromNode} to ${ToNode}${tasks}: ${size}.`;
+}
+
+/** What a promotion or a restore costs. */
+export function replacementText(move: Move, now_ms: number, isDryRun: boolean): string {
+  const { Kind, FromNode, IsFromNodeRemoved, ToNode, Services = [], StateAt } = move;
+  const will = isDryRun ? 'would' : 'will';
+  const age = StateAt ? ` of ${shortTime(StateAt)}, ${formatSpan(now_ms - Date.parse(StateAt))} old` : '';
+  const tasks = Services.length > 0 ? `, with the tasks of ${joinedNames(Services, 'and')}` : '';
+  const source = Kind === 'restore' ? 'backup' : 'copy';
+  const kept =
+    FromNode && !IsFromNodeRemoved ? ` The former data ${will} be kept on ${FromNode} until you discard it.` : '';
+  return `${volumesOfMove(move)} ${will} continue on ${ToNode}${tasks}, from the ${source}${age}.\nWhat was written since ${will} be missing.${kept}`;
+}

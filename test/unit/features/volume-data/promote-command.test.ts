@@ -1,0 +1,180 @@
+import assert from 'node:assert/strict';
+import { planRestore } from '../../../../src/features/volume-data/changes/plan-replacement.js';
+import { workOf } from '../../../../src/features/volume-data/changes/progress.js';
+import { updateIfUnchanged } from '../../../../src/manager/replicated-store/optimistic-updates.js';
+import { complete } from '../../../../src/model/encoding/codec.js';
+import { seededRandom } from '../../../../src/model/random.js';
+import { PromotingCluster, standbyStateAt } from '../../../helpers/promoting-cluster.js';
+
+describe('shoal volume promote', () => {
+  let api: PromotingCluster;
+  beforeEach(async () => {
+    api = await new PromotingCluster().start();
+  });
+  afterEach(() => api.stop());
+
+  const promote = 'volume promote shop_data';
+  const steps = () => [() => api.stopTasks(), () => api.install(), () => api.startSuccessor()];
+  const linesOf = (text: string) =>
+    text
+      .replace(/\d+ days/g, 'N days')
+      .replaceAll(api.change.ID, 'ID')
+      .split('\n');
+
+  it('says what is lost and what is kept, warns of a second task, and ends when the task runs', async () => {
+    api.setState('node2', 'down');
+    const dryRun = await api.shoal(`${promote} --dry-run`);
+    assert.match(dryRun.out, /shop_data would continue on node3.* days old\.\nWhat was written since would be missing/);
+    assert.deepEqual(api.changes, []);
+    const { code, out, err } = await api.shoalWithSteps(promote, steps());
+    assert.equal(code, 0);
+    for (const text of [dryRun.err, err]) assert.match(text, /if node2 is only cut off, shop_db may still run there/);
+    assert.deepEqual(linesOf(out), [
+      'shop_data will continue on node3, with the tasks of shop_db, from the copy of 2020-01-01T00:00:00Z, N days old.',
+      'What was written since will be missing. The former data will be kept on node2 until you discard it.',
+      'shop_data on node3: waiting',
+      'shop_data on node3: putting the data in place',
+      'shop_data on node3: promoted; shop_db.1: starting',
+      'shop_data on node3: promoted',
+      'Promoted the copy of shop_data on node3 as of 2020-01-01T00:00:00Z: the writes of at most N days are lost.',
+      'The former data is kept on node2.',
+      '  To go back to it: shoal volume promote --copy ID-old shop_data',
+      '  To remove it:     shoal volume discard ID-old',
+      '',
+    ]);
+    const [{ Message, Command } = {}, ...others] = await api.problems();
+    assert.deepEqual([Message, others], ['node2 has an outdated copy of shop_data', []]);
+    assert.equal((await api.shoal(Command!.replace('shoal ', ''))).code, 0);
+    assert.deepEqual(await api.problems(), []);
+  });
+
+  it('does not warn of a task that has a lease', async () => {
+    const task = api.backend.view.get('Task', 'task1shop_db')!;
+    api.commit({ Action: 'remove', Kind: 'Task', ID: task.ID });
+    api.commit({ Action: 'create', Task: { ...task, Spec: { ...task.Spec, LeaseMilliseconds: 15_000 } } });
+    api.setState('node2', 'down');
+    const { out, err } = await api.shoal(`${promote} --dry-run`);
+    assert.deepEqual([out.includes('with the tasks of shop_db'), err], [true, '']);
+  });
+
+  it('takes the newest complete standby on a node that is up', async () => {
+    api.addCopy('newer', 'node1', { StateAt: '2021-01-01T00:00:00Z' });
+    api.addCopy('filling', 'node3', { StateAt: '' });
+    api.setState('node2', 'down');
+    const chosen = async () => JSON.parse((await api.shoal(`${promote} --dry-run=json`)).out).CopyID;
+    assert.equal(await chosen(), 'newer');
+    api.setState('node1', 'down');
+    assert.equal(await chosen(), 'standby3');
+    api.setState('node3', 'down');
+    assert.match((await api.shoal(promote)).err, /are on nodes that are down: node1, node3/);
+  });
+
+  it('points to a move while the volume is at hand, but not once it has disappeared', async () => {
+    assert.match(
+      (await api.shoal(promote)).err,
+      /which is up: "shoal volume move shop_data".*--copy ID:\n {2}standby3/,
+    );
+    api.commit(updateIfUnchanged('Volume', { ...api.backend.view.volumeOn('n2', 'shop_data')!, IsMissing: true }));
+    assert.equal((await api.shoal(`${promote} -d`)).code, 0);
+  });
+
+  it('replaces what tasks have written since their node was removed only if the copy is named', async () => {
+    api.setState('node2', 'down');
+    const volume = api.backend.view.volumeOn('n2', 'shop_data')!;
+    api.commit({ Action: 'remove', Kind: 'Node', ID: 'n2' }, { Action: 'remove', Kind: 'Volume', ID: volume.ID });
+    assert.equal(JSON.parse((await api.shoal(`${promote} --from n2 --dry-run=json`)).out).FromNode, '');
+    api.addVolume('node1', 'shop_data');
+    assert.match((await api.shoal(promote)).err, /node1 is up and has shop_data\. .* add --copy standby3/);
+    assert.match((await api.shoal(`${promote} --copy standby3 --dry-run`)).out, /would be kept on node1/);
+  });
+
+  it('needs --from if the name is lost on several nodes', async () => {
+    api.addVolume('node1', 'shop_data');
+    api.addCopy('other', 'node3', { SourceNodeID: api.nodeID('node1') });
+    for (const node of ['node1', 'node2']) api.setState(node, 'down');
+    assert.match((await api.shoal(promote)).err, /lost on several nodes \(node2, node1\): choose one with --from/);
+    assert.equal((await api.shoal(`${promote} -d --from node1`)).code, 0);
+    assert.equal(api.change.CopyID, 'other');
+  });
+
+  it('refuses what cannot be done', async () => {
+    api.addCopy('filling', 'node1', { StateAt: '' });
+    api.addVolume('node1', 'plain');
+    const refusals = {
+      'volume promote nothing': /volume nothing not found/,
+      'volume promote plain': /plain has no complete standby copy/,
+      'volume promote plain --copy standby3': /plain has no copy standby3/,
+      [`${promote} --copy standby`]: /has no copy standby\. It has these:\n {2}standby3: standby, on node3, of \S+\n$/,
+      [`${promote} --copy filling`]: /it is not complete/,
+      [`${promote} --from nowhere`]: /node nowhere not found/,
+    };
+    for (const [line, message] of Object.entries(refusals)) assert.match((await api.shoal(line)).err, message);
+    assert.equal((await api.call('POST', '/shoal/volumes/shop_data/promote', { Copy: 3 })).status, 400);
+    assert.deepEqual(api.changes, []);
+  });
+
+  it('follows one that is under way, which keeps its copy, and is cancelled only before it installs', async () => {
+    api.setState('node2', 'down');
+    const { out } = await api.shoal(`${promote} -d`);
+    assert.equal((await api.shoal(`${promote} -d`)).out, out);
+    assert.match((await api.shoal('volume discard -f standby3')).err, /promote --cancel shop_data/);
+    assert.match((await api.shoal('volume move shop_data')).err, /a promotion of shop_data on node3 is under way/);
+    assert.match((await api.shoal('node drain node3')).err, /a promotion of shop_data on node3 is under way/);
+    const cancelled = await api.shoalWithSteps(`${promote} --cancel`, [() => api.advance()]);
+    assert.match(
+      cancelled.out,
+      /The promotion of shop_data on node3 was cancelled\.\nThe current data is still that on node2/,
+    );
+    await api.shoal(`${promote} -d`);
+    api.stopTasks();
+    assert.match((await api.shoal(`${promote} --cancel`)).err, /too late to cancel the promotion of shop_data/);
+    assert.match((await api.shoal('volume discard -f standby3')).err, /is putting this copy in place/);
+    assert.deepEqual([api.change.IsCancelled, api.copy('standby3').IsDiscarded], [false, false]);
+  });
+
+  it('fails with the reason, which shoal status has too', async () => {
+    api.setState('node2', 'down');
+    const comeBack = () => {
+      api.setState('node2', 'ready');
+      api.advance();
+    };
+    const { code, err } = await api.shoalWithSteps(`${promote} -q`, [comeBack]);
+    assert.equal(code, 1);
+    assert.match(err, /The promotion of shop_data on node3 has failed: node2 is back, with newer data\./);
+    const [{ Code, Details } = {}] = await api.problems();
+    assert.deepEqual([Code, Details], ['volume-promotion-failed', 'node2 is back, with newer data']);
+  });
+
+  it('is named by shoal status, with its loss, if the leader has begun it', async () => {
+    api.setState('node2', 'down');
+    await api.shoal(`${promote} -d`);
+    for (const step of steps()) step();
+    api.commit(
+      updateIfUnchanged('VolumeChange', { ...api.change, MaxLossMilliseconds: 60_000, LossMilliseconds: 41_200 }),
+    );
+    const { Message } = (await api.problems()).find(({ Code }) => Code === 'volume-failed-over')!;
+    assert.equal(Message, 'shop_data went on from the copy on node3: the writes of at most 42 s are lost');
+  });
+
+  it('undoes a restore in place, which the lists show as one', async () => {
+    const { view } = api.backend;
+    const volumes = [view.volumeOn('n2', 'shop_data')!.Description!];
+    const restore = complete('RestoreOrder', { SnapshotID: 'a', Sources: ['shop_data'] });
+    const request = { volumes, stack: 'shop', from: view.get('Node', 'n2'), to: undefined, restore };
+    const VolumeChange = planRestore(view, { ...request, stateAt: standbyStateAt }, Date.now(), seededRandom(1));
+    api.commit({ Action: 'create', VolumeChange });
+    api.advance();
+    const report = (Status: object) =>
+      api.commit(updateIfUnchanged('VolumeWork', { ...workOf(view, api.change, 'restore')!, Status }));
+    report({ State: 'working', DoneBytes: 1, TotalBytes: 4 });
+    assert.match((await api.shoal('service ps shop_db')).out, /is restored on node2: reading the backup, 25%/);
+    assert.match((await api.shoal('volume ls --filter node=node2')).out, /shop_data .* Being restored on node2/);
+    report({ State: 'done' });
+    for (const step of steps()) step();
+    const { Message, OldCopyID, OldCopyNode } = (await api.call('GET', `/shoal/volume-moves/${api.change.ID}`)).body;
+    assert.deepEqual([Message, OldCopyNode], ['restored', 'node2']);
+    const { code, err } = await api.shoal(`${promote} -d --copy ${OldCopyID}`);
+    const { Kind, FromNodeID, ToNodeID } = api.change;
+    assert.deepEqual([code, err, Kind, FromNodeID, ToNodeID], [0, '', 'promotion', 'n2', 'n2']);
+  });
+});
