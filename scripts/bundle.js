@@ -18,6 +18,7 @@ const { metafile, outputFiles } = await build({
     'lease-watchdog': 'dist/src/features/leases/watchdog/watchdog-program.js', // kills tasks whose leases have run out
     'read-compose': 'dist/src/features/stacks/pasted/reader-program.js', // reads pasted text for a daemon
     'volume-copier': 'dist/src/features/volume-data/copier/copier-program.js', // both ends of a move of volumes
+    'volume-restic': 'dist/src/features/volume-data/restic/program/restic-program.js', // runs restic in its container
     'volume-swap': 'dist/src/features/volume-data/machine/swap-program.js', // renames the folders of volumes
   },
   outdir: folder,

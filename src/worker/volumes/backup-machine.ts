@@ -38,6 +38,8 @@ export interface RepositoryUse {
 export interface SaveRequest {
   series: string;
   stack: string;
+  /** That of the snapshot: the data has every write before it. */
+  time_ms: number;
   volumes: readonly string[];
   /** A complete copy of the volumes on this node, or the standard output of a command that succeeds in a running task, and prints something. */
   source: { copyID: string } | { taskID: string; command: readonly string[] };

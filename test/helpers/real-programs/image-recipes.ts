@@ -45,7 +45,9 @@ export const recipes = {
     const folder = await installProgram('postgresql');
     return {
       programs: [
-        ...['postgres', 'initdb', 'psql', 'pg_isready'].map((name) => join(folder, 'bin', name)),
+        ...['postgres', 'initdb', 'psql', 'pg_isready', 'pg_dump', 'pg_restore'].map((name) =>
+          join(folder, 'bin', name),
+        ),
         '/usr/bin/flock',
       ],
       folders: ['share', 'lib/plpgsql.so', 'lib/dict_snowball.so'].map((path) => join(folder, path)),
@@ -71,6 +73,11 @@ export const recipes = {
       },
     };
   },
+
+  'restic/restic:0.18.1': async () => ({
+    programs: [join(await installProgram('restic'), 'bin/restic'), join(await installProgram('openssh'), 'bin/ssh')],
+    config: { Entrypoint: ['restic'] },
+  }),
 
   'registry:2': async () => ({
     programs: ['/usr/bin/docker-registry'],

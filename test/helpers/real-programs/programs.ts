@@ -11,6 +11,8 @@ const packages = {
   'docker-compose': 'docker-compose=5',
   'docker-buildx': 'docker-buildx',
   openssh: 'openssh',
+  restic: 'restic=0.18.1',
+  garage: 'garage=2',
 } as const;
 
 export type Program = keyof typeof packages;

@@ -20,6 +20,8 @@ export interface CopierContainer {
   mounts: readonly object[];
   /** It works on the engine's own folders, which neither a remapped root nor a container with a SELinux label may change. */
   actsAsHost?: boolean;
+  /** For one of another image: fields of the engine's request that replace the usual ones. */
+  overrides?: { config: object; hostConfig: object };
 }
 
 export interface RunningCopier {
@@ -74,7 +76,8 @@ export class CopierContainers {
     await Promise.all(found.map(({ Id }) => this.#remove(Id)));
   }
 
-  async #create({ name: suffix, program, args, capabilities, mounts, actsAsHost }: CopierContainer): Promise<string> {
+  async #create(container: CopierContainer): Promise<string> {
+    const { name: suffix, program, args, capabilities, mounts, actsAsHost, overrides } = container;
     const name = `shoal-copier-${suffix}`;
     const body = {
       Image: this.image.name,
@@ -86,6 +89,7 @@ export class CopierContainers {
       OpenStdin: true,
       StdinOnce: true,
       NetworkDisabled: true,
+      ...overrides?.config,
       HostConfig: {
         AutoRemove: true,
         NetworkMode: 'none',
@@ -96,6 +100,7 @@ export class CopierContainers {
         UsernsMode: actsAsHost ? 'host' : '',
         LogConfig: { Type: 'none' },
         Mounts: mounts,
+        ...overrides?.hostConfig,
       },
     };
     const create = () =>

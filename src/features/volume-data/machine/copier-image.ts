@@ -15,10 +15,13 @@ import type { EngineCalls } from './engine-calls.js';
 
 const repository = 'shoal-copier';
 const home = '/shoal';
-const programs = ['volume-copier', 'volume-swap'] as const;
+const programs = ['volume-copier', 'volume-swap', 'volume-restic'] as const;
 const importTimeout_ms = 300_000;
 
 export type CopierProgram = (typeof programs)[number];
+
+/** Changes whenever the files of the image do. */
+export const runtimeTag = () => `${installedBuild().Build}-${process.versions.node}`;
 
 /** The command that starts a program in a container of the image. */
 export function copierCommand(program: CopierProgram): string[] {
@@ -27,7 +30,7 @@ export function copierCommand(program: CopierProgram): string[] {
 
 /** An image of this daemon's own Node.js and the programs that work on volumes, so that no registry is needed. */
 export class CopierImage {
-  readonly #tag = `${installedBuild().Build}-${process.versions.node}`;
+  readonly #tag = runtimeTag();
   readonly name = `${repository}:${this.#tag}`;
   #providing: Promise<void> | undefined;
 
@@ -87,7 +90,7 @@ function cannotPack(cause: unknown): never {
 }
 
 /** The loader and the libraries of Node.js. The loader of glibc lists them itself: a daemon's own image may have no `ldd`. */
-async function runtimeLibraries(): Promise<string[]> {
+export async function runtimeLibraries(): Promise<string[]> {
   const env = { ...process.env, LD_TRACE_LOADED_OBJECTS: '1' };
   const { stdout } = await promisify(execFile)(process.execPath, ['--version'], { env });
   const paths = [...stdout.matchAll(/(\/\S+) \(0x[0-9a-f]+\)/g)].map(([, path]) => path!);
@@ -97,7 +100,7 @@ async function runtimeLibraries(): Promise<string[]> {
 }
 
 /** The files of this machine, by their paths in the image. */
-async function imageFiles(libraries: readonly string[]): Promise<Map<string, string>> {
+export async function imageFiles(libraries: readonly string[]): Promise<Map<string, string>> {
   const root = packageRoot();
   const bundled = new Set(programs.map((program) => `${program}.cjs`));
   for (const name of bundled) {
@@ -121,7 +124,7 @@ function koffiBinary(root: string): string {
   return join(dirname(main), `linux_${process.arch}`, 'koffi.node');
 }
 
-async function pack(files: ReadonlyMap<string, string>, archive: tar.Pack): Promise<void> {
+export async function pack(files: ReadonlyMap<string, string>, archive: tar.Pack): Promise<void> {
   for (const [name, source] of files) {
     const { size } = await stat(source);
     const entry = archive.entry({ name: name.slice(1), size, mode: 0o755 });

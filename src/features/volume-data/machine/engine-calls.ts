@@ -23,7 +23,7 @@ export class EngineCalls {
     const content = upload
       ? { file: upload }
       : { file: Buffer.from(body ? JSON.stringify(body) : ''), headers: { 'Content-Type': 'application/json' } };
-    return this.#dial(what, path, call, { method, ...(method === 'POST' && content) });
+    return this.#dial(what, path, call, { method, ...((method === 'POST' || method === 'PUT') && content) });
   }
 
   /** Resolves with the container's standard input, from which its multiplexed output is read. */
@@ -32,6 +32,13 @@ export class EngineCalls {
     // Without a length the request would be sent in chunks, whose end the container would read.
     const request = { method: 'POST', hijack: true, file: Buffer.alloc(0) };
     return this.#dial('an attach', `/containers/${containerID}/attach`, { query }, request);
+  }
+
+  /** Resolves with the command's multiplexed output. */
+  startExec(execID: string): Promise<Socket> {
+    const headers = { 'Content-Type': 'application/json' };
+    const request = { method: 'POST', hijack: true, file: Buffer.from('{"Detach":false,"Tty":false}'), headers };
+    return this.#dial('an exec', `/exec/${execID}/start`, {}, request);
   }
 
   #dial<Answer>(what: string, path: string, { query, timeout_ms }: EngineCall, request: object): Promise<Answer> {

@@ -13,6 +13,7 @@ import type {
   VolumeUser,
 } from '../../../worker/volumes/volume-machine.js';
 import { startTransfer } from '../copier/transfer.js';
+import { ResticMachine } from '../restic/restic-machine.js';
 import { CopierContainers, type RunningCopier } from './copier-containers.js';
 import { CopyVolumes, copyVolumeNames, requirePlainVolume } from './copy-volumes.js';
 import { EngineCalls } from './engine-calls.js';
@@ -35,6 +36,7 @@ const receiverCapabilities = [...senderCapabilities, 'CHOWN', 'FSETID', 'MKNOD',
 
 /** Works on the volumes of a Docker Engine through containers: the daemon may neither see their files nor make all kinds of them. */
 export class EngineVolumeMachine implements VolumeMachine {
+  readonly backups: ResticMachine;
   readonly #volumes: CopyVolumes;
   readonly #containers: CopierContainers;
   readonly #swaps: VolumeSwaps;
@@ -50,6 +52,13 @@ export class EngineVolumeMachine implements VolumeMachine {
     this.#containers = new CopierContainers(engine, options.nodeID, options.log);
     this.#swaps = new VolumeSwaps(this.#volumes, this.#containers, options.clock);
     this.#freezes = new Freezes(engine, this.#volumes, options.clock);
+    this.backups = new ResticMachine({
+      ...options,
+      engine,
+      volumes: this.#volumes,
+      containers: this.#containers,
+      alone: (copyID, work) => this.#alone(copyID, work),
+    });
     this.#incoming = new IncomingTransfers({
       ...options,
       startReceiver: (permit, signal) => this.#startReceiver(permit, signal),

@@ -1,11 +1,19 @@
 import { messageOf, ShoalError } from '../../../model/errors.js';
 import type { VolumeDescription, VolumeTransferHandlers } from '../../../model/types.js';
 import { grpcStatusOf } from '../../../security/grpc-calls.js';
+import type { BackupMachine } from '../../../worker/volumes/backup-machine.js';
 import type { TransferPermit, TransferRequest, VolumeMachine } from '../../../worker/volumes/volume-machine.js';
 import type { EngineVolumeMachine, VolumeMachineOptions } from './engine-volume-machine.js';
 
 /** The VolumeMachine of a daemon. Most nodes never move a volume, so it loads the code for that with the first need. */
 export class NodeVolumeMachine implements VolumeMachine {
+  readonly backups: BackupMachine = {
+    prepare: async (...args) => (await this.#load()).backups.prepare(...args),
+    save: async (...args) => (await this.#load()).backups.save(...args),
+    forget: async (...args) => (await this.#load()).backups.forget(...args),
+    list: async (...args) => (await this.#load()).backups.list(...args),
+    restore: async (...args) => (await this.#load()).backups.restore(...args),
+  };
   #machine: EngineVolumeMachine | undefined;
   #permits: readonly TransferPermit[] = [];
   #isClosed = false;

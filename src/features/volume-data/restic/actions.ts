@@ -15,10 +15,16 @@ export async function backUp(context: WorkContext): Promise<void> {
   // First, so that no task stands still for a backup that cannot be saved.
   await backups.prepare(use, { series: Series, mayCreate: !ExpectsRepository });
   const isDump = Command.length > 0;
-  if (!isDump) await stage(context);
+  const time_ms = isDump ? context.clock.now() : await stage(context);
   report({ Step: 'saving', DoneBytes: 0 });
   const source = isDump ? { taskID: TaskID, command: Command } : { copyID: work.CopyID };
-  const snapshot = await backups.save(use, { series: Series, stack: work.Stack, volumes: namesIn(work), source });
+  const snapshot = await backups.save(use, {
+    series: Series,
+    stack: work.Stack,
+    time_ms,
+    volumes: namesIn(work),
+    source,
+  });
   report({ Snapshots: [snapshot], DoneBytes: snapshot.Size, TotalBytes: snapshot.Size });
   if (!Object.values(Keep).some((count) => count > 0)) return;
   report({ Step: 'forgetting' });
@@ -51,9 +57,9 @@ export async function restoreSnapshot(context: WorkContext): Promise<void> {
   await backups.restore(use, { snapshotID: SnapshotID, copyID: work.CopyID, volumes });
 }
 
-/** Fills the work's copy, on this node, with a state that the volumes had at one moment. */
-async function stage(context: WorkContext): Promise<void> {
-  const { machine, work, signal, report } = context;
+/** Fills the work's copy, on this node, with a state that the volumes had at one moment, and resolves with that moment. */
+async function stage(context: WorkContext): Promise<number> {
+  const { machine, work, signal, report, clock } = context;
   report({ Step: 'staging' });
   // A work that begins again may find its copy committed, and so closed to transfers.
   await machine.remove(work.CopyID);
@@ -61,7 +67,8 @@ async function stage(context: WorkContext): Promise<void> {
   const request = { workID: work.ID, copyID: work.CopyID, volumes: namesIn(work), peer, rate: work.Rate };
   const transfer = await machine.send(request, signal);
   try {
-    await takeConsistentState(context, transfer);
+    const { frozenAt_ms } = await takeConsistentState(context, transfer);
+    return Math.floor(clock.now() - (clock.monotonic() - frozenAt_ms));
   } finally {
     await transfer.close();
   }
@@ -82,6 +89,7 @@ function open({ machine, work, order, signal, report }: WorkContext, repository:
 }
 
 function given<Value>(value: Value | null | undefined, what: string): Value {
-  if (value === null || value === undefined) throw new ShoalError('failed-precondition', `the node was not told ${what}`);
+  if (value === null || value === undefined)
+    throw new ShoalError('failed-precondition', `the node was not told ${what}`);
   return value;
 }

@@ -1,0 +1,87 @@
+import type { Socket } from 'node:net';
+import { addAbortSignal } from 'node:stream';
+import type { Clock } from '../../../model/async/clock.js';
+import { LogFrameDecoder, stdoutStream } from '../../../model/encoding/log-frames.js';
+import { ShoalError } from '../../../model/errors.js';
+import { labelNames } from '../../../worker/container/labels.js';
+import type { EngineCalls } from '../machine/engine-calls.js';
+
+const frame_bytes_max = 16 * 1024 * 1024;
+const complaint_bytes_max = 500;
+
+/**
+ * Two seconds after a command's end the engine drops what it could not pass on, and still reports success. That can only happen when its buffer
+ * of a megabyte is full, so between so much and a few times as much then arrives after the stall.
+ */
+const stall = { ms: 1_500, followedBy_bytes: { min: 900_000, max: 6_000_000 }, lookEvery_ms: 200 };
+
+export interface CommandRun {
+  taskID: string;
+  command: readonly string[];
+  signal: AbortSignal;
+  /** Returns a promise if no more should be written before that resolves. */
+  write(data: Buffer): Promise<void> | undefined;
+}
+
+/** Runs a command in a task's container. Resolves only if it has succeeded, and printed something, and all of that was written. */
+export async function readCommandOutput(engine: EngineCalls, clock: Clock, run: CommandRun): Promise<void> {
+  const filters = JSON.stringify({ label: [`${labelNames.taskID}=${run.taskID}`] });
+  const [container] = await engine.request<{ Id: string }[]>('a list', 'GET', '/containers/json', {
+    query: { filters },
+  });
+  if (container === undefined) throw new ShoalError('unavailable', 'the task for the backup command does not run');
+  const body = { Cmd: run.command, AttachStdout: true, AttachStderr: true };
+  const { Id } = await engine.request<{ Id: string }>('an exec', 'POST', `/containers/${container.Id}/exec`, { body });
+  const output = await copyOutput(await engine.startExec(Id), clock, run);
+  type Exec = { Running: boolean; ExitCode: number | null };
+  const { Running, ExitCode } = await engine.request<Exec>('an exec', 'GET', `/exec/${Id}/json`);
+
+  const failure = (what: string, said = output.complaint) =>
+    new ShoalError('unavailable', `the backup command ${what}${said === '' ? '' : `: ${said}`}`);
+  if (Running || ExitCode === null) throw failure('was cut off from the engine');
+  // The engine says in the place of the output why a command did not start.
+  const unstarted = /^OCI runtime exec failed.*/.exec(output.beginning)?.[0];
+  if (ExitCode !== 0) throw failure(`ended with exit code ${ExitCode}`, unstarted);
+  if (output.bytes === 0) throw failure('printed nothing; it must write the data to its standard output');
+  if (output.mayBeCut) throw failure('ended while this node stalled, so the end of its output may be lost', '');
+}
+
+async function copyOutput(socket: Socket, clock: Clock, { signal, write }: CommandRun) {
+  const malformed = () => new ShoalError('unavailable', 'the engine sent the output of a command in an unknown format');
+  const decoder = new LogFrameDecoder(frame_bytes_max, malformed);
+  let [bytes, beginning, complaint] = [0, '', Buffer.alloc(0)];
+  /** How much had arrived before each. */
+  const stalls: number[] = [];
+  // Not the monotonic time, which leaves out the stalls of a daemon.
+  let [read_ms, isReading] = [clock.now(), true];
+  const noteReading = () => {
+    if (clock.now() - read_ms > stall.ms) stalls.push(bytes);
+    read_ms = clock.now();
+  };
+  const look = () => {
+    if (isReading) noteReading();
+    stopLooking = clock.after(stall.lookEvery_ms, look);
+  };
+  let stopLooking = clock.after(stall.lookEvery_ms, look);
+  try {
+    for await (const chunk of addAbortSignal(signal, socket)) {
+      noteReading();
+      for (const { stream, payload } of decoder.push(chunk)) {
+        if (stream !== stdoutStream) {
+          complaint = Buffer.concat([complaint, payload]).subarray(-complaint_bytes_max);
+          continue;
+        }
+        if (bytes === 0) beginning = payload.toString('utf8', 0, complaint_bytes_max);
+        bytes += payload.length;
+        isReading = false;
+        await write(payload);
+        isReading = true;
+      }
+    }
+  } finally {
+    stopLooking();
+  }
+  const { min, max } = stall.followedBy_bytes;
+  const mayBeCut = stalls.some((before) => bytes - before >= min && bytes - before <= max);
+  return { bytes, beginning, complaint: complaint.toString().trim(), mayBeCut };
+}

@@ -1,0 +1,65 @@
+import { ShoalError } from '../../../../model/errors.js';
+import type { TaskOf } from '../job.js';
+import { exitCodes, type Restic, type RunOptions } from './restic.js';
+import { describeSnapshot, ownTag, type ResticSnapshot } from './snapshot-tags.js';
+
+/** The next backup tries again, and must not wait long for this one. */
+const forgettingWait_ms = 300_000;
+const listing_ms_max = 600_000;
+
+/** Resolves with whether the repository exists. */
+async function open(restic: Restic): Promise<boolean> {
+  const outcome = await restic.run(['cat', 'config', '--no-lock'], { isBrief: true });
+  if (outcome.code === exitCodes.missing || /bucket does not exist|Bucket not found/.test(outcome.complaint))
+    return false;
+  restic.check(outcome, 'open');
+  return true;
+}
+
+export async function prepare(restic: Restic, { mayCreate }: TaskOf<'prepare'>): Promise<void> {
+  await requireVersion(restic);
+  if (await open(restic)) return;
+  if (!mayCreate)
+    throw new ShoalError(
+      'not-found',
+      `there is no repository at ${restic.name}, which had backups before; mount it, or make one with \`restic init\``,
+    );
+  const outcome = await restic.run(['init'], { isBrief: true });
+  // Another may have been faster.
+  if (outcome.code !== 0 && !(await open(restic))) restic.check(outcome, 'create');
+}
+
+/** Older ones have other exit codes, and lack options that a restore needs. */
+async function requireVersion(restic: Restic): Promise<void> {
+  let version = 'unknown';
+  await restic.run(['version'], {
+    onMessage: (message) => (version = String((message as { version: unknown }).version)),
+  });
+  const [major = 0, minor = 0] = version.split('.').map(Number);
+  if (major > 0 || minor >= 18) return;
+  throw new ShoalError('failed-precondition', `backups need restic 0.18 or newer; that of their image is ${version}`);
+}
+
+export async function forget(restic: Restic, { series, keep }: TaskOf<'forget'>): Promise<void> {
+  const rules = Object.entries(keep).flatMap(([period, count]) => (count > 0 ? `--keep-${period}=${count}` : []));
+  const args = ['forget', '--prune', `--host=${series}`, `--tag=${ownTag}`, '--group-by=host', ...rules];
+  restic.check(await restic.runWithLock(args, forgettingWait_ms), 'clean up');
+}
+
+export async function list(restic: Restic): Promise<void> {
+  // A long list takes its time, which a server that does not answer should not get.
+  if (!restic.name.startsWith('/') && !(await open(restic)))
+    throw new ShoalError('not-found', `there is no repository at ${restic.name}`);
+  const found = await readSnapshots(restic, [`--tag=${ownTag}`], { signal: AbortSignal.timeout(listing_ms_max) });
+  const snapshots = found.map(describeSnapshot).sort((one, other) => Date.parse(one.Time) - Date.parse(other.Time));
+  for (const snapshot of snapshots) restic.report({ is: 'snapshot', snapshot });
+}
+
+export async function readSnapshots(restic: Restic, filter: string[], options: RunOptions): Promise<ResticSnapshot[]> {
+  let found: ResticSnapshot[] = [];
+  const onMessage = (message: unknown) => {
+    if (Array.isArray(message)) found = message;
+  };
+  restic.check(await restic.run(['snapshots', '--no-lock', ...filter], { ...options, onMessage }), 'read');
+  return found;
+}

@@ -1,0 +1,57 @@
+// volume-restic: does one job (../job.ts) with restic, as the first process of its container. It ends when its standard input does, and so with
+// the daemon, and the kernel then ends restic.
+import { LogFrameDecoder } from '../../../../model/encoding/log-frames.js';
+import { codeOf, messageOf } from '../../../../model/errors.js';
+import { frameKinds, type Job, type JobReport } from '../job.js';
+import { forget, list, prepare } from './repository-jobs.js';
+import { Restic } from './restic.js';
+import { restore } from './restore-job.js';
+import { save } from './save-job.js';
+
+const frame_bytes_max = 32 * 1024 * 1024;
+/** For restic to take its lock away. */
+const farewell_ms = 10_000;
+
+const report = (one: JobReport) => void process.stdout.write(`${JSON.stringify(one)}\n`);
+
+async function* readFrames() {
+  const decoder = new LogFrameDecoder(frame_bytes_max, () => new Error('the daemon sent an unknown format'));
+  for await (const chunk of process.stdin) yield* decoder.push(chunk);
+}
+
+async function work(restic: Restic, { task }: Job, onDump: (take: (data?: Buffer) => void) => void): Promise<void> {
+  if (task.is === 'prepare') await prepare(restic, task);
+  else if (task.is === 'save') await save(restic, task, onDump);
+  else if (task.is === 'forget') await forget(restic, task);
+  else if (task.is === 'list') await list(restic);
+  else await restore(restic, task);
+}
+
+async function main(): Promise<void> {
+  const stopping = new AbortController();
+  let working: Promise<void> | undefined;
+  let takeDump: (data?: Buffer) => void = () => {};
+  const stop = async () => {
+    stopping.abort(new Error('the container of restic was stopped'));
+    setTimeout(() => process.exit(1), farewell_ms);
+    await working;
+    process.exit();
+  };
+  process.on('SIGTERM', stop);
+  process.stdout.on('error', stop);
+  const begin = async (job: Job) => {
+    const restic = new Restic(job.repository, report, stopping.signal);
+    await work(restic, job, (take) => (takeDump = take));
+  };
+  for await (const { stream, payload } of readFrames()) {
+    if (stream !== frameKinds.job) takeDump(stream === frameKinds.data ? payload : undefined);
+    else
+      working = begin(JSON.parse(payload.toString())).then(
+        () => report({ is: 'done' }),
+        (error) => report({ is: 'failed', code: codeOf(error), message: messageOf(error) }),
+      );
+  }
+  await stop();
+}
+
+void main();

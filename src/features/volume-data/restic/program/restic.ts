@@ -1,0 +1,194 @@
+import { spawn } from 'node:child_process';
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { createInterface } from 'node:readline';
+import { ShoalError } from '../../../../model/errors.js';
+import { type JobReport, places, type RepositoryAccess } from '../job.js';
+
+export const exitCodes = { incomplete: 3, missing: 10, locked: 11, wrongPassword: 12 } as const;
+
+/** restic itself goes on trying for a quarter of an hour. */
+const opening = { ms_max: 60_000, retries_max: 3 };
+const interruption_ms_max = 8_000;
+const complaint_max = 600;
+const sshOptions = [
+  ...['BatchMode=yes', 'IdentitiesOnly=yes', 'StrictHostKeyChecking=yes', 'GlobalKnownHostsFile=/dev/null'],
+  ...['UpdateHostKeys=no', 'ConnectTimeout=20', 'ServerAliveInterval=15', 'ServerAliveCountMax=8'],
+];
+
+export interface RunOptions {
+  /** Gets each line of JSON. */
+  onMessage?(message: unknown): void;
+  /** Ends the run, whose reason is then thrown. */
+  signal?: AbortSignal;
+  /** It does little more than open the repository, so a server that does not answer is given up soon. */
+  isBrief?: boolean;
+}
+
+export interface Outcome {
+  code: number | null;
+  /** The end of what it wrote to its standard error, without secrets. */
+  complaint: string;
+}
+
+/** The program restic, with the means to open one repository. They are in files in memory and in its environment, never in its arguments. */
+export class Restic {
+  readonly name: string;
+  readonly #options: string[] = ['--json'];
+  readonly #environment: NodeJS.ProcessEnv;
+  readonly #secrets: string[];
+
+  constructor(
+    access: RepositoryAccess,
+    readonly report: (report: JobReport) => void,
+    readonly stopping: AbortSignal,
+  ) {
+    const { name, location, environment = {}, certificates, ssh, rate } = access;
+    const password = Buffer.from(access.password, 'base64');
+    this.name = name;
+    const secretValues = Object.entries(environment).filter(([key]) => /KEY|TOKEN|EXTERNAL_ID/.test(key));
+    this.#secrets = [password.toString().trim(), ...secretValues.map(([, value]) => value)].filter(Boolean);
+    this.#environment = {
+      ...environment,
+      PATH: process.env.PATH,
+      HOME: places.secrets,
+      TZ: 'UTC',
+      TMPDIR: places.scratch,
+      RESTIC_CACHE_DIR: join(places.scratch, 'cache'),
+      RESTIC_REPOSITORY: location,
+      RESTIC_PASSWORD_FILE: secretFile('password', password),
+      RESTIC_PROGRESS_FPS: '2',
+    };
+    if (certificates) this.#options.push(`--cacert=${secretFile('authorities', certificates)}`);
+    if (ssh) {
+      const files = [
+        `IdentityFile=${secretFile('key', ssh.key)}`,
+        `UserKnownHostsFile=${secretFile('hosts', ssh.knownHosts)}`,
+      ];
+      this.#options.push(`--option=sftp.args=-F /dev/null -o ${[...sshOptions, ...files].join(' -o ')}`);
+    }
+    const kibibytes = Math.ceil(rate / 1024);
+    if (rate > 0) this.#options.push(`--limit-upload=${kibibytes}`, `--limit-download=${kibibytes}`);
+  }
+
+  /** Throws only if restic was not started, or was interrupted. */
+  async run(args: readonly string[], { onMessage, signal, isBrief }: RunOptions = {}): Promise<Outcome> {
+    const signals = [this.stopping, ...(signal ? [signal] : [])];
+    for (const one of signals) one.throwIfAborted();
+    const child = spawn('restic', [...this.#options, ...args], {
+      env: this.#environment,
+      stdio: ['ignore', 'pipe', 'pipe'],
+    });
+    const timers: NodeJS.Timeout[] = [];
+    let [complaints, retries, isGivenUp] = [[] as string[], 0, false];
+    const interrupt = () => {
+      child.kill('SIGINT');
+      timers.push(setTimeout(() => child.kill('SIGKILL'), interruption_ms_max));
+    };
+    let lastWords = '';
+    const giveUp = () => {
+      if (isGivenUp) return;
+      [isGivenUp, lastWords] = [true, complaints.at(-1) ?? `no answer within ${opening.ms_max / 1000} s`];
+      interrupt();
+    };
+    for (const one of signals) one.addEventListener('abort', interrupt);
+    if (isBrief) timers.push(setTimeout(giveUp, opening.ms_max));
+    createInterface({ input: child.stdout }).on('line', (line) => {
+      const message = parsed(line);
+      if (message !== undefined) onMessage?.(message);
+    });
+    createInterface({ input: child.stderr }).on('line', (line) => {
+      const message = parsed(line);
+      if (message !== undefined) onMessage?.(message);
+      if (line.trim() !== '') complaints = [...complaints.slice(-3), this.describe(message ?? line)];
+      if (isBrief && line.includes('retrying after') && ++retries >= opening.retries_max) giveUp();
+    });
+    const code = await new Promise<number | null>((resolve, reject) => {
+      child.on('close', resolve);
+      // An ssh that outlives a killed restic keeps the pipes open.
+      child.on('exit', (_, killer) => killer !== null && resolve(null));
+      child.on('error', ({ message }) =>
+        reject(new ShoalError('failed-precondition', `the image for backups has no restic that runs: ${message}`)),
+      );
+    }).finally(() => {
+      for (const timer of timers) clearTimeout(timer);
+      for (const one of signals) one.removeEventListener('abort', interrupt);
+    });
+    if (code !== 0) for (const one of signals) one.throwIfAborted();
+    if (code !== 0 && isGivenUp)
+      throw new ShoalError('unavailable', `cannot reach the repository ${this.name}: ${lastWords}`);
+    return { code, complaint: complaints.join('; ').slice(-complaint_max) };
+  }
+
+  /** For commands that lock the repository: removes stale locks, and waits for the others, `wait_ms` at most. */
+  async runWithLock(args: readonly string[], wait_ms: number, options: RunOptions = {}): Promise<Outcome> {
+    const began_ms = performance.now();
+    let isLockedOut = false;
+    const tell = (is: boolean) => {
+      if (is !== isLockedOut) this.report({ is: 'lock', isLockedOut: is });
+      isLockedOut = is;
+    };
+    const onMessage = (message: unknown) => {
+      if ((message as ResticMessage).message_type !== 'exit_error') tell(false);
+      options.onMessage?.(message);
+    };
+    // The second `unlock` comes at once too: the first may take a process of this container for the dead owner of a lock, by its number.
+    for (let round = 0; ; round++) {
+      const outcome = await this.run([...args, `--retry-lock=${round < 2 ? 0 : 15}s`], { ...options, onMessage });
+      if (outcome.code !== exitCodes.locked || (round >= 2 && performance.now() - began_ms > wait_ms)) return outcome;
+      tell(true);
+      await this.run(['unlock'], { isBrief: true });
+    }
+  }
+
+  /** Throws unless it has succeeded. `what`: a verb, of which the repository is the object. */
+  check({ code, complaint }: Outcome, what: string): void {
+    const { name } = this;
+    if (code === 0) return;
+    if (code === exitCodes.missing) throw new ShoalError('not-found', `there is no repository at ${name}`);
+    if (code === exitCodes.wrongPassword)
+      throw new ShoalError('failed-precondition', `the password is wrong for the repository ${name}`);
+    if (code === exitCodes.locked)
+      throw new ShoalError('unavailable', `the repository ${name} stays locked by another: ${complaint}`);
+    throw new ShoalError('unavailable', `cannot ${what} the repository ${name}: ${complaint || 'restic was killed'}`);
+  }
+
+  /** One line of restic's complaints, for a user. */
+  describe(said: unknown): string {
+    const { message, error, item } = said as ResticMessage;
+    const text = typeof said === 'string' ? said : (message ?? [item, error?.message].filter(Boolean).join(': '));
+    const safe = this.#secrets.reduce((rest, secret) => rest.replaceAll(secret, '***'), text);
+    return safe
+      .replace(/^Fatal: /, '')
+      .replace(/[\s\p{Cc}]+/gu, ' ')
+      .trim()
+      .slice(0, complaint_max);
+  }
+}
+
+/** What `backup` and `restore` say while they run, and any command when it fails. */
+export interface ResticMessage {
+  message_type?: 'status' | 'summary' | 'error' | 'exit_error';
+  message?: string;
+  error?: { message?: string };
+  item?: string;
+  total_bytes?: number;
+  bytes_done?: number;
+  bytes_restored?: number;
+  snapshot_id?: string;
+  total_bytes_processed?: number;
+}
+
+function parsed(line: string): unknown {
+  try {
+    return /^[[{]/.test(line) ? JSON.parse(line) : undefined;
+  } catch {
+    return undefined; // such as a line of ssh
+  }
+}
+
+function secretFile(name: string, content: string | Buffer): string {
+  const path = join(places.secrets, name);
+  writeFileSync(path, content, { mode: 0o600 });
+  return path;
+}

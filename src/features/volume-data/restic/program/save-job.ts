@@ -1,0 +1,103 @@
+import { closeSync, existsSync, mkdirSync, openSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { ShoalError } from '../../../../model/errors.js';
+import { closing, openRootFolder, startWriteBack } from '../../copier/system-calls.js';
+import { measureVolume } from '../../copier/volume-size.js';
+import { folderInSnapshot, places, type TaskOf } from '../job.js';
+import { requireRoom } from './disk-room.js';
+import { exitCodes, type Restic, type ResticMessage } from './restic.js';
+import { describeSnapshot, tagsOf } from './snapshot-tags.js';
+
+/** restic takes a lock as stale after 30 minutes, so that of a dead node is outlasted. */
+const lockWait_ms = 35 * 60_000;
+/** Longer than restic's own retries. */
+const standstill_ms_max = 45 * 60_000;
+const checkEvery_bytes = 4 * 1024 ** 2;
+
+/** Is given the function that takes the parts of a dump, and then nothing if it is whole. */
+type DumpInput = (take: (data?: Buffer) => void) => void;
+
+export async function save(restic: Restic, task: TaskOf<'save'>, dumpInput: DumpInput): Promise<void> {
+  const { series, stack, volumes, isDump } = task;
+  const paths = (isDump ? volumes.slice(0, 1) : volumes).map(folderInSnapshot);
+  if (isDump) await receiveDump(restic, paths[0]!, dumpInput);
+  else if (!existsSync(join(places.state, 'complete')))
+    throw new ShoalError('failed-precondition', `the copy of ${volumes.join(', ')} on this node is incomplete`);
+  const roomOf = (path: string) => closing(openRootFolder(path), (root) => measureVolume(root, () => {}).room_bytes);
+  const rooms = new Map(volumes.map((volume) => [volume, roomOf(isDump ? paths[0]! : folderInSnapshot(volume))]));
+  const tags = tagsOf(stack, isDump, rooms);
+  const time = new Date(task.time_ms).toISOString();
+  const labels = [
+    `--host=${series}`,
+    `--time=${time.replace('T', ' ').slice(0, -1)}`,
+    ...tags.map((tag) => `--tag=${tag}`),
+  ];
+  // --force: in a copy, neither inode nor time of change says whether a file is that of the snapshot before.
+  const summary = await backUp(restic, ['--force', ...labels, ...paths]);
+  const saved = { id: summary.snapshot_id!, time, hostname: series, paths, tags, summary };
+  restic.report({ is: 'snapshot', snapshot: describeSnapshot(saved) });
+}
+
+/** Resolves with the summary of a snapshot that has every file. */
+async function backUp(restic: Restic, args: string[]): Promise<ResticMessage> {
+  const ending = new AbortController();
+  const end = (why: string) => ending.abort(new ShoalError('unavailable', why));
+  const standstill = setTimeout(() => end(`the repository ${restic.name} takes no more data`), standstill_ms_max);
+  let summary: ResticMessage | undefined;
+  let before_bytes = -1;
+  const onMessage = (said: unknown) => {
+    const message = said as ResticMessage;
+    const { message_type, bytes_done: done_bytes = 0, total_bytes = 0 } = message;
+    if (message_type === 'summary') summary = message;
+    // It would go on, and make a snapshot without that file.
+    if (message_type === 'error') end(`restic could not save all files: ${restic.describe(message)}`);
+    if (message_type !== 'status' || done_bytes === before_bytes) return;
+    before_bytes = done_bytes;
+    standstill.refresh();
+    restic.report({ is: 'progress', done_bytes, total_bytes });
+  };
+  try {
+    const outcome = await restic.runWithLock(['backup', ...args], lockWait_ms, { onMessage, signal: ending.signal });
+    ending.signal.throwIfAborted();
+    restic.check(outcome, outcome.code === exitCodes.incomplete ? 'save all files in' : 'save in');
+    if (!summary?.snapshot_id) throw new ShoalError('unavailable', 'restic has ended without a snapshot');
+    return summary;
+  } catch (error) {
+    if (summary?.snapshot_id) {
+      const outcome = await restic.runWithLock(['forget', summary.snapshot_id], lockWait_ms);
+      restic.check(outcome, `remove the incomplete snapshot ${summary.snapshot_id} from`);
+    }
+    throw error;
+  } finally {
+    clearTimeout(standstill);
+  }
+}
+
+/** restic starts only when all of it is in a file. From a pipe it would take any end for that of the data, and a slow server would hold up the command. */
+function receiveDump(restic: Restic, folder: string, dumpInput: DumpInput): Promise<void> {
+  mkdirSync(folder);
+  const file = openSync(join(folder, 'dump'), 'wx');
+  let [done_bytes, checked_bytes] = [0, 0];
+  return new Promise<void>((resolve, reject) => {
+    restic.stopping.addEventListener('abort', () => reject(restic.stopping.reason));
+    dumpInput((data) => {
+      try {
+        if (data === undefined) return resolve();
+        writeFileSync(file, data);
+        done_bytes += data.length;
+        if (done_bytes - checked_bytes < checkEvery_bytes) return;
+        checked_bytes = done_bytes;
+        startWriteBack(file);
+        requireRoom(folder, 'the output of the backup command');
+        restic.report({ is: 'progress', done_bytes, total_bytes: 0 });
+      } catch (error) {
+        dumpInput(() => {});
+        reject(error);
+      }
+    });
+    restic.report({ is: 'ready' });
+  }).finally(() => {
+    dumpInput(() => {});
+    closeSync(file);
+  });
+}

@@ -1,0 +1,205 @@
+import { createHash } from 'node:crypto';
+import { basename, dirname } from 'node:path';
+import { codeOf, messageOf, ShoalError } from '../../../model/errors.js';
+import type { Runtime } from '../../../model/runtime.js';
+import type { BackupSnapshot } from '../../../model/types.js';
+import { copyVolumeName } from '../../../model/volume/copies.js';
+import type {
+  BackupMachine,
+  RepositoryUse,
+  RestoreRequest,
+  SaveRequest,
+} from '../../../worker/volumes/backup-machine.js';
+import type { CopierContainers } from '../machine/copier-containers.js';
+import { type CopyVolumes, copyVolumeNames } from '../machine/copy-volumes.js';
+import type { EngineCalls } from '../machine/engine-calls.js';
+import { readCommandOutput } from './command-output.js';
+import { kindOf, readCredentials } from './credentials.js';
+import { folderInSnapshot, type JobTask, places } from './job.js';
+import { type DumpSource, runJob } from './job-run.js';
+import { ResticImages } from './restic-images.js';
+
+export interface ResticMachineParts extends Pick<Runtime, 'clock' | 'log'> {
+  nodeID: string;
+  engine: EngineCalls;
+  volumes: CopyVolumes;
+  containers: CopierContainers;
+  /** Runs `work` when nothing else works on the copy. */
+  alone(copyID: string, work: () => Promise<void>): Promise<void>;
+}
+
+interface JobContainer {
+  task: JobTask;
+  /** A node runs one container for it at a time. They share a host name, by which restic knows the lock of one that was killed as stale. */
+  subject: string;
+  mounts?: readonly object[];
+  capabilities?: readonly string[];
+  dump?: DumpSource;
+}
+
+/** To make files of all kinds, owners and modes, and to give programs their capabilities. */
+const restoreCapabilities = ['DAC_OVERRIDE', 'FOWNER', 'CHOWN', 'FSETID', 'MKNOD', 'SETFCAP'];
+
+/** Works on repositories with the real restic, in a container for each call. */
+export class ResticMachine implements BackupMachine {
+  readonly #images: ResticImages;
+
+  constructor(private readonly parts: ResticMachineParts) {
+    this.#images = new ResticImages(parts.engine, parts.nodeID, parts.log);
+  }
+
+  async prepare(use: RepositoryUse, { series, mayCreate }: { series: string; mayCreate: boolean }): Promise<void> {
+    await this.#run(use, { task: { is: 'prepare', mayCreate }, subject: series });
+  }
+
+  async save(use: RepositoryUse, { source, ...request }: SaveRequest): Promise<BackupSnapshot> {
+    const { engine, clock } = this.parts;
+    const { series, volumes } = request;
+    const task = { is: 'save', ...request, isDump: 'command' in source } as const;
+    const input: Partial<JobContainer> =
+      'command' in source
+        ? {
+            mounts: [{ Type: 'volume', Target: places.volumes }],
+            dump: (write, signal) => readCommandOutput(engine, clock, { ...source, write, signal }),
+          }
+        : { mounts: await this.#stagedMounts(source.copyID, volumes), capabilities: ['DAC_OVERRIDE'] };
+    const [snapshot] = await this.#run(use, { task, subject: series, ...input });
+    return snapshot!;
+  }
+
+  async forget(use: RepositoryUse, series: string, keep: Readonly<Record<string, number>>): Promise<void> {
+    await this.#run(use, { task: { is: 'forget', series, keep }, subject: series });
+  }
+
+  list(use: RepositoryUse): Promise<BackupSnapshot[]> {
+    return this.#run(use, { task: { is: 'list' }, subject: use.workID });
+  }
+
+  restore(use: RepositoryUse, { snapshotID, copyID, volumes }: RestoreRequest): Promise<void> {
+    const sources = volumes.map(({ source }) => source);
+    // They become paths, patterns and an argument, and anybody with the password can write a snapshot.
+    if (!/^[\da-f]+$/.test(snapshotID) || !sources.every((name) => /^[a-z\d][\w.-]*$/i.test(name)))
+      return Promise.reject(new ShoalError('invalid-argument', 'the snapshot has an invalid id or name of a volume'));
+    return this.parts.alone(copyID, async () => {
+      await this.parts.volumes.createCopy(
+        copyID,
+        volumes.map(({ name }) => name),
+      );
+      const mounts = [
+        { Type: 'tmpfs', Target: places.restored },
+        volumeMount(copyVolumeName(copyID), places.state),
+        // Where restic puts their folders, so that these get owner, mode and times too.
+        ...volumes.map(({ name, source }) =>
+          volumeMount(copyVolumeName(copyID, name), places.restored + folderInSnapshot(source)),
+        ),
+      ];
+      const task = { is: 'restore', snapshotID, sources } as const;
+      await this.#run(use, { task, subject: copyID, mounts, capabilities: restoreCapabilities });
+    });
+  }
+
+  async #stagedMounts(copyID: string, volumes: readonly string[]): Promise<object[]> {
+    const names = copyVolumeNames(copyID, volumes);
+    // The engine would create those that are missing, empty.
+    if ((await this.parts.volumes.findAll(names)).length < names.length)
+      throw new ShoalError('not-found', `the copy of ${volumes.join(', ')} has disappeared from this node`);
+    const targets = [places.state, ...volumes.map(folderInSnapshot)];
+    return names.map((name, at) => ({ ...volumeMount(name, targets[at]!), ReadOnly: true }));
+  }
+
+  async #run(use: RepositoryUse, container: JobContainer): Promise<BackupSnapshot[]> {
+    const { location: name, access, rate } = use;
+    const { task, dump } = container;
+    const credentials = readCredentials(kindOf(name), access.Credentials);
+    const { running, location } = await this.#reach(use, container);
+    const repository = { name, location, password: Buffer.from(access.Password).toString('base64'), rate };
+    try {
+      const job = { repository: { ...repository, ...credentials }, task };
+      return await runJob(running.channel, job, { use, clock: this.parts.clock, dump });
+    } finally {
+      await running.stop();
+    }
+  }
+
+  /** Starts the container with a way to the repository, whose location in it comes with it. */
+  async #reach(use: RepositoryUse, container: JobContainer) {
+    const { location } = use;
+    if (kindOf(location) !== 'folder') return { running: await this.#start(use, container), location };
+    const { task } = container;
+    const running = await this.#start(use, container, location).catch(ignoreMissingFolder);
+    if (running) return { running, location: places.repository };
+    const missing = (folder: string, advice: string) =>
+      new ShoalError('not-found', `the folder ${folder} does not exist on this node; ${advice}`);
+    if (task.is !== 'prepare') throw missing(location, 'name the node that has it, or mount it');
+    if (!task.mayCreate)
+      throw missing(location, 'it had backups before: mount it, or make a repository there with `restic init`');
+    const inParent = await this.#start(use, container, dirname(location)).catch(ignoreMissingFolder);
+    if (inParent) return { running: inParent, location: `${places.repository}/${basename(location)}` };
+    throw missing(dirname(location), 'create or mount it');
+  }
+
+  async #start(use: RepositoryUse, { task, subject, mounts = [], capabilities = [] }: JobContainer, folder?: string) {
+    const { containers, nodeID } = this.parts;
+    await containers.removeLeftovers(); // not later: it would take the container of which the image is made
+    const image = await this.#unlessCancelled(use.signal, this.#images.provide(use.access.Image));
+    const digest = createHash('sha256').update(JSON.stringify([nodeID, use.location, subject]));
+    const name = `restic-${digest.digest('hex').slice(0, 16)}`;
+    const isLocal = folder !== undefined;
+    return containers.start({
+      name,
+      program: 'volume-restic',
+      args: [],
+      capabilities: [...new Set([...capabilities, ...(isLocal ? ['DAC_OVERRIDE'] : [])])],
+      mounts: [
+        { Type: 'tmpfs', Target: places.secrets, TmpfsOptions: { Mode: 0o700 } },
+        { Type: 'volume', Target: places.scratch },
+        ...(isLocal ? [{ Type: 'bind', Source: folder, Target: places.repository, ReadOnly: task.is === 'list' }] : []),
+        ...mounts,
+      ],
+      overrides: {
+        config: {
+          Image: image.name,
+          Entrypoint: image.command,
+          Cmd: [],
+          User: '0:0',
+          Hostname: `shoal-${name}`,
+          Healthcheck: { Test: ['NONE'] },
+          NetworkDisabled: isLocal,
+        },
+        hostConfig: {
+          Init: false, // all processes must end with the program
+          ...(isLocal
+            ? { SecurityOpt: ['no-new-privileges', 'label=disable'] }
+            : { NetworkMode: await this.#network() }),
+        },
+      },
+    });
+  }
+
+  /** The node's own, so that a server is reached as from its shell. An engine with user namespaces does not allow that. */
+  async #network(): Promise<string> {
+    const info = await this.parts.engine.request<{ SecurityOptions?: string[] | null }>('its info', 'GET', '/info');
+    return info.SecurityOptions?.includes('name=userns') ? 'bridge' : 'host';
+  }
+
+  /** `work` goes on, as others may wait for it too. */
+  async #unlessCancelled<Result>(signal: AbortSignal, work: Promise<Result>): Promise<Result> {
+    let onAbort = () => {};
+    const cancelled = new Promise<never>((_, reject) => {
+      onAbort = () => reject(new ShoalError('unavailable', 'the work was cancelled'));
+    });
+    signal.addEventListener('abort', onAbort);
+    if (signal.aborted) onAbort();
+    return Promise.race([work, cancelled]).finally(() => signal.removeEventListener('abort', onAbort));
+  }
+}
+
+function volumeMount(Source: string, Target: string) {
+  return { Type: 'volume', Source, Target, VolumeOptions: { NoCopy: true } };
+}
+
+/** The engine has no code of its own for that. */
+function ignoreMissingFolder(error: unknown): undefined {
+  if (codeOf(error) === 'invalid-argument' && messageOf(error).includes('bind source path does not exist')) return;
+  throw error;
+}
