@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { simulateEach, simulateSeeds } from '../parallel-seeds.js';
 
-// `npm run simulate -- services --seeds N` runs more of them, `.ci/run` 250.
+// `npm run simulate -- services --seeds N` runs more of them, `.ci/run` 140.
 const seeds = Number(process.env.SERVICES_SEEDS ?? 25);
 const perTest = 250;
 /** The same with clocks that are set: `npm run simulate -- clocks --seeds N`. */
