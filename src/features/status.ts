@@ -3,5 +3,6 @@ export { autoscalingStatus } from './autoscaling/status.js';
 export { canariesStatus } from './canaries/status.js';
 export { leasesStatus } from './leases/status.js';
 export { schedulesStatus } from './schedules/status.js';
+export { failoverStatus } from './volume-data/failover/status.js';
 export { standbyStatus } from './volume-data/standby/status.js';
 export { volumeDataStatus } from './volume-data/status.js';

@@ -13,6 +13,8 @@ export interface VolumeRequirements {
   sharesVolumes: boolean;
   /** Ids of the nodes that have a volume which the replica would get, whoever wrote to it. */
   nodesWithCopy?(volume: string, slot: number): readonly string[];
+  /** How the replica could go on without the volume on that node, other than with an empty one. */
+  wayOut?(volume: string, slot: number, nodeID: string): string | undefined;
 }
 
 /** One replica of a service. By its name, so that a service that is removed and created again finds its data. */
@@ -47,6 +49,8 @@ export interface VolumeRestriction {
   serviceName: string;
   /** Whether other replicas run with the data: then it cannot be given up. */
   isInUse: boolean;
+  /** See VolumeRequirements. */
+  wayOut(volume: string, nodeID: string): string | undefined;
 }
 
 /** Where the data of local volumes lies. A node that has left the cluster took its data with it. */
@@ -91,7 +95,8 @@ export class VolumeLocations {
     const [first, ...rest] = byVolume.values();
     if (first === undefined) return undefined;
     const candidates = first.filter((candidate) => rest.every((nodes) => nodes.includes(candidate)));
-    return { candidates, byVolume, serviceName, isInUse };
+    const wayOut = (volume: string, nodeID: string) => requirements.wayOut?.(volume, slot, nodeID);
+    return { candidates, byVolume, serviceName, isInUse, wayOut };
   }
 
   /**
@@ -169,8 +174,9 @@ export function explainRestriction(
   const isOne = candidates.length === 1;
   const what = `${isOne ? 'has' : 'have'} the volume${volumes.length === 1 ? '' : 's'} ${joinedNames(volumes, 'and')}`;
   const why = isOne ? (unavailability(first.node) ?? explain(first)) : undefined;
+  const wayOut = isOne ? restriction.wayOut(volumes[0]!, first.node.ID) : undefined;
   return explained(
-    `waits for ${namesOf(candidates)}, which ${what}${why ? ` (${why.text})` : ''}; ${remedy}`,
+    `waits for ${namesOf(candidates)}, which ${what}${why ? ` (${why.text})` : ''}; ${wayOut ?? remedy}`,
     volumeNodeReason(restriction),
     ...(why?.reasons ?? []),
   );

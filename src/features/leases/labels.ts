@@ -2,6 +2,7 @@ import { type LabelMap, labelGroup, labelRow } from '../../model/labels/label-ro
 import { expecting, parseTruth } from '../../model/labels/label-values.js';
 import { serviceMode } from '../../model/service/service-mode.js';
 import { parseDuration } from '../../model/units.js';
+import { failoverLabelName, failsOver } from '../../model/volume/failover.js';
 
 /** In milliseconds. A shorter lease would not outlast an election. */
 const leaseDuration = expecting('a duration from 5s to 1h', (text) => {
@@ -17,19 +18,25 @@ export const leaseLabels = labelGroup('atMostOne', {
     help: 'Never run a replica twice: a node that loses contact kills its task before a successor starts',
     guide: 'at-most-one.md',
     level: 4,
-    conflict: (isOn, { Mode }) =>
-      !isOn || serviceMode(Mode) === 'replicated'
-        ? undefined
-        : `needs the mode replicated; this service is ${serviceMode(Mode)}`,
+    conflict(isOn, { Mode, Labels }) {
+      if (!isOn) return failsOver(Labels) ? `cannot be combined with ${failoverLabelName}=auto` : undefined;
+      const mode = serviceMode(Mode);
+      return mode === 'replicated' ? undefined : `needs the mode replicated; this service is ${mode}`;
+    },
   }),
   lease: labelRow('shoal.at-most-one.lease', leaseDuration, {
     flag: 'at-most-one-lease',
     help: 'How long such a task runs without word from a majority of the managers',
     default: '15s',
+    otherMain: failoverLabelName,
   }),
 });
 
 /** The lease that tasks of a service with these labels need; undefined if they need none. */
 export function leaseByLabels_ms(labels: LabelMap): number | undefined {
-  return leaseLabels.atMostOne.read(labels) ? leaseLabels.lease.read(labels) : undefined;
+  return leaseLabels.atMostOne.read(labels) || failsOver(labels) ? leaseLabels.lease.read(labels) : undefined;
 }
+
+/** The label by which they need it. */
+export const leaseLabelOf = (labels: LabelMap | undefined): string =>
+  failsOver(labels) ? failoverLabelName : leaseLabels.atMostOne.name;

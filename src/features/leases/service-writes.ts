@@ -1,6 +1,6 @@
 import type { ServiceRules } from '../../api/services/service-rules.js';
 import type { Service, ServiceSpec } from '../../model/types.js';
-import { leaseByLabels_ms, leaseLabels } from './labels.js';
+import { leaseByLabels_ms, leaseLabelOf } from './labels.js';
 
 export const leaseRules: ServiceRules = { specWarnings: orderWarnings, warnings: additionWarnings };
 
@@ -10,7 +10,7 @@ function orderWarnings({ Name, Labels, UpdateConfig, RollbackConfig }: ServiceSp
     .map(([what]) => what);
   if (affected.length === 0 || leaseByLabels_ms(Labels) === undefined) return [];
   return [
-    `${affected.join(' and ')} of ${Name} use stop-first instead of start-first: it has the label ${leaseLabels.atMostOne}`,
+    `${affected.join(' and ')} of ${Name} use stop-first instead of start-first: it has the label ${leaseLabelOf(Labels)}`,
   ];
 }
 
@@ -18,6 +18,6 @@ function additionWarnings(after: Service, before: Service): string[] {
   const hasLease = ({ Spec }: Service) => Spec?.TaskTemplate?.LeaseMilliseconds !== undefined;
   if (!hasLease(after) || hasLease(before)) return [];
   return [
-    `${leaseLabels.atMostOne} replaces the tasks of ${after.Spec?.Name}, and holds once the present ones have ended`,
+    `${leaseLabelOf(after.Spec?.Labels)} replaces the tasks of ${after.Spec?.Name}, and holds once the present ones have ended`,
   ];
 }

@@ -12,7 +12,7 @@ import { discoveryTimeByLabels_ms } from '../../model/service/proxy-discovery.js
 import { stopGracePeriod_ms } from '../../model/task/stop-grace-period.js';
 import { isFinal, isStopRequested } from '../../model/task/task-states.js';
 import type { Task } from '../../model/types.js';
-import { leaseByLabels_ms, leaseLabels } from './labels.js';
+import { leaseByLabels_ms, leaseLabelOf } from './labels.js';
 import { stopMargin_ms } from './terms.js';
 
 export const leasesStatus: FeatureStatus = {
@@ -35,7 +35,7 @@ function withUnguardedTask(found: Judgement, { view, service }: JudgedService): 
   if (task === undefined) return found;
   const problem = serviceProblem('lease-missing', service, {
     Severity: 'warning',
-    Message: `${Name} may run twice, although it has the label ${leaseLabels.atMostOne}`,
+    Message: `${Name} may run twice, although it has the label ${leaseLabelOf(service.Spec?.Labels)}`,
     Details: `Its task ${task.Name} is from before the label, and is not known to have ended.`,
     Remedy: 'If its node is down, start it or switch it off. Else replace the task:',
     Command: `shoal service update --force ${Name}`,

@@ -12,7 +12,7 @@ const bytesPerSecond = expecting('a size such as 50M, at least 64K; or 0 for no 
 });
 
 /** In whole milliseconds. */
-const durationBetween = (least: string, most: string) =>
+export const durationBetween = (least: string, most: string) =>
   expecting(`a duration from ${least} to ${most}`, (text) => {
     const duration_ns = parseDuration(text);
     const isAllowed = duration_ns >= parseDuration(least) && duration_ns <= parseDuration(most);

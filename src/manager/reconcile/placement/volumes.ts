@@ -9,6 +9,7 @@ import { VolumeLocations, type VolumeRequirements } from '../../../scheduler/vol
 import { mountsOfCompanions } from '../../volumes/companions.js';
 import { nodeOfData, rejoinedNodes } from '../../volumes/rejoined-nodes.js';
 import { currentData, dataOfTask, hasRun, type ReplicaData, volumeOfData } from '../../volumes/replica-data.js';
+import { promotionOffer } from '../../volumes/standby.js';
 import { isTemplatedMount, namedMountsOf, namedVolumesOf } from '../../volumes/task-volumes.js';
 import { isSharedByHand, unfitNodes } from '../../volumes/unfit-nodes.js';
 import { copiesFor } from '../../volumes/unused-copies.js';
@@ -137,6 +138,7 @@ export class VolumePlacement {
       volumes: volumes.sort(),
       sharesVolumes: volumePlacementOf(Labels) === 'shared',
       nodesWithCopy: (source, slot) => finders.get(source)?.(slot) ?? [],
+      wayOut: (source, slot, nodeID) => promotionOffer(view, { serviceName, slot }, source, nodeID),
     };
   }
 }

@@ -1,0 +1,240 @@
+import assert from 'node:assert/strict';
+import { planPromotion, planRestore } from '../../../../src/features/volume-data/changes/plan-replacement.js';
+import { createVolumeDataController } from '../../../../src/features/volume-data/controller.js';
+import { createFailoverController } from '../../../../src/features/volume-data/failover/controller.js';
+import { failoverStatus } from '../../../../src/features/volume-data/failover/status.js';
+import { complete } from '../../../../src/model/encoding/codec.js';
+import { withStoredDefaults } from '../../../../src/model/service/spec-defaults.js';
+import type { ServiceSpecInit, VolumeWorkStatusInit } from '../../../../src/model/types.js';
+import { mounting, VolumeHarness, volumeMount } from '../../../helpers/manager/volume-harness.js';
+
+const Volumes = [complete('VolumeDescription', { Name: 'data', Driver: 'local' })];
+const inputs = { raftStatus: () => undefined, monotonic_ms: () => 0 };
+const automatic = { 'shoal.volume.copies': '1', 'shoal.volume.failover': 'auto' };
+
+/** The test plays the nodes' work. */
+class DataCluster extends VolumeHarness {
+  /** With the service `db` on node1. */
+  static with(Labels = {}): DataCluster {
+    const cluster = new DataCluster();
+    cluster.addNode('node1');
+    cluster.deploy('db', Labels);
+    for (const id of ['node2', 'node3']) cluster.addNode(id);
+    return cluster;
+  }
+
+  deploy(name: string, Labels = {}, mount = volumeMount('data')): void {
+    const spec: ServiceSpecInit = withStoredDefaults(
+      complete('ServiceSpec', mounting([mount], { Name: name, Labels })),
+    );
+    this.create(name, 1, { Labels, TaskTemplate: spec.TaskTemplate });
+    this.settleNow();
+  }
+
+  override plan(): boolean {
+    const hasPlanned = super.plan();
+    const plans = [createVolumeDataController, createFailoverController].flatMap((create) => {
+      const { transactions } = create(inputs)!.plan(this.store, this.now, this.random);
+      for (const transaction of transactions) this.apply(transaction);
+      return transactions;
+    });
+    return hasPlanned || plans.length > 0;
+  }
+
+  addStandby(NodeID: string, age_s: number) {
+    const StateAt = new Date(this.now - age_s * 1000).toISOString();
+    const VolumeCopy = { ID: NodeID, Purpose: 'standby', Volumes, NodeID, SourceNodeID: 'node1', StateAt };
+    this.commit([{ Action: 'create', VolumeCopy }]);
+    return this.store.get('VolumeCopy', NodeID)!;
+  }
+
+  restore(fromID: string, name = 'data'): void {
+    const restore = complete('RestoreOrder', { Sources: ['data'] });
+    const volumes = [{ ...Volumes[0]!, Name: name }];
+    const request = { volumes, stack: '', from: this.store.get('Node', fromID), to: undefined, restore, stateAt: '' };
+    this.commit([{ Action: 'create', VolumeChange: planRestore(this.store, request, this.now, this.random) }]);
+    this.settleNow();
+  }
+
+  setState(id: string, state: 'ready' | 'down'): void {
+    this.setNodeState(id, state);
+    this.settleNow();
+  }
+
+  work(action: string) {
+    return [...this.store.list('VolumeWork')].find(({ Action }) => Action === action);
+  }
+
+  finish(action: string, Status: VolumeWorkStatusInit = { State: 'done' }): void {
+    const work = this.work(action)!;
+    if (action === 'install' && Status.State === 'done') this.createVolume(work.NodeID, work.Volumes[0]!.Name);
+    this.commit([{ Action: 'update', VolumeWork: { ...work, Status } }]);
+    this.settleNow();
+  }
+
+  get change() {
+    return [...this.store.list('VolumeChange')].at(-1);
+  }
+
+  /** Those that are kept. */
+  get copies(): string[] {
+    return [...this.store.list('VolumeCopy')]
+      .filter(({ IsDiscarded, ExpiresAt }) => !IsDiscarded && ExpiresAt === '')
+      .map(({ Purpose, NodeID }) => `${Purpose} on ${NodeID}`);
+  }
+
+  get problem() {
+    return failoverStatus.problems!(this.store, this.now)[0]!;
+  }
+}
+
+describe('a promotion', () => {
+  function promoted(): DataCluster {
+    const cluster = DataCluster.with();
+    const copy = cluster.addStandby('node2', 40);
+    cluster.setState('node1', 'down');
+    const VolumeChange = planPromotion(cluster.store, { copy }, cluster.now, cluster.random);
+    cluster.commit([{ Action: 'create', VolumeChange }]);
+    return cluster;
+  }
+
+  it('is offered by the waiting task, and not made without the label', () => {
+    const cluster = DataCluster.with();
+    cluster.addStandby('node3', 90);
+    cluster.addStandby('node2', 40);
+    cluster.setState('node1', 'down');
+    assert.deepEqual(cluster.reasonsOf('db'), [
+      'waits for node1, which has the volume data (down); node2 has a copy from 2029-12-31T23:59:20Z, 40s before its task was lost; to continue from it: shoal volume promote data',
+    ]);
+    assert.equal(cluster.change, undefined);
+    assert.equal(cluster.problem.Command, 'shoal volume promote --from node1 data');
+  });
+
+  it('starts the task after the installation, and never again on the data of the node that returns', () => {
+    const cluster = promoted();
+    cluster.settleNow();
+    assert.deepEqual(cluster.reasonsOf('db').length, 1);
+    cluster.finish('install');
+    assert.deepEqual([cluster.change!.Phase, cluster.change!.LossMilliseconds], ['done', 40_000]);
+    cluster.setState('node1', 'ready');
+    assert.deepEqual([cluster.nodesOf('db'), cluster.copies], [['node2'], ['outdated on node1']]);
+    cluster.setState('node2', 'down');
+    assert.match(cluster.reasonsOf('db')[0]!, /^waits for node2/);
+  });
+
+  it('is given up, with its copy kept, if the node is back first', () => {
+    const cluster = promoted();
+    cluster.setState('node1', 'ready');
+    assert.deepEqual([cluster.change!.Error, cluster.copies], ['node1 is back, with newer data', ['standby on node2']]);
+  });
+
+  it('keeps all that its target may have if that is lost during the installation', () => {
+    const cluster = promoted();
+    cluster.settleNow();
+    cluster.setState('node2', 'down');
+    assert.deepEqual(cluster.copies, ['outdated on node2', 'replaced on node2', 'replaced on node2']);
+  });
+});
+
+describe('automatic failover', () => {
+  function lost(age_s: number, prepare = (_: DataCluster) => {}): DataCluster {
+    const cluster = DataCluster.with(automatic);
+    cluster.addStandby('node2', age_s);
+    prepare(cluster);
+    cluster.setState('node1', 'down');
+    return cluster;
+  }
+
+  it('waits for the end of the lease, and counts that time as lost', () => {
+    const Lease = { ID: 'db.1', ServiceName: 'db', Slot: 1, NodeID: 'node1' };
+    const cluster = lost(60, (one) => one.commit([{ Action: 'create', Lease }]));
+    assert.equal(cluster.store.count('VolumeChange'), 0);
+    cluster.now += 19_000;
+    cluster.commit([{ Action: 'remove', Kind: 'Lease', ID: 'db.1' }]);
+    cluster.settleNow();
+    cluster.finish('install');
+    assert.deepEqual([cluster.nodesOf('db'), cluster.change!.LossMilliseconds], [['node2'], 79_000]);
+  });
+
+  it('goes on with another copy if one is refused', () => {
+    const cluster = lost(60, (one) => one.addStandby('node3', 120));
+    cluster.finish('install', { State: 'failed', Err: 'the copy is missing' });
+    cluster.finish('install');
+    assert.deepEqual(cluster.nodesOf('db'), ['node3']);
+  });
+
+  it('says why it promotes nothing', () => {
+    const cases = [
+      [lost(901), /older than shoal.volume.max-loss allows \(15m0s\)/],
+      [lost(-5), /clocks differ/],
+      [lost(60, (one) => one.deploy('cron')), /cron.1 has no lease/],
+      [lost(60, (one) => one.setNode('node1', { Availability: 'drain' })), /node1 was drained with its data/],
+      [lost(60, (one) => one.setNodeState('node2', 'down')), /node2 is down/],
+    ] as const;
+    for (const [cluster, reason] of cases) {
+      assert.equal(cluster.change, undefined);
+      assert.match(cluster.problem.Details, reason);
+    }
+  });
+
+  it('needs no lease of a task that only reads', () => {
+    const cluster = lost(60, (one) => one.deploy('reader', {}, { ...volumeMount('data'), ReadOnly: true }));
+    cluster.finish('install');
+    assert.deepEqual([cluster.nodesOf('db'), cluster.nodesOf('reader')], [['node2'], ['node2']]);
+  });
+});
+
+describe('a restore', () => {
+  it('in place stops the task only for the swap, and keeps what was there', () => {
+    const cluster = DataCluster.with();
+    cluster.restore('node1');
+    assert.deepEqual(cluster.nodesOf('db'), ['node1']);
+    cluster.finish('restore');
+    assert.deepEqual(cluster.reasonsOf('db').length, 1);
+    cluster.finish('install', { State: 'done', HadData: true });
+    assert.deepEqual([cluster.nodesOf('db'), cluster.copies], [['node1'], ['replaced on node1']]);
+  });
+
+  it('in place starts nothing until the node has said how an interrupted swap has ended', () => {
+    const cluster = DataCluster.with();
+    cluster.restore('node1');
+    cluster.finish('restore');
+    cluster.finish('install', { State: 'failed', Err: 'the engine hangs', IsUndecided: true });
+    cluster.commit([{ Action: 'update', VolumeChange: { ...cluster.change, IsCancelled: true } }]);
+    cluster.setState('node1', 'down');
+    cluster.now += 60_000;
+    cluster.setState('node1', 'ready');
+    assert.deepEqual(cluster.nodesOf('db'), []);
+    cluster.finish('install');
+    assert.deepEqual([cluster.change!.Phase, cluster.nodesOf('db')], ['done', ['node1']]);
+  });
+
+  it('that fails leaves the task with its data', () => {
+    for (const failing of ['restore', 'install']) {
+      const cluster = DataCluster.with();
+      cluster.restore('node1');
+      if (failing === 'install') cluster.finish('restore');
+      cluster.finish(failing, { State: 'failed', Err: 'no' });
+      assert.deepEqual([cluster.change!.Error, cluster.nodesOf('db'), cluster.copies], ['no', ['node1'], []]);
+    }
+  });
+
+  it('takes the volume of a lost node to another', () => {
+    const cluster = DataCluster.with();
+    cluster.setState('node1', 'down');
+    cluster.restore('node1');
+    cluster.finish('restore');
+    cluster.finish('install');
+    assert.deepEqual([cluster.nodesOf('db'), cluster.copies], [['node2'], ['outdated on node1']]);
+  });
+
+  it('of a new volume lets no service start with an empty one meanwhile', () => {
+    const cluster = DataCluster.with();
+    cluster.restore('', 'new');
+    cluster.deploy('second', {}, volumeMount('new'));
+    assert.match(cluster.reasonsOf('second')[0]!, /the volume new is part of a restore/);
+    cluster.finish('restore');
+    cluster.finish('install');
+    assert.deepEqual(cluster.nodesOf('second'), [cluster.change!.ToNodeID]);
+  });
+});
