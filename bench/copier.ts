@@ -43,16 +43,27 @@ export async function run(args: string[]): Promise<void> {
     await setTimeout(2000); // the copier reads newer files twice
     const tar_s = await timed(() => tarThroughSocket(source, other).then(flush));
     const sent: number[] = [];
+    const used: string[] = [];
+    let before = [0, 0, processorTimeOf(process.pid)];
+    const noteProcessorTime = (pass: string) => {
+      const now = [copiers?.sender.child.pid, copiers?.receiver.child.pid, process.pid].map(processorTimeOf);
+      const [sender, receiver, relay] = now.map((time_s, at) => (time_s - (before[at] ?? 0)).toFixed(2));
+      used.push(`processor time of the ${pass} pass: sender ${sender} s, receiver ${receiver} s, relay ${relay} s`);
+      before = now;
+    };
     const first_s = await timed(async () => {
       copiers = startCopiers({ scratch: make('scratch'), state: make('state'), sources: [source], targets: [target] });
       sent.push((await copiers.transfer.pass({ isLast: false })).sent_bytes);
     });
     const { transfer, sender, receiver } = copiers as NonNullable<typeof copiers>;
+    noteProcessorTime('first');
     change();
+    before[2] = processorTimeOf(process.pid);
     const last_s = await timed(async () => {
       sent.push((await transfer.pass({ isLast: true })).sent_bytes);
       await transfer.commit();
     });
+    noteProcessorTime('last');
     const rsync_s = await timed(() => {
       execFileSync('rsync', ['-aHAX', '--delete', '--inplace', '--no-whole-file', `${source}/`, other]);
       flush();
@@ -67,6 +78,7 @@ export async function run(args: string[]): Promise<void> {
       ['pass', 'copier, s', 'sent, MiB', 'beside', 's', 'ratio'],
       [row('first', first_s, sent[0], 'tar', tar_s), row('last', last_s, sent[1], 'rsync', rsync_s)],
     );
+    console.log(used.join('\n'));
     console.log(`peak memory: sender ${peakMemoryOf(sender)} MiB, receiver ${peakMemoryOf(receiver)} MiB`);
   } finally {
     await copiers?.close();
@@ -113,6 +125,12 @@ async function tarThroughSocket(source: string, target: string): Promise<void> {
   server.close();
   const ends = await Promise.all(programs.map((program) => once(program, 'exit')));
   if (ends.some(([code]) => code !== 0)) throw new Error('tar has failed');
+}
+
+/** In seconds. */
+function processorTimeOf(pid: number | undefined): number {
+  const fields = readFileSync(`/proc/${pid}/stat`, 'utf8').split(') ')[1]?.split(' ') ?? [];
+  return (Number(fields[11]) + Number(fields[12])) / 100;
 }
 
 function peakMemoryOf({ child }: RunningCopier): number {

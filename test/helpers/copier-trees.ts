@@ -12,7 +12,7 @@ export function bashIn(cwd: string, script: string): string {
 }
 
 /** All that must arrive, as GNU's tools and getfattr see it. */
-function describeTree(root: string): string[] {
+export function describeTree(root: string): string[] {
   const script = `
     find . -printf '%p %y %m %U:%G %T@ %l' \\( -type d -printf '\\n' -o -printf ' %n names, %s bytes\\n' \\)
     find . -type f -exec md5sum {} +
@@ -33,6 +33,21 @@ export const nodeAnHourAhead = [
   'data:text/javascript,const now = Date.now; Date.now = () => now() + 3600000',
 ];
 
+/** This program is killed after so many steps, counted while the file `marker` exists. A step is a look at the clock, or a change of a file. */
+export function nodeThatDies(steps: number, marker: string): string[] {
+  const preload = `
+    import fs from 'node:fs';
+    let left = ${steps};
+    for (const [owner, name] of [[performance, 'now'], ...['close', 'write', 'ftruncate', 'fchmod', 'rename', 'rm'].map((call) => [fs, call + 'Sync'])]) {
+      const real = owner[name].bind(owner);
+      owner[name] = (...args) => {
+        if (fs.existsSync(${JSON.stringify(marker)}) && left-- === 0) process.kill(process.pid, 'SIGKILL');
+        return real(...args);
+      };
+    }`;
+  return [process.execPath, '--import', `data:text/javascript,${encodeURIComponent(preload)}`];
+}
+
 /** Gives a function that makes folders for a transfer. They and their programs are removed after each test. */
 export function useCopierFolders() {
   let base = '';
@@ -52,8 +67,8 @@ export function useCopierFolders() {
       return join(parent, name);
     };
     const [source, target, scratch, state] = [make('source'), make('target'), make('scratch'), make('state')];
-    const start = (options?: CopierOptions, sources = [source], targets = [target]) => {
-      const copiers = startCopiers({ scratch, state, sources, targets }, options);
+    const start = (options?: CopierOptions & { state?: string }, sources = [source], targets = [target]) => {
+      const copiers = startCopiers({ scratch, state: options?.state ?? state, sources, targets }, options);
       running.push(copiers);
       return copiers;
     };

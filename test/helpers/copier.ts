@@ -2,6 +2,7 @@ import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process';
 import { EventEmitter, once } from 'node:events';
 import { join } from 'node:path';
 import { Duplex } from 'node:stream';
+import { finishCopy } from '../../src/features/volume-data/copier/finish-copy.js';
 import { CopierFrames } from '../../src/features/volume-data/copier/protocol.js';
 import { type CopierEnds, startTransfer } from '../../src/features/volume-data/copier/transfer.js';
 import { systemClock } from '../../src/model/async/clock.js';
@@ -47,6 +48,11 @@ export function startCopier(
   child.stderr.pipe(process.stderr, { end: false });
   const stream = joined(child);
   return { child, stream, ended: once(child, 'exit').then(([code]) => code) };
+}
+
+export async function finishCopier(state: string, roots: readonly string[], node?: readonly string[]): Promise<void> {
+  const { stream, ended } = startCopier('finish', state, roots, node);
+  await finishCopy({ program: stream, clock: systemClock, names: ['data'] }).finally(() => ended);
 }
 
 export interface CopierFolders {

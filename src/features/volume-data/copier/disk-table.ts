@@ -1,5 +1,5 @@
 import { randomInt } from 'node:crypto';
-import { openSync, readSync, writeSync } from 'node:fs';
+import { closeSync, openSync, readSync, writeSync } from 'node:fs';
 
 /** `id` is never 0, which can thus stand for no row. */
 export type DiskRow<Field extends string> = Record<Field, number> & { readonly id: number; readonly key: string };
@@ -32,6 +32,19 @@ export class DiskTable<Field extends string> {
     this.keyAt = (2 + fields.length) * 8;
     this.numbers = new Float64Array((this.keyAt + longestKey) / 8);
     this.bytes = Buffer.from(this.numbers.buffer);
+  }
+
+  get size_bytes(): number {
+    return this.end;
+  }
+
+  clear(): void {
+    if (this.end > 1) this.heads.fill(0);
+    this.end = 1;
+  }
+
+  close(): void {
+    closeSync(this.fd);
   }
 
   /** Fields that are not given are 0. Without a key, only its id finds it. */

@@ -34,8 +34,8 @@ export class CopySender {
   /** Goes on until its input ends. */
   async run(scratch: string, paths: readonly string[]): Promise<never> {
     const out = new RecordWriter(this.link);
-    const blocks = new BlockSender(scratch, out, (bytes) => this.onRead(bytes));
-    const tools = { link: this.link, out, tree: new SentTree(scratch), blocks };
+    const blocks = new BlockSender(out, (bytes) => this.onRead(bytes));
+    const tools = { link: this.link, out, tree: new SentTree(scratch, () => this.link.tick()), blocks };
     const roots = paths.map((path) => ({
       fd: openRootFolder(path),
       sent: tools.tree.inodes.add({ type: constants.S_IFDIR }),
@@ -61,6 +61,7 @@ export class CopySender {
     const writtenBefore = out.written_bytes;
     this.readRate = rate * readsPerRate;
     link.onTick = () => link.rest(0);
+    if (!isLast && tools.tree.hasDoubled) tools.tree = tools.tree.compact(roots);
     // A service waits for the last pass, which therefore goes by the sizes of the one before.
     const expected = dataIn(isLast && this.passes > 0 ? roots.map(({ size }) => size) : this.announce(out, roots));
     const finished: VolumeSize[] = [];
@@ -83,6 +84,7 @@ export class CopySender {
       finished.push(root.size);
       this.volume = undefined;
     }
+    tools.tree.endPass();
     link.onTick = () => {};
     out.begin('passed').number(Number(isLast)).end();
     out.flush();

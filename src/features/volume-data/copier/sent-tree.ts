@@ -1,5 +1,7 @@
+import { mkdtempSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { type DiskRow, DiskTable } from './disk-table.js';
+import { SentHashes } from './sent-hashes.js';
 import type { FileStatus } from './system-calls.js';
 
 /** A change within the same step of the file system's clock, or by a write that is under way, leaves the time as it is. */
@@ -14,6 +16,7 @@ const inodeFields = [
   'claimedIn', // if it ever had several names: the pass in which a file of the volume last took it as its own
   'hashesAt',
   'hashRoom',
+  'successor', // in the picture that takes the place of this one
 ] as const;
 const nameFields = [
   'folder',
@@ -54,13 +57,72 @@ export function stampOf({ device, inodeLow, inodeHigh, size, changed }: FileStat
 export class SentTree {
   readonly inodes: DiskTable<(typeof inodeFields)[number]>;
   private readonly names: DiskTable<(typeof nameFields)[number]>;
-  /** For the volume's files with several names. */
-  private readonly claims: DiskTable<'inode' | 'pass'>;
+  /** For the files with several names that this pass has met. */
+  private readonly claims: DiskTable<'inode'>;
+  readonly hashes: SentHashes;
+  private readonly folder: string;
+  /** From when it had nothing that is gone. */
+  private leanSizes: number[] | undefined;
 
-  constructor(scratch: string) {
-    this.inodes = new DiskTable(join(scratch, 'inodes'), inodeFields);
-    this.names = new DiskTable(join(scratch, 'names'), nameFields);
-    this.claims = new DiskTable(join(scratch, 'claims'), ['inode', 'pass']);
+  constructor(
+    private readonly scratch: string,
+    private readonly tick: () => void,
+  ) {
+    this.folder = mkdtempSync(join(scratch, 'sent-'));
+    this.inodes = new DiskTable(join(this.folder, 'inodes'), inodeFields);
+    this.names = new DiskTable(join(this.folder, 'names'), nameFields);
+    this.claims = new DiskTable(join(this.folder, 'claims'), ['inode']);
+    this.hashes = new SentHashes(join(this.folder, 'hashes'), tick);
+  }
+
+  endPass(): void {
+    this.claims.clear();
+    this.leanSizes ??= this.sizes();
+  }
+
+  /** Rows and hashes are only ever added, also when files come and go. */
+  get hasDoubled(): boolean {
+    return this.sizes().some((size, at) => size > 2 * (this.leanSizes?.[at] ?? size));
+  }
+
+  /** Between passes: gives up this picture for one that has only what the roots lead to. They are replaced by their successors. */
+  compact(roots: readonly { sent: SentInode }[]): SentTree {
+    const next = new SentTree(this.scratch, this.tick);
+    const open = (before: SentInode, sent: SentInode) => ({ sent, names: this.namesIn(before) });
+    for (const root of roots) {
+      const top = open(root.sent, next.inodes.add({ ...root.sent, firstName: 0 }));
+      for (const folders = [top]; folders.length > 0; this.tick()) {
+        const folder = folders.at(-1) as typeof top;
+        const { done, value: old } = folder.names.next();
+        if (done) {
+          next.inodes.save(folder.sent);
+          folders.pop();
+          continue;
+        }
+        const name = next.addName(folder.sent, textOfName(old), 0);
+        const before = this.inodes.get(old.inode);
+        if (before.successor === 0) {
+          const values = { ...before, name: name.id, firstName: 0 };
+          next.hashes.take(this.hashes, values);
+          const sent = next.inodes.add(values);
+          before.successor = sent.id;
+          if (before.claimedIn !== 0) this.inodes.save(before);
+          if (before.firstName !== 0) folders.push(open(before, sent));
+        }
+        next.point(name, before.successor);
+      }
+      root.sent = top.sent;
+    }
+    for (const file of [this.inodes, this.names, this.claims, this.hashes]) file.close();
+    rmSync(this.folder, { recursive: true });
+    next.leanSizes = next.sizes();
+    return next;
+  }
+
+  /** The length of the hashes counts apart: that of one sparse file could hide all else. */
+  private sizes(): number[] {
+    const { allocated_bytes, length_bytes } = this.hashes.size;
+    return [this.inodes.size_bytes + this.names.size_bytes + allocated_bytes, length_bytes];
   }
 
   find(folder: SentInode, text: string): SentName | undefined {
@@ -93,16 +155,16 @@ export class SentTree {
   }
 
   /** The file's other names become links to `sent` in this pass. */
-  claim(root: number, status: FileStatus, sent: SentInode, pass: number): void {
+  claim(root: number, status: FileStatus, sent: SentInode): void {
     const key = claimKey(root, status);
     const claim = this.claims.find(key);
-    if (claim) this.claims.save({ ...claim, inode: sent.id, pass });
-    else this.claims.add({ inode: sent.id, pass }, key);
+    if (claim) this.claims.save({ ...claim, inode: sent.id });
+    else this.claims.add({ inode: sent.id }, key);
   }
 
-  claimed(root: number, status: FileStatus, pass: number): SentInode | undefined {
+  claimed(root: number, status: FileStatus): SentInode | undefined {
     const claim = this.claims.find(claimKey(root, status));
-    return claim?.pass === pass ? this.inodes.get(claim.inode) : undefined;
+    return claim && this.inodes.get(claim.inode);
   }
 
   /** The names from the root; undefined if one of them has been removed or replaced. */

@@ -40,6 +40,8 @@ const AT_EMPTY_PATH = 0x1000;
 const { EAGAIN, EEXIST, EINTR, ENOENT, ENXIO, EOPNOTSUPP, EPERM } = system.errno;
 
 export const libcFunction = (declaration: string) => libc.func(declaration);
+/** Of a library that is part of Node.js. */
+export const nodeFunction = (declaration: string) => koffi.load(null).func(declaration);
 export const lastErrno = () => koffi.errno();
 export const errnoCodeOf = (error: unknown) => (error as NodeJS.ErrnoException | undefined)?.code;
 

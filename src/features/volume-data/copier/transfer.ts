@@ -132,7 +132,7 @@ class Relay implements Transfer {
       case 'full':
         return side === 'receiver'
           ? `too little room on ${peerName}: its disk is full. ${remedy}`
-          : 'the disk of the sending node is too full for the list of what was sent (0.4 % of the data). Make room there';
+          : 'the disk of the sending node is too full for the list of what was sent (up to 1 % of the data). Make room there';
       case 'committed-before':
         return `the copy on ${peerName} has been completed before, and is not filled again. Make a new copy`;
       case 'failed': {

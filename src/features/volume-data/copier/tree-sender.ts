@@ -2,6 +2,7 @@ import { closeSync, constants, fdatasync, fdatasyncSync, statfsSync } from 'node
 import { promisify } from 'node:util';
 import type { BlockSender } from './block-sender.js';
 import type { DaemonLink } from './daemon-link.js';
+import { refuseHiddenAttributes, refuseOverlayLayers } from './hidden-attributes.js';
 import { writeMetadata } from './metadata.js';
 import type { RecordWriter } from './records.js';
 import { isAsSent, type SentInode, type SentName, type SentTree, stampOf, textOfName } from './sent-tree.js';
@@ -80,6 +81,7 @@ export class TreeSender {
     this.folders.push({ fd, text, sent, isNew, names: namesInFolder(fd) });
     this.current = undefined;
     if (isAsSent(sent, status)) return;
+    if (this.fileSystem(fd, status) === fileSystems.ext4) refuseHiddenAttributes(fd);
     Object.assign(sent, stampOf(status));
     this.announceFolders();
     // First, so that their room is free for what has replaced them.
@@ -131,6 +133,7 @@ export class TreeSender {
     if (pinned === undefined) return;
     try {
       const status = statusOfOpen(pinned);
+      refuseOverlayLayers(folder.text, text, status);
       if (name && sent && sent.type !== status.type) {
         this.remove(name);
         sent = undefined;
@@ -156,7 +159,7 @@ export class TreeSender {
   /** False unless this pass has met the file under another name. */
   private sendAsLink(name: SentName, status: FileStatus): boolean {
     const { tree, out } = this.tools;
-    const first = status.links > 1 ? tree.claimed(this.root, status, this.pass.number) : undefined;
+    const first = status.links > 1 ? tree.claimed(this.root, status) : undefined;
     if (first?.type !== status.type) return false;
     if (name.inode === first.id) return true;
     const path = tree.pathOf(first);
@@ -179,7 +182,7 @@ export class TreeSender {
     }
     sent.name = name.id;
     if (status.links > 1 || sent.claimedIn !== 0) sent.claimedIn = this.pass.number;
-    if (status.links > 1) tree.claim(this.root, status, sent, this.pass.number);
+    if (status.links > 1) tree.claim(this.root, status, sent);
     tree.inodes.save(sent);
   }
 
@@ -201,12 +204,14 @@ export class TreeSender {
       throw error;
     }
     try {
+      if (this.fileSystem(fd, status) === fileSystems.ext4) refuseHiddenAttributes(fd);
       const stamp = stampOf(status);
+      // Tasks do not wait for a flush: what the last pass reads, the next round reads again.
       const isWatched = stamp.isTrusted === 1 && !this.pass.isLast && (await this.watchMappedWrites(fd, status));
       const sent = before ?? this.create(name, S_IFREG);
       const out = this.announceFolders();
       out.begin('file').text(textOfName(name)).number(Number(!before)).number(status.size).end();
-      const isWhole = this.tools.blocks.send(fd, sent, status.size);
+      const isWhole = this.tools.blocks.send(this.tools.tree.hashes, fd, sent, status.size);
       writeMetadata(out.begin('close'), fd, status);
       out.end();
       return Object.assign(sent, stamp, { isTrusted: Number(isWatched && isWhole) });
@@ -215,15 +220,20 @@ export class TreeSender {
     }
   }
 
+  private fileSystem(fd: number, { device }: FileStatus): number {
+    const type = this.fileSystemOf.get(device) ?? statfsSync(pathOfPinned(fd)).type;
+    this.fileSystemOf.set(device, type);
+    return type;
+  }
+
   /**
    * A write through mmap changes the file's time only if the page was clean. So its pages are written back before it is read.
    * False where that does not help.
    */
-  private async watchMappedWrites(fd: number, { device, size }: FileStatus): Promise<boolean> {
-    const fileSystem = this.fileSystemOf.get(device) ?? statfsSync(pathOfPinned(fd)).type;
-    this.fileSystemOf.set(device, fileSystem);
+  private async watchMappedWrites(fd: number, status: FileStatus): Promise<boolean> {
+    const fileSystem = this.fileSystem(fd, status);
     if (fileSystem === fileSystems.tmpfs) return false;
-    if (size >= largeFile_bytes) await this.tools.link.during(promisify(fdatasync)(fd));
+    if (status.size >= largeFile_bytes) await this.tools.link.during(promisify(fdatasync)(fd));
     // On these, fdatasync empties the disk's cache even for a clean file.
     else if (fileSystem === fileSystems.ext4 || fileSystem === fileSystems.xfs) finishWriteBack(fd);
     else fdatasyncSync(fd);

@@ -1,5 +1,16 @@
+import assert from 'node:assert/strict';
+import { existsSync, readdirSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import fc from 'fast-check';
-import { assertSameTree, bashIn, nodeAnHourAhead, useCopierFolders } from '../../../helpers/copier-trees.js';
+import { finishCopier } from '../../../helpers/copier.js';
+import {
+  assertSameTree,
+  bashIn,
+  describeTree,
+  nodeAnHourAhead,
+  nodeThatDies,
+  useCopierFolders,
+} from '../../../helpers/copier-trees.js';
 
 // Lines of bash. `pick TEST N` sets $p to one of the entries that pass the test, `fresh N NAME` sets $n to a name in one of the folders.
 const prelude = `
@@ -45,6 +56,18 @@ const change = fc.noBias(
 );
 const rounds = fc.array(fc.array(change, { minLength: 14, maxLength: 20 }), { minLength: 5, maxLength: 5 });
 
+/** Many changes are impossible, such as a move of a folder into itself. */
+const apply = (folder: string, lines: string[]) =>
+  bashIn(folder, `set +e +o pipefail; exec 2>/dev/null; ${prelude}\n${lines.join('\n')}\ntrue`);
+
+const steps = (max: number) => fc.noBias(fc.nat(max));
+const death = fc.record({
+  of: one('sender', 'receiver', 'receiver that applies', 'receiver that applies', 'receiver that applies'),
+  after: steps(250),
+  /** Of the first programs that are to finish its work. */
+  finishersAfter: fc.array(steps(100), { maxLength: 2 }),
+});
+
 describe('the copier, with random trees', () => {
   const newFolders = useCopierFolders();
 
@@ -53,8 +76,7 @@ describe('the copier, with random trees', () => {
       const { source, target, start } = newFolders();
       const { transfer, close } = start({ sendWith: nodeAnHourAhead });
       for (const [round, lines] of changes.entries()) {
-        // Many changes are impossible, such as a move of a folder into itself.
-        bashIn(source, `set +e +o pipefail; exec 2>/dev/null; ${prelude}\n${lines.join('\n')}\ntrue`);
+        apply(source, lines);
         await transfer.pass({ isLast: round === 3 });
         if (round >= 2) await transfer.commit();
         assertSameTree(target, source);
@@ -62,5 +84,56 @@ describe('the copier, with random trees', () => {
       await close();
     });
     await fc.assert(property, { numRuns: Number(process.env.COPIER_TREES ?? 8), endOnFailure: true });
+  });
+
+  it('leaves a committed state, whichever program is killed when', async () => {
+    const property = fc.asyncProperty(rounds, death, async (changes, { of, after, finishersAfter }) => {
+      const { source, target, state, make, start } = newFolders();
+      const [armed, applying] = [join(make('marks'), 'armed'), join(state, 'applying')];
+      const { transfer, close } = start({
+        sendWith: [
+          ...(of === 'sender' ? nodeThatDies(after * 2, armed) : [process.execPath]),
+          ...nodeAnHourAhead.slice(1),
+        ],
+        receiveWith: of === 'sender' ? undefined : nodeThatDies(after, of === 'receiver' ? armed : applying),
+      });
+      apply(source, changes.slice(0, 2).flat());
+      await transfer.pass({ isLast: false });
+      await transfer.commit();
+      writeFileSync(armed, '');
+
+      let committed = describeTree(source);
+      let offered = committed;
+      try {
+        // Passes of one journal undo each other's work, and a later round may be the one that is broken off.
+        for (const round of [changes.slice(2), changes.slice(0, 2)]) {
+          for (const [at, lines] of round.entries()) {
+            apply(source, lines);
+            await transfer.pass({ isLast: at === round.length - 1 });
+          }
+          offered = describeTree(source);
+          await transfer.commit();
+          committed = offered;
+        }
+      } catch (error) {
+        assert.match(String(error), /has ended|was lost/);
+      }
+      await close();
+
+      const isApplying = existsSync(applying);
+      assert.equal(existsSync(join(state, 'complete')), !isApplying);
+      for (const steps of isApplying ? finishersAfter : [])
+        await finishCopier(state, [target], nodeThatDies(steps, applying)).catch((error) =>
+          assert.match(String(error), /has ended/),
+        );
+      await finishCopier(state, [target]);
+      const found = describeTree(target);
+      assert.deepEqual(found, isApplying || found.join() === offered.join() ? offered : committed);
+      assert.deepEqual(
+        readdirSync(state).filter((name) => name !== 'rehearsal'),
+        ['complete'],
+      );
+    });
+    await fc.assert(property, { numRuns: Number(process.env.COPIER_TREES ?? 4), endOnFailure: true });
   });
 });

@@ -77,6 +77,22 @@ describe("the daemon's relay between two copiers", () => {
     assert.equal(outcome.text, 'passed');
   });
 
+  it('ends a last pass when the sender has, and the next only when the receiver is through with both', async () => {
+    const { sender, receiver, begin } = setUp();
+    const passed = reportFrame({ is: 'passed', done_bytes: 1, total_bytes: 1, sent_bytes: 1 });
+    const last = begin(true);
+    sender.push(passed);
+    await settled();
+    assert.equal(last.text, 'passed');
+    const next = begin(false);
+    sender.push(passed);
+    for (const expected of ['waits', 'passed']) {
+      receiver.push(reportFrame({ is: 'applied' }));
+      await settled();
+      assert.equal(next.text, expected);
+    }
+  });
+
   for (const [speaker, silent] of [
     ['sender', 'node2'],
     ['receiver', 'the sending node'],

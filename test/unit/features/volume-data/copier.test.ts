@@ -223,6 +223,35 @@ while True:
     await assert.rejects(transfer.pass(early), /the copier on node2 failed at "\/dev\/null" in data0: EPERM.*mknod/);
   });
 
+  describe('without the right to see attributes named trusted.*', () => {
+    const sendWith = ['setpriv', '--bounding-set=-sys_admin', process.execPath];
+
+    for (const [what, script, path] of [
+      ['a whiteout', 'mknod gone c 0 0', '/gone'],
+      ['the layers of Docker in Docker', 'mkdir -p overlay2/l', '/overlay2/l'],
+    ] as const) {
+      it(`refuses ${what}`, async () => {
+        const { source, start } = newFolders();
+        bashIn(source, script);
+        await assert.rejects(start({ sendWith }).transfer.pass(early), {
+          message: new RegExp(`at "${path}" in data0: it belongs to an overlay file system.* trusted`),
+        });
+      });
+    }
+
+    it('notices them on ext4, and does not take others for them', async () => {
+      const { source, start } = newFolders();
+      bashIn(source, 'touch has had; mkdir folder; setfattr -n user.a -v 1 has had; setfattr -x user.a had');
+      const { transfer } = start({ sendWith });
+      await transfer.pass(early);
+      bashIn(source, 'setfattr -n trusted.overlay.opaque -v y folder');
+      const outcome = await transfer.pass(early).then(() => 'unnoticed', String);
+      // A visible attribute, such as a label of SELinux, covers them.
+      const canTell = bashIn(source, 'stat -f -c %t .; getfattr -m - had') === 'ef53\n';
+      assert.match(outcome, canTell ? /at "\/folder" in data0: it has extended attributes named trusted/ : /unnoticed/);
+    });
+  });
+
   it('ends both programs when one is killed in a slow pass', async () => {
     const { source, state, start } = newFolders();
     bashIn(source, 'head -c 4M /dev/zero > large');
