@@ -11,9 +11,8 @@ export async function until(done: () => boolean | Promise<boolean>): Promise<voi
 }
 
 /** Processes of mocha that run at once have ports of their own: another one could take a port between the look and its use. */
-const ports = 7_000;
-const processes_max = 3;
-const firstPort = 10_000 + ports * (Number(process.env.MOCHA_WORKER_ID ?? 0) % processes_max);
+const firstPort = process.env.MOCHA_WORKER_ID === '1' ? 20_000 : 10_000;
+const ports = 10_000;
 let lastPort = firstPort + ((process.pid * 20) % ports);
 
 /** A TCP port that nobody has, below those that the system gives to outgoing connections. */
