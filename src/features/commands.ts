@@ -3,4 +3,5 @@ export { canaryCommands } from './canaries/commands.js';
 export { migrationCommands } from './migration/commands.js';
 export { scheduleCommands } from './schedules/commands.js';
 export { stackCommands } from './stacks/commands.js';
+export { backupCommands } from './volume-data/backups/commands.js';
 export { drainCommands, volumeDataCommands } from './volume-data/commands.js';

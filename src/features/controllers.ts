@@ -5,6 +5,7 @@ export { createLeaseController } from './leases/controller.js';
 export { createRebalancingController } from './rebalancing/controller.js';
 export { createScheduleController } from './schedules/controller.js';
 export { createStackHistoryController } from './stacks/controller.js';
+export { createBackupController } from './volume-data/backups/controller.js';
 export { createVolumeDataController } from './volume-data/controller.js';
 export { createFailoverController } from './volume-data/failover/controller.js';
 export { createStandbyController } from './volume-data/standby/controller.js';

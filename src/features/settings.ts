@@ -3,3 +3,4 @@ export { isAutoscaled, replicasFollowLoad } from './autoscaling/labels.js';
 export { canaryLabels } from './canaries/labels.js';
 export { leaseByLabels_ms } from './leases/labels.js';
 export { isScheduledJob, scheduleLabels } from './schedules/labels.js';
+export { backupSecretNames } from './volume-data/backups/labels.js';

@@ -3,6 +3,7 @@ export { autoscalingStatus } from './autoscaling/status.js';
 export { canariesStatus } from './canaries/status.js';
 export { leasesStatus } from './leases/status.js';
 export { schedulesStatus } from './schedules/status.js';
+export { backupsStatus } from './volume-data/backups/status.js';
 export { failoverStatus } from './volume-data/failover/status.js';
 export { standbyStatus } from './volume-data/standby/status.js';
 export { volumeDataStatus } from './volume-data/status.js';

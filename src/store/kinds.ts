@@ -69,6 +69,7 @@ export const kinds: { readonly [K in ObjectKind]: Kind<ObjectTypes[K]> } = {
   VolumeChange: { word: 'volume change', stackOf: ({ Stack }) => Stack, onlyByAdmins: false, conceal: concealVolumes },
   VolumeCopy: { word: 'volume copy', stackOf: ({ Stack }) => Stack, onlyByAdmins: false, conceal: concealVolumes },
   VolumeWork: { word: 'volume work', stackOf: ({ Stack }) => Stack, onlyByAdmins: 'changed', conceal: concealVolumes },
+  VolumeBackup: { word: 'volume backup', stackOf: ({ Stack }) => Stack, onlyByAdmins: false },
 };
 
 export const objectKinds = Object.keys(kinds) as readonly ObjectKind[];

@@ -1,4 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
+import { backupSecretNames } from '../features/settings.js';
 import { messageOf, outOfSequenceText } from '../model/errors.js';
 import { isEnabled } from '../model/feature-level.js';
 import { withReturn } from '../model/node/probation.js';
@@ -211,7 +212,14 @@ function checkFileUnused(
   kind: 'Secret' | 'Config',
   file: ObjectTypes['Secret' | 'Config'],
 ): void {
-  const users = [...staged.list('Service')].filter((service) => fileIDs(service, kind).includes(file.ID));
+  const opensBackups = ({ Spec }: Service) => {
+    const exists = (name: string) => [...staged.list('Secret')].some((secret) => secret.Spec?.Name === name);
+    const names = kind === 'Secret' ? backupSecretNames(Spec?.Labels ?? {}, exists) : [];
+    return names.includes(file.Spec?.Name ?? '') && isEnabled('volume-data', clusterOf(staged));
+  };
+  const users = [...staged.list('Service')].filter(
+    (service) => fileIDs(service, kind).includes(file.ID) || opensBackups(service),
+  );
   if (users.length === 0) return;
   const names = users.map((service) => service.Spec?.Name ?? service.ID).join(', ');
   const word = users.length > 1 ? 'services' : 'service';

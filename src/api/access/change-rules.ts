@@ -1,4 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
+import * as featureRights from '../../features/rights.js';
 import { matchesStack } from '../../model/access/roles.js';
 import { complete } from '../../model/encoding/codec.js';
 import { ShoalError } from '../../model/errors.js';
@@ -22,6 +23,12 @@ export function authorizeChange(caller: Caller, view: View, operations: readonly
   if (caller.role === 'admin') return;
   requireRole(caller, 'operate', 'changing the swarm');
   for (const operation of operations) if (operation.Action !== 'check') authorizeOperation(caller, view, operation);
+  if (caller.stack === '') return;
+  for (const { Service: given } of operations) {
+    const { ID, Spec } = complete('Service', given ?? {});
+    const before = view.get('Service', ID)?.Spec;
+    if (Spec) for (const authorize of Object.values(featureRights)) authorize(caller, view, before, Spec, operations);
+  }
 }
 
 function authorizeOperation(caller: Caller, view: View, operation: OperationInit): void {
@@ -40,7 +47,9 @@ function authorizeOperation(caller: Caller, view: View, operation: OperationInit
     return;
   }
   const kind = objectKinds.find((one) => operation[one] || operation.Kind === one);
-  if (kind === undefined || kinds[kind].onlyByAdmins) {
+  // Operators wait for lists of snapshots themselves. All other work is ordered by the leader.
+  const work = kind === 'VolumeWork' ? (operation.VolumeWork ?? view.get(kind, operation.ID ?? '')) : undefined;
+  if (kind === undefined || (kinds[kind].onlyByAdmins && work?.Action !== 'snapshots')) {
     requireRole(caller, 'admin', 'this change');
     return;
   }

@@ -1,11 +1,12 @@
 import { abbreviatedList } from '../../model/node/node-names.js';
-import type { Problem, StatusReport } from '../../model/status/report.js';
+import type { ClusterSummary, Problem, StatusReport } from '../../model/status/report.js';
 import { countOf } from '../../model/wording.js';
 import type { CommandSpec } from '../base/command-line/command.js';
 import { CliError, isUnknownToDaemon } from '../base/errors.js';
 import { inspectFormatFlag } from '../base/output/inspect.js';
 import { parseTemplate } from '../base/output/list-format.js';
 import { oneLine } from '../base/output/table.js';
+import { ago } from '../base/output/units.js';
 
 /** The dashboard's first page. Fails when something needs attention, in any format. */
 export const status: CommandSpec = {
@@ -13,7 +14,12 @@ export const status: CommandSpec = {
   flags: [inspectFormatFlag],
   async run(context, values) {
     const format = values.get(inspectFormatFlag) ?? '';
-    const render = format === '' ? describe : format === 'json' ? JSON.stringify : await parseTemplate(format);
+    const render =
+      format === ''
+        ? (report: StatusReport) => describe(report, context.clock.now())
+        : format === 'json'
+          ? JSON.stringify
+          : await parseTemplate(format);
     const report = await context.client.get<StatusReport>('/shoal/status').catch((thrown: unknown) => {
       if (!isUnknownToDaemon(thrown)) throw thrown;
       throw new CliError('the daemon has no status: that needs Shoal 0.3.0 or newer there', { cause: thrown });
@@ -24,17 +30,26 @@ export const status: CommandSpec = {
   },
 };
 
-function describe({ Summary, Services, Problems }: StatusReport): string {
+function describe({ Summary, Services, Problems }: StatusReport, now_ms: number): string {
   const others = Services.filter(({ IsUp }) => !IsUp).map(({ Name, State }) => `${Name} (${State})`);
   const summary = [
     `Nodes:     ${Summary.NodesActive} of ${Summary.Nodes} take tasks`,
     `Services:  ${Summary.ServicesUp} of ${Summary.Services} are up${others.length === 0 ? '' : `; not ${abbreviatedList(others)}`}`,
     `Tasks:     ${Summary.TasksRunning} running`,
     `Stacks:    ${Summary.Stacks}`,
+    ...(Summary.VolumeBackups ? [`Backups:   ${describeBackups(Summary.VolumeBackups, now_ms)}`] : []),
   ].join('\n');
   return [summary, ...(Problems.length === 0 ? ['Nothing needs your attention'] : Problems.map(describeProblem))].join(
     '\n\n',
   );
+}
+
+function describeBackups(
+  { Wanted, Made, OldestAt }: NonNullable<ClusterSummary['VolumeBackups']>,
+  now_ms: number,
+): string {
+  const age = `; the last good one${Made > 1 ? ' of each began at most' : ' began'} ${ago(OldestAt, now_ms).toLowerCase()}`;
+  return `${Made} of ${Wanted} groups of volumes have one${Made > 0 ? age : ''}`;
 }
 
 function describeProblem({ Severity, Message, Details, Remedy, Command, Facts }: Problem): string {

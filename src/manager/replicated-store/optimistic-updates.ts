@@ -6,6 +6,7 @@ import type {
   OperationInit,
   ServiceInit,
   TaskInit,
+  VolumeBackupInit,
   VolumeChangeInit,
   VolumeCopyInit,
   VolumeInit,
@@ -19,6 +20,7 @@ interface Updatable {
   Service: ServiceInit;
   Task: TaskInit;
   Volume: VolumeInit;
+  VolumeBackup: VolumeBackupInit;
   VolumeChange: VolumeChangeInit;
   VolumeCopy: VolumeCopyInit;
   VolumeWork: VolumeWorkInit;

@@ -1,4 +1,4 @@
-import type { Problem, ServiceHealth } from '../../model/status/report.js';
+import type { ClusterSummary, Problem, ServiceHealth } from '../../model/status/report.js';
 import type { Rollout } from '../../model/status/rollout.js';
 import type { Service, Task } from '../../model/types.js';
 import type { View } from '../../store/view.js';
@@ -31,6 +31,8 @@ export interface FeatureStatus {
   rollout?(found: Rollout, of: JudgedService, judgement: Judgement): Rollout;
   /** Problems of something else than a service. Asked every second while a dashboard is open. */
   problems?(view: View, now_ms: number): Problem[];
+  /** Its part of the summary. Asked as often. */
+  summary?(view: View): Partial<ClusterSummary>;
   /** Metrics of each service that has a value, by their names. With `isState` the value is a text, which becomes the label `state`. */
   gauges?: Readonly<
     Record<

@@ -42,6 +42,7 @@ export function protobufRoot(): protobuf.Root {
         'preview',
         'import',
         'volumes',
+        'volume-backup-api',
         'volume-moves',
         'volume-transfer',
       ].map((name) => `${name}.proto`),

@@ -72,6 +72,8 @@ export interface ClusterSummary {
   ServicesUp: number;
   TasksRunning: number;
   Stacks: number;
+  /** Of the groups of volumes whose labels ask for backups: how many have a good one, and when the oldest of those began. */
+  VolumeBackups?: { Wanted: number; Made: number; OldestAt: string };
 }
 
 export interface StatusReport {

@@ -32,19 +32,20 @@ export function planWithinStacks(
   return change;
 }
 
-/** The same for the promotion of a copy that the caller sees. */
+/** The same for the promotion of a copy that the caller sees, and for a restore. */
 export function planReplacementWithinStacks(
   caller: Caller,
   view: View,
-  copy: VolumeCopy,
+  copy: Pick<VolumeCopy, 'Volumes'>,
   plan: (all: View) => VolumeChange,
+  kind = 'promotion',
 ): VolumeChange {
   let change: VolumeChange;
   try {
     change = plan(wholeView(view));
   } catch (thrown) {
     const namesOthers = thrown instanceof ShoalError && shownText(view, thrown.message, copy) !== thrown.message;
-    throw namesOthers ? limitedError(caller, concernsOthers('promotion')) : thrown;
+    throw namesOthers ? limitedError(caller, concernsOthers(kind)) : thrown;
   }
   authorizeReplacement(caller, view, change);
   return change;

@@ -6,7 +6,18 @@ import { timestamp } from '../../../model/async/clock.js';
 import { nodeDisplayName } from '../../../model/node/node-names.js';
 import type { VolumeOrdersInit, VolumeWork, VolumeWorkReport, VolumeWorkStatus } from '../../../model/types.js';
 import type { Commit } from '../../../store/view.js';
+import { accessFor } from '../backups/access.js';
 import { hasWorkEnded } from './states.js';
+
+/** More than a node sends. */
+const snapshots_max = 1_000;
+
+/** A status becomes an entry of Raft's log, whatever its node has sent. */
+function bounded(status: VolumeWorkStatus): VolumeWorkStatus {
+  const { State, Err, Step, Warning, Snapshots } = status;
+  const texts = { State: truncate(State), Err: truncate(Err), Step: truncate(Step), Warning: truncate(Warning) };
+  return { ...status, ...texts, Snapshots: Snapshots.slice(-snapshots_max) };
+}
 
 /** Tells nodes their work with volumes, and stores what they report of it, on any manager. */
 export class VolumeWorkExchange {
@@ -23,7 +34,8 @@ export class VolumeWorkExchange {
     return {
       Orders: own.map((Work) => {
         const peer = store.get('Node', Work.PeerNodeID);
-        return { Work, PeerAddr: peer?.Status?.ClusterAddr ?? '', PeerName: peer ? nodeDisplayName(peer) : '' };
+        const Access = Work.NodeID === nodeID ? accessFor(store, Work) : null;
+        return { Work, PeerAddr: peer?.Status?.ClusterAddr ?? '', PeerName: peer ? nodeDisplayName(peer) : '', Access };
       }),
     };
   }
@@ -40,7 +52,7 @@ export class VolumeWorkExchange {
   async record(nodeID: string, { WorkID, Status }: VolumeWorkReport): Promise<void> {
     if (Status === null || this.options.store.get('VolumeWork', WorkID)?.NodeID !== nodeID) return;
     const isWriting = this.#newest.has(WorkID);
-    this.#newest.set(WorkID, { ...Status, State: truncate(Status.State), Err: truncate(Status.Err) });
+    this.#newest.set(WorkID, bounded(Status));
     if (isWriting) return;
     try {
       for (let written: unknown; written !== this.#newest.get(WorkID); ) {

@@ -9,7 +9,8 @@ export const expectedAccess: Record<RouteAccess, string> = {
     GET /info, GET /version, GET /events, GET /nodes, GET /nodes/{id}, GET /services, GET /services/{id}, GET /services/{id}/logs,
     GET /shoal/services/{id}/replicas, GET /shoal/stacks/{name}/compose, GET /tasks, GET /tasks/{id}, GET /tasks/{id}/logs, GET /secrets,
     GET /secrets/{id}, GET /configs, GET /configs/{id}, GET /networks, GET /networks/{id}, GET /shoal/volumes, GET /shoal/volumes/{id},
-    GET /shoal/live, GET /shoal/live/load, GET /shoal/volume-moves, GET /shoal/volume-moves/{id}, GET /shoal/volume-copies`,
+    GET /shoal/live, GET /shoal/live/load, GET /shoal/volume-moves, GET /shoal/volume-moves/{id}, GET /shoal/volume-copies,
+    GET /shoal/volume-backups, GET /shoal/volume-backups/{id}`,
   viewersOfAll: `
     GET /shoal/daemon, GET /shoal/networks/verify, GET /shoal/metrics, HEAD /shoal/metrics, GET /shoal/healthz, HEAD /shoal/healthz,
     GET /shoal/readyz, HEAD /shoal/readyz`,
@@ -17,7 +18,8 @@ export const expectedAccess: Record<RouteAccess, string> = {
     POST /services/create, POST /services/{id}/update, DELETE /services/{id}, POST /shoal/services/{id}/pause, POST /shoal/services/{id}/resume,
     POST /shoal/services/{id}/promote, GET /shoal/tasks/{id}/shell, POST /secrets/create, POST /secrets/{id}/update, DELETE /secrets/{id},
     POST /configs/create, POST /configs/{id}/update, DELETE /configs/{id}, POST /networks/create, DELETE /networks/{id},
-    POST /shoal/volumes/{id}/move, POST /shoal/volumes/{id}/promote, POST /shoal/volume-moves/{id}/cancel, DELETE /shoal/volume-copies/{id}`,
+    POST /shoal/volumes/{id}/move, POST /shoal/volumes/{id}/promote, POST /shoal/volume-moves/{id}/cancel, DELETE /shoal/volume-copies/{id},
+    POST /shoal/volumes/{id}/backup, POST /shoal/volume-backups/{id}/cancel, POST /shoal/volume-snapshots, POST /shoal/volumes/{id}/restore`,
   operatorsOfAll: `
     POST /nodes/{id}/update, POST /shoal/nodes/{id}/drain`,
   admins: `

@@ -1,0 +1,2 @@
+// What features refuse callers who are limited to stacks when those write a service.
+export { authorizeBackupLabels } from './volume-data/backups/label-rights.js';

@@ -1,0 +1,91 @@
+import { wholeView } from '../../../../api/access/visible-view.js';
+import { limitedError } from '../../../../api/access/volume-rules.js';
+import { JSONBody, readJSON } from '../../../../api/http/request-body.js';
+import { type Api, type RequestContext, requireManager } from '../../../../api/http/request-context.js';
+import { sendJSON } from '../../../../api/http/response.js';
+import { propose } from '../../../../api/objects/propose.js';
+import { resolveVolume } from '../../../../api/volumes/volumes.js';
+import { retryOnConflict, updateIfUnchanged } from '../../../../manager/replicated-store/optimistic-updates.js';
+import { toJSON } from '../../../../model/encoding/message-json.js';
+import { ShoalError } from '../../../../model/errors.js';
+import type { VolumeBackup } from '../../../../model/types.js';
+import { copyLabel } from '../../../../model/volume/copies.js';
+import { nameOfVolume } from '../../../../model/volume/storage.js';
+import type { View } from '../../../../store/view.js';
+import { backupLabels } from '../labels.js';
+import { requestBackup } from '../request.js';
+import { Subjects } from '../subjects.js';
+import { describeBackup, describeBackups } from './describe-backup.js';
+import { currentVolume, fieldLike, givenRepository, nodeOf, requireBackups, requireOwnVolumes } from './requests.js';
+
+/** Answers 201 with a new run, and 200 if the same is under way: so a request whose answer was lost can be sent again. */
+export async function startBackup(api: Api, context: RequestContext): Promise<void> {
+  const manager = requireManager(api);
+  const { caller } = context;
+  const body = new JSONBody((await readJSON(api, context)) ?? {});
+  const [keep, given] = [fieldLike(backupLabels.keep, body, 'Keep'), fieldLike(backupLabels.command, body, 'Command')];
+  if (given && body.boolean('Files')) throw new ShoalError('invalid-argument', 'give --command or --files, not both');
+  const command = body.boolean('Files') ? [] : given;
+  await retryOnConflict(async () => {
+    const view = await manager.read();
+    const all = wholeView(view);
+    requireBackups(view);
+    const [reference, node] = [context.params.id!, nodeOf(view, context.query.get('node'))];
+    const volume = currentVolume(view, reference, node, '--node') ?? resolveVolume(view, reference, node);
+    if (volume.Description?.Labels[copyLabel] !== undefined)
+      throw new ShoalError('failed-precondition', `${nameOfVolume(volume)} is part of a copy, which is not backed up`);
+    const repository = givenRepository(caller, view, body)?.repository;
+    if (caller.stack !== '') {
+      const subjects = new Subjects(all);
+      const { subject } = subjects.ofVolume(volume);
+      const { uses } = subjects.groupWith(volume.NodeID, nameOfVolume(volume));
+      if (uses.some(({ ServiceName }) => all.byName('Service', ServiceName) && !view.byName('Service', ServiceName)))
+        throw limitedError(caller, 'the backup would pause a service of none of them; ask an admin');
+      if (repository)
+        requireOwnVolumes(
+          caller,
+          subject.Volumes.flatMap((name) => all.volumeOn(volume.NodeID, name) ?? []),
+        );
+    }
+    const { record, operations } = requestBackup(
+      all,
+      { volume, repository, command, keep },
+      api.clock.now(),
+      api.random,
+    );
+    if (operations.length > 0) await propose(api, manager, operations);
+    sendBackup(api, context, view, record, operations.length > 0 ? 201 : 200);
+  });
+}
+
+export async function listBackups(api: Api, context: RequestContext): Promise<void> {
+  const view = await requireManager(api).read();
+  sendJSON(context, 200, toJSON('VolumeBackupList', { Backups: describeBackups(view, api.clock.now()) }));
+}
+
+export async function inspectBackup(api: Api, context: RequestContext): Promise<void> {
+  const view = await requireManager(api).read();
+  sendBackup(api, context, view, recordByID(view, context.params.id!));
+}
+
+/** The run may have ended before, and may still end as `done`. */
+export async function cancelBackup(api: Api, context: RequestContext): Promise<void> {
+  const manager = requireManager(api);
+  await retryOnConflict(async () => {
+    const view = await manager.read();
+    const record = recordByID(view, context.params.id!);
+    const cancelled = record.Run && { ...record, Run: { ...record.Run, IsCancelled: true } };
+    if (cancelled) await propose(api, manager, [updateIfUnchanged('VolumeBackup', cancelled)]);
+    sendBackup(api, context, view, cancelled ?? record);
+  });
+}
+
+function sendBackup(api: Api, context: RequestContext, view: View, record: VolumeBackup, status = 200): void {
+  sendJSON(context, status, toJSON('VolumeBackupInfo', describeBackup(view, record, api.clock.now())));
+}
+
+function recordByID(view: View, id: string): VolumeBackup {
+  const record = view.get('VolumeBackup', id);
+  if (record === undefined) throw new ShoalError('not-found', `backup ${id} not found`);
+  return record;
+}

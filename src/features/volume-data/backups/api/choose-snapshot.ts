@@ -1,0 +1,57 @@
+import { groupBy } from '../../../../model/collections.js';
+import { ShoalError } from '../../../../model/errors.js';
+import type { BackupSnapshot } from '../../../../model/types.js';
+import { shortTime } from '../../../../model/wording.js';
+import type { View } from '../../../../store/view.js';
+import { shortSnapshotID } from '../labels.js';
+import { isOfCluster, ownerInSeries, seriesOf } from '../series.js';
+import type { Subject } from '../subjects.js';
+
+export interface Choice {
+  /** Of the volume in the snapshots. */
+  name: string;
+  /** The beginning of an ID; '' for the newest. */
+  id: string;
+  /** What the volume is part of, if it exists. */
+  subject: Subject | undefined;
+}
+
+/** Throws rather than choose between series. `snapshots`: of the volume, the oldest first. `view`: the whole state. */
+export function chooseSnapshot(
+  view: View,
+  snapshots: readonly BackupSnapshot[],
+  { name, id, subject }: Choice,
+): BackupSnapshot {
+  const found =
+    id === '' ? newestOfEachSeries(likely(view, snapshots, subject)) : snapshots.filter(({ ID }) => ID.startsWith(id));
+  if (found.length === 1) return found[0]!;
+  if (found.length === 0)
+    throw new ShoalError('not-found', `the repository has no snapshot ${id && `${id} `}of the volume ${name}`);
+  const lines = found.map(
+    ({ ID, Time, Series }) => `\n  ${id ? ID : shortSnapshotID(ID)}  ${shortTime(Time)}  ${Series}`,
+  );
+  const several = id
+    ? `several snapshots begin with ${id}`
+    : `${name} is in several series, of which these are the newest snapshots`;
+  throw new ShoalError('invalid-argument', `${several}; choose one with --snapshot:${lines.join('')}`);
+}
+
+const newestOfEachSeries = (snapshots: readonly BackupSnapshot[]) =>
+  [...groupBy(snapshots, ({ Series }) => Series).values()].map((series) => series.at(-1)!);
+
+/**
+ * Without those of other replicas, and those from when the group had other volumes. Those of other clusters stay: a new cluster may have backed up an empty
+ * database before its owner restores the real one.
+ */
+function likely(
+  view: View,
+  snapshots: readonly BackupSnapshot[],
+  subject: Subject | undefined,
+): readonly BackupSnapshot[] {
+  if (subject === undefined) return snapshots;
+  const own = [seriesOf(view, subject, false), seriesOf(view, subject, true)];
+  const ofReplica = snapshots.filter(({ Series }) => ownerInSeries(Series) === ownerInSeries(own[0]!));
+  if (ofReplica.length === 0) return snapshots;
+  const isCurrent = own.includes(ofReplica.findLast(({ Series }) => isOfCluster(view, Series))?.Series ?? '');
+  return ofReplica.filter(({ Series }) => !isCurrent || own.includes(Series) || !isOfCluster(view, Series));
+}

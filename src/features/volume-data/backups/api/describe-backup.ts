@@ -1,0 +1,48 @@
+import { complete } from '../../../../model/encoding/codec.js';
+import { nodeNameByID } from '../../../../model/node/node-names.js';
+import type { BackupRun, BackupRunInfo, VolumeBackup, VolumeBackupInfo } from '../../../../model/types.js';
+import type { View } from '../../../../store/view.js';
+import { percentOf } from '../../move-words.js';
+import { isOverdue } from '../planned-runs.js';
+
+export function describeBackups(view: View, now_ms: number): VolumeBackupInfo[] {
+  return [...view.list('VolumeBackup')].map((record) => describeBackup(view, record, now_ms));
+}
+
+/** Without its command, whose arguments may have a password. */
+export function describeBackup(view: View, record: VolumeBackup, now_ms: number): VolumeBackupInfo {
+  const { ID, Volumes, Stack, NodeID, ServiceName, Schedule, NextAt, Run, Last, LastGood } = record;
+  return {
+    ...{ ID, Volumes, Stack, NodeID, Schedule, NextAt },
+    Services: view.byName('Service', ServiceName) ? [ServiceName] : [],
+    Node: NodeID && nodeNameByID(view, NodeID),
+    Repository: record.Location || ((Run ?? Last)?.Repository?.Location ?? ''),
+    IsOverdue: isOverdue(record, now_ms),
+    Run: Run && describeRun(view, Run),
+    Last: Last && describeRun(view, Last),
+    LastGood: LastGood && describeRun(view, LastGood),
+  };
+}
+
+function describeRun(view: View, run: BackupRun): BackupRunInfo {
+  const { ID, StartedAt, EndedAt, SnapshotID, Size, PauseMilliseconds, IsCancelled } = run;
+  const [State, Message] = stateOf(view, run);
+  return complete('BackupRunInfo', {
+    ...{ ID, State, Message, StartedAt, EndedAt, SnapshotID, Size, PauseMilliseconds, IsCancelled },
+    Error: run.Error,
+    IsDump: run.Command.length > 0,
+  });
+}
+
+function stateOf(view: View, run: BackupRun): [state: string, message: string] {
+  if (run.SnapshotID !== '') return ['done', 'saved'];
+  if (run.EndedAt !== '') return ['failed', run.IsCancelled ? 'cancelled' : 'failed'];
+  if (run.WorkID === '') return ['waiting', run.Awaits === '' ? 'waiting' : `waiting for ${run.Awaits}`];
+  const { Step, Pass, DoneBytes = 0, TotalBytes = 0, IsLockedOut } = view.get('VolumeWork', run.WorkID)?.Status ?? {};
+  if (IsLockedOut) return ['running', 'waiting for a lock that another has on the repository'];
+  const progress = TotalBytes > 0 ? `, ${percentOf(DoneBytes, TotalBytes)}%` : '';
+  if (Step === 'staging') return ['running', `taking a consistent state${Pass ? `: pass ${Pass}${progress}` : ''}`];
+  if (Step === 'saving')
+    return ['running', run.Command.length > 0 ? 'saving the output of the command' : `saving${progress}`];
+  return ['running', Step === 'forgetting' ? 'removing older backups' : 'opening the repository'];
+}

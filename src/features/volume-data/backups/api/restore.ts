@@ -1,0 +1,170 @@
+import type { Caller } from '../../../../api/access/caller.js';
+import { wholeView } from '../../../../api/access/visible-view.js';
+import { limitedError, whyNotOwnName } from '../../../../api/access/volume-rules.js';
+import { JSONBody, readJSON } from '../../../../api/http/request-body.js';
+import { type Api, type RequestContext, requireManager } from '../../../../api/http/request-context.js';
+import { sendJSON } from '../../../../api/http/response.js';
+import { isDryRun } from '../../../../api/objects/dry-run.js';
+import { propose } from '../../../../api/objects/propose.js';
+import { mountedNamesOf } from '../../../../api/volumes/mounted-names.js';
+import { hasPrefixOf, longerStacks } from '../../../../api/volumes/volume-stacks.js';
+import { retryOnConflict } from '../../../../manager/replicated-store/optimistic-updates.js';
+import { matchesStack } from '../../../../model/access/roles.js';
+import { complete } from '../../../../model/encoding/codec.js';
+import { toJSON } from '../../../../model/encoding/message-json.js';
+import { ShoalError } from '../../../../model/errors.js';
+import { stackLabel, stackOf } from '../../../../model/service/stack-label.js';
+import { joinedNames } from '../../../../model/text.js';
+import type { BackupRepository, BackupSnapshot, Node, Volume, VolumeChange } from '../../../../model/types.js';
+import { quotedValue } from '../../../../model/validate/check.js';
+import { copyLabel } from '../../../../model/volume/copies.js';
+import { nameOfVolume } from '../../../../model/volume/storage.js';
+import type { View } from '../../../../store/view.js';
+import { describeMove } from '../../api/describe-move.js';
+import { operationsOfMove } from '../../api/move-requests.js';
+import { planReplacementWithinStacks } from '../../api/move-rights.js';
+import { planRestore } from '../../changes/plan-replacement.js';
+import { isFolder, shortSnapshotID } from '../labels.js';
+import { isUnwritten } from '../runs.js';
+import { Subjects } from '../subjects.js';
+import { chooseSnapshot } from './choose-snapshot.js';
+import {
+  currentVolume,
+  currentVolumes,
+  givenRepository,
+  labelledRepository,
+  nodeOf,
+  requireBackups,
+  requireOwnVolumes,
+} from './requests.js';
+import { readerOf, readSnapshots } from './snapshots.js';
+
+interface Restore {
+  repository: BackupRepository;
+  snapshot: BackupSnapshot;
+  /** Of the volume that was asked for, in the snapshot. */
+  name: string;
+  /** '': all volumes of the snapshot, under their own names. */
+  as: string;
+  from: Node | undefined;
+  to: Node | undefined;
+}
+
+/** Waits for a node to list the repository, also in a dry run. Data is replaced only with `Replace`. */
+export async function startRestore(api: Api, context: RequestContext): Promise<void> {
+  const manager = requireManager(api);
+  const body = new JSONBody((await readJSON(api, context)) ?? {});
+  const restore = await findRestore(api, context, await manager.read(), body);
+  await retryOnConflict(async () => {
+    const view = await manager.read();
+    const { change, replaced } = planned(api, context.caller, view, restore);
+    const Replaces = replaced.filter((one) => !one.IsMissing && !isUnwritten(wholeView(view), one)).map(nameOfVolume);
+    if (!isDryRun(context)) {
+      if (Replaces.length > 0 && !body.boolean('Replace'))
+        throw new ShoalError(
+          'conflict',
+          `this would replace the data of ${joinedNames(Replaces, 'and')}: add --force, or --as NAME`,
+        );
+      await propose(api, manager, operationsOfMove(view, change));
+    }
+    const answer = { Move: describeMove(view, change), Snapshot: restore.snapshot, Replaces };
+    sendJSON(context, isDryRun(context) ? 200 : 201, toJSON('VolumeRestore', answer));
+  });
+}
+
+async function findRestore(api: Api, context: RequestContext, view: View, body: JSONBody): Promise<Restore> {
+  requireBackups(view);
+  const [name, as, id] = [context.params.id!, body.string('As'), body.string('Snapshot')];
+  for (const one of [name, as || name]) checkVolumeName(one);
+  if (!/^[0-9a-f]{0,64}$/.test(id))
+    throw new ShoalError(
+      'invalid-argument',
+      `${quotedValue(id)} is no ID of a snapshot; "shoal volume backups ${name}" lists them`,
+    );
+  const [from, to] = [nodeOf(view, context.query.get('node')), nodeOf(view, body.string('Node'))];
+  const sources = currentVolumes(view, name).filter(({ NodeID }) => from === undefined || NodeID === from.ID);
+  const source = as === '' ? currentVolume(view, name, from, '--from') : sources.length === 1 ? sources[0] : undefined;
+  const opened = givenRepository(context.caller, view, body) ?? labelledRepository(view, name, source);
+  const reader = to ?? readerOf(api, view, opened.repository, source);
+  const { Snapshots } = await readSnapshots(api, context, opened, reader, { name, id });
+  const all = wholeView(view);
+  const { subject, labelled } = source ? new Subjects(all).ofVolume(source) : {};
+  const snapshot = chooseSnapshot(all, Snapshots, { name, id, subject: labelled?.subject ?? subject });
+  const { repository } = opened;
+  return { repository, snapshot, name, as, from, to: isFolder(repository.Location) ? reader : to };
+}
+
+function checkVolumeName(name: string): void {
+  if (/^[a-zA-Z0-9][\w.-]{1,199}$/.test(name)) return;
+  throw new ShoalError(
+    'invalid-argument',
+    `${quotedValue(name)} is not a volume name; only [a-zA-Z0-9][a-zA-Z0-9_.-] are allowed`,
+  );
+}
+
+/** `replaced`: the volumes that have the names now. */
+function planned(api: Api, caller: Caller, view: View, restore: Restore): { change: VolumeChange; replaced: Volume[] } {
+  const { snapshot, name, as, to } = restore;
+  const all = wholeView(view);
+  const Sources = as === '' ? [...new Set(snapshot.Volumes)].sort() : [name];
+  const names = as === '' ? Sources : [as];
+  for (const one of names) checkVolumeName(one);
+  // A copy beside the volume replaces nothing: --from has only said whose snapshots are meant.
+  const wanted = as !== '' && currentVolumes(view, as).length === 0 ? undefined : restore.from;
+  const [first] = [as || name, ...names].flatMap((one) => currentVolume(view, one, wanted, '--from') ?? []).slice(0, 1);
+  const from = all.get('Node', first?.NodeID ?? '');
+  const replaced = names.flatMap((one) => all.volumeOn(from?.ID ?? '', one) ?? []);
+  if (snapshot.IsDump && (as === '' || first !== undefined))
+    throw new ShoalError(
+      'failed-precondition',
+      `the snapshot ${shortSnapshotID(snapshot.ID)} has the output of a command, not the files of ${name}: restore it into a new volume with --as NAME, and load its file "dump" from there`,
+    );
+  if (replaced.some(({ Description }) => Description?.Labels[copyLabel] !== undefined))
+    throw new ShoalError('failed-precondition', `${as || name} is part of a copy, which is not restored`);
+  const stack = first ? (first.Owner?.Stack ?? '') : stackOfNew(caller, all, restore);
+  requireOwnVolumes(caller, replaced);
+  for (const one of names)
+    if (!replaced.some((volume) => nameOfVolume(volume) === one)) requireFreeName(caller, view, stack, one);
+  const Labels = stack === '' ? {} : { [stackLabel]: stack };
+  const volumes = names.map(
+    (Name) =>
+      all.volumeOn(from?.ID ?? '', Name)?.Description ??
+      complete('VolumeDescription', { Name, Driver: 'local', Labels }),
+  );
+  const order = { Repository: restore.repository, SnapshotID: snapshot.ID, Sources };
+  const request = { volumes, stack, from, to, restore: order, stateAt: snapshot.Time };
+  const plan = (whole: View) => planRestore(whole, request, api.clock.now(), api.random);
+  return { change: planReplacementWithinStacks(caller, view, { Volumes: volumes }, plan, 'restore'), replaced };
+}
+
+/** The stack's label lets a token of that stack mount the volume, also on a cluster where the stack is deployed later. */
+function stackOfNew(caller: Caller, view: View, { snapshot, name, as }: Restore): string {
+  const target = as || name;
+  const mounting = stacksThatMount(view, target);
+  if (mounting.length === 1) return mounting[0]!;
+  if (as === '' || hasPrefixOf(snapshot.Stack, as)) return snapshot.Stack;
+  return caller.stack === ''
+    ? ''
+    : (longerStacks('', as).find((stack) => matchesStack(caller.stack, stack)) ?? snapshot.Stack);
+}
+
+function stacksThatMount(view: View, name: string): string[] {
+  const services = [...view.list('Service')].filter(({ Spec }) =>
+    mountedNamesOf(view, Spec).some((names) => names.includes(name)),
+  );
+  return [...new Set(services.map(stackOf))];
+}
+
+/** A replica without data is drawn to a volume of its name on any node, so a name of others would give them the caller's data. */
+function requireFreeName(caller: Caller, view: View, stack: string, name: string): void {
+  if (caller.stack === '') return;
+  const all = wholeView(view);
+  const isOwn = (one: string) => matchesStack(caller.stack, one);
+  const owners = [
+    stack,
+    ...stacksThatMount(all, name),
+    ...[...all.volumesNamed(name)].map(({ Owner }) => Owner?.Stack ?? ''),
+  ];
+  const reason = owners.every(isOwn) ? whyNotOwnName(caller, all, stack, name) : 'others use its name';
+  if (reason !== undefined) throw limitedError(caller, `the volume ${name} would be of none of them: ${reason}`);
+}

@@ -1,0 +1,122 @@
+import { objectPath } from '../../../../cli/base/client/client.js';
+import type { CommandSpec } from '../../../../cli/base/command-line/command.js';
+import { booleanFlag, textFlag } from '../../../../cli/base/command-line/flag.js';
+import type { CommandContext } from '../../../../cli/base/context.js';
+import { CliError } from '../../../../cli/base/errors.js';
+import { interruptible } from '../../../../cli/base/interrupt.js';
+import { createProgressLines, type ProgressLines, silentLines } from '../../../../cli/base/output/progress-lines.js';
+import { oneLine } from '../../../../cli/base/output/table.js';
+import { formatBytes } from '../../../../cli/base/output/units.js';
+import { printWarnings } from '../../../../cli/base/output/warnings.js';
+import { getNode } from '../../../../cli/node/common.js';
+import type { ApiType } from '../../../../model/encoding/api-type.js';
+import { joinedNames } from '../../../../model/text.js';
+import type { VolumeBackupInfo } from '../../../../model/types.js';
+import { explainOldDaemon, patiently } from '../../cli/move-client.js';
+import { formatSeconds } from '../../move-words.js';
+import { shortSnapshotID } from '../labels.js';
+import { repositoryFields, repositoryFlags } from './repository-flags.js';
+
+type Backup = ApiType<VolumeBackupInfo>;
+
+const cancelFlag = booleanFlag('cancel', 'Cancel the backup that is under way');
+const commandFlag = textFlag(
+  'command',
+  "Save the output of this command, run in the task's container, instead of the files",
+);
+const detachFlag = booleanFlag('detach', 'Exit immediately instead of waiting for the backup to end', { short: 'd' });
+const filesFlag = booleanFlag('files', 'Save the files, although the labels name a command');
+const keepFlag = textFlag('keep', 'Then keep only these snapshots, such as "daily=7,weekly=4"');
+const nodeFlag = textFlag('node', 'The node that has the volume, if several have one of its name', { values: 'node' });
+const quietFlag = booleanFlag('quiet', "Only display the snapshot's ID", { short: 'q' });
+
+const poll_ms = 200;
+const interruptedExitCode = 130;
+
+export const volumeBackup: CommandSpec = {
+  usage: '[OPTIONS] VOLUME',
+  flags: [cancelFlag, commandFlag, detachFlag, filesFlag, keepFlag, nodeFlag, quietFlag, ...repositoryFlags],
+  async run(context, values, [volume = '']) {
+    const lines = values.get(quietFlag) ? silentLines : createProgressLines(context.out);
+    const node = values.get(nodeFlag);
+    if (values.get(cancelFlag)) return cancelAll(context, volume, node, lines);
+    const [Command, Files, Keep] = [values.get(commandFlag), values.get(filesFlag), values.get(keepFlag)];
+    const body = { ...repositoryFields(values), Command, Files, Keep };
+    const start = () =>
+      context.client
+        .post<Backup>(objectPath('shoal/volumes', volume, 'backup'), { query: { node }, body })
+        .catch((thrown) => explainOldDaemon(context, thrown));
+    if (values.get(detachFlag)) return void context.out.write(`${(await start()).ID}\n`);
+    const followed = await interruptible(context, async (signal) => follow(context, await start(), lines, signal));
+    const backup = followed.Run ? await cancel(context, followed, lines) : followed;
+    const { State, SnapshotID = '', Error: error } = backup.Last ?? {};
+    if (State !== 'done')
+      throw new CliError(failureText(backup), followed.Run ? { exitCode: interruptedExitCode } : {});
+    printWarnings(context, { Warnings: error ? [oneLine(error)] : [] });
+    if (values.get(quietFlag)) context.out.write(`${shortSnapshotID(SnapshotID)}\n`);
+    lines.message(successText(backup));
+  },
+};
+
+const pathOf = ({ ID = '' }: Backup, action?: string) => objectPath('shoal/volume-backups', ID, action);
+const volumesOf = ({ Volumes = [], ID = '' }: Backup) => joinedNames(Volumes, 'and') || ID;
+
+/** Returns the backup with the run as `Last` and no `Run`; or still under way, once `signal` is aborted. */
+async function follow(
+  context: CommandContext,
+  given: Backup,
+  lines: ProgressLines,
+  signal?: AbortSignal,
+): Promise<Backup> {
+  const runID = given.Run?.ID;
+  let backup = given;
+  while (backup.Run && backup.Run.ID === runID) {
+    lines.show({ id: volumesOf(given), text: backup.Run.Message ?? '' });
+    if (signal?.aborted) return backup;
+    await context.sleep(poll_ms, signal);
+    backup = (await patiently(context, () => context.client.get<Backup>(pathOf(given)), signal)) ?? backup;
+  }
+  // A later run may have ended meanwhile, which tells as much.
+  const Last = backup.LastGood?.ID === runID ? backup.LastGood : backup.Last;
+  lines.show({ id: volumesOf(given), text: Last?.Message ?? '' });
+  const { Run: _, ...ended } = backup;
+  return { ...ended, ...(Last && { Last }) };
+}
+
+async function cancel(context: CommandContext, backup: Backup, lines: ProgressLines): Promise<Backup> {
+  const cancelled = await patiently(context, () => context.client.post<Backup>(pathOf(backup, 'cancel')));
+  return cancelled!.Run ? follow(context, cancelled!, lines) : cancelled!;
+}
+
+async function cancelAll(context: CommandContext, volume: string, node: string | undefined, lines: ProgressLines) {
+  const { Backups } = await context.client
+    .get<{ Backups: Backup[] }>('/shoal/volume-backups')
+    .catch((thrown) => explainOldDaemon(context, thrown));
+  const nodeID = node && (await getNode(context, node)).ID;
+  const found = Backups.filter(
+    ({ Run, Volumes, NodeID }) => Run && Volumes?.includes(volume) && (!nodeID || NodeID === nodeID),
+  );
+  if (found.length === 0) throw new CliError(`no backup of ${volume} is under way`);
+  const nodes = new Set(found.map(({ Node }) => Node));
+  if (nodes.size > 1)
+    throw new CliError(
+      `${volume} is being backed up on several nodes (${[...nodes].join(', ')}): choose one with --node`,
+    );
+  for (const one of found) {
+    const backup = await cancel(context, one, lines);
+    lines.message(backup.Last?.State === 'done' ? successText(backup) : failureText(backup));
+  }
+}
+
+function failureText(backup: Backup): string {
+  const { IsCancelled, Error: error = '' } = backup.Last ?? {};
+  return `The backup of ${volumesOf(backup)} ${IsCancelled ? 'was cancelled' : `has failed: ${oneLine(error).replace(/\.$/, '')}`}.`;
+}
+
+function successText(backup: Backup): string {
+  const { SnapshotID = '', Size = 0, PauseMilliseconds, IsDump } = backup.Last ?? {};
+  const [service] = backup.Services ?? [];
+  const pause = PauseMilliseconds && service ? `; ${service} paused for ${formatSeconds(PauseMilliseconds)}` : '';
+  const size = `${IsDump ? 'a dump of ' : ''}${formatBytes(Size)}`;
+  return `Backed up ${volumesOf(backup)}: snapshot ${shortSnapshotID(SnapshotID)}, ${size}${pause}.`;
+}

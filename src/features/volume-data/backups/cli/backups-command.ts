@@ -1,0 +1,42 @@
+import type { CommandSpec } from '../../../../cli/base/command-line/command.js';
+import { textFlag } from '../../../../cli/base/command-line/flag.js';
+import { formatList, type ListFormat, listFormatFlag, quietFlag } from '../../../../cli/base/output/list-format.js';
+import { formatBytes } from '../../../../cli/base/output/units.js';
+import { printWarnings } from '../../../../cli/base/output/warnings.js';
+import type { ApiType } from '../../../../model/encoding/api-type.js';
+import type { BackupSnapshot, BackupSnapshotList } from '../../../../model/types.js';
+import { shortTime } from '../../../../model/wording.js';
+import { explainOldDaemon } from '../../cli/move-client.js';
+import { shortSnapshotID } from '../labels.js';
+import { repositoryFields, repositoryFlags } from './repository-flags.js';
+
+const nodeFlag = textFlag('node', 'The node that reads the repository; for a folder, the one that has it', {
+  values: 'node',
+});
+
+const listing: ListFormat<ApiType<BackupSnapshot>> = {
+  table: ['ID', 'Time', 'Volumes', 'Kind', 'Size', 'Series'],
+  id: ({ ID = '' }) => shortSnapshotID(ID),
+  columns: [
+    { name: 'ID', header: 'ID', value: ({ ID = '' }) => shortSnapshotID(ID) },
+    { name: 'Time', header: 'TIME', value: ({ Time }) => shortTime(Time) },
+    { name: 'Volumes', header: 'VOLUMES', value: ({ Volumes = [] }) => Volumes.join(',') },
+    { name: 'Kind', header: 'KIND', value: ({ IsDump }) => (IsDump ? 'dump' : 'files') },
+    { name: 'Size', header: 'SIZE', value: ({ Size = 0 }) => formatBytes(Size) },
+    { name: 'Series', header: 'SERIES', value: ({ Series = '' }) => Series },
+    { name: 'Stack', header: 'STACK', value: ({ Stack = '' }) => Stack },
+  ],
+};
+
+export const volumeBackups: CommandSpec = {
+  usage: '[OPTIONS] [VOLUME]',
+  flags: [listFormatFlag, nodeFlag, quietFlag, ...repositoryFlags],
+  async run(context, values, [Volume]) {
+    const body = { ...repositoryFields(values), Volume, Node: values.get(nodeFlag) };
+    const list = await context.client
+      .post<ApiType<BackupSnapshotList>>('/shoal/volume-snapshots', { body })
+      .catch((thrown) => explainOldDaemon(context, thrown));
+    printWarnings(context, list);
+    context.out.write(await formatList(listing, list.Snapshots ?? [], values));
+  },
+};

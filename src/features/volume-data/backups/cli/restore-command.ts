@@ -1,0 +1,95 @@
+import { createInterface } from 'node:readline/promises';
+import { objectPath } from '../../../../cli/base/client/client.js';
+import type { CommandSpec } from '../../../../cli/base/command-line/command.js';
+import { booleanFlag, textFlag } from '../../../../cli/base/command-line/flag.js';
+import type { CommandContext } from '../../../../cli/base/context.js';
+import { CliError } from '../../../../cli/base/errors.js';
+import { dryRunFlag, dryRunQuery } from '../../../../cli/base/output/dry-run.js';
+import { createProgressLines, silentLines } from '../../../../cli/base/output/progress-lines.js';
+import { formatBytes } from '../../../../cli/base/output/units.js';
+import type { ApiType } from '../../../../model/encoding/api-type.js';
+import { joinedNames } from '../../../../model/text.js';
+import type { VolumeRestore } from '../../../../model/types.js';
+import { cancelChange, followToEnd } from '../../cli/follow-moves.js';
+import { explainOldDaemon } from '../../cli/move-client.js';
+import { replacementText } from '../../cli/move-texts.js';
+import { shortSnapshotID } from '../labels.js';
+import { repositoryFields, repositoryFlags } from './repository-flags.js';
+
+type Restore = ApiType<VolumeRestore>;
+
+const asFlag = textFlag('as', 'Restore this one volume under another name');
+const cancelFlag = booleanFlag('cancel', 'Cancel the restore that is under way');
+const detachFlag = booleanFlag('detach', 'Exit immediately instead of waiting for the restore to end', { short: 'd' });
+const forceFlag = booleanFlag('force', 'Do not ask before replacing data', { short: 'f' });
+const fromFlag = textFlag('from', 'The node whose volume is replaced, if several have one of its name', {
+  values: 'node',
+});
+const nodeFlag = textFlag('node', 'The node that is to have the volume (default: the one that has it, or any)', {
+  values: 'node',
+});
+const quietFlag = booleanFlag('quiet', 'Suppress progress output', { short: 'q' });
+const snapshotFlag = textFlag('snapshot', 'The ID of the snapshot (default: the newest one)');
+const planFlag = { ...dryRunFlag, usage: 'Show what would be restored, and where (--dry-run=json for JSON)' };
+
+export const volumeRestore: CommandSpec = {
+  usage: '[OPTIONS] VOLUME',
+  flags: [
+    asFlag,
+    cancelFlag,
+    detachFlag,
+    planFlag,
+    forceFlag,
+    fromFlag,
+    nodeFlag,
+    quietFlag,
+    snapshotFlag,
+    ...repositoryFlags,
+  ],
+  async run(context, values, [volume = '']) {
+    const lines = values.get(quietFlag) ? silentLines : createProgressLines(context.out);
+    const [As, from, dryRun] = [values.get(asFlag), values.get(fromFlag), values.get(planFlag)];
+    if (values.get(cancelFlag)) {
+      if (dryRun !== undefined) throw new CliError('--cancel has no dry run', { exitCode: 125 });
+      return cancelChange(context, 'restore', As ?? volume, from, lines);
+    }
+    const given = { ...repositoryFields(values), As, Node: values.get(nodeFlag), Snapshot: values.get(snapshotFlag) };
+    const send = (fields: object, query = {}) =>
+      context.client
+        .post<Restore>(objectPath('shoal/volumes', volume, 'restore'), {
+          query: { node: from, ...query },
+          body: { ...given, ...fields },
+        })
+        .catch((thrown) => explainOldDaemon(context, thrown));
+    const plan = dryRun !== undefined || !values.get(forceFlag) ? await send({}, dryRunQuery) : undefined;
+    if (dryRun === 'json') return void context.out.write(`${JSON.stringify(plan, undefined, 4)}\n`);
+    if (dryRun) return void context.out.write(`Dry run: nothing was changed.\n${planText(context, plan!, true)}\n`);
+    const isAsked = Boolean(plan?.Replaces?.length);
+    if (isAsked) await confirm(context, plan!);
+    const start = async () => {
+      // The snapshot that was shown, even if a newer one has come since.
+      const restore = await send({ Replace: isAsked || !plan, ...(plan && { Snapshot: plan.Snapshot?.ID }) });
+      if (!isAsked && !values.get(detachFlag)) lines.message(planText(context, restore, false));
+      return restore.Move!;
+    };
+    if (values.get(detachFlag)) return void context.out.write(`${(await start()).ID}\n`);
+    await followToEnd(context, start, lines);
+  },
+};
+
+function planText({ clock }: CommandContext, { Move = {}, Snapshot = {} }: Restore, isDryRun: boolean): string {
+  const { ID = '', Series, Size = 0, IsDump } = Snapshot;
+  const content = IsDump ? ', which becomes the file "dump"' : '';
+  const snapshot = `Snapshot ${shortSnapshotID(ID)} of ${Series}: ${formatBytes(Size)}${content}.`;
+  return `${snapshot}\n${replacementText(Move, clock.now(), isDryRun)}`;
+}
+
+async function confirm(context: CommandContext, plan: Restore): Promise<void> {
+  const names = joinedNames(plan.Replaces ?? [], 'and');
+  context.err.write(`${planText(context, plan, false)}\nReplace the data of ${names}? [y/N] `);
+  for await (const line of createInterface({ input: context.input })) {
+    if (/^y(?:es)?$/i.test(line.trim())) return;
+    throw new CliError('Nothing was restored.');
+  }
+  throw new CliError(`\nNothing was restored: add --force to replace the data, or --as NAME to keep it in use.`);
+}

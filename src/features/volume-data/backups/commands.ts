@@ -1,0 +1,16 @@
+import { entry, type FeatureCommands } from '../../../cli/base/command-line/command.js';
+
+export const backupCommands: FeatureCommands = {
+  group: 'volume',
+  commands: [
+    entry('backup', 'Back up a volume now, with those that are used with it', () =>
+      import('./cli/backup-command.js').then((m) => m.volumeBackup),
+    ),
+    entry('backups', 'List the snapshots in a repository of backups', () =>
+      import('./cli/backups-command.js').then((m) => m.volumeBackups),
+    ),
+    entry('restore', 'Restore a volume from a backup', () =>
+      import('./cli/restore-command.js').then((m) => m.volumeRestore),
+    ),
+  ],
+};

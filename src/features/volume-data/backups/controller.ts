@@ -1,0 +1,150 @@
+import { isDeepStrictEqual } from 'node:util';
+import type { Controller, ControllerPlan, FeatureController } from '../../../manager/controllers/controller.js';
+import { updateIfUnchanged } from '../../../manager/replicated-store/optimistic-updates.js';
+import { complete } from '../../../model/encoding/codec.js';
+import { ShoalError } from '../../../model/errors.js';
+import { isEnabled } from '../../../model/feature-level.js';
+import { newID } from '../../../model/ids.js';
+import type { Random } from '../../../model/random.js';
+import { compareCodeUnits } from '../../../model/text.js';
+import type { Node, OperationInit, Service, Task, VolumeBackup, VolumeWork } from '../../../model/types.js';
+import type { Change, View } from '../../../store/view.js';
+import { removeWork } from '../changes/progress.js';
+import { hasWorkEnded } from '../work/states.js';
+import { hasBackups } from './labels.js';
+import { nextAfter, withLabels } from './planned-runs.js';
+import { endRun, type RunStep, startRun, watchRun } from './runs.js';
+import { settingsOf } from './settings.js';
+import { type Subject, Subjects } from './subjects.js';
+
+/** For which a manager waits for a list of snapshots; the node may have to pull the image. */
+export const listing_ms_max = 5 * 60_000;
+/** For a record that no labels lead to. */
+const record_ms = 30 * 24 * 3_600_000;
+
+/** A dry run has no nodes that would do the work. */
+export const createBackupController: FeatureController = ({ monotonic_ms }) => monotonic_ms && backupController;
+
+/** Keeps a record for the volumes of each service with backups, starts and ends their runs, and removes what those leave behind. */
+export const backupController: Controller = { name: 'volume backups', isPeriodic: true, concerns, plan };
+
+function concerns({ kind, before, after }: Change, view: View): boolean {
+  if (kind === 'VolumeBackup' || kind === 'Cluster') return true;
+  if (kind === 'Service') return [before, after].some((one) => hasBackups((one as Service | undefined)?.Spec?.Labels));
+  if (kind === 'VolumeWork') {
+    const { Action, Status } = (after ?? before) as VolumeWork;
+    const isFurther = hasWorkEnded(Status) || Status?.Step !== (before as VolumeWork | undefined)?.Status?.Step;
+    return (Action === 'backup' || Action === 'snapshots') && (!before || !after || isFurther);
+  }
+  if (view.count('VolumeBackup') === 0) return false;
+  if (kind === 'Task') return hasBackups(view.get('Service', ((after ?? before) as Task).ServiceID)?.Spec?.Labels);
+  if (kind === 'Node')
+    return (before as Node | undefined)?.Status?.State !== (after as Node | undefined)?.Status?.State;
+  return ['Volume', 'VolumeLocation', 'VolumeChange', 'VolumeCopy'].includes(kind);
+}
+
+interface Planning {
+  view: View;
+  now: number;
+  random: Random;
+  /** Whether that time has come; if not, the controller wakes for it. */
+  isDue(at_ms: number): boolean;
+  /** Of backups, with those of this plan. */
+  works: VolumeWork[];
+}
+
+/** A record as it should be, and the service whose labels lead to it. */
+interface Wanted {
+  record: VolumeBackup;
+  service?: Service;
+}
+
+function plan(view: View, now: number, random: Random): ControllerPlan {
+  if (!isEnabled('volume-data', view.cluster())) return { transactions: [] };
+  let wakeAt: number | undefined;
+  const isDue = (at_ms: number) => {
+    if (at_ms > now) wakeAt = Math.min(wakeAt ?? at_ms, at_ms);
+    return at_ms <= now;
+  };
+  const works = [...view.list('VolumeWork')].filter(({ Action }) => Action === 'backup');
+  const planning = { view, now, random, isDue, works };
+  const Operations: OperationInit[] = [];
+  const named = new Set<string | undefined>();
+  for (const wanted of wantedRecords(view, now)) {
+    const stored = view.get('VolumeBackup', wanted.record.ID);
+    const { record, work } = advance(planning, wanted);
+    named.add(record.Run?.WorkID);
+    if (stored === undefined) Operations.push({ Action: 'create', VolumeBackup: record });
+    else if (!isDeepStrictEqual(record, stored)) Operations.push(updateIfUnchanged('VolumeBackup', record));
+    else if (!wanted.service && !record.Run && (!record.Last || isDue(Date.parse(record.Last.EndedAt) + record_ms)))
+      Operations.push({
+        Action: 'remove',
+        Kind: 'VolumeBackup',
+        ID: record.ID,
+        ExpectedVersion: record.Version?.Index ?? 0,
+      });
+    if (work === undefined) continue;
+    works.push(work);
+    Operations.push(...creationOf(work));
+  }
+  Operations.push(...leftovers(planning, named));
+  if (Operations.length === 0) return { transactions: [], wakeAt };
+  return { transactions: [{ Origin: 'reconcile', Time: new Date(now).toISOString(), Operations }], wakeAt: now };
+}
+
+/** Those whose runs have waited longest first. While a run has work, its record keeps the volumes and the node of that. */
+function wantedRecords(view: View, now: number): Wanted[] {
+  const subjects = new Subjects(view);
+  const wanted = new Map<string, Wanted>();
+  const add = (subject: Subject, service?: Service) => {
+    const record = withLabels(recordOf(view, subject), service?.Spec?.Labels, now);
+    wanted.set(subject.ID, { record, ...(service && { service }) });
+  };
+  for (const service of view.list('Service'))
+    if (hasBackups(service.Spec?.Labels)) for (const subject of subjects.ofService(service)) add(subject, service);
+  for (const record of view.list('VolumeBackup')) if (!wanted.has(record.ID)) add(subjects.followed(record));
+  const requestedAt = ({ record }: Wanted) => record.Run?.RequestedAt ?? '';
+  return [...wanted.values()].sort((a, b) => compareCodeUnits(requestedAt(a), requestedAt(b)));
+}
+
+/** The stored record of the subject, or a new one. What a service of that name in another stack has left is not passed on. */
+export function recordOf(view: View, subject: Subject): VolumeBackup {
+  const stored = view.get('VolumeBackup', subject.ID);
+  if (stored?.Run?.WorkID) return stored;
+  if (stored?.Stack === subject.Stack) return { ...stored, ...subject };
+  return complete('VolumeBackup', { ...subject, Version: stored?.Version ?? null });
+}
+
+function advance({ view, now, random, isDue, works }: Planning, { record, service }: Wanted): RunStep {
+  const { Run: run } = record;
+  if (run?.WorkID) return { record: watchRun(view, record, run, now) };
+  if (run) return startRun(view, record, run, { now, others: works, newID: () => newID(random) });
+  if (service === undefined || !isDue(Date.parse(record.NextAt))) return { record };
+  const decided = { ...record, NextAt: nextAfter(record, now) };
+  const planned = complete('BackupRun', { ID: newID(random), RequestedAt: new Date(now).toISOString() });
+  try {
+    return { record: { ...decided, Run: { ...planned, ...settingsOf(view, service) } } };
+  } catch (thrown) {
+    if (!(thrown instanceof ShoalError)) throw thrown;
+    return { record: endRun(decided, planned, now, { Error: thrown.message }) };
+  }
+}
+
+function creationOf(work: VolumeWork): OperationInit[] {
+  const { CopyID: ID, Stack, Volumes, NodeID } = work;
+  const staged = { Action: 'create', VolumeCopy: { ID, Purpose: 'staged', Stack, Volumes, NodeID } };
+  return [...(ID === '' ? [] : [staged]), { Action: 'create', VolumeWork: work }];
+}
+
+/** The work and the staged copies that no run names, and listings whose manager no longer waits. */
+function leftovers({ view, isDue }: Planning, named: ReadonlySet<string | undefined>): OperationInit[] {
+  const isLeft = ({ ID, Action, CreatedAt }: VolumeWork) =>
+    Action === 'backup' ? !named.has(ID) : Action === 'snapshots' && isDue(Date.parse(CreatedAt) + 2 * listing_ms_max);
+  const copies = [...view.list('VolumeCopy')].filter(
+    ({ ID, Purpose, IsDiscarded }) => Purpose === 'staged' && !IsDiscarded && !named.has(ID),
+  );
+  return [
+    ...[...view.list('VolumeWork')].filter(isLeft).map(removeWork),
+    ...copies.map((copy) => updateIfUnchanged('VolumeCopy', { ...copy, IsDiscarded: true })),
+  ];
+}

@@ -1,0 +1,34 @@
+import type { Caller } from '../../../api/access/caller.js';
+import { authorizeMounts, limitedError } from '../../../api/access/volume-rules.js';
+import { matchesStack } from '../../../model/access/roles.js';
+import { stackLabel } from '../../../model/service/stack-label.js';
+import type { OperationInit, ServiceSpec } from '../../../model/types.js';
+import type { View } from '../../../store/view.js';
+import { backupLabels, hasBackups, secretNamesFor } from './labels.js';
+
+/**
+ * For a caller who is limited to stacks: whoever says where backups go gets the service's volumes and the secrets that the labels name, so all of them must
+ * be the caller's own. The service keeps what an admin has given it. Throws `forbidden`. `operations`: of the change, which may create the secrets.
+ */
+export function authorizeBackupLabels(
+  caller: Caller,
+  view: View,
+  before: ServiceSpec | null | undefined,
+  after: ServiceSpec,
+  operations: readonly OperationInit[],
+): void {
+  const { repository, password, credentials } = backupLabels;
+  const isKept = (name: string) => before?.Labels[name] === after.Labels[name];
+  if (!hasBackups(after.Labels) || [repository.name, password.name, credentials.name, stackLabel].every(isKept)) return;
+  authorizeMounts(caller, view, undefined, after);
+  const specOf = (name: string) =>
+    operations.findLast(({ Secret }) => Secret?.Spec?.Name === name)?.Secret?.Spec ?? view.byName('Secret', name)?.Spec;
+  for (const row of [password, credentials]) {
+    const name = row.read(after.Labels);
+    if (name === undefined) continue;
+    const specs = secretNamesFor(after.Labels, name).flatMap((one) => specOf(one) ?? []);
+    if (specs.length > 0 && specs.every(({ Labels }) => matchesStack(caller.stack, Labels?.[stackLabel] ?? '')))
+      continue;
+    throw limitedError(caller, `the label ${row} must have the full name of a secret of one of them, not ${name}`);
+  }
+}

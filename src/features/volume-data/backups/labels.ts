@@ -1,0 +1,150 @@
+import { ShoalError } from '../../../model/errors.js';
+import { type LabelMap, type LabelRow, labelRow, reachingNode } from '../../../model/labels/label-row.js';
+import { expecting, matching, parsePairs } from '../../../model/labels/label-values.js';
+import { volumePlacementLabel, volumePlacementOf } from '../../../model/service/local-volumes.js';
+import { isGlobal } from '../../../model/service/service-mode.js';
+import { stackLabel } from '../../../model/service/stack-label.js';
+import { splitWords } from '../../../model/shell-words.js';
+import type { ServiceSpec } from '../../../model/types.js';
+import { parseTimezone } from '../../schedules/labels.js';
+
+const main = 'shoal.volume.backup';
+
+/** In place of a schedule: the labels only say where runs by hand go. */
+export const manual = 'manual';
+
+export const isFolder = (location: string): boolean => location.startsWith('/');
+
+// Neither a user nor a host may begin with "-": ssh would take it for an option.
+const host = String.raw`(?:\w[\w.-]*|\[[\da-fA-F:.]+\])`;
+const user = String.raw`(?:\w[\w.@-]*@)?`;
+const locations = [
+  /^(?:\/(?!\.\.?(?:\/|$))[^/]+)+\/?$/,
+  new RegExp(`^sftp:${user}${host}:.+$`),
+  new RegExp(`^sftp://${user}${host}(?::\\d+)?/.+$`),
+  new RegExp(`^s3:(?:https?://)?${host}(?::\\d+)?/[^/].*$`),
+];
+const expectedLocation = 'a /folder, sftp:user@host:/folder or s3:https://host/bucket';
+
+/** A refusal does not repeat the text, which may have a password. */
+export function parseRepository(text: string): string {
+  if (/^\w+:(?:\w+:)?(?:\/\/)?[^/@:]*:(?!\/)[^@]*@/.test(text) && !/^sftp:[^:]*:\//.test(text))
+    throw new ShoalError('invalid-argument', 'must not contain a password; put credentials into a secret');
+  if (text.length <= 1024 && !/\p{Cc}/u.test(text) && locations.some((form) => form.test(text))) return text;
+  throw new ShoalError('invalid-argument', `is no repository that Shoal can use; expected ${expectedLocation}`);
+}
+parseRepository.expected = expectedLocation;
+
+const periods = ['last', 'hourly', 'daily', 'weekly', 'monthly', 'yearly'];
+
+const parseKeep = expecting(`numbers from 1 for some of ${periods.join(', ')}, such as daily=7,weekly=4`, (text) => {
+  const pairs = Object.entries(parsePairs(text));
+  const isValid =
+    pairs.length > 0 && pairs.every(([key, count]) => periods.includes(key) && /^[1-9]\d{0,5}$/.test(count));
+  return isValid ? Object.fromEntries(pairs.map(([key, count]) => [key, Number(count)])) : undefined;
+});
+
+const parseCommand = expecting('a command with its arguments, quoted as for a shell', (text) => {
+  const words = splitWords(text);
+  return words[0] ? words : undefined;
+});
+
+const secretName = matching(/^[A-Za-z0-9][\w.-]{0,63}$/, 'the name of a secret');
+
+/** The labels by which the volumes of a service are backed up. */
+export const backupLabels = {
+  // validation.ts checks the expression, as that needs a package.
+  times: labelRow(main, String, {
+    flag: 'volume-backup',
+    help: `Back up its volumes at these times, such as "0 3 * * *"; or "${manual}"`,
+    example: '0 3 * * *',
+    guide: 'data.md',
+    level: 4,
+    main,
+    conflict: (_, spec) => whyNoBackups(spec),
+    refusalOfName,
+  }),
+  repository: labelRow(`${main}.repository`, parseRepository, {
+    flag: 'volume-backup-repository',
+    help: 'The restic repository of its backups',
+    example: 's3:https://s3.example.com/backups',
+    main,
+    ...reachingNode(isFolder),
+  }),
+  password: labelRow(`${main}.password`, secretName, {
+    flag: 'volume-backup-password',
+    help: "The secret that has the repository's password",
+    example: 'backup-password',
+    main,
+  }),
+  credentials: labelRow(`${main}.credentials`, secretName, {
+    flag: 'volume-backup-credentials',
+    help: 'The secret that has AWS_…=value lines for S3, or a private key and known_hosts lines for SFTP',
+    example: 'backup-credentials',
+    main,
+  }),
+  keep: labelRow(`${main}.keep`, parseKeep, {
+    flag: 'volume-backup-keep',
+    help: 'Keep only these snapshots, such as "daily=7,weekly=4"',
+    example: 'daily=7,weekly=4',
+    main,
+  }),
+  command: labelRow(`${main}.command`, parseCommand, {
+    flag: 'volume-backup-command',
+    help: "Save the output of this command, run in the task's container, instead of the files; nothing is paused",
+    example: 'pg_dump -U postgres -Fc app',
+    main,
+  }),
+  timezone: labelRow(`${main}.timezone`, parseTimezone, {
+    flag: 'volume-backup-timezone',
+    help: 'Time zone of the times of backups, such as "Europe/Berlin"',
+    default: 'UTC',
+    main,
+  }),
+  image: labelRow(`${main}.image`, matching(/^\w[\w.:/@-]*$/, 'the name of an image'), {
+    on: 'cluster',
+    flag: 'volume-backup-image',
+    help: 'The image that backs up and restores volumes; it must have restic and ssh',
+    default: 'restic/restic:0.18.1',
+    guide: 'data.md',
+    level: 4,
+  }),
+};
+
+/** A misspelt label would keep other snapshots, or save other data, than its owner believes. */
+function refusalOfName(name: string): string | undefined {
+  if (!name.startsWith(`${main}.`)) return undefined;
+  const rows = Object.values<LabelRow>(backupLabels).filter(({ on }) => on === 'service');
+  return `is not known; expected one of ${rows.join(', ')}`;
+}
+
+function whyNoBackups({ Labels, Mode }: ServiceSpec): string | undefined {
+  const { repository, password, credentials } = backupLabels;
+  const needed: LabelRow[] = [
+    repository,
+    password,
+    ...(repository.read(Labels)?.startsWith('sftp:') ? [credentials] : []),
+  ];
+  const missing = needed.find(({ name }) => Labels[name] === undefined);
+  if (missing !== undefined) return `needs the label ${missing}`;
+  if (!isGlobal(Mode) && volumePlacementOf(Labels) !== 'ignore') return undefined;
+  return `is not for global services or those with ${volumePlacementLabel}=ignore, as Shoal does not follow their data`;
+}
+
+export const hasBackups = (labels: LabelMap | undefined): boolean => labels?.[main] !== undefined;
+
+/** The names that a label may mean, of which the first that exists counts: in a stack, `key` is `STACK_key`. */
+export function secretNamesFor(labels: LabelMap, name: string): string[] {
+  return labels[stackLabel] ? [`${labels[stackLabel]}_${name}`, name] : [name];
+}
+
+/** The secrets that the backups of a service with these labels need, by name. */
+export function backupSecretNames(labels: LabelMap, exists: (name: string) => boolean): string[] {
+  if (!hasBackups(labels)) return [];
+  return [backupLabels.password, backupLabels.credentials]
+    .flatMap((row) => row.read(labels) ?? [])
+    .flatMap((name) => secretNamesFor(labels, name).find(exists) ?? []);
+}
+
+/** As restic shows it. */
+export const shortSnapshotID = (id: string): string => id.slice(0, 8);

@@ -1,0 +1,76 @@
+import { isDeepStrictEqual } from 'node:util';
+import { updateIfUnchanged } from '../../../manager/replicated-store/optimistic-updates.js';
+import { complete } from '../../../model/encoding/codec.js';
+import { ShoalError } from '../../../model/errors.js';
+import { newID } from '../../../model/ids.js';
+import type { Random } from '../../../model/random.js';
+import type { BackupRepository, BackupRun, OperationInit, Volume, VolumeBackup } from '../../../model/types.js';
+import { nameOfVolume } from '../../../model/volume/storage.js';
+import type { View } from '../../../store/view.js';
+import { recordOf } from './controller.js';
+import { backupLabels } from './labels.js';
+import { withLabels } from './planned-runs.js';
+import { obstacleTo } from './runs.js';
+import { type BackupSettings, settingsOf } from './settings.js';
+import { Subjects } from './subjects.js';
+
+/** What is undefined comes from the labels of the volume's service. */
+export interface BackupRequest {
+  volume: Volume;
+  repository?: BackupRepository | undefined;
+  /** Empty: the files. */
+  command?: string[] | undefined;
+  keep?: Record<string, number> | undefined;
+}
+
+/**
+ * A run by hand; no operations if the same is under way. One that goes elsewhere or saves something else than the labels say has a record of its own, and
+ * does not get their retention. Throws with the reason why it cannot be made. `view`: the whole state.
+ */
+export function requestBackup(
+  view: View,
+  request: BackupRequest,
+  now_ms: number,
+  random: Random,
+): { record: VolumeBackup; operations: OperationInit[] } {
+  const name = nameOfVolume(request.volume);
+  const { subject, labelled } = new Subjects(view).ofVolume(request.volume);
+  const labels = labelled?.service.Spec?.Labels;
+  const Repository = request.repository ?? (labelled && settingsOf(view, labelled.service).Repository);
+  if (Repository === undefined) throw noRepositoryError(name);
+  const usualCommand = backupLabels.command.read(labels) ?? [];
+  const Command = request.command ?? usualCommand;
+  const isUsual =
+    labelled !== undefined && request.repository === undefined && isDeepStrictEqual(Command, usualCommand);
+  const settings = { Repository, Command, Keep: request.keep ?? (isUsual ? backupLabels.keep.read(labels) : {}) ?? {} };
+  const known = isUsual ? withLabels(recordOf(view, labelled.subject), labels, now_ms) : recordOf(view, subject);
+  if (known.Run && isSame(known.Run, settings)) return { record: known, operations: [] };
+  if (known.Run) {
+    const cancel = `shoal volume backup --cancel ${name}`;
+    throw new ShoalError('conflict', `another backup of ${name} is under way: wait for that, or end it by "${cancel}"`);
+  }
+  const obstacle = obstacleTo(view, known);
+  if (obstacle !== undefined) throw new ShoalError('failed-precondition', `cannot back up ${name}: ${obstacle}`);
+  const Run = complete('BackupRun', { ID: newID(random), RequestedAt: new Date(now_ms).toISOString(), ...settings });
+  const record = { ...known, Run };
+  const operations: OperationInit[] = record.Version
+    ? [updateIfUnchanged('VolumeBackup', record)]
+    : [
+        { Action: 'check', Kind: 'VolumeBackup', ID: record.ID, ExpectedVersion: 0 },
+        { Action: 'create', VolumeBackup: record },
+      ];
+  return { record, operations };
+}
+
+function isSame({ Repository, Command, Keep, IsCancelled }: BackupRun, settings: BackupSettings): boolean {
+  const plain = (one: Pick<BackupRun, keyof BackupSettings>) => [{ ...one.Repository }, one.Command, { ...one.Keep }];
+  return !IsCancelled && isDeepStrictEqual(plain({ Repository, Command, Keep }), plain(settings));
+}
+
+export function noRepositoryError(volume: string): ShoalError {
+  const whose = volume === '' ? 'no service' : `no service with the volume ${volume}`;
+  return new ShoalError(
+    'invalid-argument',
+    `${whose} has the label ${backupLabels.repository}: give --repository and --password-secret`,
+  );
+}

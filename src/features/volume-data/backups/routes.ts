@@ -1,0 +1,19 @@
+import type { Route } from '../../../api/http/router.js';
+import { cancelBackup, inspectBackup, listBackups, startBackup } from './api/backups.js';
+import { startRestore } from './api/restore.js';
+import { listSnapshots } from './api/snapshots.js';
+
+export const backupRoutes: readonly Route[] = [
+  { method: 'POST', pattern: '/shoal/volumes/{id}/backup', access: 'operators', handle: startBackup },
+  { method: 'GET', pattern: '/shoal/volume-backups', access: 'viewers', handle: listBackups },
+  { method: 'GET', pattern: '/shoal/volume-backups/{id}', access: 'viewers', handle: inspectBackup },
+  { method: 'POST', pattern: '/shoal/volume-backups/{id}/cancel', access: 'operators', handle: cancelBackup },
+  { method: 'POST', pattern: '/shoal/volume-snapshots', access: 'operators', handle: listSnapshots },
+  {
+    method: 'POST',
+    pattern: '/shoal/volumes/{id}/restore',
+    access: 'operators',
+    handle: startRestore,
+    supportsDryRun: true,
+  },
+];

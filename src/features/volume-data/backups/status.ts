@@ -1,0 +1,79 @@
+import { type FeatureStatus, newProblem } from '../../../manager/status/judgement.js';
+import { nodeNameByID } from '../../../model/node/node-names.js';
+import type { Problem } from '../../../model/status/report.js';
+import { joinedNames } from '../../../model/text.js';
+import type { VolumeBackup } from '../../../model/types.js';
+import { shortTime } from '../../../model/wording.js';
+import type { View } from '../../../store/view.js';
+import { hasBackups } from './labels.js';
+import { isOverdue } from './planned-runs.js';
+
+/** No later run may come that would end the problem of one by hand. */
+const failureShown_ms = 3_600_000;
+
+const subjectOf = ({ Volumes, ServiceName }: VolumeBackup) => joinedNames(Volumes, 'and') || ServiceName;
+const labelledOf = (view: View) => [...view.list('VolumeBackup')].filter(({ Location }) => Location !== '');
+
+export const backupsStatus: FeatureStatus = {
+  problems: (view, now_ms) => [...view.list('VolumeBackup')].flatMap((record) => problemsOf(view, record, now_ms)),
+  summary(view) {
+    const records = labelledOf(view);
+    if (records.length === 0) return {};
+    const times = records.flatMap(({ LastGood }) => LastGood?.StartedAt ?? []).sort();
+    return { VolumeBackups: { Wanted: records.length, Made: times.length, OldestAt: times[0] ?? '' } };
+  },
+  gauges: {
+    shoal_volume_backup_age_seconds: {
+      help: "Age of the last good backup of a service's volumes, the oldest among its replicas; until the first one, the time since it got its schedule",
+      read({ Spec }, _, { view, now_ms }) {
+        if (!hasBackups(Spec?.Labels)) return undefined;
+        const [oldest] = labelledOf(view)
+          .filter(({ ServiceName }) => ServiceName === Spec?.Name)
+          .flatMap(({ LastGood, ScheduledAt }) => LastGood?.StartedAt || ScheduledAt || [])
+          .sort();
+        return oldest === undefined ? undefined : Math.max(0, now_ms - Date.parse(oldest)) / 1000;
+      },
+    },
+  },
+};
+
+function problemsOf(view: View, record: VolumeBackup, now_ms: number): Problem[] {
+  const { ID, Last, LastGood, Run, Volumes, ServiceName: service } = record;
+  const isRecent = record.Schedule !== '' || now_ms - Date.parse(Last?.EndedAt ?? '') < failureShown_ms;
+  const failure = Last?.Error && isRecent && !(Last.IsCancelled && Last.SnapshotID === '') ? Last : undefined;
+  if (failure === undefined && !isOverdue(record, now_ms)) return [];
+  const [subject, node] = [subjectOf(record), record.NodeID && nodeNameByID(view, record.NodeID)];
+  const Facts = { volumes: Volumes.join(','), ...(service && { service }), ...(node && { node }) };
+  const command = (flags: string) =>
+    Volumes.length > 0 ? `shoal volume backup ${flags}--node ${node} ${Volumes[0]}` : '';
+  const Command = record.Location === '' ? '' : command('');
+  const good = LastGood ? `The last good one is from ${shortTime(LastGood.StartedAt)}.` : 'There is no good one yet.';
+  const problems: Problem[] = [];
+  if (failure !== undefined) {
+    const isMade = failure.SnapshotID !== '';
+    problems.push(
+      newProblem(isMade ? 'volume-retention-failed' : 'volume-backup-failed', ID, {
+        Severity: 'warning',
+        Message: isMade ? `Old backups of ${subject} were not removed` : `The last backup of ${subject} has failed`,
+        Details: failure.Error,
+        Remedy: `${isMade ? 'The new one is good.' : good} Mend the cause, and back up again.`,
+        Command,
+        Facts,
+      }),
+    );
+  }
+  if (isOverdue(record, now_ms)) {
+    const pending = Run?.Awaits ? `A run waits for ${Run.Awaits}` : `A run goes on since ${shortTime(Run?.StartedAt)}`;
+    problems.push(
+      newProblem('volume-backup-old', ID, {
+        Severity: 'error',
+        Message: `Two planned times have passed without a backup of ${subject}`,
+        Details: Run ? pending : '',
+        Remedy: `${good} ${Run?.WorkID ? 'If the run hangs, cancel it.' : 'Back up now.'}`,
+        Command: Run?.WorkID ? command('--cancel ') : Command,
+        Facts,
+      }),
+    );
+  }
+  return problems;
+}

@@ -1,0 +1,99 @@
+import { currentData, type ReplicaData } from '../../../manager/volumes/replica-data.js';
+import { namedMountsOf, volumeNamesByNode } from '../../../manager/volumes/task-volumes.js';
+import { getOrAdd, groupBy } from '../../../model/collections.js';
+import { stackOf } from '../../../model/service/stack-label.js';
+import { isDesiredUp } from '../../../model/task/task-states.js';
+import type { Service, Volume, VolumeBackup } from '../../../model/types.js';
+import { nameOfVolume } from '../../../model/volume/storage.js';
+import type { View } from '../../../store/view.js';
+import { groupsOn, type MovingGroup, replicaName } from '../changes/group.js';
+import { hasBackups } from './labels.js';
+
+/** Volumes that are backed up together, where they are now. */
+export type Subject = Pick<VolumeBackup, 'ID' | 'Stack' | 'ServiceName' | 'Slot' | 'Volumes' | 'NodeID'>;
+
+/** Finds subjects in one state of the cluster. The first question looks at all tasks. */
+export class Subjects {
+  #data: ReadonlyMap<string, ReplicaData[]> | undefined;
+  readonly #groups = new Map<string, MovingGroup[]>();
+
+  /** `view`: the whole state. */
+  constructor(private readonly view: View) {}
+
+  /**
+   * One for each group of volumes that tasks of the service have run with. So the volumes that a move has created on its target are none, and neither
+   * are those of replicas that are scaled away. A service without any gets one without volumes, whose runs fail: its owner must not believe in backups.
+   */
+  ofService(service: Service): Subject[] {
+    const [ServiceName, Stack] = [service.Spec?.Name ?? '', stackOf(service)];
+    const sources = namedMountsOf(service.Spec?.TaskTemplate).map(({ Source }) => Source);
+    const slots = new Set([...this.view.tasksOfService(service.ID)].filter(isDesiredUp).map(({ Slot }) => Slot));
+    const subject = (Slot: number, NodeID: string, Volumes: string[]) => {
+      return { ID: replicaName({ ServiceName, Slot }), Stack, ServiceName, Slot, NodeID, Volumes };
+    };
+    const found: Subject[] = [];
+    for (const data of this.#dataOf(ServiceName)) {
+      const { nodeID, replica } = data;
+      if (!sources.includes(data.source) || (slots.size > 0 && !slots.has(replica.slot))) continue;
+      const name = this.#nameOf(data);
+      const isKnown = (one: Subject) =>
+        one.Slot === replica.slot || (one.NodeID === nodeID && one.Volumes.includes(name));
+      const volumes = found.some(isKnown) ? [] : this.#volumesWith(nodeID, name, Stack);
+      if (volumes.length > 0) found.push(subject(replica.slot, nodeID, volumes));
+    }
+    return found.length > 0 ? found : [subject(1, '', [])];
+  }
+
+  /** For a run by hand. `labelled`: the subject that a service's labels back up, if there is one; those that mount the volume come first. */
+  ofVolume(volume: Volume): { subject: Subject; labelled?: { service: Service; subject: Subject } } {
+    const [name, { NodeID }, Stack] = [nameOfVolume(volume), volume, volume.Owner?.Stack ?? ''];
+    const mountsIt = (serviceName: string) =>
+      this.#dataOf(serviceName).some((data) => data.nodeID === NodeID && this.#nameOf(data) === name);
+    const uses = this.groupWith(NodeID, name).uses.toSorted(
+      (a, b) => Number(mountsIt(b.ServiceName)) - Number(mountsIt(a.ServiceName)) || a.Slot - b.Slot,
+    );
+    const services = uses.flatMap((use) => this.view.byName('Service', use.ServiceName) ?? []);
+    const [labelled] = services
+      .filter(({ Spec }) => hasBackups(Spec?.Labels))
+      .flatMap((service) => this.ofService(service).map((subject) => ({ service, subject })))
+      .filter(({ subject }) => subject.NodeID === NodeID && subject.Volumes.includes(name));
+    const { ServiceName = '', Slot = 0 } = labelled?.subject ?? uses.find((use) => mountsIt(use.ServiceName)) ?? {};
+    const Volumes = this.#volumesWith(NodeID, name, Stack);
+    const ID = `${ServiceName === '' ? NodeID : replicaName({ ServiceName, Slot })}.${Volumes[0]}`;
+    return { subject: { ID, Stack, ServiceName, Slot, NodeID, Volumes }, ...(labelled && { labelled }) };
+  }
+
+  /** Where the volumes of a record are now that no labels lead to. */
+  followed({ ID, Stack, ServiceName, Slot, Volumes, NodeID }: Subject): Subject {
+    const data = this.#dataOf(ServiceName).find(
+      (one) => one.replica.slot === Slot && Volumes.includes(this.#nameOf(one)),
+    );
+    return { ID, Stack, ServiceName, Slot, Volumes, NodeID: data?.nodeID ?? NodeID };
+  }
+
+  groupWith(nodeID: string, name: string): MovingGroup {
+    const groups = getOrAdd(this.#groups, nodeID, () => groupsOn(this.view, nodeID));
+    return groups.find(({ names }) => names.includes(name)) ?? { names: [name], uses: [] };
+  }
+
+  /** The repository of a stack gets no volume of another one. */
+  #volumesWith(nodeID: string, name: string, stack: string): string[] {
+    const isOwn = (one: string) => stack === '' || (this.view.volumeOn(nodeID, one)?.Owner?.Stack ?? stack) === stack;
+    return this.groupWith(nodeID, name).names.filter(isOwn);
+  }
+
+  /** By slot. */
+  #dataOf(serviceName: string): ReplicaData[] {
+    this.#data ??= groupBy(
+      [...currentData(this.view).values()]
+        .filter(({ nodeID, isLocal }) => nodeID !== '' && isLocal)
+        .sort((a, b) => a.replica.slot - b.replica.slot || b.index - a.index),
+      ({ replica }) => replica.serviceName,
+    );
+    return this.#data.get(serviceName) ?? [];
+  }
+
+  #nameOf({ source, replica, nodeID }: ReplicaData): string {
+    return volumeNamesByNode(this.view, source, replica)(nodeID);
+  }
+}

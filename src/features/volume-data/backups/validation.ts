@@ -1,0 +1,15 @@
+import { messageOf } from '../../../model/errors.js';
+import type { ServiceSpec } from '../../../model/types.js';
+import { checkLabel } from '../../../model/validate/check.js';
+import { parseSchedule } from '../../schedules/planned-times.js';
+import { backupLabels, manual } from './labels.js';
+
+/** Throws `invalid-argument` on a malformed cron expression. */
+export function validateBackupTimes(where: string, { Labels }: ServiceSpec): void {
+  const text = backupLabels.times.read(Labels);
+  try {
+    if (text !== undefined && text !== manual) parseSchedule(text, backupLabels.timezone.read(Labels));
+  } catch (thrown) {
+    checkLabel(where, backupLabels.times.name, messageOf(thrown));
+  }
+}
