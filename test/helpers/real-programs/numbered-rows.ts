@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import type { Host } from '../../../src/lab/hosts/host.js';
 import type { Lab } from '../../../src/lab/lab.js';
 import { tryRun } from '../../../src/lab/run.js';
 import { eventually } from '../lab.js';
@@ -26,15 +27,18 @@ export const lockingServer = [
 /** A client outside the cluster that inserts one numbered row after the other, and remembers those that the server has confirmed. */
 export class NumberedRows {
   readonly confirmed: number[] = [];
+  /** By number: which server has confirmed it, and when it had committed, in milliseconds since 1970. */
+  readonly commits = new Map<number, { server: string; at_ms: number }>();
   #attempts = 0;
   #isStopped = false;
   #writing: Promise<void> | undefined;
 
-  /** `programs`: the folder of PostgreSQL. */
+  /** `programs`: the folder of PostgreSQL. With `host` the client runs there, and writes into a table of its own. */
   constructor(
     private readonly lab: Lab,
     private readonly programs: string,
     private readonly address: string,
+    private readonly host?: Host,
   ) {}
 
   start(): void {
@@ -54,7 +58,7 @@ export class NumberedRows {
 
   async lostRows(): Promise<number[]> {
     const confirmed = [...this.confirmed];
-    const stored = new Set((await this.#read('select number from rows')).map(Number));
+    const stored = new Set((await this.#read(`select number from ${this.#table}`)).map(Number));
     return confirmed.filter((number) => !stored.has(number));
   }
 
@@ -63,12 +67,22 @@ export class NumberedRows {
     return this.#read(`select pg_read_file('${dataFolder}/starts')`);
   }
 
+  get #table(): string {
+    return this.host ? `rows_of_${this.host.name}` : 'rows';
+  }
+
   async #write(): Promise<void> {
     while (!this.#isStopped) {
       const number = ++this.#attempts;
       // An empty database takes rows as well, so that it shows as lost rows.
-      const sql = `create table if not exists rows (number int); insert into rows values (${number})`;
-      if ((await this.#run(sql)).code === 0) this.confirmed.push(number);
+      const sql = `begin; create table if not exists ${this.#table} (number int); insert into ${this.#table} values (${number}); commit;
+        select pg_postmaster_start_time(), extract(epoch from clock_timestamp())`;
+      const { code, stdout } = await this.#run(sql);
+      if (code === 0) {
+        const [server = '', at_s] = stdout.trim().split('\n').at(-1)!.split('|');
+        this.confirmed.push(number);
+        this.commits.set(number, { server, at_ms: Number(at_s) * 1000 });
+      }
       await sleep(100);
     }
   }
@@ -87,6 +101,7 @@ export class NumberedRows {
 
   #run(sql: string) {
     const psql = ['timeout', '10', join(this.programs, 'bin/psql'), '-XAtc', sql, serverURL(this.address)];
+    if (this.host) return this.host.exec(psql);
     const [program = '', ...args] = [...this.lab.clientPrefix(), ...psql];
     return tryRun(program, args);
   }

@@ -7,7 +7,7 @@ import { run } from '../../../src/lab/run.js';
 import { serverURL } from './numbered-rows.js';
 
 /** Every transaction adds one amount to an account, a teller, a branch and the history. */
-const sums = `select (select sum(abalance) from pgbench_accounts), (select sum(tbalance) from pgbench_tellers),
+export const sumsQuery = `select (select sum(abalance) from pgbench_accounts), (select sum(tbalance) from pgbench_tellers),
   (select sum(bbalance) from pgbench_branches), (select sum(delta) from pgbench_history)`;
 
 /** pgbench outside the cluster. It connects again as soon as the server is back. */
@@ -40,7 +40,7 @@ export class Pgbench {
 
   /** Of accounts, tellers, branches and history: all the same in a sound database. */
   async sums(): Promise<string[]> {
-    return (await this.ask(sums)).split('|');
+    return (await this.ask(sumsQuery)).split('|');
   }
 
   async ask(sql: string): Promise<string> {
