@@ -1,0 +1,55 @@
+import assert from 'node:assert/strict';
+import { listedSnapshots_max } from '../../../../src/features/volume-data/restic/actions.js';
+import { workActions } from '../../../../src/features/volume-data/work/actions.js';
+import type { WorkContext } from '../../../../src/features/volume-data/work/work-context.js';
+import { complete } from '../../../../src/model/encoding/codec.js';
+import type { VolumeWorkInit } from '../../../../src/model/types.js';
+import type { BackupMachine } from '../../../../src/worker/volumes/backup-machine.js';
+import { ManualClock } from '../../../helpers/manual-clock.js';
+
+async function statusAfter(init: VolumeWorkInit, backups: Partial<BackupMachine>) {
+  const order = complete('VolumeOrder', { Work: { Repository: { Location: '/backups' }, ...init }, Access: {} });
+  const status = complete('VolumeWorkStatus', {});
+  const report = (fields: object) => Object.assign(status, fields);
+  const context = { machine: { backups }, order, work: order.Work, clock: new ManualClock(), report };
+  await workActions[init.Action!]!(context as unknown as WorkContext);
+  return status;
+}
+
+const snapshots = Array.from({ length: 1000 }, (_, at) =>
+  complete('BackupSnapshot', { ID: `${at}f`, Volumes: [at === 0 ? 'rare' : 'db'], Stack: at === 1 ? 'blog' : 'shop' }),
+);
+
+describe('work with backups on a node', () => {
+  const listed = (init: VolumeWorkInit) =>
+    statusAfter({ Action: 'snapshots', ...init }, { list: async () => snapshots });
+  const dump = { Action: 'backup', Backup: { Series: 'db', Command: ['dump'], Keep: { last: 1 } } };
+  const prepare = async () => {};
+
+  it('lists the newest snapshots, and counts the others', async () => {
+    const { Snapshots, OlderSnapshots } = await listed({});
+    assert.deepEqual([Snapshots, OlderSnapshots], [snapshots.slice(-listedSnapshots_max), 1000 - listedSnapshots_max]);
+  });
+
+  it('finds older ones by volume, stack or id', async () => {
+    const inits = [
+      { Volumes: [{ Name: 'rare' }] },
+      { SnapshotFilter: { Stacks: ['blog'] } },
+      { SnapshotFilter: { IDPrefix: '2f' } },
+    ];
+    for (const [at, init] of inits.entries()) assert.deepEqual((await listed(init)).Snapshots, [snapshots[at]]);
+  });
+
+  it('leaves a backup good, with a warning, if older ones cannot be removed', async () => {
+    const forget = () => Promise.reject(new Error('append only'));
+    const { Snapshots, Warning } = await statusAfter(dump, { prepare, save: async () => snapshots[0]!, forget });
+    assert.deepEqual([Snapshots, Warning], [[snapshots[0]], 'older backups were not removed: append only']);
+  });
+
+  it('removes no older backup after one that has failed', async () => {
+    let forgotten = 0;
+    const backups = { prepare, save: () => Promise.reject(new Error('full')), forget: async () => void forgotten++ };
+    await assert.rejects(statusAfter(dump, backups), /full/);
+    assert.equal(forgotten, 0);
+  });
+});

@@ -1,0 +1,60 @@
+import assert from 'node:assert/strict';
+import { kindOf, readCredentials } from '../../../../src/features/volume-data/restic/credentials.js';
+
+const keys = 'AWS_ACCESS_KEY_ID=id\nAWS_SECRET_ACCESS_KEY=se/cr+et=\n';
+const environment = { AWS_ACCESS_KEY_ID: 'id', AWS_SECRET_ACCESS_KEY: 'se/cr+et=' };
+const block = (kind: string) => `-----BEGIN ${kind}-----\nc2VjcmV0\n-----END ${kind}-----`;
+const key = block('OPENSSH PRIVATE KEY');
+const host = '[nas]:2222 ssh-ed25519 AAAAC3Nza';
+
+describe('the credentials of a repository', () => {
+  const read = (kind: 's3' | 'sftp', text: string) => readCredentials(kind, Buffer.from(text));
+
+  it('are read as editors and shells write them', () => {
+    const text = `\ufeff# keys\r\nexport AWS_ACCESS_KEY_ID = 'id' # ours\r\n\r\n  AWS_SECRET_ACCESS_KEY="se/cr+et="`;
+    assert.deepEqual(read('s3', text), { environment });
+    assert.deepEqual(readCredentials('s3', Buffer.from(text, 'utf16le')), { environment });
+  });
+
+  it('may have the certificates of private authorities', () => {
+    const one = block('CERTIFICATE');
+    assert.deepEqual(read('s3', `${one}\n${keys}${one}`), { environment, certificates: `${one}\n${one}` });
+  });
+
+  it('set no variable that names a command or a file, and no message quotes them', () => {
+    for (const line of [
+      'RESTIC_PASSWORD_COMMAND=hidden',
+      'PATH=hidden',
+      'AWS_SHARED_CREDENTIALS_FILE=hidden',
+      'hidden=',
+    ])
+      assert.throws(() => read('s3', `${block('CERTIFICATE')}\n${keys}${line}`), /^(?!.*hidden).*line 6 /);
+  });
+
+  it("must have keys for S3, without which restic would look for the machine's", () => {
+    assert.throws(() => read('s3', ''), /AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY/);
+    assert.throws(() => read('s3', 'AWS_ACCESS_KEY_ID=id\nAWS_SECRET_ACCESS_KEY=""'), /for AWS_SECRET_ACCESS_KEY/);
+  });
+
+  it("must have a key and the server's keys for SFTP, in any order", () => {
+    const ssh = { key: `${key}\n`, knownHosts: `${host}\n` };
+    assert.deepEqual(read('sftp', `# nas:2222 SSH-2.0\n${host}\n${key}`.replaceAll('\n', '\r\n')), { ssh });
+    assert.deepEqual(read('sftp', `${key}\n${host}`), { ssh });
+    for (const text of ['', key, host]) assert.throws(() => read('sftp', text), /ssh-keyscan/);
+    assert.throws(() => read('sftp', `${key}\nssh-ed25519 AAAAC3Nza me@laptop`), /line 4 /);
+  });
+});
+
+describe('the location of a repository', () => {
+  it('is a folder, SFTP or S3', () => {
+    const kinds = ['/srv/b', 'sftp:me@nas:/b', 'sftp:nas:b', 'sftp://me@[fd00::1]:22//b', 's3:https://s3.test/b'].map(
+      kindOf,
+    );
+    assert.deepEqual(kinds, ['folder', 'sftp', 'sftp', 'sftp', 's3']);
+  });
+
+  it('has no password, nothing that ssh takes for an option, and no other kind', () => {
+    for (const location of ['/', 'b', 'rclone:a:b', 'sftp:-oProxyCommand=x:/b', 'sftp:me@-x:/b', 's3:https://a:b@c/d'])
+      assert.throws(() => kindOf(location), /must be/, location);
+  });
+});
