@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Host } from '../../src/lab/hosts/host.js';
 import { tryRun } from '../../src/lab/run.js';
@@ -76,7 +76,19 @@ describe('backups of PostgreSQL under pgbench', function () {
     const script = `echo any >/tmp/given; POSTGRES_PASSWORD_FILE=/tmp/given /entrypoint.sh >&2 &
       until pg_isready -q; do kill -0 $! || exit 1; sleep 0.1; done
       ${load} && psql -U postgres -XAt -c "$1" -c 'select count(*) from pgbench_history'`;
-    const found = await onEngine('run', '--rm', '--network=none', '-v', mount, 'postgres:18', 'sh', '-c', script, 'sh', sumsQuery);
+    const found = await onEngine(
+      'run',
+      '--rm',
+      '--network=none',
+      '-v',
+      mount,
+      'postgres:18',
+      'sh',
+      '-c',
+      script,
+      'sh',
+      sumsQuery,
+    );
     const [sums = '', count] = found.split('\n');
     assert.match(sums, /^(-?\d+)(\|\1){3}$/);
     assert.ok(Number(count) >= least, `${count} transactions of ${least}`);
@@ -114,15 +126,43 @@ describe('backups of PostgreSQL under pgbench', function () {
   });
 
   it('fail with the words of a command that fails', async () => {
-    const { code, stderr } = await shoal(manager(), 'volume', 'backup', '--command', 'pg_dump -U postgres other', 'data');
+    const { code, stderr } = await shoal(
+      manager(),
+      'volume',
+      'backup',
+      '--command',
+      'pg_dump -U postgres other',
+      'data',
+    );
     assert.equal(code, 1);
     assert.match(stderr, /exit code 1: .*database "other" does not exist/);
   });
 
+  it('leave neither a container nor a snapshot when the daemon dies in the middle of a dump', async () => {
+    const containers = () => onEngine('ps', '--all', '--quiet', '--filter=name=shoal-copier-restic');
+    await run('volume backup -d data --command', `sh -c 'echo half; touch ${dataFolder}/begun; sleep 999'`);
+    const begun = `${await onEngine('volume', 'inspect', '--format={{.Mountpoint}}', 'data')}/begun`;
+    await eventually(async () => (existsSync(begun) ? undefined : 'the command has not begun'));
+    assert.notEqual(await containers(), '');
+    await home().signalDaemon('SIGKILL');
+    await eventually(async () => (await containers()) || undefined);
+    assert.deepEqual(readdirSync(servers.at('folder/snapshots')), [newest]);
+    await run('volume backup --cancel data');
+    await home().startDaemon();
+  });
+
   it('go to S3 as dumps on a schedule, and from there to another cluster', async () => {
     const least = await transactions();
-    const labels = { '': '@every 10s', '.repository': s3.location, '.credentials': 'keys', '.command': 'pg_dump -U postgres -Fc' };
-    await run('service update -d db', ...Object.entries(labels).map(([name, value]) => `--label-add=shoal.volume.backup${name}=${value}`));
+    const labels = {
+      '': '@every 10s',
+      '.repository': s3.location,
+      '.credentials': 'keys',
+      '.command': 'pg_dump -U postgres -Fc',
+    };
+    await run(
+      'service update -d db',
+      ...Object.entries(labels).map(([name, value]) => `--label-add=shoal.volume.backup${name}=${value}`),
+    );
     await eventually(async () => {
       const { body } = await api<{ Backups: VolumeBackupInfo[] }>(manager(), 'GET', '/shoal/volume-backups');
       return body.Backups.some(({ LastGood }) => LastGood?.IsDump) ? undefined : JSON.stringify(body);
@@ -135,8 +175,8 @@ describe('backups of PostgreSQL under pgbench', function () {
     }
 
     await run('service rm db');
-    await shoalOutput(home(), 'leave');
-    await shoalOutput(home(), 'init', '--advertise-addr', home().address);
+    await shoalOutput(home(), 'swarm', 'leave');
+    await shoalOutput(home(), 'swarm', 'init', '--advertise-addr', home().address);
     await Promise.all([nodesReady(home(), 1), createSecrets(home())]);
     await shoalOutput(home(), ...`volume restore ${onS3()} --as dumped data`.split(' '));
     await assertSound('dumped:/dumped', least, 'pg_restore -U postgres -d postgres /dumped/dump');

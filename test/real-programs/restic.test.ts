@@ -137,6 +137,16 @@ describe('restic in a container of the engine', function () {
     assert.deepEqual(filesIn('snapshots'), before);
   });
 
+  it('makes no snapshot that lacks a file', async () => {
+    const before = filesIn('snapshots');
+    // restic cannot read below the longest path that the kernel takes.
+    const source = await staged(
+      'name=$(printf %0250d 0); for _ in {1..17}; do mkdir $name; cd $name; done; touch file',
+    );
+    await assert.rejects(save(folder(), source), /could not save all files/);
+    assert.deepEqual(filesIn('snapshots'), before);
+  });
+
   it('says what is missing or wrong, and creates no repository where one should be', async () => {
     const prepare = (use: RepositoryUse, mayCreate: boolean) => backups.prepare(use, { series: 'db', mayCreate });
     await assert.rejects(prepare(useOf(servers.at('folder'), { Password: 'other' }), true), /password is wrong/);
@@ -208,6 +218,15 @@ describe('restic in a container of the engine', function () {
     await backups.forget(folder(), 'db', { last: 1 });
     assert.deepEqual(await backups.list(folder()), [other, newest]);
     assert.deepEqual(filesIn('locks'), []);
+  });
+
+  it('forgets nothing while a snapshot from a wrong clock would be kept in the place of the newest', async () => {
+    const request = { series: 'early', stack: '', volumes: ['data'], source: dump('echo one') };
+    await backups.save(folder(), { ...request, time_ms: Date.now() + 86_400_000 });
+    await backups.save(folder(), { ...request, time_ms: Date.now() });
+    const before = filesIn('snapshots');
+    await assert.rejects(backups.forget(folder(), 'early', { last: 1 }), /has not come yet/);
+    assert.deepEqual(filesIn('snapshots'), before);
   });
 
   it('completes no copy from a damaged repository, of a volume that is not in the snapshot, or without room', async () => {

@@ -261,6 +261,7 @@ describe('the structure of the sources', () => {
       'features/leases/watchdog/watchdog-program',
       'features/volume-data/copier/copier-program',
       'features/volume-data/machine/swap-program',
+      'features/volume-data/restic/program/restic-program',
       'network/dns/interim-program',
     ].map((name) => `src/${name}.ts`);
     programs.push('src/dashboard/main.tsx');

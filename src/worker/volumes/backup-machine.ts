@@ -18,7 +18,7 @@ export interface BackupMachine {
   list(use: RepositoryUse): Promise<BackupSnapshot[]>;
 
   /** Fills a copy on this node, anew. It is complete, and on disk, if this resolves, and never without all the data. */
-  restore(use: RepositoryUse, request: RestoreRequest): Promise<void>;
+  restore(use: RepositoryUse, request: SnapshotRestore): Promise<void>;
 }
 
 /** One work's use of a repository. */
@@ -45,7 +45,7 @@ export interface SaveRequest {
   source: { copyID: string } | { taskID: string; command: readonly string[] };
 }
 
-export interface RestoreRequest {
+export interface SnapshotRestore {
   snapshotID: string;
   copyID: string;
   /** The volumes of the copy, each with its name in the snapshot. */

@@ -33,7 +33,7 @@ export async function backUp(context: WorkContext): Promise<void> {
   });
 }
 
-export async function listSnapshots(context: WorkContext): Promise<void> {
+export async function reportSnapshots(context: WorkContext): Promise<void> {
   const { work, report } = context;
   const { backups, use } = open(context, work.Repository);
   const names = namesIn(work);

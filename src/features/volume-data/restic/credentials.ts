@@ -1,6 +1,6 @@
 // Reads the secret with a repository's credentials. No message quotes it.
 import { ShoalError } from '../../../model/errors.js';
-import type { Credentials } from './job.js';
+import type { RepositoryCredentials } from './job.js';
 
 export type RepositoryKind = 'folder' | 'sftp' | 's3';
 
@@ -30,7 +30,7 @@ export function kindOf(location: string): RepositoryKind {
   throw refusal('a repository must be /FOLDER, sftp:USER@HOST:/PATH or s3:HOST/BUCKET, with no password in it');
 }
 
-export function readCredentials(kind: RepositoryKind, secret: Uint8Array): Credentials {
+export function readCredentials(kind: RepositoryKind, secret: Uint8Array): RepositoryCredentials {
   if (kind === 'folder') return {};
   // The decoder drops a byte order mark.
   const encoding = secret[0] === 0xff && secret[1] === 0xfe ? 'utf-16le' : 'utf-8';
@@ -38,7 +38,7 @@ export function readCredentials(kind: RepositoryKind, secret: Uint8Array): Crede
   return kind === 's3' ? readS3(text) : readSSH(text);
 }
 
-function readS3(text: string): Credentials {
+function readS3(text: string): RepositoryCredentials {
   const environment: Record<string, string> = {};
   for (const [line, number] of linesBeside(certificate, text)) {
     const [, name = '', value = ''] = /^(?:export\s+)?(\w+)\s*=\s*([^\0]*)$/.exec(line) ?? [];
@@ -56,7 +56,7 @@ function readS3(text: string): Credentials {
   return { environment, ...(certificates && { certificates }) };
 }
 
-function readSSH(text: string): Credentials {
+function readSSH(text: string): RepositoryCredentials {
   const wanted = "a private key without a passphrase, and the server's lines of known_hosts (`ssh-keyscan HOST`)";
   const [key] = privateKey.exec(text) ?? [];
   const lines = linesBeside(privateKey, text);

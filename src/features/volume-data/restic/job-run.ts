@@ -6,7 +6,7 @@ import { ShoalError } from '../../../model/errors.js';
 import type { BackupSnapshot } from '../../../model/types.js';
 import { jsonLines } from '../../../worker/engine/json-lines.js';
 import type { RepositoryUse } from '../../../worker/volumes/backup-machine.js';
-import { frameKinds, type Job, type JobReport } from './job.js';
+import { type Job, type JobReport, jobFrames } from './job.js';
 
 /** For restic to take its lock away. */
 const farewell_ms = 15_000;
@@ -42,7 +42,7 @@ export async function runJob(
   use.signal.addEventListener('abort', onAbort);
   if (use.signal.aborted) onAbort();
   try {
-    await send(frameKinds.job, Buffer.from(JSON.stringify(job)));
+    await send(jobFrames.job, Buffer.from(JSON.stringify(job)));
     const snapshots: BackupSnapshot[] = [];
     for await (const report of jsonLines(channel) as AsyncGenerator<JobReport>) {
       if (report.is === 'done') return snapshots;
@@ -51,8 +51,8 @@ export async function runJob(
       else if (report.is === 'progress') use.onProgress(report);
       else if (report.is === 'lock') use.onLockedOut(report.isLockedOut);
       else
-        dump?.((data) => send(frameKinds.data, data), ending.signal)
-          .then(() => send(frameKinds.whole, Buffer.alloc(0)))
+        dump?.((data) => send(jobFrames.data, data), ending.signal)
+          .then(() => send(jobFrames.whole, Buffer.alloc(0)))
           .catch(end);
     }
     throw new ShoalError('unavailable', 'the container of restic was stopped');

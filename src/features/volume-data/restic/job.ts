@@ -3,7 +3,7 @@
 import type { ErrorCode } from '../../../model/errors.js';
 import type { BackupSnapshot } from '../../../model/types.js';
 
-export const frameKinds = {
+export const jobFrames = {
   /** The first: a Job as JSON. */
   job: 0,
   /** A part of a dump. */
@@ -17,7 +17,7 @@ export interface Job {
   task: JobTask;
 }
 
-export interface RepositoryAccess extends Credentials {
+export interface RepositoryAccess extends RepositoryCredentials {
   /** As its owner knows it. */
   name: string;
   /** As restic finds it in the container. */
@@ -28,7 +28,7 @@ export interface RepositoryAccess extends Credentials {
   rate: number;
 }
 
-export interface Credentials {
+export interface RepositoryCredentials {
   environment?: Record<string, string>;
   /** Of private authorities, as PEM. */
   certificates?: string;

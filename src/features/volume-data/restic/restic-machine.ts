@@ -7,8 +7,8 @@ import { copyVolumeName } from '../../../model/volume/copies.js';
 import type {
   BackupMachine,
   RepositoryUse,
-  RestoreRequest,
   SaveRequest,
+  SnapshotRestore,
 } from '../../../worker/volumes/backup-machine.js';
 import type { CopierContainers } from '../machine/copier-containers.js';
 import { type CopyVolumes, copyVolumeNames } from '../machine/copy-volumes.js';
@@ -75,7 +75,7 @@ export class ResticMachine implements BackupMachine {
     return this.#run(use, { task: { is: 'list' }, subject: use.workID });
   }
 
-  restore(use: RepositoryUse, { snapshotID, copyID, volumes }: RestoreRequest): Promise<void> {
+  restore(use: RepositoryUse, { snapshotID, copyID, volumes }: SnapshotRestore): Promise<void> {
     const sources = volumes.map(({ source }) => source);
     // They become paths, patterns and an argument, and anybody with the password can write a snapshot.
     if (!/^[\da-f]+$/.test(snapshotID) || !sources.every((name) => /^[a-z\d][\w.-]*$/i.test(name)))

@@ -1,5 +1,5 @@
 import { codeOf } from '../../../model/errors.js';
-import { backUp, listSnapshots, restoreSnapshot } from '../restic/actions.js';
+import { backUp, reportSnapshots, restoreSnapshot } from '../restic/actions.js';
 import { keepCopy } from './keep.js';
 import { sendVolumes } from './send.js';
 import { namesIn, type WorkContext } from './work-context.js';
@@ -21,6 +21,6 @@ export const workActions: Readonly<Record<string, (context: WorkContext) => Prom
   },
   remove: ({ machine, work }) => machine.remove(work.CopyID),
   backup: backUp,
-  snapshots: listSnapshots,
+  snapshots: reportSnapshots,
   restore: restoreSnapshot,
 };

@@ -5,8 +5,8 @@ import type { BackupSnapshot } from '../../../../src/model/types.js';
 import type {
   BackupMachine,
   RepositoryUse,
-  RestoreRequest,
   SaveRequest,
+  SnapshotRestore,
 } from '../../../../src/worker/volumes/backup-machine.js';
 import { processClock } from '../../world.js';
 import { taskOf } from './engine.js';
@@ -62,7 +62,7 @@ export class SimulatedBackupMachine implements BackupMachine {
     return this.inRepository(use, ({ snapshots }) => snapshots.map(({ description }) => description));
   }
 
-  async restore(use: RepositoryUse, { snapshotID, copyID, volumes }: RestoreRequest): Promise<void> {
+  async restore(use: RepositoryUse, { snapshotID, copyID, volumes }: SnapshotRestore): Promise<void> {
     const disk = this.steps.host.volumes;
     const find = ({ snapshots }: Repository) => {
       const found = snapshots.find(({ description }) => description.ID === snapshotID);

@@ -1,6 +1,6 @@
 import { ShoalError } from '../../../../model/errors.js';
 import type { TaskOf } from '../job.js';
-import { exitCodes, type Restic, type RunOptions } from './restic.js';
+import { type Restic, type RunOptions, resticCodes } from './restic.js';
 import { describeSnapshot, ownTag, type ResticSnapshot } from './snapshot-tags.js';
 
 /** The next backup tries again, and must not wait long for this one. */
@@ -10,7 +10,7 @@ const listing_ms_max = 600_000;
 /** Resolves with whether the repository exists. */
 async function open(restic: Restic): Promise<boolean> {
   const outcome = await restic.run(['cat', 'config', '--no-lock'], { isBrief: true });
-  if (outcome.code === exitCodes.missing || /bucket does not exist|Bucket not found/.test(outcome.complaint))
+  if (outcome.code === resticCodes.missing || /bucket does not exist|Bucket not found/.test(outcome.complaint))
     return false;
   restic.check(outcome, 'open');
   return true;
@@ -41,8 +41,17 @@ async function requireVersion(restic: Restic): Promise<void> {
 }
 
 export async function forget(restic: Restic, { series, keep }: TaskOf<'forget'>): Promise<void> {
+  const ofSeries = [`--host=${series}`, `--tag=${ownTag}`];
+  const all = await askForSnapshots(restic, ofSeries, { signal: AbortSignal.timeout(listing_ms_max) });
+  const early = all.find(({ time }) => Date.parse(time) > Date.now());
+  // It would be kept in the place of the backup that was just made.
+  if (early !== undefined)
+    throw new ShoalError(
+      'failed-precondition',
+      `the time of the snapshot ${early.id.slice(0, 8)} has not come yet on this node; set its clock, or use \`restic forget\``,
+    );
   const rules = Object.entries(keep).flatMap(([period, count]) => (count > 0 ? `--keep-${period}=${count}` : []));
-  const args = ['forget', '--prune', `--host=${series}`, `--tag=${ownTag}`, '--group-by=host', ...rules];
+  const args = ['forget', '--prune', ...ofSeries, '--group-by=host', ...rules];
   restic.check(await restic.runWithLock(args, forgettingWait_ms), 'clean up');
 }
 
@@ -50,12 +59,16 @@ export async function list(restic: Restic): Promise<void> {
   // A long list takes its time, which a server that does not answer should not get.
   if (!restic.name.startsWith('/') && !(await open(restic)))
     throw new ShoalError('not-found', `there is no repository at ${restic.name}`);
-  const found = await readSnapshots(restic, [`--tag=${ownTag}`], { signal: AbortSignal.timeout(listing_ms_max) });
+  const found = await askForSnapshots(restic, [`--tag=${ownTag}`], { signal: AbortSignal.timeout(listing_ms_max) });
   const snapshots = found.map(describeSnapshot).sort((one, other) => Date.parse(one.Time) - Date.parse(other.Time));
   for (const snapshot of snapshots) restic.report({ is: 'snapshot', snapshot });
 }
 
-export async function readSnapshots(restic: Restic, filter: string[], options: RunOptions): Promise<ResticSnapshot[]> {
+export async function askForSnapshots(
+  restic: Restic,
+  filter: string[],
+  options: RunOptions,
+): Promise<ResticSnapshot[]> {
   let found: ResticSnapshot[] = [];
   const onMessage = (message: unknown) => {
     if (Array.isArray(message)) found = message;

@@ -2,7 +2,7 @@
 // the daemon, and the kernel then ends restic.
 import { LogFrameDecoder } from '../../../../model/encoding/log-frames.js';
 import { codeOf, messageOf } from '../../../../model/errors.js';
-import { frameKinds, type Job, type JobReport } from '../job.js';
+import { type Job, type JobReport, jobFrames } from '../job.js';
 import { forget, list, prepare } from './repository-jobs.js';
 import { Restic } from './restic.js';
 import { restore } from './restore-job.js';
@@ -44,7 +44,7 @@ async function main(): Promise<void> {
     await work(restic, job, (take) => (takeDump = take));
   };
   for await (const { stream, payload } of readFrames()) {
-    if (stream !== frameKinds.job) takeDump(stream === frameKinds.data ? payload : undefined);
+    if (stream !== jobFrames.job) takeDump(stream === jobFrames.data ? payload : undefined);
     else
       working = begin(JSON.parse(payload.toString())).then(
         () => report({ is: 'done' }),

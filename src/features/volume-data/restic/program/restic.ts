@@ -5,7 +5,7 @@ import { createInterface } from 'node:readline';
 import { ShoalError } from '../../../../model/errors.js';
 import { type JobReport, places, type RepositoryAccess } from '../job.js';
 
-export const exitCodes = { incomplete: 3, missing: 10, locked: 11, wrongPassword: 12 } as const;
+export const resticCodes = { incomplete: 3, missing: 10, locked: 11, wrongPassword: 12 } as const;
 
 /** restic itself goes on trying for a quarter of an hour. */
 const opening = { ms_max: 60_000, retries_max: 3 };
@@ -135,7 +135,7 @@ export class Restic {
     // The second `unlock` comes at once too: the first may take a process of this container for the dead owner of a lock, by its number.
     for (let round = 0; ; round++) {
       const outcome = await this.run([...args, `--retry-lock=${round < 2 ? 0 : 15}s`], { ...options, onMessage });
-      if (outcome.code !== exitCodes.locked || (round >= 2 && performance.now() - began_ms > wait_ms)) return outcome;
+      if (outcome.code !== resticCodes.locked || (round >= 2 && performance.now() - began_ms > wait_ms)) return outcome;
       tell(true);
       await this.run(['unlock'], { isBrief: true });
     }
@@ -145,10 +145,10 @@ export class Restic {
   check({ code, complaint }: Outcome, what: string): void {
     const { name } = this;
     if (code === 0) return;
-    if (code === exitCodes.missing) throw new ShoalError('not-found', `there is no repository at ${name}`);
-    if (code === exitCodes.wrongPassword)
+    if (code === resticCodes.missing) throw new ShoalError('not-found', `there is no repository at ${name}`);
+    if (code === resticCodes.wrongPassword)
       throw new ShoalError('failed-precondition', `the password is wrong for the repository ${name}`);
-    if (code === exitCodes.locked)
+    if (code === resticCodes.locked)
       throw new ShoalError('unavailable', `the repository ${name} stays locked by another: ${complaint}`);
     throw new ShoalError('unavailable', `cannot ${what} the repository ${name}: ${complaint || 'restic was killed'}`);
   }

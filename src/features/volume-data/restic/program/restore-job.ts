@@ -5,8 +5,8 @@ import { openRootFolder, syncFileSystem } from '../../copier/system-calls.js';
 import { emptyFolder } from '../../copier/tree-receiver.js';
 import { folderInSnapshot, places, type TaskOf } from '../job.js';
 import { requireRoom } from './disk-room.js';
-import { readSnapshots } from './repository-jobs.js';
-import { exitCodes, type Restic, type ResticMessage } from './restic.js';
+import { askForSnapshots } from './repository-jobs.js';
+import { type Restic, type ResticMessage, resticCodes } from './restic.js';
 import { describeSnapshot, type ResticSnapshot, roomOf } from './snapshot-tags.js';
 
 const checkEvery_ms = 100;
@@ -22,7 +22,7 @@ export async function restore(restic: Restic, { snapshotID, sources }: TaskOf<'r
     for (const folder of folders) emptyFolder(openRootFolder(folder), () => {});
   };
   empty();
-  const [snapshot] = await readSnapshots(restic, [snapshotID], { isBrief: true });
+  const [snapshot] = await askForSnapshots(restic, [snapshotID], { isBrief: true });
   if (snapshot === undefined)
     throw new ShoalError('not-found', `the repository ${restic.name} has no snapshot ${snapshotID}`);
   const selection = select(snapshot, sources, folders[0]!);
@@ -82,7 +82,7 @@ async function fill(restic: Restic, selection: string[], folder: string, root: n
   try {
     let outcome = await restic.runWithLock(args, 0, options);
     // Neither a dead node's lock nor a repository that is read-only may keep data from its owner. Without a lock, a prune can only make this fail.
-    if (outcome.code === exitCodes.locked || outcome.complaint.includes('unable to create lock')) {
+    if (outcome.code === resticCodes.locked || outcome.complaint.includes('unable to create lock')) {
       restic.report({ is: 'lock', isLockedOut: false });
       outcome = await restic.run([...args, '--no-lock'], options);
     }

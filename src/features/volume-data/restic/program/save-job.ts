@@ -5,7 +5,7 @@ import { closing, openRootFolder, startWriteBack } from '../../copier/system-cal
 import { measureVolume } from '../../copier/volume-size.js';
 import { folderInSnapshot, places, type TaskOf } from '../job.js';
 import { requireRoom } from './disk-room.js';
-import { exitCodes, type Restic, type ResticMessage } from './restic.js';
+import { type Restic, type ResticMessage, resticCodes } from './restic.js';
 import { describeSnapshot, tagsOf } from './snapshot-tags.js';
 
 /** restic takes a lock as stale after 30 minutes, so that of a dead node is outlasted. */
@@ -59,7 +59,7 @@ async function backUp(restic: Restic, args: string[]): Promise<ResticMessage> {
   try {
     const outcome = await restic.runWithLock(['backup', ...args], lockWait_ms, { onMessage, signal: ending.signal });
     ending.signal.throwIfAborted();
-    restic.check(outcome, outcome.code === exitCodes.incomplete ? 'save all files in' : 'save in');
+    restic.check(outcome, outcome.code === resticCodes.incomplete ? 'save all files in' : 'save in');
     if (!summary?.snapshot_id) throw new ShoalError('unavailable', 'restic has ended without a snapshot');
     return summary;
   } catch (error) {
