@@ -19,6 +19,7 @@ const { metafile, outputFiles } = await build({
     'read-compose': 'dist/src/features/stacks/pasted/reader-program.js', // reads pasted text for a daemon
     'volume-copier': 'dist/src/features/volume-data/copier/copier-program.js', // both ends of a move of volumes
     'volume-restic': 'dist/src/features/volume-data/restic/program/restic-program.js', // runs restic in its container
+    'volume-pause': 'dist/src/features/volume-data/machine/freeze/pause-program.js', // pauses the users of volumes
     'volume-swap': 'dist/src/features/volume-data/machine/swap-program.js', // renames the folders of volumes
   },
   outdir: folder,

@@ -1,10 +1,17 @@
 import assert from 'node:assert/strict';
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import winston from 'winston';
+import { killContainers } from '../../src/features/leases/watchdog/container-processes.js';
 import { NodeVolumeMachine } from '../../src/features/machine.js';
 import type { Host } from '../../src/lab/hosts/host.js';
 import { systemClock as clock } from '../../src/model/async/clock.js';
 import { serviceDefinition } from '../../src/model/encoding/rpc.js';
 import { newID } from '../../src/model/ids.js';
+import { packageRoot } from '../../src/model/package-root.js';
 import { systemRandom } from '../../src/model/random.js';
 import type { VolumeDescription } from '../../src/model/types.js';
 import { ClusterListener } from '../../src/security/access/cluster-listener.js';
@@ -38,14 +45,9 @@ async function startNode(host: Host, number: number, authority: Authority) {
   const listener = new ClusterListener({ credentials: dialer, clock, log });
   const engine = new DockerEngine(host.engineSocket, clock);
   const { identityOf } = listener;
-  const machine = new NodeVolumeMachine({
-    nodeID: nodeID(number),
-    engine: engine.access,
-    dialer,
-    identityOf,
-    clock,
-    log,
-  });
+  const pausesDirectory = mkdtempSync(join(tmpdir(), 'shoal-pauses-'));
+  const options = { nodeID: nodeID(number), engine: engine.access, dialer, identityOf, pausesDirectory, clock, log };
+  const machine = new NodeVolumeMachine(options);
   listener.addService(serviceDefinition('VolumeTransfer'), machine.handlers());
   const address = `127.0.0.1:${await listener.listen('127.0.0.1', 0)}`;
   const run = async (...args: string[]) => {
@@ -55,6 +57,8 @@ async function startNode(host: Host, number: number, authority: Authority) {
   };
   return {
     machine,
+    options,
+    engine,
     warnings,
     peer: { nodeID: nodeID(number), address, name: host.name },
     run,
@@ -66,6 +70,7 @@ async function startNode(host: Host, number: number, authority: Authority) {
       await machine.close();
       await listener.close();
       engine.reset();
+      rmSync(pausesDirectory, { recursive: true });
     },
   };
 }
@@ -86,14 +91,19 @@ describe('the volumes of real engines', function () {
   });
   after(() => Promise.all([one?.stop(), two?.stop()]));
 
-  function permit(from: Node, to: Node, volumes: string[]) {
+  function permit(from: Node, to: Node, volumes: string[], isMove = false) {
     const terms = { workID: id(), copyID: id(), volumes };
-    to.machine.accept([{ ...terms, fromNodeID: from.peer.nodeID }]);
+    to.machine.accept([{ ...terms, fromNodeID: from.peer.nodeID, isMove }]);
     return { ...terms, peer: to.peer, rate: 0 };
   }
 
-  async function fill(from: Node, to: Node, volumes: string[], { commits = true } = {}): Promise<string> {
-    const request = permit(from, to, volumes);
+  async function fill(
+    from: Node,
+    to: Node,
+    volumes: string[],
+    { commits = true, isMove = false } = {},
+  ): Promise<string> {
+    const request = permit(from, to, volumes, isMove);
     const transfer = await from.machine.send(request, new AbortController().signal);
     await transfer.pass({ isLast: true });
     if (commits) await transfer.commit();
@@ -110,7 +120,7 @@ describe('the volumes of real engines', function () {
     await one.machine.create([volume('wal')]);
     await assert.rejects(one.machine.create([volume('db')]), /the volume db has data on this node already/);
     const both = [volume('db'), volume('wal')];
-    const copy = await fill(one, two, ['db', 'wal']);
+    const copy = await fill(one, two, ['db', 'wal'], { isMove: true });
     assert.equal(
       await two.run('volume', 'inspect', '-f', '{{.Labels}}', `shoal-copy-${copy}-db`),
       `map[shoal.copy:${copy}]`,
@@ -120,6 +130,7 @@ describe('the volumes of real engines', function () {
     assert.deepEqual(await two.machine.install(copy, both, former), { hadData: false });
     assert.deepEqual(await two.machine.install(copy, both, former), { hadData: false });
     assert.deepEqual(await two.volumes(former), []);
+    await assert.rejects(two.machine.install(copy, both, id()), /put in place before/);
     assert.equal(await two.run('volume', 'inspect', '-f', '{{.Labels}}', 'db'), 'map[owner:shop]');
     assert.equal(await two.shell('db', `${summary}; echo new > /data/more`), original);
 
@@ -149,7 +160,10 @@ describe('the volumes of real engines', function () {
     assert.equal(await two.shell('db', 'ls /data'), 'other');
     assert.equal(await two.shell(`shoal-copy-${aside}-db`, summary), original);
 
-    for (const copyID of [copy, aside, aside]) await two.machine.remove(copyID);
+    assert.deepEqual(await two.machine.install(aside, both, former), { hadData: true });
+    assert.equal(await two.shell('db', summary), original);
+
+    for (const copyID of [copy, aside, aside, former]) await two.machine.remove(copyID);
     assert.deepEqual(await two.volumes('shoal-copy'), []);
     assert.doesNotMatch(await one.run('images', 'shoal-copier'), /older/);
   });
@@ -203,6 +217,135 @@ describe('the volumes of real engines', function () {
     two.machine.accept([]);
     await assert.rejects(transfer.commit(), /no longer permitted/);
     await transfer.close();
+  });
+
+  it('get back the state of a copy on their own node, which no prune takes while it is fed, and that can be undone', async () => {
+    const { signal } = new AbortController();
+    const request = { workID: id(), copyID: id(), volumes: ['notes'], peer: one.peer, rate: 0 };
+    await one.shell('notes', 'echo committed > /data/note');
+    const transfer = await one.machine.send(request, signal);
+    await transfer.pass({ isLast: true });
+    await transfer.commit();
+    await one.shell('notes', 'echo later > /data/note');
+    await transfer.pass({ isLast: false });
+    const ofCopy = await one.volumes(request.copyID);
+    await assert.rejects(one.run('volume', 'rm', ...ofCopy), /volume is in use.*volume is in use/s);
+
+    const former = id();
+    assert.deepEqual(await one.machine.install(request.copyID, [volume('notes')], former), { hadData: true });
+    await assert.rejects(transfer.commit(), /is being installed/);
+    assert.equal(await one.shell('notes', 'cat /data/note'), 'committed');
+    const other = await one.machine.send({ ...request, copyID: id() }, signal);
+    await one.machine.install(former, [volume('notes')], id());
+    await assert.rejects(other.pass({ isLast: true }), /in place of the volumes/);
+    assert.equal(await one.shell('notes', 'cat /data/note'), 'later');
+  });
+
+  it('get the last commit of a copy whose receiver was killed while it applied that', async () => {
+    const request = permit(one, two, ['notes']);
+    const transfer = await one.machine.send(request, new AbortController().signal);
+    await transfer.pass({ isLast: true });
+    await transfer.commit();
+    await one.shell('notes', 'echo journal > /data/note');
+    await transfer.pass({ isLast: false });
+    await two.run('kill', `shoal-copier-receive-${request.copyID}`);
+    await transfer.close();
+    await two.shell(`shoal-copy-${request.copyID}`, 'mv /data/complete /data/applying'); // the first step of a commit
+    await two.machine.install(request.copyID, [volume('notes')], id());
+    assert.equal(await two.shell('notes', 'cat /data/note'), 'journal');
+  });
+
+  describe('that are frozen', () => {
+    const long_ms = 600_000;
+    let writer = '';
+    const state = (name = writer) => one.run('inspect', '-f', '{{.State.Status}}', name);
+    const untilRunning = () => eventually(async () => ((await state()) === 'running' ? undefined : 'paused'));
+    const start = (...flags: string[]) =>
+      one.run('run', '-d', '--network=none', '--volume=live:/data', ...flags, image);
+    const startProgram = async (limit_ms: number) => {
+      const { engine, pausesDirectory: directory } = one.options;
+      const order = JSON.stringify({ socketPath: engine.socketPath(), directory, containers: [writer], limit_ms });
+      const child = spawn(process.execPath, [join(packageRoot(), 'dist/bundle/volume-pause.cjs'), order]);
+      await once(child.stdout, 'data');
+      return child;
+    };
+
+    before(async () => {
+      writer = await start('--health-cmd=true', '--health-interval=200ms');
+      await eventually(async () => ((await one.engine.inspect(writer))?.health === 'healthy' ? undefined : 'starting'));
+    });
+
+    it('have their containers paused and healthy until the last thaw; what a user has paused stays so', async () => {
+      const resting = await start();
+      await one.run('pause', resting);
+      const [first, second] = await Promise.all([1, 2].map(() => one.machine.freeze(['live'], long_ms)));
+      const command = one.engine.run(
+        writer,
+        { command: ['true'], user: '', workingDir: '', environment: [], privileged: false },
+        { timeout_ms: long_ms },
+      );
+      await first!.thaw();
+      assert.equal(
+        await one.run('inspect', '-f', '{{.State.Status}} {{.State.Health.Status}}', writer),
+        'paused unhealthy',
+      );
+      assert.equal((await one.engine.inspect(writer))?.health, 'healthy');
+      await second!.thaw();
+      assert.deepEqual([await state(), await state(resting), (await command).exitCode], ['running', 'paused', 0]);
+      assert.deepEqual(readdirSync(one.options.pausesDirectory), []);
+      await one.run('rm', '--force', resting);
+    });
+
+    it('give no consistent state if a container was unpaused, or has come and gone', async () => {
+      const unpaused = await one.machine.freeze(['live'], long_ms);
+      await one.run('unpause', writer);
+      await assert.rejects(unpaused.thaw(), /the container \S+ (was unpaused|runs)/);
+      const visited = await one.machine.freeze(['live'], long_ms);
+      await one.shell('live', 'true');
+      await assert.rejects(visited.thaw(), /a container has mounted live/);
+      assert.equal(await state(), 'running');
+    });
+
+    it('go on at the earliest limit', async () => {
+      const patient = await one.machine.freeze(['live'], long_ms);
+      const hasty = one.machine.freeze(['live'], 100).then(async (freeze) => {
+        await untilRunning();
+        await freeze.thaw();
+      });
+      await assert.rejects(hasty, /has reached its limit|was unpaused/);
+      await assert.rejects(patient.thaw(), /has reached its limit|was unpaused/);
+    });
+
+    it('go on if the daemon dies or hangs, or if all its processes are told to stop', async () => {
+      for (const fault of ['dies', 'hangs', 'stops']) {
+        const child = await startProgram(fault === 'hangs' ? 100 : long_ms);
+        if (fault === 'dies') for (const pipe of [child.stdout, child.stdin]) pipe.destroy();
+        if (fault === 'stops') child.kill('SIGTERM');
+        await eventually(async () => (child.exitCode === 0 ? undefined : fault));
+        assert.equal(await state(), 'running', fault);
+      }
+    });
+
+    it('go on when a daemon starts, if all processes of the one before were killed', async () => {
+      const child = await startProgram(long_ms);
+      child.kill('SIGKILL');
+      await once(child, 'exit');
+      assert.equal(await state(), 'paused');
+      const successor = new NodeVolumeMachine({ ...one.options, log: winston.createLogger({ silent: true }) });
+      await untilRunning();
+      await successor.close();
+    });
+
+    it('let a container be stopped, and be killed by the watchdog of leases', async () => {
+      const stopped = await one.machine.freeze(['live'], long_ms);
+      await one.engine.stop(writer, 0);
+      await assert.rejects(stopped.thaw(), /unpaused or stopped/);
+      await one.run('start', writer);
+      const killed = await one.machine.freeze(['live'], long_ms);
+      assert.ok(killContainers([writer]));
+      await killed.thaw().catch(() => {}); // with control groups v2 it has ended already
+      assert.equal(await one.run('wait', writer), '137');
+    });
   });
 
   it('leave no container and no scratch volume behind', async () => {

@@ -188,6 +188,7 @@ export function startLocalWorker(
   const traffic = new NodeTraffic([userSpace, ...(kernel ? [kernel.traffic] : [])], clock);
   clusterPort.addService(serviceDefinition('NodeUsage'), nodeUsageHandlers({ ...parts, traffic }));
   if (images !== undefined) clusterPort.addService(serviceDefinition('ImageSource'), images.handlers());
+  const tmpfsDirectory = createTmpfsDirectory(state.nodeID, tmpfsLocations(process.env), log);
   const volumeMachine =
     parts.engineAccess &&
     new NodeVolumeMachine({
@@ -195,10 +196,10 @@ export function startLocalWorker(
       engine: parts.engineAccess,
       dialer: credentials,
       identityOf: clusterPort.identityOf,
+      pausesDirectory: tmpfsDirectory && `${tmpfsDirectory}.pauses`,
       ...runtimeOf(parts, 'volumes'),
     });
   if (volumeMachine) clusterPort.addService(serviceDefinition('VolumeTransfer'), volumeMachine.handlers());
-  const tmpfsDirectory = createTmpfsDirectory(state.nodeID, tmpfsLocations(process.env), log);
   return new NodeWorker({
     node: {
       id: state.nodeID,

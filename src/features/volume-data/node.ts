@@ -29,7 +29,13 @@ export class VolumeWorker implements NodeFeature {
     machine.accept(
       works
         .filter(({ PeerNodeID }) => PeerNodeID === nodeID)
-        .map((work) => ({ workID: work.ID, copyID: work.CopyID, volumes: namesIn(work), fromNodeID: work.NodeID })),
+        .map((work) => ({
+          workID: work.ID,
+          copyID: work.CopyID,
+          volumes: namesIn(work),
+          fromNodeID: work.NodeID,
+          isMove: work.Action === 'send',
+        })),
     );
     // Work that has failed is ordered again under its id.
     const keyOf = ({ ID, CreatedAt }: VolumeWork) => `${ID} ${CreatedAt}`;

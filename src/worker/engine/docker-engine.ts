@@ -3,6 +3,7 @@ import { connect, type Socket } from 'node:net';
 import { inspect } from 'node:util';
 import Docker from 'dockerode';
 import type { Clock } from '../../model/async/clock.js';
+import { pause } from '../../model/async/pause.js';
 import { normalizeRegistryHeader } from '../../model/encoding/registry-header.js';
 import { messageOf, ShoalError } from '../../model/errors.js';
 import type { Metrics } from '../../model/metrics/metrics.js';
@@ -23,11 +24,11 @@ import { createContainer } from './create-container.js';
 import { DockerImages } from './docker-images.js';
 import { parseContainer, parseContainerEvent, parseContainerSummary, parseEngineInfo } from './docker-responses.js';
 import { DockerVolumes } from './docker-volumes.js';
-import type { Engine, EngineInfo, EngineVolumes, EventStream } from './engine.js';
+import type { Engine, EngineInfo, EngineVolumes, EventStream, RunOptions } from './engine.js';
 import type { EndpointAddresses, EngineNetwork, NetworkConfig, NetworkSettings } from './engine-networks.js';
 import { type EngineAccess, EngineRequests, ignoreStatuses, labelFilter } from './engine-requests.js';
 import { jsonLines, pullErrorIn } from './json-lines.js';
-import { type HookResult, runCommand } from './run-command.js';
+import { type HookResult, isRefusedAsPaused, runCommand } from './run-command.js';
 
 // A loaded machine may take seconds for any of these. A hanging engine is detected much earlier, by pings.
 const pingTimeout_ms = 5_000;
@@ -35,6 +36,7 @@ const readTimeout_ms = 30_000;
 const changeTimeout_ms = 120_000;
 // Registries send progress more often than that, however slow they are.
 const pullSilenceTimeout_ms = 120_000;
+const pausedRetry_ms = 100;
 
 /** Calls that accept more than dockerode's types say. */
 interface UntypedCalls {
@@ -62,7 +64,7 @@ export class DockerEngine implements Engine {
   /** `host`: `unix:///var/run/docker.sock` or a plain path, or a function that returns the path for each new connection. */
   constructor(
     host: string | (() => string),
-    clock: Clock,
+    private readonly clock: Clock,
     private readonly metrics?: Metrics,
   ) {
     this.requests = new EngineRequests(clock);
@@ -73,7 +75,7 @@ export class DockerEngine implements Engine {
     this.newcomer = new Docker(connectionOptions(currentPath(), new EngineHTTPAgent(currentPath, false)));
     this.images = new DockerImages(docker, this.requests);
     this.volumes = new DockerVolumes(docker, this.requests);
-    this.access = { modem: docker.modem, requests: this.requests };
+    this.access = { modem: docker.modem, requests: this.requests, socketPath: currentPath };
   }
 
   /** The returned function records a container action that has succeeded. */
@@ -143,14 +145,20 @@ export class DockerEngine implements Engine {
       .catch(ignoreStatuses(304, 404));
   }
 
-  async run(
-    id: string,
-    command: ContainerHook,
-    { timeout_ms, signal }: { timeout_ms: number; signal?: AbortSignal },
-  ): Promise<HookResult> {
-    return this.requests.runWithProgress('a command in a container', timeout_ms, signal, (abortSignal) =>
-      runCommand(this.docker.getContainer(id), command, abortSignal),
-    );
+  async run(id: string, command: ContainerHook, { timeout_ms, signal, resumes }: RunOptions): Promise<HookResult> {
+    const container = this.docker.getContainer(id);
+    return this.requests.runWithProgress('a command in a container', timeout_ms, signal, async (abortSignal) => {
+      for (;;) {
+        try {
+          return await runCommand(container, command, abortSignal);
+        } catch (error) {
+          if (!isRefusedAsPaused(error)) throw error;
+        }
+        if (resumes) await container.unpause({ abortSignal }).catch(() => {}); // another may have been first
+        await pause(this.clock, pausedRetry_ms, abortSignal);
+        abortSignal.throwIfAborted();
+      }
+    });
   }
 
   async remove(id: string): Promise<void> {

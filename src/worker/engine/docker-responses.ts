@@ -10,6 +10,7 @@ import type {
   ContainerSummary,
   PortBinding,
 } from './container.js';
+import { healthOf } from './container-health.js';
 import type { EngineInfo } from './engine.js';
 
 // Other versions of the engine omit fields or send null for empty ones, so every field is optional.
@@ -85,7 +86,6 @@ const neverStarted = '0001-01-01T00:00:00Z'; // Go's zero time
 
 export function parseContainer(answer: Docker.ContainerInspectInfo): Container {
   const state = (answer.State ?? {}) as Maybe<Docker.ContainerInspectInfo['State']>;
-  const health = state.Health?.Status;
   const phase = phases[state.Status ?? ''] ?? 'exited';
   const isRunning = phase === 'running';
   return {
@@ -98,7 +98,7 @@ export function parseContainer(answer: Docker.ContainerInspectInfo): Container {
     pid: state.Pid ?? 0,
     exitCode: state.ExitCode ?? 0,
     error: state.Error ?? '',
-    health: isRunning && (health === 'starting' || health === 'healthy' || health === 'unhealthy') ? health : '',
+    health: isRunning ? healthOf(answer) : '',
     stopGrace_ms:
       ((answer.Config as { StopTimeout?: number | null } | null)?.StopTimeout ?? stopGrace_s_default) * 1000,
     autoRemove: answer.HostConfig?.AutoRemove === true,

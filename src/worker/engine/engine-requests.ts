@@ -8,6 +8,8 @@ import type { EventStream } from './engine.js';
 export interface EngineAccess {
   modem: Docker['modem'];
   requests: EngineRequests;
+  /** Where the engine listens at present. */
+  socketPath(): string;
 }
 
 /** Tracks the calls to one engine: each has a timeout, and all can be aborted at once. */

@@ -42,7 +42,7 @@ export interface Engine extends EngineNetworks {
    * Runs a command in a running container and resolves once it has ended. Throws `unavailable` after `timeout_ms`, or when `signal` is aborted; the
    * command may run on.
    */
-  run(id: string, command: ContainerHook, options: { timeout_ms: number; signal?: AbortSignal }): Promise<HookResult>;
+  run(id: string, command: ContainerHook, options: RunOptions): Promise<HookResult>;
   /** Removes a running or stopped container and its anonymous volumes. Succeeds if it does not exist. */
   remove(id: string): Promise<void>;
   /** By id or name; undefined if it does not exist. */
@@ -114,4 +114,11 @@ export interface EngineInfo {
   dataDirectory?: string;
   /** With --firewall-backend=nftables, whose rules Shoal's cannot overrule. */
   filtersByNftables?: boolean;
+}
+
+export interface RunOptions {
+  timeout_ms: number;
+  signal?: AbortSignal;
+  /** A paused container is resumed, as a stop would do. Otherwise the command waits for the end of the pause. */
+  resumes?: boolean;
 }

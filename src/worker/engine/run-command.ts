@@ -1,6 +1,6 @@
 import type Docker from 'dockerode';
 import { LogFrameDecoder } from '../../model/encoding/log-frames.js';
-import { ShoalError } from '../../model/errors.js';
+import { messageOf, ShoalError } from '../../model/errors.js';
 import type { ContainerHook } from '../../model/service/container-options/hooks.js';
 
 /** The result of a command that ran in a container. */
@@ -41,4 +41,9 @@ export async function runCommand(
   const { ExitCode, Running } = await exec.inspect({ abortSignal });
   if (Running || ExitCode === null) throw new ShoalError('unavailable', 'the engine lost the connection to a command');
   return { exitCode: ExitCode, output: end.toString('utf8').trim() };
+}
+
+/** Whether the engine has not started a command because its container is paused. */
+export function isRefusedAsPaused(error: unknown): boolean {
+  return (error as { statusCode?: unknown }).statusCode === 409 && /is paused/.test(messageOf(error));
 }

@@ -181,7 +181,7 @@ export class TaskContainer {
       const what = { task: this.task.ID, command: hook.command.join(' ') };
       try {
         const timeout_ms = Math.max(1, end_ms - clock.monotonic());
-        const { exitCode, output } = await engine.run(container.id, hook, { timeout_ms });
+        const { exitCode, output } = await engine.run(container.id, hook, { timeout_ms, resumes: true });
         if (exitCode !== 0) log.warn('pre-stop hook failed', { ...what, exitCode, output });
       } catch (error) {
         log.warn('pre-stop hook failed', { ...what, reason: messageOf(error) });

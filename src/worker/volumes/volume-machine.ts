@@ -33,7 +33,8 @@ export interface VolumeMachine {
   /**
    * Makes the data of a copy that of the volumes, which are created if need be, on disk when it resolves. What they had becomes the copy `formerCopyID`,
    * unless they were empty. Throws, and then has changed nothing, if the copy is missing or incomplete, or a running container mounts a volume.
-   * It gives the same answer again until the copy is removed. It ends the transfers to the copy and from the volumes; a commit that was under way
+   * Only `not-found` and `failed-precondition` say so; after another error it may be half done, and is to be repeated. With the same `formerCopyID` it
+   * gives the same answer again until the copy is removed; with another it is refused. It ends the transfers to the copy and from the volumes; a commit that was under way
    * takes effect first, or not at all.
    */
   install(copyID: string, volumes: readonly VolumeDescription[], formerCopyID: string): Promise<{ hadData: boolean }>;
@@ -76,6 +77,8 @@ export interface TransferRequest {
 
 export interface TransferPermit extends Pick<TransferRequest, 'workID' | 'copyID' | 'volumes'> {
   fromNodeID: string;
+  /** `install` follows while a service waits, so the node prepares it. */
+  isMove?: boolean;
 }
 
 /** One call at a time. After one has thrown, only `close` may follow. */

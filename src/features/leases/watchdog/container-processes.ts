@@ -26,7 +26,10 @@ function statOf(pid: string | number): { isGone: boolean; isExiting: boolean } {
   return { isGone, isExiting: isGone || (Number(fields[6]) & exitingFlag) !== 0 };
 }
 
-/** Sends SIGKILL to all processes of the containers. Returns whether there were any. */
+/**
+ * Sends SIGKILL to all processes of the containers. Returns whether there were any. With control groups v1 those of a paused container are left until
+ * it is resumed, and then end before they run.
+ */
 export function killContainers(containerIDs: readonly string[]): boolean {
   const ids = containerIDs.filter((id) => /^[0-9a-f]{64}$/.test(id)); // less would match other groups
   if (ids.length === 0) return false;

@@ -46,10 +46,18 @@ export class CopyVolumes {
     return this.engine.request('a creation of a volume', 'POST', '/volumes/create', { body });
   }
 
-  /** Without the labels of the originals, by which a stack would take them for its own. */
-  createCopy(copyID: string, volumes: readonly string[]): Promise<EngineVolume[]> {
+  /** Without the labels of the originals, by which a stack would take them for its own. The state is created last, and returned first. */
+  async createCopy(copyID: string, volumes: readonly string[]): Promise<EngineVolume[]> {
     const kind = { Driver: 'local', Options: {}, Labels: { [copyLabel]: copyID } };
-    return Promise.all(copyVolumeNames(copyID, volumes).map((Name) => this.create({ Name, ...kind })));
+    const data = await Promise.all(volumes.map((name) => this.create({ Name: copyVolumeName(copyID, name), ...kind })));
+    return [await this.create({ Name: copyVolumeName(copyID), ...kind }), ...data];
+  }
+
+  /** Throws if a copy has lost a volume: created again, that would be empty in a copy that passes for complete. */
+  async requireNoLoss(copyID: string, volumes: readonly string[]): Promise<void> {
+    const found = await this.findAll(copyVolumeNames(copyID, volumes));
+    if (found[0]?.Name === copyVolumeName(copyID) && found.length <= volumes.length)
+      throw new ShoalError('failed-precondition', `a volume of the copy of ${volumes.join(', ')} has been removed`);
   }
 
   /** The volumes that are left of a copy, that of its state first. */

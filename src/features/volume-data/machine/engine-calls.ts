@@ -1,6 +1,8 @@
 import type { Socket } from 'node:net';
 import type { Readable } from 'node:stream';
+import type { EventStream } from '../../../worker/engine/engine.js';
 import type { EngineAccess } from '../../../worker/engine/engine-requests.js';
+import { jsonLines } from '../../../worker/engine/json-lines.js';
 
 export interface EngineCall {
   query?: Record<string, string | boolean>;
@@ -8,6 +10,11 @@ export interface EngineCall {
   /** A tar archive. */
   upload?: Readable;
   timeout_ms?: number;
+}
+
+export interface EngineEvent {
+  Action: string;
+  Actor: { ID: string; Attributes: Record<string, string | undefined> };
 }
 
 const timeout_ms_default = 120_000;
@@ -41,15 +48,35 @@ export class EngineCalls {
     return this.#dial('an exec', `/exec/${execID}/start`, {}, request);
   }
 
+  /** Resolves once the engine has answered. */
+  events(filters: Record<string, readonly string[]>, call: (event: EngineEvent) => void): Promise<EventStream> {
+    const options = { _query: { filters: JSON.stringify(filters) }, _body: {} };
+    return this.access.requests.stream('the stream of events', timeout_ms_default, async (abortSignal) => {
+      const stream = await this.#send<Readable>({
+        method: 'GET',
+        path: '/events?',
+        options,
+        isStream: true,
+        abortSignal,
+      });
+      return async () => {
+        for await (const line of jsonLines(stream)) call(line as EngineEvent);
+      };
+    });
+  }
+
   #dial<Answer>(what: string, path: string, { query, timeout_ms }: EngineCall, request: object): Promise<Answer> {
-    const { modem, requests } = this.access;
     const target = query ? { path: `${path}?`, options: { _query: query, _body: {} } } : { path };
-    return requests.run(what, timeout_ms ?? timeout_ms_default, (abortSignal) => {
-      return new Promise<Answer>((resolve, reject) => {
-        modem.dial({ ...request, ...target, statusCodes, abortSignal }, (error: unknown, answer: unknown) => {
-          if (error) reject(error);
-          else resolve(answer as Answer);
-        });
+    return this.access.requests.run(what, timeout_ms ?? timeout_ms_default, (abortSignal) =>
+      this.#send<Answer>({ ...request, ...target, abortSignal }),
+    );
+  }
+
+  #send<Answer>(request: { path: string } & Record<string, unknown>): Promise<Answer> {
+    return new Promise((resolve, reject) => {
+      this.access.modem.dial({ ...request, statusCodes }, (error: unknown, answer: unknown) => {
+        if (error) reject(error);
+        else resolve(answer as Answer);
       });
     });
   }

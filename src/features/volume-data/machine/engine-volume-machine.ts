@@ -12,12 +12,14 @@ import type {
   VolumeMachine,
   VolumeUser,
 } from '../../../worker/volumes/volume-machine.js';
+import { finishCopy } from '../copier/finish-copy.js';
 import { startTransfer } from '../copier/transfer.js';
 import { ResticMachine } from '../restic/restic-machine.js';
 import { CopierContainers, type RunningCopier } from './copier-containers.js';
 import { CopyVolumes, copyVolumeNames, requirePlainVolume } from './copy-volumes.js';
 import { EngineCalls } from './engine-calls.js';
-import { Freezes } from './freezes.js';
+import { Freezes } from './freeze/freezes.js';
+import type { PauseSurroundings } from './freeze/pause-records.js';
 import { IncomingTransfers } from './incoming-transfers.js';
 import { callReceiver, type FillCall } from './transfer-call.js';
 import { VolumeSwaps } from './volume-swaps.js';
@@ -27,6 +29,8 @@ export interface VolumeMachineOptions extends Pick<Runtime, 'clock' | 'log'> {
   engine: EngineAccess;
   dialer: Dialer;
   identityOf: IdentityOf;
+  /** For PauseRecords. */
+  pausesDirectory: string | undefined;
 }
 
 /** To read the files of all owners. Not DAC_READ_SEARCH, which opens files outside a container by their handles. */
@@ -42,16 +46,22 @@ export class EngineVolumeMachine implements VolumeMachine {
   readonly #swaps: VolumeSwaps;
   readonly #incoming: IncomingTransfers;
   readonly #freezes: Freezes;
+  /** By the function that ends it. */
+  readonly #outgoing = new Map<(error: Error) => void, TransferRequest>();
   readonly #closing = new AbortController();
   /** By the id of a copy that has work, or a copier that may still write to it. */
   readonly #copies = new Map<string, { queue: SerialQueue; calls: number; receiver?: RunningCopier | undefined }>();
 
-  constructor(private readonly options: VolumeMachineOptions) {
+  constructor(
+    private readonly options: VolumeMachineOptions,
+    pauses: PauseSurroundings,
+    inherited: Promise<void>,
+  ) {
     const engine = new EngineCalls(options.engine);
     this.#volumes = new CopyVolumes(engine);
     this.#containers = new CopierContainers(engine, options.nodeID, options.log);
     this.#swaps = new VolumeSwaps(this.#volumes, this.#containers, options.clock);
-    this.#freezes = new Freezes(engine, this.#volumes, options.clock);
+    this.#freezes = new Freezes(engine, this.#volumes, pauses, inherited);
     this.backups = new ResticMachine({
       ...options,
       engine,
@@ -82,6 +92,7 @@ export class EngineVolumeMachine implements VolumeMachine {
     const receiving = call ? Promise.resolve(call) : this.#startReceiver(request, cancelled);
     const starting = this.#startSender(request);
     const end = (error?: Error) => {
+      this.#outgoing.delete(end);
       for (const signal of signals) signal.removeEventListener('abort', onAbort);
       for (const side of [starting, receiving]) {
         side.then(
@@ -90,6 +101,7 @@ export class EngineVolumeMachine implements VolumeMachine {
         );
       }
     };
+    this.#outgoing.set(end, request);
     const onAbort = () => end(new ShoalError('unavailable', 'the transfer was cancelled'));
     for (const signal of signals) signal.addEventListener('abort', onAbort);
     if (signals.some(({ aborted }) => aborted)) onAbort();
@@ -124,16 +136,28 @@ export class EngineVolumeMachine implements VolumeMachine {
 
   install(copyID: string, volumes: readonly VolumeDescription[], formerCopyID: string): Promise<{ hadData: boolean }> {
     this.#incoming.end(copyID, 'the copy is being installed');
-    return this.#alone(copyID, () => this.#swaps.install(copyID, volumes, formerCopyID));
+    const names = volumes.map(({ Name }) => Name);
+    this.#endTransfers((request) => request.copyID === copyID, 'the copy is being installed');
+    this.#endTransfers(
+      (request) => request.volumes.some((name) => names.includes(name)),
+      'a copy is being put in place of the volumes',
+    );
+    const applyJournal = () => this.#applyJournal(copyID, names);
+    return this.#alone(copyID, () => this.#swaps.install(copyID, volumes, formerCopyID, applyJournal));
   }
 
   setAside(copyID: string, volumes: readonly string[]): Promise<{ hadData: boolean }> {
+    this.#endTransfers(
+      (request) => request.volumes.some((name) => volumes.includes(name)),
+      'the volumes are being set aside',
+    );
     return this.#alone(copyID, () => this.#swaps.setAside(copyID, volumes));
   }
 
   remove(copyID: string): Promise<void> {
     this.#incoming.end(copyID, 'the copy is being removed');
     return this.#alone(copyID, async () => {
+      this.#swaps.unprepare(copyID);
       const names = await this.#volumes.namesOfCopy(copyID);
       if (names.length > 0) await this.#containers.removeAll(names);
       // The state goes first, so that what an interruption leaves does not pass for a complete copy.
@@ -143,6 +167,8 @@ export class EngineVolumeMachine implements VolumeMachine {
 
   async close(): Promise<void> {
     this.#closing.abort();
+    this.#freezes.close();
+    this.#swaps.unprepare();
     this.#incoming.accept([]);
   }
 
@@ -167,23 +193,42 @@ export class EngineVolumeMachine implements VolumeMachine {
     });
   }
 
-  #startReceiver({ copyID, volumes }: TransferPermit | TransferRequest, signal: AbortSignal): Promise<RunningCopier> {
+  #startReceiver(
+    { copyID, volumes, isMove }: Pick<TransferPermit, 'copyID' | 'volumes' | 'isMove'>,
+    signal: AbortSignal,
+  ): Promise<RunningCopier> {
     return this.#alone(copyID, async () => {
       signal.throwIfAborted();
-      await this.#volumes.createCopy(copyID, volumes);
-      const mounts = copyVolumeNames(copyID, volumes).map((name, at) =>
-        volumeMount(name, at === 0 ? '/state' : `/data/${at - 1}`),
-      );
-      const receiver = await this.#containers.start({
-        name: `receive-${copyID}`,
-        program: 'volume-copier',
-        args: ['receive', ...mounts.map(({ Target }) => Target)],
-        capabilities: receiverCapabilities,
-        mounts,
-      });
+      await this.#volumes.requireNoLoss(copyID, volumes);
+      const [state] = await this.#volumes.createCopy(copyID, volumes);
+      const receiver = await this.#startWriter('receive', copyID, volumes);
       this.#copies.get(copyID)!.receiver = receiver;
+      if (isMove && !this.#closing.signal.aborted) this.#swaps.prepareInstall(copyID, state!);
       return receiver;
     });
+  }
+
+  async #applyJournal(copyID: string, names: readonly string[]): Promise<void> {
+    const { channel, stop } = await this.#startWriter('finish', copyID, names);
+    await finishCopy({ program: channel, clock: this.options.clock, names }).finally(stop);
+  }
+
+  #startWriter(job: 'receive' | 'finish', copyID: string, volumes: readonly string[]): Promise<RunningCopier> {
+    const mounts = copyVolumeNames(copyID, volumes).map((name, at) =>
+      volumeMount(name, at === 0 ? '/state' : `/data/${at - 1}`),
+    );
+    return this.#containers.start({
+      name: `${job}-${copyID}`,
+      program: 'volume-copier',
+      args: [job, ...mounts.map(({ Target }) => Target)],
+      capabilities: receiverCapabilities,
+      mounts,
+    });
+  }
+
+  /** A sender would go on reading a folder that is no longer the volume's. */
+  #endTransfers(isAffected: (request: TransferRequest) => boolean, why: string): void {
+    for (const [end, request] of this.#outgoing) if (isAffected(request)) end(new ShoalError('unavailable', why));
   }
 
   /** Runs `work` when nothing else works on the copy, not even a copier of an earlier daemon. */

@@ -38,7 +38,7 @@ export class IncomingTransfers {
   accept(permits: readonly TransferPermit[]): void {
     this.#permits = permits;
     for (const [copyID, { permit }] of this.#byCopy)
-      if (!this.#isPermitted(permit)) this.end(copyID, 'the transfer is no longer permitted');
+      if (!this.#permitFor(permit)) this.end(copyID, 'the transfer is no longer permitted');
     for (const check of this.#waiting) check();
   }
 
@@ -55,10 +55,11 @@ export class IncomingTransfers {
     call.on('cancelled', onGone);
     if (call.cancelled) onGone();
     const { WorkID: workID, CopyID: copyID, Volumes: volumes } = await this.#firstRequest(call, abort.signal);
-    const permit = { workID, copyID, volumes, fromNodeID };
-    await this.#awaitPermit(permit);
+    const wanted = { workID, copyID, volumes, fromNodeID };
+    await this.#awaitPermit(wanted);
     abort.signal.throwIfAborted();
-    if (!this.#isPermitted(permit))
+    const permit = this.#permitFor(wanted);
+    if (permit === undefined)
       throw new ShoalError('forbidden', 'this node has no order from the leader to accept these volumes');
 
     this.end(copyID, 'another transfer to the same copy has begun');
@@ -91,7 +92,7 @@ export class IncomingTransfers {
     let check = () => {};
     await waitAtMost(this.options.clock, permitWait_ms, (end) => {
       check = () => {
-        if (this.#isPermitted(permit)) end();
+        if (this.#permitFor(permit)) end();
       };
       this.#waiting.add(check);
       check();
@@ -99,9 +100,9 @@ export class IncomingTransfers {
     this.#waiting.delete(check);
   }
 
-  #isPermitted(wanted: TransferPermit): boolean {
+  #permitFor(wanted: TransferPermit): TransferPermit | undefined {
     const terms = ({ workID, copyID, fromNodeID, volumes }: TransferPermit) => [workID, copyID, fromNodeID, ...volumes];
-    return this.#permits.some((permit) => isDeepStrictEqual(terms(permit), terms(wanted)));
+    return this.#permits.find((permit) => isDeepStrictEqual(terms(permit), terms(wanted)));
   }
 
   async #connect(call: FillCall, { permit, abort: { signal } }: Incoming): Promise<void> {

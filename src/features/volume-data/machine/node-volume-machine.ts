@@ -4,6 +4,7 @@ import { grpcStatusOf } from '../../../security/grpc-calls.js';
 import type { BackupMachine } from '../../../worker/volumes/backup-machine.js';
 import type { TransferPermit, TransferRequest, VolumeMachine } from '../../../worker/volumes/volume-machine.js';
 import type { EngineVolumeMachine, VolumeMachineOptions } from './engine-volume-machine.js';
+import { PauseRecords, type PauseSurroundings, resumeAbandoned } from './freeze/pause-records.js';
 
 /** The VolumeMachine of a daemon. Most nodes never move a volume, so it loads the code for that with the first need. */
 export class NodeVolumeMachine implements VolumeMachine {
@@ -17,8 +18,16 @@ export class NodeVolumeMachine implements VolumeMachine {
   #machine: EngineVolumeMachine | undefined;
   #permits: readonly TransferPermit[] = [];
   #isClosed = false;
+  readonly #pauses: PauseSurroundings;
+  readonly #inherited: Promise<void>;
 
-  constructor(private readonly options: VolumeMachineOptions) {}
+  constructor(private readonly options: VolumeMachineOptions) {
+    const { pausesDirectory, engine, clock, log } = options;
+    const records = new PauseRecords(pausesDirectory);
+    this.#pauses = { records, socketPath: engine.socketPath, clock, log };
+    // The program of a pause may have been killed together with the daemon before, as in a container.
+    this.#inherited = resumeAbandoned(records.list(), this.#pauses);
+  }
 
   handlers(): VolumeTransferHandlers {
     return {
@@ -75,7 +84,7 @@ export class NodeVolumeMachine implements VolumeMachine {
     });
     if (this.#isClosed) throw new ShoalError('unavailable', 'the daemon of this node is stopping');
     if (this.#machine === undefined) {
-      this.#machine = new EngineVolumeMachine(this.options);
+      this.#machine = new EngineVolumeMachine(this.options, this.#pauses, this.#inherited);
       this.#machine.accept(this.#permits);
     }
     return this.#machine;

@@ -21,14 +21,23 @@ export interface Swap {
   moves: readonly { from: string; to: string }[];
   /** The copy that gets what the volumes had. */
   aside: { state: string; volumes: readonly string[] };
+  /** The volumes of that copy may not exist. They are needed only if there is something to set aside. */
+  lacksAside?: boolean;
   /** Why nothing may move now. It does not count if all has moved. */
   obstacle?: string | undefined;
 }
 
-/** After a refusal nothing has changed. */
-export type SwapAnswer = ({ refusal: string } | { hadData: boolean }) & { empty: string[] };
+/**
+ * After a refusal nothing has changed, unless it `isHalfDone`: by an earlier run. `needs`: the request is to be repeated once the copy `aside`
+ * exists, or once the copy has applied its `journal`.
+ */
+type Outcome = { hadData: boolean } | { refusal: string; isHalfDone?: true } | { needs: 'aside' | 'journal' };
+export type SwapAnswer = Outcome & { empty: string[] };
 
 type Move = Swap['moves'][number] & { inode: string };
+
+/** `aside`: the state of that copy. `hadData`: once it is done. */
+type Plan = { moves: Move[]; aside: string; hadData?: boolean };
 
 class Refusal extends Error {}
 
@@ -37,30 +46,47 @@ export function swapFolders(root: string, { swap, look }: SwapRequest): SwapAnsw
   const folders = new DataFolders(root);
   const empty = () => look.filter((volume) => folders.isEmpty(volume));
   try {
-    return { hadData: swap !== undefined && swapOnce(folders, swap), empty: empty() };
+    return { ...(swap === undefined ? { hadData: false } : swapOnce(folders, swap)), empty: empty() };
   } catch (error) {
     if (error instanceof Refusal) return { refusal: error.message, empty: empty() };
     throw error;
   }
 }
 
-function swapOnce(folders: DataFolders, swap: Swap): boolean {
+function swapOnce(folders: DataFolders, swap: Swap): Outcome {
   const { kind, state, aside, obstacle } = swap;
-  const isComplete = folders.read(state, 'complete') !== undefined;
-  const recorded = folders.read(state, `${kind}.json`);
-  const record: { moves: Move[]; hadData?: boolean } = recorded ? JSON.parse(recorded) : { moves: plan(folders, swap) };
-  if (record.hadData !== undefined) return record.hadData;
+  const recorded: Plan | undefined = JSON.parse(folders.read(state, `${kind}.json`) ?? 'null') ?? undefined;
+  const isLeft = ({ from, inode }: Move) => folders.inode(from) === inode;
+  // A plan of which nothing has happened binds nobody.
+  const begun = recorded?.hadData === undefined && recorded?.moves.every(isLeft) ? undefined : recorded;
+  if (begun !== undefined && begun.aside !== aside.state) throw new Refusal('the copy has been put in place before');
+  if (begun?.hadData !== undefined) return { hadData: begun.hadData };
 
-  const { moves } = record;
-  const left = moves.filter(({ from, inode }) => folders.inode(from) === inode);
-  const isLost = (move: Move) => !left.includes(move) && folders.inode(move.to) !== move.inode;
-  const lost = moves.find((move) => isLost(move) && !aside.volumes.includes(move.to));
-  if (lost !== undefined) throw new Refusal(`the data for the volume ${lost.to} has disappeared from this node`);
-  if (left.length > 0) {
-    if (kind === 'install' && !isComplete) throw new Refusal('the copy on this node is incomplete');
-    if (obstacle !== undefined) throw new Refusal(obstacle);
+  const isAside = ({ to }: Swap['moves'][number]) => aside.volumes.includes(to);
+  if (begun === undefined) {
+    if (kind === 'install' && folders.read(state, 'complete') === undefined) {
+      if (folders.read(state, 'applying') !== undefined) return { needs: 'journal' };
+      throw new Refusal('the copy on this node is incomplete');
+    }
+    if (obstacle !== undefined && swap.moves.length > 0) throw new Refusal(obstacle);
+    if (swap.lacksAside && swap.moves.some((move) => isAside(move) && !folders.isEmpty(move.from)))
+      return { needs: 'aside' };
   }
-  if (!recorded) folders.write(state, `${kind}.json`, JSON.stringify(record));
+  const moves =
+    begun?.moves ??
+    plan(
+      folders,
+      swap.moves.filter((move) => !swap.lacksAside || !isAside(move)),
+    );
+  const left = moves.filter(isLeft);
+  const lost = moves.find((move) => !left.includes(move) && !isAside(move) && folders.inode(move.to) !== move.inode);
+  if (lost !== undefined)
+    return { refusal: `the data for the volume ${lost.to} has disappeared from this node`, isHalfDone: true };
+  if (left.length > 0 && obstacle !== undefined) return { refusal: obstacle, isHalfDone: true };
+  if (swap.lacksAside && moves.some(isAside)) return { needs: 'aside' };
+  const record = (more: Partial<Plan>) =>
+    folders.write(state, `${kind}.json`, JSON.stringify({ moves, aside: aside.state, ...more }));
+  if (begun === undefined) record({});
   for (const { from, to } of left) {
     try {
       folders.rename(from, to);
@@ -73,13 +99,13 @@ function swapOnce(folders: DataFolders, swap: Swap): boolean {
     }
   }
   folders.settle(moves, state);
-  const hadData = aside.volumes.some((volume) => !folders.isEmpty(volume));
+  const hadData = !swap.lacksAside && aside.volumes.some((volume) => !folders.isEmpty(volume));
   if (hadData) folders.write(aside.state, 'complete', '');
-  folders.write(state, `${kind}.json`, JSON.stringify({ moves, hadData }));
-  return hadData;
+  record({ hadData });
+  return { hadData };
 }
 
-function plan(folders: DataFolders, { moves }: Swap): Move[] {
+function plan(folders: DataFolders, moves: Swap['moves']): Move[] {
   return moves.map((move) => {
     for (const volume of [move.from, move.to]) {
       if (folders.inode(volume) !== undefined) continue;

@@ -1,11 +1,11 @@
-// volume-swap FOLDER: reads a SwapRequest as a line of JSON, and answers with one. It runs in a container that has the engine's folder of volumes.
+// volume-swap FOLDER: answers each SwapRequest, a line of JSON, with one. It runs in a container that has the engine's folder of volumes.
 import { createInterface } from 'node:readline';
 import { messageOf } from '../../../model/errors.js';
 import { swapFolders } from './swap-folders.js';
 
-createInterface({ input: process.stdin }).once('line', (line) => {
+createInterface({ input: process.stdin }).on('line', (line) => {
   try {
-    process.stdout.write(`${JSON.stringify(swapFolders(process.argv[2]!, JSON.parse(line)))}\n`, () => process.exit(0));
+    process.stdout.write(`${JSON.stringify(swapFolders(process.argv[2]!, JSON.parse(line)))}\n`);
   } catch (error) {
     process.stderr.write(messageOf(error), () => process.exit(1));
   }

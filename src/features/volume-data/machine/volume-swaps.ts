@@ -1,18 +1,18 @@
 import { dirname, join } from 'node:path';
 import type { Clock } from '../../../model/async/clock.js';
-import { startDeadline } from '../../../model/async/stall-tolerant-clock.js';
 import { ShoalError } from '../../../model/errors.js';
 import type { VolumeDescription } from '../../../model/types.js';
 import { copyVolumeName } from '../../../model/volume/copies.js';
 import type { CopierContainers } from './copier-containers.js';
 import { type CopyVolumes, copyVolumeNames, type EngineVolume, requirePlainVolume } from './copy-volumes.js';
+import { SwapContainer } from './swap-container.js';
 import type { Swap, SwapAnswer, SwapRequest } from './swap-folders.js';
-
-/** It flushes a few folders, perhaps on a disk that has much else to write. */
-const swapTimeout_ms = 300_000;
 
 /** The calls of VolumeMachine that change which data has a volume's name. The caller makes one at a time for a copy. */
 export class VolumeSwaps {
+  /** By the id of a copy. */
+  readonly #prepared = new Map<string, SwapContainer>();
+
   constructor(
     private readonly volumes: CopyVolumes,
     private readonly containers: CopierContainers,
@@ -30,36 +30,72 @@ export class VolumeSwaps {
     await Promise.all(wanted.map((volume) => this.volumes.create(volume)));
   }
 
-  async install(copyID: string, wanted: readonly VolumeDescription[], formerID: string): Promise<{ hadData: boolean }> {
+  /** A service waits during an `install`: what that needs is started now. `state`: the volume that has the copy's state. */
+  prepareInstall(copyID: string, state: EngineVolume): void {
+    if (this.#prepared.has(copyID)) return;
+    const container = this.#container(`swap-${copyID}`, [state]);
+    this.#prepared.set(copyID, container);
+    container.startEarly();
+  }
+
+  /** Ends what was prepared for a copy, or for all. */
+  unprepare(copyID?: string): void {
+    for (const [id, container] of this.#prepared) {
+      if (copyID !== undefined && id !== copyID) continue;
+      container.close();
+      this.#prepared.delete(id);
+    }
+  }
+
+  /** `applyJournal`: completes a commit that was interrupted. */
+  async install(
+    copyID: string,
+    wanted: readonly VolumeDescription[],
+    formerID: string,
+    applyJournal: () => Promise<void>,
+  ): Promise<{ hadData: boolean }> {
     const names = wanted.map(({ Name }) => Name);
-    const [copy, existing, obstacle] = await Promise.all([
+    const [copy, existing] = await Promise.all([
       this.volumes.findAll(copyVolumeNames(copyID, names)),
       this.volumes.findAll(names),
-      this.#obstacle(names),
     ]);
     if (copy.length <= names.length)
       throw new ShoalError('not-found', `the copy of ${names.join(', ')} is missing on this node`);
     for (const volume of [...wanted, ...existing]) requirePlainVolume(volume);
     const absent = wanted.filter(({ Name }) => !existing.some((volume) => volume.Name === Name));
-    const [former, created] = await Promise.all([
-      this.volumes.createCopy(formerID, names),
-      Promise.all(absent.map((volume) => this.volumes.create(volume))),
-    ]);
+    const created = await Promise.all(absent.map((volume) => this.volumes.create(volume)));
     const aside = asideOf(formerID, names);
     const moves = names.flatMap((name) => [
       { from: name, to: copyVolumeName(formerID, name) },
       { from: copyVolumeName(copyID, name), to: name },
     ]);
-    const swap: Swap = { kind: 'install', state: copyVolumeName(copyID), moves, aside, obstacle };
-    const involved = [...copy, ...existing, ...former, ...created];
-    const answer = await this.#run(`swap-${copyID}`, involved, { swap, look: [...aside.volumes, ...names] });
-    if ('refusal' in answer)
-      await this.#removeEmpty(
-        answer.empty,
-        absent.map(({ Name }) => Name),
-      );
-    if (aside.volumes.every((name) => answer.empty.includes(name)))
-      await this.volumes.removeUnused([aside.state, ...aside.volumes]);
+    const fresh = this.#container(`swap-${copyID}`, [...copy, ...existing, ...created]);
+    const container = this.#prepared.get(copyID) ?? fresh;
+    this.#prepared.delete(copyID);
+    const ask = async (lacksAside: boolean) => {
+      const obstacle = await this.#obstacle(names);
+      const swap: Swap = { kind: 'install', state: copyVolumeName(copyID), moves, aside, lacksAside, obstacle };
+      return container.ask({ swap, look: [...aside.volumes, ...names] });
+    };
+    // A task could start on an empty volume that a failure leaves.
+    const stillEmpty = ({ empty }: SwapAnswer) => absent.map(({ Name }) => Name).filter((name) => empty.includes(name));
+    let answer: SwapAnswer;
+    try {
+      answer = await ask(true);
+      if ('needs' in answer && answer.needs === 'journal') {
+        const unfilled = stillEmpty(answer);
+        await applyJournal().catch((error) => this.volumes.removeUnused(unfilled).then(() => Promise.reject(error)));
+        answer = await ask(true);
+      }
+      if ('needs' in answer && answer.needs === 'aside')
+        answer = await this.volumes.createCopy(formerID, names).then(() => ask(false));
+    } finally {
+      container.close();
+    }
+    const { empty } = requireDecided(answer);
+    const unused = 'refusal' in answer ? stillEmpty(answer) : [];
+    if (aside.volumes.every((name) => empty.includes(name))) unused.push(aside.state, ...aside.volumes);
+    await this.volumes.removeUnused(unused);
     return { hadData: accepted(answer).hadData };
   }
 
@@ -79,7 +115,7 @@ export class VolumeSwaps {
       swap,
       look: [...aside.volumes, ...names],
     });
-    const isUnneeded = 'refusal' in answer ? state === undefined : !answer.hadData;
+    const isUnneeded = 'refusal' in answer ? state === undefined : !accepted(answer).hadData;
     if (isUnneeded && aside.volumes.every((name) => answer.empty.includes(name)))
       await this.volumes.removeUnused([aside.state, ...aside.volumes]);
     const { hadData, empty } = accepted(answer);
@@ -92,42 +128,18 @@ export class VolumeSwaps {
     return { hadData };
   }
 
-  #removeEmpty(empty: readonly string[], names: readonly string[]): Promise<void> {
-    return this.volumes.removeUnused(names.filter((name) => empty.includes(name)));
-  }
-
   async #obstacle(names: readonly string[]): Promise<string | undefined> {
     const user = (await this.volumes.users(names)).find(({ isRunning }) => isRunning);
     return user && `the running container ${user.name} mounts ${names.join(' or ')} on this node; stop it first`;
   }
 
+  #container(name: string, involved: readonly EngineVolume[]): SwapContainer {
+    return new SwapContainer(this.containers, this.clock, name, folderOfVolumes(involved));
+  }
+
   async #run(name: string, involved: readonly EngineVolume[], request: SwapRequest): Promise<SwapAnswer> {
-    const { channel, stop } = await this.containers.start({
-      name,
-      program: 'volume-swap',
-      args: ['/volumes'],
-      capabilities: ['CHOWN', 'DAC_OVERRIDE'],
-      mounts: [{ Type: 'bind', Source: folderOfVolumes(involved), Target: '/volumes' }],
-      actsAsHost: true,
-    });
-    const silence = `the folders of the volumes were not renamed within ${swapTimeout_ms / 1000} s`;
-    const cancel = startDeadline(this.clock, swapTimeout_ms, () =>
-      channel.destroy(new ShoalError('unavailable', silence)),
-    );
-    try {
-      channel.write(`${JSON.stringify(request)}\n`);
-      let text = '';
-      for await (const part of channel.setEncoding('utf8')) {
-        text += part;
-        if (text.endsWith('\n')) return JSON.parse(text);
-      }
-      throw new ShoalError('unavailable', 'the container that renames the folders of volumes was stopped');
-    } catch (error) {
-      await stop();
-      throw error;
-    } finally {
-      cancel();
-    }
+    const container = this.#container(name, involved);
+    return requireDecided(await container.ask(request).finally(() => container.close()));
   }
 }
 
@@ -135,8 +147,15 @@ function asideOf(copyID: string, names: readonly string[]): Swap['aside'] {
   return { state: copyVolumeName(copyID), volumes: names.map((name) => copyVolumeName(copyID, name)) };
 }
 
-function accepted(answer: SwapAnswer): Exclude<SwapAnswer, { refusal: string }> {
+/** Only `failed-precondition` and `not-found` tell the caller that nothing has changed. */
+function requireDecided(answer: SwapAnswer): SwapAnswer {
+  if ('refusal' in answer && answer.isHalfDone) throw new ShoalError('unavailable', answer.refusal);
+  return answer;
+}
+
+function accepted(answer: SwapAnswer): Extract<SwapAnswer, { hadData: boolean }> {
   if ('refusal' in answer) throw new ShoalError('failed-precondition', answer.refusal);
+  if ('needs' in answer) throw new ShoalError('unavailable', 'another program has changed the copy meanwhile');
   return answer;
 }
 

@@ -78,6 +78,39 @@ describe('swapping the folders of volumes', () => {
     assert.deepEqual(contents(), after);
   });
 
+  it('needs no copy for what the volumes had if they are empty, and asks for one otherwise', () => {
+    assert.deepEqual(run({ lacksAside: true }), { needs: 'aside', empty: [] });
+    assert.deepEqual(contents(), before);
+    fs.rmSync(data('a', 'old-a'));
+    assert.deepEqual(run({ lacksAside: true }), { hadData: false, empty: [] });
+    assert.deepEqual(contents(), { ...after, 'former-a': [] });
+  });
+
+  it('asks for the rest of a commit that was interrupted', () => {
+    fs.renameSync(data('copy', 'complete'), data('copy', 'applying'));
+    assert.deepEqual(run(), { needs: 'journal', empty: [] });
+    assert.deepEqual(contents(), before);
+  });
+
+  it('refuses a copy whose data another installation has taken', () => {
+    run();
+    assert.match(JSON.stringify(run({ aside: { ...swap.aside, state: 'other' } })), /put in place before/);
+    assert.deepEqual(contents(), after);
+  });
+
+  it('says whether a run before a refusal has changed anything', () => {
+    const changes = runWithFailures('EIO', () => false);
+    let halves = 0;
+    for (let crash = 0; crash <= changes; crash++) {
+      layOut();
+      runWithFailures('EIO', (count) => count >= crash);
+      const answer = run({ obstacle: 'it runs' });
+      if ('refusal' in answer && answer.isHalfDone) halves += 1;
+      else assert.deepEqual(contents(), 'refusal' in answer ? before : after, `crash ${crash}`);
+    }
+    assert.ok(halves > 0);
+  });
+
   it('puts everything back when a folder cannot be renamed', () => {
     fs.writeFileSync(data('former-b', 'other'), '');
     assert.match(JSON.stringify(run()), /the data of the volume b cannot become that of former-b: that has data/);
