@@ -4,6 +4,7 @@ import { once } from 'node:events';
 import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { createInterface } from 'node:readline';
 import winston from 'winston';
 import { killContainers } from '../../src/features/leases/watchdog/container-processes.js';
 import { NodeVolumeMachine } from '../../src/features/machine.js';
@@ -266,12 +267,13 @@ describe('the volumes of real engines', function () {
       const { engine, pausesDirectory: directory } = one.options;
       const order = JSON.stringify({ socketPath: engine.socketPath(), directory, containers: [writer], limit_ms });
       const child = spawn(process.execPath, [join(packageRoot(), 'dist/bundle/volume-pause.cjs'), order]);
-      await once(child.stdout, 'data');
+      await once(createInterface({ input: child.stdout }), 'line');
+      if (limit_ms === long_ms) await eventually(async () => ((await state()) === 'paused' ? undefined : 'running'));
       return child;
     };
 
     before(async () => {
-      writer = await start('--health-cmd=true', '--health-interval=200ms');
+      writer = await start('--health-cmd=true', '--health-interval=1s');
       await eventually(async () => ((await one.engine.inspect(writer))?.health === 'healthy' ? undefined : 'starting'));
     });
 

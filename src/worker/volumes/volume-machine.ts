@@ -53,6 +53,8 @@ export interface VolumeMachine {
 }
 
 export interface Freeze {
+  /** By `clock.monotonic()`, if that was later than the call: a pause waits for a moment between health checks. It may be a little late. */
+  pausedAt_ms?: number;
   /**
    * Lets the containers go on. Throws if the volumes may have been written to meanwhile, because the limit has passed, somebody has unpaused a
    * container, or one has started: what was read must not be committed then.

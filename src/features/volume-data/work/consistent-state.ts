@@ -40,7 +40,7 @@ export async function takeConsistentState(context: WorkContext, transfer: Transf
   } finally {
     trouble = await freeze.thaw().then(() => undefined, messageOf);
   }
-  const took_ms = Math.ceil(clock.monotonic() - frozenAt_ms);
+  const took_ms = Math.ceil(clock.monotonic() - (freeze.pausedAt_ms ?? frozenAt_ms));
   const pause_ms = isInUse ? Math.min(took_ms, limit_ms) : 0;
   context.report({ PauseMilliseconds: pause_ms });
   if (trouble !== undefined) {

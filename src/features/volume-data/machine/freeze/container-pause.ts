@@ -11,6 +11,8 @@ import { type PauseSurroundings, resumeAbandoned } from './pause-records.js';
 export class ContainerPause {
   /** Why the containers may run. */
   trouble: string | undefined;
+  /** By the clock's monotonic time. */
+  beganAt_ms: number | undefined;
   /** Resolves once they are paused, or there is trouble. */
   readonly settled: Promise<void>;
   /** Resolves once none is paused any more. */
@@ -42,7 +44,8 @@ export class ContainerPause {
       const report: PauseReport = JSON.parse(line);
       if (report.is === 'failed') this.trouble ??= `the engine did not pause a container: ${report.why}`;
       if (report.is === 'expired') this.trouble ??= 'the pause has reached its limit (shoal.volume.max-pause)';
-      settle();
+      if (report.is === 'pausing') this.beganAt_ms = surroundings.clock.monotonic();
+      else settle();
     };
     // A process that could not be started may have no streams.
     if (child.stdout) createInterface({ input: child.stdout }).on('line', hear);

@@ -15,6 +15,12 @@ function ask(socketPath: string, method: string, path: string): Promise<{ status
   });
 }
 
+/** The lines of JSON in the answer; none after a failure. */
+export async function readEngine<Line>(socketPath: string, path: string): Promise<Line[]> {
+  const { status, text } = await ask(socketPath, 'GET', path);
+  return status === 200 ? text.split('\n').flatMap((line) => (line === '' ? [] : [JSON.parse(line)])) : [];
+}
+
 /** `left`: it has stopped, or another has paused it. After a failure it may be paused. */
 export async function pauseContainer(socketPath: string, id: string): Promise<'paused' | 'left' | { failure: string }> {
   const { status, text } = await ask(socketPath, 'POST', `/containers/${id}/pause`);

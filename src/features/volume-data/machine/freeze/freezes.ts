@@ -52,7 +52,11 @@ export class Freezes {
     }
     hold.isFrozen = true;
     let thawing: Promise<void> | undefined;
-    return { thaw: () => (thawing ??= this.#thaw(hold)) };
+    const pausedAt_ms = Math.min(
+      this.surroundings.clock.monotonic(),
+      ...[...hold.pauses].flatMap(({ beganAt_ms }) => beganAt_ms ?? []),
+    );
+    return { pausedAt_ms, thaw: () => (thawing ??= this.#thaw(hold)) };
   }
 
   close(): void {

@@ -3,6 +3,7 @@
 import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { pauseContainer, resumeContainer } from './engine-pauses.js';
+import { ExecStarts } from './exec-starts.js';
 import { PauseRecords } from './pause-records.js';
 
 /** Each line of the standard input is another limit, from that moment. */
@@ -14,8 +15,10 @@ export interface PauseOrder {
 }
 
 /** A line of the standard output. It exits with 0 once nothing is paused. */
-export type PauseReport = { is: 'paused' | 'expired' } | { is: 'failed'; why: string };
+export type PauseReport = { is: 'pausing' | 'paused' | 'expired' } | { is: 'failed'; why: string };
 
+const moment_ms_max = 20_000;
+const look_ms = 20;
 const retry_ms = 500;
 /** For an engine that restarts. After that it is left to the daemon. */
 const attempts_max = 1_200;
@@ -49,6 +52,36 @@ async function resume(id: string): Promise<boolean> {
   return false;
 }
 
+async function awaitGoodMoment(): Promise<true> {
+  const all = containers.map((id) => new ExecStarts(socketPath, id));
+  while ((await Promise.all(all.map((starts) => starts.isOneNear()))).includes(true)) await sleep(look_ms);
+  return true;
+}
+
+/** Resolves with whether none is paused any more. */
+async function run(): Promise<boolean> {
+  if (!(await Promise.race([awaitGoodMoment(), sleep(moment_ms_max), ended]))) {
+    report({ is: 'failed', why: `it was busy with commands in it, or did not answer, for ${moment_ms_max / 1000} s` });
+    return true;
+  }
+  for (const id of containers) records.add(id);
+  limit(limit_ms);
+  report({ is: 'pausing' });
+  const pauses = containers.map(async (id) => {
+    const outcome = await pauseContainer(socketPath, id);
+    if (outcome === 'left') records.remove(id);
+    else if (outcome !== 'paused') report({ is: 'failed', why: outcome.failure });
+    return { id, mayBePaused: outcome !== 'left' };
+  });
+  void Promise.all(pauses).then(() => report({ is: 'paused' }));
+  // Each by itself: the engine may hang in the pause of another.
+  const resumptions = pauses.map(async (pause) => {
+    const [{ id, mayBePaused }] = await Promise.all([pause, ended]);
+    return !mayBePaused || resume(id);
+  });
+  return (await Promise.all(resumptions)).every(Boolean);
+}
+
 // Not "shoal" or "node": whoever kills daemons by their name does not mean this.
 process.title = 'volume-pause';
 for (const signal of ['SIGTERM', 'SIGINT', 'SIGHUP']) process.on(signal, () => end());
@@ -60,18 +93,4 @@ createInterface({ input: process.stdin })
   .on('error', () => end())
   .on('close', () => end());
 
-for (const id of containers) records.add(id);
-limit(limit_ms);
-const pauses = containers.map(async (id) => {
-  const outcome = await pauseContainer(socketPath, id);
-  if (outcome === 'left') records.remove(id);
-  else if (outcome !== 'paused') report({ is: 'failed', why: outcome.failure });
-  return { id, mayBePaused: outcome !== 'left' };
-});
-void Promise.all(pauses).then(() => report({ is: 'paused' }));
-// Each by itself: the engine may hang in the pause of another.
-const resumptions = pauses.map(async (pause) => {
-  const [{ id, mayBePaused }] = await Promise.all([pause, ended]);
-  return !mayBePaused || resume(id);
-});
-void Promise.all(resumptions).then((results) => process.exit(results.every(Boolean) ? 0 : 1));
+void run().then((isDone) => process.exit(isDone ? 0 : 1));
