@@ -113,8 +113,8 @@ export function wholeView(view: View): View {
   return view instanceof VisibleView ? view.all : view;
 }
 
-/** Whether it is that of a caller who is limited to stacks. */
-export const isLimitedView = (view: View): boolean => view instanceof VisibleView && view.caller.stack !== '';
+/** The stacks that the caller is limited to; '' if there is no limit. */
+export const stackLimitOf = (view: View): string => (view instanceof VisibleView ? view.caller.stack : '');
 
 /** A caller's view for deciding where their tasks go: an admin may have given those a volume of somebody else. */
 export function withAllVolumes(view: View): View {

@@ -5,16 +5,14 @@ import type { Node, OperationInit, VolumeCopy } from '../../model/types.js';
 import { nameOfVolume } from '../../model/volume/storage.js';
 import { shortTime } from '../../model/wording.js';
 import type { View } from '../../store/view.js';
-import { hasLostSource, isPromotable, standbysFrom } from './volume-copies.js';
+import { copiesToContinueFrom, hasLostSource, isPromotable } from './volume-copies.js';
 
 // What users should know of copies when they drain or remove a node, or give data up.
 
 /** For each group of volumes on the node, or for those with one of the names: the newest standby. */
 function newestStandbys(view: View, nodeID: string, names?: readonly string[]): VolumeCopy[] {
   const copied = [...view.list('VolumeCopy')].filter(({ SourceNodeID }) => SourceNodeID === nodeID);
-  const newest = (names ?? copied.flatMap(volumeNamesOf)).map((name) =>
-    standbysFrom(view, nodeID, name).find(isPromotable),
-  );
+  const newest = (names ?? copied.flatMap(volumeNamesOf)).map((name) => copiesToContinueFrom(view, nodeID, name)[0]);
   return [...new Set(newest)].filter((copy) => copy !== undefined);
 }
 

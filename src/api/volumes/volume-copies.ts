@@ -2,6 +2,7 @@ import { isUnderWay, volumeNamesOf } from '../../manager/volumes/changes.js';
 import { standbysOf } from '../../manager/volumes/standby.js';
 import { complete } from '../../model/encoding/codec.js';
 import { nodeNameByID } from '../../model/node/node-names.js';
+import { compareCodeUnits } from '../../model/text.js';
 import type { Volume, VolumeCopy, VolumeCopyDetails, VolumeDetails } from '../../model/types.js';
 import { copyLabel, copyVolumeName } from '../../model/volume/copies.js';
 import { nameOfVolume } from '../../model/volume/storage.js';
@@ -28,11 +29,25 @@ export function hasLostSource(view: View, copy: VolumeCopy): boolean {
 }
 
 /** The newest first, then those that are not complete yet. */
-export function standbysFrom(view: View, nodeID: string, name: string): VolumeCopy[] {
+function standbysFrom(view: View, nodeID: string, name: string): VolumeCopy[] {
   const isFilling = (copy: VolumeCopy) =>
     copy.Purpose === 'standby' && copy.SourceNodeID === nodeID && copy.StateAt === '' && !copy.IsDiscarded;
   const filling = [...view.list('VolumeCopy')].filter((copy) => isFilling(copy) && volumeNamesOf(copy).includes(name));
-  return [...standbysOf(view, nodeID, name), ...filling];
+  return [...copiesToContinueFrom(view, nodeID, name), ...filling];
+}
+
+/**
+ * The copies to continue from if the node has lost the volume, the newest first. A standby becomes `outdated` when its volume disappears or its node is
+ * removed, so that it is never renewed from an empty one; it still counts for as long as nothing has taken the volume's place.
+ */
+export function copiesToContinueFrom(view: View, nodeID: string, name: string): VolumeCopy[] {
+  const standbys = standbysOf(view, nodeID, name);
+  const all = wholeView(view);
+  const isGone = all.volumeOn(nodeID, name)?.IsMissing ?? [...all.volumesNamed(name)].every((one) => one.IsGivenUp);
+  if (standbys.length > 0 || !isGone) return standbys;
+  return [...view.list('VolumeCopy')]
+    .filter((copy) => copy.SourceNodeID === nodeID && isPromotable(copy) && volumeNamesOf(copy).includes(name))
+    .sort((a, b) => compareCodeUnits(b.StateAt, a.StateAt));
 }
 
 export function describeCopy(view: View, copy: VolumeCopy): VolumeCopyDetails {
@@ -51,7 +66,7 @@ export function describeCopy(view: View, copy: VolumeCopy): VolumeCopyDetails {
     ExpiresAt,
     IsDiscarded,
     IsPromotable: isPromotable(copy),
-    IsSourceLost: Purpose === 'standby' && hasLostSource(view, copy),
+    IsSourceLost: SourceNodeID !== '' && hasLostSource(view, copy),
     Error: shownText(view, copy.Error, copy),
   };
 }

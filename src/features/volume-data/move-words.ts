@@ -1,3 +1,5 @@
+import type { VolumeChange } from '../../model/types.js';
+
 // For the API, the commands and the dashboard alike.
 
 /** Whole, and 100 only when nothing is left. */
@@ -13,18 +15,19 @@ export function formatSeconds(duration_ms: number): string {
 export const hasEnded = ({ Phase }: { Phase?: string | undefined }): boolean => Phase === 'done' || Phase === 'failed';
 
 const kindWords = {
-  move: { noun: 'move', command: 'move', done: 'moved' },
-  promotion: { noun: 'promotion', command: 'promote', done: 'promoted' },
-  restore: { noun: 'restore', command: 'restore', done: 'restored' },
+  move: { noun: 'move', command: 'move', doing: 'moves to', done: 'moved' },
+  promotion: { noun: 'promotion', command: 'promote', doing: 'continues from a copy on', done: 'promoted' },
+  restore: { noun: 'restore', command: 'restore', doing: 'is restored on', done: 'restored' },
 } as const;
 
 export type ChangeKind = keyof typeof kindWords;
 
 export const wordsOf = ({ Kind }: { Kind?: string | undefined }) => kindWords[Kind as ChangeKind] ?? kindWords.move;
 
-/** The data is half in place then, and neither state would be whole without the rest. A move has left its source untouched. */
-export const isBeyondCancelling = ({ Kind, Phase }: { Kind?: string | undefined; Phase?: string | undefined }) =>
-  Phase === 'installing' && Kind !== 'move';
+/** Once a promotion or a restore installs, it is carried through. Only one that is held up on another node than the volumes' can still be given up. */
+export function isBeyondCancelling({ Kind, Phase, Awaits, FromNodeID, ToNodeID }: VolumeChange): boolean {
+  return Kind !== 'move' && Phase === 'installing' && (Awaits === '' || FromNodeID === ToNodeID);
+}
 
 /** `40 s`, `12 min`, `5 h`, `3 days`. Rounded up, as it also states losses. */
 export function formatSpan(duration_ms: number): string {

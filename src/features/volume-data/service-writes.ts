@@ -5,12 +5,7 @@ import { reason } from '../../model/reasons/reasons.js';
 import { isFinal } from '../../model/task/task-states.js';
 import { messageOfChange } from './api/describe-move.js';
 import { replicaName } from './changes/group.js';
-
-const doing: Readonly<Record<string, string>> = {
-  move: 'moves to',
-  promotion: 'continues from a copy on',
-  restore: 'is restored on',
-};
+import { wordsOf } from './move-words.js';
 
 export const volumeDataRules: ServiceRules = {
   shownTask(task, view) {
@@ -21,7 +16,7 @@ export const volumeDataRules: ServiceRules = {
         change.FromNodeID === task.NodeID || (change.Kind !== 'move' && task.DesiredState !== 'shutdown');
       if (!isUnderWay(change) || !isConcerned) continue;
       if (!change.Uses.some((use) => replicaName(use) === replicaName(task))) continue;
-      const Message = `${doing[change.Kind]} ${nodeNameByID(view, change.ToNodeID)}: ${messageOfChange(view, change)}`;
+      const Message = `${wordsOf(change).doing} ${nodeNameByID(view, change.ToNodeID)}: ${messageOfChange(view, change)}`;
       const facts = { move: change.ID, volumes: volumeNamesOf(change).join(',') };
       const Reasons = [...task.Status.Reasons, reason('task-moves', facts, [{ ID: change.ToNodeID }])];
       return { ...task, Status: { ...task.Status, Message, Reasons } };

@@ -61,12 +61,17 @@ function moveProblem(view: View, change: VolumeChange, now_ms: number): Problem 
   const [from, to] = [nodeNameByID(view, change.FromNodeID), nodeNameByID(view, change.ToNodeID)];
   const [Details, Facts] = [shownText(view, change.Error, change), { volumes: names.join(','), from, to }];
   if (change.Kind !== 'move') {
-    const mayRepeat = change.Kind === 'promotion' && view.get('VolumeCopy', change.CopyID)?.IsDiscarded === false;
+    // A promotion would now throw away what the node has brought back.
+    const isBack = change.IsSourceLost && view.get('Node', change.FromNodeID)?.Status?.State === 'ready';
+    const mayRepeat =
+      change.Kind === 'promotion' && !isBack && view.get('VolumeCopy', change.CopyID)?.IsDiscarded === false;
     return newProblem(change.Kind === 'restore' ? 'volume-restore-failed' : 'volume-promotion-failed', change.ID, {
       Severity: 'warning',
       Message: `The ${wordsOf(change).noun} of ${joinedNames(names, 'and')} on ${to} has failed`,
       Details,
-      Remedy: `Mend the cause, and try again${mayRepeat ? ':' : '.'}`,
+      Remedy: isBack
+        ? `Nothing is to be done: ${from} is up again, with the current data.`
+        : `Mend the cause, and try again${mayRepeat ? ':' : '.'}`,
       Command: mayRepeat ? `shoal volume promote --copy ${change.CopyID} ${names[0]}` : '',
       Facts,
     });
@@ -108,12 +113,11 @@ function copyProblem(view: View, copy: VolumeCopy): Problem | undefined {
   const [names, Facts] = [joinedNames(volumeNamesOf(copy), 'and'), factsOfCopy(view, copy)];
   const Details = shownText(view, copy.Error, copy);
   if (copy.Purpose === 'standby' && !copy.IsDiscarded) {
-    const state = copy.StateAt ? `It has the state of ${shortTime(copy.StateAt)}` : 'It is not complete yet';
-    return newProblem('volume-standby-failed', copy.ID, {
+    return newProblem('volume-standby-missing', copy.ID, {
       Severity: 'warning',
-      Message: `The standby copy of ${names} on ${Facts.node} could not be brought up to date`,
+      Message: `The standby copy of ${names} on ${Facts.node} cannot be used`,
       Details,
-      Remedy: `${state}. Mend the cause; it is tried again by itself.`,
+      Remedy: 'Bring its disk back. While the node of the volume is up, a new copy is made by itself.',
       Facts,
     });
   }
@@ -132,10 +136,13 @@ function outdatedProblem(view: View, copy: VolumeCopy): Problem | undefined {
   const files = copy.IsInPlace
     ? `${Facts.node} sets it aside as soon as it can.`
     : `Its files are in the engine's volume ${copyVolumeName(copy.ID, names[0])} there.`;
+  const origin = copy.SourceNodeID
+    ? `It was a standby for ${nodeNameByID(view, copy.SourceNodeID)}, has the state of ${shortTime(copy.StateAt)}, and is not renewed any more. It may be the only data of that time.`
+    : `Its tasks have gone on without it since ${shortTime(copy.CreatedAt)}, so it may have writes that the current data lacks.`;
   return newProblem('volume-copy-outdated', copy.ID, {
     Severity: 'warning',
     Message: `${Facts.node} has an outdated copy of ${joinedNames(names, 'and')}`,
-    Details: `Its tasks have gone on without it since ${shortTime(copy.CreatedAt)}, so it may have writes that the current data lacks. ${files}`,
+    Details: `${origin} ${files}`,
     Remedy: `Take from it what you need, or go back to it with "shoal volume promote --copy ${copy.ID} ${names[0]}". Otherwise remove it:`,
     Command: `shoal volume discard ${copy.ID}`,
     Facts,

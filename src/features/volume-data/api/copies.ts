@@ -12,8 +12,11 @@ import { nodeNameByID } from '../../../model/node/node-names.js';
 import { joinedNames } from '../../../model/text.js';
 import type { VolumeCopy } from '../../../model/types.js';
 import type { View } from '../../../store/view.js';
+import { groupOfVolume } from '../changes/group.js';
 import { mayBeTheLast } from '../changes/old-copies.js';
-import { isBeyondCancelling, wordsOf } from '../move-words.js';
+import { volumeDataLabels } from '../labels.js';
+import { wordsOf } from '../move-words.js';
+import { standbySettings } from '../standby/settings.js';
 
 export async function listCopies(api: Api, context: RequestContext): Promise<void> {
   const view = await requireManager(api).read();
@@ -44,18 +47,28 @@ function useOf(view: View, copy: VolumeCopy): string | undefined {
   const change = [...view.list('VolumeChange')].find((one) => isUnderWay(one) && one.CopyID === copy.ID);
   if (change !== undefined) {
     const { noun, command } = wordsOf(change);
-    if (isBeyondCancelling(change)) return `a ${noun} is putting this copy in place`;
+    if (change.Phase === 'installing') return `a ${noun} is putting this copy in place`;
     return `a ${noun} uses this copy: end it by "shoal volume ${command} --cancel ${copy.Volumes[0]?.Name}"`;
   }
   return copy.Purpose === 'staged' ? 'a backup reads this copy, and removes it when it ends' : undefined;
 }
 
 function lossOf(view: View, copy: VolumeCopy): string | undefined {
+  // Another replica may have a volume of the same name, which is no substitute.
+  const isOfLostVolume =
+    copy.Purpose === 'standby'
+      ? hasLostSource(view, copy)
+      : mayBeTheLast(view, copy) ||
+        volumeNamesOf(copy).some((name) => view.volumeOn(copy.SourceNodeID, name)?.IsMissing);
   const hasData = isPromotable(copy) || copy.IsInPlace;
-  if (!hasData || !(copy.Purpose === 'standby' ? hasLostSource(view, copy) : mayBeTheLast(view, copy)))
-    return undefined;
+  if (!hasData || !isOfLostVolume) return undefined;
   const names = volumeNamesOf(copy);
   return `this copy may be all that is left of ${joinedNames(names, 'and')}, as no node that is up has the current data. To continue from it: "shoal volume promote --copy ${copy.ID} ${names[0]}"; to remove it all the same, add --force`;
+}
+
+function isAskedFor(view: View, copy: VolumeCopy): boolean {
+  const { uses } = groupOfVolume(view, copy.SourceNodeID, volumeNamesOf(copy)[0]!);
+  return !hasLostSource(view, copy) && standbySettings(view, uses).copies > 0;
 }
 
 function warningsOf(view: View, copy: VolumeCopy): string[] {
@@ -66,8 +79,8 @@ function warningsOf(view: View, copy: VolumeCopy): string[] {
   return [
     ...(isUp ? [] : [`${node} is down, and removes the copy when it is back`]),
     ...(error === '' ? [] : [`${node} cannot remove the copy until this is mended: ${error}`]),
-    ...(isFed && !hasLostSource(view, copy)
-      ? ['a new standby copy is made for as long as the label shoal.volume.copies of its service asks for one']
+    ...(isFed && isAskedFor(wholeView(view), copy)
+      ? [`the standby copy is made again, as the label ${volumeDataLabels.copies} of its service asks for it`]
       : []),
   ];
 }

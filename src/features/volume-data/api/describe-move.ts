@@ -1,4 +1,4 @@
-import { isLimitedView, wholeView } from '../../../api/access/visible-view.js';
+import { stackLimitOf, wholeView } from '../../../api/access/visible-view.js';
 import { shownText } from '../../../api/volumes/shown-text.js';
 import { isUnderWay, volumeNamesOf } from '../../../manager/volumes/changes.js';
 import { complete } from '../../../model/encoding/codec.js';
@@ -10,7 +10,7 @@ import type { View } from '../../../store/view.js';
 import { formerCopyID, oldCopyID } from '../changes/endings.js';
 import { replicaName } from '../changes/group.js';
 import { progressOf } from '../changes/progress.js';
-import { formatSeconds, percentOf, wordsOf } from '../move-words.js';
+import { formatSeconds, isBeyondCancelling, percentOf, wordsOf } from '../move-words.js';
 
 /** A change of any kind as the API shows it. `view`: as the caller sees it, who must see the change. */
 export function describeMove(view: View, change: VolumeChange): VolumeMove {
@@ -20,7 +20,9 @@ export function describeMove(view: View, change: VolumeChange): VolumeMove {
   const replaced = Kind === 'move' ? undefined : view.get('VolumeCopy', formerCopyID(change));
   const left = view.get('VolumeCopy', oldCopyID(change)) ?? replaced;
   const oldCopy = left?.IsDiscarded ? undefined : left;
-  const uses = change.Uses.filter(({ ServiceName }) => !isLimitedView(view) || view.byName('Service', ServiceName));
+  const uses = change.Uses.filter(
+    ({ ServiceName }) => stackLimitOf(view) === '' || view.byName('Service', ServiceName),
+  );
   return complete('VolumeMove', {
     ID,
     CreatedAt,
@@ -36,6 +38,7 @@ export function describeMove(view: View, change: VolumeChange): VolumeMove {
     Message: messageOfChange(view, change),
     Error: shownText(view, change.Error, change),
     IsCancelled,
+    IsCancellable: isUnderWay(change) && !IsCancelled && !isBeyondCancelling(change),
     Pass: progress?.Pass ?? 0,
     DoneBytes: progress?.DoneBytes ?? 0,
     TotalBytes: progress?.TotalBytes || (Kind === 'move' ? left : view.get('VolumeCopy', CopyID))?.Size || -1,

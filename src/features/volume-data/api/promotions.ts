@@ -5,10 +5,9 @@ import { sendJSON } from '../../../api/http/response.js';
 import { isDryRun } from '../../../api/objects/dry-run.js';
 import { propose } from '../../../api/objects/propose.js';
 import { resolveReference } from '../../../api/objects/resolve-reference.js';
-import { hasLostSource, isPromotable } from '../../../api/volumes/volume-copies.js';
+import { copiesToContinueFrom, hasLostSource, isPromotable } from '../../../api/volumes/volume-copies.js';
 import { retryOnConflict, updateIfUnchanged } from '../../../manager/replicated-store/optimistic-updates.js';
 import { isUnderWay, volumeNamesOf } from '../../../manager/volumes/changes.js';
-import { standbysOf } from '../../../manager/volumes/standby.js';
 import { toJSON } from '../../../model/encoding/message-json.js';
 import { ShoalError } from '../../../model/errors.js';
 import { nodeNameByID } from '../../../model/node/node-names.js';
@@ -111,9 +110,8 @@ function newestStandby(view: View, { name, fromID }: Wanted): VolumeCopy {
     const other = `. To go back to one of these copies, and lose what was written since, add --copy ID:${choices}`;
     return new ShoalError('failed-precondition', `${text}${choices && other}`);
   };
-  const standbys = copies.filter(
-    (copy) => copy.Purpose === 'standby' && isPromotable(copy) && copy.SourceNodeID === (fromID ?? copy.SourceNodeID),
-  );
+  const sources = fromID ? [fromID] : [...new Set(copies.flatMap(({ SourceNodeID }) => SourceNodeID || []))];
+  const standbys = sources.flatMap((id) => copiesToContinueFrom(view, id, name));
   if (standbys.length === 0) {
     if (copies.length === 0 && [...view.volumesNamed(name)].length === 0)
       throw new ShoalError('not-found', `volume ${name} not found`);
@@ -130,7 +128,7 @@ function newestStandby(view: View, { name, fromID }: Wanted): VolumeCopy {
       'invalid-argument',
       `${name} is lost on several nodes (${namesOf(lost)}): choose one with --from`,
     );
-  const ofLost = standbysOf(view, lost[0]!, name);
+  const ofLost = copiesToContinueFrom(view, lost[0]!, name);
   const newest = ofLost.find(({ NodeID }) => view.get('Node', NodeID)?.Status?.State === 'ready');
   if (newest !== undefined) return newest;
   throw refusal(

@@ -1,5 +1,6 @@
 import { updateIfUnchanged } from '../../../manager/replicated-store/optimistic-updates.js';
 import { replacesData, replicaOf, volumeNamesOf } from '../../../manager/volumes/changes.js';
+import { stacksNamedIn } from '../../../manager/volumes/named-stacks.js';
 import { currentData, volumeLocationID, writeLocation } from '../../../manager/volumes/replica-data.js';
 import { standbysOf } from '../../../manager/volumes/standby.js';
 import type { OperationInit, VolumeChange, VolumeCopy, VolumeCopyInit } from '../../../model/types.js';
@@ -59,7 +60,11 @@ function followWithStandbys(view: View, change: VolumeChange): OperationInit[] {
 
 /** The data stays where it was. What the target has got under the volumes' names is set aside. */
 export function failChange(view: View, change: VolumeChange, now: number, why: string): OperationInit[] {
-  const operations = endChange(view, change, now, { Phase: 'failed', Error: why });
+  const operations = endChange(view, change, now, {
+    Phase: 'failed',
+    Error: why,
+    ErrorStacks: stacksNamedIn(view, why, change),
+  });
   const [create, install] = [workOf(view, change, 'create'), workOf(view, change, 'install')];
   const isRefused = install?.Status?.State === 'failed' && !install.Status.IsUndecided;
   const mayBeInstalled = change.Phase === 'installing' && !isRefused;

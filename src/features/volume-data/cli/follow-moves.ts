@@ -8,7 +8,7 @@ import { printWarnings } from '../../../cli/base/output/warnings.js';
 import { getNode } from '../../../cli/node/common.js';
 import { type ChangeKind, hasEnded } from '../move-words.js';
 import { explainOldDaemon, type Move, pathOfMove, patiently } from './move-client.js';
-import { failureText, planText, subjectOf, successText } from './move-texts.js';
+import { failureText, planText, successText, titleOfMove } from './move-texts.js';
 
 // A move here is a change of any kind: also a promotion or a restore.
 
@@ -29,7 +29,7 @@ export async function followMoves(
 ): Promise<Move[]> {
   const moves = [...given];
   for (;;) {
-    for (const move of moves) lines.show({ id: subjectOf(move), text: progressText(move) });
+    for (const move of moves) lines.show({ id: titleOfMove(move), text: progressText(move) });
     if (moves.every(isSettled) || signal?.aborted || stops?.(moves)) return moves;
     await context.sleep(poll_ms, signal);
     for (const [at, move] of moves.entries()) {

@@ -10,12 +10,13 @@ import type { Move } from './move-client.js';
 export const volumesOfMove = ({ Volumes = [] }: Move) => joinedNames(Volumes, 'and');
 
 /** `db-data to node3` */
-export const subjectOf = (move: Move) => `${volumesOfMove(move)} ${move.Kind === 'move' ? 'to' : 'on'} ${move.ToNode}`;
+export const titleOfMove = (move: Move) =>
+  `${volumesOfMove(move)} ${move.Kind === 'move' ? 'to' : 'on'} ${move.ToNode}`;
 
 export function failureText(move: Move): string {
   const { IsCancelled, Error: error = '' } = move;
   const end = IsCancelled ? 'was cancelled' : `has failed: ${oneLine(error).replace(/\.$/, '')}`;
-  return `The ${wordsOf(move).noun} of ${subjectOf(move)} ${end}.\n${whereDataStays(move)}.`;
+  return `The ${wordsOf(move).noun} of ${titleOfMove(move)} ${end}.\n${whereDataStays(move)}.`;
 }
 
 function whereDataStays({ Kind, FromNode, IsFromNodeRemoved, Services = [], Starting = [] }: Move): string {
@@ -50,14 +51,14 @@ function movedText(move: Move): string {
   const pause = PauseMilliseconds
     ? `; ${joinedNames(Services, 'and')} paused for ${formatSeconds(PauseMilliseconds)}`
     : '';
-  return `Moved ${subjectOf(move)}: ${formatBytes(SentBytes)} sent${pause}.`;
+  return `Moved ${titleOfMove(move)}: ${formatBytes(SentBytes)} sent${pause}.`;
 }
 
 function replacedText(move: Move): string {
   const { Kind, StateAt, LossMilliseconds } = move;
   const state = StateAt ? ` as of ${shortTime(StateAt)}` : '';
   const loss = LossMilliseconds ? `: the writes of at most ${formatSpan(LossMilliseconds)} are lost` : '';
-  return `${Kind === 'restore' ? 'Restored' : 'Promoted the copy of'} ${subjectOf(move)}${state}${loss}.`;
+  return `${Kind === 'restore' ? 'Restored' : 'Promoted the copy of'} ${titleOfMove(move)}${state}${loss}.`;
 }
 
 /** Of a dry run. */

@@ -41,7 +41,10 @@ describe('copies of a volume', () => {
     assert.equal((await api.shoal(discard)).out, 'node3 is to remove the outdated copy of shop_data\n');
     assert.match((await api.shoal(discard)).err, /has no old copy\. For a standby copy give --node, or its ID/);
     assert.match((await api.shoal('volume discard -f staged')).err, /a backup reads this copy/);
-    assert.match((await api.shoal(`${discard} --node node3`)).err, /a new standby copy is made for as long as/);
+    api.addCopy('needless', 'node1');
+    assert.deepEqual((await api.shoal('volume discard needless')).err, '');
+    await api.shoal('service update -d --label-add shoal.volume.copies=1 shop_db');
+    assert.match((await api.shoal(`${discard} --node node3`)).err, /is made again, as the label shoal\.volume\.copies/);
     assert.deepEqual([api.copy('standby3').IsDiscarded, api.copy('staged').IsDiscarded], [true, false]);
   });
 
@@ -55,10 +58,10 @@ describe('copies of a volume', () => {
     }
   });
 
-  it('need attention if a standby cannot be brought up to date', async () => {
-    api.commit(updateIfUnchanged('VolumeCopy', { ...api.copy('standby3'), Error: 'too little room' }));
+  it('need attention if the files of a standby have disappeared', async () => {
+    api.commit(updateIfUnchanged('VolumeCopy', { ...api.copy('standby3'), StateAt: '', Error: 'gone' }));
     const [{ Code, Details } = {}, ...others] = await api.problems();
-    assert.deepEqual([Code, Details, others], ['volume-standby-failed', 'too little room', []]);
+    assert.deepEqual([Code, Details, others], ['volume-standby-missing', 'gone', []]);
   });
 
   it('are offered before a node that is down is removed', async () => {

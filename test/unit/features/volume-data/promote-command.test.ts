@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { planRestore } from '../../../../src/features/volume-data/changes/plan-replacement.js';
 import { workOf } from '../../../../src/features/volume-data/changes/progress.js';
+import { outdateStandby } from '../../../../src/features/volume-data/standby/standby-objects.js';
 import { updateIfUnchanged } from '../../../../src/manager/replicated-store/optimistic-updates.js';
 import { complete } from '../../../../src/model/encoding/codec.js';
 import { seededRandom } from '../../../../src/model/random.js';
@@ -75,7 +76,10 @@ describe('shoal volume promote', () => {
       /which is up: "shoal volume move shop_data".*--copy ID:\n {2}standby3/,
     );
     api.commit(updateIfUnchanged('Volume', { ...api.backend.view.volumeOn('n2', 'shop_data')!, IsMissing: true }));
+    api.commit(outdateStandby(api.copy('standby3')));
+    assert.match((await api.problems())[0]!.Details!, /It was a standby for node2, has the state of 2020/);
     assert.equal((await api.shoal(`${promote} -d`)).code, 0);
+    assert.equal(api.change.CopyID, 'standby3');
   });
 
   it('replaces what tasks have written since their node was removed only if the copy is named', async () => {
@@ -85,6 +89,9 @@ describe('shoal volume promote', () => {
     assert.equal(JSON.parse((await api.shoal(`${promote} --from n2 --dry-run=json`)).out).FromNode, '');
     api.addVolume('node1', 'shop_data');
     assert.match((await api.shoal(promote)).err, /node1 is up and has shop_data\. .* add --copy standby3/);
+    api.commit(outdateStandby(api.copy('standby3')));
+    api.setState('node1', 'down');
+    assert.match((await api.shoal(promote)).err, /has no complete standby copy.*\n {2}standby3: outdated/);
     assert.match((await api.shoal(`${promote} --copy standby3 --dry-run`)).out, /would be kept on node1/);
   });
 
@@ -132,6 +139,17 @@ describe('shoal volume promote', () => {
     assert.deepEqual([api.change.IsCancelled, api.copy('standby3').IsDiscarded], [false, false]);
   });
 
+  it('can be cancelled while its installation is held up on another node', async () => {
+    api.setState('node2', 'down');
+    await api.shoal(`${promote} -d`);
+    api.stopTasks();
+    const Status = { State: 'failed', Err: 'no answer', IsUndecided: true };
+    api.commit(updateIfUnchanged('VolumeWork', { ...workOf(api.backend.view, api.change, 'install')!, Status }));
+    api.commit(updateIfUnchanged('VolumeChange', { ...api.change, Awaits: 'another try' }));
+    const { code } = await api.shoalWithSteps(`${promote} --cancel`, [() => api.advance()]);
+    assert.deepEqual([code, api.change.Phase, api.copy('standby3').IsDiscarded], [0, 'failed', false]);
+  });
+
   it('fails with the reason, which shoal status has too', async () => {
     api.setState('node2', 'down');
     const comeBack = () => {
@@ -141,8 +159,8 @@ describe('shoal volume promote', () => {
     const { code, err } = await api.shoalWithSteps(`${promote} -q`, [comeBack]);
     assert.equal(code, 1);
     assert.match(err, /The promotion of shop_data on node3 has failed: node2 is back, with newer data\./);
-    const [{ Code, Details } = {}] = await api.problems();
-    assert.deepEqual([Code, Details], ['volume-promotion-failed', 'node2 is back, with newer data']);
+    const [{ Code, Details, Command } = {}] = await api.problems();
+    assert.deepEqual([Code, Details, Command], ['volume-promotion-failed', 'node2 is back, with newer data', '']);
   });
 
   it('is named by shoal status, with its loss, if the leader has begun it', async () => {
