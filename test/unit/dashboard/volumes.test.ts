@@ -42,7 +42,7 @@ describe('volumes in the dashboard', () => {
     api.setAside();
     await row('moves', /moved: 310 MiB sent, paused for 2\.5 s/);
     await row('volumes', /shop_data.*node3/);
-    await row('old copies', /shop_data.*node2.*300 MiB/);
+    await row('copies', /shop_data.*node2.*300 MiB.*left by a move/);
 
     await page.getByRole('button', { name: 'Move shop_data from node3' }).click();
     await dialog.getByRole('button', { name: /^Move to node/ }).click();

@@ -1,9 +1,11 @@
+import { useState } from 'preact/hooks';
 import type { NodeRow } from '../../../api/dashboard/live-data.js';
 import { stringifyJSON } from '../../../model/encoding/exact-json.js';
 import { setQuery, useRoute } from '../../data/route.js';
 import { mayAct, session } from '../../data/session.js';
 import { loadNode, type NodeObject } from '../api-objects.js';
 import { ChangeDialog } from './change-dialog.js';
+import { drainRequest } from './drain-request.js';
 import type { ChangeRequest } from './send-change.js';
 
 const parameter = 'change';
@@ -42,6 +44,11 @@ export function NodeActions({ node }: { node: NodeRow }) {
   // Nodes belong to no stack, so who is limited to some may not change them.
   const offered = mayAct(role) && session.value?.stack === '' ? names.filter((name) => name !== node.availability) : [];
   const chosen = names.find((name) => name === open);
+  const [movesData, setMovesData] = useState(true);
+  const requestOf = (availability: Availability) => (object: NodeObject) => {
+    const plain = setAvailability(availability)(object);
+    return availability === 'drain' ? drainRequest(object, movesData, plain) : plain;
+  };
   return (
     <>
       {offered.length > 0 && (
@@ -62,13 +69,23 @@ export function NodeActions({ node }: { node: NodeRow }) {
             load: () => loadNode(node.id),
             isSame: (before, after) => stringifyJSON(before.Spec) === stringifyJSON(after.Spec),
           }}
-          request={setAvailability(chosen)}
-          requestKey={chosen}
+          request={requestOf(chosen)}
+          requestKey={`${chosen} ${movesData}`}
           action={nodeChanges[chosen].label}
           done={`${nodeChanges[chosen].done}: ${node.name}`}
           onClose={() => setQuery(parameter, '')}
         >
-          {() => <p>{nodeChanges[chosen].hint}</p>}
+          {() => (
+            <>
+              <p>{nodeChanges[chosen].hint}</p>
+              {chosen === 'drain' && (
+                <label class="choice">
+                  <input type="checkbox" checked={movesData} onChange={() => setMovesData(!movesData)} />
+                  Take volumes along. Otherwise their tasks stop and wait for the node, as for a reboot.
+                </label>
+              )}
+            </>
+          )}
         </ChangeDialog>
       )}
     </>

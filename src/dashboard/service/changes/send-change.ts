@@ -8,6 +8,10 @@ export interface ChangeRequest {
   query?: Readonly<Record<string, string>>;
   /** As JSON; integers may be bigints. */
   body?: unknown;
+  /** If the answer to a dry run is more than a preview. */
+  previewOf?: (answer: unknown) => PreviewObject;
+  /** Is sent instead if the cluster does not support this one yet. */
+  fallback?: ChangeRequest;
 }
 
 /** An object of the API, as far as its version goes. */
@@ -26,8 +30,9 @@ export async function requestPreview<T extends Versioned>(
   object: T,
   makeRequest: (object: T) => ChangeRequest,
 ): Promise<PreviewObject> {
-  const response = await send(object, makeRequest(object), { dryRun: 'true' });
-  return (await response.json()) as PreviewObject;
+  const change = makeRequest(object);
+  const answer: unknown = await (await send(object, change, { dryRun: 'true' })).json();
+  return change.previewOf?.(answer) ?? (answer as PreviewObject);
 }
 
 /**
@@ -57,7 +62,11 @@ export function isOutdated(error: unknown): boolean {
   return error instanceof ApiError && error.code === 'out-of-sequence';
 }
 
-function send(object: Versioned, { method, path, query, body }: ChangeRequest, more: Record<string, string>) {
+function send(object: Versioned, change: ChangeRequest, more: Record<string, string>): Promise<Response> {
+  const { method, path, query, body, fallback } = change;
   const parameters = new URLSearchParams({ version: String(object.Version?.Index ?? ''), ...query, ...more });
-  return request(method, `${path}?${parameters}`, { body });
+  return request(method, `${path}?${parameters}`, { body }).catch((error: unknown) => {
+    if (fallback && error instanceof ApiError && error.code === 'not-supported') return send(object, fallback, more);
+    throw error;
+  });
 }

@@ -3,7 +3,7 @@ import { Table } from '../../../dashboard/components/table.js';
 import { Ago } from '../../../dashboard/components/time.js';
 import { bytesText } from '../../../dashboard/data/format.js';
 import { mayAct } from '../../../dashboard/data/session.js';
-import { formatSeconds, hasEnded } from '../move-words.js';
+import { formatSeconds, formatSpan, hasEnded, wordsOf } from '../move-words.js';
 import type { ShownMove } from './volume-state.js';
 
 /** The newest first. */
@@ -17,7 +17,8 @@ export function MoveTable({ moves, onCancel }: { moves: readonly ShownMove[]; on
       empty="No moves."
       columns={[
         { title: 'Volumes', render: namesOf },
-        { title: 'Nodes', render: ({ FromNode, ToNode }) => `${FromNode} → ${ToNode}` },
+        { title: 'Kind', render: (move) => `${move.IsAutomatic ? 'automatic ' : ''}${wordsOf(move).noun}` },
+        { title: 'Nodes', render: ({ FromNode, ToNode }) => [...new Set([FromNode || ToNode, ToNode])].join(' → ') },
         { title: 'State', isWide: true, render: (move) => <MoveState move={move} /> },
         {
           title: 'Progress',
@@ -33,9 +34,12 @@ export function MoveTable({ moves, onCancel }: { moves: readonly ShownMove[]; on
           title: 'Action',
           isHidden: !mayAct('operate') || moves.every(hasEnded),
           render: (move) =>
-            !hasEnded(move) &&
-            !move.IsCancelled && (
-              <button type="button" aria-label={`Cancel the move of ${namesOf(move)}`} onClick={() => onCancel(move)}>
+            move.IsCancellable && (
+              <button
+                type="button"
+                aria-label={`Cancel the ${wordsOf(move).noun} of ${namesOf(move)}`}
+                onClick={() => onCancel(move)}
+              >
                 Cancel
               </button>
             ),
@@ -58,6 +62,9 @@ function stateOfMove(move: ShownMove): [Tone, string] {
   const { Phase, Message = '', SentBytes = 0, PauseMilliseconds } = move;
   if (Phase === 'failed') return move.IsCancelled ? ['idle', Message] : ['bad', `${Message}: ${move.Error}`];
   if (Phase !== 'done') return ['busy', Message];
+  if (move.LossMilliseconds)
+    return ['warning', `${Message}: the writes of at most ${formatSpan(move.LossMilliseconds)} are lost`];
+  if (move.Kind !== 'move') return ['good', Message];
   const pause = PauseMilliseconds ? `, paused for ${formatSeconds(PauseMilliseconds)}` : '';
   return ['good', `${Message}: ${bytesText(SentBytes)} sent${pause}`];
 }

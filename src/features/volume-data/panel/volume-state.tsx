@@ -3,11 +3,19 @@ import { requestJSON } from '../../../dashboard/data/api.js';
 import { sleepUnlessAborted } from '../../../dashboard/data/json-lines.js';
 import { whileShown } from '../../../dashboard/data/page-visibility.js';
 import type { ApiType } from '../../../model/encoding/api-type.js';
-import type { VolumeDetails, VolumeList, VolumeMove } from '../../../model/types.js';
+import type {
+  VolumeBackupInfo,
+  VolumeCopyDetails,
+  VolumeDetails,
+  VolumeList,
+  VolumeMove,
+} from '../../../model/types.js';
 import { hasEnded } from '../move-words.js';
 
 export type ShownVolume = ApiType<VolumeDetails>;
 export type ShownMove = ApiType<VolumeMove>;
+export type ShownCopy = ApiType<VolumeCopyDetails>;
+export type ShownBackup = ApiType<VolumeBackupInfo>;
 type ShownList = ApiType<VolumeList>;
 
 const idle_ms = 5_000;
@@ -17,13 +25,14 @@ export interface VolumeState {
   /** Undefined until the first answer. */
   volumes?: readonly ShownVolume[];
   moves: readonly ShownMove[];
+  backups: readonly ShownBackup[];
   /** Why it is outdated; '' if it is not. */
   failure: string;
 }
 
 /** Asks again and again while the page is shown, and at once when `revision` changes. It costs the nodes nothing. */
 export function useVolumes(revision: number): VolumeState {
-  const [state, setState] = useState<VolumeState>({ moves: [], failure: '' });
+  const [state, setState] = useState<VolumeState>({ moves: [], backups: [], failure: '' });
   useEffect(() => {
     const closed = new AbortController();
     void whileShown(closed.signal, async (signal) => {
@@ -32,8 +41,12 @@ export function useVolumes(revision: number): VolumeState {
         try {
           const { Moves: moves } = await requestJSON<{ Moves: ShownMove[] }>('GET', '/shoal/volume-moves', { signal });
           const { Volumes: volumes = [] } = await requestJSON<ShownList>('GET', '/shoal/volumes', { signal });
-          setState({ volumes, moves, failure: '' });
-          if (!moves.every(hasEnded) || volumes.some(({ Copy }) => Copy?.IsDiscarded)) delay_ms = moving_ms;
+          const { Backups: backups } = await requestJSON<{ Backups: ShownBackup[] }>('GET', '/shoal/volume-backups', {
+            signal,
+          });
+          setState({ volumes, moves, backups, failure: '' });
+          if (!moves.every(hasEnded) || backups.some(({ Run }) => Run) || volumes.some(({ Copy }) => Copy?.IsDiscarded))
+            delay_ms = moving_ms;
         } catch (error) {
           if (signal.aborted) return;
           setState((last) => ({ ...last, failure: (error as Error).message }));

@@ -1,55 +1,34 @@
 import { useState } from 'preact/hooks';
-import { Links } from '../../../dashboard/components/links.js';
 import { Empty, Page, Section } from '../../../dashboard/components/page.js';
 import { SearchBox, useSearch } from '../../../dashboard/components/search-box.js';
-import { Status, type Tone } from '../../../dashboard/components/status.js';
-import { Table, type TableColumn } from '../../../dashboard/components/table.js';
-import { DayAndTime } from '../../../dashboard/components/time.js';
 import { request } from '../../../dashboard/data/api.js';
 import { compareTexts } from '../../../dashboard/data/cluster-state.js';
-import { bytesText } from '../../../dashboard/data/format.js';
-import { useCluster } from '../../../dashboard/data/live-connection.js';
-import { mayAct } from '../../../dashboard/data/session.js';
-import { hasEnded } from '../move-words.js';
+import { BackupTable } from './backup-table.js';
+import { CopyTable } from './copy-table.js';
 import { MoveDialog } from './move-dialog.js';
 import { MoveTable } from './move-table.js';
+import { PromoteDialog, type Promotion } from './promote-dialog.js';
+import { nameOf } from './volume-columns.js';
 import { type ShownMove, type ShownVolume, useUsage, useVolumes } from './volume-state.js';
-
-const states: Readonly<Record<string, readonly [Tone, string]>> = {
-  'in-use': ['good', 'in use'],
-  unused: ['idle', 'unused'],
-  unknown: ['idle', 'no service uses it'],
-  missing: ['bad', 'missing'],
-  'given-up': ['warning', 'given up'],
-};
-
-const nameOf = ({ CopyOf, Name = '' }: ShownVolume) => CopyOf || Name;
-
-const placeColumns: readonly TableColumn<ShownVolume>[] = [
-  { title: 'Name', sortBy: nameOf, render: nameOf },
-  { title: 'Node', sortBy: ({ Node = '' }) => Node, render: ({ Node }) => Node },
-  {
-    title: 'Size',
-    isNumeric: true,
-    sortBy: ({ Size = -1 }) => Size,
-    render: ({ Size = -1 }) => (Size < 0 ? <span class="muted">–</span> : bytesText(Size)),
-  },
-];
+import { VolumeTable } from './volume-table.js';
 
 export function VolumesPage() {
   const [revision, setRevision] = useState(0);
   const [chosen, setChosen] = useState<ShownVolume>();
+  const [promotion, setPromotion] = useState<Promotion>();
   const [problem, setProblem] = useState('');
-  const { volumes, moves, failure } = useVolumes(revision);
+  const { volumes, moves, backups, failure } = useVolumes(revision);
   // Anonymous volumes come and go with tasks, and cannot move.
   const named = volumes?.filter(({ Anonymous, State }) => !Anonymous && State !== 'incoming');
-  const { measured, warnings } = useUsage(named?.map(({ ID }) => ID).join());
+  // The staged copy of each backup is no reason to have all engines measure again.
+  const { measured, warnings } = useUsage(named?.flatMap(({ ID, State }) => (State === 'staged' ? [] : ID)).join());
   const matches = useSearch();
   const rows = (named ?? [])
     .filter((one) => matches(nameOf(one), one.Node, one.Owner?.Stack))
     .map((one) => withUsage(one, measured.get(one.ID ?? '')))
     .sort((a, b) => compareTexts(nameOf(a), nameOf(b)));
   const copies = rows.filter(({ Copy }) => Copy);
+  const shownBackups = backups.filter(({ Volumes = [], Node, Stack }) => matches(...Volumes, Node, Stack));
   const cancel = async ({ ID = '' }: ShownMove) => {
     setProblem('');
     await request('POST', `/shoal/volume-moves/${encodeURIComponent(ID)}/cancel`).catch((error: Error) =>
@@ -59,6 +38,7 @@ export function VolumesPage() {
   };
   const begun = () => {
     setChosen(undefined);
+    setPromotion(undefined);
     setRevision((last) => last + 1);
   };
   return (
@@ -69,7 +49,7 @@ export function VolumesPage() {
         </p>
       )}
       {moves.length > 0 && (
-        <Section title="Moves" note={moves.every(hasEnded) ? 'Of the last day.' : 'Tasks run until the last pass.'}>
+        <Section title="Moves, promotions and restores" note="Of the last day.">
           <MoveTable moves={moves} onCancel={cancel} />
         </Section>
       )}
@@ -77,7 +57,12 @@ export function VolumesPage() {
         {named === undefined ? (
           <Empty>Loading …</Empty>
         ) : (
-          <VolumeTable volumes={rows.filter(({ Copy }) => !Copy)} onMove={setChosen} />
+          <VolumeTable
+            volumes={rows.filter(({ Copy }) => !Copy)}
+            backups={backups}
+            onMove={setChosen}
+            onPromote={setPromotion}
+          />
         )}
         {warnings.map((warning) => (
           <p key={warning} class="muted">
@@ -86,16 +71,16 @@ export function VolumesPage() {
         ))}
       </Section>
       {copies.length > 0 && (
-        <Section title="Old copies" note="What moves have left. No task can start on them.">
-          <Table<ShownVolume>
-            label="old copies"
-            rows={copies}
-            keyOf={({ ID = '' }) => ID}
-            empty="No old copies."
-            columns={[...placeColumns, { title: 'Kept until', isWide: true, render: expiryOf }]}
-          />
+        <Section title="Copies" note="No task starts on one unless it is promoted.">
+          <CopyTable parts={copies} onPromote={setPromotion} />
         </Section>
       )}
+      {shownBackups.length > 0 && (
+        <Section title="Backups">
+          <BackupTable backups={shownBackups} />
+        </Section>
+      )}
+      {promotion && <PromoteDialog promotion={promotion} onBegun={begun} onClose={() => setPromotion(undefined)} />}
       {chosen && <MoveDialog volume={chosen} onBegun={begun} onClose={() => setChosen(undefined)} />}
     </Page>
   );
@@ -104,63 +89,4 @@ export function VolumesPage() {
 function withUsage(volume: ShownVolume, measured: ShownVolume | undefined): ShownVolume {
   const State = volume.State === 'unknown' && measured?.Services?.length === 0 ? measured.State : volume.State;
   return { ...volume, Size: measured?.Size, State };
-}
-
-function expiryOf({ Copy }: ShownVolume) {
-  if (Copy?.Error) return <Status tone="bad">{Copy.Error}</Status>;
-  if (Copy?.IsDiscarded) return 'is being removed';
-  return Copy?.ExpiresAt ? <DayAndTime time={Copy.ExpiresAt} /> : 'it is discarded';
-}
-
-function VolumeTable({ volumes, onMove }: { volumes: readonly ShownVolume[]; onMove: (volume: ShownVolume) => void }) {
-  const services = new Map(
-    useCluster()
-      .list('services')
-      .map((service) => [service.name, service]),
-  );
-  const mayMove = ({ Storage, State = '', Move }: ShownVolume) =>
-    Storage === 'local' && !Move && !['missing', 'given-up'].includes(State);
-  return (
-    <Table<ShownVolume>
-      label="volumes"
-      rows={volumes}
-      keyOf={({ ID = '' }) => ID}
-      empty="No volumes."
-      columns={[
-        ...placeColumns,
-        {
-          title: 'State',
-          render({ State = '', Move }) {
-            const [tone, text] = Move
-              ? (['busy', `moves to ${Move.ToNode}`] as const)
-              : (states[State] ?? ['idle', State]);
-            return <Status tone={tone}>{text}</Status>;
-          },
-        },
-        { title: 'Storage', isSecondary: true, render: ({ Storage }) => Storage },
-        {
-          title: 'Used by',
-          isWide: true,
-          isSecondary: true,
-          render: ({ Services = [] }) => (
-            <Links page="services" to={Services.flatMap((name) => services.get(name) ?? [])} none="no service" />
-          ),
-        },
-        {
-          title: 'Action',
-          isHidden: !mayAct('operate'),
-          render: (volume) =>
-            mayMove(volume) && (
-              <button
-                type="button"
-                aria-label={`Move ${volume.Name} from ${volume.Node}`}
-                onClick={() => onMove(volume)}
-              >
-                Move
-              </button>
-            ),
-        },
-      ]}
-    />
-  );
 }
