@@ -7,6 +7,8 @@ export interface View {
   readonly index: number;
   /** Of a view that hides objects: the one with all of them. */
   readonly all?: View;
+  /** Of such a view: the stacks that its reader is limited to; '' for no limit. */
+  readonly stackLimit?: string;
   get<K extends ObjectKind>(kind: K, id: string): ObjectTypes[K] | undefined;
   /** Finds an object by Spec.Name, which tasks do not have. Service, network, secret and config names are unique. */
   byName<K extends NamedKind>(kind: K, name: string): ObjectTypes[K] | undefined;

@@ -25,6 +25,10 @@ export class VisibleView implements View {
     private readonly showsAllVolumes = false,
   ) {}
 
+  get stackLimit(): string {
+    return this.caller.stack;
+  }
+
   get index(): number {
     return this.all.index;
   }
@@ -112,9 +116,6 @@ export class VisibleView implements View {
 export function wholeView(view: View): View {
   return view instanceof VisibleView ? view.all : view;
 }
-
-/** The stacks that the caller is limited to; '' if there is no limit. */
-export const stackLimitOf = (view: View): string => (view instanceof VisibleView ? view.caller.stack : '');
 
 /** A caller's view for deciding where their tasks go: an admin may have given those a volume of somebody else. */
 export function withAllVolumes(view: View): View {

@@ -1,4 +1,5 @@
 import { isUnderWay, volumeNamesOf } from '../../manager/volumes/changes.js';
+import { shownText } from '../../manager/volumes/shown-text.js';
 import { standbysOf } from '../../manager/volumes/standby.js';
 import { complete } from '../../model/encoding/codec.js';
 import { nodeNameByID } from '../../model/node/node-names.js';
@@ -8,7 +9,6 @@ import { copyLabel, copyVolumeName } from '../../model/volume/copies.js';
 import { nameOfVolume } from '../../model/volume/storage.js';
 import type { View } from '../../store/view.js';
 import { wholeView } from '../access/visible-view.js';
-import { shownText } from './shown-text.js';
 
 // What copies and changes add to the list of volumes. Each `view` is the caller's.
 

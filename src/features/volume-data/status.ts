@@ -1,6 +1,6 @@
-import { shownText } from '../../api/volumes/shown-text.js';
 import { type FeatureStatus, newProblem } from '../../manager/status/judgement.js';
 import { volumeNamesOf } from '../../manager/volumes/changes.js';
+import { shownText } from '../../manager/volumes/shown-text.js';
 import { nodeNameByID } from '../../model/node/node-names.js';
 import type { Problem } from '../../model/status/report.js';
 import { joinedNames } from '../../model/text.js';

@@ -1,6 +1,6 @@
-import { stackLimitOf, wholeView } from '../../../api/access/visible-view.js';
-import { shownText } from '../../../api/volumes/shown-text.js';
+import { wholeView } from '../../../api/access/visible-view.js';
 import { isUnderWay, volumeNamesOf } from '../../../manager/volumes/changes.js';
+import { shownText } from '../../../manager/volumes/shown-text.js';
 import { complete } from '../../../model/encoding/codec.js';
 import { nodeNameByID } from '../../../model/node/node-names.js';
 import { isDesiredUp, isFinal } from '../../../model/task/task-states.js';
@@ -20,9 +20,7 @@ export function describeMove(view: View, change: VolumeChange): VolumeMove {
   const replaced = Kind === 'move' ? undefined : view.get('VolumeCopy', formerCopyID(change));
   const left = view.get('VolumeCopy', oldCopyID(change)) ?? replaced;
   const oldCopy = left?.IsDiscarded ? undefined : left;
-  const uses = change.Uses.filter(
-    ({ ServiceName }) => stackLimitOf(view) === '' || view.byName('Service', ServiceName),
-  );
+  const uses = change.Uses.filter(({ ServiceName }) => !view.stackLimit || view.byName('Service', ServiceName));
   return complete('VolumeMove', {
     ID,
     CreatedAt,

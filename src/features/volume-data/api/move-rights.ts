@@ -1,8 +1,8 @@
 import type { Caller } from '../../../api/access/caller.js';
 import { wholeView } from '../../../api/access/visible-view.js';
 import { limitedError } from '../../../api/access/volume-rules.js';
-import { shownText } from '../../../api/volumes/shown-text.js';
 import { volumeNamesOf } from '../../../manager/volumes/changes.js';
+import { shownText } from '../../../manager/volumes/shown-text.js';
 import { matchesStack } from '../../../model/access/roles.js';
 import { ShoalError } from '../../../model/errors.js';
 import type { Volume, VolumeChange, VolumeCopy } from '../../../model/types.js';

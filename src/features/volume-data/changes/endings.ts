@@ -1,7 +1,7 @@
 import { updateIfUnchanged } from '../../../manager/replicated-store/optimistic-updates.js';
 import { replacesData, replicaOf, volumeNamesOf } from '../../../manager/volumes/changes.js';
-import { stacksNamedIn } from '../../../manager/volumes/named-stacks.js';
 import { currentData, volumeLocationID, writeLocation } from '../../../manager/volumes/replica-data.js';
+import { stacksNamedIn } from '../../../manager/volumes/shown-text.js';
 import { standbysOf } from '../../../manager/volumes/standby.js';
 import type { OperationInit, VolumeChange, VolumeCopy, VolumeCopyInit } from '../../../model/types.js';
 import type { View } from '../../../store/view.js';

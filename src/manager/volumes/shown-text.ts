@@ -1,0 +1,36 @@
+import { matchesStack } from '../../model/access/roles.js';
+import { stackLabel } from '../../model/service/stack-label.js';
+import type { VolumeChange, VolumeCopy } from '../../model/types.js';
+import type { View } from '../../store/view.js';
+import { volumeNamesOf } from './changes.js';
+
+const withheld = 'something outside the stacks of this access token; ask an admin';
+
+/**
+ * A text that the leader or a node has stored with a change or a copy, for a caller who sees that. They write for admins, so it is withheld as a whole if
+ * it names something of another stack. That may have been removed since, which is why a change that has failed remembers the stacks.
+ */
+export function shownText(
+  view: View,
+  text: string,
+  owner: Pick<VolumeCopy, 'Volumes'> & Partial<Pick<VolumeChange, 'ErrorStacks'>>,
+): string {
+  const { stackLimit = '', all = view } = view;
+  if (text === '' || stackLimit === '') return text;
+  const stacks = [...stacksNamedIn(all, text, owner), ...(owner.ErrorStacks ?? [])];
+  return stacks.every((stack) => matchesStack(stackLimit, stack)) ? text : withheld;
+}
+
+/** The stacks of the services, tasks and volumes whose names are words of the text; '' for those of none. The owner's own volumes do not count. */
+export function stacksNamedIn(view: View, text: string, owner: Pick<VolumeCopy, 'Volumes'>): string[] {
+  const own = volumeNamesOf(owner);
+  const stacks = (text.match(/\w(?:[\w.-]*\w)?/g) ?? []).flatMap((word) => {
+    const service = view.byName('Service', word.split('.')[0]!);
+    const volumes = own.includes(word) ? [] : [...view.volumesNamed(word)];
+    return [
+      ...(service ? [service.Spec?.Labels[stackLabel] ?? ''] : []),
+      ...volumes.map(({ Owner }) => Owner?.Stack ?? ''),
+    ];
+  });
+  return [...new Set(stacks)].sort();
+}
