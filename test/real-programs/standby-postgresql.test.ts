@@ -82,10 +82,13 @@ describe('PostgreSQL under pgbench, with a standby copy', function () {
     return commitOf(first()!).at_ms;
   }
 
+  async function lastMove(): Promise<VolumeMove> {
+    return (await api<{ Moves: VolumeMove[] }>(entrance(), 'GET', '/shoal/volume-moves')).body.Moves.at(-1)!;
+  }
+
   /** The database is sound on the target, and lacks no row but those of the time that the promotion names. Resolves with these. */
   async function checkPromotion(target: Host): Promise<number[]> {
-    const { body } = await api<{ Moves: VolumeMove[] }>(entrance(), 'GET', '/shoal/volume-moves');
-    const { Kind, Phase, ToNode, StateAt, LossMilliseconds } = body.Moves.at(-1)!;
+    const { Kind, Phase, ToNode, StateAt, LossMilliseconds } = await lastMove();
     assert.deepEqual([Kind, Phase, ToNode], ['promotion', 'done', target.name]);
     const lost = (await rows.lostRows()).filter((number) => !givenUp.has(number));
     const isStated = (number: number) => {
@@ -189,6 +192,8 @@ describe('PostgreSQL under pgbench, with a standby copy', function () {
         // The new server's start is before any write of it, also of pgbench.
         const started_ms = Date.parse(commitOf(rows.confirmed.at(-1)!).server.replace(/\+00$/, 'Z'));
         assert.ok(fault_ms < last_ms && last_ms < started_ms, `${[fault_ms, last_ms, started_ms]}`);
+        const { StateAt, LossMilliseconds } = await lastMove();
+        assert.ok(last_ms <= Date.parse(StateAt) + LossMilliseconds, `${[last_ms, StateAt, LossMilliseconds]}`);
       } finally {
         await Promise.all([end(source), local.stop()]);
       }

@@ -87,9 +87,9 @@ export interface TransferPermit extends Pick<TransferRequest, 'workID' | 'copyID
 export interface Transfer {
   /**
    * Sends what has changed since the pass before. Resolves once the volumes are no longer read. Throws as soon as it
-   * is known that the copy has too little room. `isLast`: a service waits for it, so the rate is not limited.
+   * is known that the copy has too little room. `isLast`: a service waits for it, so the rate is not limited. `rate`: instead of that of the request.
    */
-  pass(options: { isLast: boolean; onProgress?(progress: PassProgress): void }): Promise<PassProgress>;
+  pass(options: { isLast: boolean; rate?: number; onProgress?(progress: PassProgress): void }): Promise<PassProgress>;
   /**
    * Makes the state of the last pass that of the copy, on disk. Until the first commit the copy is incomplete; from then on it is always whole:
    * later passes take effect at their commit, all or not at all, whichever side dies when.

@@ -50,8 +50,8 @@ class Relay implements Transfer {
     this.watch();
   }
 
-  pass({ isLast, onProgress }: Parameters<Transfer['pass']>[0]): Promise<PassProgress> {
-    this.rate = isLast ? 0 : this.ends.rate;
+  pass({ isLast, rate = this.ends.rate, onProgress }: Parameters<Transfer['pass']>[0]): Promise<PassProgress> {
+    this.rate = isLast ? 0 : rate;
     let result: PassProgress | undefined;
     this.unapplied++;
     return this.command({ do: 'pass', isLast, rate: this.rate }, (side, report) => {

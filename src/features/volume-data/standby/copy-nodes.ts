@@ -7,6 +7,8 @@ import { nodeObstacle, placementObstacle, sourceObstacle, targetObstacle } from 
 import type { KeptGroup, Planning } from './planning.js';
 import { hasFailed, hasOneOf, isComplete } from './standby-objects.js';
 
+/** For a node with a complete copy to be up and active again, as after a reboot, before another one gets a copy. */
+export const outage_ms = 300_000;
 /** That a node sends or receives at once. Each has the cluster's rate. */
 const firstFills_max = 2;
 /** Each try looks at all tasks of the cluster. */
@@ -14,10 +16,11 @@ const tries_max = 20;
 const reasons_max = 3;
 
 /** Why the node is no place for a copy of the group, for reasons that last: a lack of room may be over when the copy is needed. */
-export function misfitOf({ view, changes }: Planning, group: KeptGroup, node: Node): string | undefined {
+export function misfitOf({ view, changes, hasLasted }: Planning, group: KeptGroup, node: Node): string | undefined {
   const name = nodeDisplayName(node);
   if (node.ID === group.source.ID) return `${name} has the volumes themselves`;
   if (node.Spec?.Availability === 'drain') return `${name} is drained`;
+  if (!isActive(node) && hasLasted(outage_ms, `${node.ID} is paused`)) return `${name} is paused`;
   for (const { ServiceName } of group.uses) {
     const constraints = view.byName('Service', ServiceName)?.Spec?.TaskTemplate?.Placement?.Constraints ?? [];
     if (!satisfies(node, parseConstraints(constraints)))

@@ -2,14 +2,11 @@ import { updateIfUnchanged } from '../../../manager/replicated-store/optimistic-
 import { newID } from '../../../model/ids.js';
 import type { Node, OperationInit, VolumeCopy, VolumeWork } from '../../../model/types.js';
 import { removeWork, workIDOf } from '../changes/progress.js';
-import { volumeDataLabels } from '../labels.js';
-import { misfitOf, nodeForCopy } from './copy-nodes.js';
+import { misfitOf, nodeForCopy, outage_ms } from './copy-nodes.js';
 import type { KeptGroup, Planning } from './planning.js';
-import { backoffAfter_ms } from './rounds.js';
+import { backoffAfter_ms, settingsOfWork } from './rounds.js';
 import { hasFailed, hasOneOf, isComplete } from './standby-objects.js';
 
-/** For a node with a complete copy to come back, as from a reboot, before another one gets a copy. */
-const outage_ms = 300_000;
 /** After so many failures in a row another node is tried: the first may lack room. */
 const failuresOnNode_max = 2;
 
@@ -78,9 +75,7 @@ function order(planning: Planning, group: KeptGroup, node: Node, Failures: numbe
     Stack,
     Volumes,
     CopyID: ID,
-    Rate: volumeDataLabels.rate.read(planning.view.cluster()?.Spec?.Labels),
-    MaxPauseMilliseconds: group.maxPause_ms,
-    IntervalMilliseconds: group.interval_ms,
+    ...settingsOfWork(planning, group),
     Round: 1,
     RoundAt: new Date(planning.now).toISOString(),
     Failures,

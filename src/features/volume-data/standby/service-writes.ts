@@ -1,14 +1,32 @@
 import type { ServiceRules } from '../../../api/services/service-rules.js';
 import { localVolumesOf } from '../../../model/service/local-volumes.js';
+import type { ServiceSpec } from '../../../model/types.js';
+import { formatDuration } from '../../../model/units.js';
 import { volumeDataLabels } from '../labels.js';
 
 const { copies, interval } = volumeDataLabels;
+/** The engine's default. */
+const healthInterval_ns = 30e9;
 
 export const standbyRules: ServiceRules = {
-  specWarnings({ Name, Labels, TaskTemplate }) {
+  specWarnings(spec) {
+    const { Name, Labels, TaskTemplate } = spec;
     if (Labels[copies.name] === undefined)
       return Labels[interval.name] === undefined ? [] : [`${interval} has no effect on ${Name} without ${copies}`];
-    if (copies.read(Labels) === 0 || localVolumesOf(TaskTemplate).length > 0) return [];
+    if (copies.read(Labels) === 0) return [];
+    if (localVolumesOf(TaskTemplate).length > 0) return healthWarnings(spec);
     return [`${copies} has no effect: ${Name} mounts no named local volume, and only those are copied`];
   },
 };
+
+/** Each copy has pauses of its own. A health check of the image is not known here. */
+function healthWarnings({ Name, Labels, TaskTemplate }: ServiceSpec): string[] {
+  const check = TaskTemplate?.ContainerSpec?.Healthcheck;
+  if (!check || check.Test[0] === 'NONE') return [];
+  const needed_ns = (check.Interval || healthInterval_ns) * copies.read(Labels);
+  if (interval.read(Labels) * 1e6 > needed_ns) return [];
+  return [
+    `the health check of ${Name} may never run, as the engine begins its interval anew after each pause for a copy: ` +
+      `make ${interval} longer than ${formatDuration(needed_ns)}, or check more often`,
+  ];
+}

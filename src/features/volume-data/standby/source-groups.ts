@@ -84,7 +84,8 @@ export class SourceGroups {
 
   #noteTask(before: Task | undefined, after: Task | undefined, view: View): boolean {
     const task = (after ?? before)!;
-    const shapeOf = (one?: Task) => one && `${one.NodeID} ${one.DesiredState} ${hasRun(one)} ${mayRun(one)}`;
+    const shapeOf = (one?: Task) =>
+      one && `${one.NodeID} ${one.DesiredState} ${hasRun(one)} ${mayRun(one)} ${one.Status?.State === 'starting'}`;
     if (shapeOf(before) === shapeOf(after)) return false;
     if (this.#noteReplica(task.ServiceName, task.NodeID, view)) return true;
     const groups = this.#groups.get(task.NodeID);

@@ -113,6 +113,6 @@ function problemOf(view: View, work: VolumeWork, complete: readonly VolumeCopy[]
   return problem(
     'volume-copy-old',
     `The copy of ${volumes} on ${node} is ${inWords(age_ms)} old, and should be renewed every ${inWords(work.IntervalMilliseconds)}`,
-    `It is being renewed, which takes long. Look at the network and the disks of ${source} and ${node}, and at the cluster's ${volumeDataLabels.rate}.`,
+    `A task that is starting delays it. Otherwise look at the network and the disks of ${source} and ${node}, and at the cluster's ${volumeDataLabels.rate}.`,
   );
 }

@@ -13,7 +13,7 @@ export class Passes {
   #sent_bytes = 0;
 
   constructor(
-    private readonly context: Pick<WorkContext, 'clock' | 'report' | 'signal'>,
+    private readonly context: Pick<WorkContext, 'clock' | 'report' | 'signal' | 'work'>,
     private readonly transfer: Transfer,
   ) {}
 
@@ -30,7 +30,7 @@ export class Passes {
 
   /** Resolves with its time, which includes the commit. */
   async make({ isLast = false, commits = false } = {}): Promise<number> {
-    const { clock, report, signal } = this.context;
+    const { clock, report, signal, work } = this.context;
     const onProgress = (progress: PassProgress) =>
       report({
         DoneBytes: progress.done_bytes,
@@ -40,7 +40,7 @@ export class Passes {
     signal.throwIfAborted();
     const began_ms = clock.monotonic();
     report({ State: 'working', Pass: ++this.#count, DoneBytes: 0 });
-    const result = await this.transfer.pass({ isLast, onProgress });
+    const result = await this.transfer.pass({ isLast, rate: work.Rate, onProgress });
     if (commits) await this.transfer.commit();
     onProgress(result);
     this.#sent_bytes += result.sent_bytes;

@@ -15,6 +15,7 @@ class NotingNode {
   readonly clock = new ManualClock();
   calls: string[] = [];
   reports: VolumeWorkReport[] = [];
+  rates: unknown[] = [];
   isRunning = true;
   /** The call that throws. */
   failing = '';
@@ -34,7 +35,10 @@ class NotingNode {
       freeze: (_, limit_ms) => call(`freeze ${limit_ms}`).then(() => ({ thaw: () => call('thaw') })),
       remove: () => call('remove'),
       send: async ({ workID }) => ({
-        pass: ({ isLast }) => call(`${workID} ${isLast ? 'last' : 'pass'}`, 2_000).then(() => progress),
+        pass: ({ isLast, rate }) => {
+          this.rates.push(rate);
+          return call(`${workID} ${isLast ? 'last' : 'pass'}`, 2_000).then(() => progress);
+        },
         commit: () => call(`${workID} commit`),
         close: () => call(`${workID} close`, 1_000),
       }),
@@ -105,6 +109,14 @@ describe('the work that keeps a standby copy', () => {
     withdrawn.order(keep(1));
     await withdrawn.clock.advance(5_000);
     assert.deepEqual(await withdrawn.follow(), ['keep last', 'thaw', 'keep close']);
+  });
+
+  it('makes each pass at the rate that is ordered by then', async () => {
+    const node = new NotingNode();
+    node.order({ ...keep(1), Rate: 100 });
+    await node.clock.advance(1_000);
+    await node.follow({ ...keep(1), Rate: 50 });
+    assert.deepEqual(node.rates.slice(0, 2), [100, 50]);
   });
 
   it('reports no pause for a service that is stopped', async () => {

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { standbyRules } from '../../../../src/features/volume-data/standby/service-writes.js';
 import { replacesTasks } from '../../../../src/manager/reconcile/updates/replaces-tasks.js';
+import { complete } from '../../../../src/model/encoding/codec.js';
 import { copyVolumeName } from '../../../../src/model/volume/copies.js';
 import { StandbyCluster, volumeOn } from '../../../helpers/standby-cluster.js';
 
@@ -34,6 +35,18 @@ describe('the labels of standby copies', () => {
     assert.match(standbyRules.specWarnings!({ ...spec, TaskTemplate: null })[0]!, /mounts no named local volume/);
     const Labels = { 'shoal.volume.interval': '1m' };
     assert.match(standbyRules.specWarnings!({ ...spec, Labels })[0]!, /without shoal.volume.copies/);
+  });
+
+  it('warn of an interval that leaves no time for the health check', () => {
+    const warningsWith = (Healthcheck: object) =>
+      standbyRules.specWarnings!(
+        complete('ServiceSpec', {
+          Labels: asking(2),
+          TaskTemplate: { ContainerSpec: { Mounts: [{ Type: 'volume', Source: 'data' }], Healthcheck } },
+        }),
+      );
+    assert.match(warningsWith({ Test: ['CMD', 'true'] })[0]!, /may never run.* longer than 1m0s/);
+    assert.deepEqual([warningsWith({ Interval: 29e9 }), warningsWith({ Test: ['NONE'] })], [[], []]);
   });
 
   it('give services that share a volume the most copies, the shortest interval and the pause that one names', () => {
@@ -92,6 +105,16 @@ describe('the node of a standby copy', () => {
     assert.deepEqual([cluster.shown, cluster.works.length], [['standby on b', 'incomplete standby on c'], 2]);
     cluster.endRounds();
     assert.deepEqual([cluster.shown, cluster.works.length], [['standby on c'], 1]);
+  });
+
+  it('is replaced once it has been paused for long, as no task could start there', () => {
+    const cluster = protectedCluster();
+    cluster.update('Node', 'b', { Spec: { Availability: 'pause' } });
+    cluster.wait(5 * minute_ms - 1);
+    assert.deepEqual(cluster.shown, ['standby on b']);
+    cluster.wait(1);
+    cluster.endRounds();
+    assert.deepEqual(cluster.shown, ['standby on c']);
   });
 
   it('is waited for through a short outage, and replaced after a long one', () => {
@@ -162,6 +185,30 @@ describe('the rounds of a standby copy', () => {
     assert.deepEqual(cluster.problems, []);
     cluster.wait(1);
     assert.match(cluster.problems.join(), /^The copy of db-data on b is 2m3s old/);
+  });
+
+  it('wait for a task that is starting, for five minutes at most', () => {
+    const cluster = protectedCluster();
+    const Task = { ...cluster.store.get('Task', 'db.1')!, ID: 'next', Status: { State: 'starting' } };
+    cluster.create({ Task });
+    cluster.wait(5 * minute_ms - 1);
+    assert.equal(cluster.works[0]!.Round, 1);
+    cluster.wait(1);
+    cluster.endRounds();
+    cluster.wait(2 * minute_ms);
+    assert.equal(cluster.works[0]!.Round, 2);
+    cluster.commit({ Action: 'observe', Task: { ID: 'next', Status: { State: 'running' } } });
+    assert.equal(cluster.works[0]!.Round, 3);
+  });
+
+  it("follow the cluster's rate without a new copy", () => {
+    const cluster = protectedCluster();
+    const { ID } = cluster.works[0]!;
+    cluster.update('Cluster', 'cluster', { Spec: { Labels: { 'shoal.volume.rate': '1M' } } });
+    assert.deepEqual(
+      cluster.works.map((work) => [work.ID, work.Rate]),
+      [[ID, 2 ** 20]],
+    );
   });
 
   it('go on for a service without tasks', () => {
