@@ -215,4 +215,36 @@ describe('PostgreSQL under pgbench, with a standby copy', function () {
     await source.start();
     await checkReturn(source, lost);
   });
+
+  it('has a sound copy again after a move to the node of its copy, and after a kill of either daemon', async () => {
+    const { source: former, target: home } = await places();
+    const steps = [
+      () => run(`volume move data ${home.name}`),
+      ...[home, former].map((host) => () => host.signalDaemon('SIGKILL').then(() => host.startDaemon())),
+    ];
+    for (const step of steps) {
+      await step();
+      await rows.awaitRow();
+      const { ID, Node } = await standbyOf(Date.now());
+      assert.equal(Node, former.name);
+      assert.equal(new Set((await readCopiedDatabase(former, ID, true)).sums).size, 1);
+      await eventually(async () => ((await copiesFor('standby')).length === 1 ? undefined : 'a former one is left'));
+    }
+    assert.deepEqual(await rows.lostRows(), [...givenUp]);
+  });
+
+  it('leaves no standby and no copier behind when it is removed', async () => {
+    const { source, target } = await places();
+    const { ID } = await standbyOf(0);
+    await run('service rm db');
+    for (const host of [source, target])
+      await eventually(async () => {
+        const listed = await Promise.all([
+          docker(host, 'engine', 'ps', '--all'),
+          docker(host, 'engine', 'volume', 'ls'),
+        ]);
+        return listed.find(({ stdout }) => stdout.includes(ID))?.stdout;
+      });
+    assert.equal((await docker(source, 'engine', 'volume', 'inspect', 'data')).code, 0);
+  });
 });

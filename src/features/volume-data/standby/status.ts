@@ -1,6 +1,7 @@
 import { type FeatureStatus, newProblem } from '../../../manager/status/judgement.js';
 import { volumeNamesOf } from '../../../manager/volumes/changes.js';
 import { dataOfTask, hasRun, type ReplicaData, volumeLocationID } from '../../../manager/volumes/replica-data.js';
+import { shownText } from '../../../manager/volumes/shown-text.js';
 import { volumeNamesByNode } from '../../../manager/volumes/task-volumes.js';
 import { nodeNameByID } from '../../../model/node/node-names.js';
 import type { Problem } from '../../../model/status/report.js';
@@ -82,7 +83,7 @@ function problemOf(view: View, work: VolumeWork, complete: readonly VolumeCopy[]
   const names = volumeNamesOf(work);
   const volumes = joinedNames(names, 'and');
   const [source, node] = [nodeNameByID(view, work.NodeID), work.PeerNodeID && nodeNameByID(view, work.PeerNodeID)];
-  const { Err: Details = '', SkippedRounds = 0, RoundMilliseconds = 0 } = work.Status ?? {};
+  const { Err = '', SkippedRounds = 0, RoundMilliseconds = 0 } = work.Status ?? {};
   const age_ms = extreme(
     Math.min,
     complete.filter((copy) => copy.SourceNodeID === work.NodeID && copy.NodeID === work.PeerNodeID),
@@ -92,7 +93,7 @@ function problemOf(view: View, work: VolumeWork, complete: readonly VolumeCopy[]
     newProblem(code, `${work.NodeID}/${names[0]}/${work.PeerNodeID}`, {
       Severity: 'warning',
       Message,
-      Details,
+      Details: shownText(view, Err, work),
       Remedy,
       Facts: { volumes: names.join(','), source, ...(node && { node, nodeID: work.PeerNodeID }) },
     });
