@@ -60,11 +60,8 @@ function followWithStandbys(view: View, change: VolumeChange): OperationInit[] {
 
 /** The data stays where it was. What the target has got under the volumes' names is set aside. */
 export function failChange(view: View, change: VolumeChange, now: number, why: string): OperationInit[] {
-  const operations = endChange(view, change, now, {
-    Phase: 'failed',
-    Error: why,
-    ErrorStacks: stacksNamedIn(view, why, change),
-  });
+  const ErrorStacks = stacksNamedIn(view, why, change);
+  const operations = endChange(view, change, now, { Phase: 'failed', Error: why, ErrorStacks });
   const [create, install] = [workOf(view, change, 'create'), workOf(view, change, 'install')];
   const isRefused = install?.Status?.State === 'failed' && !install.Status.IsUndecided;
   const mayBeInstalled = change.Phase === 'installing' && !isRefused;
