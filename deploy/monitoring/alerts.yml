@@ -88,6 +88,14 @@ groups:
         expr: min(shoal_backup_age_seconds) and (count(shoal_problems{code="backup-old"}) == count(shoal_backup_age_seconds))
         labels: {severity: critical}
         annotations: {summary: "The last good backup of the swarm is {{ $value | humanizeDuration }} old"}
+      - alert: ShoalVolumeBackupFailed
+        expr: max by (service) (shoal_problems{code="volume-backup-failed"})
+        labels: {severity: warning}
+        annotations: {summary: "The last backup of the volumes of {{ $labels.service }} failed"}
+      - alert: ShoalVolumeBackupOld
+        expr: max by (service) (shoal_volume_backup_age_seconds) and on (service) shoal_problems{code="volume-backup-old"}
+        labels: {severity: critical}
+        annotations: {summary: "The volumes of {{ $labels.service }} have had no good backup for {{ $value | humanizeDuration }}"}
       - alert: ShoalMixedVersions
         expr: max(shoal_problems{code="mixed-versions"})
         for: 1d
@@ -95,7 +103,7 @@ groups:
         annotations: {summary: "Nodes have run different versions of Shoal for a day"}
       - alert: ShoalNeedsAttention  # whatever has no rule above, such as service-failed
         expr: >-
-          max by (code, service, node) (shoal_problems{code!~"no-leader|managers-unreachable|node-down|node-disk-low|manager-disk-full|replicas-missing|tasks-waiting|tasks-failing|run-failed|update-paused|canaries-failed|.*-certificate-ends|backup-failed|backup-old|mixed-versions"})
+          max by (code, service, node) (shoal_problems{code!~"no-leader|managers-unreachable|node-down|node-disk-low|manager-disk-full|replicas-missing|tasks-waiting|tasks-failing|run-failed|update-paused|canaries-failed|.*-certificate-ends|backup-failed|backup-old|volume-backup-failed|volume-backup-old|mixed-versions"})
         for: 10m
         labels: {severity: warning}
         annotations: {summary: "{{ $labels.code }} {{ $labels.service }}{{ $labels.node }}: see shoal status"}

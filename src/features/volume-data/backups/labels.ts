@@ -20,17 +20,17 @@ const host = String.raw`(?:\w[\w.-]*|\[[\da-fA-F:.]+\])`;
 const user = String.raw`(?:\w[\w.@-]*@)?`;
 const locations = [
   /^(?:\/(?!\.\.?(?:\/|$))[^/]+)+\/?$/,
-  new RegExp(`^sftp:${user}${host}:.+$`),
-  new RegExp(`^sftp://${user}${host}(?::\\d+)?/.+$`),
-  new RegExp(`^s3:(?:https?://)?${host}(?::\\d+)?/[^/].*$`),
+  new RegExp(`^sftp:${user}${host}:(?![^/]*@).+$`),
+  new RegExp(`^sftp://${user}${host}(?::\\d{1,5})?/.+$`),
+  new RegExp(`^s3:(?:https?://)?${host}(?::\\d{1,5})?/[^/].*$`),
 ];
 const expectedLocation = 'a /folder, sftp:user@host:/folder or s3:https://host/bucket';
 
 /** A refusal does not repeat the text, which may have a password. */
 export function parseRepository(text: string): string {
-  if (/^\w+:(?:\w+:)?(?:\/\/)?[^/@:]*:(?!\/)[^@]*@/.test(text) && !/^sftp:[^:]*:\//.test(text))
-    throw new ShoalError('invalid-argument', 'must not contain a password; put credentials into a secret');
   if (text.length <= 1024 && !/\p{Cc}/u.test(text) && locations.some((form) => form.test(text))) return text;
+  if (/^(?:s3|sftp):(?:https?:)?(?:\/\/)?[^/@:]+:(?!\/\/)[^@]*@/.test(text))
+    throw new ShoalError('invalid-argument', 'must not contain a password; put credentials into a secret');
   throw new ShoalError('invalid-argument', `is no repository that Shoal can use; expected ${expectedLocation}`);
 }
 parseRepository.expected = expectedLocation;

@@ -35,11 +35,10 @@ export class Subjects {
     for (const data of this.#dataOf(ServiceName)) {
       const { nodeID, replica } = data;
       if (!sources.includes(data.source) || (slots.size > 0 && !slots.has(replica.slot))) continue;
-      const name = this.#nameOf(data);
+      const volumes = this.#volumesWith(nodeID, this.#nameOf(data), Stack);
       const isKnown = (one: Subject) =>
-        one.Slot === replica.slot || (one.NodeID === nodeID && one.Volumes.includes(name));
-      const volumes = found.some(isKnown) ? [] : this.#volumesWith(nodeID, name, Stack);
-      if (volumes.length > 0) found.push(subject(replica.slot, nodeID, volumes));
+        one.Slot === replica.slot || (one.NodeID === nodeID && one.Volumes[0] === volumes[0]);
+      if (volumes.length > 0 && !found.some(isKnown)) found.push(subject(replica.slot, nodeID, volumes));
     }
     return found.length > 0 ? found : [subject(1, '', [])];
   }

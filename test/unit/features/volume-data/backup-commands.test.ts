@@ -8,7 +8,7 @@ describe('the repository of backups', () => {
       '/mnt/b',
       'sftp:u@h:/b',
       'sftp:h:b',
-      'sftp:u@h:b@c',
+      'sftp:u@h:/b@c',
       'sftp://u@[::1]:22//b',
       's3:http://h:9000/b/p@q',
       's3:h/b',
