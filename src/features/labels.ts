@@ -6,6 +6,6 @@ export { leaseLabels } from './leases/labels.js';
 export { migrationLabels } from './migration/labels.js';
 export { rebalancingLabels } from './rebalancing/labels.js';
 export { scheduleLabels } from './schedules/labels.js';
-export { backupLabels } from './volume-data/backups/labels.js';
+export { backupLabels as volumeBackupLabels } from './volume-data/backups/labels.js';
 export { failoverLabels } from './volume-data/failover/labels.js';
 export { volumeDataLabels } from './volume-data/labels.js';

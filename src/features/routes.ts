@@ -2,5 +2,5 @@
 export { canaryRoutes } from './canaries/routes.js';
 export { migrationRoutes } from './migration/routes.js';
 export { stackRoutes } from './stacks/routes.js';
-export { backupRoutes } from './volume-data/backups/routes.js';
+export { volumeBackupRoutes } from './volume-data/backups/routes.js';
 export { volumeDataRoutes } from './volume-data/routes.js';

@@ -40,6 +40,7 @@ const layerOfList: Record<string, string> = {
   'node.ts': 'worker',
   'machine.ts': 'worker',
   'routes.ts': 'api',
+  'rights.ts': 'api',
   'service-writes.ts': 'api',
   'commands.ts': 'cli',
   'inspect.ts': 'cli',

@@ -1,15 +1,6 @@
 import { labelGroup, labelRow } from '../../model/labels/label-row.js';
-import { durationFrom, oneOf, refuseValue } from '../../model/labels/label-values.js';
+import { durationFrom, oneOf, parseTimezone } from '../../model/labels/label-values.js';
 import { cronjobLabels } from '../../model/service/cronjob.js';
-
-export function parseTimezone(name: string): string {
-  try {
-    if (name !== 'UTC') new Intl.DateTimeFormat('en', { timeZone: name }); // slow the first time, and commands load the default
-  } catch {
-    refuseValue(name, 'a name such as "Europe/Berlin"', 'is no time zone');
-  }
-  return name;
-}
 
 const parseDeadline = durationFrom('1ns', 'a duration such as 10m, which must be more than 0');
 

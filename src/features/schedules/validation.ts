@@ -1,8 +1,8 @@
 import { messageOf } from '../../model/errors.js';
+import { parseSchedule } from '../../model/planned-times.js';
 import type { ServiceSpec } from '../../model/types.js';
 import { checkLabel } from '../../model/validate/check.js';
 import { scheduleLabels } from './labels.js';
-import { parseSchedule } from './planned-times.js';
 
 /** Throws `invalid-argument` on a malformed cron expression. */
 export function validateSchedule(where: string, { Labels }: ServiceSpec): void {

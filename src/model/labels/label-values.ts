@@ -125,3 +125,12 @@ export function parseMACAddress(text: string): string {
     throw new Error('is a multicast address; its first byte must be even');
   return address;
 }
+
+export function parseTimezone(name: string): string {
+  try {
+    if (name !== 'UTC') new Intl.DateTimeFormat('en', { timeZone: name }); // slow the first time, and commands load the default
+  } catch {
+    refuseValue(name, 'a name such as "Europe/Berlin"', 'is no time zone');
+  }
+  return name;
+}

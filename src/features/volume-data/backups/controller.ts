@@ -15,7 +15,7 @@ import { hasBackups } from './labels.js';
 import { nextAfter, withLabels } from './planned-runs.js';
 import { endRun, type RunStep, startRun, watchRun } from './runs.js';
 import { settingsOf } from './settings.js';
-import { type Subject, Subjects } from './subjects.js';
+import { type BackupSubject, Subjects } from './subjects.js';
 
 /** For which a manager waits for a list of snapshots; the node may have to pull the image. */
 export const listing_ms_max = 5 * 60_000;
@@ -96,7 +96,7 @@ function plan(view: View, now: number, random: Random): ControllerPlan {
 function wantedRecords(view: View, now: number): Wanted[] {
   const subjects = new Subjects(view);
   const wanted = new Map<string, Wanted>();
-  const add = (subject: Subject, service?: Service) => {
+  const add = (subject: BackupSubject, service?: Service) => {
     const record = withLabels(recordOf(view, subject), service?.Spec?.Labels, now);
     wanted.set(subject.ID, { record, ...(service && { service }) });
   };
@@ -108,7 +108,7 @@ function wantedRecords(view: View, now: number): Wanted[] {
 }
 
 /** The stored record of the subject, or a new one. What a service of that name in another stack has left is not passed on. */
-export function recordOf(view: View, subject: Subject): VolumeBackup {
+export function recordOf(view: View, subject: BackupSubject): VolumeBackup {
   const stored = view.get('VolumeBackup', subject.ID);
   if (stored?.Run?.WorkID) return stored;
   if (stored?.Stack === subject.Stack) return { ...stored, ...subject };

@@ -1,12 +1,11 @@
 import { ShoalError } from '../../../model/errors.js';
 import { type LabelMap, type LabelRow, labelRow, reachingNode } from '../../../model/labels/label-row.js';
-import { expecting, matching, parsePairs } from '../../../model/labels/label-values.js';
+import { expecting, matching, parsePairs, parseTimezone } from '../../../model/labels/label-values.js';
 import { volumePlacementLabel, volumePlacementOf } from '../../../model/service/local-volumes.js';
 import { isGlobal } from '../../../model/service/service-mode.js';
 import { stackLabel } from '../../../model/service/stack-label.js';
 import { splitWords } from '../../../model/shell-words.js';
 import type { ServiceSpec } from '../../../model/types.js';
-import { parseTimezone } from '../../schedules/labels.js';
 
 const main = 'shoal.volume.backup';
 

@@ -1,6 +1,6 @@
 import type { LabelMap } from '../../../model/labels/label-row.js';
+import { type PlannedTimes, parseSchedule } from '../../../model/planned-times.js';
 import type { VolumeBackup } from '../../../model/types.js';
-import { type PlannedTimes, parseSchedule } from '../../schedules/planned-times.js';
 import { backupLabels, manual } from './labels.js';
 
 /** A planned time further ahead than one that follows this was found with a wrong clock. */

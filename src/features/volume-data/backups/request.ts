@@ -11,7 +11,7 @@ import { recordOf } from './controller.js';
 import { backupLabels } from './labels.js';
 import { withLabels } from './planned-runs.js';
 import { obstacleTo } from './runs.js';
-import { type BackupSettings, settingsOf } from './settings.js';
+import { type RunSettings, settingsOf } from './settings.js';
 import { Subjects } from './subjects.js';
 
 /** What is undefined comes from the labels of the volume's service. */
@@ -62,8 +62,8 @@ export function requestBackup(
   return { record, operations };
 }
 
-function isSame({ Repository, Command, Keep, IsCancelled }: BackupRun, settings: BackupSettings): boolean {
-  const plain = (one: Pick<BackupRun, keyof BackupSettings>) => [{ ...one.Repository }, one.Command, { ...one.Keep }];
+function isSame({ Repository, Command, Keep, IsCancelled }: BackupRun, settings: RunSettings): boolean {
+  const plain = (one: Pick<BackupRun, keyof RunSettings>) => [{ ...one.Repository }, one.Command, { ...one.Keep }];
   return !IsCancelled && isDeepStrictEqual(plain({ Repository, Command, Keep }), plain(settings));
 }
 

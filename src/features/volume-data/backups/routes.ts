@@ -3,7 +3,7 @@ import { cancelBackup, inspectBackup, listBackups, startBackup } from './api/bac
 import { startRestore } from './api/restore.js';
 import { listSnapshots } from './api/snapshots.js';
 
-export const backupRoutes: readonly Route[] = [
+export const volumeBackupRoutes: readonly Route[] = [
   { method: 'POST', pattern: '/shoal/volumes/{id}/backup', access: 'operators', handle: startBackup },
   { method: 'GET', pattern: '/shoal/volume-backups', access: 'viewers', handle: listBackups },
   { method: 'GET', pattern: '/shoal/volume-backups/{id}', access: 'viewers', handle: inspectBackup },

@@ -12,7 +12,7 @@ import { volumeDataLabels } from '../labels.js';
 import { isFolder } from './labels.js';
 import { overdueAfter } from './planned-runs.js';
 import { seriesOf } from './series.js';
-import type { Subject } from './subjects.js';
+import type { BackupSubject } from './subjects.js';
 
 // A run waits, then has work on the node of its volumes, then ends. The controller removes the work and the staged copy once no run names them.
 
@@ -93,7 +93,7 @@ export function endRun(record: VolumeBackup, run: BackupRun, now: number, fields
   return Last.SnapshotID === '' ? ended : { ...ended, LastGood: Last, OverdueAt: overdueAfter(record, now) };
 }
 
-function changesOf(view: View, { NodeID, Volumes }: Subject): VolumeChange[] {
+function changesOf(view: View, { NodeID, Volumes }: BackupSubject): VolumeChange[] {
   return [...view.list('VolumeChange')].filter(
     (change) =>
       isUnderWay(change) &&
@@ -103,7 +103,7 @@ function changesOf(view: View, { NodeID, Volumes }: Subject): VolumeChange[] {
 }
 
 /** A snapshot of something else than the current data would push good ones out. */
-export function obstacleTo(view: View, subject: Subject): string | undefined {
+export function obstacleTo(view: View, subject: BackupSubject): string | undefined {
   if (subject.Volumes.length === 0) return `${subject.ServiceName} has no data in a named local volume of its own`;
   const node = view.get('Node', subject.NodeID);
   if (node === undefined) return 'its node was removed';
@@ -129,7 +129,7 @@ export function isUnwritten(view: View, volume: Volume): boolean {
   return !tasks.some((task) => namedVolumesOf(view, task).some((one) => one.volume?.ID === volume.ID));
 }
 
-function runningTaskID(view: View, subject: Subject): string | undefined {
+function runningTaskID(view: View, subject: BackupSubject): string | undefined {
   const tasks = tasksOfGroup(view, subject.NodeID, { names: subject.Volumes, uses: [] }).filter(
     (task) => task.ServiceName === subject.ServiceName && task.Status?.State === 'running' && isDesiredUp(task),
   );
@@ -137,7 +137,7 @@ function runningTaskID(view: View, subject: Subject): string | undefined {
 }
 
 /** The least that a service which would be paused has asked for. */
-function maxPause_ms(view: View, { NodeID, Volumes, ServiceName }: Subject): number {
+function maxPause_ms(view: View, { NodeID, Volumes, ServiceName }: BackupSubject): number {
   const { maxPause } = volumeDataLabels;
   const names = [
     ServiceName,

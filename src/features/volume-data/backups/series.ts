@@ -1,6 +1,6 @@
 import type { View } from '../../../store/view.js';
 import { replicaName } from '../changes/group.js';
-import type { Subject } from './subjects.js';
+import type { BackupSubject } from './subjects.js';
 
 const idLength = 8;
 
@@ -8,7 +8,7 @@ const idLength = 8;
  * The name under which snapshots are kept and forgotten together, such as `db.1:data+wal@k3j9x0ab`. It stays when the volumes move. It names the cluster,
  * so that the empty database of a new one pushes no snapshot of the former one out.
  */
-export function seriesOf(view: View, subject: Subject, isDump: boolean): string {
+export function seriesOf(view: View, subject: BackupSubject, isDump: boolean): string {
   return `${ownerOf(view, subject)}:${subject.Volumes.join('+')}${isDump ? ':dump' : ''}${clusterPart(view)}`;
 }
 
@@ -20,7 +20,7 @@ export const ownerInSeries = (series: string): string => series.split(':', 1)[0]
 const clusterPart = (view: View) => `@${view.cluster()?.ID.slice(0, idLength)}`;
 
 /** Volumes without a replica that have one name, such as those of a global service, differ by their node alone. */
-function ownerOf(view: View, subject: Subject): string {
+function ownerOf(view: View, subject: BackupSubject): string {
   if (subject.ServiceName !== '') return replicaName(subject);
   const hasTwin = [...view.volumesNamed(subject.Volumes[0] ?? '')].some(
     ({ NodeID, IsGivenUp }) => NodeID !== subject.NodeID && !IsGivenUp,

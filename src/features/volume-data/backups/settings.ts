@@ -6,10 +6,10 @@ import type { View } from '../../../store/view.js';
 import { backupLabels, secretNamesFor } from './labels.js';
 
 /** What a run saves, and where. */
-export type BackupSettings = Pick<BackupRun, 'Command' | 'Keep'> & { Repository: BackupRepository };
+export type RunSettings = Pick<BackupRun, 'Command' | 'Keep'> & { Repository: BackupRepository };
 
 /** Throws `failed-precondition` if a secret cannot be used. `view`: the whole state. */
-export function settingsOf(view: View, { Spec }: Service): BackupSettings {
+export function settingsOf(view: View, { Spec }: Service): RunSettings {
   const labels = Spec?.Labels ?? {};
   const [password = '', credentials] = [backupLabels.password.read(labels), backupLabels.credentials.read(labels)];
   const Repository = {

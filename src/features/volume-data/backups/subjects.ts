@@ -10,7 +10,7 @@ import { groupsOn, type MovingGroup, replicaName } from '../changes/group.js';
 import { hasBackups } from './labels.js';
 
 /** Volumes that are backed up together, where they are now. */
-export type Subject = Pick<VolumeBackup, 'ID' | 'Stack' | 'ServiceName' | 'Slot' | 'Volumes' | 'NodeID'>;
+export type BackupSubject = Pick<VolumeBackup, 'ID' | 'Stack' | 'ServiceName' | 'Slot' | 'Volumes' | 'NodeID'>;
 
 /** Finds subjects in one state of the cluster. The first question looks at all tasks. */
 export class Subjects {
@@ -24,19 +24,19 @@ export class Subjects {
    * One for each group of volumes that tasks of the service have run with. So the volumes that a move has created on its target are none, and neither
    * are those of replicas that are scaled away. A service without any gets one without volumes, whose runs fail: its owner must not believe in backups.
    */
-  ofService(service: Service): Subject[] {
+  ofService(service: Service): BackupSubject[] {
     const [ServiceName, Stack] = [service.Spec?.Name ?? '', stackOf(service)];
     const sources = namedMountsOf(service.Spec?.TaskTemplate).map(({ Source }) => Source);
     const slots = new Set([...this.view.tasksOfService(service.ID)].filter(isDesiredUp).map(({ Slot }) => Slot));
     const subject = (Slot: number, NodeID: string, Volumes: string[]) => {
       return { ID: replicaName({ ServiceName, Slot }), Stack, ServiceName, Slot, NodeID, Volumes };
     };
-    const found: Subject[] = [];
+    const found: BackupSubject[] = [];
     for (const data of this.#dataOf(ServiceName)) {
       const { nodeID, replica } = data;
       if (!sources.includes(data.source) || (slots.size > 0 && !slots.has(replica.slot))) continue;
       const volumes = this.#volumesWith(nodeID, this.#nameOf(data), Stack);
-      const isKnown = (one: Subject) =>
+      const isKnown = (one: BackupSubject) =>
         one.Slot === replica.slot || (one.NodeID === nodeID && one.Volumes[0] === volumes[0]);
       if (volumes.length > 0 && !found.some(isKnown)) found.push(subject(replica.slot, nodeID, volumes));
     }
@@ -44,7 +44,7 @@ export class Subjects {
   }
 
   /** For a run by hand. `labelled`: the subject that a service's labels back up, if there is one; those that mount the volume come first. */
-  ofVolume(volume: Volume): { subject: Subject; labelled?: { service: Service; subject: Subject } } {
+  ofVolume(volume: Volume): { subject: BackupSubject; labelled?: { service: Service; subject: BackupSubject } } {
     const [name, { NodeID }, Stack] = [nameOfVolume(volume), volume, volume.Owner?.Stack ?? ''];
     const mountsIt = (serviceName: string) =>
       this.#dataOf(serviceName).some((data) => data.nodeID === NodeID && this.#nameOf(data) === name);
@@ -63,7 +63,7 @@ export class Subjects {
   }
 
   /** Where the volumes of a record are now that no labels lead to. */
-  followed({ ID, Stack, ServiceName, Slot, Volumes, NodeID }: Subject): Subject {
+  followed({ ID, Stack, ServiceName, Slot, Volumes, NodeID }: BackupSubject): BackupSubject {
     const data = this.#dataOf(ServiceName).find(
       (one) => one.replica.slot === Slot && Volumes.includes(this.#nameOf(one)),
     );

@@ -1,7 +1,7 @@
 import { messageOf } from '../../../model/errors.js';
+import { parseSchedule } from '../../../model/planned-times.js';
 import type { ServiceSpec } from '../../../model/types.js';
 import { checkLabel } from '../../../model/validate/check.js';
-import { parseSchedule } from '../../schedules/planned-times.js';
 import { backupLabels, manual } from './labels.js';
 
 /** Throws `invalid-argument` on a malformed cron expression. */

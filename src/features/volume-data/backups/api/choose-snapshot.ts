@@ -5,7 +5,7 @@ import { shortTime } from '../../../../model/wording.js';
 import type { View } from '../../../../store/view.js';
 import { shortSnapshotID } from '../labels.js';
 import { isOfCluster, ownerInSeries, seriesOf } from '../series.js';
-import type { Subject } from '../subjects.js';
+import type { BackupSubject } from '../subjects.js';
 
 export interface Choice {
   /** Of the volume in the snapshots. */
@@ -13,7 +13,7 @@ export interface Choice {
   /** The beginning of an ID; '' for the newest. */
   id: string;
   /** What the volume is part of, if it exists. */
-  subject: Subject | undefined;
+  subject: BackupSubject | undefined;
 }
 
 /** Throws rather than choose between series. `snapshots`: of the volume, the oldest first. `view`: the whole state. */
@@ -46,7 +46,7 @@ const newestOfEachSeries = (snapshots: readonly BackupSnapshot[]) =>
 function likely(
   view: View,
   snapshots: readonly BackupSnapshot[],
-  subject: Subject | undefined,
+  subject: BackupSubject | undefined,
 ): readonly BackupSnapshot[] {
   if (subject === undefined) return snapshots;
   const own = [seriesOf(view, subject, false), seriesOf(view, subject, true)];

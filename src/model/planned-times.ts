@@ -1,6 +1,6 @@
 import { Cron } from 'croner';
-import { parseDuration } from '../../model/units.js';
-import { parseTimezone } from './labels.js';
+import { parseTimezone } from './labels/label-values.js';
+import { parseDuration } from './units.js';
 
 /** The times at which a schedule is due. All times are in milliseconds since 1970. */
 export interface PlannedTimes {
