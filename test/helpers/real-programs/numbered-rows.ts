@@ -9,8 +9,8 @@ import { eventually } from '../lab.js';
 export const dataFolder = '/var/lib/postgresql';
 const password = 'numbered';
 
-export const serverURL = (address: string) =>
-  `postgresql://postgres:${password}@${address}?connect_timeout=3&sslmode=disable&gssencmode=disable`;
+export const serverURL = (address: string, timeout_s = 3) =>
+  `postgresql://postgres:${password}@${address}?connect_timeout=${timeout_s}&sslmode=disable&gssencmode=disable`;
 
 /**
  * Starts PostgreSQL with a lock on its volume, which its processes inherit and the kernel frees when the last has ended. PostgreSQL's own

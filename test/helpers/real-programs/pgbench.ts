@@ -57,6 +57,7 @@ export class Pgbench {
 
   #command(name: string, ...args: string[]): [string, string[]] {
     const [program = '', ...rest] = [...this.lab.clientPrefix(), join(this.programs, 'bin', name), ...args];
-    return [program, [...rest, serverURL(this.address)]];
+    // The load connects again by itself. All else must outlast a pause of the server for a copy.
+    return [program, [...rest, serverURL(this.address, args.includes('--no-vacuum') ? undefined : 60)]];
   }
 }
