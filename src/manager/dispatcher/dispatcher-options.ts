@@ -14,6 +14,6 @@ export interface DispatcherOptions extends Runtime {
   identityOf: IdentityOf;
   leases?: { answer(nodeID: string, request: LeaseRequest): Promise<LeaseAnswerInit> };
   connectPeer(manager: ManagerAddress): ManagerPeersClient;
-  /** Called with the leader's time, in milliseconds since 1970. */
-  onTime(time_ms: number): void;
+  /** Called with the time of a manager that led when it told it, in milliseconds since 1970. */
+  onTime(time_ms: number, nodeID: string): void;
 }

@@ -197,7 +197,11 @@ export class ManagerRuntime {
       identityOf,
       leases: new LeaseGrants(store, clusterClock),
       connectPeer,
-      onTime: (time_ms) => clusterClock.synchronise(time_ms),
+      onTime: (time_ms, nodeID) => {
+        // What a former leader has sent into a cut arrives when that heals, and would set the time back.
+        const { leader, members } = raft.status();
+        if (members.every((one) => one.id !== leader || one.nodeID === nodeID)) clusterClock.synchronise(time_ms);
+      },
       ...runtimeOf(clusterRuntime, 'dispatcher'),
     });
     this.#dispatcher = dispatcher;

@@ -21,8 +21,8 @@ export interface ManagerPeersOptions extends Runtime {
   silenceAsLeader_ms(): ReadonlyMap<string, number> | undefined;
   /** The leader, which may be this manager, has reported that for all managers. */
   onLeaderReport(silence_ms: Readonly<Record<string, number>>, isIdle: boolean): void;
-  /** Called with the leader's time, in milliseconds since 1970. */
-  onTime(time_ms: number): void;
+  /** Called with the time of a manager that led when it told it, in milliseconds since 1970. */
+  onTime(time_ms: number, nodeID: string): void;
   /** The connection to that manager is lost since `since_ms` (monotonic time). */
   onLost(nodeID: string, since_ms: number): void;
 }
@@ -134,7 +134,7 @@ export class ManagerPeers {
       mine.isIdle = Idle;
       const time_ms = Date.parse(Time);
       if (!Number.isNaN(time_ms)) {
-        onTime(time_ms);
+        onTime(time_ms, nodeID);
         onLeaderReport(Silence, Idle);
       }
       onProgress(nodeID, {
