@@ -1,6 +1,7 @@
 import { volumeNamesOf } from '../../../manager/volumes/changes.js';
 import { currentData, dataOfTask, type ReplicaData } from '../../../manager/volumes/replica-data.js';
 import { namedVolumesOf, volumeNamesByNode } from '../../../manager/volumes/task-volumes.js';
+import { namespaceService } from '../../../model/service/container-options/shared-namespaces.js';
 import { containerName } from '../../../model/task/task-names.js';
 import { isDesiredUp, isFinal } from '../../../model/task/task-states.js';
 import { compareCodeUnits } from '../../../model/text.js';
@@ -67,10 +68,20 @@ export const groupOfVolume = (view: View, nodeID: string, name: string): MovingG
 export function groupOfVolumes(view: View, nodeID: string, own: readonly string[]): MovingGroup {
   const all = nodeID === '' ? [] : groupsOn(view, nodeID);
   const groups = all.filter(({ names }) => names.some((name) => own.includes(name)));
+  const uses = groups.flatMap((group) => group.uses);
   return {
     names: [...new Set([...own, ...groups.flatMap(({ names }) => names)])].sort(),
-    uses: inOrder(new Map(groups.flatMap(({ uses }) => uses).map((use) => [replicaName(use), use]))),
+    uses: inOrder(new Map([...lendersOf(view, nodeID, uses), ...uses].map((use) => [replicaName(use), use]))),
   };
+}
+
+/** The replicas whose namespaces these are to share, and that wait for the node or are on it: they must not stay behind if it comes back. */
+function lendersOf(view: View, nodeID: string, uses: readonly VolumeUse[]): VolumeUse[] {
+  return uses.flatMap(({ ServiceName, Slot }) => {
+    const labels = view.byName('Service', ServiceName)?.Spec?.TaskTemplate?.ContainerSpec?.OptionLabels;
+    const lender = { ServiceName: namespaceService(labels ?? {}) ?? '', Slot, Sources: [] };
+    return liveTasksOf(view, lender).some(({ NodeID }) => NodeID === '' || NodeID === nodeID) ? [lender] : [];
+  });
 }
 
 /**
