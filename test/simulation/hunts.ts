@@ -14,6 +14,7 @@ import { outageMutants } from './cluster/outages/mutants.js';
 import { placementMutants } from './cluster/placement-mutants.js';
 import { proxyMutants } from './cluster/proxies/mutants.js';
 import { restartMutants } from './cluster/restarts/mutants.js';
+import { backupMutants, copyMutants, failoverMutants } from './cluster/volume-copies/mutants.js';
 import { neighbourMutants, volumeMoveMutants } from './cluster/volume-moves/mutants.js';
 import { volumeMutants } from './cluster/volume-mutants.js';
 import { raftMutants } from './raft/mutants.js';
@@ -35,6 +36,9 @@ export const hunts = {
   volumes: { mutants: volumeMutants, source: 'src', seeds: 40, scenario: 'volumes' },
   'volume-moves': { mutants: volumeMoveMutants, source: 'src', seeds: 20, scenario: 'volume-moves' },
   'volume-neighbours': { mutants: neighbourMutants, source: 'src', seeds: 100, scenario: 'volume-neighbours' },
+  'volume-copies': { mutants: copyMutants, source: 'src', seeds: 40, scenario: 'volume-copies' },
+  'volume-failover': { mutants: failoverMutants, source: 'src', seeds: 12, scenario: 'volume-failover' },
+  'volume-backups': { mutants: backupMutants, source: 'src', seeds: 30, scenario: 'volume-backups' },
   far: { mutants: farApartMutants, source: 'src', seeds: 20, scenario: 'far' },
   idle: { mutants: idleMutants, source: 'src', seeds: 30, scenario: 'idle' },
   schedules: { mutants: schedulesMutants, source: 'src', seeds: 5, scenario: 'schedules' },

@@ -11,6 +11,9 @@ import { simulateProxies } from './cluster/proxies/scenario.js';
 import { simulateRestarts } from './cluster/restarts/scenario.js';
 import { simulate as simulateCluster } from './cluster/scenario.js';
 import { simulateSchedules } from './cluster/schedules.js';
+import { simulateVolumeBackups } from './cluster/volume-copies/backups.js';
+import { simulateVolumeCopies } from './cluster/volume-copies/disturbances.js';
+import { simulateVolumeFailover } from './cluster/volume-copies/failover.js';
 import { simulateMovesBesideFeatures } from './cluster/volume-moves/neighbours.js';
 import { simulateVolumeMoves } from './cluster/volume-moves/scenario.js';
 import { simulateVolumes } from './cluster/volumes.js';
@@ -36,6 +39,9 @@ const scenarios = {
   volumes: simulateVolumes,
   'volume-moves': simulateVolumeMoves,
   'volume-neighbours': simulateMovesBesideFeatures,
+  'volume-copies': simulateVolumeCopies,
+  'volume-failover': simulateVolumeFailover,
+  'volume-backups': simulateVolumeBackups,
   idle: simulateIdle,
   far: simulateFarApart,
   proxies: simulateProxies,

@@ -8,7 +8,6 @@ import type {
   SaveRequest,
   SnapshotRestore,
 } from '../../../../src/worker/volumes/backup-machine.js';
-import { processClock } from '../../world.js';
 import { taskOf } from './engine.js';
 import type { MachineSteps } from './machine-steps.js';
 import type { Repository } from './repository.js';
@@ -26,9 +25,7 @@ export class SimulatedBackupMachine implements BackupMachine {
   async save(use: RepositoryUse, request: SaveRequest): Promise<BackupSnapshot> {
     const { series: Series, stack: Stack, volumes, source } = request;
     const disk = this.steps.host.volumes;
-    const Time = new Date(
-      processClock(this.steps.ground.world, this.steps.host.rate, this.steps.alive, this.steps.host.error).now(),
-    ).toISOString();
+    const Time = new Date(request.time_ms).toISOString();
     const contents = await this.inRepository(use, () => {
       disk.onMoment('saving');
       return this.read(request);
@@ -44,7 +41,7 @@ export class SimulatedBackupMachine implements BackupMachine {
       const snapshot = { description: complete('BackupSnapshot', fields), contents, workID: use.workID };
       repository.snapshots.push(snapshot);
       repository.made.push(snapshot);
-      repository.onSave(snapshot);
+      repository.onSave(snapshot, this.steps.host);
       disk.onMoment('saved');
       return snapshot.description;
     });
@@ -74,7 +71,7 @@ export class SimulatedBackupMachine implements BackupMachine {
     };
     await this.inRepository(use, (repository) => {
       find(repository);
-      disk.copies.set(copyID, { contents: new Map(), isComplete: false });
+      disk.keep(copyID, { contents: new Map(), isComplete: false });
     });
     await this.steps.take(() => {}, this.steps.ground.world.between(100, 1_000));
     await this.inRepository(use, (repository) => {

@@ -1,4 +1,5 @@
 import type { BackupSnapshot } from '../../../../src/model/types.js';
+import type { Host } from './host.js';
 import type { StoredCopy } from './volume-disk.js';
 
 export interface StoredSnapshot {
@@ -16,7 +17,7 @@ export class Repository {
   readonly made: StoredSnapshot[] = [];
   exists = false;
   isReachable = true;
-  onSave: (snapshot: StoredSnapshot) => void = () => {};
+  onSave: (snapshot: StoredSnapshot, host: Host) => void = () => {};
 
   constructor(
     readonly location: string,

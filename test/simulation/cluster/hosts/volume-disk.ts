@@ -1,4 +1,5 @@
 import type { VolumeDescription } from '../../../../src/model/types.js';
+import { copyLabel, copyVolumeName } from '../../../../src/model/volume/copies.js';
 import type { TransferPermit } from '../../../../src/worker/volumes/volume-machine.js';
 import type { SimulatedContainer } from '../../../helpers/worker/simulated-container.js';
 import type { WatchedEngine } from './engine.js';
@@ -26,8 +27,8 @@ export interface StoredCopy {
   /** By name of the volume; undefined: it is empty. */
   contents: Map<string, Content | undefined>;
   isComplete: boolean;
-  /** Of the `install` or `setAside` that is done with it. */
-  answer?: { hadData: boolean };
+  /** The answer of the `install` that has used it up. */
+  installed?: { hadData: boolean };
 }
 
 export function volumeNamesOf({ config }: SimulatedContainer): string[] {
@@ -36,7 +37,8 @@ export function volumeNamesOf({ config }: SimulatedContainer): string[] {
 
 /** The data in the volumes and copies of one host. It outlives the daemon and a power cut. */
 export class VolumeDisk {
-  readonly copies = new Map<string, StoredCopy>();
+  private readonly stored = new Map<string, StoredCopy>();
+  readonly copies: ReadonlyMap<string, StoredCopy> = this.stored;
   /** No copy finds room. */
   isFull = false;
   /** Of the daemon that runs. Each start of one has an object of its own. */
@@ -82,9 +84,22 @@ export class VolumeDisk {
     return this.usersOf([name]).filter((one) => one.phase === 'running' && !this.isFrozen(one));
   }
 
+  /** The engine has volumes for it, which its node reports. */
+  keep(copyID: string, copy: StoredCopy, names: readonly string[] = [...copy.contents.keys()]): void {
+    this.stored.set(copyID, copy);
+    for (const name of [undefined, ...names])
+      this.engine.volumes.create({ Name: copyVolumeName(copyID, name), Labels: { [copyLabel]: copyID } });
+  }
+
+  remove(copyID: string): void {
+    this.stored.delete(copyID);
+    const { volumes } = this.engine;
+    for (const { Name, Labels } of volumes.all.values()) if (Labels[copyLabel] === copyID) volumes.remove(Name);
+  }
+
   commit(copyID: string, contents: StoredCopy['contents']): void {
     const copy = { contents, isComplete: true };
-    this.copies.set(copyID, copy);
+    this.keep(copyID, copy);
     this.onCommit(copyID, copy);
   }
 

@@ -16,6 +16,8 @@ import type { StoredCopy, VolumeDisk } from './volume-disk.js';
 import { freezeVolumes } from './volume-freeze.js';
 import { SimulatedTransfer } from './volume-transfer.js';
 
+const answerOf = ({ contents }: StoredCopy) => ({ hadData: [...contents.values()].some(Boolean) });
+
 /** The machine of one start of a daemon. */
 export class SimulatedVolumeMachine implements VolumeMachine {
   readonly backups: SimulatedBackupMachine;
@@ -68,33 +70,34 @@ export class SimulatedVolumeMachine implements VolumeMachine {
     const names = volumes.map(({ Name }) => Name);
     return this.steps.inEngine(() => {
       const copy = disk.copies.get(copyID);
-      if (copy?.answer !== undefined) return copy.answer;
+      if (copy?.installed !== undefined) return copy.installed;
       if (!copy?.isComplete) throw new ShoalError('failed-precondition', `the copy ${copyID} is not complete`);
       this.refuseRunning(names);
       disk.endTransfers(copyID, names);
       const former = this.copyOf(names);
-      if (former.answer!.hadData) disk.copies.set(formerCopyID, former);
+      const installed = answerOf(former);
+      if (installed.hadData) disk.keep(formerCopyID, former);
       for (const volume of volumes) {
         disk.engine.volumes.create(volume);
         disk.write(volume.Name, copy.contents.get(volume.Name));
       }
-      disk.copies.set(copyID, { contents: new Map(), isComplete: false, answer: former.answer });
-      return former.answer!;
+      disk.keep(copyID, { contents: new Map(), isComplete: false, installed });
+      return installed;
     });
   }
 
   setAside(copyID: string, volumes: readonly string[]): Promise<{ hadData: boolean }> {
     const disk = this.host.volumes;
     return this.steps.inEngine(() => {
-      const known = disk.copies.get(copyID)?.answer;
-      if (known !== undefined) return known;
+      const known = disk.copies.get(copyID);
+      if (known !== undefined) return answerOf(known);
       this.refuseRunning(volumes);
       disk.endTransfers(copyID, volumes);
       const copy = this.copyOf(volumes);
-      disk.copies.set(copyID, copy);
+      disk.keep(copyID, copy);
       for (const { id } of disk.usersOf(volumes)) disk.engine.removeExternally(id);
       for (const name of volumes) disk.engine.volumes.remove(name);
-      return copy.answer!;
+      return answerOf(copy);
     });
   }
 
@@ -102,7 +105,7 @@ export class SimulatedVolumeMachine implements VolumeMachine {
     const disk = this.host.volumes;
     return this.steps.inEngine(() => {
       disk.endTransfers(copyID);
-      disk.copies.delete(copyID);
+      disk.remove(copyID);
     });
   }
 
@@ -112,7 +115,7 @@ export class SimulatedVolumeMachine implements VolumeMachine {
 
   private copyOf(names: readonly string[]): StoredCopy {
     const contents = new Map(names.map((name) => [name, this.host.volumes.read(name)]));
-    return { contents, isComplete: true, answer: { hadData: [...contents.values()].some(Boolean) } };
+    return { contents, isComplete: true };
   }
 
   private refuseRunning(names: readonly string[]): void {

@@ -39,10 +39,10 @@ export class SimulatedTransfer implements Transfer {
       await steps.take(() => {}, 160); // the peer may get its orders later
     await this.exchange(steps.ground.world.between(10, 200), () => {
       const known = peer!.volumes.copies.get(request.copyID);
-      if (known?.isComplete || known?.answer)
+      if (known?.isComplete || known?.installed)
         throw new ShoalError('failed-precondition', `the copy ${request.copyID} was committed`);
       peer!.volumes.endTransfers(request.copyID);
-      peer!.volumes.copies.set(request.copyID, { contents: new Map(), isComplete: false });
+      peer!.volumes.keep(request.copyID, { contents: new Map(), isComplete: false }, request.volumes);
       peer!.volumes.incoming.add(this.entry);
       this.disk.outgoing.add(this.entry);
       this.disk.onMoment('opened');

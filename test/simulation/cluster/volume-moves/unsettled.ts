@@ -11,8 +11,7 @@ export function unsettled(cluster: Cluster): string | undefined {
   for (const { Kind, Phase, Awaits } of view.list('VolumeChange'))
     if (Phase !== 'done' && Phase !== 'failed') return `a ${Kind} is ${Phase}: ${Awaits}`;
   for (const { Action, NodeID, Status } of view.list('VolumeWork'))
-    if (Action !== 'keep' || Status?.State === 'failed')
-      return `the work ${Action} of ${NodeID} is ${Status?.State}: ${Status?.Err}`;
+    if (Action !== 'keep') return `the work ${Action} of ${NodeID} is ${Status?.State}: ${Status?.Err}`;
   return unsettledCopy(cluster, view) ?? unsettledTask(cluster, view);
 }
 
