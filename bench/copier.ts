@@ -1,7 +1,17 @@
 import { execFileSync, spawn } from 'node:child_process';
-import { randomBytes } from 'node:crypto';
+import { randomBytes, randomFillSync } from 'node:crypto';
 import { once } from 'node:events';
-import { closeSync, mkdirSync, mkdtempSync, openSync, readFileSync, writeFileSync, writeSync } from 'node:fs';
+import {
+  appendFileSync,
+  closeSync,
+  mkdirSync,
+  mkdtempSync,
+  openSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+  writeSync,
+} from 'node:fs';
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -37,11 +47,19 @@ export async function run(args: string[]): Promise<void> {
     await work();
     return (performance.now() - start) / 1000;
   };
+  // A virtual machine pays for each page of memory that it uses for the first time. That must not fall on one of the two only.
+  const warmMemory = () => {
+    const path = join(base, 'warm');
+    execFileSync('dd', ['if=/dev/zero', `of=${path}`, 'bs=1M', `count=${values.megabytes}`, 'status=none']);
+    rmSync(path);
+  };
   let copiers: ReturnType<typeof startCopiers> | undefined;
   try {
     const change = fill(source, Number(values.megabytes), Number(values.files));
     await setTimeout(2000); // the copier reads newer files twice
+    warmMemory();
     const tar_s = await timed(() => tarThroughSocket(source, other).then(flush));
+    warmMemory();
     const sent: number[] = [];
     const used: string[] = [];
     let before = [0, 0, processorTimeOf(process.pid)];
@@ -92,7 +110,10 @@ function fill(source: string, mebibytes: number, files: number): () => void {
     path: join(source, `table${at}`),
     size: Math.min(table_mebibytes, mebibytes - at * table_mebibytes) * mebibyte,
   }));
-  for (const { path, size } of tables) writeFileSync(path, randomBytes(size));
+  // One buffer: the relay runs in this process, and would pay for collecting many.
+  const content = Buffer.allocUnsafeSlow(mebibyte);
+  for (const { path, size } of tables)
+    for (let at = 0; at < size; at += mebibyte) appendFileSync(path, randomFillSync(content));
   const folderOf = (file: number) => join(source, `folder${Math.floor(file / 1000)}`);
   const writeSmall = (file: number, size: number) => writeFileSync(join(folderOf(file), `${file}`), randomBytes(size));
   for (let file = 0; file < files; file++) {

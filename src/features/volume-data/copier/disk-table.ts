@@ -17,17 +17,22 @@ export function writeFully(fd: number, bytes: Buffer, position: number): void {
 export class DiskTable<Field extends string> {
   private readonly fd: number;
   /** The newest row of each bucket. On disk a row is: the next of its bucket, the length of its key, its fields, its key. */
-  private readonly heads = new Float64Array(buckets);
+  private readonly heads: Float64Array;
+  private hasKeys = false;
   private readonly seed = randomInt(2 ** 32);
   private readonly numbers: Float64Array;
   private readonly bytes: Buffer;
   private readonly keyAt: number;
   private end = 1;
 
+  /** It takes over the memory of `former`, whose rows are found only by their ids from then on. */
   constructor(
     path: string,
     private readonly fields: readonly Field[],
+    former?: DiskTable<Field>,
   ) {
+    former?.forgetKeys();
+    this.heads = former?.heads ?? new Float64Array(buckets);
     this.fd = openSync(path, 'w+', 0o600);
     this.keyAt = (2 + fields.length) * 8;
     this.numbers = new Float64Array((this.keyAt + longestKey) / 8);
@@ -39,7 +44,7 @@ export class DiskTable<Field extends string> {
   }
 
   clear(): void {
-    if (this.end > 1) this.heads.fill(0);
+    this.forgetKeys();
     this.end = 1;
   }
 
@@ -56,6 +61,7 @@ export class DiskTable<Field extends string> {
       const bucket = this.bucketOf(key);
       this.numbers[0] = this.heads[bucket] ?? 0;
       this.heads[bucket] = id;
+      this.hasKeys = true;
     }
     this.numbers[1] = this.bytes.write(key, this.keyAt, 'latin1');
     this.encode(values);
@@ -78,6 +84,11 @@ export class DiskTable<Field extends string> {
   save(row: DiskRow<Field>): void {
     this.encode(row);
     writeFully(this.fd, this.bytes.subarray(16, this.keyAt), row.id + 16);
+  }
+
+  private forgetKeys(): void {
+    if (this.hasKeys) this.heads.fill(0);
+    this.hasKeys = false;
   }
 
   /** Returns its key. */

@@ -67,11 +67,12 @@ export class SentTree {
   constructor(
     private readonly scratch: string,
     private readonly tick: () => void,
+    former?: SentTree,
   ) {
     this.folder = mkdtempSync(join(scratch, 'sent-'));
-    this.inodes = new DiskTable(join(this.folder, 'inodes'), inodeFields);
-    this.names = new DiskTable(join(this.folder, 'names'), nameFields);
-    this.claims = new DiskTable(join(this.folder, 'claims'), ['inode']);
+    this.inodes = new DiskTable(join(this.folder, 'inodes'), inodeFields, former?.inodes);
+    this.names = new DiskTable(join(this.folder, 'names'), nameFields, former?.names);
+    this.claims = new DiskTable(join(this.folder, 'claims'), ['inode'], former?.claims);
     this.hashes = new SentHashes(join(this.folder, 'hashes'), tick);
   }
 
@@ -87,7 +88,7 @@ export class SentTree {
 
   /** Between passes: gives up this picture for one that has only what the roots lead to. They are replaced by their successors. */
   compact(roots: readonly { sent: SentInode }[]): SentTree {
-    const next = new SentTree(this.scratch, this.tick);
+    const next = new SentTree(this.scratch, this.tick, this);
     const open = (before: SentInode, sent: SentInode) => ({ sent, names: this.namesIn(before) });
     for (const root of roots) {
       const top = open(root.sent, next.inodes.add({ ...root.sent, firstName: 0 }));

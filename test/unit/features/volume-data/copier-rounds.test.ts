@@ -66,6 +66,29 @@ describe('the copier, after its first commit', () => {
     assert.deepEqual(readdirSync(state), ['complete']);
   });
 
+  it('finishes a commit whose passes undo each other, however often that is broken off', async () => {
+    const { source, target, state, start } = newFolders();
+    const applying = join(state, 'applying');
+    bashIn(source, 'mkdir d; for name in a b c gone d/e; do head -c 20K /dev/urandom > $name; done; ln a d/link');
+    const { transfer, close } = start({ receiveWith: nodeThatDies(0, applying) });
+    await round(transfer);
+    bashIn(source, 'echo x 1<> a; ln c kept; rm gone; echo y > new; chmod 0 b d');
+    await transfer.pass({ isLast: false });
+    bashIn(source, 'rm -r a c d new; ln b a; ln -s kept c; echo z > d; mkdir new; mkfifo new/fifo; chmod 500 new');
+    await assert.rejects(round(transfer), /the copier on node2/);
+    await close();
+
+    let deaths = 0;
+    while (existsSync(applying)) {
+      assert.equal(existsSync(join(state, 'complete')), false);
+      await finishCopier(state, [target], nodeThatDies(5 * ++deaths, applying)).catch((error) =>
+        assert.match(String(error), /has ended/),
+      );
+    }
+    assert.ok(deaths > 3);
+    assertSameTree(target, source);
+  });
+
   it('keeps the former state if this machine cannot make what the new one has', async () => {
     const { source, target, state, start } = newFolders();
     const { transfer } = start({ receiveWith: ['setpriv', '--bounding-set=-mknod', process.execPath] });
