@@ -34,6 +34,7 @@ export async function run(args: string[]): Promise<void> {
     options: {
       megabytes: { type: 'string', default: '1400' },
       files: { type: 'string', default: '0' },
+      alone: { type: 'boolean', default: false }, // without tar and rsync, to see the memory at large sizes
       folder: { type: 'string', default: tmpdir() },
     },
   });
@@ -49,6 +50,7 @@ export async function run(args: string[]): Promise<void> {
   };
   // A virtual machine pays for each page of memory that it uses for the first time. That must not fall on one of the two only.
   const warmMemory = () => {
+    if (values.alone) return;
     const path = join(base, 'warm');
     execFileSync('dd', ['if=/dev/zero', `of=${path}`, 'bs=1M', `count=${values.megabytes}`, 'status=none']);
     rmSync(path);
@@ -58,7 +60,7 @@ export async function run(args: string[]): Promise<void> {
     const change = fill(source, Number(values.megabytes), Number(values.files));
     await setTimeout(2000); // the copier reads newer files twice
     warmMemory();
-    const tar_s = await timed(() => tarThroughSocket(source, other).then(flush));
+    const tar_s = values.alone ? undefined : await timed(() => tarThroughSocket(source, other).then(flush));
     warmMemory();
     const sent: number[] = [];
     const used: string[] = [];
@@ -82,15 +84,17 @@ export async function run(args: string[]): Promise<void> {
       await transfer.commit();
     });
     noteProcessorTime('last');
-    const rsync_s = await timed(() => {
-      execFileSync('rsync', ['-aHAX', '--delete', '--inplace', '--no-whole-file', `${source}/`, other]);
-      flush();
-    });
+    const rsync_s = values.alone
+      ? undefined
+      : await timed(() => {
+          execFileSync('rsync', ['-aHAX', '--delete', '--inplace', '--no-whole-file', `${source}/`, other]);
+          flush();
+        });
     execFileSync('diff', ['-rq', source, target], { stdio: 'inherit' });
 
-    const row = (pass: string, own_s: number, sent_bytes = 0, beside: string, other_s: number) => [
+    const row = (pass: string, own_s: number, sent_bytes = 0, beside: string, other_s?: number) => [
       ...[pass, own_s.toFixed(2), (sent_bytes / mebibyte).toFixed(0)],
-      ...[beside, other_s.toFixed(2), (own_s / other_s).toFixed(2)],
+      ...(other_s === undefined ? ['', '', ''] : [beside, other_s.toFixed(2), (own_s / other_s).toFixed(2)]),
     ];
     printTable(
       ['pass', 'copier, s', 'sent, MiB', 'beside', 's', 'ratio'],
