@@ -47,7 +47,7 @@ describe('backups of PostgreSQL under pgbench', function () {
       loadImage([home()], 'restic/restic:0.18.1'),
     ]);
     await Promise.all([nodesReady(manager(), 2), createSecrets(manager())]);
-    const labels = { '': 'manual', '.repository': servers.at('folder'), '.password': 'password', '.keep': 'last=1' };
+    const labels = { '': 'manual', '.repository': servers.at('folder'), '.password': 'password' };
     await run(
       'service create -d --no-resolve-image --name db -p 5432:5432 --constraint node.hostname==node2',
       ...Object.entries(labels).map(([name, value]) => `--label=shoal.volume.backup${name}=${value}`),
@@ -108,14 +108,15 @@ describe('backups of PostgreSQL under pgbench', function () {
     it(`start with the right sums under another name, although checkpoints are forced (${number})`, async () => {
       await eventually(async () => ((await transactions()) > 0 ? undefined : 'pgbench has not begun'));
       const least = await transactions();
-      newest = await withCheckpoints(run('volume backup -q data'));
-      await run(`volume restore --snapshot ${newest.slice(0, 8)} --as check-${number} --node node2 data`);
+      const keep = number === backupCount ? ['--keep=last=1'] : [];
+      newest = await withCheckpoints(run('volume backup -q data', ...keep));
+      await run(`volume restore --snapshot ${newest} --as check-${number} --node node2 data`);
       await assertSound(`check-${number}:${dataFolder}`, least);
       await onEngine('volume', 'rm', `check-${number}`);
     });
   }
 
-  it('are kept as the label says, and the newest takes the place of the data', async () => {
+  it('are forgotten as their owner says, and the newest takes the place of the data', async () => {
     await pgbench.stop();
     assert.equal(await run('volume backups -q data'), newest);
     await pgbench.ask('drop table pgbench_tellers');
@@ -140,13 +141,15 @@ describe('backups of PostgreSQL under pgbench', function () {
 
   it('leave neither a container nor a snapshot when the daemon dies in the middle of a dump', async () => {
     const containers = () => onEngine('ps', '--all', '--quiet', '--filter=name=shoal-copier-restic');
+    const snapshots = () => readdirSync(servers.at('folder/snapshots'));
+    const before = snapshots();
     await run('volume backup -d data --command', `sh -c 'echo half; touch ${dataFolder}/begun; sleep 999'`);
     const begun = `${await onEngine('volume', 'inspect', '--format={{.Mountpoint}}', 'data')}/begun`;
     await eventually(async () => (existsSync(begun) ? undefined : 'the command has not begun'));
     assert.notEqual(await containers(), '');
     await home().signalDaemon('SIGKILL');
     await eventually(async () => (await containers()) || undefined);
-    assert.deepEqual(readdirSync(servers.at('folder/snapshots')), [newest]);
+    assert.deepEqual(snapshots(), before);
     await run('volume backup --cancel data');
     await home().startDaemon();
   });
