@@ -5,8 +5,9 @@ import winston from 'winston';
 import { CopierContainers } from '../../src/features/volume-data/machine/copier-containers.js';
 import { CopyVolumes } from '../../src/features/volume-data/machine/copy-volumes.js';
 import { EngineCalls } from '../../src/features/volume-data/machine/engine-calls.js';
+import { readCommandOutput } from '../../src/features/volume-data/restic/command-output.js';
 import { ResticMachine } from '../../src/features/volume-data/restic/restic-machine.js';
-import { systemClock as clock } from '../../src/model/async/clock.js';
+import { type Clock, systemClock as clock } from '../../src/model/async/clock.js';
 import { newID } from '../../src/model/ids.js';
 import { systemRandom } from '../../src/model/random.js';
 import { copyVolumeName } from '../../src/model/volume/copies.js';
@@ -92,7 +93,16 @@ describe('restic in a container of the engine', function () {
     engine = new DockerEngine(lab().hosts[0]!.engineSocket, clock);
     volumes = new CopyVolumes(new EngineCalls(engine.access));
     backups = machineOf('one');
-    await run('run', '-d', '--network=none', `--label=${labelNames.taskID}=task`, '--entrypoint=sleep', image, '9999');
+    await run(
+      'run',
+      '-d',
+      '--name=task',
+      '--network=none',
+      `--label=${labelNames.taskID}=task`,
+      '--entrypoint=sleep',
+      image,
+      '9999',
+    );
     await backups.prepare(folder(), { series: 'db', mayCreate: true });
   });
   afterEach(() => eventually(async () => (await containers()) || undefined));
@@ -135,6 +145,20 @@ describe('restic in a container of the engine', function () {
     const use = { ...folder(), signal: cancel.signal, onProgress: () => cancel.abort() };
     await assert.rejects(save(use, dump('head -c 9000000 /dev/zero; sleep 999')), /cancelled/);
     assert.deepEqual(filesIn('snapshots'), before);
+  });
+
+  it('runs a command once its container is no longer paused', async () => {
+    await run('pause', 'task');
+    const calls = new EngineCalls(engine.access);
+    const output: Buffer[] = [];
+    let waits = 0;
+    const after: Clock['after'] = (delay_ms, call) => {
+      if (waits++ === 0) void run('unpause', 'task');
+      return clock.after(delay_ms, call);
+    };
+    const write = (data: Buffer) => void output.push(data);
+    await readCommandOutput(calls, { ...clock, after }, { ...dump('echo all'), signal: folder().signal, write });
+    assert.equal(output.join(''), 'all\n');
   });
 
   it('makes no snapshot that lacks a file', async () => {

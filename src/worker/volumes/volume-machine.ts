@@ -7,7 +7,7 @@ import type { BackupMachine } from './backup-machine.js';
  * at any point.
  */
 export interface VolumeMachine {
-  readonly backups?: BackupMachine;
+  readonly backups: BackupMachine;
 
   /** Creates empty volumes with these names, options and labels. Throws if one exists and has data. */
   create(volumes: readonly VolumeDescription[]): Promise<void>;

@@ -75,7 +75,6 @@ async function stage(context: WorkContext): Promise<number> {
 }
 
 function open({ machine, work, order, signal, report }: WorkContext, repository: BackupRepository | null | undefined) {
-  if (machine.backups === undefined) throw new ShoalError('not-supported', 'this node cannot work with backups');
   const use: RepositoryUse = {
     workID: work.ID,
     location: given(repository, 'the repository').Location,

@@ -1,13 +1,16 @@
 import type { Socket } from 'node:net';
 import { addAbortSignal } from 'node:stream';
 import type { Clock } from '../../../model/async/clock.js';
+import { pause } from '../../../model/async/pause.js';
 import { LogFrameDecoder, stdoutStream } from '../../../model/encoding/log-frames.js';
 import { ShoalError } from '../../../model/errors.js';
 import { labelNames } from '../../../worker/container/labels.js';
+import { isRefusedAsPaused } from '../../../worker/engine/run-command.js';
 import type { EngineCalls } from '../machine/engine-calls.js';
 
 const frame_bytes_max = 16 * 1024 * 1024;
 const complaint_bytes_max = 500;
+const pausedRetry_ms = 100;
 
 /**
  * Two seconds after a command's end the engine drops what it could not pass on, and still reports success. That can only happen when its buffer
@@ -30,9 +33,8 @@ export async function readCommandOutput(engine: EngineCalls, clock: Clock, run: 
     query: { filters },
   });
   if (container === undefined) throw new ShoalError('unavailable', 'the task for the backup command does not run');
-  const body = { Cmd: run.command, AttachStdout: true, AttachStderr: true };
-  const { Id } = await engine.request<{ Id: string }>('an exec', 'POST', `/containers/${container.Id}/exec`, { body });
-  const output = await copyOutput(await engine.startExec(Id), clock, run);
+  const { Id, socket } = await startCommand(engine, clock, container.Id, run);
+  const output = await copyOutput(socket, clock, run);
   type Exec = { Running: boolean; ExitCode: number | null };
   const { Running, ExitCode } = await engine.request<Exec>('an exec', 'GET', `/exec/${Id}/json`);
 
@@ -44,6 +46,23 @@ export async function readCommandOutput(engine: EngineCalls, clock: Clock, run: 
   if (ExitCode !== 0) throw failure(`ended with exit code ${ExitCode}`, unstarted);
   if (output.bytes === 0) throw failure('printed nothing; it must write the data to its standard output');
   if (output.mayBeCut) throw failure('ended while this node stalled, so the end of its output may be lost', '');
+}
+
+/** Waits while the container is paused, as it is for a moment in each round of a standby copy. */
+async function startCommand(engine: EngineCalls, clock: Clock, containerID: string, { command, signal }: CommandRun) {
+  const body = { Cmd: command, AttachStdout: true, AttachStderr: true };
+  for (;;) {
+    signal.throwIfAborted();
+    try {
+      const { Id } = await engine.request<{ Id: string }>('an exec', 'POST', `/containers/${containerID}/exec`, {
+        body,
+      });
+      return { Id, socket: await engine.startExec(Id) };
+    } catch (error) {
+      if (!isRefusedAsPaused((error as Error).cause ?? error)) throw error;
+    }
+    await pause(clock, pausedRetry_ms, signal);
+  }
 }
 
 async function copyOutput(socket: Socket, clock: Clock, { signal, write }: CommandRun) {
