@@ -74,7 +74,7 @@ describe("the daemon's image", function () {
     }
   });
 
-  it('serves a cluster with networks, secrets and low ports, with the capabilities that it needs and no others', async () => {
+  it('serves a cluster with networks, secrets, low ports and moves of volumes, with the capabilities that it needs and no others', async () => {
     assert.equal(await must('stat', '-c', '%a %u %g', '/run/shoal/shoal.sock'), '660 0 4321');
 
     const table = [...read('docs/guide/install.md').matchAll(/^\| (`[A-Z_]+`(?:, `[A-Z_]+`)*) \| /gm)].flatMap(
@@ -155,7 +155,17 @@ describe("the daemon's image", function () {
         : `${page.stderr} ${await cluster('service', 'ps', 'far')}\n${await logOf(other)}`;
     });
 
-    await cluster('service', 'rm', 'far');
+    const mount = ['--mount', 'source=data,target=/data', '--stop-grace-period', '0s'];
+    await cluster('service', 'create', '--name', 'db', ...mount, 'shoal/web:1');
+    const home = await cluster('service', 'ps', '--format', '{{.Node}}', 'db');
+    const [from, to] = home === other.name ? [other, host()] : [host(), other];
+    const inDatabase = async (target: Host, script: string) =>
+      atEngineOf(target, 'exec', await atEngineOf(target, 'ps', '-qf', 'name=db.1'), 'sh', '-c', script);
+    await inDatabase(from, 'echo kept > /data/file; chown 70:71 /data/file');
+    await atEngine('exec', 'shoal', 'shoal', '-H', 'unix:///run/shoal/shoal.sock', 'volume', 'move', 'data', to.name);
+    assert.equal(await inDatabase(to, 'cat /data/file; stat -c %u:%g /data/file'), 'kept\n70:71');
+
+    await cluster('service', 'rm', 'far', 'db');
     await clusterOn(other, 'swarm', 'leave');
     await cluster('swarm', 'leave', '--force');
     assert.equal(await task(), '');

@@ -47,7 +47,8 @@ async function startNode(host: Host, number: number, authority: Authority) {
   const engine = new DockerEngine(host.engineSocket, clock);
   const { identityOf } = listener;
   const pausesDirectory = mkdtempSync(join(tmpdir(), 'shoal-pauses-'));
-  const options = { nodeID: nodeID(number), engine: engine.access, dialer, identityOf, pausesDirectory, clock, log };
+  const pauseRecords = join(pausesDirectory, 'paused.');
+  const options = { nodeID: nodeID(number), engine: engine.access, dialer, identityOf, pauseRecords, clock, log };
   const machine = new NodeVolumeMachine(options);
   listener.addService(serviceDefinition('VolumeTransfer'), machine.handlers());
   const address = `127.0.0.1:${await listener.listen('127.0.0.1', 0)}`;
@@ -59,6 +60,7 @@ async function startNode(host: Host, number: number, authority: Authority) {
   return {
     machine,
     options,
+    pausesDirectory,
     engine,
     warnings,
     peer: { nodeID: nodeID(number), address, name: host.name },
@@ -264,8 +266,8 @@ describe('the volumes of real engines', function () {
     const start = (...flags: string[]) =>
       one.run('run', '-d', '--network=none', '--volume=live:/data', ...flags, image);
     const startProgram = async (limit_ms: number) => {
-      const { engine, pausesDirectory: directory } = one.options;
-      const order = JSON.stringify({ socketPath: engine.socketPath(), directory, containers: [writer], limit_ms });
+      const { engine, pauseRecords: prefix } = one.options;
+      const order = JSON.stringify({ socketPath: engine.socketPath(), prefix, containers: [writer], limit_ms });
       const child = spawn(process.execPath, [join(packageRoot(), 'dist/bundle/volume-pause.cjs'), order]);
       await once(createInterface({ input: child.stdout }), 'line');
       if (limit_ms === long_ms) await eventually(async () => ((await state()) === 'paused' ? undefined : 'running'));
@@ -294,7 +296,7 @@ describe('the volumes of real engines', function () {
       assert.equal((await one.engine.inspect(writer))?.health, 'healthy');
       await second!.thaw();
       assert.deepEqual([await state(), await state(resting), (await command).exitCode], ['running', 'paused', 0]);
-      assert.deepEqual(readdirSync(one.options.pausesDirectory), []);
+      assert.deepEqual(readdirSync(one.pausesDirectory), []);
       await one.run('rm', '--force', resting);
     });
 

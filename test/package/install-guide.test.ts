@@ -88,4 +88,15 @@ describe('the guide from three bare machines to a service that answers', functio
       );
     }
   });
+
+  it('leads to daemons that move a volume from within their sandboxes', async () => {
+    const [first] = machines as [Machine];
+    await first.shell('shoal service create --name db --stop-grace-period 0s --mount source=data,target=/data nginx');
+    const home = (await first.shell("shoal service ps --format '{{.Node}}' db")).trim();
+    const [from, to] = [machines.find(({ name }) => name === home)!, machines.find(({ name }) => name !== home)!];
+    const inTask = (script: string) => `docker exec "$(docker ps -qf name=db.1)" sh -c '${script}'`;
+    await from.shell(inTask('echo kept > /data/file; chown 70:71 /data/file'));
+    await first.shell(`shoal volume move data ${to.name}`);
+    assert.equal(await to.shell(inTask('cat /data/file; stat -c %u:%g /data/file')), 'kept\n70:71\n');
+  });
 });

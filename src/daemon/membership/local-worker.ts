@@ -196,7 +196,7 @@ export function startLocalWorker(
       engine: parts.engineAccess,
       dialer: credentials,
       identityOf: clusterPort.identityOf,
-      pausesDirectory: tmpfsDirectory && `${tmpfsDirectory}.pauses`,
+      pauseRecords: tmpfsDirectory && `${tmpfsDirectory}.paused.`,
       ...runtimeOf(parts, 'volumes'),
     });
   if (volumeMachine) clusterPort.addService(serviceDefinition('VolumeTransfer'), volumeMachine.handlers());

@@ -29,8 +29,8 @@ export interface VolumeMachineOptions extends Pick<Runtime, 'clock' | 'log'> {
   engine: EngineAccess;
   dialer: Dialer;
   identityOf: IdentityOf;
-  /** For PauseRecords. */
-  pausesDirectory: string | undefined;
+  /** The prefix of the paths of PauseRecords. */
+  pauseRecords: string | undefined;
 }
 
 /** To read the files of all owners. Not DAC_READ_SEARCH, which opens files outside a container by their handles. */

@@ -22,8 +22,8 @@ export class NodeVolumeMachine implements VolumeMachine {
   readonly #inherited: Promise<void>;
 
   constructor(private readonly options: VolumeMachineOptions) {
-    const { pausesDirectory, engine, clock, log } = options;
-    const records = new PauseRecords(pausesDirectory);
+    const { pauseRecords, engine, clock, log } = options;
+    const records = new PauseRecords(pauseRecords);
     this.#pauses = { records, socketPath: engine.socketPath, clock, log };
     // The program of a pause may have been killed together with the daemon before, as in a container.
     this.#inherited = resumeAbandoned(records.list(), this.#pauses);

@@ -25,7 +25,7 @@ export class ContainerPause {
     surroundings: PauseSurroundings,
   ) {
     const { records, socketPath } = surroundings;
-    const order: PauseOrder = { socketPath: socketPath(), directory: records.directory, containers, limit_ms };
+    const order: PauseOrder = { socketPath: socketPath(), prefix: records.prefix, containers, limit_ms };
     const program = join(packageRoot(), 'dist', 'bundle', 'volume-pause.cjs');
     // In a session of its own, which no signal for the daemon's group reaches.
     const child = spawn(process.execPath, ['--v8-pool-size=0', program, JSON.stringify(order)], {
@@ -56,7 +56,7 @@ export class ContainerPause {
       this.trouble ??= 'the program that pauses containers has ended';
       settle();
       if (code === 0 || child.pid === undefined) return;
-      const left = records.directory === undefined ? containers : records.list();
+      const left = records.prefix === undefined ? containers : records.list();
       await resumeAbandoned(
         containers.filter((id) => left.includes(id)),
         surroundings,

@@ -9,7 +9,7 @@ import { PauseRecords } from './pause-records.js';
 /** Each line of the standard input is another limit, from that moment. */
 export interface PauseOrder {
   socketPath: string;
-  directory: string | undefined;
+  prefix: string | undefined;
   containers: readonly string[];
   limit_ms: number;
 }
@@ -23,8 +23,8 @@ const retry_ms = 500;
 /** For an engine that restarts. After that it is left to the daemon. */
 const attempts_max = 1_200;
 
-const { socketPath, directory, containers, limit_ms }: PauseOrder = JSON.parse(process.argv[2]!);
-const records = new PauseRecords(directory);
+const { socketPath, prefix, containers, limit_ms }: PauseOrder = JSON.parse(process.argv[2]!);
+const records = new PauseRecords(prefix);
 const report = (news: PauseReport) => process.stdout.write(`${JSON.stringify(news)}\n`);
 let end = () => {};
 const ended = new Promise<void>((resolve) => {

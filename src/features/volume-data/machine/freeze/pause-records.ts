@@ -1,5 +1,5 @@
-import { existsSync, mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { existsSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { basename, dirname } from 'node:path';
 import type { Logger } from 'winston';
 import type { Clock } from '../../../../model/async/clock.js';
 import { messageOf } from '../../../../model/errors.js';
@@ -8,25 +8,26 @@ import { resumeContainer } from './engine-pauses.js';
 const retry_ms = 1_000;
 
 /**
- * Tells the containers that Shoal may have paused from those that a user has: each has an empty file named by its id. The directory is on a tmpfs,
- * which outlives the daemon and its container, and which a reboot empties. Without one, nothing is recorded.
+ * Tells the containers that Shoal may have paused from those that a user has: each has an empty file, whose path is `prefix` and its id. They are on a
+ * tmpfs, which outlives the daemon and its container, and which a reboot empties. Without one, nothing is recorded.
  */
 export class PauseRecords {
-  constructor(readonly directory: string | undefined) {}
+  constructor(readonly prefix: string | undefined) {}
 
   list(): string[] {
-    if (this.directory === undefined || !existsSync(this.directory)) return [];
-    return readdirSync(this.directory).filter((name) => /^[0-9a-f]{64}$/.test(name));
+    if (this.prefix === undefined || !existsSync(dirname(this.prefix))) return [];
+    const start = basename(this.prefix);
+    return readdirSync(dirname(this.prefix)).flatMap((name) =>
+      name.startsWith(start) ? name.slice(start.length) : [],
+    );
   }
 
   add(id: string): void {
-    if (this.directory === undefined) return;
-    mkdirSync(this.directory, { recursive: true, mode: 0o700 });
-    writeFileSync(join(this.directory, id), '');
+    if (this.prefix !== undefined) writeFileSync(this.prefix + id, '');
   }
 
   remove(id: string): void {
-    if (this.directory !== undefined) rmSync(join(this.directory, id), { force: true });
+    if (this.prefix !== undefined) rmSync(this.prefix + id, { force: true });
   }
 }
 
