@@ -2,8 +2,8 @@ import { Duplex } from 'node:stream';
 
 /** What carries the bytes of a ByteChannel. */
 export interface ByteCarrier {
-  /** Calls back when it can take more, also if it has failed: the reason comes with the end of what is read. */
-  write(data: Buffer, done: () => void): void;
+  /** Takes `batch_bytes_max` at most. Calls back when it can take more, also if it has failed: the reason comes with the end of what is read. */
+  write(pieces: readonly Buffer[], done: () => void): void;
   end(): void;
   pause(): void;
   resume(): void;
@@ -11,7 +11,8 @@ export interface ByteCarrier {
 }
 
 /** Large enough that the cost of a message does not count, and well below what the cluster port takes from a worker. */
-const piece_bytes_max = 1024 * 1024;
+export const batch_bytes_max = 256 * 1024;
+const buffered_bytes_max = 1024 * 1024;
 
 /** The bytes to and from a copier, with back-pressure both ways. A failure comes after the data before it, in which the copier may say why. */
 export class ByteChannel extends Duplex {
@@ -19,7 +20,7 @@ export class ByteChannel extends Duplex {
   #hasEnded = false;
 
   constructor(private readonly carrier: ByteCarrier) {
-    super({ highWaterMark: piece_bytes_max });
+    super({ highWaterMark: buffered_bytes_max });
     this.on('error', () => {}); // it may fail before its user listens
   }
 
@@ -51,12 +52,13 @@ export class ByteChannel extends Duplex {
   }
 
   override _writev(chunks: { chunk: Buffer }[], done: () => void): void {
-    const data = chunks.length === 1 ? chunks[0]!.chunk : Buffer.concat(chunks.map(({ chunk }) => chunk));
-    const writeFrom = (at: number) => {
-      if (at >= data.length || this.#hasEnded) done();
-      else this.carrier.write(data.subarray(at, at + piece_bytes_max), () => writeFrom(at + piece_bytes_max));
+    const batches = inBatches(chunks.map(({ chunk }) => chunk));
+    const writeNext = () => {
+      const batch = batches.next().value;
+      if (batch === undefined || this.#hasEnded) done();
+      else this.carrier.write(batch, writeNext);
     };
-    writeFrom(0);
+    writeNext();
   }
 
   override _final(done: () => void): void {
@@ -69,4 +71,21 @@ export class ByteChannel extends Duplex {
     this.carrier.close();
     done(error);
   }
+}
+
+/** Without a copy: for every 64 MB of buffers that a daemon allocates, V8 may collect its whole heap. */
+function* inBatches(chunks: readonly Buffer[]): Generator<Buffer[], undefined> {
+  let [batch, room]: [Buffer[], number] = [[], batch_bytes_max];
+  for (const chunk of chunks) {
+    for (let at = 0; at < chunk.length; ) {
+      const piece = chunk.subarray(at, at + room);
+      batch.push(piece);
+      at += piece.length;
+      room -= piece.length;
+      if (room > 0) continue;
+      yield batch;
+      [batch, room] = [[], batch_bytes_max];
+    }
+  }
+  if (batch.length > 0) yield batch;
 }

@@ -1,14 +1,14 @@
 import type { Socket } from 'node:net';
 import type { Logger } from 'winston';
-import { LogFrameDecoder, stdoutStream } from '../../../model/encoding/log-frames.js';
+import { stdoutStream } from '../../../model/encoding/log-frames.js';
 import { codeOf, messageOf, ShoalError } from '../../../model/errors.js';
 import { copierLabel } from '../../../model/volume/copies.js';
 import { ignoreStatuses } from '../../../worker/engine/engine-requests.js';
 import { ByteChannel } from './byte-channel.js';
 import { CopierImage, type CopierProgram, copierCommand } from './copier-image.js';
 import type { EngineCalls } from './engine-calls.js';
+import { OutputPieces } from './output-pieces.js';
 
-const frame_bytes_max = 16 * 1024 * 1024;
 const complaint_max = 1_000;
 
 export interface CopierContainer {
@@ -118,7 +118,12 @@ export class CopierContainers {
     let hasExited = false;
     let complaint = '';
     const channel = new ByteChannel({
-      write: (data, done) => socket.write(data, () => done()),
+      write: (pieces, done) => {
+        socket.cork();
+        for (const piece of pieces.slice(0, -1)) socket.write(piece);
+        socket.write(pieces.at(-1)!, () => done());
+        socket.uncork();
+      },
       end: () => socket.end(),
       pause: () => socket.pause(),
       resume: () => socket.resume(),
@@ -127,8 +132,7 @@ export class CopierContainers {
         if (!hasExited) void this.#discard(id);
       },
     });
-    const malformed = () => new Error('the engine sent its output in an unknown format');
-    const decoder = new LogFrameDecoder(frame_bytes_max, malformed);
+    const decoder = new OutputPieces();
     socket.on('data', (chunk: Buffer) => {
       try {
         for (const { stream, payload } of decoder.push(chunk)) {

@@ -1,15 +1,17 @@
 // Both ends of the call that carries a transfer.
 import type { Http2Stream } from 'node:http2';
 import type * as grpc from '@grpc/grpc-js';
+import protobuf from 'protobufjs';
 import type { Clock } from '../../../model/async/clock.js';
 import { startDeadline } from '../../../model/async/stall-tolerant-clock.js';
-import { serviceClient } from '../../../model/encoding/rpc.js';
+import { protobufRoot } from '../../../model/encoding/codec.js';
+import { serviceClient, serviceDefinition } from '../../../model/encoding/rpc.js';
 import { ShoalError } from '../../../model/errors.js';
 import type { VolumeChunk, VolumeChunkInit } from '../../../model/types.js';
 import { errorFromGRPC } from '../../../security/grpc-calls.js';
 import type { Dialer } from '../../../security/identity.js';
 import type { TransferRequest } from '../../../worker/volumes/volume-machine.js';
-import { ByteChannel } from './byte-channel.js';
+import { ByteChannel, batch_bytes_max } from './byte-channel.js';
 
 export type FillCall = grpc.ServerDuplexStream<VolumeChunk, VolumeChunkInit>;
 
@@ -27,10 +29,17 @@ export function callReceiver(
   const client = serviceClient('VolumeTransfer', peer.address, dialer.credentials({ nodeID: peer.nodeID }), {
     'grpc.keepalive_time_ms': 10_000,
     'grpc.keepalive_timeout_ms': 20_000,
+    'grpc.enable_retries': 0, // it would keep the messages
   });
-  const call = client.Fill();
+  const { path, requestSerialize, responseDeserialize } = serviceDefinition('VolumeTransfer').Fill!;
+  const encodeData = dataEncoder();
+  const call = client.makeBidiStreamRequest<VolumeChunkInit | readonly Buffer[], VolumeChunk>(
+    path,
+    (request) => (Array.isArray(request) ? encodeData(request) : requestSerialize(request)),
+    responseDeserialize,
+  );
   const channel = new ByteChannel({
-    write: (Data, done) => call.write({ Data }, () => done()),
+    write: (pieces, done) => call.write(pieces, () => done()),
     end: () => call.end(),
     pause: () => call.pause(),
     resume: () => call.resume(),
@@ -58,10 +67,26 @@ export function callReceiver(
   return { channel, ready: ready.finally(cancel) };
 }
 
+/** Encodes each VolumeChunk of data in the same buffer: gRPC has copied a message when it asks for the next. */
+function dataEncoder(): (pieces: readonly Buffer[]) => Buffer {
+  const lengthDelimited = 2;
+  const tag = (protobufRoot().lookupType('shoal.VolumeChunk').fields.Data!.id << 3) | lengthDelimited;
+  const message = Buffer.alloc(batch_bytes_max + 16);
+  return (pieces) => {
+    const length = pieces.reduce((sum, piece) => sum + piece.length, 0);
+    let at = 0;
+    for (const part of [protobuf.Writer.create().uint32(tag).uint32(length).finish(), ...pieces]) {
+      message.set(part, at);
+      at += part.length;
+    }
+    return message.subarray(0, at);
+  };
+}
+
 /** The bytes to and from the sender's node, after the first request. */
 export function channelOfCall(call: FillCall): ByteChannel {
   const channel = new ByteChannel({
-    write: (Data, done) => call.write({ Data }, () => done()),
+    write: (pieces, done) => call.write({ Data: Buffer.concat(pieces) }, () => done()),
     end: () => {}, // the call ends with its status
     pause: () => call.pause(),
     resume: () => call.resume(),
