@@ -5,6 +5,7 @@ import { closing, openRootFolder, startWriteBack } from '../../copier/system-cal
 import { measureVolume } from '../../copier/volume-size.js';
 import { folderInSnapshot, places, type TaskOf } from '../job.js';
 import { requireRoom } from './disk-room.js';
+import { askForSnapshots } from './repository-jobs.js';
 import { type Restic, type ResticMessage, resticCodes } from './restic.js';
 import { describeSnapshot, tagsOf } from './snapshot-tags.js';
 
@@ -33,22 +34,24 @@ export async function save(restic: Restic, task: TaskOf<'save'>, dumpInput: Dump
     ...tags.map((tag) => `--tag=${tag}`),
   ];
   // --force: in a copy, neither inode nor time of change says whether a file is that of the snapshot before.
-  const summary = await backUp(restic, ['--force', ...labels, ...paths]);
+  const summary = await backUp(restic, task, ['--force', ...labels, ...paths]);
   const saved = { id: summary.snapshot_id!, time, hostname: series, paths, tags, summary };
   restic.report({ is: 'snapshot', snapshot: describeSnapshot(saved) });
 }
 
 /** Resolves with the summary of a snapshot that has every file. */
-async function backUp(restic: Restic, args: string[]): Promise<ResticMessage> {
+async function backUp(restic: Restic, task: TaskOf<'save'>, args: string[]): Promise<ResticMessage> {
   const ending = new AbortController();
   const end = (why: string) => ending.abort(new ShoalError('unavailable', why));
   const standstill = setTimeout(() => end(`the repository ${restic.name} takes no more data`), standstill_ms_max);
   let summary: ResticMessage | undefined;
   let before_bytes = -1;
+  let lacksFiles = false;
   const onMessage = (said: unknown) => {
     const message = said as ResticMessage;
     const { message_type, bytes_done: done_bytes = 0, total_bytes = 0 } = message;
     if (message_type === 'summary') summary = message;
+    lacksFiles ||= message_type === 'error';
     // It would go on, and make a snapshot without that file.
     if (message_type === 'error') end(`restic could not save all files: ${restic.describe(message)}`);
     if (message_type !== 'status' || done_bytes === before_bytes) return;
@@ -63,13 +66,18 @@ async function backUp(restic: Restic, args: string[]): Promise<ResticMessage> {
     if (!summary?.snapshot_id) throw new ShoalError('unavailable', 'restic has ended without a snapshot');
     return summary;
   } catch (error) {
-    if (summary?.snapshot_id) {
-      const outcome = await restic.runWithLock(['forget', summary.snapshot_id], lockWait_ms);
-      restic.check(outcome, `remove the incomplete snapshot ${summary.snapshot_id} from`);
-    }
+    if (lacksFiles || summary?.snapshot_id) await removeIncomplete(restic, task);
     throw error;
   } finally {
     clearTimeout(standstill);
+  }
+}
+
+/** By its time: a restic that is interrupted may have saved it without saying so. */
+async function removeIncomplete(restic: Restic, { series, time_ms }: TaskOf<'save'>): Promise<void> {
+  for (const { id, time } of await askForSnapshots(restic, [`--host=${series}`], {})) {
+    if (Date.parse(time) !== time_ms) continue;
+    restic.check(await restic.runWithLock(['forget', id], lockWait_ms), `remove the incomplete snapshot ${id} from`);
   }
 }
 
