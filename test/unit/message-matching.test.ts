@@ -24,6 +24,7 @@ const readersOfOthers: Readonly<Record<string, string>> = {
   'manager/event-store/redis-event-store.ts': 'Redis',
   'worker/disk-watch.ts': 'the engine',
   'worker/engine/docker-engine.ts': 'the engine',
+  'worker/engine/run-command.ts': 'the engine',
   'worker/networks/engine-bridges.ts': 'the engine',
   'worker/secrets/assigned-data.ts': "Go's form of errors in templates",
   'worker/tasks/outside-changes.ts': 'the engine',
