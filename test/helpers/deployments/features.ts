@@ -29,6 +29,12 @@ export const kindParts = {
   autoscaled: () => labels({ 'shoal.scale.max': '4', 'shoal.scale.requests': '10' }),
   canary: () => deploy({ replicas: 3, labels: { 'shoal.canary.replicas': '1', 'shoal.canary.duration': '5s' } }),
   sidecar: () => ({ network_mode: 'service:base' }),
+  backedUp: () =>
+    labels({
+      'shoal.volume.backup': 'manual',
+      'shoal.volume.backup.repository': '/srv/backups',
+      'shoal.volume.backup.password': 'restic',
+    }),
 } satisfies Record<string, (number: number) => Part>;
 
 export type Kind = keyof typeof kindParts;
@@ -54,8 +60,15 @@ const labelUses: Readonly<Record<string, LabelUse>> = {
   'shoal.placement': [['spread', 'binpack']],
   'shoal.priority': [['10', '-5']],
   'shoal.rebalance': [['off']],
-  'shoal.volume.placement': [['keep', 'shared', 'ignore'], allKinds, { volumes: ['kept:/kept'] }],
+  'shoal.volume.placement': [['keep', 'shared', 'ignore'], except('backedUp'), { volumes: ['kept:/kept'] }],
   'shoal.volume.overlap': [['allow', 'never'], lasting, { volumes: ['both:/both'] }],
+  'shoal.volume.backup': [['0 3 * * *', 'manual'], ['backedUp']],
+  'shoal.volume.backup.repository': [['/mnt/backups', 's3:https://s3.example.com/backups'], ['backedUp']],
+  'shoal.volume.backup.password': [['restic', 'restic-2'], ['backedUp']],
+  'shoal.volume.backup.credentials': [['s3', 's3-2'], ['backedUp']],
+  'shoal.volume.backup.keep': [['last=1', 'daily=7,weekly=4'], ['backedUp']],
+  'shoal.volume.backup.command': [['pg_dump app', `sh -c 'dump | gzip'`], ['backedUp']],
+  'shoal.volume.backup.timezone': [['UTC', 'Europe/London'], ['backedUp']],
   'shoal.canary.replicas': [['1', '2'], ['canary']],
   'shoal.canary.share': [['5%', '50%'], ['canary']],
   'shoal.canary.duration': [['5s', '12s'], ['canary']],
