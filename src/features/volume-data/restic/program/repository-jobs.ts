@@ -1,6 +1,6 @@
 import { ShoalError } from '../../../../model/errors.js';
 import type { TaskOf } from '../job.js';
-import { type Restic, type RunOptions, resticCodes } from './restic.js';
+import { type Restic, type ResticRunOptions, resticCodes } from './restic.js';
 import { describeSnapshot, ownTag, type ResticSnapshot } from './snapshot-tags.js';
 
 /** The next backup tries again, and must not wait long for this one. */
@@ -67,7 +67,7 @@ export async function list(restic: Restic): Promise<void> {
 export async function askForSnapshots(
   restic: Restic,
   filter: string[],
-  options: RunOptions,
+  options: ResticRunOptions,
 ): Promise<ResticSnapshot[]> {
   let found: ResticSnapshot[] = [];
   const onMessage = (message: unknown) => {

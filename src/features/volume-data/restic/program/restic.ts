@@ -16,7 +16,7 @@ const sshOptions = [
   ...['UpdateHostKeys=no', 'ConnectTimeout=20', 'ServerAliveInterval=15', 'ServerAliveCountMax=8'],
 ];
 
-export interface RunOptions {
+export interface ResticRunOptions {
   /** Gets each line of JSON. */
   onMessage?(message: unknown): void;
   /** Ends the run, whose reason is then thrown. */
@@ -72,7 +72,7 @@ export class Restic {
   }
 
   /** Throws only if restic was not started, or was interrupted. */
-  async run(args: readonly string[], { onMessage, signal, isBrief }: RunOptions = {}): Promise<Outcome> {
+  async run(args: readonly string[], { onMessage, signal, isBrief }: ResticRunOptions = {}): Promise<Outcome> {
     const signals = [this.stopping, ...(signal ? [signal] : [])];
     for (const one of signals) one.throwIfAborted();
     const child = spawn('restic', [...this.#options, ...args], {
@@ -121,7 +121,7 @@ export class Restic {
   }
 
   /** For commands that lock the repository: removes stale locks, and waits for the others, `wait_ms` at most. */
-  async runWithLock(args: readonly string[], wait_ms: number, options: RunOptions = {}): Promise<Outcome> {
+  async runWithLock(args: readonly string[], wait_ms: number, options: ResticRunOptions = {}): Promise<Outcome> {
     const began_ms = performance.now();
     let isLockedOut = false;
     const tell = (is: boolean) => {
