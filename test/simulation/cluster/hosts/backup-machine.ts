@@ -38,7 +38,7 @@ export class SimulatedBackupMachine implements BackupMachine {
       if ('copyID' in source && disk.copies.get(source.copyID)?.contents !== contents) contents.clear();
       const ID = createHash('sha256').update(String(repository.made.length)).digest('hex');
       const fields = { ID, Time, Series, Stack, Size, Volumes: [...volumes], IsDump: 'taskID' in source };
-      const snapshot = { description: complete('BackupSnapshot', fields), contents, workID: use.workID };
+      const snapshot = { description: complete('BackupSnapshot', fields), contents };
       repository.snapshots.push(snapshot);
       repository.made.push(snapshot);
       repository.onSave(snapshot, this.steps.host);

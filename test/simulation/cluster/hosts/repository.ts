@@ -5,8 +5,6 @@ import type { StoredCopy } from './volume-disk.js';
 export interface StoredSnapshot {
   description: BackupSnapshot;
   contents: StoredCopy['contents'];
-  /** The work that has made it. */
-  workID: string;
 }
 
 /** A repository of backups outside the cluster. */

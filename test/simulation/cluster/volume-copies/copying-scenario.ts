@@ -223,7 +223,7 @@ export abstract class CopyingScenario extends FaultyScenario {
   /** Ends all faults. Then nothing may be stuck, and copies must be fresh again. */
   protected async recover(): Promise<void> {
     this.repair();
-    await this.pass(60_000, () => this.isLed() && this.restarting.size === 0);
+    await this.awaitDaemons();
     await this.activate();
     await this.settle();
     await this.awaitCopies();

@@ -3,7 +3,7 @@ import { DataScenario } from '../volume-moves/data-scenario.js';
 
 /** The faults of hosts that copies and backups meet, and their repair. */
 export abstract class FaultyScenario extends DataScenario {
-  protected readonly restarting = new Set<Host>();
+  private readonly restarting = new Set<Host>();
 
   /** Each leaves the repair to `recover`. */
   protected readonly faults: Record<string, (host: Host) => unknown> = {
@@ -52,6 +52,12 @@ export abstract class FaultyScenario extends DataScenario {
     return managers.filter((one) => isNear(one) && !this.restarting.has(one)).length >= 2;
   }
 
+  /** A daemon that hangs or restarts goes on only when its time is over. */
+  protected awaitDaemons(): Promise<void> {
+    const isAwake = ({ stalledUntil_ms }: Host) => stalledUntil_ms <= this.world.now_ms;
+    return this.pass(60_000, () => this.isLed() && this.restarting.size === 0 && this.cluster.hosts.every(isAwake));
+  }
+
   protected async awaitLeader(): Promise<boolean> {
     await this.pass(15_000, () => this.isLed());
     await this.pass(300);
@@ -70,7 +76,6 @@ export abstract class FaultyScenario extends DataScenario {
     this.cluster.heal();
     for (const host of this.cluster.hosts) {
       host.volumes.isFull = false;
-      host.stalledUntil_ms = 0;
       host.engine.resume();
       if (
         this.cluster.checks
