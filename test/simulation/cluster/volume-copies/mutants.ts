@@ -25,8 +25,8 @@ export const copyMutants: readonly Mutant[] = [
   {
     name: 'a standby that goes before another is complete',
     file: fileOf('standby/tend-group'),
-    find: 'newer.length < wanted &&',
-    replace: 'false &&',
+    find: "lastStateOf(copy) === ''",
+    replace: 'true',
   },
   { name: 'outdated data that expires', file: endings, find: "replacesData(change) ? '' :", replace: "false ? '' :" },
   {
