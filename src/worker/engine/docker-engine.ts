@@ -24,7 +24,7 @@ import { createContainer } from './create-container.js';
 import { DockerImages } from './docker-images.js';
 import { parseContainer, parseContainerEvent, parseContainerSummary, parseEngineInfo } from './docker-responses.js';
 import { DockerVolumes } from './docker-volumes.js';
-import type { Engine, EngineInfo, EngineVolumes, EventStream, RunOptions } from './engine.js';
+import type { Engine, EngineInfo, EngineVolumes, EventStream, HookOptions } from './engine.js';
 import type { EndpointAddresses, EngineNetwork, NetworkConfig, NetworkSettings } from './engine-networks.js';
 import { type EngineAccess, EngineRequests, ignoreStatuses, labelFilter } from './engine-requests.js';
 import { jsonLines, pullErrorIn } from './json-lines.js';
@@ -145,7 +145,7 @@ export class DockerEngine implements Engine {
       .catch(ignoreStatuses(304, 404));
   }
 
-  async run(id: string, command: ContainerHook, { timeout_ms, signal, resumes }: RunOptions): Promise<HookResult> {
+  async run(id: string, command: ContainerHook, { timeout_ms, signal, resumes }: HookOptions): Promise<HookResult> {
     const container = this.docker.getContainer(id);
     return this.requests.runWithProgress('a command in a container', timeout_ms, signal, async (abortSignal) => {
       for (;;) {

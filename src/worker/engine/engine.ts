@@ -42,7 +42,7 @@ export interface Engine extends EngineNetworks {
    * Runs a command in a running container and resolves once it has ended. Throws `unavailable` after `timeout_ms`, or when `signal` is aborted; the
    * command may run on.
    */
-  run(id: string, command: ContainerHook, options: RunOptions): Promise<HookResult>;
+  run(id: string, command: ContainerHook, options: HookOptions): Promise<HookResult>;
   /** Removes a running or stopped container and its anonymous volumes. Succeeds if it does not exist. */
   remove(id: string): Promise<void>;
   /** By id or name; undefined if it does not exist. */
@@ -116,7 +116,7 @@ export interface EngineInfo {
   filtersByNftables?: boolean;
 }
 
-export interface RunOptions {
+export interface HookOptions {
   timeout_ms: number;
   signal?: AbortSignal;
   /** A paused container is resumed, as a stop would do. Otherwise the command waits for the end of the pause. */
