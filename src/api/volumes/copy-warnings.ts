@@ -1,11 +1,12 @@
-import { volumeNamesOf } from '../../manager/volumes/changes.js';
+import { copiesToContinueFrom, isPromotable } from '../../manager/volumes/standby.js';
 import { ShoalError } from '../../model/errors.js';
 import { abbreviatedList, nodeDisplayName, nodeNameByID } from '../../model/node/node-names.js';
 import type { Node, OperationInit, VolumeCopy } from '../../model/types.js';
+import { volumeNamesOf } from '../../model/volume/copies.js';
 import { nameOfVolume } from '../../model/volume/storage.js';
 import { shortTime } from '../../model/wording.js';
 import type { View } from '../../store/view.js';
-import { copiesToContinueFrom, hasLostSource, isPromotable } from './volume-copies.js';
+import { hasLostSource } from './volume-copies.js';
 
 // What users should know of copies when they drain or remove a node, or give data up.
 

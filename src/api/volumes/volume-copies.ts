@@ -1,25 +1,15 @@
-import { isUnderWay, volumeNamesOf } from '../../manager/volumes/changes.js';
+import { isUnderWay } from '../../manager/volumes/changes.js';
 import { shownText } from '../../manager/volumes/shown-text.js';
-import { standbysOf } from '../../manager/volumes/standby.js';
+import { copiesToContinueFrom, isPromotable } from '../../manager/volumes/standby.js';
 import { complete } from '../../model/encoding/codec.js';
 import { nodeNameByID } from '../../model/node/node-names.js';
-import { compareCodeUnits } from '../../model/text.js';
 import type { Volume, VolumeCopy, VolumeCopyDetails, VolumeDetails } from '../../model/types.js';
-import { copyLabel, copyVolumeName } from '../../model/volume/copies.js';
+import { copyLabel, copyVolumeName, volumeNamesOf } from '../../model/volume/copies.js';
 import { nameOfVolume } from '../../model/volume/storage.js';
 import type { View } from '../../store/view.js';
 import { wholeView } from '../access/visible-view.js';
 
 // What copies and changes add to the list of volumes. Each `view` is the caller's.
-
-const promotablePurposes: readonly string[] = ['moved', 'replaced', 'outdated', 'standby'];
-
-/** Whether it is complete, and set aside. */
-export function isPromotable({ Purpose, StateAt, IsInPlace, IsDiscarded }: VolumeCopy): boolean {
-  return (
-    promotablePurposes.includes(Purpose) && !IsInPlace && !IsDiscarded && (Purpose !== 'standby' || StateAt !== '')
-  );
-}
 
 /** Of a standby: whether the volumes that it follows are out of reach. */
 export function hasLostSource(view: View, copy: VolumeCopy): boolean {
@@ -34,20 +24,6 @@ function standbysFrom(view: View, nodeID: string, name: string): VolumeCopy[] {
     copy.Purpose === 'standby' && copy.SourceNodeID === nodeID && copy.StateAt === '' && !copy.IsDiscarded;
   const filling = [...view.list('VolumeCopy')].filter((copy) => isFilling(copy) && volumeNamesOf(copy).includes(name));
   return [...copiesToContinueFrom(view, nodeID, name), ...filling];
-}
-
-/**
- * The copies to continue from if the node has lost the volume, the newest first. A standby becomes `outdated` when its volume disappears or its node is
- * removed, so that it is never renewed from an empty one; it still counts for as long as nothing has taken the volume's place.
- */
-export function copiesToContinueFrom(view: View, nodeID: string, name: string): VolumeCopy[] {
-  const standbys = standbysOf(view, nodeID, name);
-  const all = wholeView(view);
-  const isGone = all.volumeOn(nodeID, name)?.IsMissing ?? [...all.volumesNamed(name)].every((one) => one.IsGivenUp);
-  if (standbys.length > 0 || !isGone) return standbys;
-  return [...view.list('VolumeCopy')]
-    .filter((copy) => copy.SourceNodeID === nodeID && isPromotable(copy) && volumeNamesOf(copy).includes(name))
-    .sort((a, b) => compareCodeUnits(b.StateAt, a.StateAt));
 }
 
 export function describeCopy(view: View, copy: VolumeCopy): VolumeCopyDetails {

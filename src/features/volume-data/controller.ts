@@ -1,8 +1,9 @@
 import type { Controller, ControllerPlan, FeatureController } from '../../manager/controllers/controller.js';
 import { updateIfUnchanged } from '../../manager/replicated-store/optimistic-updates.js';
-import { isUnderWay, volumeNamesOf } from '../../manager/volumes/changes.js';
+import { isUnderWay } from '../../manager/volumes/changes.js';
 import { isActive } from '../../model/node/availability.js';
 import type { OperationInit, Task, VolumeChange } from '../../model/types.js';
+import { volumeNamesOf } from '../../model/volume/copies.js';
 import type { Change, View } from '../../store/view.js';
 import { advanceChange } from './changes/advance.js';
 import { keep_ms } from './changes/endings.js';

@@ -28,11 +28,3 @@ export const wordsOf = ({ Kind }: { Kind?: string | undefined }) => kindWords[Ki
 export function isBeyondCancelling({ Kind, Phase, Awaits, FromNodeID, ToNodeID }: VolumeChange): boolean {
   return Kind !== 'move' && Phase === 'installing' && (Awaits === '' || FromNodeID === ToNodeID);
 }
-
-/** `40 s`, `12 min`, `5 h`, `3 days`. Rounded up, as it also states losses. */
-export function formatSpan(duration_ms: number): string {
-  const seconds = Math.max(0, Math.ceil(duration_ms / 1000));
-  if (seconds < 120) return `${seconds} s`;
-  if (seconds < 120 * 60) return `${Math.ceil(seconds / 60)} min`;
-  return seconds < 48 * 3600 ? `${Math.ceil(seconds / 3600)} h` : `${Math.ceil(seconds / 86_400)} days`;
-}

@@ -1,8 +1,8 @@
 import type { VolumeOrders, VolumeWork } from '../../model/types.js';
+import { volumeNamesOf } from '../../model/volume/copies.js';
 import type { Engine } from '../../worker/engine/engine.js';
 import type { NodeFeature, NodeSurroundings } from '../../worker/tasks/node-feature.js';
 import { RunningWork } from './work/running-work.js';
-import { namesIn } from './work/work-context.js';
 
 /** They pause the containers that mount their volumes. */
 const copyingActions = ['keep', 'backup'];
@@ -32,7 +32,7 @@ export class VolumeWorker implements NodeFeature {
         .map((work) => ({
           workID: work.ID,
           copyID: work.CopyID,
-          volumes: namesIn(work),
+          volumes: volumeNamesOf(work),
           fromNodeID: work.NodeID,
           isMove: work.Action === 'send',
         })),
@@ -77,7 +77,7 @@ export class VolumeWorker implements NodeFeature {
 
   #sharingVolumes(work: VolumeWork): RunningWork[] {
     // For a list of snapshots, names are only a filter.
-    const usedBy = (one: VolumeWork) => (one.Action === 'snapshots' ? [] : namesIn(one));
+    const usedBy = (one: VolumeWork) => (one.Action === 'snapshots' ? [] : volumeNamesOf(one));
     return [...this.#running].filter((other) => usedBy(other.work).some((name) => usedBy(work).includes(name)));
   }
 }

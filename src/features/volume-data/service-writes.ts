@@ -1,8 +1,9 @@
 import type { ServiceRules } from '../../api/services/service-rules.js';
-import { isUnderWay, volumeNamesOf } from '../../manager/volumes/changes.js';
+import { isUnderWay } from '../../manager/volumes/changes.js';
 import { nodeNameByID } from '../../model/node/node-names.js';
 import { reason } from '../../model/reasons/reasons.js';
 import { isFinal } from '../../model/task/task-states.js';
+import { volumeNamesOf } from '../../model/volume/copies.js';
 import { messageOfChange } from './api/describe-move.js';
 import { replicaName } from './changes/group.js';
 import { wordsOf } from './move-words.js';

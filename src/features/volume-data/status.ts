@@ -1,15 +1,15 @@
 import { type FeatureStatus, newProblem } from '../../manager/status/judgement.js';
-import { volumeNamesOf } from '../../manager/volumes/changes.js';
 import { shownText } from '../../manager/volumes/shown-text.js';
 import { nodeNameByID } from '../../model/node/node-names.js';
 import type { Problem } from '../../model/status/report.js';
 import { joinedNames } from '../../model/text.js';
 import type { VolumeChange, VolumeCopy } from '../../model/types.js';
-import { copyVolumeName } from '../../model/volume/copies.js';
+import { formatSpan } from '../../model/units.js';
+import { copyVolumeName, volumeNamesOf } from '../../model/volume/copies.js';
 import { shortTime } from '../../model/wording.js';
 import type { View } from '../../store/view.js';
 import { mayRun, replicaName } from './changes/group.js';
-import { formatSpan, wordsOf } from './move-words.js';
+import { wordsOf } from './move-words.js';
 
 /** A failed change has changed nothing, and nobody can dismiss it: it is only there for those who did not wait for its end. */
 const failureShown_ms = 3_600_000;

@@ -1,4 +1,5 @@
-import type { Task, VolumeChange, VolumeCopy } from '../../model/types.js';
+import type { Task, VolumeChange } from '../../model/types.js';
+import { volumeNamesOf } from '../../model/volume/copies.js';
 import type { Replica } from '../../scheduler/volume-locations.js';
 import type { View } from '../../store/view.js';
 
@@ -24,10 +25,6 @@ export const replicaOf = ({ ServiceName, Slot }: Pick<Task, 'ServiceName' | 'Slo
   serviceName: ServiceName,
   slot: Slot,
 });
-
-export function volumeNamesOf({ Volumes }: Pick<VolumeCopy, 'Volumes'>): string[] {
-  return Volumes.map(({ Name }) => Name);
-}
 
 function changeOf(view: View, replica: Replica, matches: (change: VolumeChange) => boolean): VolumeChange | undefined {
   for (const change of view.list('VolumeChange')) {

@@ -1,8 +1,8 @@
 import { matchesStack } from '../../model/access/roles.js';
 import { stackLabel } from '../../model/service/stack-label.js';
 import type { VolumeChange, VolumeCopy } from '../../model/types.js';
+import { volumeNamesOf } from '../../model/volume/copies.js';
 import type { View } from '../../store/view.js';
-import { volumeNamesOf } from './changes.js';
 
 const withheld = 'something outside the stacks of this access token; ask an admin';
 

@@ -1,3 +1,5 @@
+import type { VolumeCopy } from '../types.js';
+
 /** Of the engine's volumes that make up a VolumeCopy: its id. */
 export const copyLabel = 'shoal.copy';
 
@@ -7,4 +9,8 @@ export const copierLabel = 'shoal.copier';
 /** The engine's volume that has a copy's data of `volume`; without one, that which has its state. */
 export function copyVolumeName(copyID: string, volume?: string): string {
   return volume === undefined ? `shoal-copy-${copyID}` : `shoal-copy-${copyID}-${volume}`;
+}
+
+export function volumeNamesOf({ Volumes }: Pick<VolumeCopy, 'Volumes'>): string[] {
+  return Volumes.map(({ Name }) => Name);
 }

@@ -1,11 +1,12 @@
 import { wholeView } from '../../../api/access/visible-view.js';
-import { isUnderWay, volumeNamesOf } from '../../../manager/volumes/changes.js';
+import { isUnderWay } from '../../../manager/volumes/changes.js';
 import { shownText } from '../../../manager/volumes/shown-text.js';
 import { complete } from '../../../model/encoding/codec.js';
 import { nodeNameByID } from '../../../model/node/node-names.js';
 import { isDesiredUp, isFinal } from '../../../model/task/task-states.js';
 import { joinedNames } from '../../../model/text.js';
 import type { StartingReplica, Task, VolumeChange, VolumeMove, VolumeUse } from '../../../model/types.js';
+import { volumeNamesOf } from '../../../model/volume/copies.js';
 import type { View } from '../../../store/view.js';
 import { formerCopyID, oldCopyID } from '../changes/endings.js';
 import { replicaName } from '../changes/group.js';

@@ -1,11 +1,11 @@
 import type { Caller } from '../../../api/access/caller.js';
 import { wholeView } from '../../../api/access/visible-view.js';
 import { limitedError } from '../../../api/access/volume-rules.js';
-import { volumeNamesOf } from '../../../manager/volumes/changes.js';
 import { shownText } from '../../../manager/volumes/shown-text.js';
 import { matchesStack } from '../../../model/access/roles.js';
 import { ShoalError } from '../../../model/errors.js';
 import type { Volume, VolumeChange, VolumeCopy } from '../../../model/types.js';
+import { volumeNamesOf } from '../../../model/volume/copies.js';
 import { nameOfVolume } from '../../../model/volume/storage.js';
 import type { View } from '../../../store/view.js';
 import { groupOfVolume, tasksOfGroup } from '../changes/group.js';

@@ -1,10 +1,11 @@
-import { closedVolumes, holdsTasks, isUnderWay, volumeNamesOf } from '../../../manager/volumes/changes.js';
+import { closedVolumes, holdsTasks, isUnderWay } from '../../../manager/volumes/changes.js';
 import { hasRun } from '../../../manager/volumes/replica-data.js';
 import { namedVolumesOf } from '../../../manager/volumes/task-volumes.js';
 import { complete } from '../../../model/encoding/codec.js';
 import { nodeNameByID } from '../../../model/node/node-names.js';
 import { isDesiredUp } from '../../../model/task/task-states.js';
 import type { BackupRun, Volume, VolumeBackup, VolumeChange, VolumeWork } from '../../../model/types.js';
+import { volumeNamesOf } from '../../../model/volume/copies.js';
 import type { View } from '../../../store/view.js';
 import { replicaName, tasksOfGroup } from '../changes/group.js';
 import { nodeObstacle } from '../changes/obstacles.js';

@@ -24,7 +24,7 @@ import {
   type Stage,
   type Step,
   stateOf,
-  update,
+  updateChange,
 } from './steps.js';
 
 // | phase      | what happens                                                         | the task |
@@ -68,7 +68,9 @@ function nextStep(view: View, change: VolumeChange, now: number): Step {
   if (!isActive(to)) return `the availability of ${nodeDisplayName(to)} is ${to.Spec?.Availability}`;
   if (group.names.length > change.Volumes.length) return 'its services have other volumes now than when it began';
   if (!holdsTasks(change))
-    return isDeepStrictEqual(group.uses, change.Uses) ? steps[change.Phase]!(move) : update(move, { Uses: group.uses });
+    return isDeepStrictEqual(group.uses, change.Uses)
+      ? steps[change.Phase]!(move)
+      : updateChange(move, { Uses: group.uses });
   const known = new Set(change.Uses.map(replicaName));
   const added = group.uses.find((use) => !known.has(replicaName(use)));
   if (added !== undefined) return `${replicaName(added)} has begun to use its volumes`;

@@ -1,9 +1,10 @@
 import { updateIfUnchanged } from '../../../manager/replicated-store/optimistic-updates.js';
-import { replacesData, replicaOf, volumeNamesOf } from '../../../manager/volumes/changes.js';
+import { replacesData, replicaOf } from '../../../manager/volumes/changes.js';
 import { currentData, volumeLocationID, writeLocation } from '../../../manager/volumes/replica-data.js';
 import { stacksNamedIn } from '../../../manager/volumes/shown-text.js';
 import { standbysOf } from '../../../manager/volumes/standby.js';
 import type { OperationInit, VolumeChange, VolumeCopy, VolumeCopyInit } from '../../../model/types.js';
+import { volumeNamesOf } from '../../../model/volume/copies.js';
 import type { View } from '../../../store/view.js';
 import { changeActions, progressOf, removeWork, workOf } from './progress.js';
 

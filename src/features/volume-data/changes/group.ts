@@ -1,4 +1,3 @@
-import { volumeNamesOf } from '../../../manager/volumes/changes.js';
 import { currentData, dataOfTask, type ReplicaData } from '../../../manager/volumes/replica-data.js';
 import { namedVolumesOf, volumeNamesByNode } from '../../../manager/volumes/task-volumes.js';
 import { namespaceService } from '../../../model/service/container-options/shared-namespaces.js';
@@ -6,6 +5,7 @@ import { containerName } from '../../../model/task/task-names.js';
 import { isDesiredUp, isFinal } from '../../../model/task/task-states.js';
 import { compareCodeUnits } from '../../../model/text.js';
 import type { Lease, Task, VolumeChange, VolumeUse } from '../../../model/types.js';
+import { volumeNamesOf } from '../../../model/volume/copies.js';
 import type { View } from '../../../store/view.js';
 
 /** Volumes of one node, and replicas, that can only move together. Both lists are sorted. */

@@ -1,4 +1,4 @@
-import { isUnderWay, replacesData, replicaOf, volumeNamesOf } from '../../../manager/volumes/changes.js';
+import { isUnderWay, replacesData, replicaOf } from '../../../manager/volumes/changes.js';
 import { volumeNamesByNode } from '../../../manager/volumes/task-volumes.js';
 import { unplaceableOn } from '../../../manager/volumes/trial-placement.js';
 import { levelOf, supportedLevelOf, versionOfLevel } from '../../../model/feature-level.js';
@@ -7,6 +7,7 @@ import { nodeDisplayName, nodeNameByID } from '../../../model/node/node-names.js
 import type { Random } from '../../../model/random.js';
 import { volumePlacementLabel } from '../../../model/service/local-volumes.js';
 import type { Node, VolumeDescription } from '../../../model/types.js';
+import { volumeNamesOf } from '../../../model/volume/copies.js';
 import type { View } from '../../../store/view.js';
 import { type MovingGroup, replicaName, tasksOfGroup } from './group.js';
 

@@ -1,7 +1,8 @@
 import { updateIfUnchanged } from '../../../manager/replicated-store/optimistic-updates.js';
-import { isUnderWay, volumeNamesOf } from '../../../manager/volumes/changes.js';
+import { isUnderWay } from '../../../manager/volumes/changes.js';
 import { rejoinedNodes } from '../../../manager/volumes/rejoined-nodes.js';
 import type { OperationInit, Volume, VolumeCopy } from '../../../model/types.js';
+import { volumeNamesOf } from '../../../model/volume/copies.js';
 import type { View } from '../../../store/view.js';
 import { removeWork, workIDOf } from './progress.js';
 

@@ -1,10 +1,11 @@
-import { isUnderWay, volumeNamesOf } from '../../../manager/volumes/changes.js';
+import { isUnderWay } from '../../../manager/volumes/changes.js';
 import { complete } from '../../../model/encoding/codec.js';
 import { ShoalError } from '../../../model/errors.js';
 import { newID } from '../../../model/ids.js';
 import { nodeDisplayName } from '../../../model/node/node-names.js';
 import type { Random } from '../../../model/random.js';
 import type { Node, Volume, VolumeChange } from '../../../model/types.js';
+import { volumeNamesOf } from '../../../model/volume/copies.js';
 import { nameOfVolume } from '../../../model/volume/storage.js';
 import type { View } from '../../../store/view.js';
 import { groupOfVolume, groupsOn, type MovingGroup } from './group.js';

@@ -1,4 +1,4 @@
-import { volumeNamesOf } from '../../../manager/volumes/changes.js';
+import { isPromotable } from '../../../manager/volumes/standby.js';
 import { complete } from '../../../model/encoding/codec.js';
 import { ShoalError } from '../../../model/errors.js';
 import { newID } from '../../../model/ids.js';
@@ -13,6 +13,7 @@ import type {
   VolumeCopy,
   VolumeDescription,
 } from '../../../model/types.js';
+import { volumeNamesOf } from '../../../model/volume/copies.js';
 import type { View } from '../../../store/view.js';
 import { groupOfVolumes } from './group.js';
 import { nodeObstacle, placementObstacle, replacementObstacle, rivalObstacle } from './obstacles.js';
@@ -24,7 +25,7 @@ export interface PromotionRequest {
   from?: Node | undefined;
 }
 
-export interface RestoreRequest {
+export interface VolumeRestoreRequest {
   /** One for each of the order's sources. */
   volumes: readonly VolumeDescription[];
   stack: string;
@@ -50,12 +51,11 @@ export function promotionOf(
   now_ms: number,
   random: Random,
 ): VolumeChange | string {
-  const { ID: CopyID, Purpose, Stack, Volumes, NodeID, StateAt, IsInPlace, IsDiscarded } = request.copy;
+  const { ID: CopyID, Stack, Volumes, NodeID, StateAt, IsInPlace, IsDiscarded } = request.copy;
   const to = view.get('Node', NodeID);
   if (to === undefined || IsDiscarded) return 'it is being removed';
   if (IsInPlace) return `${nodeNameByID(view, NodeID)} has not set it aside yet`;
-  if (Purpose === 'incoming' || Purpose === 'staged' || (Purpose === 'standby' && StateAt === ''))
-    return 'it is not complete';
+  if (!isPromotable(request.copy)) return 'it is not complete';
   const sources = request.from ? [request.from] : nodesReplacedBy(view, request.copy);
   if (sources.length > 1) {
     const nodes = sources.map(({ ID }) => nodeNameByID(view, ID));
@@ -74,7 +74,7 @@ function nodesReplacedBy(view: View, copy: VolumeCopy): Node[] {
 }
 
 /** The change by which the volumes get the data of a backup, to be created. Throws `failed-precondition` with the reason why they cannot. */
-export function planRestore(view: View, request: RestoreRequest, now_ms: number, random: Random): VolumeChange {
+export function planRestore(view: View, request: VolumeRestoreRequest, now_ms: number, random: Random): VolumeChange {
   const { from, stack: Stack, restore: Restore, stateAt: StateAt } = request;
   const wanted = request.to ?? (from?.Status?.State === 'ready' ? from : undefined);
   const Volumes = request.volumes.map((volume) => ({ ...volume, Mountpoint: '' }));

@@ -1,8 +1,9 @@
 import { isDeepStrictEqual } from 'node:util';
-import { holdsTasks, volumeNamesOf } from '../../../manager/volumes/changes.js';
+import { holdsTasks } from '../../../manager/volumes/changes.js';
 import { nodeDisplayName } from '../../../model/node/node-names.js';
 import { isDesiredUp } from '../../../model/task/task-states.js';
 import type { Node, OperationInit } from '../../../model/types.js';
+import { volumeNamesOf } from '../../../model/volume/copies.js';
 import { completeChange, formerCopyID } from './endings.js';
 import { groupOfChange, leaseOfGroup, type MovingGroup, replicaName, tasksOfGroup } from './group.js';
 import { nodeObstacle, replacementObstacle } from './obstacles.js';
@@ -17,7 +18,7 @@ import {
   type Stage,
   type Step,
   stateOf,
-  update,
+  updateChange,
 } from './steps.js';
 
 // The phases of a promotion and of a restore.
@@ -56,7 +57,7 @@ export function stepOfReplacement(stage: Stage): Step {
   const known = new Set(change.Uses.map(replicaName));
   const added = group.uses.filter((use) => !known.has(replicaName(use)));
   const Uses = holdsTasks(change) ? [...change.Uses, ...added] : group.uses;
-  if (!isDeepStrictEqual(Uses, change.Uses)) return update(stage, { Uses });
+  if (!isDeepStrictEqual(Uses, change.Uses)) return updateChange(stage, { Uses });
   return steps[change.Phase]!({ ...stage, from, to, group: { ...group, uses: Uses } });
 }
 

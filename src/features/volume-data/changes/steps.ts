@@ -1,7 +1,7 @@
 import { updateIfUnchanged } from '../../../manager/replicated-store/optimistic-updates.js';
-import { volumeNamesOf } from '../../../manager/volumes/changes.js';
 import { nodeDisplayName } from '../../../model/node/node-names.js';
 import type { Node, OperationInit, VolumeChange, VolumeWorkInit } from '../../../model/types.js';
+import { volumeNamesOf } from '../../../model/volume/copies.js';
 import type { View } from '../../../store/view.js';
 import { volumeDataLabels } from '../labels.js';
 import { type ChangeAction, changeActions, workIDOf, workOf } from './progress.js';
@@ -31,16 +31,16 @@ export function rateOf({ view, change }: Stage): number {
   return Math.max(change.Rate || volumeDataLabels.rate.read(view.cluster()?.Spec?.Labels), 0);
 }
 
-export function update({ change }: Stage, fields: Partial<VolumeChange>): OperationInit[] {
+export function updateChange({ change }: Stage, fields: Partial<VolumeChange>): OperationInit[] {
   return [updateIfUnchanged('VolumeChange', { ...change, ...fields })];
 }
 
 export function enter(stage: Stage, Phase: string, fields: Partial<VolumeChange> = {}): OperationInit[] {
-  return update(stage, { Phase, PhaseAt: new Date(stage.now).toISOString(), Awaits: '', ...fields });
+  return updateChange(stage, { Phase, PhaseAt: new Date(stage.now).toISOString(), Awaits: '', ...fields });
 }
 
 export function awaiting(stage: Stage, Awaits: string): OperationInit[] {
-  return Awaits === stage.change.Awaits ? [] : update(stage, { Awaits });
+  return Awaits === stage.change.Awaits ? [] : updateChange(stage, { Awaits });
 }
 
 export function awaitingReport(stage: Stage, Awaits: string, failure: string): Step {

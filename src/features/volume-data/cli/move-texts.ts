@@ -1,8 +1,9 @@
 import { oneLine } from '../../../cli/base/output/table.js';
 import { formatBytes } from '../../../cli/base/output/units.js';
 import { joinedNames } from '../../../model/text.js';
+import { formatSpan } from '../../../model/units.js';
 import { shortTime } from '../../../model/wording.js';
-import { formatSeconds, formatSpan, wordsOf } from '../move-words.js';
+import { formatSeconds, wordsOf } from '../move-words.js';
 import type { Move } from './move-client.js';
 
 // What commands say of a move, a promotion or a restore before and after it.

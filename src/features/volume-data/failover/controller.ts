@@ -1,7 +1,7 @@
 import type { Controller, ControllerPlan, FeatureController } from '../../../manager/controllers/controller.js';
-import { volumeNamesOf } from '../../../manager/volumes/changes.js';
 import type { Random } from '../../../model/random.js';
 import type { Node } from '../../../model/types.js';
+import { volumeNamesOf } from '../../../model/volume/copies.js';
 import type { Change, View } from '../../../store/view.js';
 import { automaticPromotion, lostSources, lostVolumes } from './lost-volumes.js';
 

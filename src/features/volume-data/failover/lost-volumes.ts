@@ -1,4 +1,4 @@
-import { deferredNodeOf, isUnderWay, replicaOf, volumeNamesOf } from '../../../manager/volumes/changes.js';
+import { deferredNodeOf, isUnderWay, replicaOf } from '../../../manager/volumes/changes.js';
 import { standbysOf } from '../../../manager/volumes/standby.js';
 import { namedVolumesOf } from '../../../manager/volumes/task-volumes.js';
 import { nodeDisplayName, nodeNameByID } from '../../../model/node/node-names.js';
@@ -6,6 +6,7 @@ import type { Random } from '../../../model/random.js';
 import { isDesiredUp } from '../../../model/task/task-states.js';
 import type { Node, Task, VolumeChange, VolumeCopy } from '../../../model/types.js';
 import { formatDuration } from '../../../model/units.js';
+import { volumeNamesOf } from '../../../model/volume/copies.js';
 import { failoverLabelName, failsOver } from '../../../model/volume/failover.js';
 import type { View } from '../../../store/view.js';
 import { groupsOn, leaseOfGroup, liveTasksOf, type MovingGroup, tasksOfGroup } from '../changes/group.js';

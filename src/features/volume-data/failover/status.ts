@@ -3,7 +3,7 @@ import { nodeDisplayName, nodeNameByID } from '../../../model/node/node-names.js
 import { seededRandom } from '../../../model/random.js';
 import type { Problem } from '../../../model/status/report.js';
 import { joinedNames } from '../../../model/text.js';
-import { formatDuration } from '../../../model/units.js';
+import { formatSpan } from '../../../model/units.js';
 import type { View } from '../../../store/view.js';
 import { automaticPromotion, type LostVolumes, lostVolumes } from './lost-volumes.js';
 
@@ -14,7 +14,7 @@ export const failoverStatus: FeatureStatus = {
 function lostProblem(view: View, lost: LostVolumes, now_ms: number): Problem {
   const { node: source, group, standbys, maxLoss_ms } = lost;
   const { NodeID, StateAt } = standbys[0]!;
-  const [node, age_s] = [nodeDisplayName(source), Math.ceil(Math.max(now_ms - Date.parse(StateAt), 0) / 1000)];
+  const node = nodeDisplayName(source);
   const random = seededRandom(2 ** 31); // for ids that are never stored
   const verdict = maxLoss_ms === undefined ? '' : automaticPromotion(view, { ...lost, maxLoss_ms }, now_ms, random);
   const byHand = {
@@ -24,7 +24,7 @@ function lostProblem(view: View, lost: LostVolumes, now_ms: number): Problem {
   };
   return newProblem('volume-lost', `${source.ID}/${group.names[0]}`, {
     Severity: 'warning',
-    Message: `${node} is down with ${joinedNames(group.names, 'and')}; ${nodeNameByID(view, NodeID)} has a copy that is ${formatDuration(age_s * 1e9)} old`,
+    Message: `${node} is down with ${joinedNames(group.names, 'and')}; ${nodeNameByID(view, NodeID)} has a copy that is ${formatSpan(now_ms - Date.parse(StateAt))} old`,
     ...(typeof verdict === 'string'
       ? byHand
       : { Remedy: 'The leader promotes it once the lease of the old task has ended.' }),

@@ -3,7 +3,8 @@ import { Table } from '../../../dashboard/components/table.js';
 import { Ago } from '../../../dashboard/components/time.js';
 import { bytesText } from '../../../dashboard/data/format.js';
 import { mayAct } from '../../../dashboard/data/session.js';
-import { formatSeconds, formatSpan, hasEnded, wordsOf } from '../move-words.js';
+import { formatSpan } from '../../../model/units.js';
+import { formatSeconds, hasEnded, wordsOf } from '../move-words.js';
 import type { ShownMove } from './volume-state.js';
 
 /** The newest first. */

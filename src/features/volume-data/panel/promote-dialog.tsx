@@ -4,7 +4,7 @@ import { Dialog } from '../../../dashboard/components/dialog.js';
 import { DayAndTime } from '../../../dashboard/components/time.js';
 import { requestJSON } from '../../../dashboard/data/api.js';
 import { joinedNames } from '../../../model/text.js';
-import { formatSpan } from '../move-words.js';
+import { formatSpan } from '../../../model/units.js';
 import type { ShownMove } from './volume-state.js';
 
 /** A copy by its ID, or the newest standby of the volume on a node that has lost it. */

@@ -1,8 +1,9 @@
 import { messageOf, ShoalError } from '../../../model/errors.js';
 import type { BackupRepository } from '../../../model/types.js';
+import { volumeNamesOf } from '../../../model/volume/copies.js';
 import type { RepositoryUse } from '../../../worker/volumes/backup-machine.js';
 import { takeConsistentState } from '../work/consistent-state.js';
-import { namesIn, type WorkContext } from '../work/work-context.js';
+import type { WorkContext } from '../work/work-context.js';
 
 /** A list is one entry in Raft's log. */
 export const listedSnapshots_max = 300;
@@ -22,7 +23,7 @@ export async function backUp(context: WorkContext): Promise<void> {
     series: Series,
     stack: work.Stack,
     time_ms,
-    volumes: namesIn(work),
+    volumes: volumeNamesOf(work),
     source,
   });
   report({ Snapshots: [snapshot], DoneBytes: snapshot.Size, TotalBytes: snapshot.Size });
@@ -36,7 +37,7 @@ export async function backUp(context: WorkContext): Promise<void> {
 export async function reportSnapshots(context: WorkContext): Promise<void> {
   const { work, report } = context;
   const { backups, use } = open(context, work.Repository);
-  const names = namesIn(work);
+  const names = volumeNamesOf(work);
   const { IDPrefix = '', Series = '', Stacks = [] } = work.SnapshotFilter ?? {};
   const found = (await backups.list(use)).filter(
     (snapshot) =>
@@ -53,7 +54,7 @@ export async function restoreSnapshot(context: WorkContext): Promise<void> {
   const { work } = context;
   const { Repository, SnapshotID, Sources } = given(work.Restore, 'what to restore');
   const { backups, use } = open(context, Repository);
-  const volumes = namesIn(work).map((name, at) => ({ name, source: Sources[at] ?? name }));
+  const volumes = volumeNamesOf(work).map((name, at) => ({ name, source: Sources[at] ?? name }));
   await backups.restore(use, { snapshotID: SnapshotID, copyID: work.CopyID, volumes });
 }
 
@@ -64,7 +65,7 @@ async function stage(context: WorkContext): Promise<number> {
   // A work that begins again may find its copy committed, and so closed to transfers.
   await machine.remove(work.CopyID);
   const peer = { nodeID: work.NodeID, address: '', name: 'this node' };
-  const request = { workID: work.ID, copyID: work.CopyID, volumes: namesIn(work), peer, rate: work.Rate };
+  const request = { workID: work.ID, copyID: work.CopyID, volumes: volumeNamesOf(work), peer, rate: work.Rate };
   const transfer = await machine.send(request, signal);
   try {
     const { frozenAt_ms } = await takeConsistentState(context, transfer);

@@ -1,7 +1,6 @@
-import { volumeNamesOf } from '../../../manager/volumes/changes.js';
 import { nodeDisplayName } from '../../../model/node/node-names.js';
 import type { OperationInit, VolumeCopy } from '../../../model/types.js';
-import { copyVolumeName } from '../../../model/volume/copies.js';
+import { copyVolumeName, volumeNamesOf } from '../../../model/volume/copies.js';
 import type { View } from '../../../store/view.js';
 import type { MovingGroup } from '../changes/group.js';
 import { discardStandby, isComplete, lastStateOf, outdateStandby, updateCopy } from './standby-objects.js';

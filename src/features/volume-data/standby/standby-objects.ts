@@ -1,6 +1,6 @@
 import { updateIfUnchanged } from '../../../manager/replicated-store/optimistic-updates.js';
-import { volumeNamesOf } from '../../../manager/volumes/changes.js';
 import type { OperationInit, VolumeCopy, VolumeCopyInit, VolumeWork } from '../../../model/types.js';
+import { volumeNamesOf } from '../../../model/volume/copies.js';
 import type { View } from '../../../store/view.js';
 
 // Each standby is fed by one work `keep`. One that has failed stays until the next try, and so tells every manager why a copy is lacking.

@@ -1,5 +1,4 @@
 import { type FeatureStatus, newProblem } from '../../../manager/status/judgement.js';
-import { volumeNamesOf } from '../../../manager/volumes/changes.js';
 import { dataOfTask, hasRun, type ReplicaData, volumeLocationID } from '../../../manager/volumes/replica-data.js';
 import { shownText } from '../../../manager/volumes/shown-text.js';
 import { volumeNamesByNode } from '../../../manager/volumes/task-volumes.js';
@@ -7,7 +6,8 @@ import { nodeNameByID } from '../../../model/node/node-names.js';
 import type { Problem } from '../../../model/status/report.js';
 import { joinedNames } from '../../../model/text.js';
 import type { Service, VolumeCopy, VolumeWork } from '../../../model/types.js';
-import { formatDuration } from '../../../model/units.js';
+import { formatSpan } from '../../../model/units.js';
+import { volumeNamesOf } from '../../../model/volume/copies.js';
 import type { View } from '../../../store/view.js';
 import { workIDOf } from '../changes/progress.js';
 import { volumeDataLabels } from '../labels.js';
@@ -48,8 +48,6 @@ export const standbyStatus: FeatureStatus = {
 };
 
 const ageOf_ms = ({ StateAt }: VolumeCopy, now_ms: number) => Math.max(0, now_ms - Date.parse(StateAt));
-
-const inWords = (duration_ms: number) => formatDuration(Math.round(duration_ms / 1000) * 1e9);
 
 function extreme<T>(pick: typeof Math.min, items: readonly T[], measure: (item: T) => number | undefined) {
   const values = items.flatMap((item) => measure(item) ?? []);
@@ -103,7 +101,7 @@ function problemOf(view: View, work: VolumeWork, complete: readonly VolumeCopy[]
       `No node can keep a copy that ${volumes} on ${source} should have`,
       `Mend the cause, add a node that could run the tasks, or lower the label ${volumeDataLabels.copies}.`,
     );
-  const state = age_ms === undefined ? 'it has none yet' : `the one that it has is ${inWords(age_ms)} old`;
+  const state = age_ms === undefined ? 'it has none yet' : `the one that it has is ${formatSpan(age_ms)} old`;
   if (hasFailed(work) || SkippedRounds > 0)
     return problem(
       'volume-copy-failing',
@@ -113,7 +111,7 @@ function problemOf(view: View, work: VolumeWork, complete: readonly VolumeCopy[]
   if (age_ms === undefined || age_ms <= 2 * work.IntervalMilliseconds + RoundMilliseconds) return undefined;
   return problem(
     'volume-copy-old',
-    `The copy of ${volumes} on ${node} is ${inWords(age_ms)} old, and should be renewed every ${inWords(work.IntervalMilliseconds)}`,
+    `The copy of ${volumes} on ${node} is ${formatSpan(age_ms)} old, and should be renewed every ${formatSpan(work.IntervalMilliseconds)}`,
     `A task that is starting delays it. Otherwise look at the network and the disks of ${source} and ${node}, and at the cluster's ${volumeDataLabels.rate}.`,
   );
 }

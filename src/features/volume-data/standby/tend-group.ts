@@ -1,9 +1,9 @@
 import { isDeepStrictEqual } from 'node:util';
 import { updateIfUnchanged } from '../../../manager/replicated-store/optimistic-updates.js';
-import { volumeNamesOf } from '../../../manager/volumes/changes.js';
 import { nodeNameByID } from '../../../model/node/node-names.js';
 import { compareCodeUnits } from '../../../model/text.js';
 import type { OperationInit, VolumeCopy, VolumeWork } from '../../../model/types.js';
+import { volumeNamesOf } from '../../../model/volume/copies.js';
 import { removeWork } from '../changes/progress.js';
 import { misfitOf } from './copy-nodes.js';
 import { orderLackingCopy } from './new-copies.js';

@@ -1,5 +1,6 @@
-import { holdsTasks, volumeNamesOf } from '../../../manager/volumes/changes.js';
+import { holdsTasks } from '../../../manager/volumes/changes.js';
 import type { OperationInit, VolumeWork } from '../../../model/types.js';
+import { volumeNamesOf } from '../../../model/volume/copies.js';
 import type { MovingGroup } from '../changes/group.js';
 import { removeWork } from '../changes/progress.js';
 import { followOrigin, followOwnVolumes } from './origins.js';

@@ -1,8 +1,9 @@
 import { codeOf } from '../../../model/errors.js';
+import { volumeNamesOf } from '../../../model/volume/copies.js';
 import { backUp, reportSnapshots, restoreSnapshot } from '../restic/actions.js';
 import { keepCopy } from './keep.js';
 import { sendVolumes } from './send.js';
-import { namesIn, type WorkContext } from './work-context.js';
+import type { WorkContext } from './work-context.js';
 
 /** What a node does for each action of a VolumeWork. The work is done once that resolves. */
 export const workActions: Readonly<Record<string, (context: WorkContext) => Promise<void>>> = {
@@ -17,7 +18,7 @@ export const workActions: Readonly<Record<string, (context: WorkContext) => Prom
     report({ HadData: hadData });
   },
   async 'set-aside'({ machine, work, report }) {
-    report({ HadData: (await machine.setAside(work.CopyID, namesIn(work))).hadData });
+    report({ HadData: (await machine.setAside(work.CopyID, volumeNamesOf(work))).hadData });
   },
   remove: ({ machine, work }) => machine.remove(work.CopyID),
   backup: backUp,

@@ -1,8 +1,9 @@
 import { messageOf, ShoalError } from '../../../model/errors.js';
+import { volumeNamesOf } from '../../../model/volume/copies.js';
 import type { Transfer } from '../../../worker/volumes/volume-machine.js';
 import { volumeDataLabels } from '../labels.js';
 import { Passes } from './passes.js';
-import { namesIn, type WorkContext } from './work-context.js';
+import type { WorkContext } from './work-context.js';
 
 export interface ConsistentState {
   /** By `clock.monotonic()`: the state has every write before it. */
@@ -24,7 +25,7 @@ export class SpoiledFreeze extends ShoalError {
  */
 export async function takeConsistentState(context: WorkContext, transfer: Transfer): Promise<ConsistentState> {
   const { machine, clock, signal } = context;
-  const names = namesIn(context.work);
+  const names = volumeNamesOf(context.work);
   const passes = new Passes(context, transfer);
   await passes.untilSettled();
   const isInUse = (await machine.users(names)).some(({ isRunning }) => isRunning);

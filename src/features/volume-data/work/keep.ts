@@ -1,7 +1,8 @@
 import type { VolumeWorkStatus } from '../../../model/types.js';
+import { volumeNamesOf } from '../../../model/volume/copies.js';
 import type { Transfer } from '../../../worker/volumes/volume-machine.js';
 import { SpoiledFreeze, takeConsistentState } from './consistent-state.js';
-import { namesIn, type WorkContext } from './work-context.js';
+import type { WorkContext } from './work-context.js';
 
 /** A newer order ends the wait sooner. */
 const wait_ms = 3_600_000;
@@ -11,7 +12,7 @@ export async function keepCopy(context: WorkContext): Promise<void> {
   const { machine, order, work, signal, clock } = context;
   let [Round, heard_ms] = [work.Round, clock.monotonic()];
   const peer = { nodeID: work.PeerNodeID, address: order.PeerAddr, name: order.PeerName };
-  const request = { workID: work.ID, copyID: work.CopyID, volumes: namesIn(work), peer, rate: work.Rate };
+  const request = { workID: work.ID, copyID: work.CopyID, volumes: volumeNamesOf(work), peer, rate: work.Rate };
   const transfer = await machine.send(request, signal);
   try {
     for (let isFirst = true, SkippedRounds = 0; ; isFirst = false) {

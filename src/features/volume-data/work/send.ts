@@ -1,6 +1,7 @@
 import { ShoalError } from '../../../model/errors.js';
+import { volumeNamesOf } from '../../../model/volume/copies.js';
 import { Passes } from './passes.js';
-import { namesIn, type WorkContext } from './work-context.js';
+import type { WorkContext } from './work-context.js';
 
 /** Between passes while the move waits for something else: long enough that its tasks seldom stop during one. */
 const rest_ms_min = 15_000;
@@ -12,7 +13,7 @@ export async function sendVolumes(context: WorkContext): Promise<void> {
   const { machine, order, work, signal, clock } = context;
   // The last pass would have to send everything, with the tasks stopped.
   if (work.Passes !== 'more') throw new ShoalError('unavailable', 'the daemon of its node has restarted');
-  const volumes = namesIn(work);
+  const volumes = volumeNamesOf(work);
   await refuseUsers(context, false);
   const peer = { nodeID: work.PeerNodeID, address: order.PeerAddr, name: order.PeerName };
   const transfer = await machine.send({ workID: work.ID, copyID: work.CopyID, volumes, peer, rate: work.Rate }, signal);
@@ -39,7 +40,7 @@ export async function sendVolumes(context: WorkContext): Promise<void> {
 
 /** Throws if a container has had one of the volumes during `read`, also one that has come and gone. */
 async function whileUnused(context: WorkContext, read: () => Promise<unknown>): Promise<void> {
-  const names = namesIn(context.work);
+  const names = volumeNamesOf(context.work);
   let trouble: string | undefined;
   const events = await context.volumes.events(({ name }) => {
     if (names.includes(name)) trouble ??= `a container has mounted ${name} during the last pass`;
@@ -56,9 +57,9 @@ async function whileUnused(context: WorkContext, read: () => Promise<unknown>): 
 
 /** A container that is no task cannot go along, and would be left with an empty volume. */
 async function refuseUsers({ machine, work }: WorkContext, mustBeStopped: boolean): Promise<void> {
-  const users = await machine.users(namesIn(work));
+  const users = await machine.users(volumeNamesOf(work));
   const user = users.find(({ isTask, isRunning }) => !isTask || (mustBeStopped && isRunning));
   if (user === undefined) return;
   const what = user.isTask ? 'still runs' : 'is no task, and cannot go along; remove it first';
-  throw new ShoalError('in-use', `the container ${user.name} mounts ${namesIn(work).join(' or ')}, but ${what}`);
+  throw new ShoalError('in-use', `the container ${user.name} mounts ${volumeNamesOf(work).join(' or ')}, but ${what}`);
 }

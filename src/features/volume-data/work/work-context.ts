@@ -19,5 +19,3 @@ export interface WorkContext {
   isCopiedByOthers(): boolean;
   report(status: Partial<VolumeWorkStatus>): void;
 }
-
-export const namesIn = ({ Volumes }: VolumeWork): string[] => Volumes.map(({ Name }) => Name);

@@ -3,6 +3,7 @@ import { isActive } from '../../../model/node/availability.js';
 import { nodeDisplayName } from '../../../model/node/node-names.js';
 import { explained, reason } from '../../../model/reasons/reasons.js';
 import type { Task, TaskSpec, VolumeChange } from '../../../model/types.js';
+import { volumeNamesOf } from '../../../model/volume/copies.js';
 import type { NodeExclusion, PlacementRequest } from '../../../scheduler/placement.js';
 import type { Replica } from '../../../scheduler/volume-locations.js';
 import type { View } from '../../../store/view.js';
@@ -14,7 +15,6 @@ import {
   holdsTasks,
   replacesData,
   replicaOf,
-  volumeNamesOf,
 } from '../../volumes/changes.js';
 import { namedMountsOf, volumeNamesByNode } from '../../volumes/task-volumes.js';
 import type { ReconcileContext } from '../context.js';

@@ -104,10 +104,22 @@ describe('a promotion', () => {
     cluster.addStandby('node2', 40);
     cluster.setState('node1', 'down');
     assert.deepEqual(cluster.reasonsOf('db'), [
-      'waits for node1, which has the volume data (down); node2 has a copy from 2029-12-31T23:59:20Z, 40s before its task was lost; to continue from it: shoal volume promote data',
+      'waits for node1, which has the volume data (down); node2 has a copy from 2029-12-31T23:59:20Z, 40 s before its task was lost; to continue from it: shoal volume promote data',
     ]);
     assert.equal(cluster.change, undefined);
     assert.equal(cluster.problem.Command, 'shoal volume promote --from node1 data');
+  });
+
+  it('is offered for a volume that has disappeared too', () => {
+    const cluster = DataCluster.with();
+    const copy = cluster.addStandby('node2', 40);
+    cluster.scale('db', 0);
+    cluster.settleNow();
+    cluster.engine('node1').clear();
+    cluster.commit([{ Action: 'update', VolumeCopy: { ...copy, Purpose: 'outdated' } }]);
+    cluster.scale('db', 1);
+    cluster.settleNow();
+    assert.match(cluster.reasonsOf('db')[0]!, /has disappeared.*node2 has a copy from .* shoal volume promote data$/);
   });
 
   it('starts the task after the installation, and never again on the data of the node that returns', () => {

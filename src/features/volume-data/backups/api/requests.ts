@@ -6,7 +6,7 @@ import type { JSONBody } from '../../../../api/http/request-body.js';
 import { resolveReference } from '../../../../api/objects/resolve-reference.js';
 import { mountedNamesOf } from '../../../../api/volumes/mounted-names.js';
 import { stackOfVolume } from '../../../../api/volumes/volume-stacks.js';
-import { isUnderWay, volumeNamesOf } from '../../../../manager/volumes/changes.js';
+import { isUnderWay } from '../../../../manager/volumes/changes.js';
 import { matchesStack } from '../../../../model/access/roles.js';
 import { ShoalError } from '../../../../model/errors.js';
 import { isEnabled, levelOf, versionOfLevel } from '../../../../model/feature-level.js';
@@ -14,6 +14,7 @@ import { type LabelRow, valueProblem } from '../../../../model/labels/label-row.
 import { abbreviatedNodeList } from '../../../../model/node/node-names.js';
 import { stackOf } from '../../../../model/service/stack-label.js';
 import type { BackupRepository, Node, Volume } from '../../../../model/types.js';
+import { volumeNamesOf } from '../../../../model/volume/copies.js';
 import type { View } from '../../../../store/view.js';
 import { backupLabels, hasBackups, isFolder } from '../labels.js';
 import { noRepositoryError } from '../request.js';
