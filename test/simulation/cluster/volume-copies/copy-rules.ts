@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { volumeNamesOf } from '../../../../src/manager/volumes/changes.js';
+import { volumeNamesOf } from '../../../../src/model/volume/copies.js';
 import type { VolumeChange, VolumeCopy } from '../../../../src/model/types.js';
 import type { Commit, View } from '../../../../src/store/view.js';
 import { processClock } from '../../world.js';

@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { planPromotion } from '../../../../src/features/volume-data/changes/plan-replacement.js';
 import { retryOnConflict } from '../../../../src/manager/replicated-store/optimistic-updates.js';
-import { isUnderWay, volumeNamesOf } from '../../../../src/manager/volumes/changes.js';
+import { isUnderWay } from '../../../../src/manager/volumes/changes.js';
+import { volumeNamesOf } from '../../../../src/model/volume/copies.js';
 import type { ServiceSpecInit, VolumeChange, VolumeCopy } from '../../../../src/model/types.js';
 import type { Commit } from '../../../../src/store/view.js';
 import type { Host } from '../hosts/host.js';
