@@ -1,2 +1,3 @@
 // What features refuse callers who are limited to stacks when those write a service.
 export { authorizeBackupLabels } from './volume-data/backups/label-rights.js';
+export { authorizeCopyLabels } from './volume-data/standby/label-rights.js';

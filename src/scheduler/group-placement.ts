@@ -130,8 +130,10 @@ export class GroupPlacement implements GroupState {
     if (restriction === undefined) return this.#explain(target);
     const [only, ...others] = restriction.candidates;
     const exclusion = this.#group.exclusions?.find(({ nodeIDs }) => nodeIDs.has(only?.node.ID ?? ''));
-    if (exclusion !== undefined && others.length === 0)
-      return explained(`waits, because ${exclusion.why.text}`, volumeNodeReason(restriction), ...exclusion.why.reasons);
+    if (exclusion !== undefined && others.length === 0) {
+      const text = [`waits, because ${exclusion.why.text}`, restriction.wayOut(only!.node.ID) ?? []].flat().join('; ');
+      return explained(text, volumeNodeReason(restriction), ...exclusion.why.reasons);
+    }
     return explainRestriction(restriction, (candidate) =>
       target === undefined || target === candidate
         ? this.#explain(candidate)

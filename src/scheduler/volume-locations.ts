@@ -50,7 +50,7 @@ export interface VolumeRestriction {
   /** Whether other replicas run with the data: then it cannot be given up. */
   isInUse: boolean;
   /** See VolumeRequirements. */
-  wayOut(volume: string, nodeID: string): string | undefined;
+  wayOut(nodeID: string): string | undefined;
 }
 
 /** Where the data of local volumes lies. A node that has left the cluster took its data with it. */
@@ -95,7 +95,8 @@ export class VolumeLocations {
     const [first, ...rest] = byVolume.values();
     if (first === undefined) return undefined;
     const candidates = first.filter((candidate) => rest.every((nodes) => nodes.includes(candidate)));
-    const wayOut = (volume: string, nodeID: string) => requirements.wayOut?.(volume, slot, nodeID);
+    const wayOut = (nodeID: string) =>
+      volumes.flatMap((volume) => requirements.wayOut?.(volume, slot, nodeID) ?? [])[0];
     return { candidates, byVolume, serviceName, isInUse, wayOut };
   }
 
@@ -174,7 +175,7 @@ export function explainRestriction(
   const isOne = candidates.length === 1;
   const what = `${isOne ? 'has' : 'have'} the volume${volumes.length === 1 ? '' : 's'} ${joinedNames(volumes, 'and')}`;
   const why = isOne ? (unavailability(first.node) ?? explain(first)) : undefined;
-  const wayOut = isOne ? restriction.wayOut(volumes[0]!, first.node.ID) : undefined;
+  const wayOut = isOne ? restriction.wayOut(first.node.ID) : undefined;
   return explained(
     `waits for ${namesOf(candidates)}, which ${what}${why ? ` (${why.text})` : ''}; ${wayOut ?? remedy}`,
     volumeNodeReason(restriction),

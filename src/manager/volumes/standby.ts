@@ -1,10 +1,11 @@
 import { nodeNameByID } from '../../model/node/node-names.js';
 import { compareCodeUnits } from '../../model/text.js';
-import type { VolumeCopy } from '../../model/types.js';
+import type { VolumeChange, VolumeCopy } from '../../model/types.js';
 import { formatSpan } from '../../model/units.js';
 import { volumeNamesOf } from '../../model/volume/copies.js';
 import type { Replica } from '../../scheduler/volume-locations.js';
 import type { View } from '../../store/view.js';
+import { isUnderWay } from './changes.js';
 import { volumeNamesByNode } from './task-volumes.js';
 
 /** The complete standby copies of a node's volume, the newest first. */
@@ -41,6 +42,9 @@ export function copiesToContinueFrom(view: View, nodeID: string, name: string): 
 /** For a replica that waits for its volume on a node: the copy that it could continue from, if that volume is out of reach. It does not change with the time. */
 export function promotionOffer(view: View, replica: Replica, source: string, nodeID: string): string | undefined {
   const name = volumeNamesByNode(view, source, replica)(nodeID);
+  const isReplaced = (change: VolumeChange) =>
+    isUnderWay(change) && change.FromNodeID === nodeID && volumeNamesOf(change).includes(name);
+  if ([...view.list('VolumeChange')].some(isReplaced)) return undefined;
   const [copy] = copiesToContinueFrom(view, nodeID, name);
   const isLost = view.get('Node', nodeID)?.Status?.State === 'down' || view.volumeOn(nodeID, name)?.IsMissing;
   if (copy === undefined || !isLost) return undefined;

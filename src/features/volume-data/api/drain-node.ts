@@ -17,9 +17,10 @@ import { volumeNamesOf } from '../../../model/volume/copies.js';
 import type { View } from '../../../store/view.js';
 import { replicaName } from '../changes/group.js';
 import { planDrain } from '../changes/plan-move.js';
+import { creationOfChange } from '../changes/steps.js';
 import { wordsOf } from '../move-words.js';
 import { describeMove } from './describe-move.js';
-import { operationsOfMove, rateOfRequest, requireMoves, withSizes } from './move-requests.js';
+import { rateOfRequest, requireMoves, withSizes } from './move-requests.js';
 
 interface DrainPlan {
   /** All that take volumes away from the node. */
@@ -101,7 +102,7 @@ function planMoving(api: Api, view: View, node: Node, rate: number, avoid: reado
   return {
     changes: [...running, ...moves],
     kept: refused.map(({ volumes, reason }) => ({ Volumes: volumes, Reason: reason })),
-    operations: moves.flatMap((change) => operationsOfMove(view, change)),
+    operations: moves.flatMap((change) => creationOfChange(view, change)),
   };
 }
 

@@ -1,11 +1,9 @@
-import { wholeView } from '../../../api/access/visible-view.js';
 import type { JSONBody } from '../../../api/http/request-body.js';
 import type { Api, RequestContext } from '../../../api/http/request-context.js';
 import { usagesOf } from '../../../api/volumes/volumes.js';
-import { updateIfUnchanged } from '../../../manager/replicated-store/optimistic-updates.js';
 import { ShoalError } from '../../../model/errors.js';
 import { isEnabled, levelOf, versionOfLevel } from '../../../model/feature-level.js';
-import type { OperationInit, VolumeChange, VolumeMove } from '../../../model/types.js';
+import type { VolumeMove } from '../../../model/types.js';
 import type { View } from '../../../store/view.js';
 
 // What a request for one move and a drain have in common.
@@ -23,12 +21,6 @@ export function rateOfRequest(body: JSONBody): number {
   const rate = body.integer('Rate', -1, Number.MAX_SAFE_INTEGER);
   if (rate <= 0 || rate >= rate_min) return rate;
   throw new ShoalError('invalid-argument', `Rate: must be at least ${rate_min} bytes a second`);
-}
-
-/** Writes its volumes too, unchanged: of two requests for them at once, the second is then rejected, and plans again. */
-export function operationsOfMove(view: View, change: VolumeChange): OperationInit[] {
-  const volumes = change.Volumes.flatMap(({ Name }) => wholeView(view).volumeOn(change.FromNodeID, Name) ?? []);
-  return [{ Action: 'create', VolumeChange: change }, ...volumes.map((volume) => updateIfUnchanged('Volume', volume))];
 }
 
 /** With the sizes that the engine of their node gives, which all have in common. */

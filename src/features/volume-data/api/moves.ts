@@ -15,9 +15,10 @@ import { copyLabel, volumeNamesOf } from '../../../model/volume/copies.js';
 import { nameOfVolume } from '../../../model/volume/storage.js';
 import type { View } from '../../../store/view.js';
 import { planMove } from '../changes/plan-move.js';
+import { creationOfChange } from '../changes/steps.js';
 import { isBeyondCancelling, wordsOf } from '../move-words.js';
 import { describeMove } from './describe-move.js';
-import { operationsOfMove, rateOfRequest, requireMoves, withSizes } from './move-requests.js';
+import { rateOfRequest, requireMoves, withSizes } from './move-requests.js';
 import { authorizeCancellation, planWithinStacks } from './move-rights.js';
 
 /** Answers 201 with a new move, and 200 with one that is under way already: so a request whose answer was lost can be sent again. */
@@ -40,7 +41,7 @@ export async function startMove(api: Api, context: RequestContext): Promise<void
         planMove(all, { volume, to, rate }, api.clock.now(), api.random),
       );
     const isNew = running === undefined && !isDryRun(context);
-    if (isNew) await propose(api, manager, operationsOfMove(view, change));
+    if (isNew) await propose(api, manager, creationOfChange(view, change));
     const move = describeMove(view, change);
     const [shown] = isDryRun(context) ? await withSizes(api, context, view, [move]) : [move];
     sendJSON(context, isNew ? 201 : 200, toJSON('VolumeMove', shown!));

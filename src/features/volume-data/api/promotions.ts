@@ -6,7 +6,7 @@ import { isDryRun } from '../../../api/objects/dry-run.js';
 import { propose } from '../../../api/objects/propose.js';
 import { resolveReference } from '../../../api/objects/resolve-reference.js';
 import { hasLostSource } from '../../../api/volumes/volume-copies.js';
-import { retryOnConflict, updateIfUnchanged } from '../../../manager/replicated-store/optimistic-updates.js';
+import { retryOnConflict } from '../../../manager/replicated-store/optimistic-updates.js';
 import { isUnderWay } from '../../../manager/volumes/changes.js';
 import { copiesToContinueFrom, isPromotable } from '../../../manager/volumes/standby.js';
 import { toJSON } from '../../../model/encoding/message-json.js';
@@ -17,8 +17,9 @@ import { volumeNamesOf } from '../../../model/volume/copies.js';
 import { shortTime } from '../../../model/wording.js';
 import type { View } from '../../../store/view.js';
 import { planPromotion } from '../changes/plan-replacement.js';
+import { creationOfChange } from '../changes/steps.js';
 import { describeMove } from './describe-move.js';
-import { operationsOfMove, requireMoves } from './move-requests.js';
+import { requireMoves } from './move-requests.js';
 import { planReplacementWithinStacks } from './move-rights.js';
 
 interface Wanted {
@@ -42,15 +43,11 @@ export async function startPromotion(api: Api, context: RequestContext): Promise
     const copy = copyID === '' ? newestStandby(view, wanted) : namedCopy(view, wanted);
     const stored = wholeView(view).get('VolumeCopy', copy.ID)!;
     const from = copyID === '' ? undefined : view.get('Node', wanted.fromID ?? '');
-    const planned = planReplacementWithinStacks(context.caller, view, copy, (all) =>
+    const change = planReplacementWithinStacks(context.caller, view, copy, (all) =>
       planPromotion(all, { copy: stored, from }, api.clock.now(), api.random),
     );
-    // What a change has left behind was current until then.
-    const change = { ...planned, StateAt: planned.StateAt || copy.CreatedAt };
     if (copyID === '') requireNoCurrentData(view, change);
-    // Writes the copy too, unchanged: of this and a request to discard it, the second is rejected.
-    if (!isDryRun(context))
-      await propose(api, manager, [...operationsOfMove(view, change), updateIfUnchanged('VolumeCopy', stored)]);
+    if (!isDryRun(context)) await propose(api, manager, creationOfChange(view, change));
     sendJSON(context, isDryRun(context) ? 200 : 201, toJSON('VolumeMove', describeMove(view, change)));
   });
 }
@@ -91,8 +88,8 @@ const copiesOf = (view: View, name: string) =>
   [...view.list('VolumeCopy')].filter((copy) => volumeNamesOf(copy).includes(name));
 
 function choicesOf(view: View, copies: readonly VolumeCopy[]): string {
-  const lineOf = ({ ID, Purpose, NodeID, StateAt, CreatedAt }: VolumeCopy) =>
-    `\n  ${ID}: ${Purpose}, on ${nodeNameByID(view, NodeID)}, of ${shortTime(StateAt || CreatedAt)}`;
+  const lineOf = ({ ID, Purpose, NodeID, StateAt }: VolumeCopy) =>
+    `\n  ${ID}: ${Purpose}, on ${nodeNameByID(view, NodeID)}, of ${StateAt ? shortTime(StateAt) : 'a time that is not known'}`;
   return copies.filter(isPromotable).map(lineOf).join('');
 }
 

@@ -10,7 +10,6 @@ import type { View } from '../../../store/view.js';
 import { replicaName, tasksOfGroup } from '../changes/group.js';
 import { nodeObstacle } from '../changes/obstacles.js';
 import { volumeDataLabels } from '../labels.js';
-import { isFolder } from './labels.js';
 import { overdueAfter } from './planned-runs.js';
 import { seriesOf } from './series.js';
 import type { BackupSubject } from './subjects.js';
@@ -83,9 +82,8 @@ export function startRun(
 }
 
 /** Then a missing repository, such as on a disk that is not mounted, is not created anew. A run by hand with `--repository` does that. */
-function hasHadBackups({ Location, LastGood, NodeID }: VolumeBackup, location: string): boolean {
-  const isSame = Location === location && LastGood?.Repository?.Location === location;
-  return isSame && (!isFolder(location) || LastGood?.NodeID === NodeID);
+function hasHadBackups({ Location, LastGood }: VolumeBackup, location: string): boolean {
+  return Location === location && LastGood?.Repository?.Location === location;
 }
 
 export function endRun(record: VolumeBackup, run: BackupRun, now: number, fields: Partial<BackupRun>): VolumeBackup {

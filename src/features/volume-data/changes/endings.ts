@@ -44,19 +44,28 @@ export function completeChange(view: View, change: VolumeChange, now: number): O
     const Owner = old?.Owner ?? { Stack: change.Stack };
     if (moved) operations.push(updateIfUnchanged('Volume', { ...moved, Owner, IsUnwritten: false, IsGivenUp: false }));
   }
-  const old = replacesData(change) ? { Purpose: 'outdated' } : { Purpose: 'moved', Size: sent?.TotalBytes ?? 0 };
+  const StateAt = new Date(now).toISOString();
+  const kind = replacesData(change) ? { Purpose: 'outdated' } : { Purpose: 'moved', Size: sent?.TotalBytes ?? 0 };
+  const old = { ID: oldCopyID(change), StateAt, HeirNodeID: ToNodeID, ...kind };
   if (FromNodeID !== '' && FromNodeID !== ToNodeID)
-    operations.push(...leaveInPlace(view, change, now, { ID: oldCopyID(change), ...old }, FromNodeID));
+    operations.push(...leaveInPlace(view, change, now, old, FromNodeID));
   if (workOf(view, change, 'install')?.Status?.HadData) operations.push(keepFormer(change, now));
   return operations;
 }
 
-/** Standby copies stay useful until their volumes' new node has filled others. */
+/**
+ * Standby copies stay useful until their volumes' new node has filled others. But one that is newer than the data which replaces theirs has writes
+ * that nothing else may have, and its promotion would undo the change.
+ */
 function followWithStandbys(view: View, change: VolumeChange): OperationInit[] {
-  const standbys = volumeNamesOf(change).flatMap((name) => standbysOf(view, change.FromNodeID, name));
-  return [...new Set(standbys)]
-    .filter(({ ID, SourceNodeID }) => ID !== change.CopyID && SourceNodeID !== change.ToNodeID)
-    .map((copy) => updateIfUnchanged('VolumeCopy', { ...copy, SourceNodeID: change.ToNodeID }));
+  const standbys = new Set(volumeNamesOf(change).flatMap((name) => standbysOf(view, change.FromNodeID, name)));
+  return [...standbys]
+    .filter(({ ID }) => ID !== change.CopyID)
+    .map((copy) => {
+      const isNewer = replacesData(change) && !(Date.parse(copy.StateAt) <= Date.parse(change.StateAt));
+      const fields = isNewer ? { Purpose: 'outdated', HeirNodeID: change.ToNodeID } : { SourceNodeID: change.ToNodeID };
+      return updateIfUnchanged('VolumeCopy', { ...copy, ...fields });
+    });
 }
 
 /** The data stays where it was. What the target has got under the volumes' names is set aside. */
@@ -72,7 +81,7 @@ export function failChange(view: View, change: VolumeChange, now: number, why: s
   if (mayBeInstalled || (create !== undefined && create.Status?.State !== 'failed')) {
     // Until the target has said that the volumes are new, they may be somebody's own.
     const expiry = create?.Status?.State === 'done' ? {} : { ExpiresAt: '' };
-    const left = { ID: `${change.ID}-left`, Purpose: 'replaced', ...expiry };
+    const left = { ID: `${change.ID}-left`, Purpose: 'replaced', StateAt: change.StateAt, ...expiry };
     operations.push(...leaveInPlace(view, change, now, left, change.ToNodeID));
   }
   if (mayBeInstalled) operations.push(keepFormer(change, now));
@@ -93,7 +102,8 @@ function changeCopy(view: View, { CopyID }: VolumeChange, fields: Partial<Volume
 }
 
 function keepFormer(change: VolumeChange, now: number): OperationInit {
-  return keepCopy(change, now, { ID: formerCopyID(change), Purpose: 'replaced', NodeID: change.ToNodeID });
+  const StateAt = change.FromNodeID === change.ToNodeID ? new Date(now).toISOString() : '';
+  return keepCopy(change, now, { ID: formerCopyID(change), Purpose: 'replaced', NodeID: change.ToNodeID, StateAt });
 }
 
 /** The volumes are marked too, so that no replica is drawn to them, also if their machine joins again as another node. */

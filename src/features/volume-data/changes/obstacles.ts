@@ -1,5 +1,6 @@
 import { isUnderWay, replacesData, replicaOf } from '../../../manager/volumes/changes.js';
-import { volumeNamesByNode } from '../../../manager/volumes/task-volumes.js';
+import { currentData } from '../../../manager/volumes/replica-data.js';
+import { reportsVolumes, volumeNamesByNode } from '../../../manager/volumes/task-volumes.js';
 import { unplaceableOn } from '../../../manager/volumes/trial-placement.js';
 import { levelOf, supportedLevelOf, versionOfLevel } from '../../../model/feature-level.js';
 import { isActive } from '../../../model/node/availability.js';
@@ -13,11 +14,12 @@ import { type MovingGroup, replicaName, tasksOfGroup } from './group.js';
 
 // Why a change cannot be made: each function returns a sentence for users, or undefined.
 
+const upgradeNeed = () => `needs shoal ${versionOfLevel(levelOf('volume-data'))} or newer`;
+
 export function nodeObstacle(node: Node): string | undefined {
-  const level = levelOf('volume-data');
   if (node.Status?.State !== 'ready') return `${nodeDisplayName(node)} is down`;
-  if (supportedLevelOf(node) >= level) return undefined;
-  return `${nodeDisplayName(node)} needs shoal ${versionOfLevel(level)} or newer`;
+  if (supportedLevelOf(node) >= levelOf('volume-data')) return undefined;
+  return `${nodeDisplayName(node)} ${upgradeNeed()}`;
 }
 
 /** The default placement is `keep` too; only one that is written out forbids moves. */
@@ -98,11 +100,24 @@ export function replacementObstacle(
     const other = from ? undefined : [...view.volumesNamed(name)].find(({ IsGivenUp }) => !IsGivenUp);
     if (other !== undefined) return `${nodeNameByID(view, other.NodeID)} has a volume ${name}`;
   }
+  const unreported = from ? undefined : unreportedObstacle(view, names);
+  if (unreported !== undefined) return unreported;
   const stranger = from?.Status?.State === 'ready' ? strangerObstacle(view, from, group) : undefined;
   if (stranger !== undefined || from?.ID === to.ID) return stranger;
   const left = group.names.find((name) => !names.includes(name));
   if (left !== undefined) return `its tasks need the volume ${left} too, which would stay on ${nodeDisplayName(from!)}`;
   return nameObstacle(view, from ?? to, to, group, names);
+}
+
+/** A node with an older version reports no volumes, although replicas have their data there. */
+function unreportedObstacle(view: View, names: readonly string[]): string | undefined {
+  for (const { nodeID, source, replica, isLocal } of currentData(view).values()) {
+    const node = view.get('Node', nodeID);
+    if (node === undefined || !isLocal || reportsVolumes(view, node)) continue;
+    const name = volumeNamesByNode(view, source, replica)(nodeID);
+    if (names.includes(name)) return `${nodeDisplayName(node)} has the volume ${name}, and ${upgradeNeed()}`;
+  }
+  return undefined;
 }
 
 /** Another change that is under way, and takes these volumes, or brings some of their names to the target. */

@@ -39,11 +39,15 @@ export function tendCopy(view: View, copy: VolumeCopy, isDue: (at_ms: number) =>
   return [update({ IsInPlace: false, IsDiscarded: IsDiscarded || !HadData, Error: '' }), removeWork(work)];
 }
 
-/** Whether no node that is up has one of its volumes. */
+/** Whether no node that is up has one of its volumes. While their heir has one, others of its name are those of other replicas. */
 export function mayBeTheLast(view: View, copy: VolumeCopy): boolean {
-  const isAtHand = ({ NodeID, IsMissing, IsGivenUp }: Volume) =>
-    !IsMissing && !IsGivenUp && view.get('Node', NodeID)?.Status?.State === 'ready';
-  return volumeNamesOf(copy).some((name) => ![...view.volumesNamed(name)].some(isAtHand));
+  const isAtHand = ({ NodeID, IsMissing, IsGivenUp, IsUnwritten }: Volume) =>
+    !IsMissing && !IsGivenUp && !IsUnwritten && view.get('Node', NodeID)?.Status?.State === 'ready';
+  if (copy.HeirNodeID !== '' && view.get('Node', copy.HeirNodeID) === undefined) return true;
+  return volumeNamesOf(copy).some((name) => {
+    const inherited = view.volumeOn(copy.HeirNodeID, name);
+    return !(inherited?.IsGivenUp === false ? [inherited] : [...view.volumesNamed(name)]).some(isAtHand);
+  });
 }
 
 function isPromoted(view: View, { ID }: VolumeCopy): boolean {

@@ -56,21 +56,22 @@ export function promotionOf(
   if (to === undefined || IsDiscarded) return 'it is being removed';
   if (IsInPlace) return `${nodeNameByID(view, NodeID)} has not set it aside yet`;
   if (!isPromotable(request.copy)) return 'it is not complete';
-  const sources = request.from ? [request.from] : nodesReplacedBy(view, request.copy);
-  if (sources.length > 1) {
-    const nodes = sources.map(({ ID }) => nodeNameByID(view, ID));
-    return `${joinedNames(nodes, 'and')} have such volumes; say with --from which it replaces`;
-  }
-  const fields = { Kind: 'promotion', Stack, Volumes, CopyID, StateAt };
-  return replacementOf(view, fields, sources[0], [to], now_ms, random);
+  const from = request.from ?? nodeReplacedBy(view, request.copy);
+  if (typeof from === 'string') return from;
+  return replacementOf(view, { Kind: 'promotion', Stack, Volumes, CopyID, StateAt }, from, [to], now_ms, random);
 }
 
-/** The nodes whose volumes the copy may be a state of. */
-function nodesReplacedBy(view: View, copy: VolumeCopy): Node[] {
+/** The node whose volumes the copy is a state of; undefined if no node has any; or why that is not known. Others may be those of another replica. */
+function nodeReplacedBy(view: View, copy: VolumeCopy): Node | string | undefined {
   const volumes = volumeNamesOf(copy).flatMap((name) => [...view.volumesNamed(name)]);
   const ids = new Set(volumes.filter(({ IsGivenUp }) => !IsGivenUp).map(({ NodeID }) => NodeID));
-  const own = [copy.SourceNodeID, copy.NodeID].find((id) => ids.has(id));
-  return (own === undefined ? [...ids] : [own]).flatMap((id) => view.get('Node', id) ?? []);
+  const own = [copy.HeirNodeID, copy.SourceNodeID, copy.NodeID].find((id) => ids.has(id));
+  if (own !== undefined || ids.size === 0) return view.get('Node', own ?? '');
+  const nodes = joinedNames(
+    [...ids].map((id) => nodeNameByID(view, id)),
+    'and',
+  );
+  return `there are volumes of that name on ${nodes}; to replace one of them, give --copy ${copy.ID} --from NODE`;
 }
 
 /** The change by which the volumes get the data of a backup, to be created. Throws `failed-precondition` with the reason why they cannot. */

@@ -1,5 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import { holdsTasks } from '../../../manager/volumes/changes.js';
+import { rejoinedNodes } from '../../../manager/volumes/rejoined-nodes.js';
 import { nodeDisplayName } from '../../../model/node/node-names.js';
 import { isDesiredUp } from '../../../model/task/task-states.js';
 import type { Node, OperationInit } from '../../../model/types.js';
@@ -48,7 +49,8 @@ export function stepOfReplacement(stage: Stage): Step {
   if (to !== undefined && change.Phase === 'installing') return installing(stage, to);
   if (change.IsCancelled) return 'it was cancelled';
   if (to === undefined || (from === undefined && change.FromNodeID !== '')) return 'one of its nodes was removed';
-  if (change.IsSourceLost && isUp(from)) return `${nodeDisplayName(from!)} is back, with newer data`;
+  if ((change.IsSourceLost && isUp(from)) || rejoinedNodes(view).has(change.FromNodeID))
+    return `${nodeDisplayName(from!)} is back, with newer data`;
   const group = groupOfChange(view, change);
   const obstacle =
     nodeObstacle(to) ?? failedWork(stage) ?? replacementObstacle(view, from, to, volumeNamesOf(change), group);

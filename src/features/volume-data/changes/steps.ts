@@ -20,6 +20,18 @@ export interface Stage {
 /** Why the change fails; or what to write, which may be nothing. */
 export type Step = string | OperationInit[];
 
+/** Writes its volumes and its copy too, unchanged: of two plans for them at once, the second is then rejected, and is made again. */
+export function creationOfChange(view: View, change: VolumeChange): OperationInit[] {
+  const all = view.all ?? view;
+  const volumes = change.Volumes.flatMap(({ Name }) => all.volumeOn(change.FromNodeID, Name) ?? []);
+  const copy = all.get('VolumeCopy', change.CopyID);
+  return [
+    { Action: 'create', VolumeChange: change },
+    ...volumes.map((volume) => updateIfUnchanged('Volume', volume)),
+    ...(copy ? [updateIfUnchanged('VolumeCopy', copy)] : []),
+  ];
+}
+
 export function failedWork({ view, change }: Stage): string | undefined {
   const statuses = changeActions.map((action) => workOf(view, change, action)?.Status);
   return statuses.find((status) => status?.State === 'failed')?.Err;

@@ -75,7 +75,9 @@ export function planText(move: Move, now_ms: number): string {
 export function replacementText(move: Move, now_ms: number, isDryRun: boolean): string {
   const { Kind, FromNode, IsFromNodeRemoved, ToNode, Services = [], StateAt } = move;
   const will = isDryRun ? 'would' : 'will';
-  const age = StateAt ? ` of ${shortTime(StateAt)}, ${formatSpan(now_ms - Date.parse(StateAt))} old` : '';
+  const age = StateAt
+    ? ` of ${shortTime(StateAt)}, ${formatSpan(now_ms - Date.parse(StateAt))} old`
+    : ', whose age is not known';
   const tasks = Services.length > 0 ? `, with the tasks of ${joinedNames(Services, 'and')}` : '';
   const source = Kind === 'restore' ? 'backup' : 'copy';
   const kept =

@@ -3,6 +3,7 @@ import type { Random } from '../../../model/random.js';
 import type { Node } from '../../../model/types.js';
 import { volumeNamesOf } from '../../../model/volume/copies.js';
 import type { Change, View } from '../../../store/view.js';
+import { creationOfChange } from '../changes/steps.js';
 import { automaticPromotion, lostSources, lostVolumes } from './lost-volumes.js';
 
 /** While volumes are lost: what keeps a copy from being promoted may be anything that placement looks at. */
@@ -28,7 +29,7 @@ function plan(view: View, now: number, random: Random): ControllerPlan {
     if (typeof change !== 'object') continue;
     const Operations = [
       { Action: 'check', Kind: 'Node', ID: lost.node.ID, ExpectedVersion: lost.node.Version?.Index ?? 0 },
-      { Action: 'create', VolumeChange: change },
+      ...creationOfChange(view, change),
     ];
     const details = {
       volumes: volumeNamesOf(change),

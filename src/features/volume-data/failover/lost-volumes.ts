@@ -1,4 +1,5 @@
 import { deferredNodeOf, isUnderWay, replicaOf } from '../../../manager/volumes/changes.js';
+import { rejoinedNodes } from '../../../manager/volumes/rejoined-nodes.js';
 import { standbysOf } from '../../../manager/volumes/standby.js';
 import { namedVolumesOf } from '../../../manager/volumes/task-volumes.js';
 import { nodeDisplayName, nodeNameByID } from '../../../model/node/node-names.js';
@@ -67,12 +68,21 @@ export function automaticPromotion(
 ): VolumeChange | string | undefined {
   const { node, group, standbys, maxLoss_ms } = lost;
   const isExpected = group.uses.every((use) => deferredNodeOf(view, replicaOf(use)) !== node.ID);
+  if (rejoinedNodes(view).has(node.ID)) return 'its machine has joined again';
   if (node.Spec?.Availability === 'drain' && isExpected)
     return `${nodeDisplayName(node)} was drained with its data, so its tasks wait for it`;
   const tasks = tasksOfGroup(view, node.ID, group);
-  const unguarded = tasks.find((task) => task.Spec?.LeaseMilliseconds === undefined && mayWrite(view, task, group));
+  const writers = [...tasks, ...group.uses.flatMap((use) => liveTasksOf(view, use))].filter((task) =>
+    mayWrite(view, task, node, group),
+  );
+  const unasked = writers.find(
+    ({ ServiceID, ServiceLabels }) => !failsOver(view.get('Service', ServiceID)?.Spec?.Labels ?? ServiceLabels),
+  );
+  if (unasked !== undefined)
+    return `${unasked.ServiceName} writes to it too, and lacks the label ${failoverLabelName}=auto`;
+  const unguarded = writers.find((task) => task.NodeID === node.ID && task.Spec?.LeaseMilliseconds === undefined);
   if (unguarded !== undefined)
-    return `${unguarded.Name} has no lease, and may still write there; its service needs ${failoverLabelName}=auto too`;
+    return `${unguarded.Name} is from before the label, has no lease, and may still write there`;
   if (tasks.some(isDesiredUp) || leaseOfGroup(view, node.ID, group) !== undefined) return undefined;
   const reasons: string[] = [];
   for (const copy of standbys) {
@@ -84,8 +94,8 @@ export function automaticPromotion(
   return [...new Set(reasons)].join('; ');
 }
 
-function mayWrite(view: View, task: Task, { names }: MovingGroup): boolean {
-  return namedVolumesOf(view, task).some(({ mount }) => names.includes(mount.Source) && !mount.ReadOnly);
+function mayWrite(view: View, task: Task, { ID: NodeID }: Node, { names }: MovingGroup): boolean {
+  return namedVolumesOf(view, { ...task, NodeID }).some(({ mount }) => names.includes(mount.Source) && !mount.ReadOnly);
 }
 
 function copyObstacle(view: View, copy: VolumeCopy, maxLoss_ms: number, now_ms: number): string | undefined {

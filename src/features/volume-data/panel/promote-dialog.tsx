@@ -71,8 +71,8 @@ function PromotionPlan({ plan }: { plan: ShownMove }) {
     <>
       <p>
         {`${joinedNames(Volumes, 'and')} will continue on ${ToNode} from the copy of `}
-        <DayAndTime time={StateAt} />
-        {`, ${formatSpan(Date.now() - Date.parse(StateAt))} old. `}
+        {StateAt ? <DayAndTime time={StateAt} /> : 'a time that is not known'}
+        {StateAt ? `, ${formatSpan(Date.now() - Date.parse(StateAt))} old. ` : '. '}
         <b>What was written since will be missing.</b>
       </p>
       {Services.length > 0 && <p>{`The tasks of ${joinedNames(Services, 'and')} start anew on ${ToNode}.`}</p>}

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
-import { volumeNamesOf } from '../../../../src/model/volume/copies.js';
 import type { VolumeChange, VolumeCopy } from '../../../../src/model/types.js';
+import { volumeNamesOf } from '../../../../src/model/volume/copies.js';
 import type { Commit, View } from '../../../../src/store/view.js';
 import { processClock } from '../../world.js';
 import type { Cluster } from '../cluster.js';

@@ -78,6 +78,8 @@ describe('an access token, in backups of volumes,', () => {
     await api.addService('shop_reader', 'shop', 'lent');
     api.setSnapshots({ Volumes: ['lent'] });
     assert.equal((await api.label(backupLabelsOf(), 'shop_reader', shop)).status, 403);
+    assert.equal((await api.label({ 'shoal.volume.copies': '1' }, 'shop_reader', shop)).status, 403);
+    assert.equal((await api.label({ 'shoal.volume.copies': '1' }, 'shop_db', shop)).status, 200);
     assert.equal((await api.call('POST', '/shoal/volumes/lent/backup', own, shop)).status, 403);
     assert.equal((await restore({}, 'lent')).status, 403);
   });

@@ -88,6 +88,14 @@ describe('the old copy of a volume', () => {
     assert.equal(isDiscardedWith(), false);
   });
 
+  it('does not take the volume of another replica for that of its heir', () => {
+    const others = [node('a', 'ready'), oldCopy({ HeirNodeID: 'b' }), node('c', 'ready'), volume('c')];
+    const isDiscardedWith = (...objects: OperationInit[]) => clusterWith(...others, ...objects).tend().IsDiscarded;
+    assert.equal(isDiscardedWith(node('b', 'down'), volume('b')), false);
+    assert.equal(isDiscardedWith(), false);
+    assert.equal(isDiscardedWith(node('b', 'ready'), volume('b', { IsGivenUp: true })), true);
+  });
+
   it('is set aside by its machine also when that has joined again as another node', () => {
     const cluster = clusterWith(node('a', 'down'), node('again', 'ready', 'a'), oldCopy({ IsInPlace: true }));
     cluster.tend();

@@ -88,11 +88,11 @@ describe('shoal volume promote', () => {
     api.commit({ Action: 'remove', Kind: 'Node', ID: 'n2' }, { Action: 'remove', Kind: 'Volume', ID: volume.ID });
     assert.equal(JSON.parse((await api.shoal(`${promote} --from n2 --dry-run=json`)).out).FromNode, '');
     api.addVolume('node1', 'shop_data');
-    assert.match((await api.shoal(promote)).err, /node1 is up and has shop_data\. .* add --copy standby3/);
+    assert.match((await api.shoal(promote)).err, /volumes of that name on node1; .* --copy standby3 --from NODE/);
     api.commit(outdateStandby(api.copy('standby3')));
     api.setState('node1', 'down');
     assert.match((await api.shoal(promote)).err, /has no complete standby copy.*\n {2}standby3: outdated/);
-    assert.match((await api.shoal(`${promote} --copy standby3 --dry-run`)).out, /would be kept on node1/);
+    assert.match((await api.shoal(`${promote} --copy standby3 --from node1 --dry-run`)).out, /would be kept on node1/);
   });
 
   it('needs --from if the name is lost on several nodes', async () => {

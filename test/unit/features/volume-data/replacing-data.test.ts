@@ -50,8 +50,9 @@ class DataCluster extends VolumeHarness {
 
   restore(fromID: string, name = 'data'): void {
     const restore = complete('RestoreOrder', { Sources: ['data'] });
+    const stateAt = new Date(this.now - 3_600_000).toISOString();
     const volumes = [{ ...Volumes[0]!, Name: name }];
-    const request = { volumes, stack: '', from: this.store.get('Node', fromID), to: undefined, restore, stateAt: '' };
+    const request = { volumes, stack: '', from: this.store.get('Node', fromID), to: undefined, restore, stateAt };
     this.commit([{ Action: 'create', VolumeChange: planRestore(this.store, request, this.now, this.random) }]);
     this.settleNow();
   }
@@ -140,6 +141,15 @@ describe('a promotion', () => {
     assert.deepEqual([cluster.change!.Error, cluster.copies], ['node1 is back, with newer data', ['standby on node2']]);
   });
 
+  it('replaces the volume of another node than its source only if that is named', () => {
+    const cluster = DataCluster.with();
+    const copy = { ...cluster.addStandby('node2', 40), SourceNodeID: 'removed' };
+    const plan = (from?: string) =>
+      planPromotion(cluster.store, { copy, from: cluster.store.get('Node', from ?? '') }, cluster.now, cluster.random);
+    assert.throws(() => plan(), /volumes of that name on node1; .* --copy node2 --from NODE/);
+    assert.equal(plan('node1').FromNodeID, 'node1');
+  });
+
   it('keeps all that its target may have if that is lost during the installation', () => {
     const cluster = promoted();
     cluster.settleNow();
@@ -179,7 +189,8 @@ describe('automatic failover', () => {
     const cases = [
       [lost(901), /older than shoal.volume.max-loss allows \(15m0s\)/],
       [lost(-5), /clocks differ/],
-      [lost(60, (one) => one.deploy('cron')), /cron.1 has no lease/],
+      [lost(60, (one) => one.deploy('cron')), /cron writes to it too, and lacks the label/],
+      [lost(60, (one) => one.deploy('cron', { 'shoal.at-most-one': 'true' })), /cron writes to it too/],
       [lost(60, (one) => one.setNode('node1', { Availability: 'drain' })), /node1 was drained with its data/],
       [lost(60, (one) => one.setNodeState('node2', 'down')), /node2 is down/],
     ] as const;
@@ -238,6 +249,37 @@ describe('a restore', () => {
     cluster.finish('restore');
     cluster.finish('install');
     assert.deepEqual([cluster.nodesOf('db'), cluster.copies], [['node2'], ['outdated on node1']]);
+  });
+
+  it('keeps a standby that is newer than the backup, but no longer as one that could undo it', () => {
+    for (const state of ['ready', 'down'] as const) {
+      const cluster = DataCluster.with();
+      cluster.addStandby('node3', 60);
+      cluster.setState('node1', state);
+      cluster.restore('node1');
+      cluster.finish('restore');
+      cluster.finish('install');
+      assert.equal(cluster.copies[0], 'outdated on node3');
+    }
+  });
+
+  it('is given up if the lost machine joins again', () => {
+    const cluster = DataCluster.with();
+    cluster.setState('node1', 'down');
+    cluster.restore('node1');
+    cluster.rejoin('node1', 'again');
+    cluster.settleNow();
+    assert.deepEqual([cluster.change!.Error, cluster.nodesOf('db')], ['node1 is back, with newer data', ['again']]);
+  });
+
+  it('is refused while the data is on a node that reports no volumes', () => {
+    const cluster = DataCluster.with();
+    const { Description, Status } = cluster.node('node1');
+    cluster.commit([
+      { Action: 'observe', Node: { ID: 'node1', Status, Description: { ...Description, Engine: { Labels: {} } } } },
+      { Action: 'remove', Kind: 'Volume', ID: cluster.store.volumeOn('node1', 'data')!.ID },
+    ]);
+    assert.throws(() => cluster.restore(''), /node1 has the volume data, and needs shoal 0.3.0/);
   });
 
   it('of a new volume lets no service start with an empty one meanwhile', () => {

@@ -122,7 +122,7 @@ describe('the node of a standby copy', () => {
     cluster.setState('b', 'down');
     cluster.wait(4 * minute_ms);
     assert.deepEqual(cluster.shown, ['standby on b']);
-    assert.match(cluster.problems.join(), /^b cannot get a new copy of db-data from a; .* 4m0s old: b is down$/);
+    assert.match(cluster.problems.join(), /^b cannot get a new copy of db-data from a; .* 4 min old: b is down$/);
     cluster.setState('b', 'ready');
     cluster.endRounds();
     assert.deepEqual([cluster.shown, cluster.problems], [['standby on b'], []]);
@@ -184,7 +184,7 @@ describe('the rounds of a standby copy', () => {
     cluster.wait(2 * minute_ms + 3_000);
     assert.deepEqual(cluster.problems, []);
     cluster.wait(1);
-    assert.match(cluster.problems.join(), /^The copy of db-data on b is 2m3s old/);
+    assert.match(cluster.problems.join(), /^The copy of db-data on b is 3 min old/);
   });
 
   it('wait for a task that is starting, for five minutes at most', () => {

@@ -21,9 +21,9 @@ import { copyLabel } from '../../../../model/volume/copies.js';
 import { nameOfVolume } from '../../../../model/volume/storage.js';
 import type { View } from '../../../../store/view.js';
 import { describeMove } from '../../api/describe-move.js';
-import { operationsOfMove } from '../../api/move-requests.js';
 import { planReplacementWithinStacks } from '../../api/move-rights.js';
 import { planRestore } from '../../changes/plan-replacement.js';
+import { creationOfChange } from '../../changes/steps.js';
 import { isFolder, shortSnapshotID } from '../labels.js';
 import { isUnwritten } from '../runs.js';
 import { Subjects } from '../subjects.js';
@@ -65,7 +65,7 @@ export async function startRestore(api: Api, context: RequestContext): Promise<v
           'conflict',
           `this would replace the data of ${joinedNames(Replaces, 'and')}: add --force, or --as NAME`,
         );
-      await propose(api, manager, operationsOfMove(view, change));
+      await propose(api, manager, creationOfChange(view, change));
     }
     const answer = { Move: describeMove(view, change), Snapshot: restore.snapshot, Replaces };
     sendJSON(context, isDryRun(context) ? 200 : 201, toJSON('VolumeRestore', answer));
