@@ -108,7 +108,8 @@ class BackupsScenario extends CopyingScenario {
     const Node = kind === 'on another node' ? this.oneOf(this.others(this.home)).nodeID : '';
     this.happens(`a restore ${kind}`);
     const id = await this.beginRestore(snapshot, { As, Node });
-    const phase = this.oneOf(phasesOfRestore);
+    // In place, the installation is the one step that changes the data of the running service.
+    const phase = kind === 'in place' && !world.oneIn(3) ? 'installing' : this.oneOf(phasesOfRestore);
     await this.reachPhase(id, phase);
     this.happens(`the phase ${phase}`);
     const isDisturbed = !world.oneIn(4);
