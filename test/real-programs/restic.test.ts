@@ -51,7 +51,12 @@ describe('restic in a container of the engine', function () {
   }
 
   function useOf(location: string, { credentials = '', Password = password, Image = image } = {}): RepositoryUse {
-    const access = { Image, Password: Buffer.from(Password), Credentials: Buffer.from(credentials) };
+    const access = {
+      Image,
+      Password: Buffer.from(Password),
+      Credentials: Buffer.from(credentials),
+      UsesHostNetwork: false,
+    };
     const { signal } = new AbortController();
     return { workID: id(), location, access, rate: 0, signal, onProgress() {}, onLockedOut() {} };
   }
@@ -193,8 +198,14 @@ describe('restic in a container of the engine', function () {
     );
     await backups.prepare(use, options);
     let inspected: Promise<string> | undefined;
-    const onProgress = () => (inspected ??= containers().then((one) => run('inspect', one)));
-    const { ID, IsDump } = await save({ ...use, onProgress }, dump('seq 2000000; sleep 1'));
+    const inspect = async () =>
+      run('inspect', await containers()).finally(() => run('exec', 'task', 'sh', '-c', ': >/inspected'));
+    const onProgress = () => (inspected ??= inspect());
+    const { ID, IsDump } = await save(
+      { ...use, onProgress },
+      dump('seq 2000000; until [ -e /inspected ]; do sleep 0.1; done'),
+    );
+    assert.match((await inspected)!, /"NetworkMode": "bridge"/);
     assert.ok(IsDump);
     for (const secret of ['(long)', credentials.split('\n')[2]!]) assert.ok(!(await inspected)!.includes(secret));
     const root = await folderOf(await restored(use, ID, ['empty']), 'new-empty');

@@ -103,7 +103,7 @@ function commandLines(page: string, groups: ReadonlySet<string>): string[] {
 
 /** What is wrong with a command line; undefined: nothing. Values are not looked at: pages have placeholders there. */
 function problemOf(line: string, commands: readonly DocumentedCommand[]): string | undefined {
-  const words = line.split(/\s+/);
+  const words = line.replace(/ "[^"]*"/g, ' VALUE').split(/\s+/);
   if (/^(?:COMMAND|--?\w)/.test(words[0]!)) return undefined;
   const length = commands.some(({ path }) => path === words[0]) ? 1 : 2;
   const name = words.slice(0, length).join(' ');

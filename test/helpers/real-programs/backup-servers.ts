@@ -94,7 +94,7 @@ export function useBackupServers(lab: () => Lab) {
       const program = [join(garage!, 'garage'), '--config', at('garage.toml')];
       const ask = (line: string) => run(...onClient([...program, ...line.split(' ')]));
       const request = `req -x509 -newkey ed25519 -nodes -subj /CN=s3 -addext subjectAltName=IP:${clientAddress}`;
-      await run('openssl', [...request.split(' '), '-keyout', at('tls.key'), '-out', at('tls.crt')]);
+      await run(join(ssh!, 'openssl'), [...request.split(' '), '-keyout', at('tls.key'), '-out', at('tls.crt')]);
       await Promise.all([
         serve([...program, 'server'], 'S3 API server listening'),
         serve([process.execPath, '-e', tlsInFront], 'listening'),

@@ -9,5 +9,7 @@ export function accessFor(view: View, work: VolumeWork): BackupAccessInit | null
   const dataOf = (id: string) => (id === '' ? Buffer.alloc(0) : view.get('Secret', id)?.Spec?.Data);
   const [Password, Credentials] = [dataOf(repository.PasswordSecretID), dataOf(repository.CredentialsSecretID)];
   if (Password === undefined || Credentials === undefined) return null;
-  return { Image: backupLabels.image.read(view.cluster()?.Spec?.Labels), Password, Credentials };
+  const labels = view.cluster()?.Spec?.Labels;
+  const UsesHostNetwork = backupLabels.network.read(labels) === 'host';
+  return { Image: backupLabels.image.read(labels), Password, Credentials, UsesHostNetwork };
 }

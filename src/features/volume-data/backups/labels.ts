@@ -1,6 +1,6 @@
 import { ShoalError } from '../../../model/errors.js';
 import { type LabelMap, type LabelRow, labelRow, reachingNode } from '../../../model/labels/label-row.js';
-import { expecting, matching, parsePairs, parseTimezone } from '../../../model/labels/label-values.js';
+import { expecting, matching, oneOf, parsePairs, parseTimezone } from '../../../model/labels/label-values.js';
 import { volumePlacementLabel, volumePlacementOf } from '../../../model/service/local-volumes.js';
 import { isGlobal } from '../../../model/service/service-mode.js';
 import { stackLabel } from '../../../model/service/stack-label.js';
@@ -105,6 +105,14 @@ export const backupLabels = {
     flag: 'volume-backup-image',
     help: 'The image that backs up and restores volumes; it must have restic and ssh',
     default: 'restic/restic:0.18.1',
+    guide: 'data.md',
+    level: 4,
+  }),
+  network: labelRow(`${main}.network`, oneOf('bridge', 'host'), {
+    on: 'cluster',
+    flag: 'volume-backup-network',
+    help: 'The network of that container; with host, whoever may name a repository can reach what listens on its node',
+    default: 'bridge',
     guide: 'data.md',
     level: 4,
   }),

@@ -81,10 +81,9 @@ export class ResticMachine implements BackupMachine {
     if (!/^[\da-f]+$/.test(snapshotID) || !sources.every((name) => /^[a-z\d][\w.-]*$/i.test(name)))
       return Promise.reject(new ShoalError('invalid-argument', 'the snapshot has an invalid id or name of a volume'));
     return this.parts.alone(copyID, async () => {
-      await this.parts.volumes.createCopy(
-        copyID,
-        volumes.map(({ name }) => name),
-      );
+      const names = volumes.map(({ name }) => name);
+      await this.parts.volumes.requireNoLoss(copyID, names);
+      await this.parts.volumes.createCopy(copyID, names);
       const mounts = [
         { Type: 'tmpfs', Target: places.restored },
         volumeMount(copyVolumeName(copyID), places.state),
@@ -170,16 +169,10 @@ export class ResticMachine implements BackupMachine {
           Init: false, // all processes must end with the program
           ...(isLocal
             ? { SecurityOpt: ['no-new-privileges', 'label=disable'] }
-            : { NetworkMode: await this.#network() }),
+            : { NetworkMode: use.access.UsesHostNetwork ? 'host' : 'bridge' }),
         },
       },
     });
-  }
-
-  /** The node's own, so that a server is reached as from its shell. An engine with user namespaces does not allow that. */
-  async #network(): Promise<string> {
-    const info = await this.parts.engine.request<{ SecurityOptions?: string[] | null }>('its info', 'GET', '/info');
-    return info.SecurityOptions?.includes('name=userns') ? 'bridge' : 'host';
   }
 
   /** `work` goes on, as others may wait for it too. */
