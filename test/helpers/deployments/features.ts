@@ -62,6 +62,8 @@ const labelUses: Readonly<Record<string, LabelUse>> = {
   'shoal.rebalance': [['off']],
   'shoal.volume.placement': [['keep', 'shared', 'ignore'], except('backedUp'), { volumes: ['kept:/kept'] }],
   'shoal.volume.overlap': [['allow', 'never'], lasting, { volumes: ['both:/both'] }],
+  'shoal.volume.copies': [['1', '2'], ['backedUp']],
+  'shoal.volume.failover': [['auto', 'manual'], ['backedUp'], labels({ 'shoal.volume.copies': '1' })],
   'shoal.volume.backup': [['0 3 * * *', 'manual'], ['backedUp']],
   'shoal.volume.backup.repository': [['/mnt/backups', 's3:https://s3.example.com/backups'], ['backedUp']],
   'shoal.volume.backup.password': [['restic', 'restic-2'], ['backedUp']],
