@@ -14,3 +14,6 @@ export function copyVolumeName(copyID: string, volume?: string): string {
 export function volumeNamesOf({ Volumes }: Pick<VolumeCopy, 'Volumes'>): string[] {
   return Volumes.map(({ Name }) => Name);
 }
+
+/** Of the containers that have `copierLabel`. */
+export const copierNamePrefix = 'shoal-copier-';

@@ -2,7 +2,7 @@ import type { Socket } from 'node:net';
 import type { Logger } from 'winston';
 import { stdoutStream } from '../../../model/encoding/log-frames.js';
 import { codeOf, messageOf, ShoalError } from '../../../model/errors.js';
-import { copierLabel } from '../../../model/volume/copies.js';
+import { copierLabel, copierNamePrefix } from '../../../model/volume/copies.js';
 import { ignoreStatuses } from '../../../worker/engine/engine-requests.js';
 import { ByteChannel } from './byte-channel.js';
 import { CopierImage, type CopierProgram, copierCommand } from './copier-image.js';
@@ -78,7 +78,7 @@ export class CopierContainers {
 
   async #create(container: CopierContainer): Promise<string> {
     const { name: suffix, program, args, capabilities, mounts, actsAsHost, overrides } = container;
-    const name = `shoal-copier-${suffix}`;
+    const name = `${copierNamePrefix}${suffix}`;
     const body = {
       Image: this.image.name,
       Cmd: [...copierCommand(program), ...args],

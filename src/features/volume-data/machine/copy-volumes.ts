@@ -1,7 +1,7 @@
 import type Docker from 'dockerode';
 import { ShoalError } from '../../../model/errors.js';
 import type { VolumeDescription } from '../../../model/types.js';
-import { copierLabel, copyLabel, copyVolumeName } from '../../../model/volume/copies.js';
+import { copierLabel, copierNamePrefix, copyLabel, copyVolumeName } from '../../../model/volume/copies.js';
 import { labelNames } from '../../../worker/container/labels.js';
 import { ignoreStatuses } from '../../../worker/engine/engine-requests.js';
 import type { VolumeUser } from '../../../worker/volumes/volume-machine.js';
@@ -85,7 +85,7 @@ export class CopyVolumes {
     const query = { all: true, filters: JSON.stringify({ volume: volumes }) };
     const found = await this.engine.request<Docker.ContainerInfo[]>('a list', 'GET', '/containers/json', { query });
     return found
-      .filter(({ Labels }) => Labels?.[copierLabel] === undefined)
+      .filter((container) => !isCopier(container))
       .map(({ Id, Names, Labels, State }) => ({
         id: Id,
         name: Names?.[0]?.slice(1) ?? Id,
@@ -103,6 +103,12 @@ export class CopyVolumes {
         .catch(ignoreStatuses(404, 409));
     }
   }
+}
+
+/** The label alone could come from an image. */
+function isCopier({ Labels, Names }: Docker.ContainerInfo): boolean {
+  const isLabelled = Labels?.[copierLabel] !== undefined && Labels[labelNames.taskID] === undefined;
+  return isLabelled && Boolean(Names?.[0]?.startsWith(`/${copierNamePrefix}`));
 }
 
 function pathOf(name: string): string {

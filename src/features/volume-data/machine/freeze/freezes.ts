@@ -45,12 +45,13 @@ export class Freezes {
       await this.#watch(hold);
       await this.#queue.run(() => this.#pause(hold, limit_ms));
       await Promise.all([...hold.pauses].map(({ settled }) => settled));
-      requireUndisturbed(hold);
+      hold.isFrozen = true;
+      // One may have been told to stop while the others were being paused, and may end before the thaw.
+      await this.#requireStill(hold);
     } catch (error) {
       void this.#release(hold);
       throw error;
     }
-    hold.isFrozen = true;
     let thawing: Promise<void> | undefined;
     const pausedAt_ms = Math.min(
       this.surroundings.clock.monotonic(),
@@ -105,10 +106,14 @@ export class Freezes {
     void pause.ended.then(() => this.#pauses.delete(pause));
   }
 
+  async #requireStill(hold: Hold): Promise<void> {
+    const user = (await this.volumes.users(hold.names)).find(({ isRunning, isPaused }) => isRunning && !isPaused);
+    requireUndisturbed(hold, user && `the container ${user.name} runs`);
+  }
+
   async #thaw(hold: Hold): Promise<void> {
     try {
-      const user = (await this.volumes.users(hold.names)).find(({ isRunning, isPaused }) => isRunning && !isPaused);
-      requireUndisturbed(hold, user && `the container ${user.name} runs`);
+      await this.#requireStill(hold);
     } finally {
       await this.#awaitResumption(hold, this.#release(hold));
     }
