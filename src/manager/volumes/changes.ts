@@ -38,6 +38,16 @@ export function holdingChangeOf(view: View, replica: Replica): VolumeChange | un
   return changeOf(view, replica, holdsTasks);
 }
 
+/** Whether a change has taken the task's replica to another node since the task was created, or is about to. It may have no volume of its own. */
+export function isLeftBehind(view: View, task: Task): boolean {
+  const hasLeft = ({ FromNodeID, ToNodeID, Phase, Version }: VolumeChange) =>
+    FromNodeID === task.NodeID &&
+    ToNodeID !== FromNodeID &&
+    (Phase === 'installing' || Phase === 'done') &&
+    (Version?.Index ?? 0) > task.CreatedIndex;
+  return changeOf(view, replicaOf(task), hasLeft) !== undefined;
+}
+
 /** The node that the replica may use although it is drained or paused: its data is to leave, or could not. */
 export function deferredNodeOf(view: View, replica: Replica): string | undefined {
   return changeOf(view, replica, ({ DefersDrain }) => DefersDrain)?.FromNodeID;

@@ -1,4 +1,5 @@
 import type { Task } from '../../../model/types.js';
+import { isLeftBehind } from '../../volumes/changes.js';
 import { dataOfTask, volumeLocationID } from '../../volumes/replica-data.js';
 import { isPaused } from '../policy.js';
 import type { ServiceReconciler } from '../service-reconciler.js';
@@ -46,8 +47,9 @@ function mayAdopt(reconciler: ServiceReconciler, slot: Slot, task: Task): boolea
   return ![...context.view.tasksOfNode(task.NodeID)].some(({ AwaitedTaskIDs }) => AwaitedTaskIDs.includes(task.ID));
 }
 
-/** Whether its local volumes were given up, or a successor may have begun with others. */
+/** Whether its local volumes were given up or have gone elsewhere, or a successor may have begun with others. */
 function hasOutdatedData({ context: { view } }: ServiceReconciler, slot: Slot, task: Task): boolean {
+  if (isLeftBehind(view, task)) return true;
   const local = dataOfTask(view, task).filter(({ isLocal }) => isLocal);
   if (local.length === 0) return false;
   const isGivenUp = local.some(({ source, replica, index }) => {

@@ -1,5 +1,7 @@
 import assert from 'node:assert/strict';
 import { planPromotion } from '../../../../src/features/volume-data/changes/plan-replacement.js';
+import { backoffAfter_ms } from '../../../../src/features/volume-data/standby/rounds.js';
+import { hasFailed } from '../../../../src/features/volume-data/standby/standby-objects.js';
 import { retryOnConflict } from '../../../../src/manager/replicated-store/optimistic-updates.js';
 import { isUnderWay } from '../../../../src/manager/volumes/changes.js';
 import type { ServiceSpecInit, VolumeChange, VolumeCopy } from '../../../../src/model/types.js';
@@ -232,8 +234,13 @@ export abstract class CopyingScenario extends FaultyScenario {
     this.rules.checkKept(this.view);
   }
 
+  /** Within two intervals of the next try: after several failures in a row the leader waits longer for that. */
   protected async awaitCopies(): Promise<void> {
-    const deadline_ms = this.world.now_ms + 2 * interval_ms;
+    const failures = Math.max(
+      0,
+      ...[...this.view.list('VolumeWork')].filter(hasFailed).map(({ Failures }) => Failures),
+    );
+    const deadline_ms = this.world.now_ms + 2 * interval_ms + (failures > 0 ? backoffAfter_ms(failures + 1) : 0);
     while (this.lackOfCopies() !== undefined && this.world.now_ms < deadline_ms) await this.pass(200);
     assert.equal(this.lackOfCopies(), undefined);
   }

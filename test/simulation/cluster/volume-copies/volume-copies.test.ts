@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { simulateSeeds } from '../../parallel-seeds.js';
+import { simulateEach, simulateSeeds } from '../../parallel-seeds.js';
 
 // Of each scenario. Six seeds have every story and every kind of service.
 const seeds = Number(process.env.VOLUME_COPIES_SEEDS ?? 2);
@@ -11,6 +11,8 @@ describe('copies and backups of volumes in a simulated cluster', function () {
     const sums = await simulateSeeds('volume-copies', 1, seeds);
     for (const what of ['states', 'promotions']) assert.ok(sums.get(what)! > 0, `there are no ${what}`);
   });
+
+  it('do so with seeds that once failed', () => simulateEach('volume-copies', [21, 81]));
 
   it('let a database serve within 30 s of a power cut, and only from a copy that its labels allow', async () => {
     const sums = await simulateSeeds('volume-failover', 1, seeds);
