@@ -17,6 +17,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
+import { systemClock } from '../src/model/async/clock.js';
+import { StallTolerantClock } from '../src/model/async/stall-tolerant-clock.js';
 import { type RunningCopier, startCopiers } from '../test/helpers/copier.js';
 import { printTable } from './figures.js';
 
@@ -72,7 +74,9 @@ export async function run(args: string[]): Promise<void> {
       before = now;
     };
     const first_s = await timed(async () => {
-      copiers = startCopiers({ scratch: make('scratch'), state: make('state'), sources: [source], targets: [target] });
+      const folders = { scratch: make('scratch'), state: make('state'), sources: [source], targets: [target] };
+      // As in the daemon: while this process changes the files, it does not hear the copiers.
+      copiers = startCopiers(folders, { clock: new StallTolerantClock(systemClock) });
       sent.push((await copiers.transfer.pass({ isLast: false })).sent_bytes);
     });
     const { transfer, sender, receiver } = copiers as NonNullable<typeof copiers>;

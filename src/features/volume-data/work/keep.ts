@@ -1,3 +1,4 @@
+import { ShoalError } from '../../../model/errors.js';
 import type { VolumeWorkStatus } from '../../../model/types.js';
 import { volumeNamesOf } from '../../../model/volume/copies.js';
 import type { Transfer } from '../../../worker/volumes/volume-machine.js';
@@ -6,6 +7,8 @@ import type { WorkContext } from './work-context.js';
 
 /** A newer order ends the wait sooner. */
 const wait_ms = 3_600_000;
+/** Rounds that are skipped stay in the copy's journal. It may grow to the size of the volumes, or to this. */
+const journal_bytes_min = 256 * 1024 ** 2;
 
 /** Feeds a standby copy on another node until the order is withdrawn: a consistent state for each round that the leader orders. */
 export async function keepCopy(context: WorkContext): Promise<void> {
@@ -15,9 +18,15 @@ export async function keepCopy(context: WorkContext): Promise<void> {
   const request = { workID: work.ID, copyID: work.CopyID, volumes: volumeNamesOf(work), peer, rate: work.Rate };
   const transfer = await machine.send(request, signal);
   try {
+    let journal_bytes: number | undefined; // undefined until the first commit
     for (let isFirst = true, SkippedRounds = 0; ; isFirst = false) {
       const outcome = await makeRound(context, transfer, heard_ms, isFirst);
-      SkippedRounds = outcome.Err === '' ? 0 : SkippedRounds + 1;
+      const { Err = '', SentBytes = 0, TotalBytes = 0 } = outcome;
+      SkippedRounds = Err === '' ? 0 : SkippedRounds + 1;
+      if (Err === '') journal_bytes = 0;
+      else if (journal_bytes !== undefined) journal_bytes += SentBytes;
+      if ((journal_bytes ?? 0) > Math.max(TotalBytes, journal_bytes_min))
+        throw new ShoalError('unavailable', `the changes of skipped rounds take more room than a new copy: ${Err}`);
       const RoundMilliseconds = Math.round(clock.monotonic() - heard_ms);
       context.report({ ...outcome, State: 'settled', Round, RoundMilliseconds, SkippedRounds });
       while (context.work.Round === Round && !signal.aborted) await context.untilChange(wait_ms);

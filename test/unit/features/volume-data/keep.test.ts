@@ -17,6 +17,7 @@ class NotingNode {
   reports: VolumeWorkReport[] = [];
   rates: unknown[] = [];
   isRunning = true;
+  readonly progress = { done_bytes: 9, total_bytes: 9, sent_bytes: 1 };
   /** The call that throws. */
   failing = '';
   #works: VolumeWorkInit[] = [];
@@ -28,7 +29,6 @@ class NotingNode {
       this.calls.push(name);
       if (name === this.failing) throw new Error(`${name} failed`);
     };
-    const progress = { done_bytes: 9, total_bytes: 9, sent_bytes: 1 };
     const machine: Partial<VolumeMachine> = {
       accept() {},
       users: async () => [{ name: 'db', isTask: true, isRunning: this.isRunning }],
@@ -37,7 +37,7 @@ class NotingNode {
       send: async ({ workID }) => ({
         pass: ({ isLast, rate }) => {
           this.rates.push(rate);
-          return call(`${workID} ${isLast ? 'last' : 'pass'}`, 2_000).then(() => progress);
+          return call(`${workID} ${isLast ? 'last' : 'pass'}`, 2_000).then(() => this.progress);
         },
         commit: () => call(`${workID} commit`),
         close: () => call(`${workID} close`, 1_000),
@@ -99,6 +99,20 @@ describe('the work that keeps a standby copy', () => {
     node.failing = '';
     assert.deepEqual(await node.follow(keep(2)), round);
     assert.deepEqual(outcome(), ['settled', 0, '']);
+  });
+
+  it('ends once the rounds that it has skipped take more room than the volumes', async () => {
+    const node = new NotingNode();
+    Object.assign(node.progress, { total_bytes: 1e9, sent_bytes: 1e8 });
+    await node.follow(keep(1));
+    node.failing = 'thaw';
+    const states = [];
+    for (const number of [2, 3, 4, 5]) {
+      await node.follow(keep(number));
+      states.push(node.statusOf('keep')!.State);
+    }
+    assert.deepEqual(states, ['settled', 'settled', 'settled', 'failed']);
+    assert.match(node.statusOf('keep')!.Err, /more room than a new copy: thaw failed/);
   });
 
   it('lets the tasks go on when its last pass fails or it is withdrawn, and commits nothing', async () => {
