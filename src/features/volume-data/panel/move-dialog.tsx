@@ -1,10 +1,9 @@
-import { useEffect, useState } from 'preact/hooks';
-import { announce } from '../../../dashboard/components/announcer.js';
+import { useState } from 'preact/hooks';
 import { Dialog } from '../../../dashboard/components/dialog.js';
-import { requestJSON } from '../../../dashboard/data/api.js';
 import { bytesText } from '../../../dashboard/data/format.js';
 import { useCluster } from '../../../dashboard/data/live-connection.js';
 import { joinedNames } from '../../../model/text.js';
+import { usePlannedChange } from './planned-change.js';
 import type { ShownMove, ShownVolume } from './volume-state.js';
 
 /** Shows the dry run for the chosen node, and begins the move once the user agrees. */
@@ -14,41 +13,23 @@ export function MoveDialog(props: { volume: ShownVolume; onBegun: () => void; on
     .list('nodes')
     .filter(({ id, state, availability }) => id !== NodeID && state === 'ready' && availability === 'active');
   const [target, setTarget] = useState('');
-  const [plan, setPlan] = useState<ShownMove>();
-  const [problem, setProblem] = useState('');
-  const [isSending, setSending] = useState(false);
   const path = `/shoal/volumes/${encodeURIComponent(ID)}/move`;
-  useEffect(() => {
-    const outdated = new AbortController();
-    const { signal } = outdated;
-    requestJSON<ShownMove>('POST', `${path}?dryRun=true`, { body: { Node: target }, signal }).then(
-      (found) => signal.aborted || setPlan(found),
-      (error: Error) => signal.aborted || setProblem(error.message),
-    );
-    return () => outdated.abort();
-  }, [path, target]);
+  const { plan, problem, mayBegin, forget, begin } = usePlannedChange(
+    path,
+    { Node: target },
+    `The move of ${Name}`,
+    props.onBegun,
+  );
   const choose = (id: string) => {
-    setPlan(undefined);
-    setProblem('');
+    forget();
     setTarget(id);
-  };
-  const begin = async () => {
-    setSending(true);
-    try {
-      await requestJSON('POST', path, { body: { Node: plan?.ToNodeID } });
-      announce(`The move of ${Name} has begun`);
-      props.onBegun();
-    } catch (error) {
-      setProblem((error as Error).message);
-      setSending(false);
-    }
   };
   const buttons = (
     <>
       <button type="button" onClick={props.onClose}>
         Cancel
       </button>
-      <button type="button" class="primary" disabled={plan === undefined || isSending} onClick={begin}>
+      <button type="button" class="primary" disabled={!mayBegin} onClick={() => begin({ Node: plan?.ToNodeID })}>
         {plan === undefined ? 'Move' : `Move to ${plan.ToNode}`}
       </button>
     </>

@@ -1,10 +1,8 @@
-import { useEffect, useState } from 'preact/hooks';
-import { announce } from '../../../dashboard/components/announcer.js';
 import { Dialog } from '../../../dashboard/components/dialog.js';
 import { DayAndTime } from '../../../dashboard/components/time.js';
-import { requestJSON } from '../../../dashboard/data/api.js';
 import { joinedNames } from '../../../model/text.js';
 import { formatSpan } from '../../../model/units.js';
+import { usePlannedChange } from './planned-change.js';
 import type { ShownMove } from './volume-state.js';
 
 /** A copy by its ID, or the newest standby of the volume on a node that has lost it. */
@@ -13,39 +11,22 @@ export type Promotion = { name: string; copyID: string } | { name: string; nodeI
 /** Shows the dry run, and begins the promotion once the user agrees. */
 export function PromoteDialog(props: { promotion: Promotion; onBegun: () => void; onClose: () => void }) {
   const { promotion } = props;
-  const [plan, setPlan] = useState<ShownMove>();
-  const [problem, setProblem] = useState('');
-  const [isSending, setSending] = useState(false);
   // A standby is not named again when the user agrees: if its source has come back meanwhile, the request must fail.
   const query = new URLSearchParams('nodeID' in promotion ? { node: promotion.nodeID } : {});
   const path = `/shoal/volumes/${encodeURIComponent(promotion.name)}/promote?${query}`;
   const body = 'copyID' in promotion ? { Copy: promotion.copyID } : {};
-  useEffect(() => {
-    const closed = new AbortController();
-    const { signal } = closed;
-    requestJSON<ShownMove>('POST', `${path}&dryRun=true`, { body, signal }).then(
-      (found) => signal.aborted || setPlan(found),
-      (error: Error) => signal.aborted || setProblem(error.message),
-    );
-    return () => closed.abort();
-  }, [promotion]);
-  const begin = async () => {
-    setSending(true);
-    try {
-      await requestJSON('POST', path, { body });
-      announce(`The promotion of ${promotion.name} has begun`);
-      props.onBegun();
-    } catch (error) {
-      setProblem((error as Error).message);
-      setSending(false);
-    }
-  };
+  const { plan, problem, mayBegin, begin } = usePlannedChange(
+    path,
+    body,
+    `The promotion of ${promotion.name}`,
+    props.onBegun,
+  );
   const buttons = (
     <>
       <button type="button" onClick={props.onClose}>
         Cancel
       </button>
-      <button type="button" class="danger" disabled={plan === undefined || isSending} onClick={begin}>
+      <button type="button" class="danger" disabled={!mayBegin} onClick={() => begin(body)}>
         {plan === undefined ? 'Promote' : `Continue on ${plan.ToNode}`}
       </button>
     </>
