@@ -352,6 +352,19 @@ describe('the volumes of real engines', function () {
     });
   });
 
+  it('lose the scratch volumes that a crash has left when the next daemon begins to work', async () => {
+    const label = `shoal.copier=${one.peer.nodeID}`;
+    const labelled = () => one.run('volume', 'ls', '-q', '-f', `label=${label}`);
+    await one.shell('scratched', 'true');
+    const transfer = await one.machine.send(permit(one, one, ['scratched']), new AbortController().signal);
+    assert.match(await labelled(), /^[0-9a-f]{64}$/m);
+    await transfer.close();
+    const left = await one.run('volume', 'create', `--label=${label}`);
+    const next = new EngineVolumeMachine(one.options);
+    await next.remove(id()).finally(() => next.close());
+    assert.ok(!(await labelled()).includes(left.trim()));
+  });
+
   it('leave no container and no scratch volume behind', async () => {
     for (const node of [one, two]) {
       await eventually(async () => (await node.run('ps', '-a', '-q', '-f', 'label=shoal.copier')) || undefined);

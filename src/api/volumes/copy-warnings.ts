@@ -56,7 +56,7 @@ export function copyWarningsOfDrain(view: View, node: Node): string[] {
   return [
     fed.length > 0 && `${name} keeps its standby copies of ${namesIn(fed)} until another node has complete ones`,
     single.length > 0 &&
-      `the copies of ${namesIn(single)} stay on ${name}, and are not made again elsewhere: see shoal volume ls --filter node=${name}`,
+      `the old copies of ${namesIn(single)} stay on ${name}, and are not made again elsewhere: see shoal volume ls --filter node=${name}`,
   ].filter((text) => text !== false);
 }
 

@@ -59,5 +59,9 @@ export const volumeDataLabels = {
     level: 4,
   }),
   copy: ownLabel(copyLabel, 'volume', 'The copy that it is part of: data on its way, or left behind by a move'),
-  copier: ownLabel(copierLabel, 'container', 'The node for which it copies volumes'),
+  copier: ownLabel(
+    copierLabel,
+    'container',
+    'The node for which it copies volumes; its own volumes have the label too',
+  ),
 };

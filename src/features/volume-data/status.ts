@@ -8,6 +8,7 @@ import { formatSpan } from '../../model/units.js';
 import { copyVolumeName, volumeNamesOf } from '../../model/volume/copies.js';
 import { shortTime } from '../../model/wording.js';
 import type { View } from '../../store/view.js';
+import { oldCopyID } from './changes/endings.js';
 import { mayRun, replicaName } from './changes/group.js';
 import { wordsOf } from './move-words.js';
 
@@ -31,6 +32,7 @@ export const volumeDataStatus: FeatureStatus = {
         .flatMap((change) => drainProblem(view, change) ?? moveProblem(view, change, now_ms) ?? []),
       ...changes
         .filter(({ Phase, MaxLossMilliseconds }) => Phase === 'done' && MaxLossMilliseconds > 0)
+        .filter((change) => !isDealtWith(view, change))
         .map((change) => failoverProblem(view, change)),
       ...[...view.list('VolumeCopy')].flatMap((copy) => copyProblem(view, copy) ?? outdatedProblem(view, copy) ?? []),
     ];
@@ -90,6 +92,12 @@ function moveProblem(view: View, change: VolumeChange, now_ms: number): Problem 
   });
 }
 
+/** Its lost node is back, and the owner has discarded the outdated data. */
+function isDealtWith(view: View, change: VolumeChange): boolean {
+  const isBack = view.get('Node', change.FromNodeID)?.Status?.State === 'ready';
+  return isBack && view.get('VolumeCopy', oldCopyID(change))?.IsDiscarded !== false;
+}
+
 /** For as long as the change is stored, which is a day: nobody may have been there to see it. */
 function failoverProblem(view: View, change: VolumeChange): Problem {
   const names = volumeNamesOf(change);
@@ -98,7 +106,7 @@ function failoverProblem(view: View, change: VolumeChange): Problem {
     Severity: 'warning',
     Message: `${joinedNames(names, 'and')} went on from the copy on ${to}: the writes of at most ${formatSpan(change.LossMilliseconds)} are lost`,
     Details: `${from} was down, so the copy was promoted automatically at ${shortTime(change.PhaseAt)}. It has every write before ${shortTime(change.StateAt)}.`,
-    Remedy: `If you need the later writes, look for them in the outdated copy once ${from} is back. This notice ends after a day.`,
+    Remedy: `If you need the later writes, look for them in the outdated copy once ${from} is back. This notice ends when you discard that, or after a day.`,
     Facts: { volumes: names.join(','), from, to, stateAt: change.StateAt, loss_ms: String(change.LossMilliseconds) },
   });
 }

@@ -3,6 +3,7 @@ import { compareCodeUnits } from '../../model/text.js';
 import type { VolumeChange, VolumeCopy } from '../../model/types.js';
 import { formatSpan } from '../../model/units.js';
 import { volumeNamesOf } from '../../model/volume/copies.js';
+import { failsOver } from '../../model/volume/failover.js';
 import type { Replica } from '../../scheduler/volume-locations.js';
 import type { View } from '../../store/view.js';
 import { isUnderWay } from './changes.js';
@@ -46,7 +47,8 @@ export function promotionOffer(view: View, replica: Replica, source: string, nod
     isUnderWay(change) && change.FromNodeID === nodeID && volumeNamesOf(change).includes(name);
   if ([...view.list('VolumeChange')].some(isReplaced)) return undefined;
   const [copy] = copiesToContinueFrom(view, nodeID, name);
-  const isLost = view.get('Node', nodeID)?.Status?.State === 'down' || view.volumeOn(nodeID, name)?.IsMissing;
+  const isDown = view.get('Node', nodeID)?.Status?.State === 'down';
+  const isLost = isDown || view.volumeOn(nodeID, name)?.IsMissing;
   if (copy === undefined || !isLost) return undefined;
   const stops = [...view.tasksOfNode(nodeID)]
     .filter(({ ServiceName, Slot }) => ServiceName === replica.serviceName && Slot === replica.slot)
@@ -54,6 +56,8 @@ export function promotionOffer(view: View, replica: Replica, source: string, nod
     .map(({ UpdatedAt }) => Date.parse(UpdatedAt));
   const before_ms = Math.max(...stops) - Date.parse(copy.StateAt);
   const age = before_ms > 0 ? `, ${formatSpan(before_ms)} before its task was lost` : '';
+  const isAutomatic = isDown && failsOver(view.byName('Service', replica.serviceName)?.Spec?.Labels);
+  const automatic = isAutomatic ? ', which the leader promotes unless shoal status says otherwise' : '';
   const time = copy.StateAt.replace(/\.\d+/, '');
-  return `${nodeNameByID(view, copy.NodeID)} has a copy from ${time}${age}; to continue from it: shoal volume promote ${name}`;
+  return `${nodeNameByID(view, copy.NodeID)} has a copy from ${time}${age}${automatic}; to continue from it: shoal volume promote ${name}`;
 }

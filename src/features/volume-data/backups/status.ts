@@ -1,4 +1,5 @@
 import { type FeatureStatus, newProblem } from '../../../manager/status/judgement.js';
+import { messageOf } from '../../../model/errors.js';
 import { nodeNameByID } from '../../../model/node/node-names.js';
 import type { Problem } from '../../../model/status/report.js';
 import { joinedNames } from '../../../model/text.js';
@@ -7,6 +8,7 @@ import { shortTime } from '../../../model/wording.js';
 import type { View } from '../../../store/view.js';
 import { hasBackups } from './labels.js';
 import { isOverdue } from './planned-runs.js';
+import { settingsOf } from './settings.js';
 
 /** No later run may come that would end the problem of one by hand. */
 const failureShown_ms = 3_600_000;
@@ -37,11 +39,23 @@ export const backupsStatus: FeatureStatus = {
   },
 };
 
+/** Its owner should not learn that only from the next planned run. */
+function whyUnusable(view: View, { ServiceName, Location }: VolumeBackup): string | undefined {
+  const service = view.byName('Service', ServiceName);
+  try {
+    if (Location !== '' && hasBackups(service?.Spec?.Labels)) settingsOf(view.all ?? view, service!);
+    return undefined;
+  } catch (thrown) {
+    return messageOf(thrown);
+  }
+}
+
 function problemsOf(view: View, record: VolumeBackup, now_ms: number): Problem[] {
   const { ID, Last, LastGood, Run, Volumes, ServiceName: service } = record;
   const isRecent = record.Schedule !== '' || now_ms - Date.parse(Last?.EndedAt ?? '') < failureShown_ms;
   const failure = Last?.Error && isRecent && !(Last.IsCancelled && Last.SnapshotID === '') ? Last : undefined;
-  if (failure === undefined && !isOverdue(record, now_ms)) return [];
+  const unusable = failure ? undefined : whyUnusable(view, record);
+  if (failure === undefined && unusable === undefined && !isOverdue(record, now_ms)) return [];
   const [subject, node] = [subjectOf(record), record.NodeID && nodeNameByID(view, record.NodeID)];
   const Facts = { volumes: Volumes.join(','), ...(service && { service }), ...(node && { node }) };
   const command = (flags: string) =>
@@ -49,6 +63,13 @@ function problemsOf(view: View, record: VolumeBackup, now_ms: number): Problem[]
   const Command = record.Location === '' ? '' : command('');
   const good = LastGood ? `The last good one is from ${shortTime(LastGood.StartedAt)}.` : 'There is no good one yet.';
   const problems: Problem[] = [];
+  if (unusable !== undefined) {
+    const Remedy = 'Create the secret, or correct the label that names it.';
+    const Message = `${subject} cannot be backed up`;
+    problems.push(
+      newProblem('volume-backup-failed', ID, { Severity: 'warning', Message, Details: unusable, Remedy, Facts }),
+    );
+  }
   if (failure !== undefined) {
     const isMade = failure.SnapshotID !== '';
     problems.push(

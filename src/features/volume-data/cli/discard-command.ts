@@ -45,7 +45,9 @@ function copyOfVolume(copies: readonly Copy[], name: string, node: string | unde
   const found = old.length === 0 && node ? standbys : old;
   if (found.length === 1) return found[0]!;
   if (found.length > 1)
-    throw new CliError(`${name} has several copies: give --node, or one of these IDs${choicesOf(found)}`);
+    throw new CliError(
+      `${name} has several copies: give ${node ? '' : '--node, or '}one of these IDs${choicesOf(found)}`,
+    );
   const others = standbys.length > 0 ? `. For a standby copy give --node, or its ID${choicesOf(standbys)}` : '';
   throw new CliError(`${name} has no old copy${node ? ` on ${node}` : ''}${others}`);
 }

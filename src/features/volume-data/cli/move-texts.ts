@@ -38,7 +38,7 @@ export function successText(move: Move): string {
   if (!OldCopyID) return done;
   const until = OldCopyExpiresAt ? ` until ${shortTime(OldCopyExpiresAt)}` : '';
   if (Kind === 'move')
-    return `${done}\nThe old copy stays on ${OldCopyNode}${until}. To remove it now: shoal volume discard --node ${OldCopyNode} ${Volumes[0]}`;
+    return `${done}\nThe old copy stays on ${OldCopyNode}${until}. To remove it now: shoal volume discard ${OldCopyID}`;
   return [
     done,
     `The former data is kept on ${OldCopyNode}${until}.`,
@@ -80,6 +80,8 @@ export function replacementText(move: Move, now_ms: number, isDryRun: boolean): 
     : ', whose age is not known';
   const tasks = Services.length > 0 ? `, with the tasks of ${joinedNames(Services, 'and')}` : '';
   const source = Kind === 'restore' ? 'backup' : 'copy';
+  if (!FromNode && Services.length === 0)
+    return `${volumesOfMove(move)} ${will} be created on ${ToNode}, from the ${source}${age}.`;
   const kept =
     FromNode && !IsFromNodeRemoved ? ` The former data ${will} be kept on ${FromNode} until you discard it.` : '';
   return `${volumesOfMove(move)} ${will} continue on ${ToNode}${tasks}, from the ${source}${age}.\nWhat was written since ${will} be missing.${kept}`;

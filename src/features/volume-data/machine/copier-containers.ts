@@ -6,6 +6,7 @@ import { copierLabel, copierNamePrefix } from '../../../model/volume/copies.js';
 import { ignoreStatuses } from '../../../worker/engine/engine-requests.js';
 import { ByteChannel } from './byte-channel.js';
 import { CopierImage, type CopierProgram, copierCommand } from './copier-image.js';
+import { CopyVolumes } from './copy-volumes.js';
 import type { EngineCalls } from './engine-calls.js';
 import { OutputPieces } from './output-pieces.js';
 
@@ -61,10 +62,12 @@ export class CopierContainers {
 
   /** Removes, once, the containers of an earlier daemon: it may have crashed before it started one. */
   removeLeftovers(): Promise<void> {
-    this.#sweep ??= this.removeAll().catch((error) => {
-      this.#sweep = undefined;
-      throw error;
-    });
+    this.#sweep ??= this.removeAll()
+      .then(() => this.#removeScratch())
+      .catch((error) => {
+        this.#sweep = undefined;
+        throw error;
+      });
     return this.#sweep;
   }
 
@@ -76,13 +79,23 @@ export class CopierContainers {
     await Promise.all(found.map(({ Id }) => this.#remove(Id)));
   }
 
+  /** An engine that starts after a crash removes the containers, but not their volumes without a name. */
+  async #removeScratch(): Promise<void> {
+    const filters = JSON.stringify({ label: [`${copierLabel}=${this.nodeID}`], dangling: ['true'] });
+    type List = { Volumes: { Name: string }[] | null };
+    const { Volumes } = await this.engine.request<List>('a list of volumes', 'GET', '/volumes', { query: { filters } });
+    await new CopyVolumes(this.engine).removeUnused((Volumes ?? []).map(({ Name }) => Name));
+  }
+
   async #create(container: CopierContainer): Promise<string> {
     const { name: suffix, program, args, capabilities, mounts, actsAsHost, overrides } = container;
     const name = `${copierNamePrefix}${suffix}`;
+    const Labels = { [copierLabel]: this.nodeID };
+    const isScratch = (mount: object) => 'Type' in mount && mount.Type === 'volume' && !('Source' in mount);
     const body = {
       Image: this.image.name,
       Cmd: [...copierCommand(program), ...args],
-      Labels: { [copierLabel]: this.nodeID },
+      Labels,
       AttachStdin: true,
       AttachStdout: true,
       AttachStderr: true,
@@ -99,7 +112,7 @@ export class CopierContainers {
         SecurityOpt: ['no-new-privileges', ...(actsAsHost ? ['label=disable'] : [])],
         UsernsMode: actsAsHost ? 'host' : '',
         LogConfig: { Type: 'none' },
-        Mounts: mounts,
+        Mounts: mounts.map((mount) => (isScratch(mount) ? { ...mount, VolumeOptions: { Labels } } : mount)),
         ...overrides?.hostConfig,
       },
     };

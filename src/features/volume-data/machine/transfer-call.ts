@@ -70,7 +70,7 @@ export function callReceiver(
 /** Encodes each VolumeChunk of data in the same buffer: gRPC has copied a message when it asks for the next. */
 function dataEncoder(): (pieces: readonly Buffer[]) => Buffer {
   const lengthDelimited = 2;
-  const tag = (protobufRoot().lookupType('shoal.VolumeChunk').fields.Data!.id << 3) | lengthDelimited;
+  const tag = (protobufRoot().lookupType('VolumeChunk').fields.Data!.id << 3) | lengthDelimited;
   const message = Buffer.alloc(batch_bytes_max + 16);
   return (pieces) => {
     const length = pieces.reduce((sum, piece) => sum + piece.length, 0);

@@ -35,6 +35,13 @@ describe('the leader, with backups of volumes,', () => {
     }
   });
 
+  it('reports a secret that does not exist before any run is due', async () => {
+    await api.label(backupLabelsOf({ password: 'misspelt' }));
+    api.lead();
+    const details = 'there is no secret misspelt in the stack shop, or outside of stacks';
+    assert.deepEqual(problems(), [['volume-backup-failed', details]]);
+  });
+
   it('starts one run at each planned time of the time zone, and one for all that were missed', async () => {
     await api.label(backupLabelsOf({ timezone: 'Europe/Berlin', keep: 'daily=7' }));
     assert.deepEqual([api.lead(), api.works], [Date.parse('2030-01-02T02:00:00Z'), []]);

@@ -36,7 +36,7 @@ describe('shoal volume move', () => {
       'shop_data to node3: moved; shop_db.1: starting',
       'shop_data to node3: moved',
       'Moved shop_data to node3: 310MiB sent; shop_db paused for 2.5 s.',
-      'The old copy stays on node2 until TIME. To remove it now: shoal volume discard --node node2 shop_data',
+      `The old copy stays on node2 until TIME. To remove it now: shoal volume discard ${api.change.ID}-old`,
       '',
     ]);
   });

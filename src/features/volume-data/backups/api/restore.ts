@@ -89,7 +89,9 @@ async function findRestore(api: Api, context: RequestContext, view: View, body: 
   const { Snapshots } = await readSnapshots(api, context, opened, reader, { name, id });
   const all = wholeView(view);
   const { subject, labelled } = source ? new Subjects(all).ofVolume(source) : {};
-  const snapshot = chooseSnapshot(all, Snapshots, { name, id, subject: labelled?.subject ?? subject });
+  const files = Snapshots.filter(({ IsDump }) => !IsDump); // nothing else can take a volume's place
+  const candidates = as === '' && id === '' && files.length > 0 ? files : Snapshots;
+  const snapshot = chooseSnapshot(all, candidates, { name, id, subject: labelled?.subject ?? subject });
   const { repository } = opened;
   return { repository, snapshot, name, as, from, to: isFolder(repository.Location) ? reader : to };
 }
