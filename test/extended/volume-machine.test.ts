@@ -360,7 +360,7 @@ describe('the volumes of real engines', function () {
     assert.match(await labelled(), /^[0-9a-f]{64}$/m);
     await transfer.close();
     const left = await one.run('volume', 'create', `--label=${label}`);
-    const next = new EngineVolumeMachine(one.options);
+    const next = new NodeVolumeMachine(one.options);
     await next.remove(id()).finally(() => next.close());
     assert.ok(!(await labelled()).includes(left.trim()));
   });
