@@ -96,17 +96,22 @@ for (const name of [...written].sort()) if (name.endsWith('.cjs')) hash.update(r
 write('build.txt', `${hash.digest('hex').slice(0, 12)}\n`);
 
 for (const name of readdirSync(folder)) if (!written.has(name)) rmSync(join(folder, name));
-/** The licences of the packages that `files` are from: most ask to come with every copy. */
+/** The licences of the packages that `files` are from: most ask to come with every copy. Packages with the same text share it. */
 function thirdPartyLicences(files) {
   const packages = new Set(files.flatMap((file) => file.match(/^.*node_modules\/(?:@[^/]+\/)?[^/]+/) ?? []));
-  return [...packages]
-    .sort()
-    .map(licenceOf)
+  const titlesByText = new Map();
+  for (const { title, text } of [...packages].sort().map(licenceOf))
+    titlesByText.set(text, [...(titlesByText.get(text) ?? []), title]);
+  // Like texts are neighbours then, and are compressed together.
+  return [...titlesByText]
+    .sort(([a], [b]) => a.length - b.length)
+    .map(([text, titles]) => `${titles.join('\n')}\n\n${text}`)
     .join(`\n${'-'.repeat(80)}\n\n`);
 }
 
 function licenceOf(place) {
   const { name, version, license } = JSON.parse(readFileSync(join(place, 'package.json'), 'utf8'));
   const texts = readdirSync(place).filter((file) => /^(licen[cs]e|copying|notice)/i.test(file));
-  return `${name} ${version} (${license})\n\n${texts.map((file) => readFileSync(join(place, file), 'utf8')).join('\n')}`;
+  const text = texts.map((file) => readFileSync(join(place, file), 'utf8')).join('\n');
+  return { title: `${name} ${version} (${license})`, text };
 }
