@@ -88,7 +88,8 @@ const steps: Readonly<Record<string, (replacement: Replacement) => Step>> = {
     const copy = view.get('VolumeCopy', change.CopyID);
     if (copy === undefined || copy.IsDiscarded) return 'its copy was discarded';
     const StateAt = copy.StateAt || change.StateAt;
-    const LossMilliseconds = change.Kind === 'promotion' && StateAt !== '' ? Math.max(now - Date.parse(StateAt), 0) : 0;
+    // Other copies may be of a history that has parted from the current one before their time.
+    const LossMilliseconds = copy.Purpose === 'standby' ? Math.max(now - Date.parse(StateAt), 0) : 0;
     if (change.MaxLossMilliseconds > 0 && LossMilliseconds > change.MaxLossMilliseconds)
       return 'its copy has become too old meanwhile';
     return [...enter(replacement, 'installing', { StateAt, LossMilliseconds }), orderInstallation(replacement, to)];

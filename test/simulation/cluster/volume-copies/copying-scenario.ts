@@ -234,14 +234,26 @@ export abstract class CopyingScenario extends FaultyScenario {
     this.rules.checkKept(this.view);
   }
 
-  /** Within two intervals of the next try: after several failures in a row the leader waits longer for that. */
+  /**
+   * Within two intervals of the next try. The leader puts that off after several failures in a row, and after a pause that was longer than the interval:
+   * tasks run for as long as they stood still.
+   */
   protected async awaitCopies(): Promise<void> {
+    const works = () => [...this.view.list('VolumeWork')];
     const failures = Math.max(
       0,
-      ...[...this.view.list('VolumeWork')].filter(hasFailed).map(({ Failures }) => Failures),
+      ...works()
+        .filter(hasFailed)
+        .map(({ Failures }) => Failures),
     );
-    const deadline_ms = this.world.now_ms + 2 * interval_ms + (failures > 0 ? backoffAfter_ms(failures + 1) : 0);
-    while (this.lackOfCopies() !== undefined && this.world.now_ms < deadline_ms) await this.pass(200);
+    let delay_ms = failures > 0 ? backoffAfter_ms(failures + 1) : 0;
+    const end_ms = this.world.now_ms + 2 * interval_ms;
+    while (this.lackOfCopies() !== undefined && this.world.now_ms < end_ms + delay_ms) {
+      await this.pass(200);
+      // A daemon that hung tells of its pause only now.
+      const pauses_ms = works().map(({ Status }) => Status?.PauseMilliseconds ?? 0);
+      delay_ms = Math.max(delay_ms, ...pauses_ms.filter((pause_ms) => pause_ms > interval_ms));
+    }
     assert.equal(this.lackOfCopies(), undefined);
   }
 
