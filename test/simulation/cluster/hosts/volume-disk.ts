@@ -27,8 +27,8 @@ export interface StoredCopy {
   /** By name of the volume; undefined: it is empty. */
   contents: Map<string, Content | undefined>;
   isComplete: boolean;
-  /** The answer of the `install` that has used it up. */
-  installed?: { hadData: boolean };
+  /** The answer of the `install` that has used it up. Any other is refused. */
+  installed?: { hadData: boolean; formerCopyID: string };
 }
 
 export function volumeNamesOf({ config }: SimulatedContainer): string[] {

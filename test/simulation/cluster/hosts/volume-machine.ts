@@ -70,12 +70,12 @@ export class SimulatedVolumeMachine implements VolumeMachine {
     const names = volumes.map(({ Name }) => Name);
     return this.steps.inEngine(() => {
       const copy = disk.copies.get(copyID);
-      if (copy?.installed !== undefined) return copy.installed;
+      if (copy?.installed?.formerCopyID === formerCopyID) return copy.installed;
       if (!copy?.isComplete) throw new ShoalError('failed-precondition', `the copy ${copyID} is not complete`);
       this.refuseRunning(names);
       disk.endTransfers(copyID, names);
       const former = this.copyOf(names);
-      const installed = answerOf(former);
+      const installed = { ...answerOf(former), formerCopyID };
       if (installed.hadData) disk.keep(formerCopyID, former);
       for (const volume of volumes) {
         disk.engine.volumes.create(volume);
