@@ -63,6 +63,8 @@ const features = {
   'answered-probes': 4,
   /** Volumes move to other nodes. */
   'volume-data': 4,
+  /** Labels are HTTP routes, and the store has their certificates. */
+  'http-routes': 4,
 } as const;
 
 /** The level of the cluster's state. A new cluster starts with the newest one. */

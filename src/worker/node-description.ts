@@ -22,5 +22,6 @@ export function nodeDescription(hostname: string, info: EngineInfo | undefined):
     Encryption: null,
     HostNetwork: null,
     Tunnel: null,
+    Http: null,
   };
 }

@@ -1,6 +1,8 @@
 import { ShoalError } from '../../model/errors.js';
 import type {
   ClusterInit,
+  HttpCertificateInit,
+  HttpKeysInit,
   NetworkInit,
   NodeInit,
   OperationInit,
@@ -15,6 +17,8 @@ import type {
 
 interface Updatable {
   Cluster: ClusterInit;
+  HttpCertificate: HttpCertificateInit;
+  HttpKeys: HttpKeysInit;
   Node: NodeInit;
   Network: NetworkInit;
   Service: ServiceInit;

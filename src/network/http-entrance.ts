@@ -1,0 +1,27 @@
+import type { HttpRoute, HttpSettings, NodeHttp, Route, ServedCertificate } from '../model/types.js';
+import type { TrafficSource } from './traffic/node-traffic.js';
+
+/** The sum of the managers' `HttpUpdate`s, by id. What has not changed is the same object as before. */
+export interface DesiredHttp {
+  settings: HttpSettings;
+  routes: ReadonlyMap<string, HttpRoute>;
+  certificates: ReadonlyMap<string, ServedCertificate>;
+}
+
+/** Serves HTTP routes on one node, beside the `DataPlane` and under the same rules. */
+export interface HttpEntrance extends TrafficSource {
+  /**
+   * Once it resolves, no request goes to an endpoint that `backends` does not name. What keeps the node from serving is told in `state`, and does
+   * not reject. `desired` undefined, or with the role `off`: nothing runs.
+   */
+  apply(desired: DesiredHttp | undefined, backends: readonly Route[]): Promise<void>;
+  /** Tasks that left rotation and still have requests here. */
+  drainingTasks(): readonly string[];
+  /** Calls back when `drainingTasks` has become shorter; the returned function unsubscribes. */
+  onDrained(call: () => void): () => void;
+  /** For the node's description. */
+  readonly state: NodeHttp | null;
+  onStateChange: () => void;
+  /** With `isRestart` it serves on for the next daemon, for `restartWindow_ms` at most. */
+  close(options?: { isRestart: boolean }): Promise<void>;
+}
