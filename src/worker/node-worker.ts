@@ -142,6 +142,7 @@ export class NodeWorker {
     if ('epoch' in options.encryption) options.encryption.onEpoch = () => this.#reportNode();
     if (options.kernel) options.kernel.tunnel.onChange = () => this.#reportNode();
     if (options.hostNetwork) options.hostNetwork.onChange = () => this.#reportNode();
+    if (options.httpEntrance) options.httpEntrance.onStateChange = () => this.#reportNode();
     this.#stopWatching = options.onTLSChange(() => {
       this.#session.retryNow();
       this.#reportNode();
@@ -228,6 +229,7 @@ export class NodeWorker {
           : { Epoch: 0, UnsupportedReason: encryption.unsupportedReason },
       HostNetwork: (await this.#options.hostNetwork?.describe()) ?? null,
       Tunnel: this.#options.kernel?.tunnel.current ?? { Subnets: [], InUse: [], Absent: true },
+      Http: this.#options.httpEntrance?.state ?? null,
     };
   }
 
@@ -304,7 +306,8 @@ export class NodeWorker {
     if (!how.isRestart) this.#session.routesRemoved();
     this.#session.stop();
     await this.#dataPlaneSync.close();
-    const { dataPlane, images } = this.#options;
+    const { dataPlane, httpEntrance, images } = this.#options;
+    await httpEntrance?.close(how); // first: its requests go through the tunnel
     await Promise.all([dataPlane.close(how), this.#networks.close(how), this.#agent.stop(), images?.close()]);
     await this.#options.volumeMachine?.close();
   }

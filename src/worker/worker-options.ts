@@ -2,6 +2,7 @@ import type { Runtime } from '../model/runtime.js';
 import type { DispatcherClient, GenericResource, TLSInfo } from '../model/types.js';
 import type { DataPlane } from '../network/data-plane.js';
 import type { Encryption } from '../network/encryption/encryption.js';
+import type { HttpEntrance } from '../network/http-entrance.js';
 import type { KernelNetworks } from '../network/kernel/kernel-networks.js';
 import type { PeerWatch } from '../network/reachability/peer-watch.js';
 import type { NodeRole } from '../security/identity.js';
@@ -56,6 +57,8 @@ export interface NodeWorkerOptions extends Runtime, Pick<SessionOptions, 'raftSi
   images?: NodeImages | undefined;
   /** Owned by the worker: closed when it stops. */
   dataPlane: DataPlane;
+  /** Owned by the worker. Undefined: the node serves no HTTP routes. */
+  httpEntrance?: HttpEntrance | undefined;
   /** Undefined: this process may not configure the kernel's networking, so overlay networks are unavailable. */
   kernel: KernelNetworks | undefined;
   /** Owned by the worker. Undefined: only managers take tasks out of rotation. */
