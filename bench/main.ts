@@ -24,6 +24,7 @@ const benches: Record<string, () => Promise<{ run(args: string[]): Promise<void>
   takeover: () => import('./takeover.js'),
 };
 
+process.env.SHOAL_ACME_DIRECTORY = 'off'; // for daemons outside a lab
 const [name = '', ...args] = process.argv.slice(2);
 const load = benches[name];
 if (load === undefined) {

@@ -5,6 +5,9 @@ import fc from 'fast-check';
 
 fc.configureGlobal({ seed: Number(process.env.PROPERTY_SEED ?? 1) });
 
+// No daemon that a test starts asks a public authority for certificates.
+process.env.SHOAL_ACME_DIRECTORY = 'off';
+
 /** The beginning of the names of labs that belong to this run. Set in mocha's main process, and inherited by its others. */
 const prefixVariable = 'SHOAL_TEST_LABS';
 

@@ -57,5 +57,6 @@ export function daemonCommand(options: HostDaemonOptions, extraFlags: readonly s
     ...(options.sharesNetwork && options.address !== undefined ? ['--publish-addr', options.address] : []),
     ...extraFlags,
   ]);
-  return ['env', ...variables, ...command];
+  // A lab asks no public authority for certificates.
+  return ['env', 'SHOAL_ACME_DIRECTORY=off', ...variables, ...command];
 }

@@ -105,6 +105,7 @@ export class Machine {
     const environment = [
       'HOME=/root',
       'LC_ALL=C.UTF-8',
+      'SHOAL_ACME_DIRECTORY=off',
       'PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin',
     ];
     return [
