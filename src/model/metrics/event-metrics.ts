@@ -15,6 +15,8 @@ const seconds = (help: string): MetricDescription => ({ type: 'histogram', help 
 
 const port = { labels: ['protocol', 'port'], openLabels: ['port'] } as const;
 
+const host = { labels: ['host', 'service'], openLabels: ['host', 'service'] } as const;
+
 /** None is below 10 ms: that is one tick of the slowest kernel timers. */
 export const responseBuckets_s: readonly number[] = [0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10];
 
@@ -133,6 +135,22 @@ export const eventMetrics = {
         ...port,
       },
       open_connections: { type: 'gauge', help: 'Connections (UDP: flows) that the daemon forwards now', ...port },
+    },
+  },
+  http: {
+    prefix: 'shoal_http_',
+    metrics: {
+      responses_total: {
+        type: 'counter',
+        help: "Responses of this node's proxy, by the host as its route names it and the class of their status: 1xx to 5xx. Without a route, host and service are empty",
+        ...host,
+        labels: [...host.labels, 'code'],
+      },
+      response_seconds_total: {
+        type: 'counter',
+        help: 'Time from a request to the head of its response, summed over the responses in responses_total',
+        ...host,
+      },
     },
   },
 } as const satisfies Record<string, { prefix: string; metrics: Record<string, MetricDescription> }>;
