@@ -1,0 +1,57 @@
+// What the API says of routes and certificates. Times are RFC 3339; texts that do not apply are empty.
+
+/** An element of `GET /shoal/http-routes`. */
+export interface RouteRow {
+  ID: string;
+  ServiceID: string;
+  ServiceName: string;
+  Stack: string;
+  /** Whose labels it comes from: `shoal` or `traefik`. */
+  Source: string;
+  /** None: any host. */
+  Hosts: string[];
+  /** What else a request must meet, for people: `/api`. */
+  Match: string;
+  /** `http`, `https`, or both. */
+  Schemes: string[];
+  /** Of the tasks; 0 if the route answers by itself. */
+  Port: number;
+  Protocol: string;
+  /** The kinds of its steps, in order: `passwords`, `allowed`, `redirect`, `headers`, `path`. Never their values. */
+  Steps: string[];
+  /** Where its certificates come from: `acme`, `private`, `secret:NAME`. */
+  Issuers: string[];
+  /** `no-certificate`: one of its hosts has none that is valid. */
+  State: 'served' | 'refused' | 'no-certificate';
+  /** Why it is not `served`. */
+  Message: string;
+}
+
+/** An element of `GET /shoal/certificates`. */
+export interface CertificateRow {
+  /** `acme/NAME`, `private/NAME` or `secret:SECRET/NAME`. */
+  ID: string;
+  /** A host name, a wildcard or an address. */
+  Name: string;
+  /** `acme`, `private` or `secret`. */
+  Issuer: string;
+  Secret: string;
+  /**
+   * `pending`: it is being ordered. `failed`: there is none, see `Err`. `expiring`: it should have been replaced by now. `unused`: no route needs it,
+   * and it is kept until it expires.
+   */
+  State: 'valid' | 'pending' | 'failed' | 'expiring' | 'expired' | 'unused';
+  NotBefore: string;
+  NotAfter: string;
+  RenewAt: string;
+  /** Why the last attempt failed, or why the secret cannot be used. */
+  Err: string;
+  NextAttemptAt: string;
+  /** Those that need it, as far as the caller may see them. */
+  Services: { ID: string; Name: string }[];
+}
+
+/** `GET /shoal/certificate-authority` */
+export interface AuthorityAnswer {
+  CertificatePEM: string;
+}
