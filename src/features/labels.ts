@@ -2,6 +2,7 @@
 
 export { scaleLabels } from './autoscaling/labels.js';
 export { canaryLabels } from './canaries/labels.js';
+export { httpClusterLabels, httpLabels, httpNodeLabels } from './https/labels.js';
 export { leaseLabels } from './leases/labels.js';
 export { migrationLabels } from './migration/labels.js';
 export { rebalancingLabels } from './rebalancing/labels.js';

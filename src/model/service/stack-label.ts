@@ -8,3 +8,8 @@ export const imageLabel = 'com.docker.stack.image';
 export function stackOf({ Spec }: { Spec: { Labels: Readonly<Record<string, string>> } | null }): string {
   return Spec?.Labels[stackLabel] ?? '';
 }
+
+/** The names that a label may mean, of which the first that exists counts: in a stack, `key` is `STACK_key`. */
+export function secretNamesFor(labels: Readonly<Record<string, string>>, name: string): string[] {
+  return labels[stackLabel] ? [`${labels[stackLabel]}_${name}`, name] : [name];
+}

@@ -1,10 +1,10 @@
 import type { Caller } from '../../../api/access/caller.js';
 import { authorizeMounts, limitedError } from '../../../api/access/volume-rules.js';
 import { matchesStack } from '../../../model/access/roles.js';
-import { stackLabel } from '../../../model/service/stack-label.js';
+import { secretNamesFor, stackLabel } from '../../../model/service/stack-label.js';
 import type { OperationInit, ServiceSpec } from '../../../model/types.js';
 import type { View } from '../../../store/view.js';
-import { backupLabels, hasBackups, secretNamesFor } from './labels.js';
+import { backupLabels, hasBackups } from './labels.js';
 
 /**
  * For a caller who is limited to stacks: whoever says where backups go gets the service's volumes and the secrets that the labels name, so all of them must

@@ -3,7 +3,7 @@ import { type LabelMap, type LabelRow, labelRow, reachingNode } from '../../../m
 import { expecting, matching, oneOf, parsePairs, parseTimezone } from '../../../model/labels/label-values.js';
 import { volumePlacementLabel, volumePlacementOf } from '../../../model/service/local-volumes.js';
 import { isGlobal } from '../../../model/service/service-mode.js';
-import { stackLabel } from '../../../model/service/stack-label.js';
+import { secretNamesFor } from '../../../model/service/stack-label.js';
 import { splitWords } from '../../../model/shell-words.js';
 import type { ServiceSpec } from '../../../model/types.js';
 
@@ -139,11 +139,6 @@ function whyNoBackups({ Labels, Mode }: ServiceSpec): string | undefined {
 }
 
 export const hasBackups = (labels: LabelMap | undefined): boolean => labels?.[main] !== undefined;
-
-/** The names that a label may mean, of which the first that exists counts: in a stack, `key` is `STACK_key`. */
-export function secretNamesFor(labels: LabelMap, name: string): string[] {
-  return labels[stackLabel] ? [`${labels[stackLabel]}_${name}`, name] : [name];
-}
 
 /** The secrets that the backups of a service with these labels need, by name. */
 export function backupSecretNames(labels: LabelMap, exists: (name: string) => boolean): string[] {

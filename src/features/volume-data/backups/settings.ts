@@ -1,9 +1,9 @@
 import { ShoalError } from '../../../model/errors.js';
 import type { LabelMap } from '../../../model/labels/label-row.js';
-import { stackLabel, stackOf } from '../../../model/service/stack-label.js';
+import { secretNamesFor, stackLabel, stackOf } from '../../../model/service/stack-label.js';
 import type { BackupRepository, BackupRun, Secret, Service } from '../../../model/types.js';
 import type { View } from '../../../store/view.js';
-import { backupLabels, secretNamesFor } from './labels.js';
+import { backupLabels } from './labels.js';
 
 /** What a run saves, and where. */
 export type RunSettings = Pick<BackupRun, 'Command' | 'Keep'> & { Repository: BackupRepository };

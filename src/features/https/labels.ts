@@ -1,0 +1,90 @@
+import { levelOf } from '../../model/feature-level.js';
+import { type LabelDescription, labelGroup, labelRow } from '../../model/labels/label-row.js';
+import { matching, oneOf } from '../../model/labels/label-values.js';
+import { isJob } from '../../model/service/service-mode.js';
+import {
+  namedRouteForm,
+  namedRoutesPrefix,
+  namedValueProblem,
+  routeKeys,
+  routesConflict,
+} from './routes/declared-routes.js';
+import { parseDirectory, parseSecretName, parseSubnets } from './routes/label-values.js';
+import { routeLabels } from './routes/route-labels.js';
+
+const common = { guide: 'https.md', level: levelOf('http-routes') };
+
+const parseNamed = Object.assign((text: string) => text, { expected: `KEY is one of ${routeKeys.join(', ')}` });
+
+const ofAllRoutes: Partial<LabelDescription<string[]>> = {
+  ...common,
+  conflict: (_, { Labels, Mode }) => (isJob(Mode) ? 'is not for jobs' : routesConflict(Labels)),
+};
+Object.assign(routeLabels.host, ofAllRoutes);
+
+/** The labels by which a service gets HTTP requests. */
+export const httpLabels = labelGroup('host', {
+  ...routeLabels,
+  named: labelRow(`${namedRoutesPrefix}NAME.KEY`, parseNamed, {
+    pattern: namedRouteForm,
+    help: 'A further route. It inherits all but path, strip-prefix and redirects; an empty value brings back the default',
+    conflict: (text, _, name) => namedValueProblem(name, text),
+  }),
+});
+
+const onCluster = { ...common, on: 'cluster' } as const;
+
+export const httpClusterLabels = {
+  labels: labelRow('shoal.http.labels', oneOf('shoal', 'traefik'), {
+    ...onCluster,
+    flag: 'http-labels',
+    help: 'With "traefik", the labels of Traefik are HTTP routes too ("shoal", "traefik")',
+    default: 'shoal',
+  }),
+  trustedProxies: labelRow('shoal.http.trusted-proxies', parseSubnets, {
+    ...onCluster,
+    flag: 'http-trusted-proxies',
+    kind: 'subnets',
+    isJoined: true,
+    help: 'Proxies in front of the cluster, whose X-Forwarded-* headers count',
+    example: '10.0.0.0/8',
+  }),
+  accessLog: labelRow('shoal.http.access-log', oneOf('on', 'off'), {
+    ...onCluster,
+    flag: 'http-access-log',
+    help: 'Log a line for each HTTP request ("on", "off")',
+    default: 'off',
+  }),
+  acmeDirectory: labelRow('shoal.acme.directory', parseDirectory, {
+    ...onCluster,
+    flag: 'acme-directory',
+    help: "The ACME directory at which certificates are ordered, instead of Let's Encrypt",
+    example: 'https://ca.internal/acme/directory',
+  }),
+  acmeEmail: labelRow('shoal.acme.email', matching(/^[\w.+'=-]{1,64}@[\w.-]{1,253}$/, 'an email address'), {
+    ...onCluster,
+    flag: 'acme-email',
+    help: 'The contact of the ACME account',
+    example: 'admin@example.com',
+  }),
+  acmeSecret: labelRow('shoal.acme.secret', parseSecretName, {
+    ...onCluster,
+    flag: 'acme-secret',
+    help: "The secret that has the directory's root certificate, or the lines EAB_KID=… and EAB_HMAC_KEY=…",
+    example: 'acme',
+  }),
+  acmeProfile: labelRow('shoal.acme.profile', matching(/^[\w.-]{1,64}$/, 'the name of a profile'), {
+    ...onCluster,
+    flag: 'acme-profile',
+    help: 'The profile of certificates to ask the authority for, such as "tlsserver"',
+    example: 'tlsserver',
+  }),
+};
+
+export const httpNodeLabels = {
+  role: labelRow('shoal.http', oneOf('proxy', 'forward', 'off'), {
+    ...common,
+    on: 'node',
+    help: 'Whether it serves HTTP routes and holds their keys, as managers do, or forwards connections, as workers do',
+  }),
+};

@@ -1,0 +1,9 @@
+import type { Node } from '../../../model/types.js';
+import { httpNodeLabels } from '../labels.js';
+
+export type HttpRole = 'proxy' | 'forward' | 'off';
+
+/** Managers hold all keys already. Other nodes get them only by their label, which they cannot set themselves. */
+export function httpRoleOf({ Spec }: Pick<Node, 'Spec'>): HttpRole {
+  return httpNodeLabels.role.read(Spec?.Labels) ?? (Spec?.Role === 'manager' ? 'proxy' : 'forward');
+}

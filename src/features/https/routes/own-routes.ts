@@ -1,0 +1,106 @@
+import type { LabelMap } from '../../../model/labels/label-row.js';
+import { httpBackendID } from '../../../model/service/http-backends.js';
+import { stackOf } from '../../../model/service/stack-label.js';
+import type { HttpBackend, HttpRoute, HttpStep, Secret, Service, WantedCertificate } from '../../../model/types.js';
+import { addressOf, type DeclaredRoute, declaredRoutes } from './declared-routes.js';
+import { isInternalHost, isWildcard } from './host-names.js';
+import { path_max } from './label-values.js';
+import { readPasswordLines } from './password-lines.js';
+import { routeLabels } from './route-labels.js';
+
+/** By the names that labels give them. */
+export type NamedSecrets = ReadonlyMap<string, Secret | undefined>;
+
+/** The routes of Shoal's own labels: one for each host and path. */
+export function ownRoutesOf(service: Service, secrets: NamedSecrets): HttpRoute[] {
+  const declared = declaredRoutes(service.Spec?.Labels);
+  // Else a wider route of the service would take over TLS what a narrower one without a certificate protects.
+  const Secure = declared.some(({ labels }) => hasCertificate(labels));
+  return declared.flatMap((route) => {
+    const { users, Refusal } = readSecrets(route, secrets);
+    const Steps = Refusal === '' ? stepsOf(route, users) : [];
+    return route.hosts.map((host) => ({
+      ID: `${service.ID}/${addressOf(host, route.path)}`,
+      ServiceID: service.ID,
+      ServiceName: service.Spec?.Name ?? '',
+      Stack: stackOf(service),
+      Source: 'shoal',
+      Hosts: [host],
+      Match: route.path === '/' ? null : { Kind: 'path-segments', Value: route.path, Name: '', Parts: [] },
+      Priority: priorityOf(host, route.path),
+      Plain: true,
+      Secure,
+      Steps,
+      Backend: Refusal === '' ? backendOf(service.ID, route) : null,
+      Certificates: route.problem === undefined ? certificatesOf(host, route.labels, secrets) : [],
+      Refusal,
+    }));
+  });
+}
+
+/** The port of the tasks that a route leads to; undefined for one that only redirects. */
+export const portOf = ({ labels }: DeclaredRoute): number | undefined =>
+  routeLabels.redirect.name in labels ? undefined : routeLabels.port.read(labels);
+
+const hasCertificate = (labels: LabelMap) => routeLabels.certificate.read(labels).issuer !== 'off';
+
+/** The longer path wins, and a name beats a wildcard. That of a name is what Traefik gives the same rule, so that both kinds can share a host. */
+function priorityOf(host: string, path: string): number {
+  if (isWildcard(host)) return path.length - path_max - 1;
+  return `Host(\`${host}\`)${path === '/' ? '' : ` && PathPrefix(\`${path}\`)`}`.length;
+}
+
+function readSecrets({ labels, problem }: DeclaredRoute, secrets: NamedSecrets): { users?: string[]; Refusal: string } {
+  if (problem !== undefined) return { Refusal: problem };
+  const passwords = routeLabels.passwords.read(labels);
+  const missing = [passwords, routeLabels.certificate.read(labels).secret].find((name) => name && !secrets.get(name));
+  if (missing) return { Refusal: `the secret ${missing} does not exist; create it with "shoal secret create"` };
+  if (passwords === undefined) return { Refusal: '' };
+  const read = readPasswordLines(Buffer.from(secrets.get(passwords)?.Spec?.Data ?? []).toString());
+  return 'users' in read ? { ...read, Refusal: '' } : { Refusal: `the secret ${passwords}: ${read.problem}` };
+}
+
+function stepsOf({ labels, path }: DeclaredRoute, Users: string[] | undefined): HttpStep[] {
+  const steps: HttpStep[] = [];
+  const Subnets = routeLabels.allow.read(labels);
+  const Target = routeLabels.redirect.read(labels);
+  const Request = Object.fromEntries(routeLabels.requestHeaders.read(labels) ?? []);
+  const Response = Object.fromEntries(routeLabels.responseHeaders.read(labels) ?? []);
+  const redirect = (Kind: string, Target: string, IsPermanent: boolean) =>
+    steps.push({ Redirect: { Kind, Target, IsPermanent, Pattern: '', Port: 0 } });
+
+  // A redirect to elsewhere needs no detour over HTTPS, unless it asks for a password.
+  if (hasCertificate(labels) && routeLabels.plain.read(labels) === 'redirect' && (!Target || Users))
+    redirect('scheme', 'https', true);
+  if (Object.keys({ ...Request, ...Response }).length > 0)
+    steps.push({ Headers: { Request, Response, SecureResponse: {} } });
+  if (Subnets) steps.push({ Allowed: { Subnets } });
+  if (Users) steps.push({ Passwords: { Users, Realm: 'Restricted', RemovesHeader: false, UserHeader: '' } });
+  if (routeLabels.stripPrefix.read(labels) && path !== '/') steps.push({ Path: { Kind: 'strip', Values: [path] } });
+  if (Target) redirect('origin', Target, routeLabels.permanentRedirect.read(labels));
+  return steps;
+}
+
+function backendOf(serviceID: string, route: DeclaredRoute): HttpBackend | null {
+  const { labels, path } = route;
+  const port = portOf(route);
+  if (port === undefined) return null;
+  const Name = routeLabels.stickyCookie.read(labels);
+  const isAlwaysSecure = hasCertificate(labels) && routeLabels.plain.read(labels) === 'redirect';
+  return {
+    RouteID: httpBackendID(serviceID, port),
+    Protocol: routeLabels.protocol.read(labels),
+    Sticky: Name
+      ? { Name, Attributes: `Path=${path}; HttpOnly; SameSite=Lax${isAlwaysSecure ? '; Secure' : ''}` }
+      : null,
+    ReplacesHost: false,
+  };
+}
+
+function certificatesOf(Name: string, labels: LabelMap, secrets: NamedSecrets): WantedCertificate[] {
+  const { issuer, secret } = routeLabels.certificate.read(labels);
+  if (issuer === 'off') return [];
+  if (issuer === 'auto') return [{ Name, Issuer: isInternalHost(Name) ? 'private' : 'acme', Secret: '' }];
+  const Secret = secret === undefined ? '' : secrets.get(secret)?.Spec?.Name;
+  return Secret === undefined ? [] : [{ Name, Issuer: issuer, Secret }];
+}
