@@ -1,5 +1,6 @@
 // The endpoints of features: a list of `Route` each.
 export { canaryRoutes } from './canaries/routes.js';
+export { httpsRoutes } from './https/routes.js';
 export { migrationRoutes } from './migration/routes.js';
 export { stackRoutes } from './stacks/routes.js';
 export { volumeBackupRoutes } from './volume-data/backups/routes.js';

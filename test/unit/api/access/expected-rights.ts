@@ -10,7 +10,7 @@ export const expectedAccess: Record<RouteAccess, string> = {
     GET /shoal/services/{id}/replicas, GET /shoal/stacks/{name}/compose, GET /tasks, GET /tasks/{id}, GET /tasks/{id}/logs, GET /secrets,
     GET /secrets/{id}, GET /configs, GET /configs/{id}, GET /networks, GET /networks/{id}, GET /shoal/volumes, GET /shoal/volumes/{id},
     GET /shoal/live, GET /shoal/live/load, GET /shoal/volume-moves, GET /shoal/volume-moves/{id}, GET /shoal/volume-copies,
-    GET /shoal/volume-backups, GET /shoal/volume-backups/{id}`,
+    GET /shoal/volume-backups, GET /shoal/volume-backups/{id}, GET /shoal/http-routes, GET /shoal/certificates, GET /shoal/certificate-authority`,
   viewersOfAll: `
     GET /shoal/daemon, GET /shoal/networks/verify, GET /shoal/metrics, HEAD /shoal/metrics, GET /shoal/healthz, HEAD /shoal/healthz,
     GET /shoal/readyz, HEAD /shoal/readyz`,
@@ -27,7 +27,7 @@ export const expectedAccess: Record<RouteAccess, string> = {
     POST /swarm/unlock, POST /shoal/backup, POST /shoal/backup/check, POST /shoal/restore, POST /shoal/import, POST /shoal/tasks/{id}/stop,
     POST /shoal/command, GET /shoal/tokens, POST /shoal/tokens/create, GET /shoal/tokens/{id}, DELETE /shoal/tokens/{id}, POST /networks/prune,
     POST /networks/{id}/connect, POST /networks/{id}/disconnect, POST /containers/create, POST /containers/{id}/start,
-    POST /containers/{id}/restart`,
+    POST /containers/{id}/restart, POST /shoal/certificates/{name}/renew`,
 };
 
 /** The role, and whether callers who are limited to stacks are let in. */

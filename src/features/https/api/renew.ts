@@ -1,0 +1,61 @@
+import { domainToASCII } from 'node:url';
+import { type Api, type RequestContext, requireManager } from '../../../api/http/request-context.js';
+import { sendEmpty } from '../../../api/http/response.js';
+import { propose } from '../../../api/objects/propose.js';
+import { retryOnConflict, updateIfUnchanged } from '../../../manager/replicated-store/optimistic-updates.js';
+import { ShoalError } from '../../../model/errors.js';
+import type { HttpCertificate } from '../../../model/types.js';
+import { shortTime } from '../../../model/wording.js';
+import type { View } from '../../../store/view.js';
+import { wildcardOver } from '../certificates/pem.js';
+import { httpKeysOf } from '../certificates/served.js';
+import type { CertificateRow } from './answers.js';
+import { certificateRows } from './certificate-rows.js';
+
+/** Makes a certificate due, and ends the wait after a failure. The leader then replaces it; until then the present one is served. */
+export async function renewCertificate(api: Api, context: RequestContext): Promise<void> {
+  const manager = requireManager(api);
+  await retryOnConflict(async () => {
+    const [view, now] = [await manager.read(), api.clock.now()];
+    const rows = renewableRows(certificateRows(view, now), context.params.name!);
+    // One that is not stored yet is about to be ordered.
+    const operations = rows
+      .flatMap(({ ID }) => view.get('HttpCertificate', ID) ?? [])
+      .map((stored) => updateIfUnchanged('HttpCertificate', madeDue(view, stored, now)));
+    if (operations.length > 0) await propose(api, manager, operations);
+  });
+  sendEmpty(context, 200);
+}
+
+function renewableRows(all: readonly CertificateRow[], reference: string): CertificateRow[] {
+  const name = domainToASCII(reference) || reference;
+  const rows = all.filter(({ ID, Name }) => ID === reference || Name === name);
+  const renewable = rows.filter(({ Issuer, State }) => Issuer !== 'secret' && State !== 'unused');
+  if (renewable.length > 0) return renewable;
+  const own = rows.find(({ Issuer }) => Issuer === 'secret');
+  if (own !== undefined) {
+    throw new ShoalError(
+      'failed-precondition',
+      `the certificate of ${own.Name} comes from secret ${own.Secret}: put a new one into another secret, and name that in the label shoal.http.certificate`,
+    );
+  }
+  const wildcard = all.find(({ Name, State }) => Name === wildcardOver(name) && State !== 'unused');
+  if (wildcard !== undefined)
+    throw new ShoalError('not-found', `${name} has no certificate of its own in use: renew ${wildcard.Name}`);
+  if (rows.length > 0)
+    throw new ShoalError('failed-precondition', `no route needs the certificate of ${rows[0]!.Name}`);
+  throw new ShoalError('not-found', `certificate ${reference} not found: "shoal certificate ls" lists them`);
+}
+
+function madeDue(view: View, stored: HttpCertificate, now: number): HttpCertificate {
+  const { Name, NextAttemptAt, AttemptedWith, Err } = stored;
+  const isAskedByAuthority = httpKeysOf(view)?.Accounts.some(({ Directory }) => Directory === AttemptedWith);
+  if (isAskedByAuthority && now < Date.parse(NextAttemptAt)) {
+    throw new ShoalError(
+      'failed-precondition',
+      `the authority takes no order for ${Name} before ${shortTime(NextAttemptAt)}, when it is tried again: ${Err}`,
+    );
+  }
+  // Not this manager's time, which may be ahead of the leader's.
+  return { ...stored, RenewAt: stored.NotBefore, NextAttemptAt: '' };
+}

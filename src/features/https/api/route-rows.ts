@@ -1,0 +1,61 @@
+import { wholeView } from '../../../api/access/visible-view.js';
+import { compareCodeUnits } from '../../../model/text.js';
+import type { HttpMatch, HttpRoute, HttpStep } from '../../../model/types.js';
+import type { View } from '../../../store/view.js';
+import { wildcardOver } from '../certificates/pem.js';
+import { certificateSources } from '../certificates/served.js';
+import { httpRoutesOf } from '../routes/http-routes.js';
+import type { RouteRow } from './answers.js';
+import { issuerText } from './certificate-rows.js';
+
+const stepKinds = ['Passwords', 'Allowed', 'Redirect', 'Headers', 'Path'] as const;
+
+/** Those of the services that the reader may see. */
+export function visibleRoutes(view: View): readonly HttpRoute[] {
+  const routes = httpRoutesOf(wholeView(view));
+  return view.stackLimit ? routes.filter(({ ServiceID }) => view.get('Service', ServiceID) !== undefined) : routes;
+}
+
+/** By their first host. */
+export function routeRows(view: View, now_ms: number): RouteRow[] {
+  const sources = certificateSources(wholeView(view));
+  const hasCertificate = (name: string) =>
+    now_ms < Date.parse((sources.get(name) ?? sources.get(wildcardOver(name) ?? ''))?.NotAfter ?? '');
+  return visibleRoutes(view)
+    .map((route) => rowOf(route, hasCertificate))
+    .sort((a, b) => compareCodeUnits(a.Hosts[0] ?? '', b.Hosts[0] ?? '') || compareCodeUnits(a.Match, b.Match));
+}
+
+function rowOf(route: HttpRoute, hasCertificate: (name: string) => boolean): RouteRow {
+  const { ID, ServiceID, ServiceName, Stack, Source, Hosts, Backend, Certificates, Refusal } = route;
+  const lacking = Certificates.map(({ Name }) => Name).filter((name) => !hasCertificate(name));
+  return {
+    ID,
+    ServiceID,
+    ServiceName,
+    Stack,
+    Source,
+    Hosts,
+    Match: route.Match ? describeMatch(route.Match) : '',
+    Schemes: [...(route.Plain ? ['http'] : []), ...(route.Secure ? ['https'] : [])],
+    Port: Number(Backend?.RouteID.split('/').at(-1) ?? 0),
+    Protocol: Backend?.Protocol ?? '',
+    Steps: route.Steps.flatMap(kindOf),
+    Issuers: [...new Set(Certificates.map(issuerText))],
+    State: Refusal !== '' ? 'refused' : lacking.length > 0 ? 'no-certificate' : 'served',
+    Message: Refusal || (lacking.length > 0 ? `no valid certificate for ${lacking.join(', ')}` : ''),
+  };
+}
+
+const kindOf = (step: HttpStep) => stepKinds.filter((kind) => step[kind]).map((kind) => kind.toLowerCase());
+
+/** Without the values of headers and queries, which some use as passwords. */
+function describeMatch({ Kind, Name, Value, Parts }: HttpMatch): string {
+  const parts = Parts.map((part) => (part.Parts.length > 1 ? `(${describeMatch(part)})` : describeMatch(part)));
+  if (Kind === 'all') return parts.join(' and ');
+  if (Kind === 'any') return parts.join(' or ');
+  if (Kind === 'not') return `not ${parts.join(' ')}`;
+  if (Kind === 'path-segments') return Value;
+  if (Kind === 'path-prefix') return `${Value}*`;
+  return `${Kind} ${Kind === 'header' || Kind === 'query' ? Name : Value}`;
+}

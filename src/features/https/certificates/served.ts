@@ -1,0 +1,69 @@
+import type { HttpCertificate, HttpKeys, ServedCertificate } from '../../../model/types.js';
+import type { Commit, View } from '../../../store/view.js';
+import { affectsHttpRoutes } from '../routes/http-routes.js';
+import { wildcardOver } from './pem.js';
+import { certificateFromSecret } from './secrets.js';
+import { askedCertificates, certificateID, type Wanted } from './wanted.js';
+
+type Source = Pick<HttpCertificate, 'ChainPEM' | 'KeyPEM' | 'NotAfter'>;
+
+export const httpKeysID = 'cluster';
+
+/** Undefined until the cluster has had a route. */
+export const httpKeysOf = (view: View): HttpKeys | undefined => view.get('HttpKeys', httpKeysID);
+
+export function affectsServedCertificates(commit: Commit): boolean {
+  return (
+    commit.changes.some(({ kind }) => kind === 'HttpCertificate' || kind === 'Secret') || affectsHttpRoutes(commit)
+  );
+}
+
+/**
+ * What proxies present, by the names that routes ask for: a certificate is never served for its other names, which may be those of another stack.
+ * One whose source has not changed is the same object as before.
+ */
+export function servedCertificates(view: View): ServedCertificate[] {
+  const sources = certificateSources(view);
+  return [...sources].flatMap(([name, source]) =>
+    sources.get(wildcardOver(name) ?? '') === source ? [] : servedAs(name, source),
+  );
+}
+
+/** By the names that routes ask for; without those that have none. */
+export function certificateSources(view: View): ReadonlyMap<string, Source> {
+  const asked = askedCertificates(view);
+  const sources = new Map<string, Source>();
+  const offer = (name: string, source: Source | undefined) => {
+    if (source !== undefined && !sources.has(name)) sources.set(name, source);
+  };
+  for (const one of asked) offer(one.Name, sourceOf(view, one));
+  // After a change of the issuer, the former certificate is served until the new one is there.
+  for (const { Name } of asked)
+    if (!sources.has(Name)) offer(Name, storedFor(view, 'acme', Name) ?? storedFor(view, 'private', Name));
+  return sources;
+}
+
+function sourceOf(view: View, wanted: Wanted): Source | undefined {
+  if (wanted.Issuer !== 'secret') return storedFor(view, wanted.Issuer, wanted.Name);
+  const own = certificateFromSecret(view, wanted);
+  return typeof own === 'string' ? undefined : own;
+}
+
+/** The name's own certificate or a wildcard, whichever lasts longer. */
+function storedFor(view: View, issuer: string, name: string): HttpCertificate | undefined {
+  const [own, wildcard] = [name, wildcardOver(name)].map((one) => {
+    const stored = one === undefined ? undefined : view.get('HttpCertificate', certificateID(issuer, one));
+    return stored?.ChainPEM ? stored : undefined;
+  });
+  if (own === undefined || wildcard === undefined) return own ?? wildcard;
+  return Date.parse(wildcard.NotAfter) > Date.parse(own.NotAfter) ? wildcard : own;
+}
+
+const servedBySource = new WeakMap<Source, Map<string, ServedCertificate>>();
+
+function servedAs(ID: string, source: Source): ServedCertificate {
+  const byName = servedBySource.get(source) ?? new Map<string, ServedCertificate>();
+  const served = byName.get(ID) ?? { ID, ChainPEM: source.ChainPEM, KeyPEM: source.KeyPEM };
+  servedBySource.set(source, byName.set(ID, served));
+  return served;
+}

@@ -1,0 +1,21 @@
+import { entry, type FeatureCommands } from '../../cli/base/command-line/command.js';
+
+export const routeCommands: FeatureCommands = {
+  group: 'route',
+  summary: 'Show which host names lead to which services',
+  commands: [entry(['ls', 'list'], 'List HTTP routes', () => import('./cli/routes.js').then((m) => m.routeLs))],
+};
+
+export const certificateCommands: FeatureCommands = {
+  group: 'certificate',
+  summary: 'Manage the certificates of HTTP routes',
+  commands: [
+    entry('authority', "Print the root certificate of the cluster's private authority", () =>
+      import('./cli/certificates.js').then((m) => m.certificateAuthority),
+    ),
+    entry(['ls', 'list'], 'List certificates', () => import('./cli/certificates.js').then((m) => m.certificateLs)),
+    entry('renew', 'Have one or more certificates replaced now', () =>
+      import('./cli/certificates.js').then((m) => m.certificateRenew),
+    ),
+  ],
+};
