@@ -4,12 +4,15 @@ import { messageOf } from '../model/errors.js';
 import type { LatencySummary } from '../model/network/network-check.js';
 import type { Route, Routes } from '../model/types.js';
 import type { DataPlane, ShadowedPorts } from './data-plane.js';
+import type { HttpEntrance } from './http-entrance.js';
 import type { PeerWatch } from './reachability/peer-watch.js';
 import { DesiredRoutes } from './routes/desired-routes.js';
 import type { NetworkTopology } from './routes/network-table.js';
 
 export interface DataPlaneSyncOptions {
   plane: DataPlane;
+  /** Left out on a node that serves no HTTP routes. */
+  entrance?: Pick<HttpEntrance, 'apply' | 'drainingTasks' | 'onDrained'> | undefined;
   /** Overlay networks on this node; left out on a node without them. */
   networks?: {
     /** Updates DNS records at once, even while other changes are being applied. */
@@ -61,10 +64,10 @@ export class DataPlaneSync {
   private applying: Promise<void> | undefined;
   /** Cancels the wait for a manager to catch up, or the pause after a failure; undefined while there is neither. */
   private cancelWait: (() => void) | undefined;
-  private readonly stopListening: () => void;
+  private readonly stopListening: ((() => void) | undefined)[];
 
   constructor(private readonly options: DataPlaneSyncOptions) {
-    this.stopListening = options.plane.onDrained(() => this.reportApplied());
+    this.stopListening = [options.plane, options.entrance].map((one) => one?.onDrained(() => this.reportApplied()));
     if (options.taskPorts !== undefined) options.taskPorts.onShadowedChange = () => this.applyAgain();
     if (options.peers !== undefined) options.peers.onChange = () => this.reachabilityChanged();
   }
@@ -90,7 +93,7 @@ export class DataPlaneSync {
   async close(): Promise<void> {
     this.isClosed = true;
     this.stopWaiting();
-    this.stopListening();
+    for (const stop of this.stopListening) stop?.();
     this.options.peers?.close();
     await this.applying;
   }
@@ -149,14 +152,20 @@ export class DataPlaneSync {
     const { desiredRevision: revision, receivedAt_ms } = this;
     this.namesRevision = revision;
     try {
-      const { plane, networks, taskPorts, peers } = this.options;
+      const { plane, entrance, networks, taskPorts, peers } = this.options;
       const [routes, topology] = [[...this.desired.routes.values()], this.desired.topology()];
       const shadowed = taskPorts?.setRoutes(this.desired.routes);
-      const [{ failed }] = await Promise.all([
-        plane.apply(peers?.filter.routes(routes) ?? routes, shadowed),
+      const { http } = this.desired;
+      const backends = [...this.desired.backends.values()];
+      const proxied = entrance && http?.settings.Role === 'proxy' ? backends : [];
+      const applying = Promise.all([
+        plane.apply(peers?.filter.routes(routes) ?? routes, shadowed, backends),
         networks?.apply(peers?.filter.topology(topology) ?? topology),
       ]);
-      peers?.follow(routes, topology);
+      // The proxy needs the tunnel to new tasks. It must let go of the former ones even if the kernel could not be updated.
+      const applyEntrance = () => entrance?.apply(http, peers?.filter.routes(proxied) ?? proxied);
+      const [{ failed }] = await (entrance ? applying.finally(applyEntrance) : applying);
+      peers?.follow([...routes, ...proxied], topology);
       if (failed.length > 0) {
         this.options.log.warn('some routes could not be applied', {
           count: failed.length,
@@ -180,7 +189,8 @@ export class DataPlaneSync {
   private reportApplied(): void {
     if (this.appliedRevision === undefined || this.isClosed) return;
     const revision = Math.min(this.desiredRevision, this.appliedRevision);
-    this.options.applied(revision, this.options.plane.drainingTasks());
+    const { plane, entrance } = this.options;
+    this.options.applied(revision, [...new Set([...plane.drainingTasks(), ...(entrance?.drainingTasks() ?? [])])]);
   }
 }
 

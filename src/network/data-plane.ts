@@ -28,10 +28,12 @@ export interface DataPlane {
   /**
    * Replaces the routes. Once it resolves, no new connection goes to an endpoint that `routes` does not name. Established connections to
    * removed endpoints go on until they end or are idle. A port that cannot be bound (another program has it) is reported; the others work.
+   * `httpBackends` are not published: proxies on other nodes must reach their tasks here.
    */
   apply(
     routes: readonly Route[],
     shadowed?: ShadowedPorts,
+    httpBackends?: readonly Route[],
   ): Promise<{ failed: readonly { routeID: string; reason: string }[] }>;
 
   /** Tasks that left rotation and still have connections here. */

@@ -40,6 +40,7 @@ function addsDetail(current: TaskStatus | null, reported: TaskStatus): boolean {
       status.ContainerStatus,
       status.PortStatus,
       status.Addresses,
+      status.Lacking,
       status.AppliedBy,
     ]);
   return shown(current) !== shown(reported);

@@ -92,6 +92,7 @@ export class NodeWorker {
     });
     this.#dataPlaneSync = new DataPlaneSync({
       plane: options.dataPlane,
+      entrance: options.httpEntrance,
       taskPorts: this.#agent.ports,
       networks: this.#networks,
       peers: options.peers,
@@ -216,6 +217,7 @@ export class NodeWorker {
     await this.#disks?.refresh();
     const { Engine, Resources } = description;
     const { genericResources: own, encryption } = this.#options;
+    const http = this.#options.httpEntrance?.state ?? null;
     const kinds = new Set(own.map(resourceKind));
     const others = (Resources?.GenericResources ?? []).filter((resource) => !kinds.has(resourceKind(resource)));
     return {
@@ -229,7 +231,7 @@ export class NodeWorker {
           : { Epoch: 0, UnsupportedReason: encryption.unsupportedReason },
       HostNetwork: (await this.#options.hostNetwork?.describe()) ?? null,
       Tunnel: this.#options.kernel?.tunnel.current ?? { Subnets: [], InUse: [], Absent: true },
-      Http: this.#options.httpEntrance?.state ?? null,
+      Http: http && { ...http, ...(!this.#options.acceptsTunnelTraffic && { LacksTunnel: true }) },
     };
   }
 

@@ -95,11 +95,18 @@ function maxConflict(max: number, { Mode, Labels }: ServiceSpec): string | undef
   return `needs a target; expected one of ${targets.join(', ')}`;
 }
 
+/** Whether those of Traefik count is the cluster's choice, which may change at any time. */
+const hasRouteLabels = ({ Labels, TaskTemplate }: ServiceSpec) =>
+  Object.keys({ ...Labels, ...TaskTemplate?.ContainerSpec?.Labels }).some((name) =>
+    /^(?:shoal\.http|traefik\.http\.routers)\./i.test(name),
+  );
+
 function balancerConflict(_: number, spec: ServiceSpec): string | undefined {
   const { EndpointSpec } = spec;
   const hasNetwork = networkAttachmentsOf(spec).some(({ Target }) => !['host', 'bridge', 'none'].includes(Target));
+  if (hasRouteLabels(spec)) return undefined;
   if (EndpointSpec?.Ports.some(isIngressPort) || (EndpointSpec?.Mode !== 'dnsrr' && hasNetwork)) return undefined;
-  return 'needs clients that pass the balancer; expected a port published in ingress mode, or a network with endpoint mode vip';
+  return 'needs clients that pass the balancer; expected a port published in ingress mode, an HTTP route, or a network with endpoint mode vip';
 }
 
 /** For people: "1 to 10", and "cpu 70%, requests 100". */

@@ -1,6 +1,5 @@
-import { VolumeWorkExchange } from '../../features/dispatcher.js';
+import { HttpPublisher, VolumeWorkExchange } from '../../features/dispatcher.js';
 import { startDeadline } from '../../model/async/stall-tolerant-clock.js';
-import { encodeOnce } from '../../model/encoding/rpc.js';
 import { ShoalError } from '../../model/errors.js';
 import { isEnabled } from '../../model/feature-level.js';
 import { heartbeat_ms_default } from '../../model/node/heartbeats.js';
@@ -16,6 +15,7 @@ import { AssignmentPublisher, type NodeSession } from './publishing/assignment-p
 import { AssignmentLedger, isBeingStopped } from './publishing/assignments.js';
 import type { Leadership, ManagerAddress } from './publishing/managers.js';
 import { NotificationBatcher, weightOfTables } from './publishing/notification-batcher.js';
+import { routeMessages } from './publishing/route-messages.js';
 import { RoutePublisher } from './publishing/route-publisher.js';
 import { TrustPublisher } from './publishing/trust-publisher.js';
 import { isMarkedSilent } from './reports/node-state.js';
@@ -61,6 +61,7 @@ export class Dispatcher {
   private readonly volumeWork: VolumeWorkExchange;
   private readonly assignments: AssignmentPublisher;
   private readonly routes: RoutePublisher;
+  private readonly http: HttpPublisher;
   private readonly trust: TrustPublisher;
   /** Whether sessions are accepted: there is a leader, or was until a moment ago. */
   private hadLeader = false;
@@ -81,6 +82,7 @@ export class Dispatcher {
     this.volumeReports = new VolumeReports(options);
     this.volumeWork = new VolumeWorkExchange(options);
     this.routes = new RoutePublisher(store);
+    this.http = new HttpPublisher(store);
     this.trust = new TrustPublisher({ ...options, sessions: () => this.sessions() });
     const currentEpoch = (nodeID: string) => this.nodeSessions.get(nodeID)?.session.epoch;
     this.absentNodes = new AbsentNodes({ ...options, currentEpoch });
@@ -232,7 +234,8 @@ export class Dispatcher {
     });
     this.trust.publishAllTo(session);
     session.send({ NodeRole: { Role: store.get('Node', nodeID)?.Spec?.Role ?? 'worker' } });
-    session.send({ Routes: { Full: true, Revision: store.index, ...this.routes.all() } });
+    const Http = this.http.updateFor(session);
+    session.send({ Routes: { Full: true, Revision: store.index, ...this.routes.all(), ...(Http && { Http }) } });
     session.recordSentRoutes(store.index);
     this.drains.routesChanged(session);
     this.drains.recordOwnProgress(store.index); // until the node has applied these routes it may send traffic to tasks that are stopping
@@ -297,6 +300,7 @@ export class Dispatcher {
 
   private handleCommit(commit: Commit): void {
     this.routes.recordCommit(commit);
+    this.http.recordCommit(commit);
     this.volumeReports.recordCommit(commit);
     let ends = false;
     for (const { kind, id, before, after } of commit.changes) {
@@ -350,11 +354,13 @@ export class Dispatcher {
   private flush(): number {
     const { store } = this.options;
     const changes = this.routes.takeChanges();
-    let sent = 0;
-    if (changes !== undefined) {
-      sent = weightOfTables(this.routes.size);
-      const message = encodeOnce({ Routes: { Full: false, Revision: store.index, ...changes } });
+    const hasHttpChanged = this.http.takeHasChanged();
+    let sent = changes === undefined ? 0 : weightOfTables(this.routes.size);
+    if (changes !== undefined || hasHttpChanged) {
+      const messageWith = routeMessages(store.index, changes);
       for (const session of this.sessions()) {
+        const message = messageWith(hasHttpChanged ? this.http.updateFor(session) : undefined);
+        if (message === undefined) continue;
         session.send(message);
         session.recordSentRoutes(store.index);
         this.drains.routesChanged(session);

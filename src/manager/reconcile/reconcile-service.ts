@@ -78,6 +78,7 @@ function reconcileTasks(reconciler: ServiceReconciler): ServiceReconciler | unde
   for (const slot of reconciler.slots.values()) {
     if (!context.plan.hasRoom()) return reconciler;
     if (!slot.awaitsAdoption && !held.has(slot)) releaseReadyTasks(reconciler, slot);
+    reconciler.updateHttpPorts(slot);
     markOrphaned(reconciler, slot);
     trimHistory(
       reconciler,

@@ -33,7 +33,7 @@ import { overlappingRuns } from './slots/scheduled-runs.js';
  * | which slots get canaries, and what the others run meanwhile | updates/canaries.ts |
  * | whether a task may stay on its node | restarts/replace-tasks.ts `mustRelocate` |
  * | whether a task goes on when its node is back | restarts/spare-tasks.ts, restarts/adopt-tasks.ts |
- * | published ports, virtual IPs, addresses of tasks | networking/ |
+ * | published ports, virtual IPs, addresses of tasks, their ports for HTTP routes | networking/ |
  * | when ended tasks leave the store | cleanup/ |
  *
  * A slot is one replica of a service, or the place of a global service's task on a node. It holds live tasks, tasks that are stopping,

@@ -1,10 +1,13 @@
+import { labelledHttpPorts } from '../../features/planning.js';
 import { getOrAdd } from '../../model/collections.js';
 import { newID } from '../../model/ids.js';
+import type { LabelledPorts } from '../../model/service/http-backends.js';
 import { isGlobal, isJob } from '../../model/service/service-mode.js';
 import { networkAttachmentsOf } from '../../model/service/service-networks.js';
 import type { Node, Service, Task, TaskSpec } from '../../model/types.js';
 import { constraintMatcher } from '../../scheduler/filters.js';
 import type { ReconcileContext } from './context.js';
+import { changedHttpPorts, newHttpPorts } from './networking/http-ports.js';
 import type { ClusterNodes } from './placement/cluster-nodes.js';
 import { isBeingMoved } from './placement/rebalancing.js';
 import { recentFailures } from './placement/recent-failures.js';
@@ -50,6 +53,7 @@ export class ServiceReconciler {
   readonly historyLimit: number;
   /** Whether new tasks are the first of an update that had none to replace. */
   isTrial = false;
+  readonly #httpPorts: LabelledPorts;
   readonly #newTasks = new Set<Task>();
 
   /** `jobIteration`: of a run that goes on beside the latest one. */
@@ -58,6 +62,7 @@ export class ServiceReconciler {
     this.context = context;
     this.service = service;
     this.taskTemplate = taskTemplateOf(service, cluster?.TaskDefaults?.LogDriver ?? null);
+    this.#httpPorts = labelledHttpPorts(service, context.view.cluster());
     const mode = service.Spec?.Mode;
     this.isGlobal = isGlobal(mode);
     this.jobIteration = isJob(mode) ? (jobIteration ?? service.JobStatus?.JobIteration?.Index ?? 0) : undefined;
@@ -197,6 +202,7 @@ export class ServiceReconciler {
       AwaitedTaskIDs: [],
       ExpectedVolumes: [],
       IsTrial: this.isTrial,
+      ...((canaries && this.#httpPortsOfVersion(SpecVersion)) ?? newHttpPorts(this.#httpPorts)),
     };
     slot.live.push(task);
     this.#newTasks.add(task);
@@ -208,6 +214,25 @@ export class ServiceReconciler {
           : undefined,
     });
     return task;
+  }
+
+  /** Gives the slot's live tasks the ports of the service's HTTP routes. */
+  updateHttpPorts({ live }: Slot): void {
+    for (const task of live) {
+      if (this.isNew(task)) continue;
+      const change = changedHttpPorts(task, this.#httpPorts, () => this.specMatch.hasPresentSpec(task));
+      if (change !== undefined) this.plan.changeTask(task, change);
+    }
+  }
+
+  /** Those of the newest task of that spec; undefined if it has none. */
+  #httpPortsOfVersion(specVersion: number): Pick<Task, 'Http'> | undefined {
+    if (this.#httpPorts.size === 0) return undefined;
+    let newest: Task | undefined;
+    for (const task of this.context.view.tasksOfService(this.service.ID)) {
+      if (task.SpecVersion === specVersion && (newest === undefined || isOlder(newest, task))) newest = task;
+    }
+    return newest?.Http ? { Http: newest.Http } : undefined;
   }
 
   #isOfCurrentIteration(task: Task): boolean {

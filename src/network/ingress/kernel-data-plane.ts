@@ -27,6 +27,7 @@ export class KernelDataPlane implements DataPlane {
   /** Undefined before the first and after `close`, when the kernel may have those of another worker. */
   private routes: readonly Route[] | undefined;
   private shadowed: ShadowedPorts = new Map();
+  private httpBackends: readonly Route[] = [];
 
   constructor(private readonly options: KernelDataPlaneOptions) {
     options.userSpace.onListening(() => this.routes && void this.publish());
@@ -35,9 +36,11 @@ export class KernelDataPlane implements DataPlane {
   async apply(
     routes: readonly Route[],
     shadowed: ShadowedPorts = new Map(),
+    httpBackends: readonly Route[] = [],
   ): Promise<{ failed: readonly { routeID: string; reason: string }[] }> {
     this.routes = routes;
     this.shadowed = shadowed;
+    this.httpBackends = httpBackends;
     const { userSpace, kernel } = this.options;
     const result = await userSpace.apply(routes, shadowed);
     await this.publish();
@@ -78,7 +81,7 @@ export class KernelDataPlane implements DataPlane {
   private publish(): Promise<void> {
     const { userSpace, kernel } = this.options;
     const own = this.options.ownRoutes();
-    const [ours, others]: [Route[], Route[]] = [[], []];
+    const [ours, others]: [Route[], Route[]] = [[], [...this.httpBackends]];
     for (const route of this.routes ?? []) {
       const addresses = userSpace.listensAt(route.ID);
       const replacesOther = route.TakesBusyPort && route.Endpoints.length > 0 && !own.includes(route.ID);

@@ -1,4 +1,5 @@
 import type { Clock } from '../../model/async/clock.js';
+import { isHttpBackend } from '../../model/service/http-backends.js';
 import type { Route, TaskAddress } from '../../model/types.js';
 import { canBalance, canForwardTo } from './dnat-targets.js';
 import type { IngressConfig } from './ingress-rules.js';
@@ -64,8 +65,9 @@ export class LocalDnat {
       if (entry.until_ms === Number.POSITIVE_INFINITY) entry.until_ms = now + linger_ms;
       else if (entry.until_ms <= now) this.entries.delete(port);
     }
-    for (const { Protocol, TargetPort, Endpoints } of routes.filter(canBalance)) {
-      for (const { NodeID, Host, Port, ContainerAddress, LocalOnly } of Endpoints) {
+    for (const route of routes.filter((one) => canBalance(one) || isHttpBackend(one))) {
+      const { Protocol, Endpoints } = route;
+      for (const { NodeID, Host, Port, ContainerAddress, LocalOnly, TargetPort = route.TargetPort } of Endpoints) {
         if (NodeID !== this.nodeID) continue;
         const address = { Protocol, TargetPort, Host, Port, ContainerAddress, LocalOnly };
         const known = this.entries.get(portOf(address));

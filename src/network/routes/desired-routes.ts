@@ -1,11 +1,16 @@
 import { isDeepStrictEqual } from 'node:util';
 import { compareCodeUnits } from '../../model/text.js';
-import type { Network, NetworkPeer, NetworkService, Route, Routes } from '../../model/types.js';
+import type { HttpUpdate, Network, NetworkPeer, NetworkService, Route, Routes } from '../../model/types.js';
+import type { DesiredHttp } from '../http-entrance.js';
 import type { NetworkTopology } from './network-table.js';
 
 /** The routes and networks that a node should have: the sum of the session's messages, by kind and id. */
 export class DesiredRoutes {
   readonly routes = new Map<string, Route>();
+  /** The tasks behind HTTP routes. */
+  readonly backends = new Map<string, Route>();
+  /** Undefined: the node has no entrance. Replaced, never changed. */
+  http: DesiredHttp | undefined;
   // Replaced, never changed: users compare them by identity.
   private peers: ReadonlyMap<string, NetworkPeer> = new Map();
   private networks: ReadonlyMap<string, Network> = new Map();
@@ -24,6 +29,10 @@ export class DesiredRoutes {
       removed: message.RemovedRouteIDs,
       endpointChanges: message.RouteChanges,
     });
+    const { Routes = [], RemovedRouteIDs = [], RouteChanges = [] } = message.HttpBackends ?? {};
+    updateItems(this.backends, { isFull, changed: Routes, removed: RemovedRouteIDs, endpointChanges: RouteChanges });
+    if (message.Http) this.http = updatedHttp(this.http, message.Http);
+    else if (isFull) this.http = undefined;
     this.peers = updatedItems(this.peers, { isFull, changed: message.Peers, removed: message.RemovedPeerIDs });
     this.networks = updatedItems(this.networks, {
       isFull,
@@ -33,6 +42,22 @@ export class DesiredRoutes {
     const { NetworkServices: changed, RemovedNetworkServiceIDs: removed, NetworkServiceChanges: moved } = message;
     this.services = updatedItems(this.services, { isFull, changed, removed, endpointChanges: moved });
   }
+}
+
+function updatedHttp(before: DesiredHttp | undefined, update: HttpUpdate): DesiredHttp | undefined {
+  const { Full: isFull, Settings } = update;
+  const settings = Settings === null || isDeepStrictEqual(Settings, before?.settings) ? before?.settings : Settings;
+  if (settings === undefined || settings.Role === 'off') return undefined;
+  const { routes = new Map(), certificates = new Map() } = before ?? {};
+  return {
+    settings,
+    routes: updatedItems(routes, { isFull, changed: update.Routes, removed: update.RemovedRouteIDs }),
+    certificates: updatedItems(certificates, {
+      isFull,
+      changed: update.Certificates,
+      removed: update.RemovedCertificateIDs,
+    }),
+  };
 }
 
 /** The part of a message about one kind of item. */

@@ -1,13 +1,25 @@
 import { memoized } from '../../model/collections.js';
+import { complete } from '../../model/encoding/codec.js';
 import { trafficOptions } from '../../model/labels/label-table.js';
+import { httpBackendID, httpTargetFor, type LabelledPorts } from '../../model/service/http-backends.js';
 import { isPublishedInIngress, publishedPortKey } from '../../model/service/published-ports.js';
 import { isSticky, keepsHttpUntouched, takesBusyPorts, usesSourceNat } from '../../model/service/shoal-labels.js';
 import type { PortConfig, Route, RouteEndpoint, Service, Task, TaskAddress } from '../../model/types.js';
 import { canaryShareOf } from './canary-share.js';
 
-/** The ingress ports of a service that have been given a published port, by route id. Of two with the same id the first counts. */
-export function portsByRouteID(service: Service): Map<string, PortConfig> {
-  const ports = new Map<string, PortConfig>();
+/** `httpPorts`: only of a backend of HTTP routes; all those of its service. */
+export type RoutedPort = PortConfig & { httpPorts?: LabelledPorts };
+
+/**
+ * The ingress ports of a service that have been given a published port, and the backends of its HTTP routes, by route id. Of two with the same id the
+ * first counts.
+ */
+export function portsByRouteID(service: Service, httpPorts?: LabelledPorts): Map<string, RoutedPort> {
+  const ports = new Map<string, RoutedPort>();
+  for (const TargetPort of httpPorts?.values() ?? []) {
+    const port = complete('PortConfig', { Protocol: 'tcp', TargetPort });
+    ports.set(httpBackendID(service.ID, TargetPort), { ...port, httpPorts });
+  }
   for (const port of service.Endpoint?.Ports ?? []) {
     if (!isPublishedInIngress(port)) continue;
     const id = publishedPortKey(port);
@@ -27,12 +39,12 @@ export function isServing(task: Task | undefined): task is Task & { Status: NonN
 }
 
 /** The route of one port over tasks that are given in order of id. */
-export function buildRoute(service: Service, id: string, port: PortConfig, tasks: Iterable<Task>): Route {
+export function buildRoute(service: Service, id: string, port: RoutedPort, tasks: Iterable<Task>): Route {
   const protocol = protocolOf(port.Protocol);
   const labels = service.Spec?.Labels ?? {};
   const endpoints: RouteEndpoint[] = [];
   for (const task of tasks) {
-    const endpoint = endpointOf(task, protocol, port.TargetPort);
+    const endpoint = endpointOf(task, port);
     if (endpoint !== undefined) endpoints.push(endpoint);
   }
   return {
@@ -54,11 +66,13 @@ export function buildRoute(service: Service, id: string, port: PortConfig, tasks
 }
 
 /** The task's endpoint for a port; undefined when it does not serve it. */
-export function endpointOf(task: Task, protocol: string, targetPort: number): RouteEndpoint | undefined {
-  const address = addressOf(task, protocol, targetPort);
+export function endpointOf(task: Task, { Protocol, TargetPort, httpPorts }: RoutedPort): RouteEndpoint | undefined {
+  const target = httpPorts ? httpTargetFor(task, TargetPort, httpPorts) : TargetPort;
+  const address = addressOf(task, protocolOf(Protocol), target);
   if (address === undefined) return undefined;
   const { Host, Port, ContainerAddress, LocalOnly } = address;
-  return { TaskID: task.ID, NodeID: task.NodeID, Host, Port, ContainerAddress, LocalOnly };
+  const endpoint = { TaskID: task.ID, NodeID: task.NodeID, Host, Port, ContainerAddress, LocalOnly };
+  return target === TargetPort ? endpoint : { ...endpoint, TargetPort: target };
 }
 
 function addressOf(task: Task, protocol: string, targetPort: number): TaskAddress | undefined {

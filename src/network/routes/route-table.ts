@@ -1,9 +1,10 @@
 import { isDeepStrictEqual } from 'node:util';
 import { getOrAdd } from '../../model/collections.js';
+import type { LabelledPorts } from '../../model/service/http-backends.js';
 import { compareCodeUnits } from '../../model/text.js';
-import type { PortConfig, Route, RouteChange, Service, Task } from '../../model/types.js';
+import type { Cluster, Route, RouteChange, Service, Task } from '../../model/types.js';
 import type { Commit, View } from '../../store/view.js';
-import { buildRoute, endpointOf, isServing, portsByRouteID } from './published-routes.js';
+import { buildRoute, endpointOf, isServing, portsByRouteID, type RoutedPort } from './published-routes.js';
 
 /** Changes of the routes since they were last taken. */
 export interface RouteChanges {
@@ -18,11 +19,12 @@ export interface RouteChanges {
 /** A service with its ingress ports by route id. */
 interface PublishedService {
   service: Service;
-  ports: Map<string, PortConfig>;
+  ports: Map<string, RoutedPort>;
+  httpPorts: LabelledPorts | undefined;
 }
 
 /**
- * A route for each ingress port of each service, kept up to date commit by commit; of two services that claim one port, that with the lower id gets it.
+ * A route for each ingress port and each HTTP backend of each service, kept up to date commit by commit; of two services that claim one port, that with the lower id gets it.
  * `takeChanges` costs as much as what has changed, however many endpoints a route has;
  * a commit that affects no route, such as most status reports, costs only a check of each of its changes.
  */
@@ -41,7 +43,10 @@ export class RouteTable {
   private wasRead = false;
 
   /** Starts as of `view`; the first commit to apply is the one after `view.index`. */
-  constructor(view: View) {
+  constructor(
+    private readonly view: View,
+    private readonly httpPortsOf?: (service: Service, cluster: Cluster | undefined) => LabelledPorts,
+  ) {
     for (const task of view.list('Task')) this.taskChanged(undefined, task);
     for (const service of view.list('Service')) this.serviceChanged(service.ID, service);
     this.takeChanges();
@@ -62,6 +67,7 @@ export class RouteTable {
     for (const { kind, id, before, after } of commit.changes) {
       if (kind === 'Task') this.taskChanged(before as Task | undefined, after as Task | undefined);
       else if (kind === 'Service') this.serviceChanged(id, after as Service | undefined);
+      else if (kind === 'Cluster') this.clusterChanged(before as Cluster | undefined, after as Cluster | undefined);
     }
   }
 
@@ -80,10 +86,10 @@ export class RouteTable {
       }
     }
     for (const [serviceID, taskIDs] of this.changedTasks) {
-      for (const id of this.services.get(serviceID)?.ports.keys() ?? []) {
+      for (const [id, port] of this.services.get(serviceID)?.ports ?? []) {
         const head = this.lastTaken.get(id);
         if (head?.ServiceID === serviceID && !whole.has(id))
-          changes.endpointChanges.push(this.endpointChange(head, taskIDs));
+          changes.endpointChanges.push(this.endpointChange(head, port, taskIDs));
       }
     }
     changes.endpointChanges.sort((a, b) => compareCodeUnits(a.ID, b.ID));
@@ -108,7 +114,7 @@ export class RouteTable {
     const known = tasks.get(after.ID);
     tasks.set(after.ID, after);
     const same = known?.NodeID === after.NodeID && isDeepStrictEqual(known.Status?.Addresses, after.Status.Addresses);
-    if (!same) this.markTaskChanged(after);
+    if (!same || !isDeepStrictEqual(known.Http, after.Http)) this.markTaskChanged(after);
   }
 
   private markTaskChanged({ ServiceID, ID }: Task): void {
@@ -117,7 +123,15 @@ export class RouteTable {
     else tasks.add(ID);
   }
 
+  /** The cluster's labels and its feature level say which labels of services are HTTP routes. */
+  private clusterChanged(before: Cluster | undefined, after: Cluster | undefined): void {
+    if (before?.FeatureLevel === after?.FeatureLevel && isDeepStrictEqual(before?.Spec?.Labels, after?.Spec?.Labels))
+      return;
+    for (const service of this.view.list('Service')) this.serviceChanged(service.ID, service);
+  }
+
   private serviceChanged(id: string, after: Service | undefined): void {
+    const former = this.services.get(id)?.httpPorts;
     for (const route of this.services.get(id)?.ports.keys() ?? []) {
       this.changedRoutes.add(route);
       const claims = this.claimants.get(route);
@@ -126,9 +140,12 @@ export class RouteTable {
     }
     this.services.delete(id);
     if (after === undefined) return;
-    const ports = portsByRouteID(after);
+    const httpPorts = this.httpPortsOf?.(after, this.view.cluster());
+    const ports = portsByRouteID(after, httpPorts);
     if (ports.size === 0) return;
-    this.services.set(id, { service: after, ports });
+    this.services.set(id, { service: after, ports, httpPorts });
+    if (former?.size && !isDeepStrictEqual(former, httpPorts))
+      for (const task of this.serving.get(id)?.values() ?? []) this.markTaskChanged(task);
     for (const route of ports.keys()) {
       this.changedRoutes.add(route);
       const claims = this.claimants.get(route);
@@ -147,11 +164,11 @@ export class RouteTable {
     return buildRoute(entry.service, id, entry.ports.get(id)!, tasks);
   }
 
-  private endpointChange({ ID, ServiceID, Protocol, TargetPort }: Route, taskIDs: ReadonlySet<string>): RouteChange {
+  private endpointChange({ ID, ServiceID }: Route, port: RoutedPort, taskIDs: ReadonlySet<string>): RouteChange {
     const change: RouteChange = { ID, Endpoints: [], RemovedTaskIDs: [] };
     for (const taskID of [...taskIDs].sort(compareCodeUnits)) {
       const task = this.serving.get(ServiceID)?.get(taskID);
-      const endpoint = task && endpointOf(task, Protocol, TargetPort);
+      const endpoint = task && endpointOf(task, port);
       if (endpoint === undefined) change.RemovedTaskIDs.push(taskID);
       else change.Endpoints.push(endpoint);
     }

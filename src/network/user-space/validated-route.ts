@@ -79,8 +79,8 @@ export function validateRoute(
  * A task on this node that is not public is reached at its container: the engine may not have bound its port, and at a loopback port the engine's
  * proxy accepts a connection before the task listens, and closes it.
  */
-function withoutEngineProxy(endpoint: RouteEndpoint, { TargetPort }: Route, { nodeID }: LoopbackAccess): RouteEndpoint {
-  const { LocalOnly, NodeID, ContainerAddress } = endpoint;
+function withoutEngineProxy(endpoint: RouteEndpoint, route: Route, { nodeID }: LoopbackAccess): RouteEndpoint {
+  const { LocalOnly, NodeID, ContainerAddress, TargetPort = route.TargetPort } = endpoint;
   if (!LocalOnly || NodeID !== nodeID || isIP(ContainerAddress) === 0 || !isPort(TargetPort)) return endpoint;
   return { ...endpoint, LocalOnly: false, Host: ContainerAddress, Port: TargetPort };
 }

@@ -1,5 +1,6 @@
 import { createHash } from 'node:crypto';
 import { memoized } from '../../model/collections.js';
+import { httpTargetsOf } from '../../model/service/http-backends.js';
 import { containerName } from '../../model/task/task-names.js';
 import type { Task, TaskSpec } from '../../model/types.js';
 
@@ -17,6 +18,9 @@ export const labelNames = {
 /** Only on containers of tasks without an image pin: see TaskStatus.Image. */
 export const foundImageLabel = 'shoal.image';
 
+/** Only on containers that were created with ports for HTTP routes: these, with commas between them. */
+export const httpPortsLabel = 'shoal.routed-ports';
+
 /** The user's container labels, overridden by the reserved ones. */
 export function containerLabels(task: Task): Record<string, string> {
   return {
@@ -28,6 +32,7 @@ export function containerLabels(task: Task): Record<string, string> {
     [labelNames.taskName]: containerName(task),
     [labelNames.nodeID]: task.NodeID,
     [labelNames.specHash]: specHash(task.Spec),
+    ...(task.Http && { [httpPortsLabel]: httpTargetsOf(task).join() }),
   };
 }
 

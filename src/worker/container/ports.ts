@@ -1,11 +1,14 @@
 import { isIPv4 } from 'node:net';
 import { groupBy } from '../../model/collections.js';
+import { complete } from '../../model/encoding/codec.js';
 import { ShoalError } from '../../model/errors.js';
 import { portsNetwork } from '../../model/network/per-node-networks.js';
+import { httpTargetsOf } from '../../model/service/http-backends.js';
 import { engineBindings_max, isIngressPort } from '../../model/service/published-ports.js';
 import type { PortConfig, Task, TaskAddress } from '../../model/types.js';
 import { directTaskAddress } from '../../network/routes/network-table.js';
 import type { Container, HostConfig } from '../engine/container.js';
+import { engineOptions } from './engine-options.js';
 
 const protocolOf = (port: Pick<PortConfig, 'Protocol'>) => port.Protocol || 'tcp';
 
@@ -64,9 +67,28 @@ function isPublic(
 const isUnspecified = (address: string) => address === '0.0.0.0' || address === '::';
 export const targetOf = (port: Pick<PortConfig, 'TargetPort' | 'Protocol'>) => `${port.TargetPort}/${protocolOf(port)}`;
 
+/** Whether the task's container has a network stack to which ports can lead. */
+export const takesHttpPorts = (task: Task) =>
+  !engineOptions(task).HostConfig?.NetworkMode?.startsWith('container:') &&
+  !task.Spec?.Networks.some(({ Target }) => Target === 'none');
+
+/** The engine binds ports on the network with the default route alone, which may be a per-node network. */
+export const isOnPerNodeNetwork = (task: Task) =>
+  task.NetworksAttachments.some(({ Addresses }) => Addresses.length === 0);
+
+/** The ports of the task's service, and those of its HTTP routes as if they were published on loopback: no client may go round the proxy. */
+function portsOf(task: Task): readonly PortConfig[] {
+  const published = task.Spec?.EndpointPorts ?? [];
+  if (!task.Http || !takesHttpPorts(task)) return published;
+  const routed = (TargetPort: number) => complete('PortConfig', { Protocol: 'tcp', TargetPort, HostIPs: [loopback] });
+  return [...published, ...httpTargetsOf(task).map(routed)];
+}
+
+const publishedTargets = (task: Task) => new Set(task.Spec?.EndpointPorts.filter(isIngressPort).map(targetOf));
+
 /** The task's ingress ports by target; a target may be published several times. */
 export function ingressTargets(task: Task): Map<string, PortConfig[]> {
-  return groupBy((task.Spec?.EndpointPorts ?? []).filter(isIngressPort), targetOf);
+  return groupBy(portsOf(task).filter(isIngressPort), targetOf);
 }
 
 const kernelForwards = ({ acceptsTunnelTraffic = false, address }: NodeReachability) =>
@@ -92,10 +114,9 @@ const hostAddresses = ({ HostIPs }: PortConfig, { publishAddress = '' }: NodeRea
  */
 export function portBindings(task: Task, node: NodeReachability): NonNullable<HostConfig['PortBindings']> {
   const bindings: NonNullable<HostConfig['PortBindings']> = {};
-  const targets = ingressTargets(task);
-  // The engine binds ports on the network with the default route alone, which may be a per-node network.
-  const isOnPerNodeNetwork = task.NetworksAttachments.some(({ Addresses }) => Addresses.length === 0);
-  const bound_max = node.admitsBoundOnly ? engineBindings_max : isOnPerNodeNetwork ? 0 : boundTargets_max;
+  const all = portsOf(task);
+  const targets = groupBy(all.filter(isIngressPort), targetOf);
+  const bound_max = node.admitsBoundOnly ? engineBindings_max : isOnPerNodeNetwork(task) ? 0 : boundTargets_max;
   const isForwarded = targets.size > bound_max && kernelForwards(node);
   if (!isForwarded && targets.size > engineBindings_max) {
     throw new ShoalError(
@@ -103,7 +124,7 @@ export function portBindings(task: Task, node: NodeReachability): NonNullable<Ho
       `EndpointSpec.Ports: ${targets.size} target ports need a node that balances published ports in the kernel; this one allows ${engineBindings_max}`,
     );
   }
-  for (const port of task.Spec?.EndpointPorts ?? []) {
+  for (const port of all) {
     const target = targetOf(port);
     const more = isIngressPort(port) ? [] : hostModeBindings(port, node);
     const ports = targets.get(target);
@@ -166,11 +187,11 @@ const bindingsByTarget = ({ bindings }: Container) => groupBy(bindings, (one) =>
 /** What the engine has bound for load balancers, by target. */
 export function ingressBindings(task: Task, container: Container, node: NodeReachability): Map<string, Binding> {
   const address = node.localAddress ?? node.address;
-  const targets = ingressTargets(task);
+  const [targets, published] = [ingressTargets(task), publishedTargets(task)];
   const found = new Map<string, Binding>();
   for (const [target, bound] of bindingsByTarget(container)) {
-    const binding =
-      bound.find((one) => one.hostAddress === address && !isLoopbackBinding(one)) ?? bound.find(isLoopbackBinding);
+    const isOpen = (one: Binding) => published.has(target) && one.hostAddress === address && !isLoopbackBinding(one);
+    const binding = bound.find(isOpen) ?? bound.find(isLoopbackBinding);
     if (binding !== undefined && targets.has(target)) found.set(target, binding);
   }
   return found;
@@ -218,7 +239,7 @@ export function hasLostIngressAddress(task: Task, container: Container, node: No
   if (container.bindings.length === 0) return false;
   const all = task.Spec?.EndpointPorts ?? [];
   const inHostMode = new Set(all.filter((port) => !isIngressPort(port)).map(targetOf));
-  const [targets, bindings] = [ingressTargets(task), ingressBindings(task, container, node)];
+  const [targets, bindings] = [publishedTargets(task), ingressBindings(task, container, node)];
   // A target whose ingress port is forwarded may have bindings for host mode alone.
   const mayBeForwarded = (target: string) => inHostMode.has(target) && kernelForwards(node);
   return [...bindingsByTarget(container).keys()].some(

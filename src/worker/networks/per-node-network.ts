@@ -53,7 +53,7 @@ async function settingsOf({ Spec }: Network, engine: Engine): Promise<NetworkSet
 
 /** Whether the task is put on `portsNetwork` too. On a bridge alone, the node reaches it and gets its replies anyway. */
 export function needsPortsNetwork(task: Task, networks: readonly Network[]): boolean {
-  if (!task.Spec?.EndpointPorts.some(isIngressPort)) return false;
+  if (!task.Http && !task.Spec?.EndpointPorts.some(isIngressPort)) return false;
   return networks.some(networks.length === 1 ? isOnNodesLink : isPerNode);
 }
 

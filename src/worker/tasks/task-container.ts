@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util';
 import { messageOf, ShoalError } from '../../model/errors.js';
 import { type Explanation, explained, reason } from '../../model/reasons/reasons.js';
 import { optionLabel } from '../../model/service/container-options/container-options.js';
@@ -7,6 +8,7 @@ import { containerName } from '../../model/task/task-names.js';
 import type { Task } from '../../model/types.js';
 import { containerConfig } from '../container/container-config.js';
 import { endpointOptions } from '../container/engine-options.js';
+import { lackingHttpPorts, withoutHttpPorts } from '../container/http-ports.js';
 import { labelNames, specHash } from '../container/labels.js';
 import {
   type ForwardedPorts,
@@ -37,11 +39,25 @@ export class TaskContainer {
   forwarded: ForwardedPorts = new Map();
 
   constructor(
-    private readonly task: Task,
+    private task: Task,
     private readonly context: TaskContext,
   ) {
     this.id = task.Status?.ContainerStatus?.ContainerID ?? '';
     this.specHash = specHash(task.Spec);
+  }
+
+  /** Takes the ports of HTTP routes, which change while a task runs. Returns whether they have. */
+  setHttpPorts({ Http }: Task): boolean {
+    if (isDeepStrictEqual(Http, this.task.Http)) return false;
+    this.task = { ...this.task, Http };
+    return true;
+  }
+
+  /** The task with the ports that can lead to the container, and the HTTP ports that cannot. */
+  portsAt(container: Container | undefined): { task: Task; lacking: number[] } {
+    const { node, filtersByNftables } = this.context;
+    const lacking = container ? lackingHttpPorts(this.task, container, node, filtersByNftables()) : [];
+    return { task: withoutHttpPorts(this.task, lacking), lacking };
   }
 
   /** The current container; undefined when there is none. `beforeRequest` is called right before the engine is asked. */
@@ -71,9 +87,10 @@ export class TaskContainer {
    * Resolves with undefined when `signal` was aborted before the engine was asked.
    */
   async create(signal: AbortSignal, onProgress: (why: Explanation) => void): Promise<Container | undefined> {
+    const { task } = this; // its networks and its bindings must be for the same ports
     const node = this.context.description();
     const files = this.context.files.write(this.task, node, this.context.fileAccess());
-    const attached = (await this.context.networks.attach(this.task)).map((endpoint, at) => ({
+    const attached = (await this.context.networks.attach(task)).map((endpoint, at) => ({
       ...endpoint,
       ...endpointOptions(this.task, this.task.NetworksAttachments[at]?.Network?.ID),
     }));
@@ -81,7 +98,7 @@ export class TaskContainer {
       this.context.ports.freeRange(this.task, protocol, within);
     const admitsBoundOnly = attached.length === 0 && this.context.filtersByNftables();
     const reach = { ...this.context.node, freeRange, admitsBoundOnly };
-    const config = containerConfig(this.task, { ...reach, description: node }, files, attached);
+    const config = containerConfig(task, { ...reach, description: node }, files, attached);
     const { Mounts = [] } = config.HostConfig;
     if (Mounts.some(({ Type }) => Type === 'image'))
       config.HostConfig.Mounts = await withMountedImages(this.task, Mounts, this.context, signal, onProgress);
@@ -158,9 +175,10 @@ export class TaskContainer {
    */
   async forwardPorts(container: Container, isInRoutes: boolean): Promise<void> {
     const { ports, node, networks } = this.context;
-    this.forwarded = await ports.assign(this.task, container);
+    const { task } = this.portsAt(container);
+    this.forwarded = await ports.assign(task, container);
     if (isInRoutes && this.forwarded.size === 0) return;
-    const { addresses } = reportedPorts(this.task, container, node, this.forwarded);
+    const { addresses } = reportedPorts(task, container, node, this.forwarded);
     await networks.forwardTo(addresses, new Set(addresses.filter((one) => this.forwarded.has(targetOf(one)))));
   }
 

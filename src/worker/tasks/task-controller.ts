@@ -41,7 +41,7 @@ export class TaskController {
   private paused: boolean;
   private ended = false;
   private hasRunHooks = false;
-  private hasPortConflict = false;
+  private mustReviewPorts = false;
   private isLooping = false;
   private loop: Promise<void> = Promise.resolve();
   /** Checks for events that arrived since the last inspect, or the wait before `running`, began. If one fails, the inspected state is older than the event. */
@@ -86,6 +86,7 @@ export class TaskController {
       this.status = task.Status; // ended by the managers: what still runs must stop
       this.context.files.removeFiles(task.ID);
     }
+    if (this.taskContainer.setHttpPorts(task)) this.mustReviewPorts = true;
     this.setGoal(goalOf(task));
   }
 
@@ -124,7 +125,7 @@ export class TaskController {
 
   /** A service wants one of the ports that lead to this task. */
   reviewPorts(): void {
-    this.hasPortConflict = true;
+    this.mustReviewPorts = true;
     this.startLoop();
   }
 
@@ -201,8 +202,8 @@ export class TaskController {
 
   private chooseStep(): TaskStep {
     this.checkHealth();
-    if (this.hasPortConflict && this.status.State === 'running') {
-      this.hasPortConflict = false;
+    if (this.mustReviewPorts && this.status.State === 'running') {
+      this.mustReviewPorts = false;
       this.known = 'unknown';
     }
     if (this.awaitsPostStartHooks()) return 'post-start';
@@ -383,8 +384,9 @@ export class TaskController {
   private statusAt(state: string, why?: Explanation): TaskStatus {
     const container = this.known === 'unknown' ? undefined : this.known;
     const { warnings, forwarded } = this.taskContainer;
-    const now = { state, why, warnings, container, forwarded, timestamp: timestamp(this.context.clock) };
-    return buildTaskStatus(this.task, this.status, now, this.context.node);
+    const { task, lacking } = this.taskContainer.portsAt(container);
+    const now = { state, why, warnings, container, forwarded, lacking, timestamp: timestamp(this.context.clock) };
+    return buildTaskStatus(task, this.status, now, this.context.node);
   }
 
   /** nextTaskStep only returns the steps that need a container when there is one. */

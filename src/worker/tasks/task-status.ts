@@ -28,11 +28,13 @@ export function buildTaskStatus(
     warnings: readonly string[];
     container: Container | undefined;
     forwarded: ForwardedPorts;
+    /** See `lackingHttpPorts`. */
+    lacking?: number[];
     timestamp: string;
   },
   node: { id: string } & NodeReachability,
 ): TaskStatus {
-  const { container } = now;
+  const { container, lacking = [] } = now;
   const Image = container?.labels[foundImageLabel];
   const isRunning = now.state === 'running' && container !== undefined;
   const ports = isRunning ? reportedPorts(task, container, node, now.forwarded) : { addresses: [], published: [] };
@@ -50,6 +52,7 @@ export function buildTaskStatus(
     Addresses: ports.addresses,
     AppliedBy: node.id,
     ...(Image && { Image }),
+    ...(isRunning && lacking.length > 0 && { Lacking: { Ports: lacking } }),
   };
 }
 
@@ -61,7 +64,7 @@ function reasonsOf(why: Explanation | undefined): Reason[] {
 
 /** Whether `after` contains anything the managers do not know from `before`. */
 export function hasNewInformation(after: TaskStatus, before: TaskStatus): boolean {
-  const what = ({ State, Err, ContainerStatus, PortStatus, Addresses }: TaskStatus) =>
-    JSON.stringify([State, Err, ContainerStatus, PortStatus?.Ports, Addresses]);
+  const what = ({ State, Err, ContainerStatus, PortStatus, Addresses, Lacking }: TaskStatus) =>
+    JSON.stringify([State, Err, ContainerStatus, PortStatus?.Ports, Addresses, Lacking]);
   return what(after) !== what(before);
 }

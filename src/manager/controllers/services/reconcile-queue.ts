@@ -3,6 +3,7 @@ import { isLowOnDisk } from '../../../model/node/disks.js';
 import { hasReason } from '../../../model/reasons/reasons.js';
 import { namespaceService } from '../../../model/service/container-options/shared-namespaces.js';
 import { dependenciesOf } from '../../../model/service/depends-on.js';
+import { lacksHttpPort } from '../../../model/service/http-backends.js';
 import { volumePlacementOf } from '../../../model/service/local-volumes.js';
 import { priorityOf } from '../../../model/service/placement-labels.js';
 import { isGlobal } from '../../../model/service/service-mode.js';
@@ -197,7 +198,7 @@ export class ReconcileQueue {
 function affectsPlan(before: Task | undefined, after: Task | undefined, awaitingProgress: boolean): boolean {
   if (before === undefined || after === undefined || before.Version?.Index !== after.Version?.Index) return true;
   const [was, is] = [before.Status?.State ?? '', after.Status?.State ?? ''];
-  if (isFinal(was) !== isFinal(is)) return true;
+  if (isFinal(was) !== isFinal(is) || lacksHttpPort(before) !== lacksHttpPort(after)) return true;
   if (is === 'pending' && hasReason(after.Status, 'address-in-use')) return true; // a spared task may have to give it up
   if (awaitingProgress && (isHeldBack(after) || hasReason(after.Status, 'lease-held'))) return true;
   const awaited = after.DesiredState === 'ready' ? 'ready' : 'running';
@@ -215,10 +216,11 @@ function claimsOf({ Spec }: Service): string {
 
 /** The fields that determine whether tasks may be placed on a node, and stay there. */
 function placementFields(node: Node): unknown {
-  const { TLSInfo: _, ...description } = node.Description ?? {};
+  const { TLSInfo: _, Http: __, ...description } = node.Description ?? {};
   return [node.Spec, description, node.Status?.State, node.Status?.Addr, isLowOnDisk(node)];
 }
 
 function planningFields(cluster: Cluster | undefined): string {
-  return JSON.stringify([cluster?.Spec?.Orchestration, cluster?.Spec?.TaskDefaults, cluster?.FeatureLevel]);
+  const { Orchestration, TaskDefaults, Labels } = cluster?.Spec ?? {};
+  return JSON.stringify([Orchestration, TaskDefaults, Labels, cluster?.FeatureLevel]);
 }

@@ -1,4 +1,6 @@
-import type { RoutesInit } from '../../../model/types.js';
+import { labelledHttpPorts } from '../../../features/planning.js';
+import { isHttpBackend } from '../../../model/service/http-backends.js';
+import type { BackendUpdate, RoutesInit } from '../../../model/types.js';
 import { NetworkTable } from '../../../network/routes/network-table.js';
 import { RouteTable } from '../../../network/routes/route-table.js';
 import type { Commit, View } from '../../../store/view.js';
@@ -15,7 +17,7 @@ export class RoutePublisher {
   private peersPublished: boolean;
 
   constructor(store: View) {
-    this.routes = new RouteTable(store);
+    this.routes = new RouteTable(store, labelledHttpPorts);
     this.networks = new NetworkTable(store);
     this.peersPublished = this.needsPeers;
   }
@@ -35,7 +37,7 @@ export class RoutePublisher {
 
   all(): RoutesInit {
     return {
-      Routes: this.routes.routes(),
+      ...withBackendsApart({ Routes: this.routes.routes() }),
       Peers: this.peersPublished ? [...this.networks.peers.values()] : [],
       Networks: [...this.networks.networks.values()],
       NetworkServices: [...this.networks.services.values()],
@@ -63,9 +65,7 @@ export class RoutePublisher {
     if (lists.every(({ length }) => length === 0) && peers.size + networks.size === 0) return undefined;
     const [p, n] = [peers.take(), networks.take()];
     return {
-      Routes: changed,
-      RouteChanges: endpointChanges,
-      RemovedRouteIDs: removed,
+      ...withBackendsApart({ Routes: changed, RouteChanges: endpointChanges, RemovedRouteIDs: removed }),
       Peers: p.changed,
       RemovedPeerIDs: p.removed,
       Networks: n.changed,
@@ -75,6 +75,16 @@ export class RoutePublisher {
       RemovedNetworkServiceIDs: services.removed,
     } as RoutesInit;
   }
+}
+
+function withBackendsApart(all: Partial<BackendUpdate>): RoutesInit {
+  const part = (isBackend: boolean) => ({
+    Routes: all.Routes?.filter((route) => isHttpBackend(route) === isBackend),
+    RouteChanges: all.RouteChanges?.filter((change) => isHttpBackend(change) === isBackend),
+    RemovedRouteIDs: all.RemovedRouteIDs?.filter((ID) => isHttpBackend({ ID }) === isBackend),
+  });
+  const HttpBackends = part(true);
+  return Object.values(HttpBackends).some((list) => list?.length) ? { ...part(false), HttpBackends } : all;
 }
 
 /** By id; undefined for removed objects. */

@@ -1,8 +1,9 @@
 import { type Clock, timestamp } from '../../../model/async/clock.js';
 import { encode } from '../../../model/encoding/codec.js';
 import { ShoalError } from '../../../model/errors.js';
+import { httpTargetsOf } from '../../../model/service/http-backends.js';
 import { stateOrder } from '../../../model/task/task-states.js';
-import type { Hello, Node, NodeDescription, Task, TaskStatus, VolumeReport } from '../../../model/types.js';
+import type { Hello, Node, NodeDescription, NodeHttp, Task, TaskStatus, VolumeReport } from '../../../model/types.js';
 import { withinReportLimits } from '../../../model/volume/report-limits.js';
 import { validateNodeAddresses, validateTaskAddresses } from './node-address-validation.js';
 
@@ -34,6 +35,18 @@ export function validateDescription(received: NodeDescription, field: string): N
   return {
     ...replaceControlCharacters(received, controls),
     TLSInfo: replaceControlCharacters(received.TLSInfo, controlsInText),
+    Http: received.Http ? validateEntrance(received.Http) : null,
+  };
+}
+
+/** Other nodes forward clients by it, and `shoal status` prints it. */
+function validateEntrance(received: NodeHttp): NodeHttp | null {
+  if (received.Role !== 'proxy' && received.Role !== 'forward') return null;
+  return {
+    ...received,
+    Ports: [...new Set(received.Ports)].filter((port) => port > 0 && port < 65_536).slice(0, 2),
+    Problem: replaceControlCharacters(truncate(received.Problem), controls),
+    ChallengeTokens: received.ChallengeTokens.filter((token) => /^[\w-]{1,256}$/.test(token)),
   };
 }
 
@@ -86,6 +99,6 @@ export function validateStatus(
     RunningAt: '',
   };
   const size_bytes = encode('TaskStatus', status).length;
-  const ports = task.Spec?.EndpointPorts.length ?? 0;
+  const ports = (task.Spec?.EndpointPorts.length ?? 0) + httpTargetsOf(task).length;
   return size_bytes <= status_bytes_max + ports * statusOfPort_bytes_max ? { status, size_bytes } : undefined;
 }

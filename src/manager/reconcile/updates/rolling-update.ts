@@ -3,6 +3,7 @@ import { isSchedulable } from '../../../model/node/availability.js';
 import { type Explanation, explained, hasReason, reason, taskFailure } from '../../../model/reasons/reasons.js';
 import { openCanariesOf } from '../../../model/service/canary-status.js';
 import { isEndingCronjob } from '../../../model/service/cronjob.js';
+import { lacksHttpPort } from '../../../model/service/http-backends.js';
 import type { Task, UpdateStatus } from '../../../model/types.js';
 import { isPaused, isUpdating, type UpdatePolicy, updateInProgress } from '../policy.js';
 import { hasExited, shouldRestart } from '../restarts/restart-attempts.js';
@@ -30,6 +31,7 @@ export function isSuccessor(task: Task): boolean {
 
 /** Whether the task belongs to the present update. Only such tasks count for progress and failures. */
 export function isUpdateTask(reconciler: ServiceReconciler, task: Task): boolean {
+  if (lacksHttpPort(task)) return false; // it is replaced by a task of the same version
   return task.SpecVersion === reconciler.service.SpecVersion && (isSuccessor(task) || task.IsTrial);
 }
 

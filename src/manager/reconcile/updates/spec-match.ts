@@ -1,6 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { getOrAdd } from '../../../model/collections.js';
 import { comparableTaskSpec } from '../../../model/service/comparable-spec.js';
+import { lacksHttpPort } from '../../../model/service/http-backends.js';
 import type { Node, Service, Task, TaskSpec } from '../../../model/types.js';
 import { constraintMatcher } from '../../../scheduler/filters.js';
 import type { ClusterNodes } from '../placement/cluster-nodes.js';
@@ -28,9 +29,9 @@ export class SpecMatch {
     this.#nodes = nodes;
   }
 
-  /** Whether the task need not be replaced for its spec now. */
+  /** Whether the task need not be replaced for its spec, or for a port of an HTTP route, now. */
   isUpToDate(task: Task): boolean {
-    return this.hasPresentSpec(task) || this.#awaitsCanaries(task);
+    return (this.hasPresentSpec(task) && !lacksHttpPort(task)) || this.#awaitsCanaries(task);
   }
 
   /**

@@ -20,6 +20,7 @@ import type { Trace } from '../trace.js';
 import type { SimulatedTraffic } from '../workload/traffic.js';
 import { SimulatedDataPlane } from './data-plane.js';
 import { type EngineWitness, engineFor, WatchedEngine } from './engine.js';
+import { SimulatedEntrance } from './entrance.js';
 import { VolumeDisk } from './volume-disk.js';
 import { SimulatedVolumeMachine } from './volume-machine.js';
 import { SimulatedWatchdog } from './watchdog.js';
@@ -53,6 +54,7 @@ interface Process {
   onEnd?(): void;
   level: number;
   plane: SimulatedDataPlane;
+  entrance: SimulatedEntrance;
   manager?: ManagerRuntime;
   worker?: NodeWorker;
   disconnect(): void;
@@ -155,6 +157,7 @@ export class Host {
       isAlive: true,
       level: this.installed,
       plane: new SimulatedDataPlane(world, () => own.isAlive, this.formerPlane?.routes),
+      entrance: new SimulatedEntrance(world, () => own.isAlive),
       disconnect: () => {},
     };
     this.process = own;
@@ -243,6 +246,7 @@ export class Host {
       raftSilence_ms: (managerID) => own.manager?.raftSilence_ms(managerID),
       engine,
       dataPlane: own.plane,
+      httpEntrance: own.entrance,
       kernel: undefined,
       encryption: { unsupportedReason: 'there is no kernel' },
       acceptsTunnelTraffic: false,

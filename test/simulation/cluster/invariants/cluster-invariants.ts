@@ -107,9 +107,11 @@ export class ClusterInvariants {
     return isOtherRun && task.ServiceLabels['shoal.schedule.overlap'] === 'allow';
   }
 
-  /** No node sends new connections to a task that is told to stop. */
+  /** No node sends new connections or requests to a task that is told to stop. */
   private checkDrained(owner: Host, taskID: string): void {
-    const routing = this.hosts.filter(({ plane }) => plane?.routesTo(taskID));
+    const routing = this.hosts.filter(
+      ({ process }) => process?.plane.routesTo(taskID) || process?.entrance.routesTo(taskID),
+    );
     this.counts.drains++;
     if (routing.length === 0) return;
     const view = this.latest();

@@ -1,0 +1,118 @@
+import { isDeepStrictEqual } from 'node:util';
+import type { HttpSettings, HttpUpdateInit } from '../../../model/types.js';
+import type { DesiredHttp } from '../../../network/http-entrance.js';
+import type { Commit, View } from '../../../store/view.js';
+import { affectsServedCertificates, servedCertificates } from '../certificates/served.js';
+import { affectsHttpRoutes, httpRoutesOf } from '../routes/http-routes.js';
+import { httpRoleOf } from '../routes/node-roles.js';
+import { affectsHttpSettings, settingsByRole } from './settings.js';
+
+/** What a node was sent last; undefined: it has no entrance. */
+type Sent = DesiredHttp | undefined;
+
+/** Tells each node what its entrance needs in its role. Nodes that have the same share one update. */
+export class HttpPublisher {
+  /** Undefined while the cluster has no route. Replaced, never changed: what was sent is compared by identity. */
+  #desired: { proxy: DesiredHttp; forward: DesiredHttp } | undefined;
+  readonly #isStale = { routes: true, certificates: true, settings: true };
+  #mayHaveChanged = false;
+  readonly #nothing = new Map<string, never>();
+  readonly #sent = new WeakMap<object, DesiredHttp>();
+  /** To `#desired` of the role, by what was sent before. */
+  readonly #updates = { proxy: new Map<Sent, HttpUpdateInit>(), forward: new Map<Sent, HttpUpdateInit>() };
+
+  constructor(private readonly view: View) {}
+
+  /** Must be called for every commit. */
+  recordCommit(commit: Commit): void {
+    const stale = this.#isStale;
+    stale.routes ||= affectsHttpRoutes(commit);
+    if (this.#desired === undefined) return;
+    stale.certificates ||= stale.routes || affectsServedCertificates(commit);
+    stale.settings ||= affectsHttpSettings(commit);
+  }
+
+  /** Whether `updateFor` may have something for a session since the last call. */
+  takeHasChanged(): boolean {
+    this.#refresh();
+    const result = this.#mayHaveChanged;
+    this.#mayHaveChanged = false;
+    return result;
+  }
+
+  /** What has changed since the last call for this session, as of the present state. The caller must send it. */
+  updateFor(session: { readonly nodeID: string }): HttpUpdateInit | undefined {
+    this.#refresh();
+    const node = this.#desired && this.view.get('Node', session.nodeID);
+    const role = node ? httpRoleOf(node) : 'off';
+    const before = this.#sent.get(session);
+    if (this.#desired === undefined || role === 'off') return this.#sent.delete(session) ? switchedOff : undefined;
+    const after = this.#desired[role];
+    if (after === before) return undefined;
+    this.#sent.set(session, after);
+    const update = this.#updates[role].get(before) ?? updateBetween(before, after);
+    this.#updates[role].set(before, update);
+    return update;
+  }
+
+  #refresh(): void {
+    const { view } = this;
+    const stale = { ...this.#isStale };
+    if (!stale.routes && !stale.certificates && !stale.settings) return;
+    Object.assign(this.#isStale, { routes: false, certificates: false, settings: false });
+    const before = this.#desired;
+    const routes = before && !stale.routes ? before.proxy.routes : byID(httpRoutesOf(view), before?.proxy.routes);
+    if (routes.size === 0) this.#desired = undefined;
+    else {
+      const known = before?.proxy.certificates;
+      const certificates = known && !stale.certificates ? known : byID(servedCertificates(view), known);
+      const settings =
+        before && !stale.settings
+          ? { proxy: before.proxy.settings, forward: before.forward.settings }
+          : settingsByRole(view);
+      this.#desired = {
+        proxy: desiredHttp(before?.proxy, settings.proxy, routes, certificates),
+        forward: desiredHttp(before?.forward, settings.forward, this.#nothing, this.#nothing),
+      };
+    }
+    this.#updates.proxy.clear();
+    this.#updates.forward.clear();
+    // Also where both are the same as before: a node may have got another role.
+    this.#mayHaveChanged ||= before !== undefined || this.#desired !== undefined;
+  }
+}
+
+const switchedOff: HttpUpdateInit = { Full: true, Settings: { Role: 'off' } };
+
+/** `before` itself where nothing differs. */
+function desiredHttp(
+  before: Sent,
+  given: HttpSettings,
+  routes: DesiredHttp['routes'],
+  certificates: DesiredHttp['certificates'],
+): DesiredHttp {
+  const settings = before && isDeepStrictEqual(before.settings, given) ? before.settings : given;
+  const isSame = before?.settings === settings && before.routes === routes && before.certificates === certificates;
+  return isSame ? before : { settings, routes, certificates };
+}
+
+/** With the objects of `before` where they are equal, and that map itself where all are. */
+function byID<T extends { ID: string }>(items: readonly T[], before: ReadonlyMap<string, T> = new Map()) {
+  const kept = items.map((item) => (isDeepStrictEqual(before.get(item.ID), item) ? before.get(item.ID)! : item));
+  const isSame = kept.length === before.size && kept.every((item) => before.get(item.ID) === item);
+  return isSame ? before : new Map(kept.map((item) => [item.ID, item]));
+}
+
+function updateBetween(sent: Sent, after: DesiredHttp): HttpUpdateInit {
+  const before = sent?.settings.Role === after.settings.Role ? sent : undefined;
+  const [Routes, RemovedRouteIDs] = changesBetween(before?.routes, after.routes);
+  const [Certificates, RemovedCertificateIDs] = changesBetween(before?.certificates, after.certificates);
+  const Settings = before?.settings === after.settings ? null : after.settings;
+  return { Full: before === undefined, Settings, Routes, RemovedRouteIDs, Certificates, RemovedCertificateIDs };
+}
+
+function changesBetween<T>(before: ReadonlyMap<string, T> | undefined, after: ReadonlyMap<string, T>): [T[], string[]] {
+  if (before === after) return [[], []];
+  const changed = [...after].filter(([id, item]) => before?.get(id) !== item).map(([, item]) => item);
+  return [changed, [...(before?.keys() ?? [])].filter((id) => !after.has(id))];
+}

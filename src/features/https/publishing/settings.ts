@@ -1,0 +1,66 @@
+import { isDeepStrictEqual } from 'node:util';
+import { complete } from '../../../model/encoding/codec.js';
+import { publishedPortKey } from '../../../model/service/published-ports.js';
+import type { HttpCertificate, HttpSettings, Node, ProxyNode, Service } from '../../../model/types.js';
+import type { Change, Commit, View } from '../../../store/view.js';
+import { httpKeysOf } from '../certificates/served.js';
+import { httpClusterLabels } from '../labels.js';
+import { httpRoleOf } from '../routes/node-roles.js';
+
+const [plainPort, securePort] = [80, 443];
+
+/** The settings of the entrances. Those of a node that forwards have nothing with which it could read or answer a request. */
+export function settingsByRole(view: View): Record<'proxy' | 'forward', HttpSettings> {
+  const labels = view.cluster()?.Spec?.Labels ?? {};
+  const keys = httpKeysOf(view);
+  const taken = new Set([...view.list('Service')].flatMap(entrancePortsPublishedBy));
+  const shared = {
+    PlainPort: taken.has(plainPort) ? 0 : plainPort,
+    SecurePort: taken.has(securePort) ? 0 : securePort,
+    ForwardingKey: keys?.ForwardingKey,
+  };
+  return {
+    proxy: complete('HttpSettings', {
+      ...shared,
+      Role: 'proxy',
+      TrustedProxies: [...(httpClusterLabels.trustedProxies.read(labels) ?? [])],
+      LogsAccess: httpClusterLabels.accessLog.read(labels) === 'on',
+      TicketKey: keys?.TicketKey,
+      Challenges: [...view.list('HttpCertificate')].flatMap(({ Challenge }) => Challenge ?? []),
+    }),
+    forward: complete('HttpSettings', { ...shared, Role: 'forward', Proxies: proxyNodes(view) }),
+  };
+}
+
+/** Whether `settingsByRole`, or the role of a node, may be another. */
+export function affectsHttpSettings({ changes }: Commit): boolean {
+  return changes.some((change) => {
+    if (change.kind === 'Service') return differIn(change, entrancePortsPublishedBy);
+    if (change.kind === 'Node')
+      return differIn(change, (node: Node) => [httpRoleOf(node), listens(node), proxyNode(node)]);
+    if (change.kind === 'HttpCertificate') return differIn(change, ({ Challenge }: HttpCertificate) => Challenge);
+    return change.kind === 'Cluster' || change.kind === 'HttpKeys';
+  });
+}
+
+function differIn<T>({ before, after }: Change, part: (object: T) => unknown): boolean {
+  return !isDeepStrictEqual(before && part(before as T), after && part(after as T));
+}
+
+/** In either mode; also those that it has given up, until the leader has taken them from it. */
+function entrancePortsPublishedBy({ Spec, Endpoint }: Service): number[] {
+  const keys = [...(Spec?.EndpointSpec?.Ports ?? []), ...(Endpoint?.Ports ?? [])].map(publishedPortKey);
+  return [plainPort, securePort].filter((port) => keys.includes(`tcp/${port}`));
+}
+
+/** Those that listen. Without any, all are worth a try: a proxy serves on while its daemon restarts, or its engine is down. */
+function proxyNodes(view: View): ProxyNode[] {
+  const all = [...view.list('Node')].filter((node) => httpRoleOf(node) === 'proxy' && node.Status?.Addr);
+  const listening = all.filter(listens);
+  return (listening.length > 0 ? listening : all).map(proxyNode);
+}
+
+const listens = ({ Status, Description }: Node) =>
+  Status?.State === 'ready' && Description?.Http?.Role === 'proxy' && Description.Http.Ports.length > 0;
+
+const proxyNode = ({ ID, Status }: Node): ProxyNode => ({ NodeID: ID, Address: Status?.Addr ?? '' });
