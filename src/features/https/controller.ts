@@ -2,9 +2,9 @@ import type { Controller, FeatureController } from '../../manager/controllers/co
 import { updateIfUnchanged } from '../../manager/replicated-store/optimistic-updates.js';
 import type { Random } from '../../model/random.js';
 import type { HttpKeysInit, OperationInit } from '../../model/types.js';
+import { newKey, randomBytesOf, readChain, twoThirdsOf } from '../../security/certificates/websites/pem.js';
+import { privateIssuer, privateLife_ms, privateRoot } from '../../security/certificates/websites/private-authority.js';
 import type { Change, View } from '../../store/view.js';
-import { newKey, readChain, twoThirdsOf } from './certificates/pem.js';
-import { privateIssuer, privateLife_ms, rootCertificate } from './certificates/private-authority.js';
 import { httpKeysID, httpKeysOf } from './certificates/served.js';
 import { certificateID, wantedCertificates } from './certificates/wanted.js';
 import { affectsHttpRoutes, httpRoutesOf } from './routes/http-routes.js';
@@ -36,7 +36,7 @@ export const certificateController: Controller = {
     const names = new Set(wantedCertificates(view).flatMap(({ Issuer, Name }) => (Issuer === 'private' ? Name : [])));
     const keys = keepKeys(view, names.size > 0, now, random);
     const steps = [keys, removeUnwanted(view, names, now)];
-    if (keys.Operations.length === 0) steps.push(issue(view, names, now));
+    if (keys.Operations.length === 0) steps.push(issue(view, names, now, random));
     const Operations = steps.flatMap((step) => step.Operations);
     if (Operations.length > 0)
       return { transactions: [{ Origin: 'reconcile', Time: new Date(now).toISOString(), Operations }], wakeAt: now };
@@ -53,18 +53,17 @@ function concerns(change: Change, { index }: View): boolean {
 function keepKeys(view: View, needsAuthority: boolean, now: number, random: Random): Step {
   if (httpRoutesOf(view).length === 0) return { Operations: [], dueAt: [] };
   const keys = httpKeysOf(view);
-  const bytes = (length: number) => Buffer.from(Array.from({ length }, () => random.below(256)));
   const changes: HttpKeysInit = {};
-  if (!keys?.ForwardingKey.length) changes.ForwardingKey = bytes(forwardingKey_bytes);
+  if (!keys?.ForwardingKey.length) changes.ForwardingKey = randomBytesOf(random, forwardingKey_bytes);
   // A time far ahead comes from a wrong clock.
   const rotatedAt = Date.parse(keys?.TicketKeyCreatedAt ?? '');
   if (!(Math.abs(now - rotatedAt) < ticketRotation_ms)) {
-    changes.TicketKey = bytes(ticketKey_bytes);
+    changes.TicketKey = randomBytesOf(random, ticketKey_bytes);
     changes.TicketKeyCreatedAt = new Date(now).toISOString();
   }
   if (needsAuthority && !canSign(keys?.AuthorityPEM ?? '', now)) {
-    changes.AuthorityKeyPEM = keys?.AuthorityKeyPEM || newKey();
-    changes.AuthorityPEM = rootCertificate(changes.AuthorityKeyPEM, now);
+    changes.AuthorityKeyPEM = keys?.AuthorityKeyPEM || newKey(random);
+    changes.AuthorityPEM = privateRoot(changes.AuthorityKeyPEM, now, random);
   }
   if (Object.keys(changes).length === 0) return { Operations: [], dueAt: [rotatedAt + ticketRotation_ms] };
   const operation: OperationInit = keys
@@ -80,7 +79,7 @@ function canSign(rootPEM: string, now: number): boolean {
   return Date.parse(NotBefore) <= now && now + privateLife_ms <= Date.parse(NotAfter);
 }
 
-function issue(view: View, names: ReadonlySet<string>, now: number): Step {
+function issue(view: View, names: ReadonlySet<string>, now: number, random: Random): Step {
   const step: Step = { Operations: [], dueAt: [] };
   let issueFor: ReturnType<typeof privateIssuer> | undefined;
   for (const Name of names) {
@@ -91,7 +90,7 @@ function issue(view: View, names: ReadonlySet<string>, now: number): Step {
       step.dueAt.push(Date.parse(stored.RenewAt));
       continue;
     }
-    issueFor ??= privateIssuer(httpKeysOf(view)!);
+    issueFor ??= privateIssuer(httpKeysOf(view)!.AuthorityKeyPEM, random);
     const pair = issueFor(Name, now);
     const { NotBefore, NotAfter } = readChain(pair.ChainPEM);
     const RenewAt = twoThirdsOf({ NotBefore, NotAfter });

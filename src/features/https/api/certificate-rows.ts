@@ -1,8 +1,7 @@
-import { wholeView } from '../../../api/access/visible-view.js';
 import { compareCodeUnits } from '../../../model/text.js';
 import type { HttpCertificate, WantedCertificate } from '../../../model/types.js';
+import type { Chain } from '../../../security/certificates/websites/pem.js';
 import type { View } from '../../../store/view.js';
-import type { Chain } from '../certificates/pem.js';
 import { certificateFromSecret } from '../certificates/secrets.js';
 import { certificateID, type Wanted, wantedCertificates } from '../certificates/wanted.js';
 import type { CertificateRow } from './answers.js';
@@ -20,7 +19,7 @@ const noTimes = { NotBefore: '', NotAfter: '', RenewAt: '', NextAttemptAt: '' };
 
 /** By name. A reader who is limited to stacks gets those that the services of these need. */
 export function certificateRows(view: View, now_ms: number): CertificateRow[] {
-  const all = wholeView(view);
+  const all = view.all ?? view;
   const wanted = wantedCertificates(all);
   const rows = wanted.map((one) => wantedRow(view, one, now_ms)).filter(({ Services }) => Services.length > 0);
   if (!view.stackLimit) {
@@ -36,7 +35,7 @@ export function certificateRows(view: View, now_ms: number): CertificateRow[] {
 function wantedRow(view: View, wanted: Wanted, now_ms: number): CertificateRow {
   const { Name, Issuer, Secret, serviceIDs } = wanted;
   const ID = certificateID(issuerText(wanted), Name);
-  const all = wholeView(view);
+  const all = view.all ?? view;
   const facts = Issuer === 'secret' ? factsOfSecret(all, wanted, now_ms) : factsOf(all.get('HttpCertificate', ID));
   const services = serviceIDs.flatMap((id) => view.get('Service', id) ?? []);
   const Services = services.map(({ ID, Spec }) => ({ ID, Name: Spec?.Name ?? '' }));

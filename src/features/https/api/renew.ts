@@ -6,8 +6,8 @@ import { retryOnConflict, updateIfUnchanged } from '../../../manager/replicated-
 import { ShoalError } from '../../../model/errors.js';
 import type { HttpCertificate } from '../../../model/types.js';
 import { shortTime } from '../../../model/wording.js';
+import { wildcardOver } from '../../../security/certificates/websites/pem.js';
 import type { View } from '../../../store/view.js';
-import { wildcardOver } from '../certificates/pem.js';
 import { httpKeysOf } from '../certificates/served.js';
 import type { CertificateRow } from './answers.js';
 import { certificateRows } from './certificate-rows.js';

@@ -1,8 +1,7 @@
-import { wholeView } from '../../../api/access/visible-view.js';
 import { compareCodeUnits } from '../../../model/text.js';
 import type { HttpMatch, HttpRoute, HttpStep } from '../../../model/types.js';
+import { wildcardOver } from '../../../security/certificates/websites/pem.js';
 import type { View } from '../../../store/view.js';
-import { wildcardOver } from '../certificates/pem.js';
 import { certificateSources } from '../certificates/served.js';
 import { httpRoutesOf } from '../routes/http-routes.js';
 import type { RouteRow } from './answers.js';
@@ -12,13 +11,13 @@ const stepKinds = ['Passwords', 'Allowed', 'Redirect', 'Headers', 'Path'] as con
 
 /** Those of the services that the reader may see. */
 export function visibleRoutes(view: View): readonly HttpRoute[] {
-  const routes = httpRoutesOf(wholeView(view));
+  const routes = httpRoutesOf(view.all ?? view);
   return view.stackLimit ? routes.filter(({ ServiceID }) => view.get('Service', ServiceID) !== undefined) : routes;
 }
 
 /** By their first host. */
 export function routeRows(view: View, now_ms: number): RouteRow[] {
-  const sources = certificateSources(wholeView(view));
+  const sources = certificateSources(view.all ?? view);
   const hasCertificate = (name: string) =>
     now_ms < Date.parse((sources.get(name) ?? sources.get(wildcardOver(name) ?? ''))?.NotAfter ?? '');
   return visibleRoutes(view)

@@ -1,18 +1,14 @@
-import { messageOf } from '../../../model/errors.js';
 import { abbreviatedList } from '../../../model/node/node-names.js';
 import type { SecretSpec, WantedCertificate } from '../../../model/types.js';
+import { type KeyPair, keyPairIn } from '../../../security/certificates/websites/key-pair.js';
+import { isValidFor } from '../../../security/certificates/websites/pem.js';
 import type { View } from '../../../store/view.js';
-import { type KeyPair, readKeyPair } from './key-pair.js';
-import { isValidFor } from './pem.js';
-
-const contents = new WeakMap<SecretSpec, KeyPair | string>();
 
 /** The user's own certificate for a name, or why there is none. One that has expired is returned: a client can say more of it than of none. */
 export function certificateFromSecret(view: View, { Name, Secret }: WantedCertificate): KeyPair | string {
   const spec = view.byName('Secret', Secret)?.Spec;
   if (!spec) return `secret ${Secret} does not exist`;
-  const content = contents.get(spec) ?? contentOf(spec);
-  contents.set(spec, content);
+  const content = contentOf(spec);
   if (typeof content === 'string') return `secret ${Secret} cannot be used: ${content}`;
   if (isValidFor(content, Name)) return content;
   return content.names.length === 0
@@ -22,9 +18,5 @@ export function certificateFromSecret(view: View, { Name, Secret }: WantedCertif
 
 function contentOf({ Data, Driver, Templating }: SecretSpec): KeyPair | string {
   if (Driver?.Name || Templating?.Name) return 'it has a driver or is a template, and so has a value only for tasks';
-  try {
-    return readKeyPair(Data);
-  } catch (error) {
-    return messageOf(error);
-  }
+  return keyPairIn(Data);
 }

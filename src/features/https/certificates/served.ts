@@ -1,7 +1,7 @@
 import type { HttpCertificate, HttpKeys, ServedCertificate } from '../../../model/types.js';
+import { wildcardOver } from '../../../security/certificates/websites/pem.js';
 import type { Commit, View } from '../../../store/view.js';
 import { affectsHttpRoutes } from '../routes/http-routes.js';
-import { wildcardOver } from './pem.js';
 import { certificateFromSecret } from './secrets.js';
 import { askedCertificates, certificateID, type Wanted } from './wanted.js';
 
@@ -20,12 +20,14 @@ export function affectsServedCertificates(commit: Commit): boolean {
 
 /**
  * What proxies present, by the names that routes ask for: a certificate is never served for its other names, which may be those of another stack.
- * One whose source has not changed is the same object as before.
+ * Proxies find the wildcard over a name by themselves.
  */
 export function servedCertificates(view: View): ServedCertificate[] {
   const sources = certificateSources(view);
   return [...sources].flatMap(([name, source]) =>
-    sources.get(wildcardOver(name) ?? '') === source ? [] : servedAs(name, source),
+    sources.get(wildcardOver(name) ?? '') === source
+      ? []
+      : { ID: name, ChainPEM: source.ChainPEM, KeyPEM: source.KeyPEM },
   );
 }
 
@@ -57,13 +59,4 @@ function storedFor(view: View, issuer: string, name: string): HttpCertificate | 
   });
   if (own === undefined || wildcard === undefined) return own ?? wildcard;
   return Date.parse(wildcard.NotAfter) > Date.parse(own.NotAfter) ? wildcard : own;
-}
-
-const servedBySource = new WeakMap<Source, Map<string, ServedCertificate>>();
-
-function servedAs(ID: string, source: Source): ServedCertificate {
-  const byName = servedBySource.get(source) ?? new Map<string, ServedCertificate>();
-  const served = byName.get(ID) ?? { ID, ChainPEM: source.ChainPEM, KeyPEM: source.KeyPEM };
-  servedBySource.set(source, byName.set(ID, served));
-  return served;
 }

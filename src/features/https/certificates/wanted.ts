@@ -1,7 +1,7 @@
 import type { HttpRoute, WantedCertificate } from '../../../model/types.js';
+import { wildcardOver } from '../../../security/certificates/websites/pem.js';
 import type { View } from '../../../store/view.js';
 import { httpRoutesOf } from '../routes/http-routes.js';
-import { wildcardOver } from './pem.js';
 
 export type Wanted = WantedCertificate & { serviceIDs: string[] };
 
@@ -11,21 +11,12 @@ const issuers = ['secret', 'acme', 'private'];
 
 export const certificateID = (issuer: string, name: string) => `${issuer}/${name}`;
 
-const askedByRoutes = new WeakMap<readonly HttpRoute[], readonly Wanted[]>();
-
 /** All that routes ask for, each once. Of those for one name, the first is the one to serve. */
 export function askedCertificates(view: View): readonly Wanted[] {
-  const routes = httpRoutesOf(view);
-  const asked = askedByRoutes.get(routes) ?? askedBy(routes);
-  askedByRoutes.set(routes, asked);
-  return asked;
-}
-
-function askedBy(routes: readonly HttpRoute[]): Wanted[] {
   // A route that is refused needs a certificate to answer 503, but must not displace that of a route that is served.
   const rankOf = (route: HttpRoute, { Issuer }: WantedCertificate) =>
     issuers.indexOf(Issuer) + (route.Refusal === '' ? 0 : issuers.length);
-  const wishes = routes
+  const wishes = httpRoutesOf(view)
     .flatMap((route) => route.Certificates.map((wish) => ({ route, wish, rank: rankOf(route, wish) })))
     .sort((one, other) => one.rank - other.rank);
   const asked = new Map<string, Wanted>();

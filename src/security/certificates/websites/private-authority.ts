@@ -1,9 +1,9 @@
 // The authority for names that no public one can check. It is not the nodes' root: users add it to their browsers, and nodes must not trust
 // what it signs.
-import { createHash, createPrivateKey, type KeyObject, randomBytes } from 'node:crypto';
-import type { HttpKeys } from '../../../model/types.js';
+import { createHash, createPrivateKey, type KeyObject } from 'node:crypto';
+import type { Random } from '../../../model/random.js';
 import * as der from './der.js';
-import { newKey } from './pem.js';
+import { newKey, randomBytesOf } from './pem.js';
 import { alternativeName, commonName, ecdsaWithSHA256, extension, publicKeyInfo, signed } from './x509.js';
 
 const day_ms = 24 * 3_600_000;
@@ -33,21 +33,21 @@ function partyOf(keyPEM: string, name?: string): Party {
 }
 
 /** A root in PEM. All roots of one key have the same name, so a client that trusts one accepts what the others have signed. */
-export function rootCertificate(keyPEM: string, now_ms: number): string {
+export function privateRoot(keyPEM: string, now_ms: number, random: Random): string {
   const root = partyOf(keyPEM);
-  return certificate(root, root, now_ms, rootLife_ms, [
+  return certificate(root, root, { now_ms, life_ms: rootLife_ms, random }, [
     extension(basicConstraints, der.sequence(der.isTrue, der.smallInteger(0)), critical),
     extension(keyUsage, der.bits(Buffer.from([0x06]), 1), critical), // signs certificates and revocation lists
   ]);
 }
 
 /** Returns what makes a key and a certificate for a host name, a wildcard or an address. */
-export function privateIssuer({ AuthorityKeyPEM }: Pick<HttpKeys, 'AuthorityKeyPEM'>) {
-  const root = partyOf(AuthorityKeyPEM);
+export function privateIssuer(rootKeyPEM: string, random: Random) {
+  const root = partyOf(rootKeyPEM);
   return (name: string, now_ms: number): { ChainPEM: string; KeyPEM: string } => {
-    const KeyPEM = newKey();
+    const KeyPEM = newKey(random);
     const server = partyOf(KeyPEM, name.length <= commonName_max ? name : 'Shoal route');
-    const ChainPEM = certificate(server, root, now_ms, privateLife_ms, [
+    const ChainPEM = certificate(server, root, { now_ms, life_ms: privateLife_ms, random }, [
       extension(basicConstraints, der.sequence(), critical),
       extension(keyUsage, der.bits(Buffer.from([0x80]), 7), critical), // signs handshakes
       extension(extendedKeyUsage, der.sequence(der.objectID(serverAuth))),
@@ -58,8 +58,13 @@ export function privateIssuer({ AuthorityKeyPEM }: Pick<HttpKeys, 'AuthorityKeyP
   };
 }
 
-function certificate(subject: Party, issuer: Party, now_ms: number, life_ms: number, extensions: Buffer[]): string {
-  const serial = randomBytes(16);
+function certificate(
+  subject: Party,
+  issuer: Party,
+  { now_ms, life_ms, random }: { now_ms: number; life_ms: number; random: Random },
+  extensions: Buffer[],
+): string {
+  const serial = randomBytesOf(random, 16);
   serial[0] = (serial[0]! & 0x7f) | 0x40; // positive, and without a leading zero
   const content = der.sequence(
     der.tagged(0xa0, der.smallInteger(2)), // version 3
