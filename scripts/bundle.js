@@ -84,11 +84,15 @@ const koffi = `node_modules/@koromix/koffi-linux-${process.arch}/linux_${process
 rmSync(join(folder, 'koffi.node'), { force: true });
 write('koffi.node', readFileSync(koffi));
 
+// The proxy starts a thread from this text.
+const bcrypt = await transform(readFileSync('node_modules/bcryptjs/umd/index.js', 'utf8'), { minify: true });
+write('bcrypt.cjs', bcrypt.code);
+
 const licences = 'third-party-licences.txt';
 const dashboard = await buildDashboard(join(folder, 'ui'));
 written.add('ui');
 const bundled = [metafile, dashboard].flatMap(({ inputs }) => Object.keys(inputs));
-write(licences, thirdPartyLicences([...bundled, 'node_modules/koffi']));
+write(licences, thirdPartyLicences([...bundled, 'node_modules/koffi', 'node_modules/bcryptjs']));
 
 // Tells builds of one version apart (src/model/build.ts).
 const hash = createHash('sha256');

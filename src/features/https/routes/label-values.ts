@@ -29,7 +29,7 @@ export const parseSubnets = listOf('addresses or subnets, such as 192.0.2.7,10.0
 
 /** In the form to which the proxy brings the paths of requests, without a final slash. */
 export const parsePath = expecting('a path such as /api, without a query, "..", ";", "*" or "%"', (text) => {
-  if (!/^(?:\/(?!\.\.?(?:\/|$))[^/\\?#%;*\p{Cc}]+)*\/?$/u.test(text) || text === '') return undefined;
+  if (!/^(?:\/(?!\.\.?(?:\/|$))[^/\\?#%;*[\]\p{Cc}]+)*\/?$/u.test(text) || text === '') return undefined;
   const path = encodeURI(text).replace(/(?<=.)\/$/, '');
   return path.length <= path_max ? path : undefined;
 });
