@@ -1,6 +1,6 @@
+import type { ServerChain } from '../../../model/certificates/pem.js';
 import { compareCodeUnits } from '../../../model/text.js';
 import type { HttpCertificate, WantedCertificate } from '../../../model/types.js';
-import type { Chain } from '../../../security/certificates/websites/pem.js';
 import type { View } from '../../../store/view.js';
 import { certificateFromSecret } from '../certificates/secrets.js';
 import { certificateID, type Wanted, wantedCertificates } from '../certificates/wanted.js';
@@ -65,5 +65,5 @@ function stateOf(facts: Facts, now_ms: number): CertificateRow['State'] {
   return left_ms < Math.min(notice_ms, lifeOf(facts) * noticeShare) ? 'expiring' : 'valid';
 }
 
-const lifeOf = ({ NotBefore, NotAfter }: Pick<Chain, 'NotBefore' | 'NotAfter'>) =>
+const lifeOf = ({ NotBefore, NotAfter }: Pick<ServerChain, 'NotBefore' | 'NotAfter'>) =>
   Date.parse(NotAfter) - Date.parse(NotBefore);

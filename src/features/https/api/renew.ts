@@ -3,10 +3,10 @@ import { type Api, type RequestContext, requireManager } from '../../../api/http
 import { sendEmpty } from '../../../api/http/response.js';
 import { propose } from '../../../api/objects/propose.js';
 import { retryOnConflict, updateIfUnchanged } from '../../../manager/replicated-store/optimistic-updates.js';
+import { wildcardOver } from '../../../model/certificates/pem.js';
 import { ShoalError } from '../../../model/errors.js';
 import type { HttpCertificate } from '../../../model/types.js';
 import { shortTime } from '../../../model/wording.js';
-import { wildcardOver } from '../../../security/certificates/websites/pem.js';
 import type { View } from '../../../store/view.js';
 import { httpKeysOf } from '../certificates/served.js';
 import type { CertificateRow } from './answers.js';

@@ -1,6 +1,6 @@
+import { wildcardOver } from '../../../model/certificates/pem.js';
 import { compareCodeUnits } from '../../../model/text.js';
 import type { HttpMatch, HttpRoute, HttpStep } from '../../../model/types.js';
-import { wildcardOver } from '../../../security/certificates/websites/pem.js';
 import type { View } from '../../../store/view.js';
 import { certificateSources } from '../certificates/served.js';
 import { httpRoutesOf } from '../routes/http-routes.js';

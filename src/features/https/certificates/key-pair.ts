@@ -1,1 +1,1 @@
-export * from '../../../security/certificates/websites/key-pair.js';
+export * from '../../../model/certificates/key-pair.js';

@@ -1,1 +1,1 @@
-export * from '../../../security/certificates/websites/pem.js';
+export * from '../../../model/certificates/pem.js';

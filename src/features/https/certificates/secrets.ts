@@ -1,7 +1,7 @@
+import { type KeyPair, keyPairIn } from '../../../model/certificates/key-pair.js';
+import { isValidFor } from '../../../model/certificates/pem.js';
 import { abbreviatedList } from '../../../model/node/node-names.js';
 import type { SecretSpec, WantedCertificate } from '../../../model/types.js';
-import { type KeyPair, keyPairIn } from '../../../security/certificates/websites/key-pair.js';
-import { isValidFor } from '../../../security/certificates/websites/pem.js';
 import type { View } from '../../../store/view.js';
 
 /** The user's own certificate for a name, or why there is none. One that has expired is returned: a client can say more of it than of none. */

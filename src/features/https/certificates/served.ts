@@ -1,5 +1,5 @@
+import { wildcardOver } from '../../../model/certificates/pem.js';
 import type { HttpCertificate, HttpKeys, ServedCertificate } from '../../../model/types.js';
-import { wildcardOver } from '../../../security/certificates/websites/pem.js';
 import type { Commit, View } from '../../../store/view.js';
 import { affectsHttpRoutes } from '../routes/http-routes.js';
 import { certificateFromSecret } from './secrets.js';

@@ -1,5 +1,5 @@
+import { wildcardOver } from '../../../model/certificates/pem.js';
 import type { HttpRoute, WantedCertificate } from '../../../model/types.js';
-import { wildcardOver } from '../../../security/certificates/websites/pem.js';
 import type { View } from '../../../store/view.js';
 import { httpRoutesOf } from '../routes/http-routes.js';
 

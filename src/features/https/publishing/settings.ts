@@ -48,7 +48,7 @@ function differIn<T>({ before, after }: Change, part: (object: T) => unknown): b
 }
 
 /** In either mode; also those that it has given up, until the leader has taken them from it. */
-function entrancePortsPublishedBy({ Spec, Endpoint }: Service): number[] {
+export function entrancePortsPublishedBy({ Spec, Endpoint }: Service): number[] {
   const keys = [...(Spec?.EndpointSpec?.Ports ?? []), ...(Endpoint?.Ports ?? [])].map(publishedPortKey);
   return [plainPort, securePort].filter((port) => keys.includes(`tcp/${port}`));
 }

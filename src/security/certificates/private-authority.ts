@@ -1,10 +1,17 @@
 // The authority for names that no public one can check. It is not the nodes' root: users add it to their browsers, and nodes must not trust
 // what it signs.
 import { createHash, createPrivateKey, type KeyObject } from 'node:crypto';
-import type { Random } from '../../../model/random.js';
-import * as der from './der.js';
-import { newKey, randomBytesOf } from './pem.js';
-import { alternativeName, commonName, ecdsaWithSHA256, extension, publicKeyInfo, signed } from './x509.js';
+import * as der from '../../model/certificates/der.js';
+import { newKey, randomBytesOf } from '../../model/certificates/pem.js';
+import {
+  alternativeName,
+  commonName,
+  ecdsaWithSHA256,
+  extension,
+  publicKeyInfo,
+  signed,
+} from '../../model/certificates/x509.js';
+import type { Random } from '../../model/random.js';
 
 const day_ms = 24 * 3_600_000;
 export const privateLife_ms = 90 * day_ms;
@@ -36,7 +43,7 @@ function partyOf(keyPEM: string, name?: string): Party {
 export function privateRoot(keyPEM: string, now_ms: number, random: Random): string {
   const root = partyOf(keyPEM);
   return certificate(root, root, { now_ms, life_ms: rootLife_ms, random }, [
-    extension(basicConstraints, der.sequence(der.isTrue, der.smallInteger(0)), critical),
+    extension(basicConstraints, der.sequence(der.trueValue, der.smallInteger(0)), critical),
     extension(keyUsage, der.bits(Buffer.from([0x06]), 1), critical), // signs certificates and revocation lists
   ]);
 }

@@ -1,13 +1,13 @@
 import { createECDH, createPrivateKey, type X509Certificate } from 'node:crypto';
 import { isIP } from 'node:net';
-import { ShoalError } from '../../../model/errors.js';
-import { type Random, systemRandom } from '../../../model/random.js';
-import { joinPEM, parseCertificates } from '../chain.js';
+import { ShoalError } from '../errors.js';
+import { type Random, systemRandom } from '../random.js';
 import * as der from './der.js';
+import { joinPEM, parseCertificates } from './pem-blocks.js';
 import { alternativeName, publicKeyInfo, signed } from './x509.js';
 
 /** A server's certificate, and those that lead from it towards a root. Times are RFC 3339. */
-export interface Chain {
+export interface ServerChain {
   ChainPEM: string;
   NotBefore: string;
   NotAfter: string;
@@ -42,7 +42,7 @@ export function signingRequest(keyPEM: string, name: string): Buffer {
 }
 
 /** Reads certificates of which the server's is the first. Throws `invalid-argument`. */
-export function readChain(pem: string): Chain {
+export function readChain(pem: string): ServerChain {
   const certificates = readCertificates(pem);
   const leaf = certificates[0]!;
   return {
@@ -79,7 +79,7 @@ export function isKeyOf(keyPEM: string, certificate: X509Certificate): boolean {
 }
 
 /** The time at which two thirds of a certificate's life have passed. */
-export function twoThirdsOf({ NotBefore, NotAfter }: Pick<Chain, 'NotBefore' | 'NotAfter'>): string {
+export function twoThirdsOf({ NotBefore, NotAfter }: Pick<ServerChain, 'NotBefore' | 'NotAfter'>): string {
   return new Date(Math.round((Date.parse(NotBefore) + 2 * Date.parse(NotAfter)) / 3)).toISOString();
 }
 
@@ -90,7 +90,7 @@ export function wildcardOver(name: string): string | undefined {
 }
 
 /** Whether clients accept the certificate for a name. They ignore the subject's common name. */
-export function isValidFor({ names, leaf }: Chain, name: string): boolean {
+export function isValidFor({ names, leaf }: ServerChain, name: string): boolean {
   if (isIP(name) !== 0) return leaf.checkIP(name) !== undefined;
   return names.includes(name) || names.includes(wildcardOver(name) ?? name);
 }

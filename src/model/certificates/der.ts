@@ -16,7 +16,7 @@ export const text = (value: string) => tagged(0x0c, Buffer.from(value));
 export const bits = (bytes: Uint8Array, unused = 0) => tagged(0x03, Buffer.from([unused]), bytes);
 /** `value`: 0 to 127. */
 export const smallInteger = (value: number) => tagged(0x02, Buffer.from([value]));
-export const isTrue = tagged(0x01, Buffer.from([0xff]));
+export const trueValue = tagged(0x01, Buffer.from([0xff]));
 
 export function objectID(dotted: string): Buffer {
   const [first, second, ...others] = dotted.split('.').map(Number);

@@ -1,11 +1,11 @@
 // Reads a user's own certificate, as authorities deliver it and as editors and shells leave it.
 import { createPrivateKey, type KeyObject, type X509Certificate } from 'node:crypto';
 import { createSecureContext } from 'node:tls';
-import { messageOf, ShoalError } from '../../../model/errors.js';
-import { joinPEM } from '../chain.js';
-import { type Chain, readCertificates, readChain } from './pem.js';
+import { messageOf, ShoalError } from '../errors.js';
+import { readCertificates, readChain, type ServerChain } from './pem.js';
+import { joinPEM } from './pem-blocks.js';
 
-export interface KeyPair extends Chain {
+export interface KeyPair extends ServerChain {
   KeyPEM: string;
 }
 

@@ -11,7 +11,7 @@ export const commonName = (name: string) =>
   der.sequence(der.set(der.sequence(der.objectID('2.5.4.3'), der.text(name))));
 
 export const extension = (id: string, value: Buffer, { isCritical = false } = {}) =>
-  der.sequence(der.objectID(id), ...(isCritical ? [der.isTrue] : []), der.octets(value));
+  der.sequence(der.objectID(id), ...(isCritical ? [der.trueValue] : []), der.octets(value));
 
 export function alternativeName(name: string): Buffer {
   const value = isIP(name) === 0 ? der.tagged(0x82, Buffer.from(name)) : der.tagged(0x87, addressBytes(name));

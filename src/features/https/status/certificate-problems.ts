@@ -1,0 +1,57 @@
+import { newProblem } from '../../../manager/status/judgement.js';
+import type { Problem } from '../../../model/status/report.js';
+import { countOf, shortTime } from '../../../model/wording.js';
+import type { View } from '../../../store/view.js';
+import type { CertificateRow } from '../api/answers.js';
+import { certificateRows } from '../api/certificate-rows.js';
+
+/** An order takes seconds, but many new names wait for each other. */
+const patience_ms = 10 * 60_000;
+const day_ms = 24 * 3_600_000;
+
+export function certificateProblems(view: View, now_ms: number): Problem[] {
+  return certificateRows(view, now_ms).flatMap((row) => {
+    const found = findingOf(view.all ?? view, row, now_ms);
+    if (found === undefined) return [];
+    const { ID, Name, NotAfter, Err, NextAttemptAt, Services } = row;
+    const retry = Date.parse(NextAttemptAt) > now_ms ? ` (next attempt at ${shortTime(NextAttemptAt)})` : '';
+    return newProblem(found.code, ID, {
+      Severity: found.isError ? 'error' : 'warning',
+      Message: found.Message,
+      Details: Err + retry,
+      ...remedyOf(row),
+      Facts: { host: Name, service: Services[0]!.Name, serviceID: Services[0]!.ID, ...(NotAfter && { end: NotAfter }) },
+    });
+  });
+}
+
+function findingOf(view: View, { ID, Name, State, Err, NotAfter }: CertificateRow, now_ms: number) {
+  const isLate = now_ms - Date.parse(view.get('HttpCertificate', ID)?.CreatedAt ?? '') > patience_ms;
+  if (State === 'failed' || (State === 'pending' && isLate))
+    return { code: 'certificate-missing', isError: true, Message: `${Name} has no certificate` };
+  const subject = `The certificate of ${Name}`;
+  if (State === 'expired') return { code: 'certificate-ends', isError: true, Message: `${subject} has expired` };
+  if (State === 'expiring') {
+    const days = Math.floor((Date.parse(NotAfter) - now_ms) / day_ms);
+    const Message = `${subject} expires ${days < 1 ? 'within a day' : `in ${countOf(days, 'day')}`}`;
+    return { code: 'certificate-ends', isError: days < 1, Message };
+  }
+  if (State === 'valid' && Err !== '')
+    return { code: 'certificate-not-renewed', isError: false, Message: `${subject} could not be renewed` };
+  return undefined;
+}
+
+function remedyOf({ Name, Issuer, Err }: CertificateRow): Pick<Problem, 'Remedy' | 'Command'> {
+  if (Issuer === 'secret') {
+    return {
+      Remedy:
+        "Put the key and a valid chain into a new secret, and name that in the service's label shoal.http.certificate:",
+      Command: 'cat key.pem fullchain.pem | shoal secret create NAME -',
+    };
+  }
+  if (Err === '') return { Remedy: "The leader's log says what it waits for.", Command: 'journalctl -u shoal' };
+  return {
+    Remedy: 'Mend the cause: it is tried again by itself. To try now:',
+    Command: `shoal certificate renew ${Name.startsWith('*') ? `'${Name}'` : Name}`,
+  };
+}

@@ -1,0 +1,77 @@
+import { newProblem } from '../../../manager/status/judgement.js';
+import { abbreviatedNodeList, nodeDisplayName } from '../../../model/node/node-names.js';
+import type { Problem } from '../../../model/status/report.js';
+import type { Node } from '../../../model/types.js';
+import type { View } from '../../../store/view.js';
+import { entrancePortsPublishedBy } from '../publishing/settings.js';
+import { httpRoleOf } from '../routes/node-roles.js';
+
+const isReady = ({ Status }: Node) => Status?.State === 'ready';
+
+/** What keeps requests from reaching the proxies of a cluster that has routes. */
+export function entranceProblems(view: View): Problem[] {
+  const nodes = [...view.list('Node')];
+  return [...noProxyProblem(nodes), ...takenPortProblems(view), ...nodes.flatMap(nodeProblem)];
+}
+
+function noProxyProblem(nodes: readonly Node[]): Problem[] {
+  const proxies = nodes.filter((node) => httpRoleOf(node) === 'proxy');
+  if (proxies.some(isReady)) return [];
+  const ready = nodes.filter(isReady);
+  const candidate = ready.find(({ Spec }) => Spec?.Role === 'manager') ?? ready[0];
+  return [
+    newProblem('no-http-proxy', '', {
+      Severity: 'error',
+      Message: 'No node serves the HTTP routes',
+      Details:
+        proxies.length > 0
+          ? `No proxy is ready: ${abbreviatedNodeList(proxies)}.`
+          : 'The label shoal.http of all managers says otherwise, and no other node has shoal.http=proxy.',
+      Remedy: 'Make a node a proxy. It gets the keys of all certificates:',
+      Command: `shoal node update --label-add shoal.http=proxy ${candidate ? nodeDisplayName(candidate) : 'NODE'}`,
+    }),
+  ];
+}
+
+function takenPortProblems(view: View): Problem[] {
+  return [...(view.all ?? view).list('Service')].flatMap((service) => {
+    const ports = entrancePortsPublishedBy(service);
+    if (ports.length === 0) return [];
+    const { ID, Spec, Endpoint } = service;
+    const which = ports.length === 1 ? `port ${ports[0]}` : `ports ${ports.join(' and ')}`;
+    const words = { Severity: 'warning', Message: `HTTP routes are not served at ${which}` } as const;
+    if (view.get('Service', ID) === undefined) {
+      const Details = `A service of another stack publishes ${which}.`;
+      return newProblem('http-port-taken', ports.join(','), { ...words, Details, Remedy: 'Ask an admin.' });
+    }
+    const flags = [...(Spec?.EndpointSpec?.Ports ?? []), ...(Endpoint?.Ports ?? [])]
+      .filter(({ PublishedPort, Protocol }) => ports.includes(PublishedPort) && (Protocol || 'tcp') === 'tcp')
+      .map(
+        ({ TargetPort, PublishMode }) =>
+          `--publish-rm ${PublishMode === 'host' ? 'mode=host,target=' : ''}${TargetPort}`,
+      );
+    return newProblem('http-port-taken', ID, {
+      ...words,
+      Details: `Service ${Spec?.Name} publishes ${which}.`,
+      Remedy: 'The routes take over as soon as that service is removed, or no longer publishes there:',
+      Command: `shoal service update ${[...new Set(flags)].join(' ')} ${Spec?.Name}`,
+      Facts: { service: Spec?.Name ?? '', serviceID: ID, ports: ports.join(',') },
+    });
+  });
+}
+
+function nodeProblem(node: Node): Problem[] {
+  const Details = node.Description?.Http?.Problem;
+  if (!Details || !isReady(node) || httpRoleOf(node) === 'off') return [];
+  const name = nodeDisplayName(node);
+  return [
+    newProblem('http-entrance-failed', node.ID, {
+      Severity: 'error',
+      Message: `The entrance for HTTP routes on ${name} does not work`,
+      Details,
+      Remedy: 'Mend the cause there: it tries again by itself. If no client needs this node, switch its entrance off:',
+      Command: `shoal node update --label-add shoal.http=off ${name}`,
+      Facts: { node: name, nodeID: node.ID },
+    }),
+  ];
+}

@@ -1,0 +1,76 @@
+import { newProblem } from '../../../manager/status/judgement.js';
+import { getOrAdd } from '../../../model/collections.js';
+import { abbreviatedList, abbreviatedNodeList } from '../../../model/node/node-names.js';
+import { httpTargetsOf } from '../../../model/service/http-backends.js';
+import type { Problem } from '../../../model/status/report.js';
+import type { HttpRoute, Node, Task } from '../../../model/types.js';
+import { countOf } from '../../../model/wording.js';
+import { isServing } from '../../../network/routes/published-routes.js';
+import type { View } from '../../../store/view.js';
+import { httpRoleOf } from '../routes/node-roles.js';
+
+/** One for each service. */
+export function refusedRouteProblems(routes: readonly HttpRoute[]): Problem[] {
+  const byService = new Map<string, HttpRoute[]>();
+  for (const route of routes) if (route.Refusal !== '') getOrAdd(byService, route.ServiceID, () => []).push(route);
+  return Array.from(byService, ([serviceID, refused]) => {
+    const service = refused[0]!.ServiceName;
+    const hosts = [...new Set(refused.flatMap(({ Hosts }) => Hosts))];
+    const which = refused.length === 1 ? `A route of ${service} is` : `${refused.length} routes of ${service} are`;
+    return newProblem('route-refused', serviceID, {
+      Severity: 'error',
+      Message: `${which} not served${hosts.length > 0 ? `: ${abbreviatedList(hosts)}` : ''}`,
+      Details: [...new Set(refused.map(({ Refusal }) => Refusal))].slice(0, 3).join('. '),
+      Remedy: "Requests get 503 until that is mended, in the service's labels or in what they name. To see its routes:",
+      Command: `shoal route ls --filter service=${service}`,
+      Facts: { service, serviceID, hosts: hosts.join(',') },
+    });
+  });
+}
+
+/** The ports of tasks are bound to the loopback address of their nodes, so a proxy reaches those of another node only if both have the tunnel. */
+export function unreachableTaskProblems(view: View, routes: readonly HttpRoute[]): Problem[] {
+  const proxies = [...view.list('Node')].filter(
+    (node) => node.Status?.State === 'ready' && httpRoleOf(node) === 'proxy',
+  );
+  const services = new Map(
+    routes.flatMap(({ Backend, ServiceID, ServiceName }) => (Backend ? [[ServiceID, ServiceName]] : [])),
+  );
+  const names: string[] = [];
+  const lacking = new Set<Node>();
+  let [count, isCutOff] = [0, false];
+  for (const [serviceID, name] of services) {
+    const tasks = [...view.tasksOfService(serviceID)].filter(isServing);
+    const causes = tasks.map((task) => proxies.map((proxy) => nodeWithoutTunnel(view, proxy, task)));
+    const unreached = causes.filter((byProxy) => byProxy.some(Boolean));
+    if (unreached.length === 0) continue;
+    names.push(name);
+    count += unreached.length;
+    for (const node of unreached.flat()) if (node !== undefined) lacking.add(node);
+    isCutOff ||= proxies.some((_, at) => causes.every((byProxy) => byProxy[at] !== undefined));
+  }
+  if (count === 0) return [];
+  const effect = isCutOff
+    ? 'A proxy that reaches no task of a service answers 503.'
+    : 'Their other tasks take the requests.';
+  return [
+    newProblem('http-tasks-unreachable', '', {
+      Severity: isCutOff ? 'error' : 'warning',
+      Message: `Not all proxies reach ${countOf(count, 'task')} of ${abbreviatedList(names.sort())}`,
+      Details: `Requests go to other nodes through the kernel's tunnel, which is missing on ${abbreviatedNodeList([...lacking])}. ${effect}`,
+      Remedy:
+        "The daemon's log there says why it does not use the kernel. Mend that, or run a task of these services on every proxy.",
+      Command: 'journalctl -u shoal',
+      Facts: { services: names.join(','), tasks: String(count) },
+    }),
+  ];
+}
+
+/** The node for whose lack of a tunnel the proxy does not reach the task. */
+function nodeWithoutTunnel(view: View, proxy: Node, task: Task): Node | undefined {
+  if (task.NodeID === proxy.ID) return undefined;
+  const ports = httpTargetsOf(task);
+  const hidden = task.Status!.Addresses.filter(({ LocalOnly, TargetPort }) => LocalOnly && ports.includes(TargetPort));
+  if (hidden.some(({ ContainerAddress }) => ContainerAddress === '')) return view.get('Node', task.NodeID);
+  return hidden.length > 0 && proxy.Description?.Http?.LacksTunnel ? proxy : undefined;
+}
