@@ -143,6 +143,12 @@ function backupSettings(values: FlagValues): BackupSettings | undefined {
   };
 }
 
+const acmeDNSCommandFlag = textFlag(
+  'acme-dns-command',
+  'Program that sets TXT records for certificates of wildcards; it is run with "present" or "cleanup", the name and the value',
+  { values: 'file' },
+);
+
 const levelFlag = choiceFlag(
   'log-level',
   `Set the logging level (${levels.map(quoted).join(', ')})`,
@@ -186,6 +192,7 @@ export const daemonFlags = [
   backupIntervalFlag,
   backupKeepFlag,
   backupCommandFlag,
+  acmeDNSCommandFlag,
   levelFlag,
   metricsFlag,
   dashboardFlag,
@@ -223,6 +230,7 @@ export const daemon: CommandSpec = {
       diskReserve: values.get(diskReserveFlag) ?? defaults.diskReserve,
       eventStoreURL: values.get(eventStoreFlag) ?? defaults.eventStoreURL,
       backups,
+      acmeDNSCommand: values.get(acmeDNSCommandFlag) ?? defaults.acmeDNSCommand,
       logLevel: values.get(levelFlag) ?? defaults.logLevel,
       metricsAddress: values.get(metricsFlag) ?? defaults.metricsAddress,
       dashboardAddress: values.get(dashboardFlag) ?? defaults.dashboardAddress,

@@ -6,6 +6,7 @@ import type { Logger } from 'winston';
 import type { ApiAddress } from '../api/http/listen.js';
 import { MetricsRegistry } from '../api/metrics/metrics-registry.js';
 import { createApiServer } from '../api/server.js';
+import { machineAcmeSteps } from '../features/machine.js';
 import { systemClock } from '../model/async/clock.js';
 import { StallTolerantClock } from '../model/async/stall-tolerant-clock.js';
 import { installedBuild } from '../model/build.js';
@@ -108,6 +109,8 @@ export async function runDaemon(given: Partial<DaemonOptions>): Promise<void> {
   const options: DaemonOptions = { ...defaultDaemonOptions, ...given };
   validateDaemonOptions(options);
   const log = createLog(options.logLevel);
+  const { SHOAL_ACME_DIRECTORY: directory } = process.env;
+  const acme = machineAcmeSteps({ directory, dnsCommand: options.acmeDNSCommand, log: log.child({ part: 'acme' }) });
   const passed = passedSockets();
   const hosts = apiAddresses({ ...options, apiHosts: withPassedSockets(options.apiHosts, passed) }, log);
   const monitoringAddress = metricsAddress(options);
@@ -141,6 +144,7 @@ export async function runDaemon(given: Partial<DaemonOptions>): Promise<void> {
     ...runtime,
     connectEngine,
     connectEngineBuffered: () => connectBufferedEngineSocket(engineSocket(), clock),
+    acme,
     prepareRaft,
     openRaft: (place) => openRaft(place, runtimeOf(runtime, 'raft')),
     startWorker: (place) =>

@@ -42,6 +42,8 @@ export interface DaemonOptions {
   eventStoreURL: string;
   /** Undefined: no backups by itself. */
   backups: BackupSettings | undefined;
+  /** Program that publishes and removes the TXT records for certificates of wildcards; '': none. */
+  acmeDNSCommand: string;
   logLevel: 'error' | 'warn' | 'info' | 'debug';
   /** `host:port` that serves metrics and health, without authentication; '' does not. */
   metricsAddress: string;
@@ -72,6 +74,7 @@ export const defaultDaemonOptions: DaemonOptions = {
   diskReserve: defaultDiskReserve,
   eventStoreURL: '',
   backups: undefined,
+  acmeDNSCommand: '',
   logLevel: 'info',
   metricsAddress: '',
   dashboardAddress: '',

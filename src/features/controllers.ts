@@ -1,6 +1,7 @@
 // What features do on the leader: a `FeatureController` each.
 export { createAutoscalingController } from './autoscaling/controller.js';
 export { createCanaryController } from './canaries/controller.js';
+export { createAcmeController } from './https/acme/controller.js';
 export { createCertificateController } from './https/controller.js';
 export { createLeaseController } from './leases/controller.js';
 export { createRebalancingController } from './rebalancing/controller.js';

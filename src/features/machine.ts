@@ -1,3 +1,5 @@
 // What features need of the machine: the daemon gives it to the worker, and simulations have their own.
+
+export { machineAcmeSteps } from './https/acme/authority/machine-access.js';
 export { ProcessWatchdog } from './leases/watchdog/process-watchdog.js';
 export { NodeVolumeMachine } from './volume-data/machine/node-volume-machine.js';

@@ -48,7 +48,7 @@ export async function installEngine(engine: string | undefined): Promise<void> {
   const target = installDirectory(source);
   const work = `${target}.${process.pid}`; // another process may install the same version
   try {
-    await download(source, work);
+    await unpackDebianPackages(source.suite, [...packages, ...librariesOfRunc, ...patchelfPackages], work);
     await linkPrograms(work, target);
     const found = await versionOf(join(work, 'bin', 'dockerd'));
     if (!isVersion(found, source.version)) throw new Error(`Debian ${source.suite} has version ${found} now`);
@@ -70,7 +70,11 @@ export async function installEngine(engine: string | undefined): Promise<void> {
 }
 
 /** Downloads and unpacks the packages into `tree`, with an apt state of its own. */
-async function download({ suite }: DebianPackage, directory: string): Promise<void> {
+export async function unpackDebianPackages(
+  suite: DebianPackage['suite'],
+  names: readonly string[],
+  directory: string,
+): Promise<void> {
   const lists = join(directory, 'lists');
   const debs = join(directory, 'debs');
   const tree = join(directory, 'tree');
@@ -91,7 +95,7 @@ async function download({ suite }: DebianPackage, directory: string): Promise<vo
   };
   const options = Object.entries(settings).flatMap(([name, value]) => ['-o', `${name}=${value}`]);
   await aptGet([...options, 'update', '-qq']);
-  await aptGet([...options, 'download', '-qq', ...packages, ...librariesOfRunc, ...patchelfPackages], debs);
+  await aptGet([...options, 'download', '-qq', ...names], debs);
   for (const deb of readdirSync(debs)) await run('dpkg', ['-x', join(debs, deb), tree]);
   for (const folder of [lists, debs, join(directory, 'cache')]) rmSync(folder, { recursive: true });
 }

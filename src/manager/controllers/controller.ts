@@ -1,6 +1,7 @@
 import type { Random } from '../../model/random.js';
 import type { TransactionInit } from '../../model/types.js';
 import type { Member, RaftStatus } from '../../raft/node.js';
+import type { AcmeSteps } from '../../security/certificates/acme-steps.js';
 import type { Change, View } from '../../store/view.js';
 import type { LoadSource } from '../usage/service-load.js';
 
@@ -15,6 +16,8 @@ export interface ControllerInputs {
   monotonic_ms?: () => number;
   /** The highest feature level that this manager supports: lower ones are for simulations of mixed versions. */
   newestLevel?: number | undefined;
+  /** Undefined in dry runs and simulations. */
+  acme?: AcmeSteps | undefined;
 }
 
 /** A feature's line in src/features/controllers.ts. Undefined: it has nothing to do with these inputs. */

@@ -12,6 +12,7 @@ import type {
   TransactionInit,
 } from '../../model/types.js';
 import type { RaftNode, StateMachine } from '../../raft/node.js';
+import type { AcmeSteps } from '../../security/certificates/acme-steps.js';
 import type { ClientIdentity } from '../../security/certificates/external-ca.js';
 import { callOnce } from '../../security/grpc-calls.js';
 import type { AnnouncingDialer, PeerAuthorizer, ServiceHost } from '../../security/identity.js';
@@ -87,6 +88,7 @@ export interface ManagerOptions extends Runtime {
   connectLoad?: (node: Node) => NodeLoadSource;
   /** See ControllerInputs. */
   newestLevel?: number | undefined;
+  acme?: AcmeSteps | undefined;
 }
 
 const tunnelTimeout_ms = 5_000;
@@ -223,6 +225,7 @@ export class ManagerRuntime {
         createControllers({
           raftStatus: () => (this.#canChangeMembers ? raft.status() : undefined),
           newestLevel: this.#options.newestLevel,
+          acme: this.#options.acme,
           load,
           monotonic_ms: () => clock.monotonic(),
         }),

@@ -1,0 +1,30 @@
+import type { AcmeRecord, HttpChallenge } from '../../../../model/types.js';
+
+export interface AuthorityRequest {
+  method: 'GET' | 'HEAD' | 'POST';
+  url: string;
+  body?: string;
+  /** Trusted beside the public roots. */
+  rootsPEM: readonly string[];
+}
+
+export interface AuthorityAnswer {
+  status: number;
+  /** By lower-case name. */
+  headers: Readonly<Record<string, string | undefined>>;
+  body: string;
+}
+
+/** The I/O of `AcmeSteps`. */
+export interface AcmeAccess {
+  /** For a cluster that names no directory; undefined: nothing is ordered for it. */
+  defaultDirectory: string | undefined;
+  /** Rejects if no answer comes. */
+  request(request: AuthorityRequest): Promise<AuthorityAnswer>;
+  /** Fetches the challenge as the authority would. Resolves to what is wrong, in words for users; to '' if nothing is. */
+  checkPublicName(name: string, challenge: HttpChallenge, nodeAddresses: readonly string[]): Promise<string>;
+  /** Undefined without `--acme-dns-command`. */
+  changeDNS: ((action: 'present' | 'cleanup', record: AcmeRecord) => Promise<void>) | undefined;
+  /** For what only the machine's administrator may read. */
+  warn(name: string, reason: string): void;
+}

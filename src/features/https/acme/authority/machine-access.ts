@@ -1,0 +1,92 @@
+import { spawn } from 'node:child_process';
+import { request } from 'node:https';
+import { rootCertificates } from 'node:tls';
+import type { Logger } from 'winston';
+import { messageOf, ShoalError } from '../../../../model/errors.js';
+import type { AcmeAccess, AuthorityAnswer, AuthorityRequest } from './access.js';
+import { acmeStepsWith } from './authority-steps.js';
+import { checkPublicName, limitedText } from './name-check.js';
+
+const letsEncrypt = 'https://acme-v02.api.letsencrypt.org/directory';
+const request_ms_max = 30_000;
+const answer_bytes_max = 256 * 1024;
+/** The command waits until the name servers have the record. */
+const command_ms_max = 10 * 60_000;
+const loggedOutput_max = 1_000;
+
+export interface MachineAccessOptions {
+  /** The value of SHOAL_ACME_DIRECTORY. */
+  directory: string | undefined;
+  /** '': none. */
+  dnsCommand: string;
+  log: Logger;
+}
+
+export const machineAcmeSteps = (options: MachineAccessOptions) => acmeStepsWith(machineAcmeAccess(options));
+
+/** Throws `invalid-argument` for a `directory` that is neither `off` nor an https:// URL. */
+export function machineAcmeAccess({ directory, dnsCommand, log }: MachineAccessOptions): AcmeAccess {
+  if (directory && directory !== 'off' && !(directory.startsWith('https://') && URL.canParse(directory))) {
+    const given = JSON.stringify(directory);
+    throw new ShoalError('invalid-argument', `SHOAL_ACME_DIRECTORY: ${given} is neither "off" nor an https:// URL`);
+  }
+  const warn = (name: string, reason: string) => void log.warn('a step of an order failed', { name, reason });
+  return {
+    defaultDirectory: directory === 'off' ? undefined : directory || letsEncrypt,
+    request: askAuthority,
+    checkPublicName,
+    changeDNS:
+      dnsCommand === ''
+        ? undefined
+        : (action, { Name, Value }) => runCommand(dnsCommand, [action, Name, Value], (output) => warn(Name, output)),
+    warn,
+  };
+}
+
+function askAuthority({ method, url, body, rootsPEM }: AuthorityRequest): Promise<AuthorityAnswer> {
+  return new Promise((resolve, reject) => {
+    const signal = AbortSignal.timeout(request_ms_max);
+    const fail = (error: unknown) =>
+      reject(new Error(signal.aborted ? `no answer within ${request_ms_max / 1000} s` : reasonOf(error)));
+    const headers = { 'user-agent': 'shoal', ...(body !== undefined && { 'content-type': 'application/jose+json' }) };
+    const ca = rootsPEM.length === 0 ? undefined : [...rootsPEM, ...rootCertificates];
+    request(url, { method, headers, ca, signal }, (answer) => {
+      const texts = Object.entries(answer.headers).map(([name, value]) => [name, String(value)]);
+      limitedText(answer, answer_bytes_max).then(
+        (text) => resolve({ status: answer.statusCode ?? 0, headers: Object.fromEntries(texts), body: text }),
+        fail,
+      );
+    })
+      .on('error', fail)
+      .end(body);
+  });
+}
+
+/** The failure of connections to several addresses has no message of its own. */
+const reasonOf = (error: unknown) => messageOf(error instanceof AggregateError ? error.errors[0] : error);
+
+/** What the command prints may hold the credentials of the DNS provider, so it is logged, and not part of the error. */
+function runCommand(command: string, args: readonly string[], logOutput: (output: string) => void): Promise<void> {
+  return new Promise((resolve, reject) => {
+    const child = spawn(command, args, { stdio: ['ignore', 'ignore', 'pipe'] });
+    const timer = setTimeout(() => child.kill('SIGKILL'), command_ms_max).unref();
+    let output = '';
+    child.stderr.setEncoding('utf8').on('data', (text: string) => {
+      output = (output + text).slice(-loggedOutput_max);
+    });
+    const fail = (what: string) => {
+      clearTimeout(timer);
+      logOutput(`--acme-dns-command ${args[0]} ${what}: ${output.trim()}`);
+      reject(new ShoalError('unavailable', `the leader's --acme-dns-command ${what}; its log has the output`));
+    };
+    child.on('error', (error: NodeJS.ErrnoException) => fail(`cannot be started (${error.code})`));
+    // Not `close`: a process that the command leaves behind may keep the pipe.
+    child.on('exit', (code, signal) => {
+      if (code === 0) {
+        clearTimeout(timer);
+        resolve();
+      } else if (child.killed) fail(`did not end within ${command_ms_max / 60_000} minutes`);
+      else setImmediate(() => fail(`ended with ${signal ?? `status ${code}`}`));
+    });
+  });
+}

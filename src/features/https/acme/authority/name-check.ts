@@ -1,0 +1,98 @@
+import { lookup } from 'node:dns/promises';
+import { type IncomingMessage, request } from 'node:http';
+import { BlockList, isIPv6 } from 'node:net';
+import type { HttpChallenge } from '../../../../model/types.js';
+
+const fetch_ms_max = 5_000;
+const answer_bytes_max = 1_024;
+const addresses_max = 8;
+
+/** The way to a name. */
+export interface NamePath {
+  resolve(name: string): Promise<string[]>;
+  /** Rejects unless the status is 200. */
+  fetch(address: string, name: string, path: string): Promise<string>;
+}
+
+function subnets(...words: string[]): (address: string) => boolean {
+  const list = new BlockList();
+  const family = (address: string) => (isIPv6(address) ? 'ipv6' : 'ipv4');
+  for (const [address = '', bits] of words.map((word) => word.split('/')))
+    list.addSubnet(address, Number(bits), family(address));
+  return (address) => list.check(address, family(address));
+}
+
+/** No cluster is reached there, but a cloud's metadata is. */
+const isNeverFetched = subnets(
+  ...['0.0.0.0/8', '169.254.0.0/16', '100.100.100.200/32', '224.0.0.0/3'],
+  ...['::/128', 'fe80::/10', 'fd00:ec2::/32', 'ff00::/8'],
+);
+const isPrivate = subnets(
+  ...['10.0.0.0/8', '100.64.0.0/10', '127.0.0.0/8', '172.16.0.0/12', '192.168.0.0/16'],
+  ...['::1/128', 'fc00::/7'],
+);
+/** A machine without IPv6 says nothing about the name's IPv6 address. */
+const isOwnFault = (error: unknown) =>
+  ['ENETUNREACH', 'EADDRNOTAVAIL', 'EAFNOSUPPORT'].includes((error as NodeJS.ErrnoException).code ?? '');
+
+/**
+ * See `AcmeAccess.checkPublicName`. Whoever may label a service chooses the name, and reads the finding. So no redirect is followed, and the finding has
+ * nothing of an answer, not even whether there was one, and no private address but those of nodes.
+ */
+export async function checkPublicName(
+  name: string,
+  { Token, KeyAuthorization }: HttpChallenge,
+  nodeAddresses: readonly string[],
+  path: NamePath = namePath(80),
+): Promise<string> {
+  const addresses = (await path.resolve(name).catch(() => [])).slice(0, addresses_max);
+  if (addresses.length === 0) return `${name} has no address in the DNS. Add a record that points to a node`;
+  const verdicts = await Promise.all(
+    addresses.map(async (address) => {
+      if (isNeverFetched(address)) return 'wrong';
+      try {
+        const text = await path.fetch(address, name, `/.well-known/acme-challenge/${Token}`);
+        return text.trim() === KeyAuthorization ? 'right' : 'wrong';
+      } catch (error) {
+        return isOwnFault(error) ? 'unknown' : 'wrong';
+      }
+    }),
+  );
+  const wrong = verdicts.includes('right') ? addresses.filter((_, at) => verdicts[at] === 'wrong') : addresses;
+  if (wrong.length === 0) return '';
+  const foreign = wrong.filter((address) => !nodeAddresses.includes(address));
+  if (foreign.length === 0)
+    return `${name} points to ${wrong.join(', ')}, where port 80 of the node does not answer for it. Open that port`;
+  const shown = foreign.map((address) =>
+    isPrivate(address) || isNeverFetched(address) ? 'a private address' : address,
+  );
+  return `${name} points to ${[...new Set(shown)].sort().join(', ')}, where this cluster does not answer at port 80. Point it to a node`;
+}
+
+export function namePath(port: number): NamePath {
+  return {
+    resolve: async (name) => (await lookup(name, { all: true })).map(({ address }) => address),
+    fetch: (host, name, path) =>
+      new Promise((resolve, reject) => {
+        const headers = { host: isIPv6(name) ? `[${name}]` : name, 'user-agent': 'shoal' };
+        request({ host, port, path, headers, agent: false, signal: AbortSignal.timeout(fetch_ms_max) }, (answer) => {
+          if (answer.statusCode !== 200) answer.destroy(new Error(`status ${answer.statusCode}`));
+          limitedText(answer, answer_bytes_max).then(resolve, reject);
+        })
+          .on('error', reject)
+          .on('close', () => setImmediate(() => reject(new Error('closed without an answer'))))
+          .end();
+      }),
+  };
+}
+
+export async function limitedText(answer: IncomingMessage, bytes_max: number): Promise<string> {
+  const chunks: Buffer[] = [];
+  let bytes = 0;
+  for await (const chunk of answer) {
+    bytes += chunk.length;
+    if (bytes > bytes_max) throw new Error(`the answer has more than ${bytes_max} bytes`);
+    chunks.push(chunk);
+  }
+  return Buffer.concat(chunks).toString('utf8');
+}
