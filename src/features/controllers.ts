@@ -3,6 +3,7 @@ export { createAutoscalingController } from './autoscaling/controller.js';
 export { createCanaryController } from './canaries/controller.js';
 export { createAcmeController } from './https/acme/controller.js';
 export { createCertificateController } from './https/controller.js';
+export { createTraefikController } from './https/traefik/controller.js';
 export { createLeaseController } from './leases/controller.js';
 export { createRebalancingController } from './rebalancing/controller.js';
 export { createScheduleController } from './schedules/controller.js';

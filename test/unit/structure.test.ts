@@ -42,6 +42,7 @@ const layerOfList: Record<string, string> = {
   'routes.ts': 'api',
   'rights.ts': 'api',
   'service-writes.ts': 'api',
+  'cluster-writes.ts': 'api',
   'commands.ts': 'cli',
   'inspect.ts': 'cli',
   'panels.tsx': 'dashboard',

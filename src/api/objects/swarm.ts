@@ -1,4 +1,5 @@
 import { networkInterfaces } from 'node:os';
+import * as clusterWrites from '../../features/cluster-writes.js';
 import { hostCollision, tunnelCollision } from '../../manager/ipam/tunnel-collisions.js';
 import { fromJSON, toJSON } from '../../model/encoding/message-json.js';
 import { ShoalError } from '../../model/errors.js';
@@ -182,14 +183,16 @@ async function update(api: Api, context: RequestContext): Promise<void> {
   if (spec.Labels[tunnelSubnetLabel.name] !== current?.Labels[tunnelSubnetLabel.name]) {
     checkTunnelSubnetFree(spec, (subnet) => tunnelCollision(subnet, view));
   }
-  const warnings = labelWarnings('cluster', spec.Labels);
+  const effects = Object.values(clusterWrites).map((effectsOf) => effectsOf(view, spec, isDryRun(context)));
+  const warnings = [...labelWarnings('cluster', spec.Labels), ...effects.flatMap((one) => one.warnings)];
   if (isDryRun(context)) {
     if (Object.values(rotate).includes(true))
       throw new ShoalError('invalid-argument', 'dryRun: new tokens and keys cannot be foreseen');
     const cluster = view.cluster()!;
     const Cluster = { ...cluster, Spec: spec };
     const operation = { Action: 'update', ID: cluster.ID, ExpectedVersion: version, Cluster };
-    return sendDryRun(api, context, manager, [operation], specChanges('SwarmSpec', current, spec), warnings);
+    const changes = [...specChanges('SwarmSpec', current, spec), ...effects.flatMap((one) => one.changes)];
+    return sendDryRun(api, context, manager, [operation], changes, warnings);
   }
   await manager.updateSwarm({ version, spec, rotate });
   sendWarnings(context, warnings);

@@ -13,6 +13,9 @@ export const certificateCommands: FeatureCommands = {
     entry('authority', "Print the root certificate of the cluster's private authority", () =>
       import('./cli/certificates.js').then((m) => m.certificateAuthority),
     ),
+    entry('import', "Take over the certificates of Traefik's acme.json", () =>
+      import('./traefik/import-command.js').then((m) => m.certificateImport),
+    ),
     entry(['ls', 'list'], 'List certificates', () => import('./cli/certificates.js').then((m) => m.certificateLs)),
     entry('renew', 'Have one or more certificates replaced now', () =>
       import('./cli/certificates.js').then((m) => m.certificateRenew),

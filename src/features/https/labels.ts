@@ -11,6 +11,7 @@ import {
 } from './routes/declared-routes.js';
 import { parseDirectory, parseSecretName, parseSubnets } from './routes/label-values.js';
 import { routeLabels } from './routes/route-labels.js';
+import { traefikEntryPointsLabel } from './traefik/labels.js';
 
 const common = { guide: 'https.md', level: levelOf('http-routes') };
 
@@ -41,6 +42,7 @@ export const httpClusterLabels = {
     help: 'With "traefik", the labels of Traefik are HTTP routes too ("shoal", "traefik")',
     default: 'shoal',
   }),
+  traefikEntryPoints: traefikEntryPointsLabel,
   trustedProxies: labelRow('shoal.http.trusted-proxies', parseSubnets, {
     ...onCluster,
     flag: 'http-trusted-proxies',

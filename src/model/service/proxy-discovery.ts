@@ -49,16 +49,16 @@ function routesTraefikToTasks(labels: Labels): boolean {
 
 /**
  * How often the service asks for tasks if it is Traefik; undefined if it cannot be. Under another name and with its settings in a file, only the
- * mounted socket gives it away. Files are not read.
+ * mounted socket gives it away. Files are not read. `isKnown`: Traefik has been found by its name or settings, so a socket says nothing.
  */
-export function traefikInterval_ms(spec: ServiceSpec | null): number | undefined {
+export function traefikInterval_ms(spec: ServiceSpec | null, isKnown = false): number | undefined {
   const container = spec?.TaskTemplate?.ContainerSpec;
   if (!container) return undefined;
   const settings = [...container.Command, ...container.Args, ...container.Env].join(' ');
   const mayBeTraefik =
     /traefik[^/]*$/.test(container.Image) ||
     /providers[._](?:swarm|docker)/i.test(settings) ||
-    container.Mounts.some(({ Source }) => /\/(?:docker|shoal)\.sock$/.test(Source));
+    (!isKnown && container.Mounts.some(({ Source }) => /\/(?:docker|shoal)\.sock$/.test(Source)));
   if (!mayBeTraefik) return undefined;
   const [, text = ''] =
     /providers[._](?:swarm[._]|docker[._]swarmMode)refreshSeconds[= ]["']?([\w.]+)/i.exec(settings) ?? [];

@@ -6,12 +6,14 @@ import type { Change, Commit, View } from '../../../store/view.js';
 import { httpClusterLabels } from '../labels.js';
 import { definitionsOf } from '../traefik/definitions.js';
 import { traefikPortsOf } from '../traefik/ports.js';
+import { type TraefikMemory, translateTraefik } from '../traefik/translate.js';
 import { declaredRoutes, namedSecrets } from './declared-routes.js';
 import { type NamedSecrets, ownRoutesOf, portOf } from './own-routes.js';
 
 const none: readonly HttpRoute[] = [];
 const ofService = new WeakMap<Service, { secrets: NamedSecrets; routes: readonly HttpRoute[] }>();
 const lastOfView = new WeakMap<View, readonly HttpRoute[]>();
+const traefikOfView = new WeakMap<View, TraefikMemory>();
 
 export const readsTraefikLabels = (cluster: Cluster | undefined): boolean =>
   httpClusterLabels.labels.read(cluster?.Spec?.Labels) === 'traefik';
@@ -21,9 +23,19 @@ export function httpRoutesOf(view: View): readonly HttpRoute[] {
   if (!isEnabled('http-routes', view.cluster())) return none;
   const routes: HttpRoute[] = [];
   for (const service of view.list('Service')) routes.push(...routesOfService(view, service));
+  if (readsTraefikLabels(view.cluster())) routes.push(...traefikRoutesOf(view, routes));
   const kept = keepUnchanged(routes, lastOfView.get(view) ?? none);
   lastOfView.set(view, kept);
   return kept;
+}
+
+/** Middlewares may come from services that the view hides. */
+function traefikRoutesOf(view: View, own: readonly HttpRoute[]): HttpRoute[] {
+  const whole = view.all ?? view;
+  const memory = traefikOfView.get(whole) ?? new Map();
+  traefikOfView.set(whole, memory);
+  const { routes } = translateTraefik(whole, { own, memory });
+  return view.stackLimit ? routes.filter(({ ServiceID }) => view.get('Service', ServiceID)) : routes;
 }
 
 function keepUnchanged(routes: readonly HttpRoute[], last: readonly HttpRoute[]): readonly HttpRoute[] {

@@ -8,14 +8,29 @@ export interface Definitions {
   routers: ReadonlyMap<string, Options>;
   balancers: ReadonlyMap<string, Options>;
   middlewares: ReadonlyMap<string, Options>;
+  /** Whether a router has `tls.domains`. */
+  namesDomains: boolean;
 }
 
-const cache = new WeakMap<ServiceSpec, Definitions | undefined>();
+type Labels = Readonly<Record<string, string>>;
+
+const noLabels: Labels = Object.freeze({});
+const known = new WeakMap<Labels, WeakMap<Labels, Definitions | undefined>>();
 
 /** Undefined for a service without Traefik's labels. */
 export function definitionsOf(spec: ServiceSpec): Definitions | undefined {
-  if (!cache.has(spec)) cache.set(spec, definitionsIn(labelsOf(spec)));
-  return cache.get(spec);
+  return definitionsIn(spec.Labels, spec.TaskTemplate?.ContainerSpec?.Labels);
+}
+
+/** The same object for the same two objects. */
+export function definitionsIn(ofService: Labels, ofContainer = noLabels): Definitions | undefined {
+  let byContainer = known.get(ofService);
+  if (!byContainer) {
+    byContainer = new WeakMap();
+    known.set(ofService, byContainer);
+  }
+  if (!byContainer.has(ofContainer)) byContainer.set(ofContainer, read([ofContainer, ofService]));
+  return byContainer.get(ofContainer);
 }
 
 /** Traefik reads the labels of containers under Compose, and those of services under Swarm. Both count, and the service's win. */
@@ -24,12 +39,19 @@ export const labelsOf = (spec: ServiceSpec): Record<string, string> => ({
   ...spec.Labels,
 });
 
-export function definitionsIn(given: Readonly<Record<string, string>>): Definitions | undefined {
+function read(given: readonly Labels[]): Definitions | undefined {
   const labels = new Map<string, string>();
-  for (const [name, value] of Object.entries(given)) {
+  for (const [name, value] of given.flatMap((one) => Object.entries(one))) {
     if (/^traefik\./i.test(name)) labels.set(name.slice('traefik.'.length).toLowerCase(), value);
   }
   if (labels.size === 0) return undefined;
   const named = (kind: string) => grouped(below(labels, `http.${kind}`));
-  return { labels, routers: named('routers'), balancers: named('services'), middlewares: named('middlewares') };
+  const namesDomains = [...labels.keys()].some((name) => name.includes('.tls.domains'));
+  return {
+    labels,
+    namesDomains,
+    routers: named('routers'),
+    balancers: named('services'),
+    middlewares: named('middlewares'),
+  };
 }

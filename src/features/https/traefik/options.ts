@@ -22,7 +22,7 @@ export function grouped(options: Options): Map<string, Options> {
   return groups;
 }
 
-export const isTrue = (value: string | undefined) => /^(?:1|t|true)$/i.test(value ?? '');
+export const meansTrue = (value: string | undefined) => /^(?:1|t|true)$/i.test(value ?? '');
 
 /** A list, which is written with commas or as `name[0]`, `name[1]`. */
 export function listOf(options: Options, name: string): string[] {

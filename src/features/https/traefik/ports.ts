@@ -1,19 +1,19 @@
 import type { ServiceSpec } from '../../../model/types.js';
 import { definitionsOf } from './definitions.js';
-import { isTrue, type Options } from './options.js';
+import { meansTrue, type Options } from './options.js';
 
 /** The ports of its tasks to which Traefik's labels may lead, whether or not those are switched on. */
 export function traefikPortsOf(spec: ServiceSpec): number[] {
   const definitions = definitionsOf(spec);
-  if (!definitions || !isTrue(definitions.labels.get('enable') ?? 'true')) return [];
+  if (!definitions || !meansTrue(definitions.labels.get('enable') ?? 'true')) return [];
   const { balancers, routers } = definitions;
-  const ports = [...balancers.values()].map((balancer) => portOf(spec, balancer));
-  if (balancers.size === 0 && routers.size > 0) ports.push(portOf(spec, new Map()));
+  const ports = [...balancers.values()].map((balancer) => balancerPortOf(spec, balancer));
+  if (balancers.size === 0 && routers.size > 0) ports.push(balancerPortOf(spec, new Map()));
   return [...new Set(ports.filter((port) => port !== undefined))].sort((a, b) => a - b);
 }
 
 /** Without a label Traefik takes the lowest port that a container exposes. Managers do not see images, but they know the published ports. */
-export function portOf(spec: ServiceSpec, balancer: Options): number | undefined {
+export function balancerPortOf(spec: ServiceSpec, balancer: Options): number | undefined {
   const text = balancer.get('loadbalancer.server.port');
   if (text !== undefined)
     return /^\d+$/.test(text) && Number(text) > 0 && Number(text) < 65_536 ? Number(text) : undefined;

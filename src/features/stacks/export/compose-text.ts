@@ -1,4 +1,4 @@
-import loadYAML from '../../../api/stacks/load-yaml.cjs';
+import loadYAML from '../../../model/encoding/load-yaml.cjs';
 
 // Values as a compose file has them.
 

@@ -23,11 +23,15 @@ function longestTraefikInterval_ms(view: View, service: Service): number {
   const networkIDs = new Set(networkAttachmentsOf(service.Spec).map(({ Target }) => Target));
   const isNeighbour = (attachments: readonly { Target: string }[]) =>
     attachments.some(({ Target }) => networkIDs.has(Target));
+  // While Shoal serves Traefik's labels, it knows which service ran Traefik, and need not guess.
+  const record = view.cluster()?.Traefik;
+  const isKnown = !!record?.IsPinned && record.ServiceID !== '';
   let longest_ms = 0;
   for (const { ID, Spec } of view.list('Service')) {
     if (ID === service.ID || !isNeighbour(networkAttachmentsOf(Spec))) continue;
-    longest_ms = Math.max(longest_ms, traefikInterval_ms(Spec) ?? 0);
+    longest_ms = Math.max(longest_ms, traefikInterval_ms(Spec, isKnown) ?? 0);
   }
+  if (isKnown) return longest_ms;
   for (const { Spec } of view.tasksOfService(unmanagedServiceID)) {
     if (isNeighbour(Spec?.Networks ?? [])) return Math.max(longest_ms, traefikInterval_ms_default);
   }

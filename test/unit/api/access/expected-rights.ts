@@ -27,7 +27,7 @@ export const expectedAccess: Record<RouteAccess, string> = {
     POST /swarm/unlock, POST /shoal/backup, POST /shoal/backup/check, POST /shoal/restore, POST /shoal/import, POST /shoal/tasks/{id}/stop,
     POST /shoal/command, GET /shoal/tokens, POST /shoal/tokens/create, GET /shoal/tokens/{id}, DELETE /shoal/tokens/{id}, POST /networks/prune,
     POST /networks/{id}/connect, POST /networks/{id}/disconnect, POST /containers/create, POST /containers/{id}/start,
-    POST /containers/{id}/restart, POST /shoal/certificates/{name}/renew`,
+    POST /containers/{id}/restart, POST /shoal/certificates/{name}/renew, POST /shoal/certificates/import`,
 };
 
 /** The role, and whether callers who are limited to stacks are let in. */

@@ -1,0 +1,2 @@
+// What features say about a change of the cluster's settings: a function each, from the view and the new specification to `ClusterEffects`.
+export { traefikEffects } from './https/traefik/cluster-writes.js';

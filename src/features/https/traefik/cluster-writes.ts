@@ -1,0 +1,77 @@
+import type { ClusterEffects } from '../../../api/objects/cluster-effects.js';
+import type { HttpMatch, HttpRoute, HttpStep, SwarmSpec } from '../../../model/types.js';
+import type { View } from '../../../store/view.js';
+import { readsTraefikLabels, routesOfService } from '../routes/http-routes.js';
+import { traefikEntryPointsLabel } from './labels.js';
+import { traefikRecordOf } from './record.js';
+import { translateTraefik } from './translate.js';
+
+/** The routes that come or go with Traefik's labels, and what is not understood. A dry run that leaves them on lists them too. */
+export function traefikEffects(view: View, spec: SwarmSpec, isDryRun: boolean): ClusterEffects {
+  const before = view.cluster();
+  const after = before && { ...before, Spec: spec };
+  const [was, is] = [before, after].map(readsTraefikLabels);
+  const [from, to] = [before, after].map((cluster) => cluster?.Spec?.Labels[traefikEntryPointsLabel.name]);
+  if (was === is && !(is && (isDryRun || from !== to))) return { changes: [], warnings: [] };
+
+  const own = [...view.list('Service')].flatMap((service) => routesOfService(view, service));
+  const { routes, notes } = translateTraefik(view, { own, cluster: is ? after : before });
+  const changes = routes
+    .filter(({ Refusal }) => Refusal === '')
+    .map((route) => {
+      const text = describeRoute(view, route);
+      return { Field: `route ${nameOf(route)}`, Before: is ? '' : text, After: is ? text : '' };
+    });
+  if (!is) return { changes, warnings: [] };
+
+  const record = traefikRecordOf(view);
+  const source = { Field: "Traefik's settings", Before: '', After: `those of service ${record.ServiceName}` };
+  const serviceName = (id: string) => view.get('Service', id)?.Spec?.Name ?? record.ServiceName;
+  return {
+    changes: record.ServiceID === '' ? changes : [source, ...changes],
+    warnings: [
+      ...(record.ServiceID === '' ? [noTraefik] : []),
+      ...routes.filter(({ Refusal }) => Refusal !== '').map(describeRefusal),
+      ...notes.map(({ serviceID, label, text }) => `${serviceName(serviceID)}: ${label}: ${text}`),
+    ],
+  };
+}
+
+const noTraefik =
+  'no service runs Traefik, so the redirects and middlewares of its entry points are not known. web and http count as port 80; websecure, web-secure and https as 443';
+
+const nameOf = ({ ID, ServiceName }: HttpRoute) => `${ServiceName}/${ID.split('/traefik/')[1]}`;
+
+function describeRefusal(route: HttpRoute): string {
+  const effect = route.Plain || route.Secure ? `(${originsOf(route)}) answers 503` : 'is not served';
+  return `route ${nameOf(route)} ${effect}: ${route.Refusal}`;
+}
+
+function originsOf({ Hosts, Secure }: HttpRoute): string {
+  return (Hosts.length === 0 ? ['*'] : Hosts).map((host) => `${Secure ? 'https' : 'http'}://${host}`).join(', ');
+}
+
+function describeRoute(view: View, route: HttpRoute): string {
+  const [, serviceID = '', port] = route.Backend?.RouteID.split('/') ?? [];
+  const stations = route.Steps.map(describeStep);
+  if (route.Steps.at(-1)?.Redirect?.Kind !== 'scheme' || route.Secure) {
+    stations.push(route.Backend ? `${view.get('Service', serviceID)?.Spec?.Name}:${port}` : '404');
+  }
+  return [`${originsOf(route)}${route.Match ? ` if ${describeMatch(route.Match)}` : ''}`, ...stations].join(' => ');
+}
+
+function describeMatch({ Kind, Name, Value, Parts }: HttpMatch, isInner = false): string {
+  const parts = Parts.map((part) => describeMatch(part, true));
+  if (Kind === 'not') return `not ${parts[0]}`;
+  if (parts.length === 0) return `${Kind} ${Name && `${Name}=`}${Value}`;
+  const text = parts.join(Kind === 'all' ? ' and ' : ' or ');
+  return isInner ? `(${text})` : text;
+}
+
+/** Without hashes and values of headers. */
+function describeStep({ Passwords, Allowed, Redirect, Path }: HttpStep): string {
+  if (Passwords) return 'password';
+  if (Allowed) return `only from ${Allowed.Subnets.join(', ')}`;
+  if (Redirect) return `redirect ${Redirect.Pattern && `${Redirect.Pattern} `}to ${Redirect.Target}`;
+  return Path ? `${Path.Kind} ${Path.Values.join(', ')}` : 'headers';
+}

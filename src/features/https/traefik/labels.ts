@@ -1,0 +1,18 @@
+import { levelOf } from '../../../model/feature-level.js';
+import { labelRow } from '../../../model/labels/label-row.js';
+import { expecting } from '../../../model/labels/label-values.js';
+
+const parseEntryPoints = expecting('names with their ports, such as web=80,websecure=443', (text) => {
+  const entries = text.split(',').map((entry) => /^([\w-]+)=(80|443)$/.exec(entry.trim()));
+  if (entries.includes(null)) return undefined;
+  return new Map(entries.map((entry) => [entry![1]!.toLowerCase(), Number(entry![2])]));
+});
+
+export const traefikEntryPointsLabel = labelRow('shoal.http.traefik-entrypoints', parseEntryPoints, {
+  on: 'cluster',
+  help: "Which of Traefik's entry points are the ports 80 and 443, where its service does not tell",
+  example: 'web=80,websecure=443',
+  flag: 'http-traefik-entrypoints',
+  guide: 'https.md',
+  level: levelOf('http-routes'),
+});

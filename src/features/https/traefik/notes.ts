@@ -1,0 +1,62 @@
+import type { TraefikRecord } from '../../../model/types.js';
+import { harmlessBalancerOptions } from './backend.js';
+import type { Definitions } from './definitions.js';
+import type { EntryPoint } from './entry-points.js';
+
+/** Something that is not understood or has no effect, and keeps no route from being served. */
+export interface TraefikNote {
+  serviceID: string;
+  label: string;
+  text: string;
+}
+
+type Remark = [label: string, text: string];
+
+const read =
+  /^(?:enable$|constraint-label$|(?:docker|swarm)\.(?:network|lbswarm)$|http\.(?:routers|services|middlewares)\.)/;
+const ofVersion1 = /^(?:[^.]+\.)?(?:frontend|backend|port|protocol|tags|weight|domain)(?:\.|$)/;
+
+/** A label below `traefik.http` that Traefik does not know makes it drop all labels of the service. It may be a misspelt password. */
+export const strayLabelOf = ({ labels }: Definitions) =>
+  [...labels.keys()].find((name) => name.startsWith('http.') && !read.test(name));
+
+export function remarksOnLabels({ labels, routers, balancers, middlewares }: Definitions): Remark[] {
+  const remarks: Remark[] = [];
+  const unread = [...labels.keys()].filter((name) => !read.test(name));
+  const old = unread.find((name) => ofVersion1.test(name));
+  if (old) remarks.push([`traefik.${old}`, 'labels of Traefik 1 are not read']);
+  for (const name of unread.filter((one) => !ofVersion1.test(one))) {
+    remarks.push([
+      `traefik.${name}`,
+      /^(?:tcp|udp)\./.test(name) ? 'TCP and UDP are not routed: publish the port' : 'is not understood',
+    ]);
+  }
+  for (const [name, options] of balancers) {
+    const left = [...options.keys()].flatMap(
+      (option) => harmlessBalancerOptions.exec(option)?.[0].replace(/\.$/, '') ?? [],
+    );
+    for (const option of new Set(left)) {
+      const text = option.includes('healthcheck') ? "is left out: the tasks' own health check counts" : 'is left out';
+      remarks.push([`traefik.http.services.${name}.${option}`, text]);
+    }
+  }
+  if (!old && routers.size === 0 && middlewares.size === 0) {
+    remarks.push(['traefik.http.routers', "there is none, and Traefik's default rule is not applied"]);
+  }
+  return remarks;
+}
+
+export function remarksOnSettings(record: TraefikRecord, entryPoints: readonly EntryPoint[]): Remark[] {
+  const remarks: Remark[] = [];
+  if (Object.keys(record.Settings).some((name) => name.startsWith('providers.file'))) {
+    remarks.push(['providers.file', 'its routers, middlewares, certificates and TLS options are not read']);
+  }
+  for (const { name, side, ignored } of entryPoints) {
+    if (side === undefined) remarks.push([`entrypoints.${name}`, 'is not public at port 80 or 443, and is not served']);
+    for (const option of side === undefined ? [] : ignored) {
+      const hint = option.startsWith('forwardedheaders') ? ': see swarm update --http-trusted-proxies' : '';
+      remarks.push([`entrypoints.${name}.${option}`, `is left out${hint}`]);
+    }
+  }
+  return remarks;
+}

@@ -1,0 +1,65 @@
+// Go's regular expressions, and the templates of Traefik 2, as those of JavaScript without flags.
+
+const posixClasses: Readonly<Record<string, string>> = {
+  alnum: '0-9A-Za-z',
+  alpha: 'A-Za-z',
+  digit: '0-9',
+  lower: 'a-z',
+  upper: 'A-Z',
+  word: '\\w',
+  xdigit: '0-9A-Fa-f',
+};
+
+/** Undefined for what Go refuses, and for what would mean something else here. */
+export function patternOf(go: string): string | undefined {
+  const [, start, rest] = /^(\^?)\(\?i\)(.*)$/s.exec(go) ?? [];
+  const ignoresCase = rest !== undefined;
+  let pattern = '';
+  for (const [token] of (ignoresCase ? start + rest : go).matchAll(
+    /\\x[\da-fA-F]{2}|\\.|\[\^?\]?(?:\[:\w+:\]|\\.|[^\]\\])*\]|\(\?(?:P?<\w+>|:)?|./gs,
+  )) {
+    const translated = tokenOf(token, ignoresCase);
+    if (translated === undefined) return undefined;
+    pattern += translated;
+  }
+  try {
+    new RegExp(pattern);
+    return pattern;
+  } catch {
+    return undefined;
+  }
+}
+
+const isSameEscape = (text: string) => /^\\(?:[\W_dDwWsSbBtnrf]|x[\da-fA-F]{2})$/.test(text);
+const swapCase = (text: string) =>
+  text.replace(/[a-z]/gi, (one) => (one < 'a' ? one.toLowerCase() : one.toUpperCase()));
+
+function tokenOf(token: string, ignoresCase: boolean): string | undefined {
+  if (token === '\\A') return '^';
+  if (token === '\\z') return '$';
+  if (token.startsWith('\\')) return isSameEscape(token) ? token : undefined;
+  if (token.startsWith('(?')) return token === '(?' ? undefined : token.replace('(?P<', '(?<');
+  if (token.startsWith('[') && token.length > 1) return classOf(token, ignoresCase);
+  return ignoresCase && /[a-z]/i.test(token) ? `[${token}${swapCase(token)}]` : token;
+}
+
+function classOf(token: string, ignoresCase: boolean): string | undefined {
+  const [, negation, given = ''] = /^\[(\^?)(.*)\]$/s.exec(token)!;
+  const members = given.replace(/^\]/, '\\]').replace(/\[:(\w+):\]/g, (all, name) => posixClasses[name] ?? all);
+  const parts = members.match(/\\x..|\\.|[a-z]-[a-z]|[A-Z]-[A-Z]|./gs) ?? [];
+  if (members.includes('[:') || parts.some((part) => part.startsWith('\\') && !isSameEscape(part))) return undefined;
+  const others = ignoresCase ? parts.filter((part) => /^[a-z]/i.test(part)).map(swapCase) : [];
+  return `[${negation}${others.join('')}${members.replace(/^-/, '\\-')}]`;
+}
+
+const variable = /\{[A-Za-z_]\w*(?::((?:[^{}]|\{[^{}]*\})*))?\}/;
+
+export const isTemplate = (text: string) => variable.test(text.replace(/\\p\{/gi, ''));
+
+/** `/users/{id:[0-9]+}` in Go's syntax, without anchors. `fallback`: for variables without an expression. */
+export function expandTemplate(template: string, fallback: string): string {
+  return template
+    .split(variable)
+    .map((part, at) => (at % 2 === 0 ? part.replace(/[\\^$.*+?()[\]{}|]/g, '\\$&') : `(?:${part ?? fallback})`))
+    .join('');
+}

@@ -1,0 +1,96 @@
+import { networkAttachmentsOf } from '../../../model/service/service-networks.js';
+import { publishedAddresses } from '../../../model/service/shoal-labels.js';
+import { stackOf } from '../../../model/service/stack-label.js';
+import type { Service, ServiceSpec, TraefikRecord } from '../../../model/types.js';
+import type { View } from '../../../store/view.js';
+import { definitionsOf, labelsOf } from './definitions.js';
+import { staticConfigurationOf } from './static-configuration.js';
+
+/** Leaves out the credentials of other providers and of resolvers. */
+const keptSettings =
+  /^(?:entrypoints\.|core\.|providers\.(?:file|(?:docker|swarm)(?:$|\.(?:exposedbydefault|constraints)$)))/;
+
+const none: TraefikRecord = {
+  ServiceID: '',
+  ServiceName: '',
+  Stack: '',
+  Settings: {},
+  HasUnreadSettings: false,
+  Labels: {},
+  PlainPort: 0,
+  SecurePort: 0,
+  SharedMiddlewares: {},
+  IsPinned: true,
+};
+
+/**
+ * What is known of Traefik, as it is to be stored while its labels are on. Its settings decide what is public in every stack, and anybody can name an
+ * image "traefik". So the service is chosen once, when an admin switches the labels on, and only that one is followed.
+ */
+export function traefikRecordOf(view: View): TraefikRecord {
+  const stored = view.cluster()?.Traefik ?? undefined;
+  if (stored?.IsPinned) {
+    const service = view.byName('Service', stored.ServiceName);
+    const isSame = service !== undefined && stackOf(service) === stored.Stack && isTraefik(service.Spec!);
+    return isSame ? read(view, service, stored) : stored;
+  }
+  const services = [...view.list('Service')];
+  const candidates = services.filter(({ Spec }) => isTraefik(Spec!));
+  const service =
+    candidates.find(({ Spec }) => targetOf(view, Spec!, 80) + targetOf(view, Spec!, 443) > 0) ??
+    (stored?.ServiceID ? candidates.find(({ Spec }) => Spec!.Name === stored.ServiceName) : candidates[0]);
+  const before = service === undefined || service.Spec!.Name === stored?.ServiceName ? (stored ?? none) : none;
+  const record = { ...before, SharedMiddlewares: definingStacks(services), IsPinned: true };
+  return service ? read(view, service, record) : record;
+}
+
+export function isTraefik(spec: ServiceSpec): boolean {
+  const container = spec.TaskTemplate?.ContainerSpec;
+  if (!container) return false;
+  return (
+    /(?:^|\/)traefik(?::[^/]*|@.*)?$/.test(container.Image) ||
+    [...container.Command, ...container.Args, ...container.Env].some((word) =>
+      /(?:--|^TRAEFIK_)providers[._](?:swarm|docker)/i.test(word),
+    )
+  );
+}
+
+function read(view: View, service: Service, before: TraefikRecord): TraefikRecord {
+  const spec = service.Spec!;
+  const options = staticConfigurationOf(view, spec.TaskTemplate!.ContainerSpec!);
+  const Settings = Object.fromEntries([...(options ?? [])].filter(([name]) => keptSettings.test(name)));
+  if (/traefik:v?2\b/.test(spec.TaskTemplate!.ContainerSpec!.Image)) Settings['core.defaultrulesyntax'] = 'v2';
+  return {
+    ...before,
+    ServiceID: service.ID,
+    ServiceName: spec.Name,
+    Stack: stackOf(service),
+    Settings,
+    HasUnreadSettings: options === undefined,
+    Labels: Object.fromEntries(Object.entries(labelsOf(spec)).filter(([name]) => /^traefik\./i.test(name))),
+    // One way to hand the ports over is to stop publishing them.
+    PlainPort: targetOf(view, spec, 80) || before.PlainPort,
+    SecurePort: targetOf(view, spec, 443) || before.SecurePort,
+  };
+}
+
+/** The port of the container that every address of a node leads to; 0 if there is none. */
+function targetOf(view: View, spec: ServiceSpec, published: number): number {
+  const nameOf = (target: string) => view.get('Network', target)?.Spec?.Name ?? target;
+  if (networkAttachmentsOf(spec).some(({ Target }) => nameOf(Target) === 'host')) return published;
+  const port = spec.EndpointSpec?.Ports.find((one) => one.PublishedPort === published && one.Protocol !== 'udp');
+  if (!port) return 0;
+  const addresses = publishedAddresses(spec.Labels, port);
+  return addresses.length === 0 || addresses.includes('0.0.0.0') ? port.TargetPort : 0;
+}
+
+/** Without the middlewares that several stacks define. */
+function definingStacks(services: readonly Service[]): Record<string, string> {
+  const stacks = new Map<string, Set<string>>();
+  for (const service of services) {
+    for (const name of definitionsOf(service.Spec!)?.middlewares.keys() ?? []) {
+      stacks.set(name, (stacks.get(name) ?? new Set<string>()).add(stackOf(service)));
+    }
+  }
+  return Object.fromEntries([...stacks].filter(([, all]) => all.size === 1).map(([name, all]) => [name, [...all][0]!]));
+}

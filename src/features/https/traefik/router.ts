@@ -1,0 +1,160 @@
+import type { HttpRoute, HttpStep, TraefikRecord, WantedCertificate } from '../../../model/types.js';
+import { isInternalHost, wildcardOf } from '../routes/host-names.js';
+import { backendOf } from './backend.js';
+import type { Find, Source } from './directory.js';
+import { type EntryPoint, entryPointsHint, highestPriority, type Tls, tlsOf } from './entry-points.js';
+import { namedHostsOf } from './hosts.js';
+import { middlewareOf } from './middlewares.js';
+import { listOf, type Options, unknownOf } from './options.js';
+import { isHost, ruleOf } from './rule.js';
+
+export interface RouterContext {
+  record: TraefikRecord;
+  entryPoints: readonly EntryPoint[];
+  /** The wildcards for which any router or entry point asks. */
+  wildcards: ReadonlySet<string>;
+  find: Find;
+  note(label: string, text: string): void;
+}
+
+const understood =
+  /^(?:rule|rulesyntax|entrypoints|middlewares|service|priority|observability\..+|tls(?:\.(?:certresolver|options|domains\.(?:main|sans)))?)$/;
+/** Chains of chains could otherwise multiply without bound. */
+const middlewares_max = 50;
+
+export const emptyRoute = ({ id, name, stack }: Omit<Source, 'spec' | 'definitions'>, route: string): HttpRoute => ({
+  ID: `${id}/traefik/${route}`,
+  ServiceID: id,
+  ServiceName: name,
+  Stack: stack,
+  Source: 'traefik',
+  Hosts: [],
+  Match: null,
+  Priority: 0,
+  Plain: false,
+  Secure: false,
+  Steps: [],
+  Backend: null,
+  Certificates: [],
+  Refusal: '',
+});
+
+/** One route for each public entry point of the router, since their middlewares differ. Without such, one that takes no requests and says why. */
+export function routesOfRouter(source: Source, name: string, router: Options, context: RouterContext): HttpRoute[] {
+  const text = router.get('rule');
+  const syntax = router.get('rulesyntax') ?? context.record.Settings['core.defaultrulesyntax'];
+  const rule = ruleOf(text ?? '', syntax === 'v2');
+  const bare = { ...emptyRoute(source, name), Hosts: rule.hosts ?? [] };
+  if (!text) return [{ ...bare, Refusal: "it has no rule, and Traefik's default rule is not applied" }];
+  if (rule.hosts?.length === 0) return [{ ...bare, Refusal: rule.problem }];
+
+  const ownTls = tlsOf(router);
+  const { entryPoints, problem } = publicEntryPoints(router, ownTls, context);
+  if (entryPoints.length === 0) return [{ ...bare, Refusal: problem }];
+
+  const backend = backendOf(source, router, context.find);
+  const [unknown] = unknownOf(router, understood);
+  const priority = Number(router.get('priority') ?? 0);
+  const refusal =
+    rule.problem ||
+    problem ||
+    (unknown === undefined ? '' : `its option ${unknown} is not understood`) ||
+    (Number.isInteger(priority) ? '' : 'its priority is no number') ||
+    (typeof backend === 'string' ? backend : '');
+  const Priority = Math.max(
+    -highestPriority,
+    Math.min(Math.trunc(priority) || Buffer.byteLength(text), highestPriority - 2),
+  );
+
+  return entryPoints.map((entryPoint) => {
+    const isSecure = entryPoint.side === 'secure';
+    const tls = isSecure ? (ownTls ?? entryPoint.tls) : undefined;
+    const traefik = { id: context.record.ServiceID, stack: context.record.Stack };
+    const steps = stepsOf(
+      [
+        ...entryPoint.middlewares.map((reference) => ({ reference, from: traefik })),
+        ...listOf(router, 'middlewares').map((reference) => ({ reference, from: source })),
+      ],
+      isSecure,
+      context,
+    );
+    const Refusal =
+      refusal ||
+      entryPoint.refusal ||
+      (tls?.options ? `the TLS options ${tls.options} are not read, and may ask for clients' certificates` : '') ||
+      (typeof steps === 'string' ? steps : '');
+    return {
+      ...bare,
+      ID: entryPoints.length === 1 ? bare.ID : `${bare.ID}@${entryPoint.name}`,
+      Match: rule.match,
+      Priority,
+      Plain: !isSecure,
+      Secure: isSecure,
+      Steps: Refusal ? [] : (steps as HttpStep[]),
+      Backend: Refusal || typeof backend === 'string' ? null : backend,
+      Certificates: tls ? certificatesOf(namedHostsOf(text), tls, context.wildcards) : [],
+      Refusal,
+    };
+  });
+}
+
+/** With a `problem` and entry points, the router may have been public there. */
+function publicEntryPoints(
+  router: Options,
+  tls: Tls | undefined,
+  { entryPoints: all, record }: RouterContext,
+): { entryPoints: EntryPoint[]; problem: string } {
+  const names = listOf(router, 'entrypoints').map((name) => name.toLowerCase());
+  const named = all.filter(({ name, isDefault }) => (names.length === 0 ? isDefault : names.includes(name)));
+  // Traefik gives a router with TLS only requests with TLS, and any other router only those without.
+  const speaks = ({ side, tls: given }: EntryPoint) => side === ((tls ?? given) ? 'secure' : 'plain');
+  const usable = named.filter(speaks);
+  // Where the names are guessed, several stand for the same entry point.
+  const isGuessed = record.ServiceID === '' || record.HasUnreadSettings;
+  const entryPoints = isGuessed
+    ? usable.filter(({ side }, at) => usable.findIndex((one) => one.side === side) === at)
+    : usable;
+  if (entryPoints.length > 0) return { entryPoints, problem: '' };
+
+  const unknown = names.find((name) => !all.some((one) => one.name === name));
+  if (unknown !== undefined && isGuessed) {
+    const side = tls ? 'secure' : 'plain';
+    const problem = `the port of its entry point ${unknown} is not known. If it is 80 or 443, name it: ${entryPointsHint}`;
+    return { entryPoints: all.filter((one) => one.side === side).slice(0, 1), problem };
+  }
+  const which = (names.length > 0 ? names : named.map(({ name }) => name)).join(', ');
+  const problem = named.some(({ side }) => side !== undefined)
+    ? `it is for requests ${tls ? 'with TLS, but not on port 443' : 'without TLS, but not on port 80'} (entry points: ${which})`
+    : `none of its entry points (${which}) is public at port 80 or 443. If one is to be, name it: ${entryPointsHint}`;
+  return { entryPoints: [], problem };
+}
+
+/** A string says which middleware is not understood. */
+function stepsOf(
+  pending: { reference: string; from: Pick<Source, 'id' | 'stack'> }[],
+  isSecure: boolean,
+  { find, note }: RouterContext,
+): HttpStep[] | string {
+  const steps: HttpStep[] = [];
+  for (let count = 0; pending.length > 0; count++) {
+    if (count === middlewares_max) return `it has more than ${middlewares_max} middlewares, or a chain contains itself`;
+    const { reference, from } = pending.shift()!;
+    const found = find('middlewares', reference, from);
+    if (typeof found === 'string') return `the middleware ${reference} ${found}`;
+    const middleware = middlewareOf(found.options, isSecure);
+    if (typeof middleware === 'string') return `the middleware ${reference} ${middleware}`;
+    if (middleware.note) note(`traefik.http.middlewares.${reference}`, middleware.note);
+    steps.push(...middleware.steps);
+    pending.unshift(...(middleware.chain ?? []).map((member) => ({ reference: member, from: found.source })));
+  }
+  return steps;
+}
+
+/** Without a resolver Traefik has a certificate that it has signed itself, so no authority is asked here either. */
+function certificatesOf(hosts: string[], tls: Tls, wildcards: ReadonlySet<string>): WantedCertificate[] {
+  const names = new Set([...(tls.hasResolver ? tls.domains : []), ...hosts]);
+  return [...names].filter(isHost).map((Name) => {
+    const isOrdered = (tls.hasResolver || wildcards.has(wildcardOf(Name) ?? '')) && !isInternalHost(Name);
+    return { Name, Issuer: isOrdered ? 'acme' : 'private', Secret: '' };
+  });
+}
