@@ -1,0 +1,135 @@
+import { createServer, IncomingMessage, type Server, ServerResponse } from 'node:http';
+import type { Socket } from 'node:net';
+import { type HeaderList, headerFields, headerLines } from '../header-lists.js';
+import type { ProxyLimits } from '../limits.js';
+import type { ClientRequest } from './client-request.js';
+
+/** Node asks `upgrade` whether to hand over the socket. Requests with a body stay ordinary ones, and so do those for h2c, whose tunnel would pass all routes by. */
+class Message extends IncomingMessage {
+  declare private asksForUpgrade: boolean;
+
+  set upgrade(value: boolean) {
+    this.asksForUpgrade = value;
+  }
+
+  get upgrade(): boolean {
+    if (!this.asksForUpgrade) return false;
+    return this.method === 'CONNECT' || !(hasBody(this) || /h2|http\//i.test(this.headers.upgrade ?? ''));
+  }
+}
+
+const hasBody = ({ headers }: IncomingMessage) =>
+  headers['transfer-encoding'] !== undefined || Number(headers['content-length'] ?? 0) > 0;
+
+/** It never listens: it is given connections. Their time limits are kept by `ClientConnection`, without a timer for each request. */
+export function createHttp1Server(limits: ProxyLimits, serve: (socket: Socket, request: ClientRequest) => void): Server {
+  const onRequest = (message: IncomingMessage, response: ServerResponse) =>
+    serve(message.socket, new Http1Request(message, response));
+  const server = createServer(
+    { IncomingMessage: Message, maxHeaderSize: limits.head_bytes, insecureHTTPParser: false, requestTimeout: 0 },
+    onRequest,
+  );
+  server.keepAliveTimeout = 0;
+  server.maxHeadersCount = 0; // Node would drop the rest in silence
+  return server.on('checkContinue', onRequest).on('upgrade', (message: IncomingMessage, socket: Socket, rest: Buffer) => {
+    const response = new ServerResponse(message);
+    response.shouldKeepAlive = false;
+    try {
+      response.assignSocket(socket);
+    } catch {
+      socket.destroy(); // pipelined behind a request that is not answered yet
+      return;
+    }
+    response.on('finish', () => socket.destroySoon());
+    if (rest.length > 0) socket.unshift(rest);
+    serve(socket, new UpgradeRequest(message, response));
+  });
+}
+
+class Http1Request implements ClientRequest {
+  readonly version: string;
+  readonly method: string;
+  readonly target: string;
+  readonly authority: string;
+  readonly fields: ClientRequest['fields'];
+  readonly headers: readonly string[];
+  readonly body: IncomingMessage | undefined;
+
+  constructor(
+    protected readonly message: IncomingMessage,
+    private readonly response: ServerResponse,
+  ) {
+    const { url = '', headers } = message;
+    const absolute = url.startsWith('/') ? null : /^https?:\/\/([^/?#]*)\/?(.*)$/i.exec(url);
+    this.version = message.httpVersion;
+    this.method = message.method ?? '';
+    this.target = absolute ? `/${absolute[2]}` : url;
+    this.authority = absolute?.[1] ?? headers.host ?? '';
+    this.fields = headers;
+    this.headers = message.rawHeaders;
+    this.body = hasBody(message) ? message : undefined;
+  }
+
+  get upgrade(): string {
+    return '';
+  }
+
+  invite(): void {
+    if (this.version === '1.1') this.response.writeContinue();
+  }
+
+  sendHead(status: number, headers: HeaderList, { isEnd, isLast }: { isEnd: boolean; isLast: boolean }): void {
+    if (isLast) this.response.shouldKeepAlive = false;
+    this.response.writeHead(status, headers);
+    if (isEnd) this.response.end();
+  }
+
+  flush(): void {
+    this.response.write('', 'latin1');
+  }
+
+  send(chunk: Buffer, onSent: () => void): void {
+    this.response.write(chunk, onSent);
+  }
+
+  end(chunk: Buffer | undefined, trailers: HeaderList | undefined): void {
+    if (trailers) this.response.addTrailers(headerFields(trailers));
+    // As text it is joined to the head, and leaves in one write.
+    if (chunk) this.response.end(chunk.toString('latin1'), 'latin1');
+    else this.response.end();
+  }
+
+  cut(): void {
+    this.message.socket.destroy();
+  }
+}
+
+/** Nothing more is read from the client until the task has answered 101. Any other answer ends the connection. */
+class UpgradeRequest extends Http1Request {
+  tunnel: Socket | undefined;
+
+  override get upgrade(): string {
+    return this.message.headers.upgrade ?? '';
+  }
+
+  override sendHead(status: number, headers: HeaderList, how: { isEnd: boolean; isLast: boolean }): void {
+    if (status === 101) {
+      this.tunnel = this.message.socket;
+      this.tunnel.write(`HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\n${headerLines(headers)}\r\n`, 'latin1');
+    } else super.sendHead(status, headers, how);
+  }
+
+  override flush(): void {
+    if (!this.tunnel) super.flush();
+  }
+
+  override send(chunk: Buffer, onSent: () => void): void {
+    if (this.tunnel) this.tunnel.write(chunk, onSent);
+    else super.send(chunk, onSent);
+  }
+
+  override end(chunk: Buffer | undefined, trailers: HeaderList | undefined): void {
+    if (this.tunnel) this.tunnel.destroySoon();
+    else super.end(chunk, trailers);
+  }
+}

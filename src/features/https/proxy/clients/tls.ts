@@ -1,0 +1,97 @@
+import { isIP, type Socket } from 'node:net';
+import { createSecureContext, createServer, type SecureContext, type Server, type TLSSocket } from 'node:tls';
+import { unmappedIPv4 } from '../../../../model/network/ip.js';
+import type { ServedCertificate } from '../../../../model/types.js';
+
+const tlsOptions = {
+  minVersion: 'TLSv1.2',
+  // Forward secrecy and authenticated encryption only.
+  ciphers: [
+    'TLS_AES_128_GCM_SHA256',
+    'TLS_CHACHA20_POLY1305_SHA256',
+    'TLS_AES_256_GCM_SHA384',
+    'ECDHE+AES128+AESGCM',
+    'ECDHE+CHACHA20',
+    'ECDHE+AESGCM',
+  ].join(':'),
+  sessionIdContext: 'shoal', // the same on all nodes, or sessions would not resume on another
+  sessionTimeout: 24 * 3600,
+} as const;
+
+const endsOf = (socket: Socket) => `${socket.remoteAddress} ${socket.remotePort} ${socket.localAddress} ${socket.localPort}`;
+
+/** Handshakes, with the certificate of the name that the client asks for. */
+export class TlsTerminator {
+  private certificates: ReadonlyMap<string, ServedCertificate> = new Map();
+  private ofAddresses: ServedCertificate[] = [];
+  private ticketKey: Buffer = Buffer.alloc(0);
+  /** Made at the first handshake: a thousand would take a second. Null: it cannot be used. */
+  private readonly contexts = new WeakMap<ServedCertificate, SecureContext | null>();
+  /** By the certificate for clients that name no host, as those of an address do. */
+  private readonly servers = new Map<ServedCertificate | undefined, Server>();
+  private readonly handshakes = new Map<string, (socket: TLSSocket) => void>();
+
+  constructor(private readonly log: (message: string) => void) {}
+
+  configure(certificates: ReadonlyMap<string, ServedCertificate>, ticketKey: Uint8Array): void {
+    this.certificates = certificates;
+    this.ofAddresses = [...certificates.values()].filter(({ ID }) => isIP(ID));
+    if (!this.ticketKey.equals(ticketKey)) this.servers.clear();
+    this.ticketKey = Buffer.from(ticketKey);
+    for (const one of this.servers.keys()) if (one && !this.ofAddresses.includes(one)) this.servers.delete(one);
+  }
+
+  /** A handshake that fails closes `socket`. */
+  accept(socket: Socket, onSecure: (socket: TLSSocket) => void): void {
+    if (socket.remotePort === undefined) {
+      socket.destroy();
+      return;
+    }
+    const ends = endsOf(socket);
+    this.handshakes.set(ends, onSecure);
+    socket.once('close', () => this.handshakes.get(ends) === onSecure && this.handshakes.delete(ends));
+    // Behind a router or a forwarding node, the address that the client has used is not known.
+    const unnamed = this.certificates.get(unmappedIPv4(socket.localAddress ?? '')) ?? this.ofAddresses[0];
+    socket.allowHalfOpen = false;
+    this.serverFor(unnamed && this.contextOf(unnamed) ? unnamed : undefined).emit('connection', socket);
+  }
+
+  private serverFor(unnamed: ServedCertificate | undefined): Server {
+    let server = this.servers.get(unnamed);
+    if (server) return server;
+    server = createServer({
+      ...tlsOptions,
+      ...(unnamed && { cert: unnamed.ChainPEM, key: unnamed.KeyPEM }),
+      ...(this.ticketKey.length === 48 && { ticketKeys: this.ticketKey }),
+      ALPNProtocols: ['h2', 'http/1.1'],
+      SNICallback: (name, answer) => answer(null, this.contextFor(name.toLowerCase())),
+    });
+    server.on('tlsClientError', (_, socket) => socket.destroy());
+    server.on('secureConnection', (socket) => {
+      // A client could keep the processor busy with them. Node only reports the attempt.
+      socket.on('error', () => socket.destroy()).disableRenegotiation();
+      const onSecure = this.handshakes.get(endsOf(socket));
+      if (onSecure) onSecure(socket);
+      else socket.destroy();
+    });
+    this.servers.set(unnamed, server);
+    return server;
+  }
+
+  private contextFor(name: string): SecureContext | undefined {
+    return this.contextOf(this.certificates.get(name)) ?? this.contextOf(this.certificates.get(name.replace(/^[^.]+/, '*')));
+  }
+
+  private contextOf(certificate: ServedCertificate | undefined): SecureContext | undefined {
+    if (certificate && !this.contexts.has(certificate)) {
+      try {
+        const { ChainPEM: cert, KeyPEM: key } = certificate;
+        this.contexts.set(certificate, createSecureContext({ ...tlsOptions, cert, key, ca: [] }));
+      } catch (error) {
+        this.contexts.set(certificate, null);
+        this.log(`the certificate for ${certificate.ID} cannot be used: ${(error as Error).message}`);
+      }
+    }
+    return (certificate && this.contexts.get(certificate)) ?? undefined;
+  }
+}

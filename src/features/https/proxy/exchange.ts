@@ -1,0 +1,182 @@
+import type { HttpBackend } from '../../../model/types.js';
+import { headerValueOf, withChanges } from './forwarded-headers.js';
+import type { HeaderList } from './header-lists.js';
+import type { Reply, ReplySource } from './reply.js';
+import type { CallFailure, CallListener, TaskCall, TaskRequest } from './tasks/call.js';
+import type { TaskEndpoint } from './tasks/task-endpoint.js';
+
+/** A task that has said nothing for this long, while a request waits, is probed. */
+const suspect_ms = 1000;
+/** A task that has just started may not listen yet. */
+const startGrace_ms = 10_000;
+const none: readonly TaskEndpoint[] = [];
+
+/** Gets the answer to one request from a task: chooses it, waits for it, and tries another where that is safe. */
+export class Exchange implements CallListener, ReplySource {
+  private endpoint: TaskEndpoint | undefined;
+  private call: TaskCall | undefined;
+  private calledAt_ms = 0;
+  private tried = none;
+  private attempts = 0;
+  private isWaiting = false;
+  /** When it last waited for a service without tasks. */
+  private waitedAt_ms: number | undefined;
+  private bodyStalledSince_ms: number | undefined;
+  private readonly cookie: string | undefined;
+
+  constructor(
+    private readonly reply: Reply,
+    private readonly backend: HttpBackend,
+    private readonly request: TaskRequest,
+    private readonly answerChanges: Readonly<Record<string, string>> | undefined,
+  ) {
+    this.cookie = backend.Sticky ? cookieIn(reply.request.fields.cookie as string, backend.Sticky.Name) : undefined;
+    request.body?.pause().on('data', () => {
+      this.bodyStalledSince_ms = undefined;
+    });
+  }
+
+  attempt(now_ms: number): void {
+    const { reply, backend, request } = this;
+    const { backends, limits, awaited } = reply.state;
+    const balancer = backends.get(backend.RouteID);
+    const endpoint = this.attempts < limits.attempts ? balancer?.select(now_ms, this.tried, this.cookie) : undefined;
+    this.isWaiting = false;
+    if (endpoint) {
+      this.endpoint = endpoint;
+      this.calledAt_ms = now_ms;
+      this.attempts += 1;
+      endpoint.open += 1;
+      endpoint.requests += 1;
+      reply.taskID = endpoint.taskID;
+      if (backend.ReplacesHost) request.authority = endpoint.authority;
+      this.call = endpoint.call(backend.Protocol, request, this, now_ms);
+    } else if (balancer?.backend.StartsOnDemand && balancer.endpoints.length === 0) {
+      awaited.add(balancer.backend.ServiceID);
+      this.waitedAt_ms = now_ms;
+      if (now_ms - reply.began_ms < limits.start_ms) this.wait();
+      else this.giveUp(504);
+    } else if (this.waitedAt_ms !== undefined && now_ms - this.waitedAt_ms < startGrace_ms) this.wait();
+    else this.giveUp(this.attempts === 0 ? 503 : 502);
+  }
+
+  onHead(status: number, sent: HeaderList, isEnd: boolean): void {
+    const { reply, backend } = this;
+    const endpoint = this.endpoint!;
+    const headers = this.answerChanges ? withChanges(sent, this.answerChanges) : sent;
+    if (backend.Sticky && this.cookie !== endpoint.cookie) {
+      const { Name, Attributes } = backend.Sticky;
+      headers.push('Set-Cookie', headerValueOf(`${Name}=${endpoint.cookie}${Attributes && `; ${Attributes}`}`));
+    }
+    endpoint.heardAt_ms = endpoint.clock.monotonic();
+    if (status >= 500) endpoint.failed += 1;
+    if (isEnd) this.release();
+    reply.error = undefined;
+    reply.head(status, headers, isEnd, this.request.takesTrailers);
+    if (reply.request.tunnel) this.call?.tunnel?.(reply.request.tunnel);
+  }
+
+  onBody(chunk: Buffer | undefined, isEnd: boolean, trailers?: HeaderList): void {
+    if (isEnd) this.release();
+    this.reply.body(chunk, isEnd, trailers);
+  }
+
+  onFailure(failure: CallFailure, reason: string): void {
+    const { reply } = this;
+    const endpoint = this.endpoint!;
+    const now_ms = endpoint.clock.monotonic();
+    const isRepeated = reply.status === 0 && (failure === 'unreachable' || this.request.isRepeatable);
+    // A kept connection that the task has just closed says nothing against the task.
+    if (failure === 'stale' && isRepeated) {
+      endpoint.requests = Math.max(0, endpoint.requests - 1);
+      endpoint.closeIdle();
+    } else {
+      if (reply.status < 500 && reply.status !== 101) endpoint.failed += 1;
+      this.tried = [...this.tried, endpoint];
+    }
+    if (failure === 'unreachable' || failure === 'silent') {
+      endpoint.avoid(now_ms);
+      reply.state.warn(endpoint.taskID, `task ${endpoint.taskID} at ${endpoint.authority} cannot be reached: ${reason}`);
+    }
+    this.release();
+    reply.error = reason;
+    if (isRepeated) this.attempt(now_ms);
+    else if (reply.status === 0) this.giveUp(502);
+    else reply.cut(reason);
+  }
+
+  pause(): void {
+    this.call?.pause();
+  }
+
+  resume(): void {
+    this.call?.resume();
+  }
+
+  cancel(): void {
+    this.isWaiting = false;
+    this.call?.abort();
+    this.release();
+  }
+
+  reconsider(): void {
+    const mustMove = this.endpoint?.isRemoved && this.call?.isConnecting;
+    if (!mustMove && !this.isWaiting) return;
+    this.cancel();
+    this.attempt(this.reply.state.options.clock.monotonic());
+  }
+
+  check(now_ms: number): void {
+    const { endpoint, reply } = this;
+    if (this.isWaiting) this.attempt(now_ms);
+    else if (this.hasStalledBody(now_ms)) {
+      this.cancel();
+      reply.connection.isSpoiled = reply.request.version !== '2.0';
+      this.giveUp(408);
+    } else if (endpoint && now_ms - Math.max(this.calledAt_ms, endpoint.heardAt_ms) >= suspect_ms) {
+      if (this.mayLeave(endpoint, now_ms)) endpoint.probe();
+      if (endpoint.silentAt_ms < Math.max(this.calledAt_ms, endpoint.heardAt_ms) || !this.mayLeave(endpoint, now_ms)) return;
+      this.call?.abort();
+      this.onFailure('silent', 'its machine does not answer');
+    }
+  }
+
+  /** An overloaded task takes no connections either. So a request that cannot go to another stays until the managers have given the task up. */
+  private mayLeave(endpoint: TaskEndpoint, now_ms: number): boolean {
+    if (this.call?.isConnecting) return false;
+    if (endpoint.isRemoved) return true;
+    const canMove = this.request.isRepeatable && this.reply.status === 0 && this.attempts < endpoint.limits.attempts;
+    const others = canMove ? this.reply.state.backends.get(this.backend.RouteID)?.endpoints : undefined;
+    return others?.some((one) => one !== endpoint && one.avoidedUntil_ms <= now_ms && !this.tried.includes(one)) ?? false;
+  }
+
+  /** Streams in both directions, and those of gRPC, may rest for as long as they like. */
+  private hasStalledBody(now_ms: number): boolean {
+    const { body, hasLength } = this.request;
+    const isDue = body?.readableFlowing && !body.readableEnded && this.reply.status === 0;
+    if (!isDue || (this.backend.Protocol === 'h2c' && !hasLength)) this.bodyStalledSince_ms = undefined;
+    else this.bodyStalledSince_ms ??= now_ms;
+    return now_ms - (this.bodyStalledSince_ms ?? now_ms) >= this.reply.state.limits.stall_ms;
+  }
+
+  private wait(): void {
+    this.isWaiting = true;
+    this.tried = none;
+    this.attempts = 0;
+  }
+
+  private giveUp(status: number): void {
+    this.reply.say(status, undefined, withChanges([], this.answerChanges ?? {}));
+  }
+
+  private release(): void {
+    const { endpoint } = this;
+    this.endpoint = this.call = undefined;
+    if (endpoint) this.reply.state.backends.release(endpoint);
+  }
+}
+
+function cookieIn(header: string | undefined, name: string): string | undefined {
+  const pair = header?.split(';').find((one) => one.trimStart().startsWith(`${name}=`));
+  return pair?.trim().slice(name.length + 1);
+}

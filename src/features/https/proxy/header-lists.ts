@@ -1,0 +1,69 @@
+/** Names and values in turns, as Latin-1. Names keep the case in which they came. */
+export type HeaderList = string[];
+
+/** They concern one connection. Content-Length is not among them: parsers hold each body to it. */
+const hopByHop = new Set([
+  'connection',
+  'keep-alive',
+  'proxy-connection',
+  'proxy-authenticate',
+  'proxy-authorization',
+  'te',
+  'trailer',
+  'transfer-encoding',
+  'upgrade',
+  'http2-settings',
+]);
+
+export const isHopByHop = (lowerName: string) => hopByHop.has(lowerName);
+
+export function headerIn(headers: readonly string[], lowerName: string): string | undefined {
+  for (let at = 0; at < headers.length; at += 2) {
+    const name = headers[at]!;
+    if (name.length === lowerName.length && name.toLowerCase() === lowerName) return headers[at + 1];
+  }
+  return undefined;
+}
+
+export function withoutHeaders(headers: HeaderList, lowerNames: readonly string[]): HeaderList {
+  return headers.filter((_, at) => !lowerNames.includes(headers[at - (at % 2)]!.toLowerCase()));
+}
+
+/** Without those that the value of a Connection header names. It cannot take away the length of the body. */
+export function withoutNamedBy(connection: string, headers: HeaderList): HeaderList {
+  if (connection === '' || connection === 'keep-alive' || connection === 'close') return headers;
+  const names = connection.toLowerCase().split(',');
+  return withoutHeaders(
+    headers,
+    names.map((name) => name.trim()).filter((name) => name !== 'content-length'),
+  );
+}
+
+/** For node:http2, which refuses some headers as lists, and joins none. */
+export function headerFields(headers: readonly string[]): Record<string, string | string[]> {
+  const fields: Record<string, string | string[]> = {};
+  for (let at = 0; at < headers.length; at += 2) {
+    const name = headers[at]!.toLowerCase();
+    const value = headers[at + 1]!;
+    if (!Object.hasOwn(fields, name)) fields[name] = value;
+    else if (name === 'set-cookie') fields[name] = [fields[name]!, value].flat();
+    else fields[name] = `${fields[name]}${name === 'cookie' ? ';' : ','} ${value}`;
+  }
+  return fields;
+}
+
+/** Of node:http2, without its pseudo-headers. */
+export function headerListOf(fields: NodeJS.Dict<string | string[] | number>): HeaderList {
+  const headers: HeaderList = [];
+  for (const [name, values] of Object.entries(fields)) {
+    if (name.startsWith(':') || isHopByHop(name)) continue;
+    for (const value of [values ?? []].flat()) headers.push(name, String(value));
+  }
+  return headers;
+}
+
+export function headerLines(headers: readonly string[]): string {
+  let lines = '';
+  for (let at = 0; at < headers.length; at += 2) lines += `${headers[at]}: ${headers[at + 1]}\r\n`;
+  return lines;
+}

@@ -1,0 +1,32 @@
+/** What clients may take of a proxy, and how long it waits. docs/reference/https.md states these numbers. */
+export const proxyLimits = {
+  head_bytes: 32 * 1024,
+  headers: 200,
+  /** Of a task's answer, whose cookies and policies can be long. */
+  answerHead_bytes: 128 * 1024,
+  connections: 20_000,
+  /** A client is an IPv4 address or an IPv6 /64. Trusted proxies are exempt from limits per client. */
+  connectionsPerClient: 2000,
+  requests: 20_000,
+  requestsPerClient: 4000,
+  /** Streams of HTTP/2, or pipelined requests. */
+  requestsPerConnection: 128,
+  /** Of answers that clients have not taken yet. Above the first, new requests are refused; above the second, the client's answers are cut. */
+  held_bytes: 512 * 1024 * 1024,
+  heldPerClient_bytes: 128 * 1024 * 1024,
+  /** For the handshake and the head of the first request. */
+  firstHead_ms: 10_000,
+  /** Until the head of the next request is complete. Longer than the 60 s of common balancers in front, so that they close first. */
+  idle_ms: 75_000,
+  /** In which a client sends nothing of a body that is due, or takes nothing of an answer. */
+  stall_ms: 60_000,
+  /** After `retire`, for a kept connection to bring one more request, whose answer ends it without a race. */
+  retiredIdle_ms: 5000,
+  connect_ms: 1500,
+  /** Tasks that are tried for one request. */
+  attempts: 5,
+  /** For the first task of a service that starts on demand. */
+  start_ms: 120_000,
+};
+
+export type ProxyLimits = typeof proxyLimits;

@@ -1,0 +1,68 @@
+import type { Clock } from '../../../model/async/clock.js';
+import { ProxyBackends } from './backends.js';
+import { ProxyShare } from './clients/shares.js';
+import type { HostTraffic } from './configuration.js';
+import type { ProxyLimits } from './limits.js';
+import { Router } from './routing/router.js';
+
+export interface ProxyOptions {
+  clock: Clock;
+  /** A JSON object, without a line break. */
+  logAccess(line: string): void;
+  log(message: string): void;
+  limits?: Partial<ProxyLimits>;
+}
+
+const repeatAfter_ms = 60_000;
+
+/** What the requests of one proxy share. */
+export class ProxyState {
+  readonly router = new Router();
+  readonly backends: ProxyBackends;
+  readonly total = new ProxyShare();
+  /** Services for which a request has found no task. */
+  readonly awaited = new Set<string>();
+  isTrusted: (address: string) => boolean = () => false;
+  /** Key authorizations by token. */
+  challenges = new Map<string, string>();
+  logsAccess = false;
+  retiredAt_ms: number | undefined;
+  /** By service, then by host. */
+  private readonly hosts = new Map<string, Map<string, HostTraffic>>();
+  private readonly warned = new Set<string>();
+  private warnedSince_ms = 0;
+
+  constructor(
+    readonly options: ProxyOptions,
+    readonly limits: ProxyLimits,
+    onDrained: () => void,
+  ) {
+    this.backends = new ProxyBackends(options.clock, limits, onDrained);
+  }
+
+  countAnswer(serviceID: string, host: string, status: number, duration_ms: number): void {
+    let ofService = this.hosts.get(serviceID);
+    if (!ofService) this.hosts.set(serviceID, (ofService = new Map()));
+    let traffic = ofService.get(host);
+    if (!traffic) ofService.set(host, (traffic = { host, serviceID, answers: [0, 0, 0, 0, 0], duration_s: 0 }));
+    traffic.answers[Math.min(Math.floor(status / 100), 5) - 1]! += 1;
+    traffic.duration_s += duration_ms / 1000;
+  }
+
+  takeHosts(): HostTraffic[] {
+    const taken = [...this.hosts.values()].flatMap((ofService) => [...ofService.values()]);
+    this.hosts.clear();
+    return taken;
+  }
+
+  /** Once a minute for each `subject`, so that clients cannot fill the log. */
+  warn(subject: string, message: string): void {
+    const now_ms = this.options.clock.monotonic();
+    if (now_ms - this.warnedSince_ms > repeatAfter_ms) {
+      this.warned.clear();
+      this.warnedSince_ms = now_ms;
+    }
+    if (!this.warned.has(subject)) this.options.log(message);
+    this.warned.add(subject);
+  }
+}

@@ -1,0 +1,187 @@
+import { STATUS_CODES } from 'node:http';
+import type { ClientRequest } from './clients/client-request.js';
+import type { ClientConnection, OpenRequest } from './clients/connection.js';
+import type { HeaderList } from './header-lists.js';
+import { holdChunk, releaseChunk } from './held-chunks.js';
+import type { ProxyState } from './proxy-state.js';
+import type { RouteEntry } from './routing/router.js';
+
+/** Where an answer comes from. */
+export interface ReplySource {
+  pause(): void;
+  resume(): void;
+  /** The reply is over before the source has ended it. */
+  cancel(): void;
+  check(now_ms: number): void;
+  /** The configuration has changed. */
+  reconsider(): void;
+}
+
+/** The end of an answer up to this size is sent without waiting for the client to take it. */
+const small_bytes = 16 * 1024;
+/** While the client has more than this to take, nothing is read from the task. */
+const pauseAbove_bytes = 256 * 1024;
+/** As nginx logs a client that has left before the answer. */
+const clientGone = 499;
+
+/** The answer to one request, from its arrival until the client has taken it: backpressure, counts and the access log. */
+export class Reply implements OpenRequest {
+  /** 0 until the head is sent. */
+  status = 0;
+  isOver = false;
+  source: ReplySource | undefined;
+  entry: RouteEntry | undefined;
+  clientAddress: string;
+  user: string | undefined;
+  taskID: string | undefined;
+  /** Why the task's answer is missing or incomplete. */
+  error: string | undefined;
+  private sent_bytes = 0;
+  private held_bytes = 0;
+  private isEnded = false;
+  private isPaused = false;
+  private stalledSince_ms: number | undefined;
+
+  constructor(
+    readonly state: ProxyState,
+    readonly connection: ClientConnection,
+    readonly request: ClientRequest,
+    readonly began_ms: number,
+  ) {
+    this.clientAddress = connection.address;
+    connection.requests.push(this);
+    connection.share.requests += 1;
+    state.total.requests += 1;
+  }
+
+  /** An answer of the proxy's own. */
+  say(status: number, text = `${status} ${STATUS_CODES[status]}\n`, headers: HeaderList = []): void {
+    if (this.isOver) return;
+    const body = Buffer.from(text);
+    const isEnd = body.length === 0 || this.request.method === 'HEAD';
+    if (!headers.includes('content-type')) headers.push('content-type', 'text/plain; charset=utf-8');
+    headers.push('content-length', `${body.length}`);
+    this.head(status, headers, isEnd, false);
+    if (!isEnd) this.body(body, true);
+  }
+
+  head(status: number, headers: HeaderList, isEnd: boolean, mayHaveTrailers: boolean): void {
+    const { state, connection, entry } = this;
+    if (this.isOver) return;
+    const isRetired = state.retiredAt_ms !== undefined;
+    // Before the answer, so that a client that waits for it has sent no request that would be refused.
+    if (isRetired) connection.goAway();
+    // Pipelined requests that are in progress would be lost with the connection.
+    const isLast = connection.isSpoiled || (isRetired && connection.requests.length === 1);
+    try {
+      this.request.sendHead(status, headers, { isEnd, isLast, mayHaveTrailers });
+    } catch (error) {
+      this.status = 502;
+      this.cut(`the head of the answer cannot be sent: ${(error as Error).message}`);
+      return;
+    }
+    this.status = status;
+    const now_ms = state.options.clock.monotonic();
+    state.countAnswer(entry?.route.ServiceID ?? '', entry?.host ?? '', status, now_ms - this.began_ms);
+    if (isEnd) this.finish();
+  }
+
+  /** `chunk` is lent until the return. */
+  body(chunk: Buffer | undefined, isEnd: boolean, trailers?: HeaderList): void {
+    if (this.isOver) return;
+    this.sent_bytes += chunk?.length ?? 0;
+    const isLastAndSmall = isEnd && (chunk?.length ?? 0) <= small_bytes;
+    if (chunk && !isLastAndSmall) this.send(chunk);
+    else if (!isEnd) this.request.flush();
+    if (!isEnd || this.isOver) return;
+    this.isEnded = true;
+    this.request.end(isLastAndSmall ? chunk : undefined, trailers);
+    if (this.held_bytes === 0) this.finish();
+  }
+
+  cut(reason: string): void {
+    if (this.isOver) return;
+    this.error = reason;
+    this.onClientGone();
+    this.request.cut();
+  }
+
+  onClientGone(): void {
+    if (this.isOver) return;
+    this.finish();
+    this.source?.cancel();
+  }
+
+  reconsider(): void {
+    this.source?.reconsider();
+  }
+
+  check(now_ms: number): void {
+    if (this.isOver) return;
+    if (this.held_bytes > 0) this.stalledSince_ms ??= now_ms;
+    if (now_ms - (this.stalledSince_ms ?? now_ms) >= this.state.limits.stall_ms) this.cut('the client takes nothing');
+    else this.source?.check(now_ms);
+  }
+
+  private send(chunk: Buffer): void {
+    const block = holdChunk(chunk);
+    const { connection, state } = this;
+    this.hold(block.length);
+    this.request.send(block.subarray(0, chunk.length), () => {
+      if (this.isOver) return;
+      releaseChunk(block);
+      this.hold(-block.length);
+      this.stalledSince_ms = undefined;
+      if (this.held_bytes > 0) return;
+      if (this.isEnded) this.finish();
+      else if (this.isPaused) this.source?.resume();
+      this.isPaused = false;
+    });
+    if (connection.share.held_bytes > state.limits.heldPerClient_bytes && !connection.isTrusted)
+      this.cut('the client leaves too many answers waiting');
+    else if (this.held_bytes > pauseAbove_bytes) {
+      this.isPaused = true;
+      this.source?.pause();
+    }
+  }
+
+  private hold(bytes: number): void {
+    this.held_bytes += bytes;
+    this.connection.share.held_bytes += bytes;
+    this.state.total.held_bytes += bytes;
+  }
+
+  private finish(): void {
+    const { state, connection } = this;
+    const now_ms = state.options.clock.monotonic();
+    this.isOver = true;
+    this.hold(-this.held_bytes);
+    connection.remove(this, now_ms);
+    connection.share.requests -= 1;
+    state.total.requests -= 1;
+    this.request.body?.resume(); // what is left of it is dropped, so that the client gets to read the answer
+    if (state.logsAccess) state.options.logAccess(this.logLine(now_ms));
+  }
+
+  /** Without the query, which often has secrets. */
+  private logLine(now_ms: number): string {
+    const { request } = this;
+    return JSON.stringify({
+      time: new Date(this.state.options.clock.now()).toISOString(),
+      client: this.clientAddress,
+      user: this.user,
+      method: request.method,
+      scheme: this.connection.isSecure ? 'https' : 'http',
+      host: request.authority,
+      path: request.target.split('?', 1)[0],
+      protocol: `HTTP/${request.version}`,
+      status: this.status || clientGone,
+      bytes: this.sent_bytes,
+      duration_ms: Math.round((now_ms - this.began_ms) * 10) / 10,
+      service: this.entry?.route.ServiceName,
+      task: this.taskID,
+      agent: request.fields['user-agent'],
+      error: this.error,
+    });
+  }
+}

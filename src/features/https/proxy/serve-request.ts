@@ -1,0 +1,118 @@
+import type { ClientRequest } from './clients/client-request.js';
+import { Exchange } from './exchange.js';
+import { clientBehind, forwardedHeaders, headerValueOf, isToken, withChanges } from './forwarded-headers.js';
+import type { HeaderList } from './header-lists.js';
+import type { Reply } from './reply.js';
+import { hostNameOf, normaliseTarget } from './routing/request-target.js';
+import type { RoutedRequest } from './routing/routed-request.js';
+import type { Outcome } from './routing/steps.js';
+
+const challengePath = '/.well-known/acme-challenge/';
+const idempotent = new Set(['GET', 'HEAD', 'OPTIONS', 'PUT', 'DELETE', 'TRACE']);
+/** What could end the request line early. */
+const outsideTarget = /[^!-~\x80-\xff]/;
+
+/** From a request's head to the proxy's own answer, or to the exchange with a task. */
+export function serveRequest(reply: Reply): void {
+  const { state, connection, request } = reply;
+  const routed = routedRequestOf(reply);
+  const headers = routed && forwardedHeaders(request, connection, routed);
+  const refusal = request.headers.length > 2 * state.limits.headers + 8 ? 431 : hasClearLength(request) ? 0 : 400;
+  if (refusal !== 0 || !routed || !headers) {
+    connection.isSpoiled = request.version !== '2.0';
+    reply.say(refusal || 400);
+    return;
+  }
+  reply.clientAddress = routed.clientAddress;
+  // Other tokens go to the routes: a service may order certificates of its own.
+  const proof = routed.path.startsWith(challengePath) && state.challenges.get(routed.path.slice(challengePath.length));
+  if (proof) {
+    reply.say(200, proof);
+    return;
+  }
+  if (isOverLimit(reply)) return;
+  reply.entry = state.router.find(routed);
+  const outcome = reply.entry?.steps.run(routed);
+  if (!outcome) reply.say(404, '404 page not found\n');
+  else if (outcome instanceof Promise)
+    outcome.then((late) => follow(reply, routed, headers, late)).catch((error) => failRequest(reply, error));
+  else follow(reply, routed, headers, outcome);
+}
+
+/** A mistake of the proxy's ends one request, not the process. */
+export function failRequest(reply: Reply, error: unknown): void {
+  reply.state.warn('failure', `a request has failed in the proxy: ${(error as Error).stack}`);
+  reply.cut('the proxy has failed');
+}
+
+function routedRequestOf({ request, connection, state }: Reply): RoutedRequest | undefined {
+  const { method, authority, fields } = request;
+  const { isSecure, isTrusted, address } = connection;
+  const target = outsideTarget.test(request.target) ? undefined : normaliseTarget(request.target);
+  const host = hostNameOf(authority);
+  if (!target || host === undefined || !(idempotent.has(method) || isToken(method))) return undefined;
+  const forwardedFor = isTrusted && (fields['x-forwarded-for'] as string | undefined);
+  const told = isTrusted && /^(?:http|ws)(s?)\b/i.exec(`${fields['x-forwarded-proto']}`);
+  return {
+    method,
+    host,
+    authority,
+    path: target.path,
+    query: target.query,
+    isSecure,
+    scheme: (told ? told[1] !== '' : isSecure) ? 'https' : 'http',
+    clientAddress: forwardedFor ? clientBehind(address, forwardedFor, state.isTrusted) : address,
+    headers: fields,
+  };
+}
+
+/** Node's parser refuses two lengths, and a length beside an encoding. It lets these pass. */
+function hasClearLength({ fields, version }: ClientRequest): boolean {
+  const encoding = fields['transfer-encoding'] as string | undefined;
+  return encoding === undefined || (version === '1.1' && encoding.toLowerCase() === 'chunked');
+}
+
+function isOverLimit(reply: Reply): boolean {
+  const { state, connection } = reply;
+  const { limits, total } = state;
+  const isGreedy =
+    connection.requests.length > limits.requestsPerConnection ||
+    (connection.share.requests > limits.requestsPerClient && !connection.isTrusted);
+  if (!isGreedy && total.requests <= limits.requests && total.held_bytes <= limits.held_bytes) return false;
+  if (isGreedy) state.warn('client requests', `${connection.address} has too many requests in progress: more are refused`);
+  else state.warn('requests', 'the proxy has too many requests in progress: more are refused');
+  reply.say(isGreedy ? 429 : 503, undefined, ['retry-after', '1']);
+  return true;
+}
+
+function follow(reply: Reply, routed: RoutedRequest, headers: HeaderList, outcome: Outcome): void {
+  const { request } = reply;
+  const { answer, requestHeaders, responseHeaders } = outcome;
+  const backend = reply.entry?.route.Backend;
+  reply.user = outcome.user;
+  if (answer) reply.say(answer.status, answer.body, withChanges([], answer.headers));
+  else if (!backend) reply.say(404, '404 page not found\n', withChanges([], responseHeaders ?? {}));
+  if (reply.isOver || answer || !backend) return;
+
+  const { body, fields, upgrade, method } = request;
+  const target = (outcome.path ?? routed.path) + routed.query;
+  if (body && fields.expect !== undefined) request.invite();
+  const exchange = new Exchange(
+    reply,
+    backend,
+    {
+      method,
+      target: outcome.path === undefined ? target : target.replace(/[^!-~\x80-\xff]+/g, encodeURI),
+      authority: requestHeaders?.host ? headerValueOf(requestHeaders.host) : routed.authority,
+      headers: requestHeaders ? withChanges(headers, requestHeaders) : headers,
+      body,
+      hasLength: fields['content-length'] !== undefined,
+      upgrade,
+      takesTrailers: fields.te?.includes('trailers') ?? false,
+      isRepeatable: !body && idempotent.has(method),
+    },
+    responseHeaders,
+  );
+  reply.source = exchange;
+  exchange.attempt(reply.state.options.clock.monotonic());
+}

@@ -1,0 +1,200 @@
+import { connect, isIP, type Socket } from 'node:net';
+import type { Readable } from 'node:stream';
+import { type ConnectionOptions, connect as connectTls, createSecureContext, type SecureContext } from 'node:tls';
+import type { Clock } from '../../../../model/async/clock.js';
+import { headerLines } from '../header-lists.js';
+import type { ProxyLimits } from '../limits.js';
+import { AnswerParser, readBuffer } from './answer-parser.js';
+import type { CallFailure, CallListener, TaskCall, TaskRequest } from './call.js';
+
+/** The kernel asks after this long whether the task's machine is still there. */
+export const taskKeepAlive_ms = 15_000;
+const methodsWithBody = new Set(['POST', 'PUT', 'PATCH']);
+let tlsContext: SecureContext | undefined;
+
+export interface Http1Pool {
+  readonly host: string;
+  readonly port: number;
+  readonly clock: Clock;
+  readonly limits: ProxyLimits;
+  keep(connection: Http1Connection): void;
+  forget(connection: Http1Connection): void;
+}
+
+/** A connection to a task, for one request at a time. */
+export class Http1Connection implements TaskCall {
+  isConnecting = true;
+  idleSince_ms = 0;
+  private readonly socket: Socket;
+  private readonly parser: AnswerParser;
+  private readonly cancelTimeout: () => void;
+  private request: TaskRequest | undefined;
+  private listener: CallListener | undefined;
+  private isReused = false;
+  private hasRead = false;
+  private isTunnel = false;
+  private isPaused = false;
+  /** Set while the request's body is being sent. */
+  private stopSending: (() => void) | undefined;
+
+  /** `tlsName`: undefined without TLS. */
+  constructor(
+    private readonly pool: Http1Pool,
+    readonly tlsName: string | undefined,
+  ) {
+    const { host, port, clock, limits } = pool;
+    const options = { host, port, onread: { buffer: readBuffer, callback: (bytes: number) => this.onRead(bytes) } };
+    this.parser = new AnswerParser(limits.answerHead_bytes);
+    this.socket = tlsName === undefined ? connect(options) : connectTls({ ...options, ...tlsOptions(tlsName) });
+    this.cancelTimeout = clock.after(limits.connect_ms, () =>
+      // After the next poll: a busy process may not have seen yet that it is connected.
+      setImmediate(() => this.isConnecting && this.fail('no connection in time')),
+    );
+    this.socket
+      .once(tlsName === undefined ? 'connect' : 'secureConnect', () => this.onConnect())
+      .on('error', (error: NodeJS.ErrnoException) => this.fail(error.code ?? error.message))
+      .on('end', () => this.onEnd())
+      .on('close', () => this.parser.free());
+  }
+
+  start(request: TaskRequest, listener: CallListener): this {
+    this.request = request;
+    this.listener = listener;
+    this.hasRead = false;
+    if (!this.isConnecting) this.send(request);
+    return this;
+  }
+
+  pause(): void {
+    this.isPaused = true;
+    this.socket.pause();
+  }
+
+  resume(): void {
+    this.isPaused = false;
+    this.socket.resume();
+  }
+
+  abort(): void {
+    this.listener = this.request = undefined;
+    this.cancelTimeout();
+    this.stopSending?.();
+    this.pool.forget(this);
+    this.socket.destroy();
+  }
+
+  tunnel(from: Readable): void {
+    from.pipe(this.socket);
+  }
+
+  private onConnect(): void {
+    this.isConnecting = false;
+    this.cancelTimeout();
+    this.socket.setNoDelay(true).setKeepAlive(true, taskKeepAlive_ms);
+    if (this.request) this.send(this.request);
+  }
+
+  private send({ method, target, authority, headers, body, hasLength, upgrade, takesTrailers }: TaskRequest): void {
+    let head = `${method} ${target} HTTP/1.1\r\nHost: ${authority}\r\n${headerLines(headers)}`;
+    if (upgrade !== '') head += `Connection: Upgrade\r\nUpgrade: ${upgrade}\r\n`;
+    if (takesTrailers) head += 'TE: trailers\r\n';
+    if (!hasLength && body) head += 'Transfer-Encoding: chunked\r\n';
+    else if (!hasLength && methodsWithBody.has(method)) head += 'Content-Length: 0\r\n';
+    this.parser.expect(method);
+    this.socket.write(`${head}\r\n`, 'latin1');
+    if (body) this.sendBody(body, !hasLength);
+  }
+
+  private sendBody(body: Readable, isChunked: boolean): void {
+    const { socket } = this;
+    const onDrain = () => body.resume();
+    const onData = (chunk: Buffer) => {
+      if (chunk.length === 0) return;
+      socket.cork();
+      if (isChunked) socket.write(`${chunk.length.toString(16)}\r\n`, 'latin1');
+      socket.write(chunk);
+      if (isChunked) socket.write('\r\n', 'latin1');
+      socket.uncork();
+      if (socket.writableNeedDrain) body.pause();
+    };
+    const onEnd = () => {
+      // A stream of HTTP/2 that is reset also ends. The task must not take what it got for the whole body.
+      if ((body as { aborted?: boolean }).aborted) return;
+      if (isChunked) socket.write('0\r\n\r\n', 'latin1');
+      this.stopSending?.();
+    };
+    this.stopSending = () => {
+      this.stopSending = undefined;
+      body.off('data', onData).off('end', onEnd);
+      socket.off('drain', onDrain);
+    };
+    socket.on('drain', onDrain);
+    body.on('data', onData).on('end', onEnd).resume();
+  }
+
+  private onRead(bytes: number): boolean {
+    const { parser, listener } = this;
+    this.hasRead = true;
+    if (!listener) this.abort();
+    else if (this.isTunnel) listener.onBody(readBuffer.subarray(0, bytes), false);
+    else {
+      const hadHead = parser.status !== 0;
+      const isValid = parser.parse(bytes);
+      if (!isValid) parser.keepsConnection = false;
+      if (!isValid && !parser.isComplete) this.fail('its answer is not valid HTTP');
+      else if (parser.status === 101 && this.request?.upgrade === '') this.fail('it switched protocols unasked');
+      else if (parser.status !== 0) this.deliver(listener, hadHead);
+    }
+    return true;
+  }
+
+  private deliver(listener: CallListener, hadHead: boolean): void {
+    const { status, headers, bodyStart, bodyEnd, isComplete, trailers } = this.parser;
+    const chunk = bodyEnd > bodyStart ? readBuffer.subarray(bodyStart, bodyEnd) : undefined;
+    this.isTunnel = status === 101;
+    if (isComplete) this.release();
+    if (!hadHead) {
+      const isEnd = isComplete && !chunk && !trailers;
+      listener.onHead(status, headers, isEnd);
+      if (isEnd) return;
+    }
+    if (isComplete || this.listener) listener.onBody(chunk, isComplete, isComplete ? trailers : undefined);
+  }
+
+  private release(): void {
+    const { request } = this;
+    // A task that ignores the body of a GET would read it as the next request, and its answer would go to another client.
+    const mayHaveUnread = request?.body && (this.stopSending || !methodsWithBody.has(request.method));
+    if (!this.parser.keepsConnection || mayHaveUnread) {
+      this.abort();
+      return;
+    }
+    this.listener = this.request = undefined;
+    this.isReused = true;
+    if (this.isPaused) this.resume();
+    this.pool.keep(this);
+  }
+
+  private onEnd(): void {
+    const { listener, parser } = this;
+    if (listener && parser.status >= 200) parser.finish();
+    if (listener && this.hasRead && (this.isTunnel || parser.isComplete)) {
+      this.abort();
+      listener.onBody(undefined, true);
+    } else this.fail('it closed the connection');
+  }
+
+  private fail(reason: string): void {
+    const { listener } = this;
+    const afterConnect: CallFailure = this.isReused && !this.hasRead ? 'stale' : 'broken';
+    this.abort();
+    listener?.onFailure(this.isConnecting ? 'unreachable' : afterConnect, reason);
+  }
+}
+
+/** Tasks have certificates of their own making: they are known by their address. */
+function tlsOptions(name: string): ConnectionOptions {
+  tlsContext ??= createSecureContext({ ca: [] });
+  const isName = name !== '' && !isIP(name) && !name.startsWith('[');
+  return { secureContext: tlsContext, rejectUnauthorized: false, ...(isName ? { servername: name } : {}) };
+}
