@@ -52,7 +52,8 @@ export class ProxyBackends {
     for (const { backend, endpoints } of this.balancers.values()) {
       for (const endpoint of endpoints) {
         const { taskID: TaskID, requests: Requests, failed: Failed, open: OpenConnections } = endpoint;
-        if (backend.CountsTraffic) tasks.push({ ServiceID: backend.ServiceID, TaskID, Requests, Failed, OpenConnections });
+        if (backend.CountsTraffic)
+          tasks.push({ ServiceID: backend.ServiceID, TaskID, Requests, Failed, OpenConnections });
         endpoint.requests = endpoint.failed = 0;
       }
     }

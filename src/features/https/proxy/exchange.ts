@@ -96,7 +96,10 @@ export class Exchange implements CallListener, ReplySource {
     }
     if (failure === 'unreachable' || failure === 'silent') {
       endpoint.avoid(now_ms);
-      reply.state.warn(endpoint.taskID, `task ${endpoint.taskID} at ${endpoint.authority} cannot be reached: ${reason}`);
+      reply.state.warn(
+        endpoint.taskID,
+        `task ${endpoint.taskID} at ${endpoint.authority} cannot be reached: ${reason}`,
+      );
     }
     this.release();
     reply.error = reason;
@@ -135,7 +138,8 @@ export class Exchange implements CallListener, ReplySource {
       this.giveUp(408);
     } else if (endpoint && now_ms - Math.max(this.calledAt_ms, endpoint.heardAt_ms) >= suspect_ms) {
       if (this.mayLeave(endpoint, now_ms)) endpoint.probe();
-      if (endpoint.silentAt_ms < Math.max(this.calledAt_ms, endpoint.heardAt_ms) || !this.mayLeave(endpoint, now_ms)) return;
+      if (endpoint.silentAt_ms < Math.max(this.calledAt_ms, endpoint.heardAt_ms) || !this.mayLeave(endpoint, now_ms))
+        return;
       this.call?.abort();
       this.onFailure('silent', 'its machine does not answer');
     }
@@ -147,7 +151,9 @@ export class Exchange implements CallListener, ReplySource {
     if (endpoint.isRemoved) return true;
     const canMove = this.request.isRepeatable && this.reply.status === 0 && this.attempts < endpoint.limits.attempts;
     const others = canMove ? this.reply.state.backends.get(this.backend.RouteID)?.endpoints : undefined;
-    return others?.some((one) => one !== endpoint && one.avoidedUntil_ms <= now_ms && !this.tried.includes(one)) ?? false;
+    return (
+      others?.some((one) => one !== endpoint && one.avoidedUntil_ms <= now_ms && !this.tried.includes(one)) ?? false
+    );
   }
 
   /** Streams in both directions, and those of gRPC, may rest for as long as they like. */

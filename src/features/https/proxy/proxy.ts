@@ -61,7 +61,8 @@ class HttpProxy implements ConnectionServer {
   accept(socket: Socket, { isSecure, clientAddress }: { isSecure: boolean; clientAddress: string }): void {
     const connection = this.admit(socket, unmappedIPv4(clientAddress), isSecure);
     if (!connection) socket.destroy();
-    else if (isSecure) this.tls.accept(socket, (secure) => this.speak(connection, secure, secure.alpnProtocol === 'h2'));
+    else if (isSecure)
+      this.tls.accept(socket, (secure) => this.speak(connection, secure, secure.alpnProtocol === 'h2'));
     else {
       // Clients of gRPC speak HTTP/2 without TLS and without asking.
       socket.once('data', (first: Buffer) => {
@@ -121,7 +122,10 @@ class HttpProxy implements ConnectionServer {
 
   /** Closes the oldest connection without a request, so that those who only hold connections cannot keep others out. */
   private makeRoom(): boolean {
-    this.state.warn('connections', `the proxy has ${this.connections.size} connections: idle ones are closed, or new ones refused`);
+    this.state.warn(
+      'connections',
+      `the proxy has ${this.connections.size} connections: idle ones are closed, or new ones refused`,
+    );
     for (const connection of this.connections) {
       if (connection.requests.length > 0 || connection.socket.destroyed) continue;
       connection.socket.destroy();

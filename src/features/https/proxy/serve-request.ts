@@ -2,6 +2,7 @@ import type { ClientRequest } from './clients/client-request.js';
 import { Exchange } from './exchange.js';
 import { clientBehind, forwardedHeaders, headerValueOf, isToken, withChanges } from './forwarded-headers.js';
 import type { HeaderList } from './header-lists.js';
+import type { ProxyLimits } from './limits.js';
 import type { Reply } from './reply.js';
 import { hostNameOf, normaliseTarget } from './routing/request-target.js';
 import type { RoutedRequest } from './routing/routed-request.js';
@@ -9,15 +10,13 @@ import type { Outcome } from './routing/steps.js';
 
 const challengePath = '/.well-known/acme-challenge/';
 const idempotent = new Set(['GET', 'HEAD', 'OPTIONS', 'PUT', 'DELETE', 'TRACE']);
-/** What could end the request line early. */
-const outsideTarget = /[^!-~\x80-\xff]/;
 
 /** From a request's head to the proxy's own answer, or to the exchange with a task. */
 export function serveRequest(reply: Reply): void {
   const { state, connection, request } = reply;
   const routed = routedRequestOf(reply);
   const headers = routed && forwardedHeaders(request, connection, routed);
-  const refusal = request.headers.length > 2 * state.limits.headers + 8 ? 431 : hasClearLength(request) ? 0 : 400;
+  const refusal = isTooLarge(request, state.limits) ? 431 : hasClearLength(request) ? 0 : 400;
   if (refusal !== 0 || !routed || !headers) {
     connection.isSpoiled = request.version !== '2.0';
     reply.say(refusal || 400);
@@ -48,7 +47,7 @@ export function failRequest(reply: Reply, error: unknown): void {
 function routedRequestOf({ request, connection, state }: Reply): RoutedRequest | undefined {
   const { method, authority, fields } = request;
   const { isSecure, isTrusted, address } = connection;
-  const target = outsideTarget.test(request.target) ? undefined : normaliseTarget(request.target);
+  const target = normaliseTarget(request.target);
   const host = hostNameOf(authority);
   if (!target || host === undefined || !(idempotent.has(method) || isToken(method))) return undefined;
   const forwardedFor = isTrusted && (fields['x-forwarded-for'] as string | undefined);
@@ -66,6 +65,13 @@ function routedRequestOf({ request, connection, state }: Reply): RoutedRequest |
   };
 }
 
+/** node:http2 takes heads of 64 KiB from a client that has not acknowledged its settings. */
+function isTooLarge({ headers }: ClientRequest, limits: ProxyLimits): boolean {
+  let bytes = 0;
+  for (const text of headers) bytes += text.length;
+  return bytes > limits.head_bytes || headers.length > 2 * limits.headers;
+}
+
 /** Node's parser refuses two lengths, and a length beside an encoding. It lets these pass. */
 function hasClearLength({ fields, version }: ClientRequest): boolean {
   const encoding = fields['transfer-encoding'] as string | undefined;
@@ -79,7 +85,8 @@ function isOverLimit(reply: Reply): boolean {
     connection.requests.length > limits.requestsPerConnection ||
     (connection.share.requests > limits.requestsPerClient && !connection.isTrusted);
   if (!isGreedy && total.requests <= limits.requests && total.held_bytes <= limits.held_bytes) return false;
-  if (isGreedy) state.warn('client requests', `${connection.address} has too many requests in progress: more are refused`);
+  if (isGreedy)
+    state.warn('client requests', `${connection.address} has too many requests in progress: more are refused`);
   else state.warn('requests', 'the proxy has too many requests in progress: more are refused');
   reply.say(isGreedy ? 429 : 503, undefined, ['retry-after', '1']);
   return true;

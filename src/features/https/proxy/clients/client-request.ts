@@ -16,7 +16,11 @@ export interface ClientRequest {
   /** Tells a client that expects it to send its body. */
   invite(): void;
   /** `isLast`: the connection takes no further requests. Throws if the protocol cannot carry the head. */
-  sendHead(status: number, headers: HeaderList, how: { isEnd: boolean; isLast: boolean; mayHaveTrailers: boolean }): void;
+  sendHead(
+    status: number,
+    headers: HeaderList,
+    how: { isEnd: boolean; isLast: boolean; mayHaveTrailers: boolean },
+  ): void;
   /** Sends a head that no part of the body follows yet. */
   flush(): void;
   /** `chunk` is kept until `onSent`, which may never come if the client goes away. */

@@ -22,7 +22,10 @@ const hasBody = ({ headers }: IncomingMessage) =>
   headers['transfer-encoding'] !== undefined || Number(headers['content-length'] ?? 0) > 0;
 
 /** It never listens: it is given connections. Their time limits are kept by `ClientConnection`, without a timer for each request. */
-export function createHttp1Server(limits: ProxyLimits, serve: (socket: Socket, request: ClientRequest) => void): Server {
+export function createHttp1Server(
+  limits: ProxyLimits,
+  serve: (socket: Socket, request: ClientRequest) => void,
+): Server {
   const onRequest = (message: IncomingMessage, response: ServerResponse) =>
     serve(message.socket, new Http1Request(message, response));
   const server = createServer(
@@ -31,19 +34,21 @@ export function createHttp1Server(limits: ProxyLimits, serve: (socket: Socket, r
   );
   server.keepAliveTimeout = 0;
   server.maxHeadersCount = 0; // Node would drop the rest in silence
-  return server.on('checkContinue', onRequest).on('upgrade', (message: IncomingMessage, socket: Socket, rest: Buffer) => {
-    const response = new ServerResponse(message);
-    response.shouldKeepAlive = false;
-    try {
-      response.assignSocket(socket);
-    } catch {
-      socket.destroy(); // pipelined behind a request that is not answered yet
-      return;
-    }
-    response.on('finish', () => socket.destroySoon());
-    if (rest.length > 0) socket.unshift(rest);
-    serve(socket, new UpgradeRequest(message, response));
-  });
+  return server
+    .on('checkContinue', onRequest)
+    .on('upgrade', (message: IncomingMessage, socket: Socket, rest: Buffer) => {
+      const response = new ServerResponse(message);
+      response.shouldKeepAlive = false;
+      try {
+        response.assignSocket(socket);
+      } catch {
+        socket.destroy(); // pipelined behind a request that is not answered yet
+        return;
+      }
+      response.on('finish', () => socket.destroySoon());
+      if (rest.length > 0) socket.unshift(rest);
+      serve(socket, new UpgradeRequest(message, response));
+    });
 }
 
 class Http1Request implements ClientRequest {
@@ -115,7 +120,10 @@ class UpgradeRequest extends Http1Request {
   override sendHead(status: number, headers: HeaderList, how: { isEnd: boolean; isLast: boolean }): void {
     if (status === 101) {
       this.tunnel = this.message.socket;
-      this.tunnel.write(`HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\n${headerLines(headers)}\r\n`, 'latin1');
+      this.tunnel.write(
+        `HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\n${headerLines(headers)}\r\n`,
+        'latin1',
+      );
     } else super.sendHead(status, headers, how);
   }
 

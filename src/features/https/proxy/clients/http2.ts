@@ -25,15 +25,18 @@ export function startHttp2Session(
       maxHeaderListSize: limits.head_bytes,
       initialWindowSize: 256 * 1024,
     },
-    maxHeaderListPairs: limits.headers + 4,
+    maxHeaderListPairs: limits.headers,
     maxSendHeaderBlockLength: 2 * limits.answerHead_bytes,
     maxSessionMemory: 96, // MB, with answers that wait; above it new streams are refused
   });
   session.on('error', ignore).setLocalWindowSize(1024 * 1024);
-  return session.on('stream', (stream: ServerHttp2Stream, fields: IncomingHttpHeaders, flags: number, raw?: string[]) => {
-    stream.on('error', ignore);
-    stream.on('close', serve(new Http2Request(stream, fields, raw ?? [], flags)));
-  });
+  return session.on(
+    'stream',
+    (stream: ServerHttp2Stream, fields: IncomingHttpHeaders, flags: number, raw?: string[]) => {
+      stream.on('error', ignore);
+      stream.on('close', serve(new Http2Request(stream, fields, raw ?? [], flags)));
+    },
+  );
 }
 
 class Http2Request implements ClientRequest {

@@ -18,7 +18,8 @@ const tlsOptions = {
   sessionTimeout: 24 * 3600,
 } as const;
 
-const endsOf = (socket: Socket) => `${socket.remoteAddress} ${socket.remotePort} ${socket.localAddress} ${socket.localPort}`;
+const endsOf = (socket: Socket) =>
+  `${socket.remoteAddress} ${socket.remotePort} ${socket.localAddress} ${socket.localPort}`;
 
 /** Handshakes, with the certificate of the name that the client asks for. */
 export class TlsTerminator {
@@ -79,7 +80,9 @@ export class TlsTerminator {
   }
 
   private contextFor(name: string): SecureContext | undefined {
-    return this.contextOf(this.certificates.get(name)) ?? this.contextOf(this.certificates.get(name.replace(/^[^.]+/, '*')));
+    return (
+      this.contextOf(this.certificates.get(name)) ?? this.contextOf(this.certificates.get(name.replace(/^[^.]+/, '*')))
+    );
   }
 
   private contextOf(certificate: ServedCertificate | undefined): SecureContext | undefined {

@@ -49,7 +49,8 @@ export class TaskEndpoint implements Http1Pool {
     if (protocol === 'h2c' && request.upgrade === '') return this.session().start(request, listener);
     const tlsName = protocol === 'https' ? request.authority.replace(/:\d*$/, '') : undefined;
     const last = this.idle.at(-1);
-    const fits = last && last.tlsName === tlsName && (request.isRepeatable || now_ms - last.idleSince_ms < surelyOpen_ms);
+    const fits =
+      last && last.tlsName === tlsName && (request.isRepeatable || now_ms - last.idleSince_ms < surelyOpen_ms);
     if (last && !fits) last.abort(); // or each such request would add a connection
     return (fits ? this.idle.pop()! : new Http1Connection(this, tlsName)).start(request, listener);
   }

@@ -1,0 +1,318 @@
+import assert from 'node:assert/strict';
+import { createHash, randomBytes } from 'node:crypto';
+import { once } from 'node:events';
+import { createServer, request, type ServerResponse } from 'node:http';
+import { createServer as createHttp2Server } from 'node:http2';
+import { createServer as createHttpsServer } from 'node:https';
+import { createServer as createTcpServer } from 'node:net';
+import { Readable } from 'node:stream';
+import { buffer, text } from 'node:stream/consumers';
+import { connect } from 'node:tls';
+import * as grpc from '@grpc/grpc-js';
+import { WebSocket, WebSocketServer } from 'ws';
+import {
+  certificateFor,
+  type ProxyFixture,
+  telling,
+  testRoot,
+  useProxies,
+} from '../../../../helpers/https/proxy-fixture.js';
+import { until } from '../../../../helpers/net.js';
+
+const digest = (bytes: Buffer) => createHash('sha256').update(bytes).digest('hex');
+/** A task that answers each read with these pieces, one after the other, and then closes. */
+const saying = (...pieces: string[]) =>
+  createTcpServer({ noDelay: true }, (socket) =>
+    socket.once('data', async () => {
+      for (const piece of pieces) await new Promise((done) => socket.write(piece, 'latin1', () => setTimeout(done, 1)));
+      socket.end();
+    }),
+  );
+
+describe('the protocols of the proxy', () => {
+  const start = useProxies();
+  let at: ProxyFixture;
+  beforeEach(async () => {
+    at = await start();
+  });
+
+  for (const [flag, url, version] of [
+    ['--http1.0', 'http://shop.test', '1.1'],
+    ['--http1.1', 'https://shop.test', '1.1'],
+    ['--http2', 'https://shop.test', '2'],
+    ['--http2', 'http://shop.test', '1.1'], // it asks for an upgrade to h2c, which is not made
+    ['--http2-prior-knowledge', 'http://shop.test', '2'],
+  ] as const) {
+    it(`serves curl ${flag} ${url}`, async () => {
+      await at.serve();
+      const more = ['-d', 'a=1', '-H', 'Expect: 100-continue', '-H', 'Cookie: a=1', '-w', '\n%{http_version}'];
+      const [answer, used] = (await at.curl(flag, `${url}/cart?x=%20`, ...more)).split('\n');
+      const { method, url: path, body, headers } = JSON.parse(answer!);
+      assert.deepEqual([used, method, path, body], [version, 'POST', '/cart?x=%20', 'a=1']);
+      assert.deepEqual(
+        [headers.host, headers['x-forwarded-proto'], headers.cookie, headers.upgrade, headers.expect],
+        ['shop.test', url.split(':')[0], 'a=1', undefined, undefined],
+      );
+    });
+  }
+
+  it('chooses the certificate by name, then by wildcard, and has none for other names', async () => {
+    at.certificates.push(certificateFor('*.shop.test'), { ID: 'bad.shop.test', ChainPEM: 'x', KeyPEM: 'y' });
+    at.route = { Hosts: ['*.shop.test'] };
+    await at.serve();
+    assert.match(await at.curl('https://eu.shop.test'), /"task":"a"/);
+    assert.match(await at.curl('https://bad.shop.test'), /"task":"a"/);
+    assert.match(at.messages.join(), /the certificate for bad.shop.test cannot be used/);
+    assert.equal(await at.curl('https://shop.test'), '404 page not found\n');
+    await assert.rejects(at.curl('https://a.b.shop.test'), /handshake failure/);
+  });
+
+  it('gives a client that names no host the certificate of an address', async () => {
+    at.certificates.push(certificateFor('127.0.0.1'));
+    at.route = { Hosts: ['127.0.0.1'] };
+    await at.serve();
+    assert.match(await at.curl('https://127.0.0.1'), /"task":"a"/);
+  });
+
+  for (const maxVersion of ['TLSv1.2', 'TLSv1.3'] as const) {
+    it(`resumes a session of ${maxVersion} on another proxy`, async () => {
+      const options = { host: '127.0.0.1', servername: 'shop.test', ca: testRoot, maxVersion };
+      const first = connect({ ...options, port: at.securePort }).resume();
+      const [session] = await once(first, 'session');
+      first.destroy();
+      const second = connect({ ...options, port: (await start()).securePort, session });
+      await once(second, 'secureConnect');
+      const isReused = second.isSessionReused();
+      second.destroy();
+      assert.ok(isReused);
+    });
+  }
+
+  it('carries large bodies both ways unchanged, several at once', async () => {
+    await at.serve((message, response) => message.pipe(response));
+    const session = at.http2();
+    const echoes = [1, 2, 3, 4].map(async (count) => {
+      const sent = randomBytes(count * 1_000_003);
+      const options = { host: '127.0.0.1', port: at.plainPort, method: 'PUT', headers: { host: 'shop.test' } };
+      const back =
+        count % 2
+          ? session.request({ ':method': 'PUT', ':authority': 'shop.test' }).end(sent)
+          : (await once(request(options).end(sent), 'response'))[0];
+      assert.equal(digest(await buffer(back)), digest(sent));
+    });
+    await Promise.all(echoes);
+  });
+
+  it('passes on a head and each event at once, for as long as the stream lasts, and tells the task when the client leaves', async () => {
+    let stream!: ServerResponse;
+    await at.serve((_, response) => {
+      stream = response;
+      response.flushHeaders();
+    });
+    const answer = await at.open();
+    await at.pass(3_600_000);
+    stream.write('data: 1\n\n');
+    assert.equal(String((await once(answer, 'data'))[0]), 'data: 1\n\n');
+    answer.destroy();
+    await once(stream, 'close');
+  });
+
+  for (const version of [1, 2]) {
+    it(`stops reading from the task while a client of HTTP/${version} takes nothing, and cuts it after a minute`, async () => {
+      let blocks = 0;
+      let isClosed = false;
+      const block = Buffer.alloc(1 << 16);
+      await at.serve((message, response) => {
+        if (message.url === '/other') return void response.end();
+        response.on('close', () => {
+          isClosed = true;
+        });
+        new Readable({
+          read() {
+            blocks += 1;
+            this.push(block);
+          },
+        }).pipe(response);
+      });
+      const answer = version === 1 ? await at.open() : at.http2().request({ ':authority': 'shop.test' });
+      answer.on('error', () => {});
+      await until(async () => {
+        const before = blocks;
+        for (let turn = 0; turn < 20; turn++) await at.ask('/other');
+        return blocks > 0 && blocks === before;
+      });
+      assert.ok(blocks < 1000, `${blocks} blocks`); // what the kernel's buffers hold
+      await until(() => at.pass(60_000).then(() => isClosed));
+    });
+  }
+
+  it('reads answers that come byte by byte, after interim ones, with empty headers and trailers', async () => {
+    const head =
+      'HTTP/1.1 103 Early\r\nLink: x\r\n\r\nHTTP/1.1 200 OK\r\nEmpty:\r\nX-A: b c\r\nTransfer-Encoding: chunked\r\n\r\n';
+    await at.serve(saying(...head, '2\r\nab\r\n1\r\nc\r\n1\r\nd\r\n0\r\nSum: 4\r\n\r\n'));
+    const answer = await at.open();
+    assert.equal(await text(answer), 'abcd');
+    const { empty, 'x-a': a, link } = answer.headers;
+    assert.deepEqual([empty, a, link, answer.trailers.sum], ['', 'b c', undefined, '4']);
+  });
+
+  it('keeps the bytes of headers, and ends an answer without a length with its connection', async () => {
+    const name = `attachment; filename=${Buffer.from('żółw').toString('latin1')}`;
+    await at.serve(
+      saying(`HTTP/1.1 200 OK\r\nContent-Length: 1\r\nContent-Disposition: ${name}\r\nConnection: close\r\n\r\n`, 'x'),
+    );
+    assert.equal((await at.ask()).headers['content-disposition'], name);
+    await at.serve(
+      saying('HTTP/1.0 200 OK\r\nSet-Cookie: a\r\nSet-Cookie: b\r\nEtag: 1\r\nEtag: 1\r\n\r\nuntil ', 'the end'),
+    );
+    assert.equal((await at.ask()).body, 'until the end');
+    assert.match(await at.curl('-i', 'https://shop.test'), /set-cookie: a\r\nset-cookie: b\r\n.*until the end/s);
+  });
+
+  it('sends no body for HEAD, 204 and 304, and keeps the connection to the task', async () => {
+    const sockets = new Set();
+    await at.serve(({ url, socket }, response) => {
+      sockets.add(socket);
+      response.writeHead(Number(url!.slice(1)), url === '/204' ? {} : { 'content-length': 5 }).end('hello');
+    });
+    assert.match(await at.curl('-I', 'https://shop.test/200'), /content-length: 5/);
+    const bodies = [
+      await at.ask('/200', { method: 'HEAD' }),
+      await at.ask('/204'),
+      await at.ask('/304'),
+      await at.ask('/200'),
+    ];
+    assert.deepEqual([bodies.map(({ body }) => body), sockets.size], [['', '', '', 'hello'], 1]);
+  });
+
+  it('lets the client see that an answer is incomplete, and says 502 for one that is not HTTP or has two lengths', async () => {
+    await at.serve(saying('HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n1\r\na\r\n'));
+    await assert.rejects(at.curl('--http1.1', 'https://shop.test'), /curl: \((18|56)\)/);
+    await assert.rejects(at.curl('--http2', 'https://shop.test'), /curl: \(92\)/);
+    for (const wrong of [
+      'SSH-2.0\r\n',
+      'HTTP/1.1 200 OK\r\nContent-Length: 1\r\nTransfer-Encoding: chunked\r\n\r\n0\r\n\r\n',
+    ]) {
+      await at.serve(saying(wrong));
+      assert.equal((await at.ask()).status, 502);
+    }
+  });
+
+  for (const Protocol of ['http', 'h2c']) {
+    it(`does not end the body for a task of ${Protocol} when the client breaks off its upload`, async () => {
+      const events: string[] = [];
+      const listen = (body: Readable) => {
+        for (const event of ['data', 'aborted', 'close']) body.on(event, () => events.push(event));
+        body.on('end', () => events.includes('aborted') || events.push('end')).on('error', () => {});
+      };
+      at.backend = { Protocol };
+      await at.serve(Protocol === 'http' ? listen : createHttp2Server().on('stream', listen));
+      const upload = at.http2().request({ ':method': 'POST', ':authority': 'shop.test' });
+      upload.on('error', () => {}).write('half');
+      await until(() => events.length > 0);
+      upload.destroy(new Error('broken off'));
+      await until(() => events.includes('close'));
+      assert.deepEqual(events, ['data', 'aborted', 'close']);
+    });
+  }
+
+  it('speaks TLS to a task that asks for it, whatever its certificate', async () => {
+    const { ChainPEM: cert, KeyPEM: key } = certificateFor('other.test');
+    at.backend = { Protocol: 'https', ReplacesHost: true };
+    await at.serve(createHttpsServer({ cert, key }, telling('a')));
+    const { headers, body } = await at.told('/', { method: 'POST', body: 'x'.repeat(500_000) });
+    assert.match(headers.host, /^127.0.0.1:\d+$/);
+    assert.deepEqual([headers['x-forwarded-host'], body.length], ['shop.test', 500_000]);
+  });
+
+  it('carries a WebSocket, which keeps its task draining until it closes', async () => {
+    const server = createServer();
+    new WebSocketServer({ server }).on('connection', (peer) =>
+      peer.on('message', (data) => peer.send(data)).send('hello'),
+    );
+    await at.serve(server);
+    const options = { headers: { host: 'shop.test' }, servername: 'shop.test', ca: testRoot };
+    const client = new WebSocket(`wss://127.0.0.1:${at.securePort}/`, options);
+    assert.equal(String((await once(client, 'message'))[0]), 'hello');
+    at.configure([]);
+    const sent = randomBytes(3_000_000);
+    client.send(sent);
+    assert.equal(digest((await once(client, 'message'))[0]), digest(sent));
+    assert.deepEqual(at.proxy.drainingTasks(), ['a']);
+    client.close(4000);
+    assert.equal((await once(client, 'close'))[0], 4000);
+    await until(() => at.proxy.drainingTasks().length === 0);
+  });
+
+  it('makes no tunnel of an upgrade that the task has not taken', async () => {
+    const paths: unknown[] = [];
+    await at.serve(({ url }, response) => response.end(`${paths.push(url)}`));
+    const upgrade = 'GET /a HTTP/1.1\r\nHost: shop.test\r\nConnection: upgrade\r\nUpgrade: websocket\r\n\r\n';
+    assert.match(
+      await at.raw(`${upgrade}GET /b HTTP/1.1\r\nHost: shop.test\r\n\r\n`).rest(),
+      /^HTTP\/1.1 200.*close\r\n\r\n1$/s,
+    );
+    assert.deepEqual(paths, ['/a']);
+  });
+
+  it('carries gRPC: calls, errors, trailers, streams in both directions and cancellation', async () => {
+    const same = (bytes: Buffer) => bytes;
+    const codec = {
+      requestSerialize: same,
+      requestDeserialize: same,
+      responseSerialize: same,
+      responseDeserialize: same,
+    };
+    const method = (path: string, isStream: boolean) => ({
+      path,
+      requestStream: isStream,
+      responseStream: isStream,
+      ...codec,
+    });
+    let cancelled = 0;
+    const server = new grpc.Server();
+    const one: grpc.handleUnaryCall<Buffer, Buffer> = ({ request: sent }, answer) =>
+      sent.length > 0
+        ? answer(null, sent, grpc.Metadata.fromHttp2Headers({ cost: '7' }))
+        : answer({ code: grpc.status.NOT_FOUND, details: 'no such thing' });
+    const many: grpc.handleBidiStreamingCall<Buffer, Buffer> = (call) =>
+      call
+        .on('cancelled', () => cancelled++)
+        .on('data', (bytes) => call.write(bytes))
+        .on('end', () => call.end());
+    server.addService({ one: method('/Shop/One', false), many: method('/Shop/Many', true) }, { one, many });
+    at.atEnd(() => server.forceShutdown());
+    at.backend = { Protocol: 'h2c' };
+    const credentials = grpc.ServerCredentials.createInsecure();
+    await at.serve(
+      await new Promise<number>((done) => server.bindAsync('127.0.0.1:0', credentials, (_, port) => done(port))),
+    );
+    const client = new grpc.Client(`127.0.0.1:${at.securePort}`, grpc.credentials.createSsl(Buffer.from(testRoot)), {
+      'grpc.ssl_target_name_override': 'shop.test',
+      'grpc.default_authority': 'shop.test',
+      'grpc.enable_http_proxy': 0,
+    });
+    at.atEnd(() => client.close());
+    const call = (sent: Buffer) =>
+      new Promise<unknown[]>((done) => {
+        let length: number | undefined;
+        const made = client.makeUnaryRequest('/Shop/One', same, same, sent, (_, answer) => {
+          length = answer?.length;
+        });
+        made.on('status', ({ code, details, metadata }) => done([length, code, details, ...metadata.get('cost')]));
+      });
+    assert.deepEqual(await call(Buffer.alloc(1_000_000)), [1_000_000, 0, 'OK', '7']);
+    assert.deepEqual(await call(Buffer.alloc(0)), [undefined, grpc.status.NOT_FOUND, 'no such thing']);
+
+    const stream = client.makeBidiStreamRequest('/Shop/Many', same, same).on('error', () => {});
+    for (const word of ['one', 'two']) {
+      stream.write(Buffer.from(word));
+      assert.equal(String((await once(stream, 'data'))[0]), word);
+      await at.pass(600_000);
+    }
+    stream.cancel();
+    await until(() => cancelled === 1);
+    const ending = client.makeBidiStreamRequest('/Shop/Many', same, same).resume().end(Buffer.from('last'));
+    assert.equal((await once(ending, 'status'))[0].code, grpc.status.OK);
+  });
+});
