@@ -1,4 +1,5 @@
 import type { Clock } from '../../../model/async/clock.js';
+import { getOrAdd } from '../../../model/collections.js';
 import { ProxyBackends } from './backends.js';
 import { ProxyShare } from './clients/shares.js';
 import type { HostTraffic } from './configuration.js';
@@ -41,10 +42,8 @@ export class ProxyState {
   }
 
   countAnswer(serviceID: string, host: string, status: number, duration_ms: number): void {
-    let ofService = this.hosts.get(serviceID);
-    if (!ofService) this.hosts.set(serviceID, (ofService = new Map()));
-    let traffic = ofService.get(host);
-    if (!traffic) ofService.set(host, (traffic = { host, serviceID, answers: [0, 0, 0, 0, 0], duration_s: 0 }));
+    const ofService = getOrAdd(this.hosts, serviceID, () => new Map<string, HostTraffic>());
+    const traffic = getOrAdd(ofService, host, () => ({ host, serviceID, answers: [0, 0, 0, 0, 0], duration_s: 0 }));
     traffic.answers[Math.min(Math.floor(status / 100), 5) - 1]! += 1;
     traffic.duration_s += duration_ms / 1000;
   }

@@ -136,7 +136,10 @@ describe('the limits of the proxy', () => {
         .request({ ':method': 'POST', ':authority': 'shop.test', ...more })
         .end('abc');
     assert.equal((await once(send({ a: 'a'.repeat(33 * 1024) }), 'response'))[0][':status'], 431);
-    assert.match((await once(send({ 'content-length': 2 }), 'error'))[0].message, /NGHTTP2_PROTOCOL_ERROR/);
+    // An error of the stream or of the connection, by the version of Node.
+    await assert.rejects(once(send({ 'content-length': 2 }), 'response'), {
+      code: /^ERR_HTTP2_(STREAM|SESSION)_ERROR$/,
+    });
   });
 
   it('closes connections without a handshake or a head after 10 s, and kept ones after 75 s', async () => {
