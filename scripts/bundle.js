@@ -14,6 +14,7 @@ const { metafile, outputFiles } = await build({
   entryPoints: {
     shoal: 'dist/src/cli/main.js',
     'http-client': 'dist/src/lab/http-client.js', // a program of its own, in the client's network namespace
+    'http-entrance': 'dist/src/features/https/process/entrance-program.js', // serves HTTP routes
     'interim-dns': 'dist/src/network/dns/interim-program.js', // answers names while a daemon restarts
     'lease-watchdog': 'dist/src/features/leases/watchdog/watchdog-program.js', // kills tasks whose leases have run out
     'read-compose': 'dist/src/features/stacks/pasted/reader-program.js', // reads pasted text for a daemon

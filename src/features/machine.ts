@@ -1,5 +1,6 @@
 // What features need of the machine: the daemon gives it to the worker, and simulations have their own.
 
 export { machineAcmeSteps } from './https/acme/authority/machine-access.js';
+export { ProcessEntrance } from './https/entrance/process-entrance.js';
 export { ProcessWatchdog } from './leases/watchdog/process-watchdog.js';
 export { NodeVolumeMachine } from './volume-data/machine/node-volume-machine.js';

@@ -85,7 +85,16 @@ describe("the daemon's image", function () {
     assert.deepEqual(added.sort(), table.sort());
     assert.equal(await given('CapDrop'), 'ALL');
     const pid = await atEngine('inspect', '-f', '{{.State.Pid}}', 'shoal');
-    const bits = { CHOWN: 0, FOWNER: 3, NET_BIND_SERVICE: 10, NET_ADMIN: 12, SYS_NICE: 23 };
+    const bits = {
+      CHOWN: 0,
+      FOWNER: 3,
+      KILL: 5,
+      SETGID: 6,
+      SETUID: 7,
+      NET_BIND_SERVICE: 10,
+      NET_ADMIN: 12,
+      SYS_NICE: 23,
+    };
     const mask = table.reduce((sum, name) => sum + 2 ** bits[name as keyof typeof bits], 0);
     const effective = await must('sed', '-n', 's/^CapEff:\\s*//p', `/proc/${pid}/status`);
     assert.equal(Number.parseInt(effective, 16), mask);

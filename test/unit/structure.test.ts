@@ -260,6 +260,7 @@ describe('the structure of the sources', () => {
       'lab/load-generator',
       'lab/http-client',
       'features/stacks/pasted/reader-program',
+      'features/https/process/entrance-program',
       'features/leases/watchdog/watchdog-program',
       'features/volume-data/copier/copier-program',
       'features/volume-data/machine/swap-program',

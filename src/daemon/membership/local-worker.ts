@@ -1,4 +1,4 @@
-import { NodeVolumeMachine, ProcessWatchdog } from '../../features/machine.js';
+import { NodeVolumeMachine, ProcessEntrance, ProcessWatchdog } from '../../features/machine.js';
 import { serviceClient, serviceDefinition } from '../../model/encoding/rpc.js';
 import { buildLabels } from '../../model/feature-level.js';
 import { type Runtime, runtimeOf } from '../../model/runtime.js';
@@ -149,16 +149,24 @@ export function startLocalWorker(
     return [...[...ownPorts, gatewayDnsPort].map((own) => `tcp/${own}`), ...udpPorts.map((own) => `udp/${own}`)];
   };
   const isInKernel = kernelPlane !== undefined && kernel !== undefined;
+  const loopbackAccess = {
+    nodeID,
+    ...(local.address !== host && { behindNat: { advertised: host, local: local.address } }),
+    ...(isInKernel && { tunnelAddressOf: (other: string) => kernel.tunnelAddressOf(other) }),
+  };
   const userSpace = ports.open({
     ...runtimeOf(parts, 'plane'),
-    loopbackAccess: {
-      nodeID,
-      ...(local.address !== host && { behindNat: { advertised: host, local: local.address } }),
-      ...(isInKernel && { tunnelAddressOf: (other: string) => kernel.tunnelAddressOf(other) }),
-    },
+    loopbackAccess,
     ...(publishAddress === ''
       ? { separateAddresses: (port) => (port === dnsPort || port === gatewayDnsPort ? machineAddresses() : undefined) }
       : { addresses: [publishAddress] }),
+  });
+  const tmpfsDirectory = createTmpfsDirectory(state.nodeID, tmpfsLocations(process.env), log);
+  const httpEntrance = new ProcessEntrance({
+    directory: tmpfsDirectory && `${tmpfsDirectory}.http`,
+    publishAddress,
+    loopbackAccess,
+    ...runtimeOf(parts, 'http'),
   });
   const engineDns = new EngineDns();
   const firewall =
@@ -172,6 +180,7 @@ export function startLocalWorker(
         const ports = [`${listenPort}/tcp`, ...(dataPathPort === undefined ? [] : [`${dataPathPort}/udp`])];
         return { address: local.address, peers, ports };
       },
+      httpPorts: () => httpEntrance.state?.Ports ?? [],
       changes: () => kernel.changes,
       clock,
       log: networksLog,
@@ -185,10 +194,9 @@ export function startLocalWorker(
       ...createImageDirectoryClient(callManager, credentials),
       ...runtimeOf(parts, 'images'),
     });
-  const traffic = new NodeTraffic([userSpace, ...(kernel ? [kernel.traffic] : [])], clock);
+  const traffic = new NodeTraffic([userSpace, httpEntrance, ...(kernel ? [kernel.traffic] : [])], clock);
   clusterPort.addService(serviceDefinition('NodeUsage'), nodeUsageHandlers({ ...parts, traffic }));
   if (images !== undefined) clusterPort.addService(serviceDefinition('ImageSource'), images.handlers());
-  const tmpfsDirectory = createTmpfsDirectory(state.nodeID, tmpfsLocations(process.env), log);
   const volumeMachine =
     parts.engineAccess &&
     new NodeVolumeMachine({
@@ -220,6 +228,7 @@ export function startLocalWorker(
     images,
     ...(volumeMachine && { volumeMachine }),
     dataPlane: isInKernel ? new KernelDataPlane({ userSpace, kernel, ownRoutes }) : userSpace,
+    httpEntrance,
     kernel,
     peers,
     encryption,

@@ -43,6 +43,8 @@ export interface HostFirewallOptions {
   bridge?: () => string | undefined;
   /** Left out: not checked. */
   clusterPorts?: () => ClusterPorts;
+  /** Where the node listens for HTTP routes; checked together with `clusterPorts`. */
+  httpPorts?: () => readonly number[];
   /** Differs once firewall rules have changed; undefined, or left out, while that is not known. */
   changes?: () => number | undefined;
   clock: Clock;
@@ -80,6 +82,8 @@ function neededTraffic(bridge: string | undefined): Readonly<Record<string, Pack
     'packets from clients to published ports of other nodes': { hook: 'forward', output: tunnelDevice, mark },
   };
 }
+/** Stands for the public when rules are evaluated: an address for documentation (RFC 5737), which no rule is about. */
+const anyClient = '203.0.113.1';
 const anyBridge = 'shl1';
 const replies: Packets = { hook: 'input', input: tunnelDevice, areReplies: true };
 
@@ -95,6 +99,7 @@ export class HostFirewall {
   private readonly reported = new Set<string>();
   private failure = '';
   private changesAtRead: number | undefined;
+  private httpPortsAtRead = '';
   private isConfirmed = false;
 
   constructor(private readonly options: HostFirewallOptions) {}
@@ -104,11 +109,13 @@ export class HostFirewall {
     const { clock, log } = this.options;
     const age_ms = clock.monotonic() - this.read_ms;
     const changes = this.options.changes?.();
-    const isSame = changes !== undefined && changes === this.changesAtRead;
+    const httpPorts = String(this.options.httpPorts?.() ?? '');
+    const isSame = changes !== undefined && changes === this.changesAtRead && httpPorts === this.httpPortsAtRead;
     if (age_ms < (isSame && this.isConfirmed ? unchangedInterval_ms : interval_ms)) return this.subnets;
     this.read_ms = clock.monotonic();
     this.isConfirmed = isSame;
     this.changesAtRead = changes;
+    this.httpPortsAtRead = httpPorts;
     try {
       const chains = await listFirewall(this.options.tools);
       const filtered = findFilteredSubnets(chains);
@@ -138,6 +145,12 @@ export class HostFirewall {
     const chains = hasIPv6 ? all : forIPv4;
     for (const { port, ...about } of clusterPorts === undefined ? [] : findBlockedPorts(forIPv4, clusterPorts())) {
       found.set(`a firewall of this node drops what other nodes send to port ${port}`, about);
+    }
+    const ofClients = { peers: [anyClient], ports: (this.options.httpPorts?.() ?? []).map((port) => `${port}/tcp`) };
+    for (const { port, ...about } of clusterPorts
+      ? findBlockedPorts(forIPv4, { ...clusterPorts(), ...ofClients })
+      : []) {
+      found.set(`a firewall of this node drops what clients of HTTP routes send to port ${port}`, about);
     }
     if (tools.hasDevice(tunnelDevice)) {
       for (const [what, packets] of Object.entries({ ...neededTraffic(bridge), 'replies of other nodes': replies })) {

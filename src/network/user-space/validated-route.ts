@@ -53,6 +53,14 @@ export function validateRoute(
   if (!Array.isArray(addresses) || addresses.some((address) => isIP(address) === 0)) {
     return { reason: 'HostIPs: must be IP addresses' };
   }
+  return { protocol, port, addresses, ...validateEndpoints(route, reach) };
+}
+
+/** The part of `validateRoute` that also holds for a route without a published port. */
+export function validateEndpoints(
+  route: Route,
+  reach: LoopbackAccess,
+): Pick<ValidatedRoute, 'endpoints' | 'droppedCount'> {
   const endpoints = new Map<string, EndpointAddress>();
   let dropped = 0;
   for (const endpoint of route.Endpoints) {
@@ -72,7 +80,7 @@ export function validateRoute(
     const host = hostOf(target, reach);
     if (host !== undefined) endpoints.set(key, { key, taskID: endpoint.TaskID, host, port: target.Port });
   }
-  return { protocol, port, addresses, endpoints: [...endpoints.values()], droppedCount: dropped };
+  return { endpoints: [...endpoints.values()], droppedCount: dropped };
 }
 
 /**

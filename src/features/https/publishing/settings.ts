@@ -17,13 +17,13 @@ export function settingsByRole(view: View): Record<'proxy' | 'forward', HttpSett
   const shared = {
     PlainPort: taken.has(plainPort) ? 0 : plainPort,
     SecurePort: taken.has(securePort) ? 0 : securePort,
+    TrustedProxies: [...(httpClusterLabels.trustedProxies.read(labels) ?? [])],
     ForwardingKey: keys?.ForwardingKey,
   };
   return {
     proxy: complete('HttpSettings', {
       ...shared,
       Role: 'proxy',
-      TrustedProxies: [...(httpClusterLabels.trustedProxies.read(labels) ?? [])],
       LogsAccess: httpClusterLabels.accessLog.read(labels) === 'on',
       TicketKey: keys?.TicketKey,
       Challenges: [...view.list('HttpCertificate')].flatMap(({ Challenge }) => Challenge ?? []),
@@ -63,4 +63,7 @@ function proxyNodes(view: View): ProxyNode[] {
 const listens = ({ Status, Description }: Node) =>
   Status?.State === 'ready' && Description?.Http?.Role === 'proxy' && Description.Http.Ports.length > 0;
 
-const proxyNode = ({ ID, Status }: Node): ProxyNode => ({ NodeID: ID, Address: Status?.Addr ?? '' });
+const proxyNode = ({ ID, Status, Description }: Node): ProxyNode => ({
+  NodeID: ID,
+  Address: Description?.Http?.Address ?? Status?.Addr ?? '',
+});

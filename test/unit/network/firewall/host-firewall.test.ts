@@ -179,3 +179,22 @@ describe('a firewall of another program that drops what it does not know', () =>
     });
   });
 });
+
+describe('a firewall in front of HTTP routes', () => {
+  it('is reported with the port that it closes to clients', async () => {
+    const opened = [is({ payload: { protocol: 'tcp', field: 'dport' } }, 80), { accept: null }];
+    const { said } = await firewallWith(table({ hook: 'input', policy: 'drop' }, opened), undefined, {
+      clusterPorts: () => ({ address: '192.0.2.1', peers: [], ports: [] }),
+      httpPorts: () => [80, 443],
+    });
+    assert.deepEqual(
+      said.filter(([words]) => words.includes('HTTP')).map(([words, { remedy }]) => [words, remedy]),
+      [
+        [
+          'a firewall of this node drops what clients of HTTP routes send to port 443/tcp',
+          'nft insert rule inet filter guard tcp dport 443 accept',
+        ],
+      ],
+    );
+  });
+});

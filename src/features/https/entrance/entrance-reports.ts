@@ -1,0 +1,39 @@
+import type { Logger } from 'winston';
+import type { Clock } from '../../../model/async/clock.js';
+import type { LogLines, ProcessStatus } from '../process/control-messages.js';
+
+const droppedInterval_ms = 10_000;
+
+/** Writes the lines of the processes into the daemon's log. */
+export class EntranceLog {
+  #dropped = 0;
+
+  constructor(
+    private readonly log: Logger,
+    private readonly clock: Clock,
+  ) {}
+
+  write({ access, messages, dropped }: LogLines): void {
+    const { log, clock } = this;
+    for (const request of access) log.info('HTTP request', { request });
+    for (const reason of messages) log.warn('the process of HTTP routes reports a problem', { reason });
+    if (dropped > 0 && this.#dropped === 0) {
+      clock.after(droppedInterval_ms, () => {
+        log.warn('too many lines about HTTP requests; some were left out', { count: this.#dropped });
+        this.#dropped = 0;
+      });
+    }
+    this.#dropped += dropped;
+  }
+}
+
+/** Why the node does not listen at a port, and what to do. */
+export function portProblem({ port, code }: ProcessStatus['failedPorts'][number], address: string): string {
+  if (code === 'EADDRINUSE')
+    return `another program listens at port ${port}: stop it (\`ss -ltnp sport = ${port}\` names it), and the port is taken within seconds`;
+  if (code === 'EACCES')
+    return `the daemon may not listen at port ${port}: run it as root, with the capability NET_BIND_SERVICE`;
+  if (code === 'EADDRNOTAVAIL')
+    return `cannot listen at port ${port}: the machine does not have ${address}, the daemon's --publish-addr`;
+  return `cannot listen at port ${port}: ${code}`;
+}

@@ -1,0 +1,220 @@
+import { isDeepStrictEqual } from 'node:util';
+import { SerialQueue } from '../../../model/async/serial-queue.js';
+import { installedBuild } from '../../../model/build.js';
+import { messageOf } from '../../../model/errors.js';
+import { formerTasks, restartWindow_ms } from '../../../model/node/restart-window.js';
+import type { Runtime } from '../../../model/runtime.js';
+import type { HttpSettings, NodeHttp, Route } from '../../../model/types.js';
+import type { DesiredHttp, HttpEntrance } from '../../../network/http-entrance.js';
+import type { RecentTraffic } from '../../../network/traffic/node-traffic.js';
+import type { LoopbackAccess } from '../../../network/user-space/validated-route.js';
+import { type ControlReport, type ProcessIdentity, portsOfIdentity } from '../process/control-messages.js';
+import type { HostTraffic, ProxyConfiguration } from '../proxy/configuration.js';
+import { EntranceProcesses } from './entrance-processes.js';
+import { EntranceLog, portProblem } from './entrance-reports.js';
+import { ResolvedBackends } from './resolved-backends.js';
+import { UnreadTraffic } from './unread-traffic.js';
+
+export interface ProcessEntranceOptions extends Omit<Runtime, 'random'> {
+  /** For the sockets of the processes: on a tmpfs, undefined without one. It is created with the first need. */
+  directory: string | undefined;
+  /** '' is all of the node's addresses. */
+  publishAddress: string;
+  loopbackAccess: LoopbackAccess;
+  /** A process of another build is replaced. By default the installed one. */
+  build?: string;
+  limits?: Partial<typeof defaultLimits>;
+}
+
+const defaultLimits = {
+  /** Between checks whether the processes answer, and whether a busy port has become free. */
+  check_ms: 2_000,
+  answer_ms: 20_000,
+  window_ms: restartWindow_ms,
+};
+/** For requests in progress when the node leaves or shuts down. */
+const closing_ms = 3_000;
+
+const turnedOff: DesiredHttp = {
+  settings: {
+    Role: 'off',
+    PlainPort: 0,
+    SecurePort: 0,
+    TrustedProxies: [],
+    LogsAccess: false,
+    TicketKey: Buffer.alloc(0),
+    ForwardingKey: Buffer.alloc(0),
+    Proxies: [],
+    Challenges: [],
+  },
+  routes: new Map(),
+  certificates: new Map(),
+};
+
+/** The daemon's side of process/entrance-program.ts, which runs only while the cluster has a route. */
+export class ProcessEntrance implements HttpEntrance {
+  state: NodeHttp | null = null;
+  onStateChange = () => {};
+  /** Gets what was counted since its last call. */
+  onHostTraffic: (hosts: readonly HostTraffic[]) => void = () => {};
+  /** Undefined until the managers have said: an adopted process serves on with what it has. */
+  #desired: { http: DesiredHttp; backends: readonly Route[] } | undefined;
+  #draining: readonly string[] = [];
+  #cancelCheck: (() => void) | undefined;
+  #isClosed = false;
+  readonly #build: string;
+  readonly #limits: typeof defaultLimits;
+  readonly #processes: EntranceProcesses;
+  readonly #backends: ResolvedBackends;
+  readonly #log: EntranceLog;
+  readonly #traffic = new UnreadTraffic();
+  readonly #changes = new SerialQueue();
+  readonly #readings = new SerialQueue();
+  readonly #drainListeners = new Set<() => void>();
+
+  constructor(private readonly options: ProcessEntranceOptions) {
+    this.#build = options.build ?? [...Object.values(installedBuild()), process.version].join(' ');
+    this.#limits = { ...defaultLimits, ...options.limits };
+    this.#backends = new ResolvedBackends(options.loopbackAccess);
+    this.#log = new EntranceLog(options.log, options.clock);
+    this.#processes = new EntranceProcesses({
+      ...options,
+      ...this.#limits,
+      onReport: (report) => this.#receive(report),
+      onEnd: () => void this.#change(() => this.#converge()),
+    });
+    void this.#change(() => this.#processes.adopt());
+  }
+
+  apply(desired: DesiredHttp | undefined, backends: readonly Route[]): Promise<void> {
+    const isOn = desired !== undefined && ['proxy', 'forward'].includes(desired.settings.Role);
+    this.#desired = isOn ? { http: desired, backends } : { http: turnedOff, backends: [] };
+    return this.#change(() => this.#converge());
+  }
+
+  drainingTasks(): readonly string[] {
+    return this.#draining;
+  }
+
+  onDrained(call: () => void): () => void {
+    this.#drainListeners.add(call);
+    return () => this.#drainListeners.delete(call);
+  }
+
+  takeTraffic(): Promise<RecentTraffic> {
+    return this.#readings.run(async () => {
+      await this.#askForTraffic();
+      return this.#traffic.take();
+    });
+  }
+
+  /** Brings `onHostTraffic` up to date, and keeps the rest for `takeTraffic`. Never rejects. */
+  collectTraffic(): Promise<void> {
+    return this.#readings.run(() => this.#askForTraffic());
+  }
+
+  async close({ isRestart } = { isRestart: false }): Promise<void> {
+    this.#isClosed = true;
+    this.#cancelCheck?.();
+    await this.#changes.whenIdle();
+    if (isRestart) for (const one of this.#processes.all) one.release();
+    else await this.#processes.end(closing_ms);
+  }
+
+  #change(work: () => Promise<void>): Promise<void> {
+    const { log } = this.options;
+    const isAdoption = this.#desired === undefined;
+    return this.#changes.run(async () => {
+      if (this.#isClosed && !isAdoption) return;
+      await work().catch((error) =>
+        log.error('could not control the process of HTTP routes', { reason: messageOf(error) }),
+      );
+      this.#updateDraining();
+      this.#updateState();
+      this.#scheduleCheck();
+    });
+  }
+
+  async #converge(): Promise<void> {
+    if (this.#desired === undefined) return;
+    const { http, backends } = this.#desired;
+    const configuration: ProxyConfiguration = { ...http, backends: this.#backends.resolve(backends) };
+    await this.#processes.converge(this.#identityFor(http.settings), configuration);
+  }
+
+  #identityFor({
+    Role: role,
+    PlainPort: plainPort,
+    SecurePort: securePort,
+  }: HttpSettings): ProcessIdentity | undefined {
+    if (plainPort === 0 && securePort === 0) return undefined;
+    return { build: this.#build, role, address: this.options.publishAddress, plainPort, securePort };
+  }
+
+  #scheduleCheck(): void {
+    const isIdle = this.#processes.all.size === 0 && this.state === null;
+    if (isIdle || this.#isClosed || this.#cancelCheck !== undefined) return;
+    this.#cancelCheck = this.options.clock.after(this.#limits.check_ms, async () => {
+      await Promise.allSettled([...this.#processes.all].map((one) => one.request({ kind: 'status' })));
+      this.#cancelCheck = undefined;
+      await this.#change(() => this.#converge());
+    });
+  }
+
+  async #askForTraffic(): Promise<void> {
+    const proxies = [...this.#processes.all].filter(({ status }) => status.identity?.role === 'proxy');
+    const counted = (this.#desired?.backends ?? []).filter(({ CountsTraffic }) => CountsTraffic);
+    const taskIDs = new Set(counted.flatMap(({ Endpoints }) => Endpoints.map(({ TaskID }) => TaskID)));
+    this.#traffic.beginReading((id) => taskIDs.has(id));
+    await Promise.allSettled(proxies.map((one) => one.request({ kind: 'traffic' })));
+  }
+
+  #receive({ status, traffic, log }: ControlReport): void {
+    if (log) this.#log.write(log);
+    if (status) this.#updateDraining();
+    if (!traffic) return;
+    this.#traffic.add(traffic);
+    this.onHostTraffic(traffic.hosts);
+  }
+
+  #updateDraining(): void {
+    const isForwarding = this.#desired?.http.settings.Role === 'forward';
+    const tasks = new Set(
+      [...this.#processes.all].flatMap(({ status, configuration }) => {
+        if (!isForwarding || status.identity?.role !== 'proxy') return status.drainingTasks;
+        // A proxy on a node that forwards now hears of no changes, so any of its tasks may get a request.
+        if (configuration === undefined) return [formerTasks];
+        const endpoints = [...configuration.backends.values()].flatMap(({ Endpoints }) => Endpoints);
+        return [...status.drainingTasks, ...endpoints.map(({ TaskID }) => TaskID)];
+      }),
+    );
+    const isShorter = this.#draining.some((id) => !tasks.has(id));
+    this.#draining = [...tasks];
+    if (isShorter) for (const call of this.#drainListeners) call();
+  }
+
+  #updateState(): void {
+    const state = this.#currentState();
+    if (isDeepStrictEqual(state, this.state)) return;
+    if (state?.Problem && state.Problem !== this.state?.Problem) {
+      this.options.log.warn('this node does not serve HTTP routes as it should', { reason: state.Problem });
+    }
+    this.state = state;
+    this.onStateChange();
+  }
+
+  #currentState(): NodeHttp | null {
+    const { current, failure } = this.#processes;
+    const { identity, failedPorts = [] } = current?.status ?? {};
+    const role = this.#desired?.http.settings.Role ?? identity?.role ?? 'off';
+    if (role === 'off') return null;
+    const problems = [failure, ...failedPorts.map((failed) => portProblem(failed, this.options.publishAddress))];
+    return {
+      Role: identity?.role ?? role,
+      Ports: identity ? portsOfIdentity(identity).filter((own) => !failedPorts.some(({ port }) => port === own)) : [],
+      ...(this.options.publishAddress !== '' && { Address: this.options.publishAddress }),
+      Problem: problems.filter(Boolean).join('; '),
+      ChallengeTokens: current?.configuration?.settings.Challenges.map(({ Token }) => Token) ?? [],
+    };
+  }
+}

@@ -1,0 +1,81 @@
+import type { Socket } from 'node:net';
+import { join } from 'node:path';
+import type { ProxyTraffic } from '../proxy/configuration.js';
+import type { ConfigurationChange } from './configuration-change.js';
+
+// What the daemon and the entrance's process say to each other: one JSON text a line. After an upgrade the daemon controls a process of the former
+// build until that has retired, so messages may only gain fields.
+
+/** What cannot change during the life of a process. */
+export interface ProcessIdentity {
+  build: string;
+  role: string;
+  /** '' is all of the node's. */
+  address: string;
+  /** 0: none. */
+  plainPort: number;
+  securePort: number;
+}
+
+export type ControlRequest =
+  /** `predecessor`: the id of the process whose listening sockets it takes. */
+  | { kind: 'start'; identity: ProcessIdentity; change: ConfigurationChange; predecessor?: number | undefined }
+  | { kind: 'configure'; change: ConfigurationChange }
+  | { kind: 'status' }
+  | { kind: 'traffic' }
+  /** It accepts nothing more, and ends with its last connection or after `within_ms`. */
+  | { kind: 'retire'; within_ms: number };
+
+export interface ProcessStatus {
+  /** Null before `start`. */
+  identity: ProcessIdentity | null;
+  isRetiring: boolean;
+  /** The ports at which it could not listen, with the system's error codes. */
+  failedPorts: { port: number; code: string }[];
+  drainingTasks: readonly string[];
+}
+
+/** From the process, which may send any part at any time. */
+export interface ControlReport {
+  /** The number of the request that it answers. */
+  answers?: number;
+  error?: string;
+  status?: ProcessStatus;
+  traffic?: ProxyTraffic;
+  log?: LogLines;
+}
+
+export interface LogLines {
+  access: string[];
+  messages: string[];
+  /** Lines that were left out. */
+  dropped: number;
+}
+
+export const controlSocketOf = (directory: string, pid: number) => join(directory, `${pid}.control`);
+export const handoverSocketOf = (directory: string, pid: number) => join(directory, `${pid}.handover`);
+
+export function portsOfIdentity({ plainPort, securePort }: ProcessIdentity): number[] {
+  return [plainPort, securePort].filter((port) => port !== 0);
+}
+
+export function writeControlLine(socket: Socket, message: object): void {
+  if (socket.writable) socket.write(`${JSON.stringify(message)}\n`);
+}
+
+/** Destroys the socket when a line is longer than `characters_max` or no JSON, or when `receive` throws. */
+export function readControlLines<T>(socket: Socket, characters_max: number, receive: (message: T) => void): void {
+  let pending = '';
+  socket.setEncoding('utf8');
+  socket.on('data', (text: string) => {
+    const lines = text.split('\n');
+    lines[0] = pending + lines[0];
+    pending = lines.pop()!;
+    try {
+      for (const line of lines) receive(JSON.parse(line) as T);
+      if (pending.length > characters_max) socket.destroy();
+    } catch {
+      socket.destroy();
+    }
+  });
+}

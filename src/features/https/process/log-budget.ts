@@ -1,0 +1,35 @@
+import type { Clock } from '../../../model/async/clock.js';
+import type { LogLines } from './control-messages.js';
+
+/** Below what journald takes from a unit (10,000 lines in 30 s) before it drops the daemon's own messages too. */
+const budgets = { access: { perSecond: 200, burst: 1000 }, messages: { perSecond: 1, burst: 20 } };
+const line_characters_max = 2048;
+
+/** Collects lines for the daemon's log. Clients decide how many there are, so their rate, length and number are limited. */
+export class LogBudget {
+  #lines: LogLines = { access: [], messages: [], dropped: 0 };
+  /** When each budget is full again. */
+  readonly #fullAt_ms = { access: Number.NEGATIVE_INFINITY, messages: Number.NEGATIVE_INFINITY };
+
+  constructor(private readonly clock: Clock) {}
+
+  add(kind: keyof typeof budgets, line: string): void {
+    const { perSecond, burst } = budgets[kind];
+    const now_ms = this.clock.monotonic();
+    const owed_ms = Math.max(0, this.#fullAt_ms[kind] - now_ms) + 1000 / perSecond;
+    if (owed_ms > (burst * 1000) / perSecond || this.#lines[kind].length >= burst) {
+      this.#lines.dropped += 1;
+      return;
+    }
+    this.#fullAt_ms[kind] = now_ms + owed_ms;
+    this.#lines[kind].push(line.slice(0, line_characters_max));
+  }
+
+  /** Undefined if there is nothing to tell. */
+  take(): LogLines | undefined {
+    const lines = this.#lines;
+    if (lines.access.length + lines.messages.length + lines.dropped === 0) return undefined;
+    this.#lines = { access: [], messages: [], dropped: 0 };
+    return lines;
+  }
+}

@@ -1,0 +1,102 @@
+import type { Socket } from 'node:net';
+import type { Clock } from '../../../model/async/clock.js';
+import {
+  type AddressBlock,
+  blockContaining,
+  contains,
+  parseCIDR,
+  parseIP,
+  unmappedIPv4,
+} from '../../../model/network/ip.js';
+import type { HttpSettings } from '../../../model/types.js';
+import { parseProxyHeader } from './proxy-header.js';
+
+/** Where a connection comes from. */
+export interface Arrival {
+  isSecure: boolean;
+  clientAddress: string;
+  /** How many nodes have forwarded it. */
+  hops: number;
+}
+
+export interface ReceptionOptions {
+  /** Gets the socket paused, with the bytes after the header in its buffer. */
+  accept(socket: Socket, arrival: Arrival): void;
+  log(message: string): void;
+  clock: Clock;
+  /** Connections that have sent nothing yet. One more closes the oldest: a real client sends at once. */
+  silent_max?: number;
+}
+
+const firstBytes_ms = 10_000;
+
+/** Reads the first bytes of each connection, to learn the client's address from a PROXY header of a node or of a trusted proxy. */
+export class Reception {
+  #key: Uint8Array = new Uint8Array();
+  #trusted: readonly AddressBlock[] = [];
+  /** What closes each of them, oldest first. */
+  readonly #silent = new Set<() => void>();
+  #onEmpty = () => {};
+
+  constructor(private readonly options: ReceptionOptions) {}
+
+  configure({ ForwardingKey, TrustedProxies }: Pick<HttpSettings, 'ForwardingKey' | 'TrustedProxies'>): void {
+    this.#key = ForwardingKey;
+    this.#trusted = TrustedProxies.flatMap((text) => {
+      const address = parseIP(text);
+      return address === undefined ? (parseCIDR(text)?.block ?? []) : blockContaining(address, 128);
+    });
+  }
+
+  receive(socket: Socket, isSecure: boolean): void {
+    const { accept, log, clock, silent_max = 10_000 } = this.options;
+    socket.on('error', ignore); // 'close' follows
+    const peer = unmappedIPv4(socket.remoteAddress ?? '');
+    if (peer === '') return void socket.destroy();
+    let bytes: Buffer | undefined;
+    const finish = () => {
+      cancelTimer();
+      socket.off('data', read).off('end', close).off('close', close);
+      this.#silent.delete(close);
+      if (this.#silent.size === 0) this.#onEmpty();
+    };
+    const close = () => {
+      socket.destroy();
+      finish();
+    };
+    const read = (more: Buffer) => {
+      bytes = bytes === undefined ? more : Buffer.concat([bytes, more]);
+      const header = parseProxyHeader(bytes, this.#key);
+      if (header === 'incomplete') return;
+      if (header === 'invalid' || (header !== 'none' && header.hops === 0 && !this.#trusts(peer))) {
+        const why = header === 'invalid' ? 'is not valid' : 'comes from neither a node nor a trusted proxy';
+        log(`closed a connection of ${peer}: its PROXY header ${why}`);
+        return close();
+      }
+      const { length = 0, clientAddress = peer, hops = 0 } = header === 'none' ? {} : header;
+      socket.pause();
+      finish();
+      if (length < bytes.length) socket.unshift(bytes.subarray(length));
+      accept(socket, { isSecure, clientAddress, hops });
+    };
+    const cancelTimer = clock.after(firstBytes_ms, close);
+    this.#silent.add(close);
+    if (this.#silent.size > silent_max) this.#silent.values().next().value!();
+    socket.on('data', read).on('end', close).on('close', close).resume();
+  }
+
+  /** Resolves once every connection is passed on or closed. */
+  whenEmpty(): Promise<void> {
+    return new Promise((resolve) => {
+      this.#onEmpty = resolve;
+      if (this.#silent.size === 0) resolve();
+    });
+  }
+
+  #trusts(peer: string): boolean {
+    const address = parseIP(peer);
+    return address !== undefined && this.#trusted.some((block) => contains(block, address));
+  }
+}
+
+function ignore(): void {}

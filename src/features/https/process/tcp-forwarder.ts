@@ -1,0 +1,135 @@
+import type { Socket } from 'node:net';
+import type { Clock } from '../../../model/async/clock.js';
+import { restartWindow_ms } from '../../../model/node/restart-window.js';
+import type { HttpSettings } from '../../../model/types.js';
+import { descriptorLimit, limitsFor } from '../../../network/user-space/connection-limit.js';
+import type { ConnectionServer, ProxyConfiguration, ProxyTraffic } from '../proxy/configuration.js';
+import { ProxyDialer } from './proxy-dialer.js';
+import { signedProxyHeader } from './proxy-header.js';
+
+export interface TcpForwarderOptions {
+  clock: Clock;
+  log(message: string): void;
+  /** By default what the process's descriptors allow, up to 32,768. */
+  connections_max?: number;
+}
+
+/** A node that has just stopped being a proxy still gets connections, and passes them on. More would be a circle. */
+const hops_max = 2;
+/** After the proxy has closed its side, a client that neither reads the rest nor closes is cut off. */
+const lingering_ms = 30_000;
+
+/** Passes connections to the same port of a node that is a proxy. Time limits of requests are the proxy's. */
+export class TcpForwarder implements ConnectionServer {
+  onDrained = () => {};
+  #settings: HttpSettings | undefined;
+  readonly #dialer: ProxyDialer;
+  readonly #connections_max: number;
+  /** With the address of the proxy; '' while it is chosen. */
+  readonly #clients = new Map<Socket, string>();
+  readonly #countByAddress = new Map<string, number>();
+  /** Of former proxies: cancels the end of their connections. */
+  readonly #departures = new Map<string, () => void>();
+  #onEmpty = () => {};
+
+  constructor(private readonly options: TcpForwarderOptions) {
+    this.#dialer = new ProxyDialer(options.clock);
+    this.#connections_max = options.connections_max ?? limitsFor(descriptorLimit()).connections;
+  }
+
+  configure({ settings }: Pick<ProxyConfiguration, 'settings'>): void {
+    this.#settings = settings;
+    const addresses = settings.Proxies.map(({ Address }) => Address);
+    for (const address of addresses) {
+      this.#departures.get(address)?.();
+      this.#departures.delete(address);
+    }
+    // A node without power closes nothing. One that retires has ended its connections by then.
+    for (const gone of this.#dialer.addresses.filter((address) => !addresses.includes(address))) {
+      const cancel = this.options.clock.after(restartWindow_ms, () => {
+        this.#departures.delete(gone);
+        for (const [client, proxy] of this.#clients) if (proxy === gone) client.destroy();
+      });
+      this.#departures.set(gone, cancel);
+    }
+    this.#dialer.addresses = addresses;
+  }
+
+  accept(
+    client: Socket,
+    { isSecure, clientAddress, hops = 0 }: { isSecure: boolean; clientAddress: string; hops?: number },
+  ): void {
+    const refusal = this.#refusal(clientAddress, hops);
+    if (refusal !== undefined) {
+      this.options.log(`closed a connection of ${clientAddress}: ${refusal}`);
+      client.destroy();
+      return;
+    }
+    this.#clients.set(client, '');
+    this.#count(clientAddress, 1);
+    const port = isSecure ? this.#settings!.SecurePort : this.#settings!.PlainPort;
+    const giveUp = this.#dialer.dial(port, (proxy, address) => {
+      if (proxy === undefined) {
+        this.options.log(
+          `no proxy accepts connections at port ${port}; tried: ${this.#dialer.addresses.join(', ') || 'none'}`,
+        );
+        client.destroy();
+        return;
+      }
+      this.#clients.set(client, address);
+      const header = signedProxyHeader(clientAddress, hops + 1, this.#settings!.ForwardingKey);
+      proxy.write(Buffer.concat([header, client.read() ?? Buffer.alloc(0)]));
+      join(client, proxy);
+    });
+    client.once('close', () => {
+      giveUp();
+      this.#clients.delete(client);
+      this.#count(clientAddress, -1);
+      if (this.#clients.size === 0) this.#onEmpty();
+    });
+  }
+
+  drainingTasks(): readonly string[] {
+    return [];
+  }
+
+  takeTraffic(): ProxyTraffic {
+    return { tasks: [], awaited: [], hosts: [] };
+  }
+
+  /** It cannot tell where a request ends, so it leaves the closing to clients and proxies. */
+  retire(): Promise<void> {
+    return new Promise((resolve) => {
+      this.#onEmpty = resolve;
+      if (this.#clients.size === 0) resolve();
+    });
+  }
+
+  #refusal(clientAddress: string, hops: number): string | undefined {
+    if (hops >= hops_max) return `${hops} nodes have forwarded it, and none was a proxy`;
+    const max = this.#connections_max;
+    if (this.#clients.size >= max) return `this node forwards ${max} connections, which is its limit`;
+    // One address may have many clients behind it, so it is held back only when room is short.
+    const isGreedy = this.#clients.size >= max * 0.8 && (this.#countByAddress.get(clientAddress) ?? 0) >= max * 0.1;
+    return isGreedy ? `the last fifth of this node's ${max} connections is for addresses that have few` : undefined;
+  }
+
+  #count(address: string, more: number): void {
+    const count = (this.#countByAddress.get(address) ?? 0) + more;
+    if (count === 0) this.#countByAddress.delete(address);
+    else this.#countByAddress.set(address, count);
+  }
+}
+
+function join(client: Socket, proxy: Socket): void {
+  client.pipe(proxy);
+  proxy.pipe(client);
+  client.once('close', () => (client.readableEnded ? proxy.destroySoon() : proxy.destroy()));
+  // The proxy never reads on after it has ended an answer's connection.
+  proxy.once('end', () => client.setTimeout(lingering_ms, () => client.destroy()));
+  proxy.once('close', () => {
+    if (proxy.readableEnded) client.resume();
+    // A reset, so that an answer that ends with its connection does not look complete.
+    else if (!client.destroyed) client.resetAndDestroy();
+  });
+}

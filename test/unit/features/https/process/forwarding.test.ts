@@ -1,0 +1,203 @@
+import assert from 'node:assert/strict';
+import { randomBytes } from 'node:crypto';
+import { once } from 'node:events';
+import { connect, createServer, type Server, type Socket } from 'node:net';
+import { parseProxyHeader, signedProxyHeader } from '../../../../../src/features/https/process/proxy-header.js';
+import { type Arrival, Reception } from '../../../../../src/features/https/process/reception.js';
+import { TcpForwarder } from '../../../../../src/features/https/process/tcp-forwarder.js';
+import { complete } from '../../../../../src/model/encoding/codec.js';
+import { ManualClock } from '../../../../helpers/manual-clock.js';
+import { freePort, until } from '../../../../helpers/net.js';
+
+const key = Buffer.alloc(32, 7);
+/** As HAProxy sends it with `send-proxy-v2`: from 192.0.2.7 to 192.0.2.1, port 443. */
+const unsigned = Buffer.from('0d0a0d0a000d0a515549540a2111000cc0000207c0000201d43101bb', 'hex');
+
+describe('PROXY headers', () => {
+  it('carry addresses of both families', () => {
+    for (const clientAddress of ['192.0.2.7', '::1', '2001:db8::', '2001:db8:0:1:2:3:4:5', '2001:db8::1:0:0:7']) {
+      const header = signedProxyHeader(clientAddress, 1, key);
+      assert.deepEqual(parseProxyHeader(header, key), { length: header.length, clientAddress, hops: 1 });
+      for (let end = 1; end < header.length; end++)
+        assert.equal(parseProxyHeader(header.subarray(0, end), key), 'incomplete');
+    }
+  });
+
+  it('are not signed after any change, with another key, or without one', () => {
+    const isSigned = (bytes: Buffer, by: Buffer) => {
+      const header = parseProxyHeader(bytes, by);
+      return typeof header === 'object' && header.hops > 0;
+    };
+    const header = signedProxyHeader('192.0.2.7', 1, key);
+    for (let at = 0; at < header.length; at++)
+      assert.equal(isSigned(Buffer.from(header).fill(header[at]! ^ 2, at, at + 1), key), false);
+    assert.equal(isSigned(header, Buffer.alloc(32)), false);
+    assert.equal(isSigned(signedProxyHeader('192.0.2.7', 1, Buffer.alloc(0)), Buffer.alloc(0)), false);
+  });
+
+  it('are told from requests, and from what only begins like one', () => {
+    const parse = (text: string) => parseProxyHeader(Buffer.from(text, 'latin1'), key);
+    for (const text of ['GET /', 'POST /', 'PROPFIND /', 'PRI * HTTP/2.0', '\r\nGET /', '\x16\x03'])
+      assert.equal(parse(text), 'none');
+    for (const text of ['PROXY TCP4 ::1 ::1 1 2\r\n', 'PROXY TCP4 name 192.0.2.1 1 2\r\n', `PROXY ${'x'.repeat(200)}`])
+      assert.equal(parse(text), 'invalid');
+    assert.equal(parseProxyHeader(Buffer.from(unsigned).fill(255, 14, 16), key), 'invalid');
+    assert.equal(parseProxyHeader(Buffer.from(unsigned).fill(4, 15, 16), key), 'invalid');
+    assert.deepEqual(parse('PROXY TCP6 2001:DB8:0::1 ::1 1 2\r\nGET'), {
+      length: 34,
+      clientAddress: '2001:db8::1',
+      hops: 0,
+    });
+    assert.deepEqual(parse('PROXY UNKNOWN\r\n'), { length: 15, clientAddress: undefined, hops: 0 });
+  });
+});
+
+describe('connections to the entrance', () => {
+  const servers: Server[] = [];
+  const sockets: Socket[] = [];
+  let clock: ManualClock;
+  let port: number;
+  let messages: string[];
+  let accepted: number;
+  const log = (message: string) => messages.push(message);
+
+  beforeEach(async () => {
+    [clock, port, messages, accepted] = [new ManualClock(), await freePort(), [], 0];
+  });
+  afterEach(() => {
+    for (const socket of sockets.splice(0)) socket.destroy();
+    for (const server of servers.splice(0)) server.close();
+  });
+
+  async function listen(host: string, accept: (socket: Socket, how: Arrival) => void, silent_max = 100) {
+    const reception = new Reception({ clock, log, accept, silent_max });
+    reception.configure({ ForwardingKey: key, TrustedProxies: ['127.0.1.0/24', '127.0.2.1'] });
+    const server = createServer({ pauseOnConnect: true, allowHalfOpen: true }, (socket) => {
+      sockets.push(socket);
+      accepted += 1;
+      reception.receive(socket, false);
+    });
+    servers.push(server.listen(port, host));
+    await once(server, 'listening');
+  }
+  /** Sends the client's address, and then back all that it gets. */
+  const echo = (socket: Socket, { clientAddress }: Arrival) => {
+    socket.write(`${clientAddress} `);
+    socket.pipe(socket);
+  };
+  async function forwarder(host: string, proxies: string[], connections_max = 100) {
+    const server = new TcpForwarder({ clock, log, connections_max });
+    const setProxies = (addresses: string[]) =>
+      server.configure({
+        settings: complete('HttpSettings', {
+          PlainPort: port,
+          ForwardingKey: key,
+          Proxies: addresses.map((Address) => ({ Address })),
+        }),
+      });
+    setProxies(proxies);
+    await listen(host, (socket, how) => server.accept(socket, how));
+    return { server, setProxies };
+  }
+  function open(localAddress = '127.0.0.9') {
+    const socket = connect({ host: '127.0.0.1', port, localAddress });
+    sockets.push(socket);
+    const chunks: Buffer[] = [];
+    socket.on('data', (chunk) => chunks.push(chunk)).on('error', () => {});
+    const all = new Promise<string>((resolve) =>
+      socket.on('close', () => resolve(Buffer.concat(chunks).toString('latin1'))),
+    );
+    return { socket, chunks, all };
+  }
+  function exchange(sent: Buffer | string, from?: string): Promise<string> {
+    const { socket, all } = open(from);
+    socket.end(sent);
+    return all;
+  }
+
+  it('have the address of a PROXY header only from a node or a trusted proxy', async () => {
+    await listen('127.0.0.1', echo);
+    const beforeGet = (header: Buffer) => Buffer.concat([header, Buffer.from('GET')]);
+    const text = 'PROXY TCP4 192.0.2.7 192.0.2.1 1 2\r\nGET';
+    assert.equal(await exchange('GET'), '127.0.0.9 GET');
+    assert.equal(await exchange(beforeGet(signedProxyHeader('2001:db8::7', 1, key))), '2001:db8::7 GET');
+    assert.equal(await exchange(beforeGet(unsigned), '127.0.1.5'), '192.0.2.7 GET');
+    assert.equal(await exchange(text, '127.0.2.1'), '192.0.2.7 GET');
+    assert.equal(await exchange('GET', '127.0.2.1'), '127.0.2.1 GET');
+    for (const sent of [text, beforeGet(unsigned), beforeGet(signedProxyHeader('192.0.2.7', 1, Buffer.alloc(32)))])
+      assert.equal(await exchange(sent), '');
+    assert.deepEqual(
+      [...new Set(messages)],
+      ['closed a connection of 127.0.0.9: its PROXY header comes from neither a node nor a trusted proxy'],
+    );
+  });
+
+  it('are closed when they stay silent, the oldest first when there are too many', async () => {
+    await listen('127.0.0.1', echo, 2);
+    const silent = [];
+    for (let count = 1; count <= 3; count++) {
+      silent.push(open());
+      await until(() => accepted === count);
+    }
+    await silent[0]!.all;
+    silent[1]!.socket.end('GET');
+    assert.equal(await silent[1]!.all, '127.0.0.9 GET');
+    await clock.advance(10_000);
+    assert.equal(await silent[2]!.all, '');
+  });
+
+  it('are forwarded unchanged and in turns, also after the client has closed its side', async () => {
+    const hosts: string[] = [];
+    for (const host of ['127.0.0.2', '127.0.0.3'])
+      await listen(host, (socket, how) => hosts.push(host) && echo(socket, how));
+    const { server } = await forwarder('127.0.0.1', ['127.0.0.2', '127.0.0.3']);
+    for (const size of [1, 4 << 20]) {
+      const sent = Buffer.concat([Buffer.from('G'), randomBytes(size)]);
+      assert.ok((await exchange(sent)) === `127.0.0.9 ${sent.toString('latin1')}`);
+    }
+    assert.deepEqual(hosts, ['127.0.0.2', '127.0.0.3']);
+    await server.retire();
+  });
+
+  it('wait for a proxy that is starting, but not for ever', async () => {
+    await forwarder('127.0.0.1', ['127.0.0.2']);
+    const advanceUntil = async (answer: Promise<string>, step_ms: number) => {
+      let isDone = false;
+      void answer.then(() => (isDone = true));
+      await until(() => clock.advance(step_ms).then(() => isDone));
+      return answer;
+    };
+    assert.equal(await advanceUntil(exchange('GET'), 1000), '');
+    assert.deepEqual(messages, [`no proxy accepts connections at port ${port}; tried: 127.0.0.2`]);
+    const waiting = exchange('GET');
+    await until(() => accepted === 2);
+    await listen('127.0.0.2', echo);
+    assert.equal(await advanceUntil(waiting, 5), '127.0.0.9 GET');
+  });
+
+  it('do not circle between nodes that forward', async () => {
+    await forwarder('127.0.0.1', ['127.0.0.2']);
+    await forwarder('127.0.0.2', ['127.0.0.1']);
+    assert.equal(await exchange('GET'), '');
+    assert.deepEqual(messages, ['closed a connection of 127.0.0.9: 2 nodes have forwarded it, and none was a proxy']);
+  });
+
+  it('are limited so that one address cannot take all, and end a while after their proxy is gone', async () => {
+    await listen('127.0.0.2', echo);
+    const { server, setProxies } = await forwarder('127.0.0.1', ['127.0.0.2'], 5);
+    const keep = async (from?: string) => {
+      const client = open(from);
+      client.socket.write('GET');
+      await until(() => client.chunks.length > 0);
+      return client;
+    };
+    const kept = [await keep(), await keep(), await keep(), await keep()];
+    assert.equal(await exchange('GET'), '');
+    kept.push(await keep('127.0.0.10'));
+    assert.equal(await exchange('GET', '127.0.0.11'), '');
+    assert.equal(messages.length, 2);
+    setProxies([]);
+    await clock.advance(30_000);
+    await Promise.all([server.retire(), ...kept.map(({ all }) => all)]);
+  });
+});
