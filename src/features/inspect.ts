@@ -1,5 +1,6 @@
 // The lines of features in `service inspect --pretty`: `(service, now_ms) => string[]` each.
 export { describeAutoscaling } from './autoscaling/inspect.js';
 export { describeCanaries } from './canaries/inspect.js';
+export { describeHttpRoutes } from './https/inspect.js';
 export { describeLease } from './leases/inspect.js';
 export { describeSchedule } from './schedules/inspect.js';

@@ -1,4 +1,5 @@
 // What the planning of tasks (manager/reconcile/) reads of features.
 export { type CanaryPolicy, canaryPolicyOf } from './canaries/canary-policy.js';
 export { labelledHttpPorts } from './https/publishing/labelled-ports.js';
+export { hasLostHttpHosts } from './https/routes/claims.js';
 export { scheduleOf } from './schedules/schedule.js';

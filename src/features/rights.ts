@@ -1,3 +1,5 @@
 // What features refuse callers who are limited to stacks when those write a service.
+
+export { authorizeHttpLabels } from './https/rights.js';
 export { authorizeBackupLabels } from './volume-data/backups/label-rights.js';
 export { authorizeCopyLabels } from './volume-data/standby/label-rights.js';

@@ -1,10 +1,11 @@
 import { isDeepStrictEqual } from 'node:util';
-import { backupSecretNames } from '../features/settings.js';
 import { messageOf, outOfSequenceText } from '../model/errors.js';
 import { isEnabled } from '../model/feature-level.js';
 import { withReturn } from '../model/node/probation.js';
 import { ingressPortKeys } from '../model/service/published-ports.js';
 import type { Operation, Service, Transaction } from '../model/types.js';
+import { checkFileUnused } from './files-in-use.js';
+import { checkHttpAddressesFree } from './http-hosts.js';
 import { type ObjectKind, type ObjectTypes, objectKinds } from './kinds.js';
 import { mergeNodeReport, mergeTaskStatus } from './merge-status.js';
 import { allocateNumber, checkNetworkUnused, checkSubnetFree, clusterOf, recordSubnets } from './networks.js';
@@ -206,39 +207,6 @@ function remove(staged: StagedChanges, { kind, id }: Subject, expected: number |
   staged.delete(kind, id);
 }
 
-/** Checked as the entry is applied, because a service that uses the secret or config may have been created since the removal was proposed. */
-function checkFileUnused(
-  staged: StagedChanges,
-  kind: 'Secret' | 'Config',
-  file: ObjectTypes['Secret' | 'Config'],
-): void {
-  const opensBackups = ({ Spec }: Service) => {
-    const exists = (name: string) => [...staged.list('Secret')].some((secret) => secret.Spec?.Name === name);
-    const names = kind === 'Secret' ? backupSecretNames(Spec?.Labels ?? {}, exists) : [];
-    return names.includes(file.Spec?.Name ?? '') && isEnabled('volume-data', clusterOf(staged));
-  };
-  const users = [...staged.list('Service')].filter(
-    (service) => fileIDs(service, kind).includes(file.ID) || opensBackups(service),
-  );
-  if (users.length === 0) return;
-  const names = users.map((service) => service.Spec?.Name ?? service.ID).join(', ');
-  const word = users.length > 1 ? 'services' : 'service';
-  const inUse = `rpc error: code = InvalidArgument desc = ${kind.toLowerCase()} '${file.Spec?.Name}' is in use by`;
-  reject('invalid-argument', `${inUse} the following ${word}: ${names}`, {
-    kind: 'Service',
-    ids: users.map(({ ID }) => ID),
-    messageWithout: `${inUse} services of other stacks`,
-  });
-}
-
-function fileIDs(service: Service, kind: 'Secret' | 'Config'): string[] {
-  const containers = [service.Spec?.TaskTemplate, service.CanaryStatus?.StableSpec].flatMap(
-    (spec) => spec?.ContainerSpec ?? [],
-  );
-  if (kind === 'Secret') return containers.flatMap(({ Secrets }) => Secrets.map((one) => one.SecretID));
-  return containers.flatMap(({ Configs }) => Configs.map((one) => one.ConfigID));
-}
-
 /** Merges a report; one about an object that was removed is dropped. */
 function observe(staged: StagedChanges, index: number, time: string, { kind, id, object }: WithObject): void {
   const before = staged.get(kind, id);
@@ -285,6 +253,7 @@ function checkUnique(staged: StagedChanges, kind: ObjectKind, object: ObjectType
     );
   }
   if (kind !== 'Service') return;
+  checkHttpAddressesFree(staged, object as Service);
   for (const port of ingressPortKeys(object as Service)) {
     const owner = staged.ownerOfPort(port);
     if (owner === undefined || owner === object.ID) continue;

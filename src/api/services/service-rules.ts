@@ -12,8 +12,8 @@ export interface ServiceUpdate {
 
 /** A feature's part in what the API does with services: its line in src/features/service-writes.ts. Features are asked one after the other. */
 export interface ServiceRules {
-  /** A new service as it is to be stored. */
-  created?(service: Service, now: number): Service;
+  /** A new service as it is to be stored. Throws to refuse it. */
+  created?(service: Service, now: number, view: View): Service;
   /** The service as it is to be stored. Throws to refuse the update. */
   updated?(after: Service, update: ServiceUpdate): Service;
   /** For the answer to any request that stores the spec. */

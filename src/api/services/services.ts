@@ -112,7 +112,7 @@ async function create(api: Api, context: RequestContext): Promise<void> {
     const RegistryAuth = receivedRegistryAuth(context);
     if (booleanParameter(context, 'pinImage', true))
       warnings.push(...(await pinServiceImage(api, context, view, { Spec: spec, RegistryAuth })));
-    const service = createdService(api, { ID: id, Spec: spec, Endpoint: {}, RegistryAuth });
+    const service = createdService(api, view, { ID: id, Spec: spec, Endpoint: {}, RegistryAuth });
     const operation: OperationInit = { Action: 'create', ID: id, Service: service };
     warnings.push(...checkVolumes(context.caller, view, service));
     if (isDryRun(context)) return sendDryRun(api, context, manager, [operation], [], warnings);
@@ -207,11 +207,11 @@ function shownService(api: Api, view: View, stored: Service): Service {
 }
 
 /** A new service as it is to be stored. */
-export function createdService(api: Api, given: ServiceInit): Service {
+export function createdService(api: Api, view: View, given: ServiceInit): Service {
   const now = api.clock.now();
   const created = complete('Service', given);
   created.JobStatus = nextJobStatus(created.Spec, now);
-  return featureRules.reduce((service, one) => one.created?.(service, now) ?? service, created);
+  return featureRules.reduce((service, one) => one.created?.(service, now, view) ?? service, created);
 }
 
 function withFeatureRules(after: Service, update: ServiceUpdate): Service {

@@ -2,6 +2,7 @@ import { levelOf } from '../../model/feature-level.js';
 import { type LabelDescription, labelGroup, labelRow } from '../../model/labels/label-row.js';
 import { matching, oneOf } from '../../model/labels/label-values.js';
 import { isJob } from '../../model/service/service-mode.js';
+import type { ServiceSpec } from '../../model/types.js';
 import {
   namedRouteForm,
   namedRoutesPrefix,
@@ -17,9 +18,17 @@ const common = { guide: 'https.md', level: levelOf('http-routes') };
 
 const parseNamed = Object.assign((text: string) => text, { expected: `KEY is one of ${routeKeys.join(', ')}` });
 
+function whyUnreachable({ Labels, Mode }: ServiceSpec): string | undefined {
+  if (isJob(Mode)) return 'is not for jobs';
+  const mode = Labels['shoal.network-mode'] ?? '';
+  if (mode.startsWith('service:'))
+    return `belongs on ${mode.slice('service:'.length)}, whose network this service shares`;
+  return mode === 'none' ? 'is not for a service without a network' : undefined;
+}
+
 const ofAllRoutes: Partial<LabelDescription<string[]>> = {
   ...common,
-  conflict: (_, { Labels, Mode }) => (isJob(Mode) ? 'is not for jobs' : routesConflict(Labels)),
+  conflict: (_, spec) => whyUnreachable(spec) ?? routesConflict(spec.Labels),
 };
 Object.assign(routeLabels.host, ofAllRoutes);
 

@@ -57,6 +57,7 @@ const labelUses: Readonly<Record<string, LabelUse>> = {
   'shoal.ports.target.81': [['127.0.0.1', '0.0.0.0,::'], ['web']],
   'shoal.depends-on': [['shop_base:started', 'shop_base:healthy:restart']],
   'shoal.external-links': [['shop_base:db', 'shop_base:db,other:cache'], networked],
+  'shoal.http.host': [['a#.test', 'a#.test,*.b#.test'], ['web']],
   'shoal.placement': [['spread', 'binpack']],
   'shoal.priority': [['10', '-5']],
   'shoal.rebalance': [['off']],
@@ -142,8 +143,10 @@ const labelUses: Readonly<Record<string, LabelUse>> = {
 /** Any other label of the table has its examples on a plain service, beside the label that it needs. */
 function featureOfRow(row: LabelRow): [string, Feature] {
   const main = rowsOn('service').find(({ name }) => name === row.main);
-  const needs = main && { [main.name]: examplesOf(main)[0]! };
-  const variants = examplesOf(row).map((value) => labels({ ...needs, [row.name]: value }));
+  // No two services may have the same host.
+  const needs = (number: number) =>
+    main && { [main.name]: main.name === 'shoal.http.host' ? `a${10 + number}.test` : examplesOf(main)[0]! };
+  const variants = examplesOf(row).map((value) => (number: number) => labels({ ...needs(number), [row.name]: value }));
   return [row.name, { variants, kinds: ['web'] }];
 }
 
@@ -151,11 +154,17 @@ export const labelFeatures: Readonly<Record<string, Feature>> = {
   ...Object.fromEntries(
     Object.entries(labelUses).map(([label, [values, kinds, needs = {}]]): [string, Feature] => {
       const variants = values.map(
-        (value) => (number: number) => merged(needs, labels({ [label]: value.replace('#', String(10 + number)) })),
+        (value) => (number: number) => merged(needs, labels({ [label]: value.replaceAll('#', String(10 + number)) })),
       );
       return [label, { variants, kinds }];
     }),
   ),
+  'shoal.http.routes.NAME.KEY': {
+    kinds: ['web'],
+    variants: ['/api', '/admin'].map(
+      (path) => (number) => labels({ 'shoal.http.host': `a${10 + number}.test`, 'shoal.http.routes.more.path': path }),
+    ),
+  },
   'shoal.ports.PORT': {
     kinds: ['web'],
     variants: ['127.0.0.1', '::1'].map((address) => (number) => labels({ [`shoal.ports.${8000 + number}`]: address })),

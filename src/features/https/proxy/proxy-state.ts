@@ -4,7 +4,7 @@ import { ProxyBackends } from './backends.js';
 import { ProxyShare } from './clients/shares.js';
 import type { HostTraffic } from './configuration.js';
 import type { ProxyLimits } from './limits.js';
-import { Router } from './routing/router.js';
+import { HostRouter } from './routing/router.js';
 
 export interface ProxyOptions {
   clock: Clock;
@@ -18,7 +18,7 @@ const repeatAfter_ms = 60_000;
 
 /** What the requests of one proxy share. */
 export class ProxyState {
-  readonly router = new Router();
+  readonly router = new HostRouter();
   readonly backends: ProxyBackends;
   readonly total = new ProxyShare();
   /** Services for which a request has found no task. */

@@ -6,7 +6,7 @@ import type { ProxyLimits } from './limits.js';
 import type { Reply } from './reply.js';
 import { hostNameOf, normaliseTarget } from './routing/request-target.js';
 import type { RoutedRequest } from './routing/routed-request.js';
-import type { Outcome } from './routing/steps.js';
+import type { StepsOutcome } from './routing/steps.js';
 
 const challengePath = '/.well-known/acme-challenge/';
 const idempotent = new Set(['GET', 'HEAD', 'OPTIONS', 'PUT', 'DELETE', 'TRACE']);
@@ -92,7 +92,7 @@ function isOverLimit(reply: Reply): boolean {
   return true;
 }
 
-function follow(reply: Reply, routed: RoutedRequest, headers: HeaderList, outcome: Outcome): void {
+function follow(reply: Reply, routed: RoutedRequest, headers: HeaderList, outcome: StepsOutcome): void {
   const { request } = reply;
   const { answer, requestHeaders, responseHeaders } = outcome;
   const backend = reply.entry?.route.Backend;

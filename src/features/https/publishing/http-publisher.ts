@@ -5,6 +5,7 @@ import type { Commit, View } from '../../../store/view.js';
 import { affectsServedCertificates, servedCertificates } from '../certificates/served.js';
 import { affectsHttpRoutes, httpRoutesOf } from '../routes/http-routes.js';
 import { httpRoleOf } from '../routes/node-roles.js';
+import type { TraefikMemory } from '../traefik/translate.js';
 import { affectsHttpSettings, settingsByRole } from './settings.js';
 
 /** What a node was sent last; undefined: it has no entrance. */
@@ -16,6 +17,7 @@ export class HttpPublisher {
   #desired: { proxy: DesiredHttp; forward: DesiredHttp } | undefined;
   readonly #isStale = { routes: true, certificates: true, settings: true };
   #mayHaveChanged = false;
+  readonly #traefikMemory: TraefikMemory = new Map();
   readonly #nothing = new Map<string, never>();
   readonly #sent = new WeakMap<object, DesiredHttp>();
   /** To `#desired` of the role, by what was sent before. */
@@ -61,7 +63,10 @@ export class HttpPublisher {
     if (!stale.routes && !stale.certificates && !stale.settings) return;
     Object.assign(this.#isStale, { routes: false, certificates: false, settings: false });
     const before = this.#desired;
-    const routes = before && !stale.routes ? before.proxy.routes : byID(httpRoutesOf(view), before?.proxy.routes);
+    const routes =
+      before && !stale.routes
+        ? before.proxy.routes
+        : byID(httpRoutesOf(view, this.#traefikMemory), before?.proxy.routes);
     if (routes.size === 0) this.#desired = undefined;
     else {
       const known = before?.proxy.certificates;

@@ -26,7 +26,8 @@ export interface DeclaredRoute {
 }
 
 const none: readonly DeclaredRoute[] = [];
-const cache = new WeakMap<LabelMap, readonly DeclaredRoute[]>();
+type Labels = LabelMap;
+const cache = new WeakMap<Labels, readonly DeclaredRoute[]>();
 
 export function declaredRoutes(labels: LabelMap | undefined): readonly DeclaredRoute[] {
   if (labels?.[routeLabels.host.name] === undefined) return none;
@@ -35,7 +36,7 @@ export function declaredRoutes(labels: LabelMap | undefined): readonly DeclaredR
 }
 
 /** As `declaredRoutes`, of labels that may still change. */
-export function readRoutes(all: LabelMap): DeclaredRoute[] {
+function readRoutes(all: LabelMap): DeclaredRoute[] {
   const main = Object.fromEntries(rows.flatMap(({ name }) => (name in all ? [[name, all[name]!]] : [])));
   const inherited = { ...main };
   for (const { name } of notInherited) delete inherited[name];
@@ -71,10 +72,10 @@ function problemOf(labels: LabelMap): string | undefined {
 }
 
 /** A host and path, as users write it: it belongs to one route of one service. */
-export const addressOf = (host: string, path: string) => (path === '/' ? host : host + path);
+export const hostWithPath = (host: string, path: string) => (path === '/' ? host : host + path);
 
-export const addressesOf = (routes: readonly DeclaredRoute[]): string[] =>
-  routes.flatMap(({ hosts, path }) => hosts.map((host) => addressOf(host, path)));
+export const hostsWithPaths = (routes: readonly DeclaredRoute[]): string[] =>
+  routes.flatMap(({ hosts, path }) => hosts.map((host) => hostWithPath(host, path)));
 
 /** What is wrong with the value of a label of a named route. */
 export function namedValueProblem(label: string, text: string): string | undefined {
@@ -88,7 +89,7 @@ export function routesConflict(labels: LabelMap): string | undefined {
   const title = ({ name }: DeclaredRoute) => (name === '' ? 'the main route' : `the route ${name}`);
   const owners = new Map<string, DeclaredRoute>();
   for (const route of routes) {
-    for (const address of addressesOf([route])) {
+    for (const address of hostsWithPaths([route])) {
       const owner = owners.get(address);
       if (owner) return `${title(owner)} and ${title(route)} both have ${address}; give one another host or path`;
       owners.set(address, route);

@@ -2,28 +2,74 @@ import type { LabelMap } from '../../../model/labels/label-row.js';
 import { httpBackendID } from '../../../model/service/http-backends.js';
 import { stackOf } from '../../../model/service/stack-label.js';
 import type { HttpBackend, HttpRoute, HttpStep, Secret, Service, WantedCertificate } from '../../../model/types.js';
-import { addressOf, type DeclaredRoute, declaredRoutes } from './declared-routes.js';
+import type { View } from '../../../store/view.js';
+import { type DeclaredRoute, declaredRoutes, hostWithPath, namedSecrets } from './declared-routes.js';
 import { isInternalHost, isWildcard } from './host-names.js';
 import { path_max } from './label-values.js';
 import { readPasswordLines } from './password-lines.js';
 import { routeLabels } from './route-labels.js';
+import { secretFor } from './route-secrets.js';
 
 /** By the names that labels give them. */
-export type NamedSecrets = ReadonlyMap<string, Secret | undefined>;
+type NamedSecrets = ReadonlyMap<string, Secret | undefined>;
+
+/** A route without what it has from its service. Its id lacks the service's. */
+type Template = Omit<HttpRoute, 'ServiceID' | 'ServiceName' | 'Stack' | 'Backend'> & {
+  backend: (Pick<HttpBackend, 'Protocol' | 'Sticky'> & { port: number }) | null;
+};
+
+type Labels = LabelMap;
+/** Of labels that name no secret. */
+const known = new WeakMap<Labels, readonly Template[]>();
 
 /** The routes of Shoal's own labels: one for each host and path. */
-export function ownRoutesOf(service: Service, secrets: NamedSecrets): HttpRoute[] {
-  const declared = declaredRoutes(service.Spec?.Labels);
+export function ownRoutesOf(view: View, service: Service): HttpRoute[] {
+  const { ID, Spec } = service;
+  if (!Spec || declaredRoutes(Spec.Labels).length === 0) return [];
+  return templatesOf(view, Spec.Labels).map((template) => {
+    const { Source, Hosts, Match, Priority, Plain, Secure, Steps, backend, Certificates, Refusal } = template;
+    return {
+      ID: `${ID}/${template.ID}`,
+      ServiceID: ID,
+      ServiceName: Spec.Name,
+      Stack: stackOf(service),
+      Source,
+      Hosts,
+      Match,
+      Priority,
+      Plain,
+      Secure,
+      Steps,
+      Backend: backend && {
+        RouteID: httpBackendID(ID, backend.port),
+        Protocol: backend.Protocol,
+        Sticky: backend.Sticky,
+        ReplacesHost: false,
+      },
+      Certificates,
+      Refusal,
+    };
+  });
+}
+
+function templatesOf(view: View, labels: Labels): readonly Template[] {
+  if (known.has(labels)) return known.get(labels)!;
+  const declared = declaredRoutes(labels);
+  const find = (name: string) => secretFor(labels, name, (one) => view.byName('Secret', one));
+  const secrets = new Map(namedSecrets(declared).map((name) => [name, find(name)]));
+  const templates = templatesWith(declared, secrets);
+  if (secrets.size === 0) known.set(labels, templates);
+  return templates;
+}
+
+function templatesWith(declared: readonly DeclaredRoute[], secrets: NamedSecrets): Template[] {
   // Else a wider route of the service would take over TLS what a narrower one without a certificate protects.
   const Secure = declared.some(({ labels }) => hasCertificate(labels));
   return declared.flatMap((route) => {
     const { users, Refusal } = readSecrets(route, secrets);
     const Steps = Refusal === '' ? stepsOf(route, users) : [];
     return route.hosts.map((host) => ({
-      ID: `${service.ID}/${addressOf(host, route.path)}`,
-      ServiceID: service.ID,
-      ServiceName: service.Spec?.Name ?? '',
-      Stack: stackOf(service),
+      ID: hostWithPath(host, route.path),
       Source: 'shoal',
       Hosts: [host],
       Match: route.path === '/' ? null : { Kind: 'path-segments', Value: route.path, Name: '', Parts: [] },
@@ -31,7 +77,7 @@ export function ownRoutesOf(service: Service, secrets: NamedSecrets): HttpRoute[
       Plain: true,
       Secure,
       Steps,
-      Backend: Refusal === '' ? backendOf(service.ID, route) : null,
+      backend: Refusal === '' ? backendOf(route) : null,
       Certificates: route.problem === undefined ? certificatesOf(host, route.labels, secrets) : [],
       Refusal,
     }));
@@ -39,7 +85,7 @@ export function ownRoutesOf(service: Service, secrets: NamedSecrets): HttpRoute[
 }
 
 /** The port of the tasks that a route leads to; undefined for one that only redirects. */
-export const portOf = ({ labels }: DeclaredRoute): number | undefined =>
+export const targetPortOfRoute = ({ labels }: DeclaredRoute): number | undefined =>
   routeLabels.redirect.name in labels ? undefined : routeLabels.port.read(labels);
 
 const hasCertificate = (labels: LabelMap) => routeLabels.certificate.read(labels).issuer !== 'off';
@@ -54,7 +100,10 @@ function readSecrets({ labels, problem }: DeclaredRoute, secrets: NamedSecrets):
   if (problem !== undefined) return { Refusal: problem };
   const passwords = routeLabels.passwords.read(labels);
   const missing = [passwords, routeLabels.certificate.read(labels).secret].find((name) => name && !secrets.get(name));
-  if (missing) return { Refusal: `the secret ${missing} does not exist; create it with "shoal secret create"` };
+  if (missing)
+    return {
+      Refusal: `the secret ${missing} does not exist, or is another stack's; create it with "shoal secret create"`,
+    };
   if (passwords === undefined) return { Refusal: '' };
   const read = readPasswordLines(Buffer.from(secrets.get(passwords)?.Spec?.Data ?? []).toString());
   return 'users' in read ? { ...read, Refusal: '' } : { Refusal: `the secret ${passwords}: ${read.problem}` };
@@ -81,19 +130,18 @@ function stepsOf({ labels, path }: DeclaredRoute, Users: string[] | undefined): 
   return steps;
 }
 
-function backendOf(serviceID: string, route: DeclaredRoute): HttpBackend | null {
+function backendOf(route: DeclaredRoute): Template['backend'] {
   const { labels, path } = route;
-  const port = portOf(route);
+  const port = targetPortOfRoute(route);
   if (port === undefined) return null;
   const Name = routeLabels.stickyCookie.read(labels);
   const isAlwaysSecure = hasCertificate(labels) && routeLabels.plain.read(labels) === 'redirect';
   return {
-    RouteID: httpBackendID(serviceID, port),
+    port,
     Protocol: routeLabels.protocol.read(labels),
     Sticky: Name
       ? { Name, Attributes: `Path=${path}; HttpOnly; SameSite=Lax${isAlwaysSecure ? '; Secure' : ''}` }
       : null,
-    ReplacesHost: false,
   };
 }
 

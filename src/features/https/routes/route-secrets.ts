@@ -1,8 +1,29 @@
 import type { LabelMap } from '../../../model/labels/label-row.js';
-import { secretNamesFor } from '../../../model/service/stack-label.js';
+import { secretNamesFor, stackLabel, stackOf } from '../../../model/service/stack-label.js';
+import type { Cluster, Secret } from '../../../model/types.js';
+import { httpClusterLabels } from '../labels.js';
 import { declaredRoutes, namedSecrets } from './declared-routes.js';
 
-/** The secrets that the routes of a service with these labels use, by name. */
-export function httpSecretNames(labels: LabelMap, exists: (name: string) => boolean): string[] {
-  return namedSecrets(declaredRoutes(labels)).flatMap((name) => secretNamesFor(labels, name).find(exists) ?? []);
+type SecretByName = (name: string) => Secret | undefined;
+
+/**
+ * The secret that a label of a service means. One of another stack counts only by a name that begins with that stack's: any stack can create a
+ * secret of any free name, and would so choose the passwords.
+ */
+export function secretFor(labels: LabelMap, name: string, byName: SecretByName): Secret | undefined {
+  const counts = (secret: Secret) =>
+    ['', labels[stackLabel]].includes(stackOf(secret)) ||
+    (secret.Spec?.Name === name && name.startsWith(`${stackOf(secret)}_`));
+  return secretNamesFor(labels, name)
+    .flatMap((one) => byName(one) ?? [])
+    .find(counts);
 }
+
+/** The secrets that the routes of a service with these labels use. */
+export function httpSecretsOf(labels: LabelMap, byName: SecretByName): Secret[] {
+  return namedSecrets(declaredRoutes(labels)).flatMap((name) => secretFor(labels, name, byName) ?? []);
+}
+
+/** The name of the secret with which certificates are ordered. */
+export const acmeSecretNameOf = (cluster: Cluster | undefined) =>
+  httpClusterLabels.acmeSecret.read(cluster?.Spec?.Labels);

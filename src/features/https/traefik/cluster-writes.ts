@@ -1,7 +1,8 @@
 import type { ClusterEffects } from '../../../api/objects/cluster-effects.js';
 import type { HttpMatch, HttpRoute, HttpStep, SwarmSpec } from '../../../model/types.js';
 import type { View } from '../../../store/view.js';
-import { readsTraefikLabels, routesOfService } from '../routes/http-routes.js';
+import { readsTraefikLabels } from '../routes/http-routes.js';
+import { ownRoutesOf } from '../routes/own-routes.js';
 import { traefikEntryPointsLabel } from './labels.js';
 import { traefikRecordOf } from './record.js';
 import { translateTraefik } from './translate.js';
@@ -14,7 +15,7 @@ export function traefikEffects(view: View, spec: SwarmSpec, isDryRun: boolean): 
   const [from, to] = [before, after].map((cluster) => cluster?.Spec?.Labels[traefikEntryPointsLabel.name]);
   if (was === is && !(is && (isDryRun || from !== to))) return { changes: [], warnings: [] };
 
-  const own = [...view.list('Service')].flatMap((service) => routesOfService(view, service));
+  const own = [...view.list('Service')].flatMap((service) => ownRoutesOf(view, service));
   const { routes, notes } = translateTraefik(view, { own, cluster: is ? after : before });
   const changes = routes
     .filter(({ Refusal }) => Refusal === '')

@@ -58,7 +58,7 @@ export function importService(
       RegistryAuth,
       ...ofCronjob,
     };
-    staged.apply([{ Action: 'create', ID, Service: createdService(api, service) }, ...checks]);
+    staged.apply([{ Action: 'create', ID, Service: createdService(api, store, service) }, ...checks]);
     used.add(addresses);
     return created;
   });

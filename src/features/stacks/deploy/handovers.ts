@@ -3,9 +3,10 @@ import { propose } from '../../../api/objects/propose.js';
 import { parseNetworkOptionLabel } from '../../../model/service/container-options/network-options.js';
 import { isPublishedInIngress, publishedPortKey } from '../../../model/service/published-ports.js';
 import type { Service, StackService } from '../../../model/types.js';
+import { httpAddressesOf } from '../../settings.js';
 import type { Rehearsal } from './rehearsal.js';
 
-// A deployment may move a published port or a fixed address to another service. Between single requests the leader frees a port; within a transaction nobody would.
+// A deployment may move a published port, a fixed address or a host to another service. Between single requests the leader frees a port; within a transaction nobody would.
 
 interface ServiceTurn {
   given: StackService;
@@ -13,13 +14,17 @@ interface ServiceTurn {
   released: string[];
 }
 
-/** What only one service can have: published ports and fixed addresses. */
+/** What only one service can have: published ports, fixed addresses, and hosts with their paths. */
 function claimsOf(service: Pick<Service, 'Spec'> | undefined): string[] {
   const { EndpointSpec: endpoint, Labels = {} } = service?.Spec ?? {};
   const addresses = Object.entries(Labels).filter(([label]) =>
     /^ipv[46]-address$/.test(parseNetworkOptionLabel(label)?.option ?? ''),
   );
-  return [...(endpoint?.Ports ?? []).filter(isPublishedInIngress).map(publishedPortKey), ...addresses.map(String)];
+  return [
+    ...(endpoint?.Ports ?? []).filter(isPublishedInIngress).map(publishedPortKey),
+    ...addresses.map(String),
+    ...httpAddressesOf(service?.Spec).map((address) => `http://${address}`),
+  ];
 }
 
 /** The services in their order, except that each comes after those from which it takes something. Two that take from each other are refused later. */

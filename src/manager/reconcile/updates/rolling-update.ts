@@ -1,3 +1,4 @@
+import { hasLostHttpHosts } from '../../../features/planning.js';
 import { isEnabled } from '../../../model/feature-level.js';
 import { isSchedulable } from '../../../model/node/availability.js';
 import { type Explanation, explained, hasReason, reason, taskFailure } from '../../../model/reasons/reasons.js';
@@ -267,11 +268,12 @@ function reportStopFirst(reconciler: ServiceReconciler): void {
   writeUpdateStatus(reconciler, { Message, Reasons: [...status.Reasons, ...note.reasons] });
 }
 
-/** Whether there is a previous spec, and no other service has taken its published ports since. */
-function canRollBack(reconciler: ServiceReconciler): boolean {
-  if (reconciler.service.UpdateStatus?.Restart) return true;
-  const previous = reconciler.service.PreviousSpec;
-  return previous !== null && !reconciler.context.ports.conflict(reconciler.service.ID, previous.EndpointSpec);
+/** Whether there is a previous spec, and no other service has taken its published ports or its hosts since. */
+function canRollBack({ service, context }: ServiceReconciler): boolean {
+  if (service.UpdateStatus?.Restart) return true;
+  const previous = service.PreviousSpec;
+  if (previous === null || context.ports.conflict(service.ID, previous.EndpointSpec)) return false;
+  return !hasLostHttpHosts([...context.view.list('Service')], service, previous);
 }
 
 /** Of a restart, only that is undone: the user's last update was not at fault. */

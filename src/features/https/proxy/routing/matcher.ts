@@ -20,8 +20,8 @@ function readable(path: string): string {
  * `onDoubt` is called for a kind or a pattern that is not understood. The matcher then takes all that the match might, so that no wider route gets
  * those requests. `doubt`: what such a part counts as.
  */
-export function matcherOf(match: HttpMatch, onDoubt: () => void, doubt = true): Matcher {
-  const parts = match.Parts.map((part) => matcherOf(part, onDoubt, match.Kind === 'not' ? !doubt : doubt));
+export function requestMatcherOf(match: HttpMatch, onDoubt: () => void, doubt = true): Matcher {
+  const parts = match.Parts.map((part) => requestMatcherOf(part, onDoubt, match.Kind === 'not' ? !doubt : doubt));
   if (match.Kind === 'all') return (request) => parts.every((part) => part(request));
   if (match.Kind === 'any') return (request) => parts.some((part) => part(request));
   if (match.Kind === 'not') return (request) => !parts.some((part) => part(request));

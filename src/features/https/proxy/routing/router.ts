@@ -1,7 +1,7 @@
 import { getOrAdd } from '../../../../model/collections.js';
 import type { HttpRoute } from '../../../../model/types.js';
 import { isWildcard, wildcardOf } from '../../routes/host-names.js';
-import { type Matcher, matcherOf } from './matcher.js';
+import { type Matcher, requestMatcherOf } from './matcher.js';
 import { otherReadingsOf } from './request-target.js';
 import type { RoutedRequest } from './routed-request.js';
 import { answering, refused, type Steps, stepsOf } from './steps.js';
@@ -27,7 +27,7 @@ function candidatesOf(route: HttpRoute): Candidate[] {
   const refuse = () => {
     steps = refused;
   };
-  const matches = route.Match ? matcherOf(route.Match, refuse) : undefined;
+  const matches = route.Match ? requestMatcherOf(route.Match, refuse) : undefined;
   return (route.Hosts.length > 0 ? route.Hosts : ['']).map((host) => ({
     route,
     host,
@@ -53,7 +53,7 @@ function better(best: Candidate | undefined, candidates: Candidate[] | undefined
 }
 
 /** Finds the route of a request. It looks only at the routes of the host, of its wildcard, and at those without hosts. */
-export class Router {
+export class HostRouter {
   private compiled = new Map<HttpRoute, Candidate[]>();
   private byName = new Map<string, Candidate[]>();
   private byWildcard = new Map<string, Candidate[]>();

@@ -11,7 +11,7 @@ import { subnetTest } from './subnets.js';
 export type HeaderChanges = Readonly<Record<string, string>>;
 
 /** What the steps of a route have made of a request. Callers must not change it. */
-export interface Outcome {
+export interface StepsOutcome {
   /** The proxy answers by itself. */
   answer?: { status: number; headers: Record<string, string>; body: string };
   /** To forward instead of the request's. */
@@ -24,15 +24,15 @@ export interface Outcome {
 
 export interface Steps {
   /** A promise only while a password is hashed; it never rejects. */
-  run(request: RoutedRequest): Outcome | Promise<Outcome>;
+  run(request: RoutedRequest): StepsOutcome | Promise<StepsOutcome>;
 }
 
 /** Returns `before` if it has nothing to change, so that most requests allocate nothing. */
-type Step = (request: RoutedRequest, before: Outcome) => Outcome | Promise<Outcome>;
+type Step = (request: RoutedRequest, before: StepsOutcome) => StepsOutcome | Promise<StepsOutcome>;
 
-const untouched: Outcome = Object.freeze({});
+const untouched: StepsOutcome = Object.freeze({});
 
-function answered(before: Outcome, status: number, text: string, own: HeaderChanges = {}): Outcome {
+function answered(before: StepsOutcome, status: number, text: string, own: HeaderChanges = {}): StepsOutcome {
   const all = { ...before.responseHeaders, 'content-type': 'text/plain; charset=utf-8', ...own };
   const headers = Object.fromEntries(Object.entries(all).filter(([, value]) => value !== ''));
   return { ...before, answer: { status, headers, body: `${text}\n` } };
@@ -53,7 +53,11 @@ export function stepsOf(given: readonly HttpStep[]): Steps {
   } catch {
     return refused;
   }
-  const runFrom = (first: number, request: RoutedRequest, before: Outcome): Outcome | Promise<Outcome> => {
+  const runFrom = (
+    first: number,
+    request: RoutedRequest,
+    before: StepsOutcome,
+  ): StepsOutcome | Promise<StepsOutcome> => {
     let outcome = before;
     for (let at = first; at < steps.length && outcome.answer === undefined; at++) {
       const next = steps[at]!(request, outcome);
@@ -78,7 +82,7 @@ function stepOf(step: HttpStep): Step {
 function passwordsStep({ Users, Realm, RemovesHeader, UserHeader }: HttpPasswords): Step {
   const passwords = new Passwords(Users);
   const challenge = { 'www-authenticate': `Basic realm="${Realm.replace(/[^ -~]/g, '?').replace(/["\\]/g, '\\$&')}"` };
-  const conclude = (verdict: Verdict, before: Outcome): Outcome => {
+  const conclude = (verdict: Verdict, before: StepsOutcome): StepsOutcome => {
     if (verdict === 'wrong') return answered(before, 401, 'Unauthorized', challenge);
     if (verdict === 'busy')
       return answered(before, 429, 'Too many passwords wait to be checked.', { 'retry-after': '1' });

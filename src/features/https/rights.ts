@@ -1,0 +1,82 @@
+import { isDeepStrictEqual } from 'node:util';
+import type { Caller } from '../../api/access/caller.js';
+import { limitedError } from '../../api/access/volume-rules.js';
+import { matchesStack } from '../../model/access/roles.js';
+import { secretNamesFor, stackLabel, stackOf } from '../../model/service/stack-label.js';
+import type { OperationInit, ServiceSpec } from '../../model/types.js';
+import type { View } from '../../store/view.js';
+import { hostAlsoOf, traefikHostsOf } from './routes/claims.js';
+import { declaredRoutes, hostWithPath, namedSecrets } from './routes/declared-routes.js';
+import { routeLabels } from './routes/route-labels.js';
+import { definitionsOf } from './traefik/definitions.js';
+import { traefikClaimsOf } from './traefik/hosts.js';
+
+type Before = ServiceSpec | null | undefined;
+
+/**
+ * For a caller who is limited to stacks. Whoever has any path of a host gets its cookies, and a say in its certificate, so no other stack may have
+ * the host. A service keeps what an admin has given it. Throws `forbidden`. `operations`: of the change, which may create the secrets.
+ */
+export function authorizeHttpLabels(
+  caller: Caller,
+  view: View,
+  before: Before,
+  after: ServiceSpec,
+  operations: readonly OperationInit[],
+): void {
+  const hasOtherRouters = !isDeepStrictEqual(reachOfRouters(before), reachOfRouters(after));
+  if (hasOtherRouters && traefikClaimsOf(after).isForAnyHost)
+    throw limitedError(caller, "each rule of Traefik's routers must name its hosts with Host(…)");
+
+  const kept = new Set(ownClaimsOf(before).map(({ key }) => key));
+  const hosts = ownClaimsOf(after).flatMap(({ key, host }) => (kept.has(key) ? [] : host));
+  if (hasOtherRouters) hosts.push(...traefikHostsOf(after));
+  const services = hosts.length > 0 ? [...view.list('Service')] : [];
+  const taken = hostAlsoOf(
+    services.filter((service) => !matchesStack(caller.stack, stackOf(service))),
+    hosts,
+  );
+  if (taken !== undefined)
+    throw limitedError(caller, `a service of another stack has the host ${taken}, or one that overlaps it`);
+
+  const specOf = (name: string) =>
+    operations.findLast(({ Secret }) => Secret?.Spec?.Name === name)?.Secret?.Spec ?? view.byName('Secret', name)?.Spec;
+  const known = new Set(secretUsesOf(before).map(({ key }) => key));
+  for (const { key, name } of secretUsesOf(after)) {
+    const specs = secretNamesFor(after.Labels, name).flatMap((one) => specOf(one) ?? []);
+    const isOwn =
+      specs.length > 0 && specs.every(({ Labels }) => matchesStack(caller.stack, Labels?.[stackLabel] ?? ''));
+    if (!isOwn && !known.has(key))
+      throw limitedError(caller, `the labels shoal.http.* may only name existing secrets of one of them, not ${name}`);
+  }
+}
+
+function ownClaimsOf(spec: Before) {
+  return declaredRoutes(spec?.Labels).flatMap(({ hosts, path, labels }) =>
+    hosts.map((host) => ({
+      host,
+      key: `${hostWithPath(host, path)} ${labels[routeLabels.certificate.name] ?? 'auto'}`,
+    })),
+  );
+}
+
+/** A secret that an admin has given is for its purpose and its hosts: a wildcard's certificate would vouch for other names too. */
+function secretUsesOf(spec: Before) {
+  return declaredRoutes(spec?.Labels).flatMap((route) =>
+    namedSecrets([route]).flatMap((name) => {
+      const isCertificate = routeLabels.certificate.read(route.labels).secret === name;
+      return route.hosts.map((host) => ({
+        name,
+        key: [spec?.Labels[stackLabel], name, isCertificate, host].join(' '),
+      }));
+    }),
+  );
+}
+
+/** All that decides which requests Traefik's routers take. It counts while their labels are switched off too, since that can change at any time. */
+function reachOfRouters(spec: Before) {
+  const labels = (spec && definitionsOf(spec)?.labels) || [];
+  return new Map(
+    [...labels].filter(([name]) => /^(?:enable$|http\.routers\.(?!.*\.(?:middlewares|service)$))/.test(name)),
+  );
+}

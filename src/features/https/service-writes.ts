@@ -1,0 +1,51 @@
+import type { ServiceRules } from '../../api/services/service-rules.js';
+import { ShoalError } from '../../model/errors.js';
+import type { Service, ServiceSpec } from '../../model/types.js';
+import type { View } from '../../store/view.js';
+import { declaredRoutes, hostsWithPaths } from './routes/declared-routes.js';
+import { httpRoutesOf } from './routes/http-routes.js';
+import { targetPortOfRoute } from './routes/own-routes.js';
+import { routeLabels } from './routes/route-labels.js';
+
+export const httpRules: ServiceRules = {
+  created: (service, _, view) => withEntranceFree(view, undefined, service),
+  updated: (after, { view, before }) => withEntranceFree(view, before, after),
+  specWarnings,
+};
+
+const tcpPortsOf = (spec: ServiceSpec | null | undefined) =>
+  (spec?.EndpointSpec?.Ports ?? []).filter(({ Protocol }) => (Protocol || 'tcp') === 'tcp');
+
+/** Nodes leave the ports 80 and 443 to a service that publishes them, so one that began to would get the requests of all routes. */
+function withEntranceFree(view: View, before: Service | undefined, after: Service): Service {
+  const publishes = (service: Service | undefined, port: number) =>
+    tcpPortsOf(service?.Spec).some(({ PublishedPort }) => PublishedPort === port);
+  const port = [80, 443].find((one) => publishes(after, one) && !publishes(before, one));
+  if (port === undefined) return after;
+  const routes = httpRoutesOf(view.all ?? view).filter(({ ServiceID }) => ServiceID !== after.ID);
+  const hasOwn = declaredRoutes(after.Spec?.Labels).length > 0;
+  if (routes.length === 0 && !hasOwn) return after;
+  const named = hasOwn ? after : routes.flatMap(({ ServiceID }) => view.get('Service', ServiceID) ?? [])[0];
+  const whose = named ? `the service ${named.Spec?.Name}` : 'another stack';
+  throw new ShoalError(
+    'invalid-argument',
+    `port '${port}' is in use by HTTP routes, such as those of ${whose}; publish another port, or reach the service by a host name (${routeLabels.host})`,
+  );
+}
+
+function specWarnings(spec: ServiceSpec): string[] {
+  const { passwords, allow, certificate, plain } = routeLabels;
+  const warnings = declaredRoutes(spec.Labels).flatMap((route) => {
+    const { labels } = route;
+    const [address] = hostsWithPaths([route]);
+    const isPublished = tcpPortsOf(spec).some(({ TargetPort }) => TargetPort === targetPortOfRoute(route));
+    const isPlain = certificate.read(labels).issuer === 'off' || plain.read(labels) === 'serve';
+    return [
+      isPublished &&
+        (passwords.name in labels || allow.name in labels) &&
+        `${spec.Name} also publishes its port ${targetPortOfRoute(route)}, where the passwords and allowed addresses of its routes do not apply`,
+      isPlain && passwords.name in labels && `${address} asks for passwords without TLS, so others can read them`,
+    ];
+  });
+  return [...new Set(warnings.filter((warning) => warning !== false))];
+}

@@ -1,0 +1,20 @@
+import { takenHttpAddress } from '../features/settings.js';
+import { isEnabled } from '../model/feature-level.js';
+import type { Service } from '../model/types.js';
+import { clusterOf } from './networks.js';
+import { reject } from './rejection.js';
+import type { StagedChanges } from './staged-changes.js';
+
+/** A host and path belong to one service. Other services are looked at only when this one gains such. */
+export function checkHttpAddressesFree(staged: StagedChanges, { ID, Spec }: Service): void {
+  const taken = takenHttpAddress(staged.list('Service'), staged.get('Service', ID), Spec);
+  if (taken === undefined || !isEnabled('http-routes', clusterOf(staged))) return;
+  const { address, owner } = taken;
+  const by = (whom: string) =>
+    `${address} is already a route of ${whom}; remove it there, or choose another host or path`;
+  reject('invalid-argument', by(`the service ${owner.Spec?.Name}`), {
+    kind: 'Service',
+    ids: [owner.ID],
+    messageWithout: by('another stack'),
+  });
+}
