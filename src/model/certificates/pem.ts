@@ -83,10 +83,10 @@ export function twoThirdsOf({ NotBefore, NotAfter }: Pick<ServerChain, 'NotBefor
   return new Date(Math.round((Date.parse(NotBefore) + 2 * Date.parse(NotAfter)) / 3)).toISOString();
 }
 
-/** The wildcard that stands for a host name; undefined for addresses, wildcards and names of one label. */
+/** The wildcard that stands for a host name; undefined for addresses, wildcards, and names of one or two labels: clients refuse `*.lan`. */
 export function wildcardOver(name: string): string | undefined {
   const dot = name.indexOf('.');
-  return dot < 0 || name.startsWith('*') || isIP(name) !== 0 ? undefined : `*${name.slice(dot)}`;
+  return dot === name.lastIndexOf('.') || name.startsWith('*') || isIP(name) !== 0 ? undefined : `*${name.slice(dot)}`;
 }
 
 /** Whether clients accept the certificate for a name. They ignore the subject's common name. */

@@ -5,10 +5,11 @@ import { propose } from '../../../api/objects/propose.js';
 import { retryOnConflict, updateIfUnchanged } from '../../../manager/replicated-store/optimistic-updates.js';
 import { wildcardOver } from '../../../model/certificates/pem.js';
 import { ShoalError } from '../../../model/errors.js';
-import type { HttpCertificate } from '../../../model/types.js';
+import type { HttpCertificate, OperationInit } from '../../../model/types.js';
 import { shortTime } from '../../../model/wording.js';
 import type { View } from '../../../store/view.js';
 import { httpKeysOf } from '../certificates/served.js';
+import { httpClusterLabels } from '../labels.js';
 import type { CertificateRow } from './answers.js';
 import { certificateRows } from './certificate-rows.js';
 
@@ -22,6 +23,7 @@ export async function renewCertificate(api: Api, context: RequestContext): Promi
     const operations = rows
       .flatMap(({ ID }) => view.get('HttpCertificate', ID) ?? [])
       .map((stored) => updateIfUnchanged('HttpCertificate', madeDue(view, stored, now)));
+    if (rows.some(({ Issuer }) => Issuer === 'acme')) operations.push(...accountsMadeDue(view));
     if (operations.length > 0) await propose(api, manager, operations);
   });
   sendEmpty(context, 200);
@@ -48,14 +50,23 @@ function renewableRows(all: readonly CertificateRow[], reference: string): Certi
 }
 
 function madeDue(view: View, stored: HttpCertificate, now: number): HttpCertificate {
-  const { Name, NextAttemptAt, AttemptedWith, Err } = stored;
-  const isAskedByAuthority = httpKeysOf(view)?.Accounts.some(({ Directory }) => Directory === AttemptedWith);
-  if (isAskedByAuthority && now < Date.parse(NextAttemptAt)) {
+  const { Name, Hold, Err } = stored;
+  const directory = httpClusterLabels.acmeDirectory.read(view.cluster()?.Spec?.Labels) ?? Hold?.Directory;
+  if (Hold && Hold.Directory === directory && now < Date.parse(Hold.Until)) {
     throw new ShoalError(
       'failed-precondition',
-      `the authority takes no order for ${Name} before ${shortTime(NextAttemptAt)}, when it is tried again: ${Err}`,
+      `the authority takes no order for ${Name} before ${shortTime(Hold.Until)}, when it is tried again: ${Err}`,
     );
   }
   // Not this manager's time, which may be ahead of the leader's.
-  return { ...stored, RenewAt: stored.NotBefore, NextAttemptAt: '' };
+  const Order = stored.Order && { ...stored.Order, TryAnywayAt: stored.CreatedAt };
+  return { ...stored, RenewAt: stored.NotBefore, NextAttemptAt: '', Order };
+}
+
+/** An order also waits for an account that could not be registered. */
+function accountsMadeDue(view: View): OperationInit[] {
+  const keys = httpKeysOf(view);
+  if (!keys?.Accounts.some(({ NextAttemptAt }) => NextAttemptAt !== '')) return [];
+  const Accounts = keys.Accounts.map((account) => ({ ...account, NextAttemptAt: '' }));
+  return [updateIfUnchanged('HttpKeys', { ...keys, Accounts })];
 }

@@ -51,9 +51,9 @@ function sourceOf(view: View, wanted: Wanted): Source | undefined {
   return typeof own === 'string' ? undefined : own;
 }
 
-/** The name's own certificate or a wildcard, whichever lasts longer. */
+/** The name's own certificate or an ordered wildcard, whichever lasts longer. */
 function storedFor(view: View, issuer: string, name: string): HttpCertificate | undefined {
-  const [own, wildcard] = [name, wildcardOver(name)].map((one) => {
+  const [own, wildcard] = [name, issuer === 'acme' ? wildcardOver(name) : undefined].map((one) => {
     const stored = one === undefined ? undefined : view.get('HttpCertificate', certificateID(issuer, one));
     return stored?.ChainPEM ? stored : undefined;
   });

@@ -29,13 +29,13 @@ export function askedCertificates(view: View): readonly Wanted[] {
   return [...asked.values()];
 }
 
-/** The certificates that the cluster must have. A name needs none where a wildcard from the same authority stands for it. */
+/** The certificates that the cluster must have. ACME authorities limit orders, so none is made for a name that a wildcard of theirs stands for. */
 export function wantedCertificates(view: View): Wanted[] {
   const asked = askedCertificates(view);
   const wildcards = new Map<string, Wanted>();
   for (const one of asked) {
     const id = certificateID(one.Issuer, one.Name);
-    if (one.Name.startsWith('*') && one.Issuer !== 'secret' && isDependable(view, id)) wildcards.set(id, { ...one });
+    if (one.Name.startsWith('*') && one.Issuer === 'acme' && isDependable(view, id)) wildcards.set(id, { ...one });
   }
   if (wildcards.size === 0) return [...asked];
   return asked.flatMap((one) => {
