@@ -65,7 +65,8 @@ describe('shoal route and shoal certificate', () => {
 
   it('show a token that is limited to stacks only what is theirs', async () => {
     const [blog, all] = [await api.tokenOf('blog', 'view', 'blog'), await api.tokenOf('all', 'view')];
-    const get = async (path: string, token: typeof blog) => (await api.call('GET', `/shoal/${path}`, undefined, token)).body;
+    const get = async (path: string, token: typeof blog) =>
+      (await api.call('GET', `/shoal/${path}`, undefined, token)).body;
     for (const path of ['http-routes', 'certificates']) {
       const whole = await get(path, all);
       assert.deepEqual(whole, (await api.call('GET', `/shoal/${path}`)).body);

@@ -23,7 +23,8 @@ describe('the keys of HTTPS', () => {
 
   before(async () => {
     api = await new RouteCluster().start();
-    (await api.addEngine()).handle = ({ url }, response) => (url?.includes('/events') ? response.flushHeaders() : response.end('{}'));
+    (await api.addEngine()).handle = ({ url }, response) =>
+      url?.includes('/events') ? response.flushHeaders() : response.end('{}');
     for (const path of Object.keys(streamed)) {
       void (async () => {
         for await (const text of api.stream(path === '/events' ? `${path}?since=0` : path, hangUp.signal))

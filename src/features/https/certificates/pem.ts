@@ -1,1 +1,0 @@
-export * from '../../../model/certificates/pem.js';
