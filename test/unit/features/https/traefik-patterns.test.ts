@@ -1,0 +1,25 @@
+import assert from 'node:assert/strict';
+import { patternOf } from '../../../../src/features/https/traefik/patterns.js';
+
+describe("a regular expression of Go's", () => {
+  it('matches the same here', () => {
+    const cases: [string, string, string][] = [
+      ['(?i)^/a[b-d]\\.x$', '/AC.X', '/AE.X'],
+      ['^(?i)[^a]b', 'cB', 'Ab'],
+      ['\\A(?P<n>[[:digit:]]{2})\\z', '12', '12a'],
+      ['^[]a]$', ']', 'b'],
+    ];
+    for (const [go, matched, other] of cases) {
+      assert.deepEqual(
+        [matched, other].map((text) => new RegExp(patternOf(go)!).test(text)),
+        [true, false],
+        go,
+      );
+    }
+  });
+
+  it('is refused where it would not', () => {
+    for (const go of ['a(?i)b', '\\pL', '(?=a)', '(a)\\1', '\\Qa\\E', '[[:punct:]]', '('])
+      assert.equal(patternOf(go), undefined, go);
+  });
+});
