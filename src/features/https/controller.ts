@@ -33,8 +33,11 @@ export const certificateController: Controller = {
   isPeriodic: true,
   concerns,
   plan(view, now, random) {
-    const names = new Set(wantedCertificates(view).flatMap(({ Issuer, Name }) => (Issuer === 'private' ? Name : [])));
-    const keys = keepKeys(view, names.size > 0, now, random);
+    const routes = httpRoutesOf(view);
+    const names = new Set(
+      wantedCertificates(view, routes).flatMap(({ Issuer, Name }) => (Issuer === 'private' ? Name : [])),
+    );
+    const keys = routes.length > 0 ? keepKeys(view, names.size > 0, now, random) : { Operations: [], dueAt: [] };
     const steps = [keys, removeUnwanted(view, names, now)];
     if (keys.Operations.length === 0) steps.push(issue(view, names, now, random));
     const Operations = steps.flatMap((step) => step.Operations);
@@ -51,7 +54,6 @@ function concerns(change: Change, { index }: View): boolean {
 }
 
 function keepKeys(view: View, needsAuthority: boolean, now: number, random: Random): Step {
-  if (httpRoutesOf(view).length === 0) return { Operations: [], dueAt: [] };
   const keys = httpKeysOf(view);
   const changes: HttpKeysInit = {};
   if (!keys?.ForwardingKey.length) changes.ForwardingKey = randomBytesOf(random, forwardingKey_bytes);

@@ -1,18 +1,20 @@
 import type { FeatureStatus } from '../../manager/status/judgement.js';
 import { visibleRoutes } from './api/route-rows.js';
+import { httpRoutesOf } from './routes/http-routes.js';
 import { certificateProblems } from './status/certificate-problems.js';
 import { entranceProblems } from './status/entrance-problems.js';
 import { refusedRouteProblems, unreachableTaskProblems } from './status/route-problems.js';
 
 export const httpsStatus: FeatureStatus = {
   problems(view, now_ms) {
-    const routes = visibleRoutes(view);
+    const all = httpRoutesOf(view.all ?? view);
+    const routes = visibleRoutes(view, all);
     if (routes.length === 0) return [];
     return [
       ...entranceProblems(view),
       ...refusedRouteProblems(routes),
       ...unreachableTaskProblems(view, routes),
-      ...certificateProblems(view, now_ms),
+      ...certificateProblems(view, now_ms, all),
     ];
   },
 };

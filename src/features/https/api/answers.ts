@@ -52,6 +52,6 @@ export interface CertificateRow {
 }
 
 /** `GET /shoal/certificate-authority` */
-export interface AuthorityAnswer {
+export interface PrivateRootAnswer {
   CertificatePEM: string;
 }

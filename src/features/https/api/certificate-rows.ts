@@ -4,6 +4,7 @@ import type { HttpCertificate, WantedCertificate } from '../../../model/types.js
 import type { View } from '../../../store/view.js';
 import { certificateFromSecret } from '../certificates/secrets.js';
 import { certificateID, type Wanted, wantedCertificates } from '../certificates/wanted.js';
+import { httpRoutesOf } from '../routes/http-routes.js';
 import type { CertificateRow } from './answers.js';
 
 /** Time for a person to get a new certificate. */
@@ -18,9 +19,9 @@ export const issuerText = ({ Issuer, Secret }: WantedCertificate) =>
 const noTimes = { NotBefore: '', NotAfter: '', RenewAt: '', NextAttemptAt: '' };
 
 /** By name. A reader who is limited to stacks gets those that the services of these need. */
-export function certificateRows(view: View, now_ms: number): CertificateRow[] {
+export function certificateRows(view: View, now_ms: number, routes = httpRoutesOf(view.all ?? view)): CertificateRow[] {
   const all = view.all ?? view;
-  const wanted = wantedCertificates(all);
+  const wanted = wantedCertificates(all, routes);
   const rows = wanted.map((one) => wantedRow(view, one, now_ms)).filter(({ Services }) => Services.length > 0);
   if (!view.stackLimit) {
     const ids = new Set(rows.map(({ ID }) => ID));

@@ -4,7 +4,7 @@ import { type Api, type RequestContext, requireManager } from '../../../api/http
 import { sendJSON } from '../../../api/http/response.js';
 import { ShoalError } from '../../../model/errors.js';
 import { httpKeysOf } from '../certificates/served.js';
-import type { AuthorityAnswer } from './answers.js';
+import type { PrivateRootAnswer } from './answers.js';
 import { certificateRows } from './certificate-rows.js';
 import { routeRows } from './route-rows.js';
 
@@ -47,5 +47,5 @@ export async function showAuthority(api: Api, context: RequestContext): Promise<
       'the cluster has no private authority yet: it is made for the first route with an internal name, or with the label shoal.http.certificate=private',
     );
   }
-  sendJSON(context, 200, { CertificatePEM } satisfies AuthorityAnswer);
+  sendJSON(context, 200, { CertificatePEM } satisfies PrivateRootAnswer);
 }

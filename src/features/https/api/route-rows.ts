@@ -10,17 +10,16 @@ import { issuerText } from './certificate-rows.js';
 const stepKinds = ['Passwords', 'Allowed', 'Redirect', 'Headers', 'Path'] as const;
 
 /** Those of the services that the reader may see. */
-export function visibleRoutes(view: View): readonly HttpRoute[] {
-  const routes = httpRoutesOf(view.all ?? view);
+export function visibleRoutes(view: View, routes: readonly HttpRoute[]): readonly HttpRoute[] {
   return view.stackLimit ? routes.filter(({ ServiceID }) => view.get('Service', ServiceID) !== undefined) : routes;
 }
 
 /** By their first host. */
-export function routeRows(view: View, now_ms: number): RouteRow[] {
-  const sources = certificateSources(view.all ?? view);
+export function routeRows(view: View, now_ms: number, routes = httpRoutesOf(view.all ?? view)): RouteRow[] {
+  const sources = certificateSources(view.all ?? view, routes);
   const hasCertificate = (name: string) =>
     now_ms < Date.parse((sources.get(name) ?? sources.get(wildcardOver(name) ?? ''))?.NotAfter ?? '');
-  return visibleRoutes(view)
+  return visibleRoutes(view, routes)
     .map((route) => rowOf(route, hasCertificate))
     .sort((a, b) => compareCodeUnits(a.Hosts[0] ?? '', b.Hosts[0] ?? '') || compareCodeUnits(a.Match, b.Match));
 }

@@ -1,7 +1,7 @@
 import { wildcardOver } from '../../../model/certificates/pem.js';
-import type { HttpCertificate, HttpKeys, ServedCertificate } from '../../../model/types.js';
+import type { HttpCertificate, HttpKeys, HttpRoute, ServedCertificate } from '../../../model/types.js';
 import type { Commit, View } from '../../../store/view.js';
-import { affectsHttpRoutes } from '../routes/http-routes.js';
+import { affectsHttpRoutes, httpRoutesOf } from '../routes/http-routes.js';
 import { certificateFromSecret } from './secrets.js';
 import { askedCertificates, certificateID, type Wanted } from './wanted.js';
 
@@ -22,8 +22,8 @@ export function affectsServedCertificates(commit: Commit): boolean {
  * What proxies present, by the names that routes ask for: a certificate is never served for its other names, which may be those of another stack.
  * Proxies find the wildcard over a name by themselves.
  */
-export function servedCertificates(view: View): ServedCertificate[] {
-  const sources = certificateSources(view);
+export function servedCertificates(view: View, routes = httpRoutesOf(view)): ServedCertificate[] {
+  const sources = certificateSources(view, routes);
   return [...sources].flatMap(([name, source]) =>
     sources.get(wildcardOver(name) ?? '') === source
       ? []
@@ -32,8 +32,8 @@ export function servedCertificates(view: View): ServedCertificate[] {
 }
 
 /** By the names that routes ask for; without those that have none. */
-export function certificateSources(view: View): ReadonlyMap<string, Source> {
-  const asked = askedCertificates(view);
+export function certificateSources(view: View, routes: readonly HttpRoute[]): ReadonlyMap<string, Source> {
+  const asked = askedCertificates(routes);
   const sources = new Map<string, Source>();
   const offer = (name: string, source: Source | undefined) => {
     if (source !== undefined && !sources.has(name)) sources.set(name, source);

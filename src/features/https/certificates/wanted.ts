@@ -12,11 +12,11 @@ const issuers = ['secret', 'acme', 'private'];
 export const certificateID = (issuer: string, name: string) => `${issuer}/${name}`;
 
 /** All that routes ask for, each once. Of those for one name, the first is the one to serve. */
-export function askedCertificates(view: View): readonly Wanted[] {
+export function askedCertificates(routes: readonly HttpRoute[]): readonly Wanted[] {
   // A route that is refused needs a certificate to answer 503, but must not displace that of a route that is served.
   const rankOf = (route: HttpRoute, { Issuer }: WantedCertificate) =>
     issuers.indexOf(Issuer) + (route.Refusal === '' ? 0 : issuers.length);
-  const wishes = httpRoutesOf(view)
+  const wishes = routes
     .flatMap((route) => route.Certificates.map((wish) => ({ route, wish, rank: rankOf(route, wish) })))
     .sort((one, other) => one.rank - other.rank);
   const asked = new Map<string, Wanted>();
@@ -30,8 +30,8 @@ export function askedCertificates(view: View): readonly Wanted[] {
 }
 
 /** The certificates that the cluster must have. ACME authorities limit orders, so none is made for a name that a wildcard of theirs stands for. */
-export function wantedCertificates(view: View): Wanted[] {
-  const asked = askedCertificates(view);
+export function wantedCertificates(view: View, routes = httpRoutesOf(view)): Wanted[] {
+  const asked = askedCertificates(routes);
   const wildcards = new Map<string, Wanted>();
   for (const one of asked) {
     const id = certificateID(one.Issuer, one.Name);

@@ -70,7 +70,8 @@ export class HttpPublisher {
     if (routes.size === 0) this.#desired = undefined;
     else {
       const known = before?.proxy.certificates;
-      const certificates = known && !stale.certificates ? known : byID(servedCertificates(view), known);
+      const certificates =
+        known && !stale.certificates ? known : byID(servedCertificates(view, [...routes.values()]), known);
       const settings =
         before && !stale.settings
           ? { proxy: before.proxy.settings, forward: before.forward.settings }

@@ -1,5 +1,6 @@
 import { newProblem } from '../../../manager/status/judgement.js';
 import type { Problem } from '../../../model/status/report.js';
+import type { HttpRoute } from '../../../model/types.js';
 import { countOf, shortTime } from '../../../model/wording.js';
 import type { View } from '../../../store/view.js';
 import type { CertificateRow } from '../api/answers.js';
@@ -9,8 +10,8 @@ import { certificateRows } from '../api/certificate-rows.js';
 const patience_ms = 10 * 60_000;
 const day_ms = 24 * 3_600_000;
 
-export function certificateProblems(view: View, now_ms: number): Problem[] {
-  return certificateRows(view, now_ms).flatMap((row) => {
+export function certificateProblems(view: View, now_ms: number, routes: readonly HttpRoute[]): Problem[] {
+  return certificateRows(view, now_ms, routes).flatMap((row) => {
     const found = findingOf(view.all ?? view, row, now_ms);
     if (found === undefined) return [];
     const { ID, Name, NotAfter, Err, NextAttemptAt, Services } = row;
