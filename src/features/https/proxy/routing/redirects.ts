@@ -9,7 +9,8 @@ export type Locator = (request: RoutedRequest, target: string) => string | undef
 const replacements_max = 8;
 
 /** Throws for a kind or a pattern that it does not understand. */
-export function locatorOf({ Kind, Target, Pattern, Port }: HttpRedirect): Locator {
+export function locatorOf({ Kind, Target: given, Pattern, Port }: HttpRedirect): Locator {
+  const Target = Buffer.from(given).toString('latin1'); // as the request's bytes are
   if (Kind === 'scheme') {
     const port = Port === 0 ? '' : `:${Port}`;
     return ({ scheme, host, authority }, target) =>
@@ -49,11 +50,6 @@ export function redirectStatus(method: string, isPermanent: boolean): number {
   return isPermanent ? 308 : 307;
 }
 
-/** Escapes what a header cannot carry. */
+/** Escapes what a header cannot carry. Each character of `url` is a byte. */
 export const locationHeader = (url: string) =>
-  url.replace(/[^!-~]/gu, (one) =>
-    Buffer.from(one, one <= '\xff' ? 'latin1' : 'utf8')
-      .toString('hex')
-      .toUpperCase()
-      .replace(/../g, '%$&'),
-  );
+  url.replace(/[^!-~]/g, (one) => `%${one.charCodeAt(0).toString(16).toUpperCase().padStart(2, '0')}`);

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { reason } from '../../../../../src/model/reasons/reasons.js';
 import { isUpToDate } from '../../../../../src/model/service/background-writes.js';
+import { stackLabel } from '../../../../../src/model/service/stack-label.js';
 import type { ServiceSpecInit, Task, UpdateConfigInit } from '../../../../../src/model/types.js';
 import { ReconcileHarness } from '../../../../helpers/manager/reconcile-harness.js';
 
@@ -324,6 +325,28 @@ describe('a rolling update', () => {
     world.settleNow();
     assert.equal(status()?.State, 'paused');
   });
+
+  const takers: [what: string, state: string, Labels: Record<string, string>][] = [
+    ['a host that another service has taken', 'paused', {}],
+    ['a host of which another stack has a path', 'paused', { 'shoal.http.path': '/a', [stackLabel]: 'other' }],
+    ['a host of which its own stack has a path', 'rollback_completed', { 'shoal.http.path': '/a' }],
+  ];
+  for (const [what, state, Labels] of takers) {
+    it(`${state === 'paused' ? 'does not roll' : 'rolls'} back onto ${what}`, () => {
+      running(1, { Parallelism: 1, FailureAction: 'rollback' }, { Labels: { 'shoal.http.host': 'a.test' } });
+      world.taskOutcome = (task) => (isNew(task) ? 'failed' : 'running');
+      world.update('web', (spec) => {
+        spec.TaskTemplate!.ContainerSpec!.Image = 'web:2';
+        spec.Labels = { 'shoal.http.host': 'b.test' };
+      });
+      world.plan();
+      world.create('other', 1, { Labels: { 'shoal.http.host': 'a.test', ...Labels } });
+      if (state === 'paused')
+        world.settleNow(); // its tasks go on failing
+      else world.settle();
+      assert.equal(status()?.State, state);
+    });
+  }
 
   it('uses the rollback policy for a manual rollback', () => {
     running(4, { Parallelism: 1 }, { RollbackConfig: { Parallelism: 4 } });

@@ -1,0 +1,143 @@
+import assert from 'node:assert/strict';
+import { httpRoutesOf } from '../../../../../src/features/https/routes/http-routes.js';
+import type { Answer } from '../../../../helpers/api-fixture.js';
+import { type HttpLabels, htpasswdLine, RoutesApi, routedSpec } from '../../../../helpers/routes-api.js';
+
+describe('the owners of HTTP routes', () => {
+  let api: RoutesApi;
+  beforeEach(async () => {
+    api = await new RoutesApi().open();
+  });
+  afterEach(() => api.stop());
+
+  const accepted = async (answer: Promise<Answer>) => assert.ok((await answer).status < 300, (await answer).text);
+  const refused = async (answer: Promise<Answer>, status: number, message: RegExp) => {
+    assert.equal((await answer).status, status, (await answer).text);
+    assert.match((await answer).body.message, message);
+  };
+  const owners = () =>
+    Object.fromEntries(httpRoutesOf(api.backend.view).map(({ Hosts, ServiceName }) => [Hosts, ServiceName]));
+  const publishing = (PublishedPort: number, port = {}) => ({
+    more: { EndpointSpec: { Ports: [{ TargetPort: 80, PublishedPort, ...port }] } },
+  });
+
+  it('are one service for a host and path, also when two ask at once', async () => {
+    const answers = await Promise.all(['one', 'two'].map((name) => api.create(name, { host: 'a.test', path: '/api' })));
+    assert.deepEqual(answers.map(({ status }) => status).sort(), [201, 400]);
+    const message = /^a\.test\/api is already a route of the service (?:one|two);/;
+    await refused(api.create('web', { host: 'b.test,A.test.', path: '/api/' }), 400, message);
+    await accepted(api.create('web', { host: 'a.test' }));
+    await refused(api.update('web', { host: 'a.test', 'routes.api.path': '/api' }), 400, message);
+    await accepted(api.update('web', { host: 'a.test', port: '81' }));
+  });
+
+  it('lose no host to a rollback', async () => {
+    await api.create('old', { host: 'a.test' });
+    await api.update('old', { host: 'b.test' });
+    await accepted(api.create('new', { host: 'a.test' }));
+    await refused(api.update('old', { host: 'b.test' }, {}, '&rollback=previous'), 400, /of the service new/);
+  });
+
+  it('change in one deployment, in whatever order it has them', async () => {
+    const deploy = (hosts: Record<string, string>) =>
+      api.call('POST', '/shoal/stacks/shop/deploy', {
+        Services: Object.entries(hosts).map(([name, host]) => ({
+          Spec: routedSpec(`shop_${name}`, { host }, { stack: 'shop' }),
+        })),
+      });
+    await accepted(deploy({ a: 'a.test', b: 'b.test', c: 'c.test' }));
+    await accepted(deploy({ a: 'b.test', b: 'c.test', c: 'd.test' }));
+    const moved = { 'b.test': 'shop_a', 'c.test': 'shop_b', 'd.test': 'shop_c' };
+    assert.deepEqual(owners(), moved);
+    await refused(deploy({ a: 'e.test', b: 'e.test' }), 400, /e\.test is already a route of the service shop_a/);
+    assert.deepEqual(owners(), moved);
+  });
+
+  it('keep their secrets, as the cluster keeps that of its ACME account', async () => {
+    for (const name of ['shop_users', 'users', 'pair', 'acme']) await api.secret(name, htpasswdLine);
+    await api.create('shop_web', { host: 'a.test', passwords: 'users', certificate: 'secret:pair' }, { stack: 'shop' });
+    for (const name of ['shop_users', 'pair'])
+      await refused(api.call('DELETE', `/secrets/${name}`), 400, /in use by the following service: shop_web/);
+    await accepted(api.call('DELETE', '/secrets/users'));
+    const { Spec, Version } = (await api.call('GET', '/swarm')).body;
+    const Labels = { ...Spec.Labels, 'shoal.acme.secret': 'acme' };
+    await accepted(api.call('POST', `/swarm/update?version=${Version.Index}`, { ...Spec, Labels }));
+    await refused(api.call('DELETE', '/secrets/acme'), 400, /in use by the swarm/);
+  });
+
+  it('lose the ports 80 and 443 to no service that did not publish them before', async () => {
+    await accepted(api.create('traefik', {}, publishing(80)));
+    await refused(api.create('shop', { host: 'a.test' }, publishing(443)), 400, /^port '443' is in use by HTTP routes/);
+    await accepted(api.create('shop', { host: 'a.test' }));
+    await accepted(api.update('traefik', { 'traefik.enable': 'false' }, publishing(80)));
+    await refused(api.update('traefik', {}, publishing(443)), 400, /of the service shop/);
+    await refused(api.create('other', {}, publishing(443, { PublishMode: 'host' })), 400, /of the service shop/);
+    await accepted(api.create('quic', {}, publishing(443, { Protocol: 'udp' })));
+  });
+
+  describe('against a token that is limited to another stack', () => {
+    let own: { stack: string; as: Record<string, string> };
+    const rule = (text: string) => ({ 'traefik.http.routers.r.rule': text });
+    beforeEach(async () => {
+      const { body } = await api.call('POST', '/shoal/tokens/create', { Name: 'ci', Role: 'operate', Stack: 'shop' });
+      own = { stack: 'shop', as: { Authorization: `Bearer ${body.Token}` } };
+      await api.create('bank_web', { host: 'www.bank.test,*.apps.test' }, { stack: 'bank' });
+      await api.create('loose', rule('Host(`old.test`)'));
+    });
+
+    it('keep every path of their hosts, and are not named', async () => {
+      const reaching: HttpLabels[] = [
+        { host: 'www.bank.test' },
+        { host: 'WWW.bank.test.', path: '/login' },
+        { host: 'shop.test', 'routes.a.host': '*.bank.test' },
+        { host: 'a.apps.test' },
+        { host: 'old.test' },
+        rule('Host(`shop.test`) || Host(`www.bank.test`)'),
+        { ...rule('Host(`shop.test`)'), 'traefik.http.routers.r.tls.domains[0].main': 'www.bank.test' },
+      ];
+      for (const labels of reaching)
+        await refused(api.create('shop_web', labels, own), 403, /a service of another stack has the host/);
+      for (const text of [
+        'PathPrefix(`/`)',
+        'HostRegexp(`.+`)',
+        '!Host(`shop.test`)',
+        'Host(`shop.test`) || Path(`/a`)',
+      ])
+        await refused(api.create('shop_web', rule(text), own), 403, /must name its hosts/);
+      const more = { TaskTemplate: { ContainerSpec: { Image: 'web:1', Labels: rule('Host(`old.test`)') } } };
+      await refused(api.create('shop_web', {}, { ...own, more }), 403, /has the host old\.test/);
+      await refused(api.create('shop_web', {}, { ...own, ...publishing(443) }), 400, /those of another stack/);
+      await accepted(api.create('shop_web', { host: 'shop.test', ...rule('Host(`www.shop.test`)') }, own));
+      await accepted(api.create('shop_api', { host: 'shop.test', path: '/api' }, own));
+    });
+
+    it('share no more of a host than an admin has given away', async () => {
+      const given = { host: 'www.bank.test', path: '/shop', ...rule('Host(`old.test`) && Path(`/shop`)') };
+      await accepted(api.create('shop_web', given, { stack: 'shop' }));
+      await accepted(api.update('shop_web', { ...given, port: '81' }, own));
+      const changes: HttpLabels[] = [
+        { path: '/login' },
+        { certificate: 'private' },
+        { 'traefik.http.routers.r.priority': '99' },
+      ];
+      for (const change of changes)
+        await refused(api.update('shop_web', { ...given, ...change }, own), 403, /another stack has the host/);
+    });
+
+    it('keep their secrets, but for the use that an admin has allowed', async () => {
+      await api.secret('bank_pair', 'x', 'bank');
+      await api.secret('shop_users', htpasswdLine, 'shop');
+      const naming: HttpLabels[] = [
+        { certificate: 'secret:bank_pair' },
+        { passwords: 'bank_pair' },
+        { passwords: 'later' },
+      ];
+      for (const labels of naming)
+        await refused(api.create('shop_web', { host: 'shop.test', ...labels }, own), 403, /only name existing secrets/);
+      const given = { host: 'shop.test', certificate: 'secret:bank_pair' };
+      await api.create('shop_web', given, { stack: 'shop' });
+      await accepted(api.update('shop_web', { ...given, passwords: 'users' }, own));
+      await refused(api.update('shop_web', { ...given, host: 'other.test' }, own), 403, /not bank_pair/);
+    });
+  });
+});
