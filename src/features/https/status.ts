@@ -3,6 +3,7 @@ import { visibleRoutes } from './api/route-rows.js';
 import { httpRoutesOf } from './routes/http-routes.js';
 import { certificateProblems } from './status/certificate-problems.js';
 import { entranceProblems } from './status/entrance-problems.js';
+import { missingPortProblems } from './status/missing-ports.js';
 import { refusedRouteProblems, unreachableTaskProblems } from './status/route-problems.js';
 
 export const httpsStatus: FeatureStatus = {
@@ -15,6 +16,7 @@ export const httpsStatus: FeatureStatus = {
       ...refusedRouteProblems(routes),
       ...unreachableTaskProblems(view, routes),
       ...certificateProblems(view, now_ms, all),
+      ...missingPortProblems(view, routes),
     ];
   },
 };

@@ -240,3 +240,56 @@ describe('synchronisation of the data plane', () => {
     assert.deepEqual([plane.asked.length, told], [1, []]);
   });
 });
+
+describe('synchronisation of the entrance for HTTP routes', () => {
+  const backend = (...tasks: string[]) => ({ ...to(0, ...tasks), ID: 'http/web/80' });
+  const update = (Revision: number, Role: string, ...tasks: string[]) =>
+    complete('Routes', { Revision, Http: { Settings: { Role } }, HttpBackends: { Routes: [backend(...tasks)] } });
+  let plane: SlowPlane;
+  let proxy: SlowPlane;
+  let told: [number, readonly string[]][];
+  let driver: DataPlaneSync;
+
+  beforeEach(() => {
+    [plane, proxy, told] = [new SlowPlane(), new SlowPlane(), []];
+    driver = new DataPlaneSync({
+      plane,
+      entrance: {
+        apply: async (_, backends) => void (await proxy.apply(backends)),
+        drainingTasks: () => proxy.drainingTasks(),
+        onDrained: (call) => proxy.onDrained(call),
+      },
+      clock: new ManualClock(),
+      log: winston.createLogger({ silent: true }),
+      applied: (revision, busy) => told.push([revision, [...busy]]),
+    });
+  });
+  afterEach(() => void driver.close());
+
+  it('acknowledges a revision once the entrance has it, and names the tasks with requests until they end', async () => {
+    driver.receive(update(1, 'proxy', 'a'));
+    await plane.done();
+    assert.deepEqual([plane.asked, proxy.asked, told], [[[]], [['http/web/80:a']], []]);
+    proxy.busy = ['old'];
+    await proxy.done();
+    proxy.release();
+    assert.deepEqual(told, [
+      [1, ['old']],
+      [1, []],
+    ]);
+  });
+
+  it('takes tasks from the entrance although the data plane fails, and acknowledges nothing', async () => {
+    driver.receive(update(1, 'proxy', 'b'));
+    await plane.done(new ShoalError('unavailable', 'no rules'));
+    await proxy.done();
+    assert.deepEqual([proxy.asked, told], [[['http/web/80:b']], []]);
+  });
+
+  it('gives no backends to a node that forwards', async () => {
+    driver.receive(update(1, 'forward', 'a'));
+    await plane.done();
+    await proxy.done();
+    assert.deepEqual([proxy.asked, told], [[[]], [[1, []]]]);
+  });
+});

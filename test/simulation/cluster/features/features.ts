@@ -159,6 +159,16 @@ export const features: Readonly<Record<string, Feature>> = {
     keys: ({ at }) => port(at),
     isAtWork: ({ Endpoint }, tasks) => Endpoint?.Ports.length === 1 && running(tasks).length > 0,
   },
+  httpRoute: {
+    excludes: ['job', 'schedule', 'cronjob'],
+    keys: ({ oneOf, at }) =>
+      labels({
+        'shoal.http.host': `s${at}.test`,
+        'shoal.http.port': oneOf(['80', '3000']),
+        'shoal.http.certificate': 'off',
+      }),
+    isAtWork: (_, tasks) => running(tasks).some(({ Status }) => Status?.Addresses.some(({ LocalOnly }) => LocalOnly)),
+  },
   healthcheck: {
     keys: () => ({ healthcheck: { test: ['CMD', 'true'], interval: '2s' } }),
     isAtWork: (_, tasks) => running(tasks).length > 0,

@@ -1,6 +1,8 @@
 import assert from 'node:assert/strict';
 import type { Service, Task } from '../../../../src/model/types.js';
 import type { Commit, View } from '../../../../src/store/view.js';
+import type { Host } from '../hosts/host.js';
+import { httpPromises } from './promises/http.js';
 import { ownWritePromises } from './promises/own-writes.js';
 import { placementPromises } from './promises/placement.js';
 import { type GuidePromise, isServing, type Moment, type Past } from './promises/promise.js';
@@ -57,10 +59,10 @@ export class PromiseChecker {
   }
 
   /** The first promise that does not hold yet of a cluster which is left alone. */
-  unkept(view: View): string | undefined {
+  unkept(view: View, hosts: readonly Host[]): string | undefined {
     for (const service of view.list('Service')) {
       const moment = this.moment(view, service);
-      const breach = firstBreach(service, ({ atRest }) => atRest?.(moment));
+      const breach = firstBreach(service, ({ atRest }) => atRest?.(moment), httpPromises(hosts));
       if (breach !== undefined) return breach;
     }
     return undefined;
@@ -114,8 +116,12 @@ function isVerdict(service: Service, before: Service): boolean {
   return service.SpecVersion !== before.SpecVersion || isPaused(service) !== isPaused(before) || haveCanariesEnded;
 }
 
-function firstBreach({ Spec }: Service, check: (promise: GuidePromise) => unknown): string | undefined {
-  for (const promise of promises) {
+function firstBreach(
+  { Spec }: Service,
+  check: (promise: GuidePromise) => unknown,
+  more: readonly GuidePromise[] = [],
+): string | undefined {
+  for (const promise of [...promises, ...more]) {
     const found = check(promise);
     if (found) return `${Spec?.Name} breaks "${promise.says}": ${found}`;
   }

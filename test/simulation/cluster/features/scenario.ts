@@ -14,7 +14,7 @@ import { features, requestsOfReplica } from './features.js';
 import { operations, type Stage } from './operations.js';
 import { PromiseChecker } from './promise-checker.js';
 import { describeCommit, describeServices } from './report.js';
-import { imageOf, qualityOf } from './versions.js';
+import { imageOf, labelOf, qualityOf } from './versions.js';
 
 const services = 5;
 const rounds = 3;
@@ -61,7 +61,8 @@ class FeaturesScenario extends ScriptedScenario {
     await this.cluster.found();
     await this.deploy();
     for (const service of this.services())
-      if (service.Spec?.EndpointSpec?.Ports.length && !world.oneIn(3)) this.setLoad(service, 1.5 * requestsOfReplica);
+      if ((service.Spec?.EndpointSpec?.Ports.length || labelOf(service, 'shoal.http.host')) && !world.oneIn(3))
+        this.setLoad(service, 1.5 * requestsOfReplica);
     for (let round = 0; round < rounds; round++) {
       for (let left = operationsOfRound; left > 0; left--) {
         await this.pass(world.between(0, this.oneOf([300, 3_000, 15_000])));
@@ -113,7 +114,7 @@ class FeaturesScenario extends ScriptedScenario {
 
   private async rest(): Promise<void> {
     await this.awaitLeader();
-    const unkept = () => this.promises.unkept(this.view);
+    const unkept = () => this.promises.unkept(this.view, this.cluster.hosts);
     const until_ms = this.world.now_ms + rest_ms_max;
     do await this.pass(1_000);
     while (unkept() !== undefined && this.world.now_ms < until_ms);

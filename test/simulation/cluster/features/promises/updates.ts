@@ -82,7 +82,7 @@ export const updatePromises: readonly GuidePromise[] = [
     },
   },
   {
-    says: 'services: a task that runs the present version on an active node is stopped only to move, to make room, or as one too many',
+    says: 'services: a task that runs the present version on an active node is stopped only to move, to make room, to get a port, or as one too many',
     onTask({ view, service, tasks }, task, before) {
       if (before === undefined || !isServing(before) || isWanted(task) || isScheduled(service)) return false;
       const node = view.get('Node', task.NodeID);
@@ -93,7 +93,7 @@ export const updatePromises: readonly GuidePromise[] = [
       const hasSuccessor = tasks.some(
         ({ ReplacesTaskID, CreatedIndex }) => ReplacesTaskID === task.ID && CreatedIndex < view.index,
       );
-      const isPresent = task.SpecVersion === service.SpecVersion;
+      const isPresent = task.SpecVersion === service.SpecVersion && !before.Status?.Lacking;
       return isPresent && !mustLeave && !isDisplaced && !isSurplus && !hasSuccessor && `${task.Name} is stopped`;
     },
   },
