@@ -1,4 +1,5 @@
-import { acmeSecretNameOf, backupSecretNames, httpSecretsOf } from '../features/settings.js';
+import { acmeSecretNameOf, httpSecretsOf } from '../features/claims.js';
+import { backupSecretNames } from '../features/settings.js';
 import { isEnabled } from '../model/feature-level.js';
 import type { Service } from '../model/types.js';
 import type { ObjectTypes } from './kinds.js';

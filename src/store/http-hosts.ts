@@ -1,4 +1,4 @@
-import { takenHttpAddress } from '../features/settings.js';
+import { takenHttpAddress } from '../features/claims.js';
 import { isEnabled } from '../model/feature-level.js';
 import type { Service } from '../model/types.js';
 import { clusterOf } from './networks.js';

@@ -33,6 +33,7 @@ const layerOfList: Record<string, string> = {
   'labels.ts': 'model',
   'settings.ts': 'model',
   'validation.ts': 'model',
+  'claims.ts': 'model',
   'status.ts': 'manager',
   'planning.ts': 'manager',
   'controllers.ts': 'manager',
