@@ -1,5 +1,6 @@
 // The parts of features in the dashboard: `FeaturePanels` each.
 export { autoscalingPanels } from './autoscaling/panel.js';
+export { httpsPanels } from './https/panel.js';
 export { schedulePanels } from './schedules/panel.js';
 export { stackPanels } from './stacks/panel.js';
 export { volumeDataPanels } from './volume-data/panel.js';

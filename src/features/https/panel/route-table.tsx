@@ -1,0 +1,80 @@
+import { Links } from '../../../dashboard/components/links.js';
+import { Status, type Tone } from '../../../dashboard/components/status.js';
+import { Table } from '../../../dashboard/components/table.js';
+import type { RouteRow } from '../api/answers.js';
+
+const states: Readonly<Record<RouteRow['State'], readonly [Tone, string]>> = {
+  served: ['good', 'served'],
+  refused: ['bad', 'refused'],
+  'no-certificate': ['warning', 'no certificate'],
+};
+
+const stepWords: Readonly<Record<string, string>> = {
+  passwords: 'password',
+  allowed: 'allowed addresses',
+  path: 'changed path',
+};
+
+export function RouteTable({ routes, hidesService = false }: { routes: readonly RouteRow[]; hidesService?: boolean }) {
+  return (
+    <Table<RouteRow>
+      label="routes"
+      rows={routes}
+      keyOf={({ ID }) => ID}
+      empty="No route matches."
+      columns={[
+        { title: 'Host', render: (route) => <Hosts route={route} />, sortBy: ({ Hosts }) => Hosts[0] ?? '' },
+        { title: 'Requests', render: ({ Match }) => (Match ? <code>{Match}</code> : <span class="muted">all</span>) },
+        { title: 'Over', isSecondary: true, render: ({ Schemes }) => Schemes.join(', ') },
+        {
+          title: 'Service',
+          isHidden: hidesService,
+          render: ({ ServiceID: id, ServiceName: name }) => <Links page="services" to={[{ id, name }]} />,
+          sortBy: ({ ServiceName }) => ServiceName,
+        },
+        { title: 'Port', isSecondary: true, render: portOf },
+        {
+          title: 'State',
+          render: ({ State }) => <Status tone={states[State][0]}>{states[State][1]}</Status>,
+          sortBy: ({ State }) => State,
+        },
+        { title: 'Remark', isWide: true, render: (route) => <span title={remarkOn(route)}>{remarkOn(route)}</span> },
+      ]}
+    />
+  );
+}
+
+function Hosts({ route }: { route: RouteRow }) {
+  if (route.Hosts.length === 0) return <span class="muted">any</span>;
+  return (
+    <span class="links">
+      {route.Hosts.map((host) => {
+        const address = addressOf(route, host);
+        return address === undefined ? (
+          <span key={host}>{host}</span>
+        ) : (
+          <a key={host} href={address} target="_blank" rel="noreferrer">
+            {host}
+          </a>
+        );
+      })}
+    </span>
+  );
+}
+
+/** Undefined for a wildcard, and where the route asks for more than a path. */
+function addressOf({ Schemes, Match }: RouteRow, host: string): string | undefined {
+  if (!/^[a-z\d.:-]+$/.test(host) || !/^(\/\S*)?$/.test(Match)) return undefined;
+  const scheme = Schemes.includes('https') ? 'https' : 'http';
+  return `${scheme}://${host.includes(':') ? `[${host}]` : host}${Match.replace(/\*$/, '') || '/'}`;
+}
+
+function portOf({ Port, Protocol }: RouteRow) {
+  if (Port === 0) return <span class="muted">none</span>;
+  return Protocol === 'http' ? Port : `${Port}, ${Protocol}`;
+}
+
+function remarkOn({ Message, Steps, Source }: RouteRow): string {
+  const steps = new Set(Steps.map((step) => stepWords[step] ?? step));
+  return Message || [...steps, ...(Source === 'traefik' ? ["from Traefik's labels"] : [])].join(', ');
+}
