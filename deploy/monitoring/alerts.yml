@@ -65,6 +65,31 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations: {summary: "{{ $value | humanizePercentage }} of the responses at port {{ $labels.port }} are server errors"}
+      - alert: ShoalHostServerErrors  # not of requests without a route, which anyone can send
+        expr: sum by (host, service) (rate(shoal_http_responses_total{code="5xx",service!=""}[5m])) / sum by (host, service) (rate(shoal_http_responses_total[5m])) > 0.05
+        for: 10m
+        labels: {severity: warning}
+        annotations: {summary: "{{ $value | humanizePercentage }} of the responses of {{ $labels.service }} at {{ or $labels.host \"any host\" }} are server errors"}
+      - alert: ShoalHttpEntranceDown
+        expr: max by (node) (shoal_problems{code=~"no-http-proxy|http-entrance-failed"})
+        for: 2m
+        labels: {severity: critical}
+        annotations: {summary: "HTTP routes are not served on {{ or $labels.node \"any node\" }}"}
+      - alert: ShoalRouteRefused
+        expr: max by (service) (shoal_problems{code="route-refused"})
+        for: 5m
+        labels: {severity: critical}
+        annotations: {summary: "A route of {{ $labels.service }} is not served"}
+      - alert: ShoalHostCertificateMissing  # covers the problem certificate-missing
+        expr: max by (host) (shoal_http_certificate_state{state=~"pending|failed|expired"})
+        for: 15m
+        labels: {severity: critical}
+        annotations: {summary: "{{ $labels.host }} has no valid certificate"}
+      - alert: ShoalHostCertificateEnds  # covers the problem certificate-ends
+        expr: min by (host) (shoal_http_certificate_remaining_seconds and on (host, issuer) shoal_http_certificate_state{state="expiring"})
+        for: 15m
+        labels: {severity: warning}
+        annotations: {summary: "The certificate of {{ $labels.host }} ends in {{ $value | humanizeDuration }}"}
       - alert: ShoalAddressesLow
         expr: min by (network) (shoal_network_free_addresses) < 20
         for: 10m
@@ -103,7 +128,7 @@ groups:
         annotations: {summary: "Nodes have run different versions of Shoal for a day"}
       - alert: ShoalNeedsAttention  # whatever has no rule above, such as service-failed
         expr: >-
-          max by (code, service, node) (shoal_problems{code!~"no-leader|managers-unreachable|node-down|node-disk-low|manager-disk-full|replicas-missing|tasks-waiting|tasks-failing|run-failed|update-paused|canaries-failed|.*-certificate-ends|backup-failed|backup-old|volume-backup-failed|volume-backup-old|mixed-versions"})
+          max by (code, service, node) (shoal_problems{code!~"no-leader|managers-unreachable|node-down|node-disk-low|manager-disk-full|replicas-missing|tasks-waiting|tasks-failing|run-failed|update-paused|canaries-failed|no-http-proxy|http-entrance-failed|route-refused|certificate-missing|.*certificate-ends|backup-failed|backup-old|volume-backup-failed|volume-backup-old|mixed-versions"})
         for: 10m
         labels: {severity: warning}
         annotations: {summary: "{{ $labels.code }} {{ $labels.service }}{{ $labels.node }}: see shoal status"}

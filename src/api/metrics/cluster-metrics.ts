@@ -15,7 +15,7 @@ import type { View } from '../../store/view.js';
 import { countServiceTasks } from '../services/service-status.js';
 import { filledBoard } from '../system/status.js';
 import type { Scrape } from './scrape.js';
-import { featureGauges } from './scraped-metrics.js';
+import { featureGauges, featureMetrics } from './scraped-metrics.js';
 import { waitingReason, waitingReasons } from './waiting-reasons.js';
 
 /** About a millisecond's work. */
@@ -64,6 +64,9 @@ export async function addClusterMetrics(
     scrape.add('shoal_problems', 1, { code, severity, service: Facts.service ?? '', node: Facts.node ?? '' });
   }
   await addServices(scrape, view, (service) => board.judge(service, now_ms), addresses, now_ms);
+  for (const [name, { read }] of featureMetrics) {
+    for (const [value, labels] of read(view, now_ms)) scrape.add(name, value, labels);
+  }
   for (const network of view.list('Network')) {
     if (isPerNode(network)) continue; // the nodes assign its addresses
     const free = assignableCount(network) - (addresses.get(network.ID) ?? 0);

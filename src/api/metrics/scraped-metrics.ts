@@ -1,12 +1,5 @@
 import { featureStatuses } from '../../manager/status/judge-service.js';
-import type { MetricDescription } from '../../model/metrics/event-metrics.js';
-
-/** A metric that is computed when it is read. */
-export interface ScrapedMetric extends MetricDescription {
-  type: 'counter' | 'gauge';
-  /** What several series become that share their labels; by default their sum. */
-  combine?: 'minimum';
-}
+import type { ScrapedMetric } from '../../model/metrics/event-metrics.js';
 
 const gauge = (help: string, labels: readonly string[] = [], openLabels = labels): ScrapedMetric => ({
   type: 'gauge',
@@ -20,6 +13,10 @@ const ofService = (help: string) => gauge(help, ['service']);
 /** What features measure of each service. Their names get a type of their own, so that a misspelt name of the core still does not compile. */
 export const featureGauges = featureStatuses
   .flatMap(({ gauges = {} }) => Object.entries(gauges))
+  .map(([name, described]) => [name as string & { isOfFeature: true }, described] as const);
+
+export const featureMetrics = featureStatuses
+  .flatMap(({ metrics = {} }) => Object.entries(metrics))
   .map(([name, described]) => [name as string & { isOfFeature: true }, described] as const);
 
 /** By name. Those of `swarm_*`, `engine_*` and `process_*` are Docker's. */
@@ -116,6 +113,7 @@ export type ScrapedMetricName = keyof typeof coreMetrics | (typeof featureGauges
 
 export const scrapedMetrics: Readonly<Record<string, ScrapedMetric>> = {
   ...coreMetrics,
+  ...Object.fromEntries(featureMetrics),
   ...Object.fromEntries(
     featureGauges.map(([name, { help, isState }]) => [
       name,

@@ -1,6 +1,7 @@
 import type { FeatureStatus } from '../../manager/status/judgement.js';
 import { visibleRoutes } from './api/route-rows.js';
 import { httpRoutesOf } from './routes/http-routes.js';
+import { certificateMetrics } from './status/certificate-metrics.js';
 import { certificateProblems } from './status/certificate-problems.js';
 import { entranceProblems } from './status/entrance-problems.js';
 import { missingPortProblems } from './status/missing-ports.js';
@@ -19,4 +20,5 @@ export const httpsStatus: FeatureStatus = {
       ...missingPortProblems(view, routes),
     ];
   },
+  metrics: certificateMetrics,
 };

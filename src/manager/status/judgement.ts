@@ -1,3 +1,5 @@
+import type { ScrapedMetric } from '../../model/metrics/event-metrics.js';
+import type { MetricLabels } from '../../model/metrics/metrics.js';
 import type { ClusterSummary, Problem, ServiceHealth } from '../../model/status/report.js';
 import type { Rollout } from '../../model/status/rollout.js';
 import type { Service, Task } from '../../model/types.js';
@@ -23,6 +25,10 @@ export interface JudgedService {
   now_ms: number;
 }
 
+export interface FeatureMetric extends ScrapedMetric {
+  read(view: View, now_ms: number): [value: number, labels: MetricLabels][];
+}
+
 /** A feature's word on the state of the cluster, listed in src/features/status.ts. All of it is pure. */
 export interface FeatureStatus {
   /** Amends what was found of a service: its state, its problems. */
@@ -44,6 +50,8 @@ export interface FeatureStatus {
       }
     >
   >;
+  /** Metrics of something else than a service, by their names. */
+  metrics?: Readonly<Record<string, FeatureMetric>>;
 }
 
 type ProblemWords = Pick<Problem, 'Severity' | 'Message' | 'Remedy'> &

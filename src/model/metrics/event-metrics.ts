@@ -11,6 +11,13 @@ export interface MetricDescription {
   initial?: readonly Readonly<Record<string, string>>[];
 }
 
+/** A metric that is computed when it is read. */
+export interface ScrapedMetric extends MetricDescription {
+  type: 'counter' | 'gauge';
+  /** What several series become that share their labels; by default their sum. */
+  combine?: 'minimum';
+}
+
 const seconds = (help: string): MetricDescription => ({ type: 'histogram', help });
 
 const port = { labels: ['protocol', 'port'], openLabels: ['port'] } as const;

@@ -12,6 +12,7 @@ import { type ControlReport, type ProcessIdentity, portsOfIdentity } from '../pr
 import type { HostTraffic, ProxyConfiguration } from '../proxy/configuration.js';
 import { EntranceProcesses } from './entrance-processes.js';
 import { EntranceLog, portProblem } from './entrance-reports.js';
+import { HostMetrics } from './host-metrics.js';
 import { ResolvedBackends } from './resolved-backends.js';
 import { UnreadTraffic } from './unread-traffic.js';
 
@@ -55,8 +56,6 @@ const turnedOff: DesiredHttp = {
 export class ProcessEntrance implements HttpEntrance {
   state: NodeHttp | null = null;
   onStateChange = () => {};
-  /** Gets what was counted since its last call. */
-  onHostTraffic: (hosts: readonly HostTraffic[]) => void = () => {};
   /** Undefined until the managers have said: an adopted process serves on with what it has. */
   #desired: { http: DesiredHttp; backends: readonly Route[] } | undefined;
   #draining: readonly string[] = [];
@@ -67,6 +66,7 @@ export class ProcessEntrance implements HttpEntrance {
   readonly #processes: EntranceProcesses;
   readonly #backends: ResolvedBackends;
   readonly #log: EntranceLog;
+  readonly #hostMetrics: HostMetrics;
   readonly #traffic = new UnreadTraffic();
   readonly #changes = new SerialQueue();
   readonly #readings = new SerialQueue();
@@ -77,6 +77,8 @@ export class ProcessEntrance implements HttpEntrance {
     this.#limits = { ...defaultLimits, ...options.limits };
     this.#backends = new ResolvedBackends(options.loopbackAccess);
     this.#log = new EntranceLog(options.log, options.clock);
+    this.#hostMetrics = new HostMetrics(options.metrics?.child('http'));
+    options.metrics?.onRead('http', () => this.#collectMetrics());
     this.#processes = new EntranceProcesses({
       ...options,
       ...this.#limits,
@@ -106,11 +108,6 @@ export class ProcessEntrance implements HttpEntrance {
       await this.#askForTraffic();
       return this.#traffic.take();
     });
-  }
-
-  /** Brings `onHostTraffic` up to date, and keeps the rest for `takeTraffic`. Never rejects. */
-  collectTraffic(): Promise<void> {
-    return this.#readings.run(() => this.#askForTraffic());
   }
 
   async close({ isRestart } = { isRestart: false }): Promise<void> {
@@ -161,6 +158,16 @@ export class ProcessEntrance implements HttpEntrance {
     });
   }
 
+  /** What is not for metrics is kept for `takeTraffic`. */
+  async #collectMetrics(): Promise<void> {
+    await this.#readings.run(() => this.#askForTraffic());
+    this.#countHosts([]); // the series of the last route go too, though no process is left to report
+  }
+
+  #countHosts(hosts: readonly HostTraffic[]): void {
+    this.#hostMetrics.add(hosts, (this.#desired?.http ?? turnedOff).routes);
+  }
+
   async #askForTraffic(): Promise<void> {
     const proxies = [...this.#processes.all].filter(({ status }) => status.identity?.role === 'proxy');
     const counted = (this.#desired?.backends ?? []).filter(({ CountsTraffic }) => CountsTraffic);
@@ -174,7 +181,7 @@ export class ProcessEntrance implements HttpEntrance {
     if (status) this.#updateDraining();
     if (!traffic) return;
     this.#traffic.add(traffic);
-    this.onHostTraffic(traffic.hosts);
+    this.#countHosts(traffic.hosts);
   }
 
   #updateDraining(): void {

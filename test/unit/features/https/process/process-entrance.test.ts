@@ -5,6 +5,7 @@ import { Agent } from 'node:http';
 import { createServer } from 'node:net';
 import { getPriority, networkInterfaces } from 'node:os';
 import { join } from 'node:path';
+import { MetricsRegistry } from '../../../../../src/api/metrics/metrics-registry.js';
 import { entranceUser } from '../../../../../src/features/https/process/privileges.js';
 import { ManualClock } from '../../../../helpers/manual-clock.js';
 import { freePort, until } from '../../../../helpers/net.js';
@@ -49,7 +50,8 @@ describe('the process of HTTP routes', () => {
   });
 
   it('names a task that left until its request is answered, counts requests, and logs them', async () => {
-    const [entrance, one, two] = [daemon(), await task('one'), await task('two')];
+    const metrics = new MetricsRegistry();
+    const [entrance, one, two] = [daemon('a', { metrics }), await task('one'), await task('two')];
     const http = desired({ LogsAccess: true });
     await entrance.apply(http, backendsOf(one));
     const held = ask({ path: '/held' });
@@ -63,13 +65,13 @@ describe('the process of HTTP routes', () => {
     await drained;
     assert.deepEqual(entrance.drainingTasks(), []);
 
-    let answered = 0;
-    entrance.onHostTraffic = (hosts) => (answered += hosts.find(({ host }) => host === 'shop.test')?.answers[1] ?? 0);
-    await entrance.collectTraffic();
+    const answered = async () =>
+      /^shoal_http_responses_total.host="shop.test".*"2xx". (\d+)$/m.exec(await metrics.text())?.[1];
+    assert.equal(await answered(), '2');
     await ask();
     const { tasks } = await entrance.takeTraffic();
     assert.equal(tasks.find(({ TaskID }) => TaskID === 'two')?.Requests, 2);
-    assert.equal(answered, 3);
+    assert.equal(await answered(), '3');
     await until(() => fixture.lines.some(({ request }) => String(request).includes('/held')));
 
     const [pid] = pids() as [number];

@@ -1,6 +1,6 @@
-import type { MetricLabels, PartMetrics } from '../../model/metrics/metrics.js';
-import type { HttpRoute } from '../../model/types.js';
-import type { HostTraffic } from './proxy/configuration.js';
+import type { MetricLabels, PartMetrics } from '../../../model/metrics/metrics.js';
+import type { HttpRoute } from '../../../model/types.js';
+import type { HostTraffic } from '../proxy/configuration.js';
 
 const codes = ['1xx', '2xx', '3xx', '4xx', '5xx'];
 
