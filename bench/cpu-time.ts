@@ -9,6 +9,12 @@ export function processSeconds(processes: readonly { pid?: number | undefined }[
   return processes.reduce((sum, { pid }) => sum + secondsIn(pid, 11), 0);
 }
 
+/** The same of one process, exact rather than in ticks of 10 ms; but without threads that have ended. */
+export function threadSeconds(pid: number): number {
+  const ran_ns = (thread: string) => Number.parseInt(readFileSync(`/proc/${pid}/task/${thread}/schedstat`, 'utf8'), 10);
+  return readdirSync(`/proc/${pid}/task`).reduce((sum, thread) => sum + ran_ns(thread), 0) / 1e9;
+}
+
 /** The same of all children of this process that have ended, with theirs. */
 export function endedChildrenSeconds(): number {
   return secondsIn('self', 13);

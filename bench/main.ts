@@ -8,6 +8,7 @@ const benches: Record<string, () => Promise<{ run(args: string[]): Promise<void>
   dns: () => import('./dns.js'),
   far: () => import('./converge/far-apart.js'),
   fleet: () => import('./fleet/run.js'),
+  https: () => import('./https/run.js'),
   idle: () => import('./idle.js'),
   images: () => import('./images.js'),
   lb: () => import('./load-balancing/run.js'),
