@@ -5,7 +5,7 @@ import { createServer, type RequestListener } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import type { AuthorityAnswer } from '../../../../src/features/https/acme/authority/access.js';
+import type { AcmeAnswer } from '../../../../src/features/https/acme/authority/access.js';
 import { acmeStepsWith } from '../../../../src/features/https/acme/authority/authority-steps.js';
 import { machineAcmeAccess } from '../../../../src/features/https/acme/authority/machine-access.js';
 import { checkPublicName, namePath } from '../../../../src/features/https/acme/authority/name-check.js';
@@ -44,7 +44,7 @@ describe('ordering certificates', () => {
       binding: undefined,
       fingerprint: 'f',
     };
-    const wait_s = async (status: number, headers: AuthorityAnswer['headers']) => {
+    const wait_s = async (status: number, headers: AcmeAnswer['headers']) => {
       const steps = acmeStepsWith({ ...accessWith('off'), request: async () => ({ status, headers, body: 'null' }) });
       const account = await steps.register(complete('AcmeAccount', { KeyPEM: newKey() }), { settings, now: () => 0 });
       return Date.parse(account.NextAttemptAt) / 1000;

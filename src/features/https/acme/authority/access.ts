@@ -1,6 +1,6 @@
 import type { AcmeRecord, HttpChallenge } from '../../../../model/types.js';
 
-export interface AuthorityRequest {
+export interface AcmeRequest {
   method: 'GET' | 'HEAD' | 'POST';
   url: string;
   body?: string;
@@ -8,7 +8,7 @@ export interface AuthorityRequest {
   rootsPEM: readonly string[];
 }
 
-export interface AuthorityAnswer {
+export interface AcmeAnswer {
   status: number;
   /** By lower-case name. */
   headers: Readonly<Record<string, string | undefined>>;
@@ -20,7 +20,7 @@ export interface AcmeAccess {
   /** For a cluster that names no directory; undefined: nothing is ordered for it. */
   defaultDirectory: string | undefined;
   /** Rejects if no answer comes. */
-  request(request: AuthorityRequest): Promise<AuthorityAnswer>;
+  request(request: AcmeRequest): Promise<AcmeAnswer>;
   /** Fetches the challenge as the authority would. Resolves to what is wrong, in words for users; to '' if nothing is. */
   checkPublicName(name: string, challenge: HttpChallenge, nodeAddresses: readonly string[]): Promise<string>;
   /** Undefined without `--acme-dns-command`. */

@@ -3,7 +3,7 @@ import { messageOf, ShoalError } from '../../../../model/errors.js';
 import { tryParseJSON } from '../../../../model/text.js';
 import type { AcmeAccount } from '../../../../model/types.js';
 import type { AcmeSettings } from '../../../../security/certificates/acme-steps.js';
-import type { AcmeAccess, AuthorityAnswer, AuthorityRequest } from './access.js';
+import type { AcmeAccess, AcmeAnswer, AcmeRequest } from './access.js';
 import { bindingOf, publicJWK, signedBody } from './signatures.js';
 
 /** An authority may refuse any nonce; its refusal brings a new one. */
@@ -180,7 +180,7 @@ export class AcmeClient {
     return this.#directory;
   }
 
-  async #send(request: Omit<AuthorityRequest, 'rootsPEM'>): Promise<AuthorityAnswer> {
+  async #send(request: Omit<AcmeRequest, 'rootsPEM'>): Promise<AcmeAnswer> {
     try {
       return await this.access.request({ ...request, rootsPEM: this.settings.rootsPEM });
     } catch (error) {
@@ -194,7 +194,7 @@ export class AcmeClient {
 
 const lacking = (what: string) => new ShoalError('unavailable', `the authority's answer lacks ${what}`);
 
-function replyOf<T>({ status, headers, body }: AuthorityAnswer): AcmeReply<T> {
+function replyOf<T>({ status, headers, body }: AcmeAnswer): AcmeReply<T> {
   const value = tryParseJSON(body) ?? {};
   const wait_ms = retryAfter_ms(headers);
   if (status < 200 || status > 299) throw new AuthorityRefusal(status, value, wait_ms);
@@ -205,7 +205,7 @@ function replyOf<T>({ status, headers, body }: AuthorityAnswer): AcmeReply<T> {
 const retryAfter_ms_max = 31 * 86_400_000;
 
 /** A date counts from the answer's own, so that this machine's clock does not matter. */
-function retryAfter_ms({ 'retry-after': text, date }: AuthorityAnswer['headers']): number | undefined {
+function retryAfter_ms({ 'retry-after': text, date }: AcmeAnswer['headers']): number | undefined {
   if (text === undefined) return undefined;
   const wait_ms = /^\d+$/.test(text) ? Number(text) * 1000 : Date.parse(text) - Date.parse(date ?? '');
   return Number.isNaN(wait_ms) ? undefined : Math.min(Math.max(wait_ms, 0), retryAfter_ms_max);

@@ -3,7 +3,7 @@ import { request } from 'node:https';
 import { rootCertificates } from 'node:tls';
 import type { Logger } from 'winston';
 import { messageOf, ShoalError } from '../../../../model/errors.js';
-import type { AcmeAccess, AuthorityAnswer, AuthorityRequest } from './access.js';
+import type { AcmeAccess, AcmeAnswer, AcmeRequest } from './access.js';
 import { acmeStepsWith } from './authority-steps.js';
 import { checkPublicName, limitedText } from './name-check.js';
 
@@ -43,7 +43,7 @@ export function machineAcmeAccess({ directory, dnsCommand, log }: MachineAccessO
   };
 }
 
-function askAuthority({ method, url, body, rootsPEM }: AuthorityRequest): Promise<AuthorityAnswer> {
+function askAuthority({ method, url, body, rootsPEM }: AcmeRequest): Promise<AcmeAnswer> {
   return new Promise((resolve, reject) => {
     const signal = AbortSignal.timeout(request_ms_max);
     const fail = (error: unknown) =>
