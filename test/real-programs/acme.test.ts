@@ -54,6 +54,7 @@ describe('certificates by ACME', () => {
       const steps: string[] = [];
       calm.diesAfter = (what) => steps.push(what) < 0;
       await assertOneCertificate(await started(calm));
+      calm.diesAfter = () => false;
       for (const step of ['sign-me-up', 'order-plz', 'chalZ', 'finalize-order', 'certZ'])
         assert.ok(steps.includes(`POST ${step}`), step);
       const clusters = steps.map((step, at) => {
@@ -157,7 +158,7 @@ describe('certificates by ACME', () => {
       cluster.route(`other.${cluster.name}`);
       await cluster.issued(`other.${cluster.name}`);
       assert.equal(cluster.sent(newOrder).length, 2);
-      assert.deepEqual(cluster.sent(/my-account/).at(-1)?.payload.contact, ['mailto:admin@shop.test']);
+      assert.deepEqual(cluster.sent(/my-account/).at(-1)?.payload?.contact, ['mailto:admin@shop.test']);
       cluster.jumpTo(NextAttemptAt);
       await cluster.issued();
     });
@@ -170,6 +171,15 @@ describe('certificates by ACME', () => {
       cluster.intercept = () => undefined;
       cluster.jumpTo(NextAttemptAt);
       await assertOneCertificate(cluster);
+    });
+
+    it('goes on when a validation or a finalization is refused because an earlier request has done it', async () => {
+      const cluster = newCluster();
+      const body = JSON.stringify({ type: 'urn:ietf:params:acme:error:malformed', detail: 'too late' });
+      cluster.replace = ({ url, payload, answer }) =>
+        answer.status === 200 && payload && /chalZ|finalize/.test(url) ? { status: 400, headers: {}, body } : answer;
+      await assertOneCertificate(await started(cluster));
+      assert.equal(cluster.sent(newOrder).length, 1);
     });
 
     it('has ten orders under way at most', async () => {
@@ -264,7 +274,7 @@ describe('certificates by ACME', () => {
       assert.ok(Date.parse(start) <= Date.parse(RenewAt) && Date.parse(RenewAt) <= Date.parse(end));
       cluster.jumpTo(RenewAt);
       assert.notEqual((await renewed(cluster, ChainPEM)).KeyPEM, KeyPEM);
-      const orders = cluster.sent(newOrder).map(({ payload, answer }) => [payload.replaces, answer.status]);
+      const orders = cluster.sent(newOrder).map(({ payload, answer }) => [payload?.replaces, answer.status]);
       assert.deepEqual(orders, [
         [undefined, 201],
         [renewalID(ChainPEM), 201],

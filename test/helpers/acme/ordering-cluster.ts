@@ -24,7 +24,8 @@ import type { Pebble } from './pebble.js';
 let clusters = 0;
 
 export interface SentRequest extends AcmeRequest {
-  payload: Record<string, unknown>;
+  /** Undefined in a request to read. */
+  payload: Record<string, unknown> | undefined;
   answer: AcmeAnswer;
 }
 
@@ -40,6 +41,8 @@ export class OrderingCluster {
   readonly late = new Set<string>();
   /** Answers instead of the authority. */
   intercept: (request: AcmeRequest) => AcmeAnswer | undefined = () => undefined;
+  /** What the leader gets instead of the answer. */
+  replace = ({ answer }: SentRequest) => answer;
   /** The leader's own view of the DNS. */
   resolve = (name: string): readonly string[] => this.pebble.addresses.get(name) ?? [];
   /** Asked after each thing that the leader has done, before it learns the result. */
@@ -244,8 +247,8 @@ export class OrderingCluster {
         act(`${request.method} ${new URL(request.url).pathname.split('/')[1]}`, async () => {
           const answer = this.intercept(request) ?? (await real.request(request));
           const payload = Buffer.from(JSON.parse(request.body ?? '{}').payload ?? '', 'base64url').toString();
-          this.requests.push({ ...request, answer, payload: JSON.parse(payload || '{}') });
-          return answer;
+          this.requests.push({ ...request, answer, payload: payload ? JSON.parse(payload) : undefined });
+          return this.replace(this.requests.at(-1)!);
         }),
       checkPublicName: (name, challenge, nodes) => act('check', () => checkPublicName(name, challenge, nodes, path)),
       changeDNS: changeDNS && ((action, record) => act(action, () => changeDNS(action, record))),

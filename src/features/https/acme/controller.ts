@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { Controller, ControllerInputs, ControllerPlan } from '../../../manager/controllers/controller.js';
 import { twoThirdsOf } from '../../../model/certificates/pem.js';
-import type { AcmeAccount, HttpCertificate, HttpKeys, OperationInit } from '../../../model/types.js';
+import type { AcmeAccount, HttpCertificate, HttpKeys, OperationInit, Service } from '../../../model/types.js';
 import type { AcmeOutcome, AcmeSettings, AcmeSteps } from '../../../security/certificates/acme-steps.js';
 import type { Change, View } from '../../../store/view.js';
 import { httpKeysOf } from '../certificates/served.js';
@@ -48,14 +48,19 @@ class AcmeController implements Controller {
   readonly #accountSteps = new RunningSteps<{ account: AcmeAccount; wait_ms?: undefined }>();
   /** Since when each challenge waits for proxies. */
   readonly #unansweredSince = new WeakMap<HttpCertificate, number>();
+  #wanted: ReadonlySet<string> | undefined;
   #awaitsProxies = false;
   #planned_ms = 0;
-  /** While steps run there are ten plans a second. */
+  /** While steps run it is behind by `poll_ms` at most. */
   readonly #now = () => this.#planned_ms;
 
   constructor(private readonly acme: AcmeSteps) {}
 
-  concerns({ kind }: Change, view: View): boolean {
+  concerns({ kind, id, before, after }: Change, view: View): boolean {
+    if (kind === 'Service' && (before as Service | undefined)?.Spec === (after as Service | undefined)?.Spec)
+      return false;
+    // Whether a name needs its own certificate depends on the wildcard's.
+    if (kind === 'Service' || kind === 'Cluster' || kind === 'Secret' || id.includes('*')) this.#wanted = undefined;
     if (view.count('HttpKeys') === 0) return false;
     if (kind === 'Node') return this.#awaitsProxies;
     return ['Service', 'Cluster', 'Secret', 'HttpKeys', 'HttpCertificate'].includes(kind);
@@ -66,7 +71,8 @@ class AcmeController implements Controller {
     if (keys === undefined) return { transactions: [] };
     this.#planned_ms = now;
     this.#awaitsProxies = false;
-    const wanted = new Set(wantedCertificates(view).flatMap(({ Issuer, Name }) => (Issuer === 'acme' ? Name : [])));
+    this.#wanted ??= new Set(wantedCertificates(view).flatMap(({ Issuer, Name }) => (Issuer === 'acme' ? Name : [])));
+    const wanted = this.#wanted;
     const certificates = [...view.list('HttpCertificate')].filter(({ Issuer }) => Issuer === 'acme');
     if (certificates.length + wanted.size === 0) return { transactions: [] };
     const settings = acmeSettings(view, this.acme.defaultDirectory);

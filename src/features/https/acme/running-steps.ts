@@ -13,7 +13,7 @@ interface Entry<T> {
 /** The steps that a leader has started, one at a time for each stored object, and their outcomes until those are stored. */
 export class RunningSteps<T extends { wait_ms?: number | undefined }> {
   /** A controller cannot be woken from outside, so it looks this often. */
-  static readonly poll_ms = 100;
+  static readonly poll_ms = 50;
   readonly #entries = new Map<string, Entry<T>>();
   #running = 0;
 

@@ -27,6 +27,7 @@ import type { AcmeAccess } from './access.js';
 import {
   type AcmeClient,
   type AcmeProblem,
+  type AcmeReply,
   AuthorityRefusal,
   type AuthorizationObject,
   type OrderObject,
@@ -42,9 +43,9 @@ interface StepContext extends OrderStepInput {
   client: AcmeClient;
 }
 
-const firstPoll_ms = 250;
+const firstPoll_ms = 100;
 /** An order that takes longer gives its place to another. */
-const polls_max = 8;
+const polls_max = 10;
 /** The longest time for which a name is not checked, after the authority has confirmed what the check had found. */
 const unchecked_ms_max = 15 * minute_ms;
 
@@ -106,14 +107,8 @@ async function follow(certificate: HttpCertificate, order: AcmeOrder, context: S
   if (state.status === 'processing') return poll(wait_ms, context);
   if (state.status === 'ready') {
     const csr = signingRequest(order.KeyPEM, certificate.Name).toString('base64url');
-    try {
-      const reply = await client.post<OrderObject>(account, state.finalize, { csr });
-      return reply.value.status === 'valid' ? {} : poll(reply.wait_ms, { ...context, waits: 0 });
-    } catch (error) {
-      // The request of a former leader has come first.
-      if (error instanceof AuthorityRefusal && error.kind === 'orderNotReady') return poll(error.wait_ms, context);
-      throw error;
-    }
+    const reply = await advance(context, { object: order.URL, from: 'ready' }, state.finalize, { csr });
+    return reply.value.status === 'valid' ? {} : poll(reply.wait_ms, context);
   }
   const authorization = await client.post<AuthorizationObject>(account, state.authorizations?.[0]);
   const { status, challenges = [] } = authorization.value;
@@ -129,7 +124,26 @@ async function follow(certificate: HttpCertificate, order: AcmeOrder, context: S
   if (challenges.find(({ url }) => url === order.ChallengeURL)?.status !== 'pending')
     return poll(authorization.wait_ms ?? wait_ms, context);
   // Some authorities call a challenge pending while they validate it. Asking again does no harm.
-  return poll((await client.post(account, order.ChallengeURL, {})).wait_ms, context);
+  const reply = await advance(context, { object: order.ChallengeURL, from: 'pending' }, order.ChallengeURL, {});
+  return poll(reply.wait_ms, context);
+}
+
+/** Sends a request that takes an object out of a status. Its refusal does not count if an earlier one, as of a former leader, has just done that. */
+async function advance(
+  { client, account, waits }: StepContext,
+  { object, from }: { object: string; from: string },
+  url: string | undefined,
+  content: object,
+): Promise<AcmeReply<{ status?: string }>> {
+  try {
+    return await client.post(account, url, content);
+  } catch (error) {
+    if (!(error instanceof AuthorityRefusal && error.isFinal)) throw error;
+    const present = await client.post<{ status?: string }>(account, object);
+    // The status may show that only later.
+    if (present.value.status === from && waits >= polls_max) throw error;
+    return present;
+  }
 }
 
 function offer(
