@@ -163,6 +163,30 @@ describe('certificates by ACME', () => {
       await cluster.issued();
     });
 
+    it('lets ten orders a minute run into a limit of the account', async () => {
+      const cluster = newCluster();
+      const limit = { status: 429, headers: { 'retry-after': '86400' }, body: '' };
+      cluster.intercept = ({ url }) => (newOrder.test(url) ? limit : undefined);
+      for (let at = 0; at < 15; at++) cluster.route(`host${at}.${cluster.name}`);
+      await cluster.start();
+      const refused = () => [...cluster.world.store.list('HttpCertificate')].filter(({ Hold }) => Hold);
+      await until(() => refused().length >= 10);
+      cluster.jumpTo(cluster.now() + minute_ms);
+      await until(() => refused().length === 15);
+      const times_ms = refused()
+        .map(({ UpdatedAt }) => Date.parse(UpdatedAt))
+        .sort();
+      assert.ok(times_ms[10]! - times_ms[0]! >= minute_ms);
+    });
+
+    it('gets a certificate for an address', async () => {
+      const cluster = newCluster();
+      const address = cluster.addresses[0]!;
+      await cluster.start();
+      cluster.route(address, [address]);
+      assert.deepEqual(readChain((await cluster.issued(address)).ChainPEM).names, [address]);
+    });
+
     it('keeps its order while the authority fails', async () => {
       const cluster = newCluster();
       cluster.intercept = ({ url }) => (/certZ/.test(url) ? { status: 502, headers: {}, body: '<html>' } : undefined);

@@ -6,13 +6,14 @@ import type { AcmeOutcome, AcmeSettings, AcmeSteps } from '../../../security/cer
 import type { Change, View } from '../../../store/view.js';
 import { httpKeysOf } from '../certificates/served.js';
 import { certificateID, wantedCertificates } from '../certificates/wanted.js';
-import { needsDNS, nextAttempt_ms, stored_ms, withoutOrder } from './attempts.js';
+import { minute_ms, needsDNS, nextAttempt_ms, stored_ms, withoutOrder } from './attempts.js';
 import { nodeAddresses, unansweredBy } from './proxies.js';
 import { RunningSteps } from './running-steps.js';
 import { acmeSettings } from './settings.js';
 
 /** Orders that wait for another attempt, or for their name to lead here, do not count. */
 const orders_max = 10;
+const routeKinds = ['Service', 'Cluster', 'Secret', 'Config'];
 const operations_max = 200;
 /** Proxies report a challenge within a moment. */
 const proxiesPatience_ms = 15_000;
@@ -60,10 +61,10 @@ class AcmeController implements Controller {
     if (kind === 'Service' && (before as Service | undefined)?.Spec === (after as Service | undefined)?.Spec)
       return false;
     // Whether a name needs its own certificate depends on the wildcard's.
-    if (kind === 'Service' || kind === 'Cluster' || kind === 'Secret' || id.includes('*')) this.#wanted = undefined;
+    if (routeKinds.includes(kind) || id.includes('*')) this.#wanted = undefined;
     if (view.count('HttpKeys') === 0) return false;
     if (kind === 'Node') return this.#awaitsProxies;
-    return ['Service', 'Cluster', 'Secret', 'HttpKeys', 'HttpCertificate'].includes(kind);
+    return routeKinds.includes(kind) || kind === 'HttpKeys' || kind === 'HttpCertificate';
   }
 
   plan(view: View, now: number): ControllerPlan {
@@ -90,6 +91,9 @@ class AcmeController implements Controller {
         return time_ms <= now;
       },
     };
+    // A limit may be the whole account's. So an order that has met one keeps its place for a while, and few others run into it.
+    for (const { Hold, UpdatedAt } of certificates)
+      if (Hold && !round.hasCome(Math.min(stored_ms(UpdatedAt) + minute_ms, stored_ms(Hold.Until)))) round.orders++;
     const operations: OperationInit[] = [];
     for (const Name of wanted) {
       const HttpCertificate = { ID: certificateID('acme', Name), Name, Issuer: 'acme' };
