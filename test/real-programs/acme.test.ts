@@ -239,6 +239,15 @@ describe('certificates by ACME', () => {
       await until(() => cluster.certificate() === undefined);
     });
 
+    it('replaces the certificate of another directory at once', async () => {
+      const cluster = await started(newCluster());
+      const { ChainPEM } = await cluster.issued();
+      const other = `${cluster.pebble.directory}?production`;
+      cluster.setLabels({ 'shoal.acme.directory': other });
+      assert.equal((await renewed(cluster, ChainPEM)).Directory, other);
+      assert.equal(httpKeysOf(cluster.world.store)?.Accounts.length, 2);
+    });
+
     it('registers again with an authority that has lost the account', async () => {
       const cluster = await started(newCluster());
       const { ChainPEM } = await cluster.issued();
@@ -316,15 +325,6 @@ describe('certificates by ACME', () => {
       await renewed(cluster, ChainPEM);
       await until(() => cluster.issuedCount >= 2);
       assert.deepEqual([cluster.leaders, cluster.issuedCount], [2, 2]);
-    });
-
-    it('replaces the certificate of another directory at once', async () => {
-      const cluster = await started(bound());
-      const { ChainPEM } = await cluster.issued();
-      const other = `${cluster.pebble.directory}?production`;
-      cluster.setLabels({ 'shoal.acme.directory': other });
-      assert.equal((await renewed(cluster, ChainPEM)).Directory, other);
-      assert.equal(httpKeysOf(cluster.world.store)?.Accounts.length, 2);
     });
   });
 });

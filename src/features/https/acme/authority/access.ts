@@ -4,7 +4,7 @@ export interface AcmeRequest {
   method: 'GET' | 'HEAD' | 'POST';
   url: string;
   body?: string;
-  /** Trusted beside the public roots. */
+  /** If there are any, they are trusted instead of the public roots. */
   rootsPEM: readonly string[];
 }
 

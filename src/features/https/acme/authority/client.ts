@@ -185,7 +185,9 @@ export class AcmeClient {
       return await this.access.request({ ...request, rootsPEM: this.settings.rootsPEM });
     } catch (error) {
       const reason = messageOf(error);
-      const remedy = /certificate/.test(reason) ? '. If it has a root of its own, give that with --acme-secret' : '';
+      const remedy = /certificate/.test(reason)
+        ? '. If it has a root of its own, give that with --acme-secret; otherwise give none'
+        : '';
       const message = `the leader cannot reach the authority ${this.settings.directory}: ${reason}${remedy}`;
       throw new ShoalError('unavailable', message, { cause: error });
     }

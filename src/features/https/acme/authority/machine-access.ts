@@ -1,6 +1,5 @@
 import { spawn } from 'node:child_process';
 import { request } from 'node:https';
-import { rootCertificates } from 'node:tls';
 import type { Logger } from 'winston';
 import { messageOf, ShoalError } from '../../../../model/errors.js';
 import type { AcmeAccess, AcmeAnswer, AcmeRequest } from './access.js';
@@ -49,7 +48,7 @@ function askAuthority({ method, url, body, rootsPEM }: AcmeRequest): Promise<Acm
     const fail = (error: unknown) =>
       reject(new Error(signal.aborted ? `no answer within ${request_ms_max / 1000} s` : reasonOf(error)));
     const headers = { 'user-agent': 'shoal', ...(body !== undefined && { 'content-type': 'application/jose+json' }) };
-    const ca = rootsPEM.length === 0 ? undefined : [...rootsPEM, ...rootCertificates];
+    const ca = rootsPEM.length === 0 ? undefined : [...rootsPEM];
     request(url, { method, headers, ca, signal }, (answer) => {
       const texts = Object.entries(answer.headers).map(([name, value]) => [name, String(value)]);
       limitedText(answer, answer_bytes_max).then(
