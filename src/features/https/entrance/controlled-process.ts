@@ -9,8 +9,8 @@ import {
   type ControlReport,
   type ControlRequest,
   controlSocketOf,
+  type EntranceIdentity,
   handoverSocketOf,
-  type ProcessIdentity,
   type ProcessStatus,
   readControlLines,
   writeControlLine,
@@ -95,7 +95,7 @@ export class ControlledProcess {
   }
 
   async start(
-    identity: ProcessIdentity,
+    identity: EntranceIdentity,
     configuration: ProxyConfiguration,
     predecessor: number | undefined,
   ): Promise<void> {

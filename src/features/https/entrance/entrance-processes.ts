@@ -6,7 +6,7 @@ import { Backoff } from '../../../model/async/backoff.js';
 import { messageOf, ShoalError } from '../../../model/errors.js';
 import { restartWindow_ms } from '../../../model/node/restart-window.js';
 import { packageRoot } from '../../../model/package-root.js';
-import { type ProcessIdentity, portsOfIdentity } from '../process/control-messages.js';
+import { type EntranceIdentity, portsOfIdentity } from '../process/control-messages.js';
 import { listeningFailure } from '../process/public-listeners.js';
 import type { ProxyConfiguration } from '../proxy/configuration.js';
 import { ControlledProcess, type ControlOptions } from './controlled-process.js';
@@ -52,7 +52,7 @@ export class EntranceProcesses {
   }
 
   /** Gives all processes the configuration, and has one that is as `wanted`; none if that is undefined. Never rejects. */
-  async converge(wanted: ProcessIdentity | undefined, configuration: ProxyConfiguration): Promise<void> {
+  async converge(wanted: EntranceIdentity | undefined, configuration: ProxyConfiguration): Promise<void> {
     const { Role: role } = configuration.settings;
     // One of the other role could do nothing with it. It keeps what it has, and its tasks count as draining.
     const takers = [...this.all].filter(
@@ -82,7 +82,7 @@ export class EntranceProcesses {
     if (directory !== undefined) rmSync(directory, { recursive: true, force: true });
   }
 
-  async #isAsWanted(wanted: ProcessIdentity): Promise<boolean> {
+  async #isAsWanted(wanted: EntranceIdentity): Promise<boolean> {
     const { current } = this;
     if (current === undefined || !isDeepStrictEqual(current.status.identity, wanted)) return false;
     // Without root it cannot take a port that has become free. A successor can.
@@ -92,7 +92,7 @@ export class EntranceProcesses {
     return true;
   }
 
-  async #startSuccessor(identity: ProcessIdentity, configuration: ProxyConfiguration): Promise<void> {
+  async #startSuccessor(identity: EntranceIdentity, configuration: ProxyConfiguration): Promise<void> {
     const { directory, window_ms, clock, log } = this.options;
     try {
       if (directory === undefined)

@@ -8,7 +8,7 @@ import type { HttpSettings, NodeHttp, Route } from '../../../model/types.js';
 import type { DesiredHttp, HttpEntrance } from '../../../network/http-entrance.js';
 import type { RecentTraffic } from '../../../network/traffic/node-traffic.js';
 import type { LoopbackAccess } from '../../../network/user-space/validated-route.js';
-import { type ControlReport, type ProcessIdentity, portsOfIdentity } from '../process/control-messages.js';
+import { type ControlReport, type EntranceIdentity, portsOfIdentity } from '../process/control-messages.js';
 import type { HostTraffic, ProxyConfiguration } from '../proxy/configuration.js';
 import { EntranceProcesses } from './entrance-processes.js';
 import { EntranceLog, portProblem } from './entrance-reports.js';
@@ -143,7 +143,7 @@ export class ProcessEntrance implements HttpEntrance {
     Role: role,
     PlainPort: plainPort,
     SecurePort: securePort,
-  }: HttpSettings): ProcessIdentity | undefined {
+  }: HttpSettings): EntranceIdentity | undefined {
     if (plainPort === 0 && securePort === 0) return undefined;
     return { build: this.#build, role, address: this.options.publishAddress, plainPort, securePort };
   }

@@ -7,7 +7,7 @@ import type { ConfigurationChange } from './configuration-change.js';
 // build until that has retired, so messages may only gain fields.
 
 /** What cannot change during the life of a process. */
-export interface ProcessIdentity {
+export interface EntranceIdentity {
   build: string;
   role: string;
   /** '' is all of the node's. */
@@ -19,7 +19,7 @@ export interface ProcessIdentity {
 
 export type ControlRequest =
   /** `predecessor`: the id of the process whose listening sockets it takes. */
-  | { kind: 'start'; identity: ProcessIdentity; change: ConfigurationChange; predecessor?: number | undefined }
+  | { kind: 'start'; identity: EntranceIdentity; change: ConfigurationChange; predecessor?: number | undefined }
   | { kind: 'configure'; change: ConfigurationChange }
   | { kind: 'status' }
   | { kind: 'traffic' }
@@ -28,7 +28,7 @@ export type ControlRequest =
 
 export interface ProcessStatus {
   /** Null before `start`. */
-  identity: ProcessIdentity | null;
+  identity: EntranceIdentity | null;
   isRetiring: boolean;
   /** The ports at which it could not listen, with the system's error codes. */
   failedPorts: { port: number; code: string }[];
@@ -55,7 +55,7 @@ export interface LogLines {
 export const controlSocketOf = (directory: string, pid: number) => join(directory, `${pid}.control`);
 export const handoverSocketOf = (directory: string, pid: number) => join(directory, `${pid}.handover`);
 
-export function portsOfIdentity({ plainPort, securePort }: ProcessIdentity): number[] {
+export function portsOfIdentity({ plainPort, securePort }: EntranceIdentity): number[] {
   return [plainPort, securePort].filter((port) => port !== 0);
 }
 

@@ -4,8 +4,8 @@ import type { ConnectionServer, ProxyConfiguration, ProxyTraffic } from '../prox
 import { type ConfigurationChange, changedConfiguration } from './configuration-change.js';
 import {
   type ControlRequest,
+  type EntranceIdentity,
   handoverSocketOf,
-  type ProcessIdentity,
   type ProcessStatus,
   portsOfIdentity,
 } from './control-messages.js';
@@ -27,7 +27,7 @@ export interface EntranceServiceOptions {
 
 /** The life of the entrance's process: it starts once, is configured, and retires. */
 export class EntranceService {
-  #identity: ProcessIdentity | null = null;
+  #identity: EntranceIdentity | null = null;
   #configuration: ProxyConfiguration | undefined;
   #server: ConnectionServer | undefined;
   #listeners: PublicListeners = { servers: [], failedPorts: [] };

@@ -12,7 +12,7 @@ import type { HttpSettings } from '../../../model/types.js';
 import { parseProxyHeader } from './proxy-header.js';
 
 /** Where a connection comes from. */
-export interface Arrival {
+export interface ConnectionOrigin {
   isSecure: boolean;
   clientAddress: string;
   /** How many nodes have forwarded it. */
@@ -21,7 +21,7 @@ export interface Arrival {
 
 export interface ReceptionOptions {
   /** Gets the socket paused, with the bytes after the header in its buffer. */
-  accept(socket: Socket, arrival: Arrival): void;
+  accept(socket: Socket, arrival: ConnectionOrigin): void;
   log(message: string): void;
   clock: Clock;
   /** Connections that have sent nothing yet. One more closes the oldest: a real client sends at once. */

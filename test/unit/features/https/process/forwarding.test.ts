@@ -3,7 +3,7 @@ import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { connect, createServer, type Server, type Socket } from 'node:net';
 import { parseProxyHeader, signedProxyHeader } from '../../../../../src/features/https/process/proxy-header.js';
-import { type Arrival, Reception } from '../../../../../src/features/https/process/reception.js';
+import { type ConnectionOrigin, Reception } from '../../../../../src/features/https/process/reception.js';
 import { TcpForwarder } from '../../../../../src/features/https/process/tcp-forwarder.js';
 import { complete } from '../../../../../src/model/encoding/codec.js';
 import { ManualClock } from '../../../../helpers/manual-clock.js';
@@ -69,7 +69,7 @@ describe('connections to the entrance', () => {
     for (const server of servers.splice(0)) server.close();
   });
 
-  async function listen(host: string, accept: (socket: Socket, how: Arrival) => void, silent_max = 100) {
+  async function listen(host: string, accept: (socket: Socket, how: ConnectionOrigin) => void, silent_max = 100) {
     const reception = new Reception({ clock, log, accept, silent_max });
     reception.configure({ ForwardingKey: key, TrustedProxies: ['127.0.1.0/24', '127.0.2.1'] });
     const server = createServer({ pauseOnConnect: true, allowHalfOpen: true }, (socket) => {
@@ -81,7 +81,7 @@ describe('connections to the entrance', () => {
     await once(server, 'listening');
   }
   /** Sends the client's address, and then back all that it gets. */
-  const echo = (socket: Socket, { clientAddress }: Arrival) => {
+  const echo = (socket: Socket, { clientAddress }: ConnectionOrigin) => {
     socket.write(`${clientAddress} `);
     socket.pipe(socket);
   };
