@@ -138,16 +138,30 @@ describe('the Debian package on a machine with systemd', function () {
   it('is upgraded while containers and requests go on', async () => {
     await machine.shell('shoal service create --name db --replicas 2 --at-most-one --at-most-one-lease 5m shoal/web:1');
     watchdog = await watchdogs();
+    await machine.shell(
+      `shoal service update --label-add shoal.http.host=${machine.address} --label-add shoal.http.port=80 --label-add shoal.http.certificate=off web`,
+    );
+    await eventually(async () =>
+      (await getFromClient(outside, machine.address, 80))?.startsWith('v1') ? undefined : 'no route',
+    );
+    const entrance = await machine.run('pgrep', '--exact', '--uid', 'nobody', 'shoal-http');
     const before = await containers();
     assert.equal(await version(), shoalVersion());
     const requests = startRequests(outside, [machine], 8080);
+    const routed = startRequests(outside, [machine], 80);
     let report: RequestReport;
+    let ofRoute: RequestReport;
     try {
       await succeeds(install(newer));
+      await eventually(async () =>
+        (await machine.run('pgrep', '--exact', 'shoal-http')).includes(entrance)
+          ? 'the former process runs'
+          : undefined,
+      );
     } finally {
-      report = await requests.stop();
+      [report, ofRoute] = await Promise.all([requests.stop(), routed.stop()]);
     }
-    assert.deepEqual(report.errors, {});
+    assert.deepEqual([report.errors, ofRoute.errors], [{}, {}]);
     assert.ok(report.requests > 20, `${report.requests} requests`);
     assert.equal(await containers(), before);
     assert.equal(await version(), newerVersion);

@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
 import { checkedReport } from '../../../../../src/features/https/entrance/checked-report.js';
 import { ResolvedBackends } from '../../../../../src/features/https/entrance/resolved-backends.js';
 import {
@@ -96,6 +97,12 @@ describe('the control of the process of HTTP routes', () => {
     clock.skip(1000);
     assert.deepEqual(flood(), [200, 1300, 2048]);
     assert.equal(budget.take(), undefined);
+  });
+
+  it('loads no package until the process becomes a proxy', () => {
+    const service = new URL('../../../../../src/features/https/process/entrance-service.js', import.meta.url);
+    const program = `import('${service}').then(() => console.log(JSON.stringify(Object.keys(require.cache))))`;
+    assert.equal(execFileSync(process.execPath, ['-e', program], { encoding: 'utf8' }), '[]\n');
   });
 
   it('prefers a user of its own to nobody, unless that is root', () => {
