@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { spawn } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { connect, createServer, type Server, type Socket } from 'node:net';
@@ -10,7 +11,7 @@ import { ManualClock } from '../../../../helpers/manual-clock.js';
 import { freePort, until } from '../../../../helpers/net.js';
 
 const key = Buffer.alloc(32, 7);
-/** As HAProxy sends it with `send-proxy-v2`: from 192.0.2.7 to 192.0.2.1, port 443. */
+/** Of version 2, without further fields: from 192.0.2.7 to 192.0.2.1, port 443. */
 const unsigned = Buffer.from('0d0a0d0a000d0a515549540a2111000cc0000207c0000201d43101bb', 'hex');
 
 describe('PROXY headers', () => {
@@ -173,6 +174,32 @@ describe('connections to the entrance', () => {
     await until(() => accepted === 2);
     await listen('127.0.0.2', echo);
     assert.equal(await advanceUntil(waiting, 5), '127.0.0.9 GET');
+  });
+
+  it('go to another proxy when one is silent, which is then avoided', async () => {
+    // Once its queue of two is full, the kernel ignores further clients, as a node without power does.
+    const program = `require('net').createServer().listen({ host: '127.0.0.2', port: ${port}, backlog: 1 }, () => {
+      require('fs').writeSync(1, 'listening');
+      require('fs').readSync(0, Buffer.alloc(1));
+      process.exit();
+    })`;
+    const silent = spawn(process.execPath, ['-e', program]);
+    try {
+      await once(silent.stdout, 'data');
+      for (let count = 0; count < 2; count++) {
+        sockets.push(connect(port, '127.0.0.2').on('error', () => {}));
+        await once(sockets.at(-1)!, 'connect');
+      }
+      await listen('127.0.0.3', echo);
+      await forwarder('127.0.0.1', ['127.0.0.2', '127.0.0.3']);
+      const first = exchange('GET');
+      await until(() => clock.waiting === 2); // the rival, and the end of the search
+      await clock.advance(300);
+      assert.equal(await first, '127.0.0.9 GET');
+      for (let count = 0; count < 2; count++) assert.equal(await exchange('GET'), '127.0.0.9 GET');
+    } finally {
+      silent.kill('SIGKILL');
+    }
   });
 
   it('do not circle between nodes that forward', async () => {
