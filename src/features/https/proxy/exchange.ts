@@ -7,6 +7,8 @@ import type { TaskEndpoint } from './tasks/task-endpoint.js';
 
 /** A task that has said nothing for this long, while a request waits, is probed. */
 const suspect_ms = 1000;
+/** For a request that still waits, such as a long poll. */
+const probeAgain_ms = 10_000;
 /** A task that has just started may not listen yet. */
 const startGrace_ms = 10_000;
 const none: readonly TaskEndpoint[] = [];
@@ -18,6 +20,7 @@ export class Exchange implements CallListener, ReplySource {
   private calledAt_ms = 0;
   private tried = none;
   private attempts = 0;
+  private sendings = 0;
   private isWaiting = false;
   /** When it last waited for a service without tasks. */
   private waitedAt_ms: number | undefined;
@@ -85,7 +88,8 @@ export class Exchange implements CallListener, ReplySource {
     const { reply } = this;
     const endpoint = this.endpoint!;
     const now_ms = endpoint.clock.monotonic();
-    const isRepeated = reply.status === 0 && (failure === 'unreachable' || this.request.isRepeatable);
+    const isRepeated = failure === 'unreachable' || this.mayRepeat;
+    if (failure !== 'unreachable') this.sendings += 1;
     // A kept connection that the task has just closed says nothing against the task.
     if (failure === 'stale' && isRepeated) {
       endpoint.requests = Math.max(0, endpoint.requests - 1);
@@ -137,19 +141,24 @@ export class Exchange implements CallListener, ReplySource {
       reply.connection.isSpoiled = reply.request.version !== '2.0';
       this.giveUp(408);
     } else if (endpoint && now_ms - Math.max(this.calledAt_ms, endpoint.heardAt_ms) >= suspect_ms) {
-      if (this.mayLeave(endpoint, now_ms)) endpoint.probe();
-      if (endpoint.silentAt_ms < Math.max(this.calledAt_ms, endpoint.heardAt_ms) || !this.mayLeave(endpoint, now_ms))
-        return;
+      if (!this.mayLeave(endpoint, now_ms)) return;
+      if (endpoint.probedAt_ms < this.calledAt_ms || now_ms - endpoint.probedAt_ms >= probeAgain_ms) endpoint.probe();
+      if (endpoint.silentAt_ms < Math.max(this.calledAt_ms, endpoint.heardAt_ms)) return;
       this.call?.abort();
       this.onFailure('silent', 'its machine does not answer');
     }
+  }
+
+  private get mayRepeat(): boolean {
+    const { status, state } = this.reply;
+    return this.request.isRepeatable && status === 0 && this.sendings + 1 < state.limits.sendings;
   }
 
   /** An overloaded task takes no connections either. So a request that cannot go to another stays until the managers have given the task up. */
   private mayLeave(endpoint: TaskEndpoint, now_ms: number): boolean {
     if (this.call?.isConnecting) return false;
     if (endpoint.isRemoved) return true;
-    const canMove = this.request.isRepeatable && this.reply.status === 0 && this.attempts < endpoint.limits.attempts;
+    const canMove = this.mayRepeat && this.attempts < endpoint.limits.attempts;
     const others = canMove ? this.reply.state.backends.get(this.backend.RouteID)?.endpoints : undefined;
     return (
       others?.some((one) => one !== endpoint && one.avoidedUntil_ms <= now_ms && !this.tried.includes(one)) ?? false

@@ -4,16 +4,14 @@ export const proxyLimits = {
   headers: 200,
   /** Of a task's answer, whose cookies and policies can be long. */
   answerHead_bytes: 128 * 1024,
-  connections: 20_000,
-  /** A client is an IPv4 address or an IPv6 /64. Trusted proxies are exempt from limits per client. */
-  connectionsPerClient: 2000,
-  requests: 20_000,
-  requestsPerClient: 4000,
+  /** `requests`: those in progress, with WebSockets. `held_bytes`: of answers that clients have not taken yet. */
+  overall: { connections: 20_000, requests: 20_000, held_bytes: 512 * 1024 * 1024 },
+  /** A client is an IPv4 address or an IPv6 /64. Trusted proxies are exempt. */
+  perClient: { connections: 2000, requests: 4000, held_bytes: 128 * 1024 * 1024 },
+  /** Once three quarters of `overall` are taken, so that a few clients cannot take the rest. */
+  perClientWhenCrowded: { connections: 50, requests: 100, held_bytes: 2 * 1024 * 1024 },
   /** Streams of HTTP/2, or pipelined requests. */
   requestsPerConnection: 128,
-  /** Of answers that clients have not taken yet. Above the first, new requests are refused; above the second, the client's answers are cut. */
-  held_bytes: 512 * 1024 * 1024,
-  heldPerClient_bytes: 128 * 1024 * 1024,
   /** For the handshake and the head of the first request. */
   firstHead_ms: 10_000,
   /** Until the head of the next request is complete. Longer than the 60 s of common balancers in front, so that they close first. */
@@ -25,6 +23,8 @@ export const proxyLimits = {
   connect_ms: 1500,
   /** Tasks that are tried for one request. */
   attempts: 5,
+  /** How often one request is sent: it may be what makes tasks crash. */
+  sendings: 3,
   /** For the first task of a service that starts on demand. */
   start_ms: 120_000,
 };

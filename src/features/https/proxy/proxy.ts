@@ -5,7 +5,7 @@ import type { ClientRequest } from './clients/client-request.js';
 import { ClientConnection } from './clients/connection.js';
 import { createHttp1Server } from './clients/http1.js';
 import { startHttp2Session } from './clients/http2.js';
-import { clientKeyOf, ProxyShare } from './clients/shares.js';
+import { allowanceOf, clientKeyOf, ProxyShare } from './clients/shares.js';
 import { TlsTerminator } from './clients/tls.js';
 import type { ConnectionServer, ProxyConfiguration, ProxyTraffic } from './configuration.js';
 import { proxyLimits } from './limits.js';
@@ -16,6 +16,8 @@ import { failRequest, serveRequest } from './serve-request.js';
 
 /** Time limits are checked this often, for all connections at once: a timer for each request would cost more. */
 const checkEvery_ms = 500;
+/** WebSockets and streams have no time limit, so the kernel must find the clients that have vanished. */
+const clientKeepAlive_ms = 60_000;
 
 /** The proxy of a node that has the routes and the keys. */
 export function createProxy(options: ProxyOptions): ConnectionServer {
@@ -98,20 +100,22 @@ class HttpProxy implements ConnectionServer {
     const share = this.shares.get(key) ?? new ProxyShare();
     const isTrusted = state.isTrusted(address);
     if (socket.destroyed) return undefined;
-    if (share.connections >= state.limits.connectionsPerClient && !isTrusted) {
+    if (share.connections >= allowanceOf('connections', state.total, state.limits) && !isTrusted) {
       state.warn('client connections', `${address} has ${share.connections} connections: more are refused`);
       return undefined;
     }
-    if (this.connections.size >= state.limits.connections && !this.makeRoom()) return undefined;
+    if (this.connections.size >= state.limits.overall.connections && !this.makeRoom()) return undefined;
     const connection = new ClientConnection(socket, address, isSecure, share, state.options.clock.monotonic());
     connection.isTrusted = isTrusted;
     share.connections += 1;
+    state.total.connections += 1;
     this.shares.set(key, share);
     this.connections.add(connection);
-    socket.on('error', () => socket.destroy());
+    socket.setKeepAlive(true, clientKeepAlive_ms).on('error', () => socket.destroy());
     socket.once('close', () => {
-      for (const request of [...connection.requests]) request.onClientGone();
+      for (const request of [...connection.requests]) request.close();
       share.connections -= 1;
+      state.total.connections -= 1;
       if (share.connections === 0) this.shares.delete(key);
       this.connections.delete(connection);
       if (this.connections.size === 0) for (const resolve of this.whenEmpty.splice(0)) resolve();
@@ -140,7 +144,7 @@ class HttpProxy implements ConnectionServer {
     if (isHttp2) {
       connection.session = startHttp2Session(socket, this.state.limits, (request) => {
         const reply = this.serve(connection, request);
-        return () => reply.onClientGone();
+        return () => reply.close();
       });
     } else {
       this.http1.emit('connection', socket);

@@ -1,6 +1,7 @@
 import { STATUS_CODES } from 'node:http';
 import type { ClientRequest } from './clients/client-request.js';
 import type { ClientConnection, OpenRequest } from './clients/connection.js';
+import { allowanceOf } from './clients/shares.js';
 import type { HeaderList } from './header-lists.js';
 import { holdChunk, releaseChunk } from './held-chunks.js';
 import type { ProxyState } from './proxy-state.js';
@@ -17,7 +18,7 @@ export interface ReplySource {
   reconsider(): void;
 }
 
-/** The end of an answer up to this size is sent without waiting for the client to take it. */
+/** The end of an answer up to this size leaves together with what precedes it. */
 const small_bytes = 16 * 1024;
 /** While the client has more than this to take, nothing is read from the task. */
 const pauseAbove_bytes = 256 * 1024;
@@ -94,19 +95,24 @@ export class Reply implements OpenRequest {
     if (chunk && !isLastAndSmall) this.send(chunk);
     else if (!isEnd) this.request.flush();
     if (!isEnd || this.isOver) return;
+    this.hold(isLastAndSmall ? (chunk?.length ?? 0) : 0);
     this.isEnded = true;
-    this.request.end(isLastAndSmall ? chunk : undefined, trailers);
-    if (this.held_bytes === 0) this.finish();
+    this.request.body?.resume();
+    try {
+      this.request.end(isLastAndSmall ? chunk : undefined, trailers, () => this.close());
+    } catch (error) {
+      this.cut(`the trailers of the answer cannot be sent: ${(error as Error).message}`);
+    }
   }
 
   cut(reason: string): void {
     if (this.isOver) return;
     this.error = reason;
-    this.onClientGone();
+    this.close();
     this.request.cut();
   }
 
-  onClientGone(): void {
+  close(): void {
     if (this.isOver) return;
     this.finish();
     this.source?.cancel();
@@ -118,7 +124,7 @@ export class Reply implements OpenRequest {
 
   check(now_ms: number): void {
     if (this.isOver) return;
-    if (this.held_bytes > 0) this.stalledSince_ms ??= now_ms;
+    if (this.held_bytes > 0 || this.isEnded) this.stalledSince_ms ??= now_ms;
     if (now_ms - (this.stalledSince_ms ?? now_ms) >= this.state.limits.stall_ms) this.cut('the client takes nothing');
     else this.source?.check(now_ms);
   }
@@ -132,12 +138,11 @@ export class Reply implements OpenRequest {
       releaseChunk(block);
       this.hold(-block.length);
       this.stalledSince_ms = undefined;
-      if (this.held_bytes > 0) return;
-      if (this.isEnded) this.finish();
-      else if (this.isPaused) this.source?.resume();
+      if (this.held_bytes > 0 || !this.isPaused) return;
       this.isPaused = false;
+      this.source?.resume();
     });
-    if (connection.share.held_bytes > state.limits.heldPerClient_bytes && !connection.isTrusted)
+    if (connection.share.held_bytes > allowanceOf('held_bytes', state.total, state.limits) && !connection.isTrusted)
       this.cut('the client leaves too many answers waiting');
     else if (this.held_bytes > pauseAbove_bytes) {
       this.isPaused = true;

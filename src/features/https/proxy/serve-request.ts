@@ -1,4 +1,5 @@
 import type { ClientRequest } from './clients/client-request.js';
+import { allowanceOf } from './clients/shares.js';
 import { Exchange } from './exchange.js';
 import { clientBehind, forwardedHeaders, headerValueOf, isToken, withChanges } from './forwarded-headers.js';
 import type { HeaderList } from './header-lists.js';
@@ -83,8 +84,9 @@ function isOverLimit(reply: Reply): boolean {
   const { limits, total } = state;
   const isGreedy =
     connection.requests.length > limits.requestsPerConnection ||
-    (connection.share.requests > limits.requestsPerClient && !connection.isTrusted);
-  if (!isGreedy && total.requests <= limits.requests && total.held_bytes <= limits.held_bytes) return false;
+    (connection.share.requests > allowanceOf('requests', total, limits) && !connection.isTrusted);
+  if (!isGreedy && total.requests <= limits.overall.requests && total.held_bytes <= limits.overall.held_bytes)
+    return false;
   if (isGreedy)
     state.warn('client requests', `${connection.address} has too many requests in progress: more are refused`);
   else state.warn('requests', 'the proxy has too many requests in progress: more are refused');

@@ -25,8 +25,8 @@ export interface ClientRequest {
   flush(): void;
   /** `chunk` is kept until `onSent`, which may never come if the client goes away. */
   send(chunk: Buffer, onSent: () => void): void;
-  /** `chunk` is small, and lent until the return. */
-  end(chunk: Buffer | undefined, trailers: HeaderList | undefined): void;
+  /** `chunk` is small, and lent until the return. Throws if the protocol cannot carry the trailers. */
+  end(chunk: Buffer | undefined, trailers: HeaderList | undefined, onSent: () => void): void;
   /** So that the client sees that the answer is incomplete. */
   cut(): void;
   /** After a 101: what the client sends. */

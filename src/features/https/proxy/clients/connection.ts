@@ -4,7 +4,8 @@ import type { ProxyLimits } from '../limits.js';
 import type { ProxyShare } from './shares.js';
 
 export interface OpenRequest {
-  onClientGone(): void;
+  /** The client has the whole answer, or has gone. */
+  close(): void;
   /** The configuration has changed. */
   reconsider(): void;
   /** Twice a second. */

@@ -97,11 +97,11 @@ class Http1Request implements ClientRequest {
     this.response.write(chunk, onSent);
   }
 
-  end(chunk: Buffer | undefined, trailers: HeaderList | undefined): void {
+  end(chunk: Buffer | undefined, trailers: HeaderList | undefined, onSent: () => void): void {
     if (trailers) this.response.addTrailers(headerFields(trailers));
     // As text it is joined to the head, and leaves in one write.
-    if (chunk) this.response.end(chunk.toString('latin1'), 'latin1');
-    else this.response.end();
+    if (chunk) this.response.end(chunk.toString('latin1'), 'latin1', onSent);
+    else this.response.end(onSent);
   }
 
   cut(): void {
@@ -136,8 +136,8 @@ class UpgradeRequest extends Http1Request {
     else super.send(chunk, onSent);
   }
 
-  override end(chunk: Buffer | undefined, trailers: HeaderList | undefined): void {
+  override end(chunk: Buffer | undefined, trailers: HeaderList | undefined, onSent: () => void): void {
     if (this.tunnel) this.tunnel.destroySoon();
-    else super.end(chunk, trailers);
+    else super.end(chunk, trailers, onSent);
   }
 }

@@ -81,9 +81,12 @@ class Http2Request implements ClientRequest {
   flush(): void {}
 
   send(chunk: Buffer, onSent: () => void): void {
-    if (this.isOpen) this.stream.write(chunk, onSent);
+    const { stream } = this;
+    // The write of a stream that is reset calls back while a part of the chunk may still wait for the socket.
+    if (this.isOpen) stream.write(chunk, (error) => error || stream.closed || stream.destroyed || onSent());
   }
 
+  /** The stream's close tells that all is sent. */
   end(chunk: Buffer | undefined, trailers: HeaderList | undefined): void {
     if (trailers) this.trailers = trailers;
     if (this.isOpen) this.stream.end(chunk && Buffer.from(chunk));

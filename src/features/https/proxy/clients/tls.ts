@@ -1,9 +1,29 @@
 import { isIP, type Socket } from 'node:net';
-import { createSecureContext, createServer, type SecureContext, type Server, type TLSSocket } from 'node:tls';
+import {
+  createSecureContext,
+  createServer,
+  type SecureContext,
+  type SecureContextOptions,
+  type Server,
+  type TLSSocket,
+} from 'node:tls';
 import { unmappedIPv4 } from '../../../../model/network/ip.js';
 import type { ServedCertificate } from '../../../../model/types.js';
 
-const tlsOptions = {
+/** P-384 doubles the cost of a handshake, so a client that begins with it is asked for another group if it has one. */
+function keyExchanges(): string {
+  const ecdhCurve = 'X25519MLKEM768:X25519:P-256/P-384:P-521';
+  try {
+    createSecureContext({ ecdhCurve, ca: [] });
+    return ecdhCurve;
+  } catch {
+    return 'auto'; // before OpenSSL 3.5
+  }
+}
+
+const tlsOptions: SecureContextOptions = {
+  ecdhCurve: keyExchanges(),
+  ca: [], // no client has a certificate, so the public roots need not be loaded
   minVersion: 'TLSv1.2',
   // Forward secrecy and authenticated encryption only.
   ciphers: [
@@ -16,7 +36,7 @@ const tlsOptions = {
   ].join(':'),
   sessionIdContext: 'shoal', // the same on all nodes, or sessions would not resume on another
   sessionTimeout: 24 * 3600,
-} as const;
+};
 
 const endsOf = (socket: Socket) =>
   `${socket.remoteAddress} ${socket.remotePort} ${socket.localAddress} ${socket.localPort}`;
@@ -69,7 +89,7 @@ export class TlsTerminator {
     });
     server.on('tlsClientError', (_, socket) => socket.destroy());
     server.on('secureConnection', (socket) => {
-      // A client could keep the processor busy with them. Node only reports the attempt.
+      // A client could keep the processor busy with renegotiations.
       socket.on('error', () => socket.destroy()).disableRenegotiation();
       const onSecure = this.handshakes.get(endsOf(socket));
       if (onSecure) onSecure(socket);
@@ -89,7 +109,7 @@ export class TlsTerminator {
     if (certificate && !this.contexts.has(certificate)) {
       try {
         const { ChainPEM: cert, KeyPEM: key } = certificate;
-        this.contexts.set(certificate, createSecureContext({ ...tlsOptions, cert, key, ca: [] }));
+        this.contexts.set(certificate, createSecureContext({ ...tlsOptions, cert, key }));
       } catch (error) {
         this.contexts.set(certificate, null);
         this.log(`the certificate for ${certificate.ID} cannot be used: ${(error as Error).message}`);

@@ -2,7 +2,7 @@ import code from 'undici/lib/llhttp/llhttp-wasm.js';
 import { type HeaderList, isHopByHop, withoutNamedBy } from '../header-lists.js';
 
 // Answers are parsed by undici's build of llhttp. undici's client around it costs two turns of the event loop and a timer for each request,
-// and a new buffer for each read (docs/decisions/).
+// and a new buffer for each read.
 
 interface Llhttp {
   memory: { buffer: ArrayBuffer };
@@ -139,13 +139,20 @@ export class AnswerParser {
   }
 }
 
+/** llhttp leaves them, and clients of HTTP/2 refuse them. */
+function withoutFinalBlanks(value: string): string {
+  let end = value.length;
+  while (end > 0 && value.charCodeAt(end - 1) <= 0x20) end -= 1;
+  return value.slice(0, end);
+}
+
 function endToEnd(fields: HeaderList, keepsUpgrade: boolean): HeaderList {
   const headers: HeaderList = [];
   let connection = '';
   let length = -1;
   for (let at = 0; at + 1 < fields.length; at += 2) {
     const name = fields[at]!.toLowerCase();
-    const value = fields[at + 1]!;
+    const value = withoutFinalBlanks(fields[at + 1]!);
     if (name === 'content-length') length = at;
     else if (!isHopByHop(name) || (keepsUpgrade && name === 'upgrade')) headers.push(fields[at]!, value);
     else if (name === 'connection') connection = connection === '' ? value : `${connection},${value}`;

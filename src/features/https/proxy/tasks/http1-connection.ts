@@ -129,7 +129,9 @@ export class Http1Connection implements TaskCall {
       socket.off('drain', onDrain);
     };
     socket.on('drain', onDrain);
-    body.on('data', onData).on('end', onEnd).resume();
+    if (body.readableEnded)
+      onEnd(); // an empty one ends without being read
+    else body.on('data', onData).on('end', onEnd).resume();
   }
 
   private onRead(bytes: number): boolean {

@@ -90,7 +90,10 @@ class Http2Call implements TaskCall {
     const { stream } = this;
     this.listen(stream);
     // A stream of HTTP/2 that is reset also ends. The task must not take what it got for the whole body.
-    body?.on('end', () => (body as { aborted?: boolean }).aborted || stream.end()).pipe(stream, { end: false });
+    const onEnd = () => (body as { aborted?: boolean }).aborted || stream.end();
+    if (body?.readableEnded)
+      onEnd(); // an empty one ends without being read
+    else body?.on('end', onEnd).pipe(stream, { end: false });
   }
 
   pause(): void {

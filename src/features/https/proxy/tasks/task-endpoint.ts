@@ -22,6 +22,7 @@ export class TaskEndpoint implements Http1Pool {
   avoidedUntil_ms = 0;
   /** When it last began an answer, or took a probe. */
   heardAt_ms = 0;
+  probedAt_ms = Number.NEGATIVE_INFINITY;
   /** When the last probe began that got no answer. */
   silentAt_ms = Number.NEGATIVE_INFINITY;
   /** The value of sticky cookies: the same on every node, and it tells nothing of the cluster. */
@@ -90,8 +91,11 @@ export class TaskEndpoint implements Http1Pool {
     if (this.isProbing) return;
     this.isProbing = true;
     const began_ms = this.clock.monotonic();
+    let isEnded = false;
+    this.probedAt_ms = began_ms;
     const end = (isSilent: boolean) => {
-      if (socket.destroyed && !this.isProbing) return;
+      if (isEnded) return;
+      isEnded = true;
       this.isProbing = false;
       cancel();
       socket.destroy();

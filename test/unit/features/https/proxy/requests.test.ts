@@ -2,10 +2,12 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import type { ServerResponse } from 'node:http';
 import { text } from 'node:stream/consumers';
+import { proxyLimits } from '../../../../../src/features/https/proxy/limits.js';
 import type { HttpStep } from '../../../../../src/model/types.js';
 import { useProxies } from '../../../../helpers/https/proxy-fixture.js';
 import { until } from '../../../../helpers/net.js';
 
+const { overall, perClient } = proxyLimits;
 const get = 'GET / HTTP/1.1\r\nHost: shop.test\r\n';
 const post = 'POST / HTTP/1.1\r\nHost: shop.test\r\n';
 
@@ -171,7 +173,7 @@ describe('the limits of the proxy', () => {
   });
 
   it("refuses a client's connections above its limit, counting an IPv6 /64 as one, and serves others", async () => {
-    const at = await start({ connectionsPerClient: 2 });
+    const at = await start({ perClient: { ...perClient, connections: 2 } });
     await at.serve();
     const outcomes = [];
     for (const address of ['2001:db8::1', '2001:db8::2', '2001:db8::3', '2001:db8:1::1']) {
@@ -185,7 +187,7 @@ describe('the limits of the proxy', () => {
   });
 
   it('closes the oldest idle connection for a new one when it is full', async () => {
-    const at = await start({ connections: 1 });
+    const at = await start({ overall: { ...overall, connections: 1 } });
     await at.serve();
     const idle = at.raw('GET');
     await until(() => at.accepted === 1);
@@ -194,7 +196,7 @@ describe('the limits of the proxy', () => {
   });
 
   it('says 429 to a client with too many requests, and 503 when all together have', async () => {
-    const at = await start({ requestsPerClient: 2, requests: 3 });
+    const at = await start({ perClient: { ...perClient, requests: 2 }, overall: { ...overall, requests: 3 } });
     const held: ServerResponse[] = [];
     await at.serve((_, response) => held.push(response));
     const first = [at.ask(), at.ask()];
@@ -208,8 +210,33 @@ describe('the limits of the proxy', () => {
     assert.deepEqual([...(await Promise.all(first)).map(({ body }) => body), await text(second)], ['ok', 'ok', 'ok']);
   });
 
+  it('keeps the last quarter of its requests for clients that have few', async () => {
+    const at = await start({
+      overall: { ...overall, requests: 8 },
+      perClientWhenCrowded: { ...perClient, requests: 2 },
+    });
+    let held = 0;
+    await at.serve(({ url }, response) => (url === '/held' ? held++ : response.end()));
+    for (let count = 0; count < 6; count++) at.raw('GET /held HTTP/1.1\r\nHost: shop.test\r\n\r\n');
+    await until(() => held === 6);
+    assert.equal((await at.ask()).status, 429);
+    at.clientAddress = '192.0.2.2';
+    assert.equal(await at.curl('-w', '%{http_code}', 'http://shop.test'), '200');
+  });
+
+  it('answers pipelined requests in order, and closes a connection with more than 128', async () => {
+    const at = await start();
+    await at.serve(({ url }, response) => url === '/' || response.end(`<${url}>`));
+    const few = at.raw(['/1', '/2', '/3'].map((path) => `${get.replace('/', path)}\r\n`).join(''));
+    await until(() => few.text.includes('</3>'));
+    assert.deepEqual(few.text.match(/<.*?>/g), ['</1>', '</2>', '</3>']);
+    const many = at.raw(`${get}\r\n`.repeat(140));
+    await until(() => many.ended || many.closed);
+    await until(() => at.proxy.takeTraffic().tasks[0]!.OpenConnections === 0);
+  });
+
   it('cuts the answers of a client that leaves too much waiting', async () => {
-    const at = await start({ heldPerClient_bytes: 1 << 20 });
+    const at = await start({ perClient: { ...perClient, held_bytes: 1 << 20 } });
     at.settings = { LogsAccess: true };
     await at.serve((_, response) => response.end(Buffer.alloc(1 << 21)));
     const session = at.http2();

@@ -114,6 +114,14 @@ describe('the proxy and the tasks of a service', () => {
     assert.equal((await at.ask('/', upload)).status, 200); // not on a connection that the task may be about to close
   });
 
+  it('sends a request that breaks every task to three at most', async () => {
+    let sendings = 0;
+    const ids = ['t1', 't2', 't3', 't4', 't5'];
+    for (const id of ids) await at.task(id, ({ socket }) => socket.destroy(void sendings++));
+    at.configure(ids);
+    assert.deepEqual([(await at.ask()).status, sendings], [502, 3]);
+  });
+
   it('goes to another task when one takes no connection in 1.5 s, or leaves meanwhile', async () => {
     await (await mortalTask())();
     for (const leaves of [false, true]) {
