@@ -3,6 +3,7 @@ import type { Host } from '../../src/lab/hosts/host.js';
 import { Lab } from '../../src/lab/lab.js';
 import { waitFor } from '../../src/lab/run.js';
 import { messageOf } from '../../src/model/errors.js';
+import { askByHostName, serveByHostName } from './by-host-name.js';
 import { ask, askPort, say, shoal, startLoad } from './stage.js';
 
 const port = 8080;
@@ -54,7 +55,11 @@ async function demo(options: NonNullable<ReturnType<typeof flagsGiven>>): Promis
       daemonFlags: [],
     });
     for (const host of lab.hosts) console.log(`${host.name}  ${host.address}  ${host.apiSocket}`);
-    for (const act of [formCluster, deploy, change, loseNode, remove]) {
+    // Daemons that share an engine may have no root, which ports 80 and 443 need.
+    const acts = options['shared-engine']
+      ? [formCluster, deploy, change, loseNode, remove]
+      : [formCluster, deploy, serveByHostName, change, loseNode, askSurvivorsByHostName, remove];
+    for (const act of acts) {
       if (interrupted) return 130;
       if (act === remove && options.keep) break;
       await act(lab);
@@ -146,9 +151,15 @@ async function loseNode(lab: Lab): Promise<void> {
   await askPort(lab, [second, ...others], port);
 }
 
+async function askSurvivorsByHostName(lab: Lab): Promise<void> {
+  say('So does the host name');
+  await askByHostName(lab, lab.hosts.slice(1));
+}
+
 async function remove(lab: Lab): Promise<void> {
   const second = lab.hosts[1] as Host;
-  say('Remove the service');
-  await shoal(second, 'service', 'rm', 'web');
+  say('Remove what was deployed');
+  const names = await ask(second, 'service', 'ls', '--format', '{{.Name}}');
+  await shoal(second, 'service', 'rm', ...names.split('\n'));
   await shoal(second, 'service', 'ls');
 }

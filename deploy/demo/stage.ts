@@ -14,14 +14,15 @@ export function say(text: string): void {
   console.log(`\n${paint(36, `# ${text}`)}`);
 }
 
+/** As a person on that machine would type it. */
+export function showCommand(machine: string, words: readonly string[], redirection = ''): void {
+  const quoted = words.map((word) => (/^[\w./:=@,+-]+$/.test(word) ? word : `'${word}'`));
+  console.log(paint(1, `${machine}$ ${quoted.join(' ')}${redirection}`));
+}
+
 /** Prints a `shoal` command as a person on that host would type it, runs it for real and shows what it prints. */
 export async function shoal(host: Host, ...args: string[]): Promise<void> {
-  console.log(
-    paint(
-      1,
-      `${host.name}$ shoal ${args.map((word) => (/^[\w./:=@,+-]+$/.test(word) ? word : `'${word}'`)).join(' ')}`,
-    ),
-  );
+  showCommand(host.name, ['shoal', ...args]);
   const code = await runInteractive(shoalCommand(...args), { SHOAL_HOST: `unix://${host.apiSocket}` });
   if (code !== 0) throw new Error(`that command ended with exit code ${code}`);
 }
