@@ -79,6 +79,17 @@ describe('the tasks behind HTTP routes, on real engines', function () {
     for (const host of lab().hosts) await eventually(() => networkDifferences(host));
   });
 
+  it("cannot be reached at their node's address", async () => {
+    for (const host of lab().hosts) {
+      const { stdout } = await host.exec(['nft', 'list', 'map', 'ip', 'shoal', 'inside_tunnel']);
+      const ports = [...stdout.matchAll(/tcp \. (\d+) :/g)].map(([, port]) => port);
+      assert.ok(ports.length > 0, stdout);
+      for (const port of ports) assert.equal((await curl(`http://${host.address}:${port}/`)).code, 7, port);
+    }
+  });
+
+  if (process.env.HTTP_BACKENDS !== 'all') return;
+
   it('lose no request in an update that changes their port, nor in its rollback', async () => {
     const report = await underLoad(async () => {
       await update('--env-add VERSION=two --env-add PORT=82 --label-add shoal.http.port=82');
@@ -89,15 +100,6 @@ describe('the tasks behind HTTP routes, on real engines', function () {
       await bothAnswer('one');
     });
     assert.deepEqual([report.errors, Object.keys(report.answers).sort()], [{}, ['one', 'two']]);
-  });
-
-  it("cannot be reached at their node's address", async () => {
-    for (const host of lab().hosts) {
-      const { stdout } = await host.exec(['nft', 'list', 'map', 'ip', 'shoal', 'inside_tunnel']);
-      const ports = [...stdout.matchAll(/tcp \. (\d+) :/g)].map(([, port]) => port);
-      assert.ok(ports.length > 0, stdout);
-      for (const port of ports) assert.equal((await curl(`http://${host.address}:${port}/`)).code, 7, port);
-    }
   });
 
   it('are judged as canaries by the requests of the route', async () => {

@@ -115,7 +115,7 @@ export class ProxyFixture {
   }
 
   configure(taskIDs: readonly string[], more: Partial<ProxyBackend> = {}): void {
-    const ID = 'http/s1/80';
+    const { ID = 'http/s1/80' } = more;
     const route: HttpRoute = {
       ...{ ID: 's1/main', ServiceID: 's1', ServiceName: 'shop', Stack: '', Source: 'shoal', Hosts: ['shop.test'] },
       ...{ Match: null, Priority: 0, Plain: true, Secure: true, Steps: [], Certificates: [], Refusal: '' },

@@ -29,7 +29,7 @@ export class Exchange implements CallListener, ReplySource {
 
   constructor(
     private readonly reply: Reply,
-    private readonly backend: HttpBackend,
+    private backend: HttpBackend,
     private readonly request: TaskRequest,
     private readonly answerChanges: Readonly<Record<string, string>> | undefined,
   ) {
@@ -40,8 +40,11 @@ export class Exchange implements CallListener, ReplySource {
   }
 
   attempt(now_ms: number): void {
-    const { reply, backend, request } = this;
-    const { backends, limits, awaited } = reply.state;
+    const { reply, request } = this;
+    const { routes, backends, limits, awaited } = reply.state;
+    // An update may have given the route another port since the request came.
+    if (!backends.get(this.backend.RouteID)) this.backend = routes.get(reply.entry!.route.ID)?.Backend ?? this.backend;
+    const { backend } = this;
     const balancer = backends.get(backend.RouteID);
     const endpoint = this.attempts < limits.attempts ? balancer?.select(now_ms, this.tried, this.cookie) : undefined;
     this.isWaiting = false;

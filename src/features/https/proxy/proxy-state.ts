@@ -2,7 +2,7 @@ import type { Clock } from '../../../model/async/clock.js';
 import { getOrAdd } from '../../../model/collections.js';
 import { ProxyBackends } from './backends.js';
 import { ProxyShare } from './clients/shares.js';
-import type { HostTraffic } from './configuration.js';
+import type { HostTraffic, ProxyConfiguration } from './configuration.js';
 import type { ProxyLimits } from './limits.js';
 import { HostRouter } from './routing/router.js';
 
@@ -18,6 +18,7 @@ const repeatAfter_ms = 60_000;
 
 /** What the requests of one proxy share. */
 export class ProxyState {
+  routes: ProxyConfiguration['routes'] = new Map();
   readonly router = new HostRouter();
   readonly backends: ProxyBackends;
   readonly total = new ProxyShare();

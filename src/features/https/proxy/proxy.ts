@@ -48,6 +48,7 @@ class HttpProxy implements ConnectionServer {
 
   configure({ settings, routes, backends, certificates }: ProxyConfiguration): void {
     const { state } = this;
+    state.routes = routes;
     state.router.update(routes);
     state.backends.configure(backends);
     state.isTrusted = subnetTest(settings.TrustedProxies);

@@ -200,6 +200,14 @@ describe('the proxy and the tasks of a service', () => {
     assert.equal((await late).status, 504);
   });
 
+  it('takes a request that no task has got yet to the new port of its route', async () => {
+    at.configure([], { StartsOnDemand: true });
+    const answer = at.told('/', upload);
+    await until(() => at.proxy.takeTraffic().awaited.includes('s1'));
+    at.configure(['b'], { ID: 'http/s1/81' });
+    assert.equal((await answer).body, 'order');
+  });
+
   it('counts by task and by host, and logs each request without its query', async () => {
     at.settings = { LogsAccess: true };
     await at.serve(({ url }, response) => {
