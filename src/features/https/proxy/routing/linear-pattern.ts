@@ -41,9 +41,21 @@ function withoutCounts(source: string): string | undefined {
   return source.length > length_max ? undefined : groups.flat().join('');
 }
 
-/** As `linearPattern`, but throws. */
-export function requirePattern(source: string, flags = ''): RegExp {
+/** Of the pattern's length times the text's, each of which costs 0.1 µs at most. A pattern of 60 characters takes the longest head. */
+const work_max = 1_000_000;
+
+/** The pattern would take too long over a text. */
+export class TextTooLong extends Error {}
+
+/** As `linearPattern`, but throws. The result gives the pattern for a text, or throws `TextTooLong`. */
+export function requirePattern(source: string, flags = ''): (text: string) => RegExp {
   const pattern = linearPattern(source, flags);
   if (pattern === undefined) throw new Error(`the pattern ${source} cannot be matched in linear time`);
-  return pattern;
+  const written = withoutCounts(source) ?? source;
+  // The engine writes out the counts that remain.
+  const text_max = work_max / (written.length * (/\{\d/.test(written) ? 16 : 1));
+  return (text) => {
+    if (text.length > text_max) throw new TextTooLong();
+    return pattern;
+  };
 }

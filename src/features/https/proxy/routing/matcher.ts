@@ -39,7 +39,7 @@ function simpleMatcherOf({ Kind, Name, Value }: HttpMatch): Matcher {
       return isWildcard(Value) ? ({ host }) => wildcardOf(host) === Value : ({ host }) => host === Value;
     case 'host-pattern': {
       const pattern = requirePattern(Value);
-      return ({ host }) => pattern.test(host);
+      return ({ host }) => pattern(host).test(host);
     }
     case 'method':
       return ({ method }) => method === Value;
@@ -71,7 +71,7 @@ function pathMatcherOf(kind: string, value: string): Matcher {
     }
     case 'path-pattern': {
       const pattern = requirePattern(value);
-      return ({ path }) => pattern.test(readable(path));
+      return ({ path }) => pattern(path).test(readable(path));
     }
     default:
       throw new Error(`a match of the kind ${kind} is not known`);

@@ -23,7 +23,7 @@ export function locatorOf({ Kind, Target: given, Pattern, Port }: HttpRedirect):
   const pattern = requirePattern(Pattern, 'g');
   return ({ scheme, authority }, target) => {
     const url = `${scheme}://${authority}${target}`;
-    const location = replaced(url, pattern, Target);
+    const location = replaced(url, pattern(url), Target);
     return location === url ? undefined : location;
   };
 }

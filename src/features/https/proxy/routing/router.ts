@@ -1,10 +1,11 @@
 import { getOrAdd } from '../../../../model/collections.js';
 import type { HttpRoute } from '../../../../model/types.js';
 import { isWildcard, wildcardOf } from '../../routes/host-names.js';
+import { TextTooLong } from './linear-pattern.js';
 import { type Matcher, requestMatcherOf } from './matcher.js';
 import { otherReadingsOf } from './request-target.js';
 import type { RoutedRequest } from './routed-request.js';
-import { answering, refused, type Steps, stepsOf } from './steps.js';
+import { answering, refused, type Steps, stepsOf, tooLong } from './steps.js';
 
 /** A route at one of its hosts. It is the same object for as long as the route is. */
 export interface RouteEntry {
@@ -46,8 +47,13 @@ function better(best: Candidate | undefined, candidates: Candidate[] | undefined
   for (const candidate of candidates) {
     if (best !== undefined && !precedes(candidate, best)) break;
     const { route, matches } = candidate;
-    if ((request.isSecure ? route.Secure : route.Plain) && (matches === undefined || matches(request)))
-      return candidate;
+    if (!(request.isSecure ? route.Secure : route.Plain)) continue;
+    try {
+      if (matches === undefined || matches(request)) return candidate;
+    } catch (thrown) {
+      if (thrown instanceof TextTooLong) return { ...candidate, steps: tooLong };
+      throw thrown;
+    }
   }
   return best;
 }

@@ -1,5 +1,5 @@
 import type { HttpHeaders, HttpPasswords, HttpPathChange, HttpRedirect, HttpStep } from '../../../../model/types.js';
-import { requirePattern } from './linear-pattern.js';
+import { requirePattern, TextTooLong } from './linear-pattern.js';
 import { spelt } from './matcher.js';
 import { Passwords, type Verdict } from './passwords.js';
 import { locationHeader, locatorOf, redirectStatus } from './redirects.js';
@@ -45,11 +45,13 @@ export function answering(status: number, text: string): Steps {
 /** The reason is for the cluster's owner, not for its visitors. */
 export const refused = answering(503, 'This route is not served.');
 
+export const tooLong = answering(414, 'The URL is too long for a pattern of this route.');
+
 /** `refused` if a step is not understood: it may be the one that protects. */
 export function stepsOf(given: readonly HttpStep[]): Steps {
   let steps: Step[];
   try {
-    steps = given.map(stepOf);
+    steps = given.map(stepOf).map(withinBounds);
   } catch {
     return refused;
   }
@@ -67,6 +69,17 @@ export function stepsOf(given: readonly HttpStep[]): Steps {
     return outcome;
   };
   return { run: (request) => runFrom(0, request, untouched) };
+}
+
+function withinBounds(step: Step): Step {
+  return (request, before) => {
+    try {
+      return step(request, before);
+    } catch (thrown) {
+      if (thrown instanceof TextTooLong) return tooLong.run(request);
+      throw thrown;
+    }
+  };
 }
 
 function stepOf(step: HttpStep): Step {
@@ -153,7 +166,7 @@ function prefixFinder(kind: string, value: string): (path: string) => string | u
   if (kind !== 'strip-pattern') throw new Error(`a change of paths of the kind ${kind} is not known`);
   const pattern = requirePattern(value);
   return (path) => {
-    const match = pattern.exec(path);
+    const match = pattern(path).exec(path);
     return match?.index === 0 ? match[0] : undefined;
   };
 }

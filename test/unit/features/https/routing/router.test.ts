@@ -160,6 +160,20 @@ describe('a user’s pattern', () => {
       assert.equal(linearPattern(source)?.test(`${'a'.repeat(200)}!`), false);
   });
 
+  it('gets the shorter a URL the longer it is, and no wider route gets the others', async () => {
+    const long = '[a-z]{0,200}x';
+    const route = routing({
+      wide: {},
+      match: { Hosts: ['a.test'], Priority: 1, Match: { Kind: 'path-pattern', Value: long } },
+      step: { Hosts: ['b.test'], Priority: 1, Steps: [{ Redirect: { Kind: 'pattern', Pattern: long, Target: '/' } }] },
+      short: { Hosts: ['c.test'], Priority: 1, Match: { Kind: 'path-pattern', Value: '^/[a-z]+$' } },
+    });
+    const all = (length: number) =>
+      Promise.all(['a', 'b', 'c'].map((name) => route(`http://${name}.test/${'a'.repeat(length)}`)));
+    assert.deepEqual(await all(100), ['wide', 'step', 'short']);
+    assert.deepEqual(await all(16_000), [414, 414, 'short']);
+  });
+
   it('means with large counts what it does in the usual engine', () => {
     const sources = ['^a{17}', '^(a{2,20}?)(a*)$', '^(?:a|[{)]){18,}$', '(?<n>\\x61{0,30})b', '^(?:(?:ab?){2}){9,20}'];
     for (const source of sources) {
