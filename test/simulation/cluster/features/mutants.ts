@@ -2,6 +2,12 @@ import type { Mutant } from '../../mutants.js';
 
 export const featureMutants: Mutant[] = [
   {
+    name: 'routes that are acknowledged before the entrance has them',
+    file: 'network/data-plane-sync.js',
+    find: 'applying.finally(applyEntrance)',
+    replace: 'applying.finally(() => void applyEntrance())',
+  },
+  {
     name: 'a change of the count that takes the place of the rollback',
     file: 'features/autoscaling/scale-service.js',
     find: 'PreviousSpec: PreviousSpec && scaledTo(PreviousSpec, To),',

@@ -11,7 +11,7 @@ export class SimulatedEntrance implements HttpEntrance {
   private readonly proxy: SimulatedDataPlane;
 
   constructor(
-    world: World,
+    private readonly world: World,
     private readonly alive: () => boolean,
   ) {
     this.proxy = new SimulatedDataPlane(world, alive);
@@ -28,6 +28,7 @@ export class SimulatedEntrance implements HttpEntrance {
 
   async apply(desired: DesiredHttp | undefined, backends: readonly Route[]): Promise<void> {
     if (desired === undefined && this.desired === undefined) return;
+    if (this.world.oneIn(4)) await this.world.sleep(this.world.random.below(300)); // its process is busy
     await this.proxy.apply(backends);
     if (!this.alive()) return;
     this.desired = desired;
