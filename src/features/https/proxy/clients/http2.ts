@@ -29,6 +29,8 @@ export function startHttp2Session(
     maxSendHeaderBlockLength: 2 * limits.answerHead_bytes,
     maxSessionMemory: 96, // MB, with answers that wait; above it new streams are refused
   });
+  // node:http2 would keep the streams of a half-closed connection, which can never get their window updates.
+  socket.once('end', () => socket.destroy());
   session.on('error', ignore).setLocalWindowSize(1024 * 1024);
   return session.on(
     'stream',

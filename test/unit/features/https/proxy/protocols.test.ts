@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { createHash, randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { request, type ServerResponse } from 'node:http';
-import { createServer as createHttp2Server } from 'node:http2';
+import { connect as connectHttp2, createServer as createHttp2Server } from 'node:http2';
 import { createServer as createHttpsServer } from 'node:https';
 import { createServer as createTcpServer } from 'node:net';
 import { Readable } from 'node:stream';
@@ -143,6 +143,17 @@ describe('the protocols of the proxy', () => {
       await until(() => at.pass(60_000).then(() => isClosed));
     });
   }
+
+  it('ends the requests of a client of HTTP/2 that closes its connection', async () => {
+    const held: ServerResponse[] = [];
+    await at.serve((_, response) => held.push(response));
+    const { socket } = at.raw('');
+    const session = connectHttp2('http://shop.test', { createConnection: () => socket }).on('error', () => {});
+    session.request().on('error', () => {});
+    await until(() => held.length === 1);
+    socket.end();
+    await once(held[0]!, 'close');
+  });
 
   it('reads answers that come byte by byte, after interim ones, with empty headers and trailers', async () => {
     const head =
