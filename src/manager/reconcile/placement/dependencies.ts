@@ -85,7 +85,11 @@ function isBeingUpdated(view: View, service: Service): boolean {
   if (isUpdating(service.UpdateStatus)) return true;
   if (service.UpdateStatus !== null || isJob(service.Spec?.Mode)) return false;
   const current = new CurrentTasks(view);
-  return [...view.tasksOfService(service.ID)].some((task) => isDesiredUp(task) && !current.has(service, task));
+  const tasks = [...view.tasksOfService(service.ID)].filter(isDesiredUp);
+  // No update begins for a slot whose successor has failed and is restarted, as after a paused update was deployed again.
+  const retried = tasks.filter((task) => task.StartAfter !== '' && current.has(service, task));
+  const slots = new Set(retried.map(({ Name }) => Name));
+  return tasks.some((task) => !current.has(service, task) && !slots.has(task.Name));
 }
 
 function describe(view: View, dependency: ServiceDependency): Explanation {

@@ -199,6 +199,21 @@ describe('a service that depends on others', () => {
     assert.equal(cluster.service('web').Spec?.TaskTemplate?.ForceUpdate, 0, 'and needs no further restart');
   });
 
+  it('does not wait for an update that has failed, and has nothing to replace when it is deployed again', () => {
+    cluster.create('db', 1);
+    waitingFor('db:healthy:restart');
+    cluster.settle();
+    cluster.taskOutcome = ({ Spec }) => (Spec?.ContainerSpec?.Image === 'db:missing' ? 'rejected' : 'running');
+    cluster.setImage('db', 'db:missing');
+    cluster.settleNow();
+    assert.equal(cluster.service('db').UpdateStatus?.State, 'paused');
+    cluster.setImage('db', 'db:missing');
+    cluster.setImage('web', 'web:2');
+    cluster.settleNow();
+    assert.equal(cluster.service('db').UpdateStatus, null);
+    assert.deepEqual(cluster.images(cluster.running('web')), ['web:2', 'web:2']);
+  });
+
   it('is planned again only when one that it waits for changes', () => {
     const web = waitingFor('db:healthy');
     const db = cluster.create('db', 1);
