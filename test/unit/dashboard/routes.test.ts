@@ -44,14 +44,14 @@ describe('routes and certificates in the dashboard', () => {
     const route = row('routes', /shop\.test\/api.*shop_api8080served.*allowed addresses/);
     assert.equal(await route.getByRole('link', { name: 'shop.test' }).getAttribute('href'), 'https://shop.test/api');
     assert.deepEqual(await row('routes', '*.shop.test').getByRole('link').allTextContents(), ['shop_web']);
-    await row('routes', /admin\.test.*refused.*the secret missing does not exist/).waitFor();
+    await row('routes', /admin\.test.*refused/).waitFor();
+    await page.getByText('admin.test: the secret missing does not exist').waitFor();
     await row('routes', /blog\.example\.com.*no certificate/).waitFor();
     await row('certificates', /^shop\.testprivate authority.*shop_.*shop_.*valid\d+ \w+ \d{4}/).waitFor();
     await row('certificates', /admin\.test.*expiring/).waitFor();
     await row('certificates', /former\.test.*unused/).waitFor();
-    await row('certificates', /ACMEblogfailed/)
-      .getByText(Err)
-      .waitFor();
+    await row('certificates', /ACMEblogfailed/).waitFor();
+    await page.getByText(`blog.example.com: ${Err}`).waitFor();
     await page.getByRole('searchbox').fill('shop_api');
     await row('routes', 'blog').waitFor({ state: 'detached' });
     assert.deepEqual([await rows('routes').count(), await rows('certificates').count()], [1, 1]);

@@ -7,6 +7,7 @@ import { request } from '../../../dashboard/data/api.js';
 import { exactTime } from '../../../dashboard/data/format.js';
 import { mayAct } from '../../../dashboard/data/session.js';
 import type { CertificateRow } from '../api/answers.js';
+import { Reasons } from './reasons.js';
 import { isDue } from './route-state.js';
 
 const tones: Readonly<Record<CertificateRow['State'], Tone>> = {
@@ -71,8 +72,7 @@ export function CertificateTable(props: {
             render: ({ NotAfter }) => NotAfter && <Day time={NotAfter} />,
             sortBy: ({ NotAfter }) => NotAfter,
           },
-          { title: 'Next order', isSecondary: true, render: nextOrderOf },
-          { title: 'Last failure', isWide: true, render: ({ Err }) => <span title={Err}>{Err}</span> },
+          { title: 'Next order', isWide: true, isSecondary: true, render: nextOrderOf },
           {
             title: 'Action',
             isHidden: !mayAct('admin') || !certificates.some(canBeRetried),
@@ -85,6 +85,7 @@ export function CertificateTable(props: {
           },
         ]}
       />
+      <Reasons of={certificates.map(({ Name, State, Err }) => [Name, State === 'unused' ? '' : Err])} />
     </>
   );
 }

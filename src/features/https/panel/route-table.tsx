@@ -2,6 +2,7 @@ import { Links } from '../../../dashboard/components/links.js';
 import { Status, type Tone } from '../../../dashboard/components/status.js';
 import { Table } from '../../../dashboard/components/table.js';
 import type { RouteRow } from '../api/answers.js';
+import { Reasons } from './reasons.js';
 
 const states: Readonly<Record<RouteRow['State'], readonly [Tone, string]>> = {
   served: ['good', 'served'],
@@ -15,32 +16,46 @@ const stepWords: Readonly<Record<string, string>> = {
   path: 'changed path',
 };
 
-export function RouteTable({ routes, hidesService = false }: { routes: readonly RouteRow[]; hidesService?: boolean }) {
+export function HttpRouteTable({
+  routes,
+  hidesService = false,
+}: {
+  routes: readonly RouteRow[];
+  hidesService?: boolean;
+}) {
   return (
-    <Table<RouteRow>
-      label="routes"
-      rows={routes}
-      keyOf={({ ID }) => ID}
-      empty="No route matches."
-      columns={[
-        { title: 'Host', render: (route) => <Hosts route={route} />, sortBy: ({ Hosts }) => Hosts[0] ?? '' },
-        { title: 'Requests', render: ({ Match }) => (Match ? <code>{Match}</code> : <span class="muted">all</span>) },
-        { title: 'Over', isSecondary: true, render: ({ Schemes }) => Schemes.join(', ') },
-        {
-          title: 'Service',
-          isHidden: hidesService,
-          render: ({ ServiceID: id, ServiceName: name }) => <Links page="services" to={[{ id, name }]} />,
-          sortBy: ({ ServiceName }) => ServiceName,
-        },
-        { title: 'Port', isSecondary: true, render: portOf },
-        {
-          title: 'State',
-          render: ({ State }) => <Status tone={states[State][0]}>{states[State][1]}</Status>,
-          sortBy: ({ State }) => State,
-        },
-        { title: 'Remark', isWide: true, render: (route) => <span title={remarkOn(route)}>{remarkOn(route)}</span> },
-      ]}
-    />
+    <>
+      <Table<RouteRow>
+        label="routes"
+        rows={routes}
+        keyOf={({ ID }) => ID}
+        empty="No route matches."
+        columns={[
+          { title: 'Host', render: (route) => <Hosts route={route} />, sortBy: ({ Hosts }) => Hosts[0] ?? '' },
+          { title: 'Requests', render: ({ Match }) => (Match ? <code>{Match}</code> : <span class="muted">all</span>) },
+          { title: 'Over', isSecondary: true, render: ({ Schemes }) => Schemes.join(', ') },
+          {
+            title: 'Service',
+            isHidden: hidesService,
+            render: ({ ServiceID: id, ServiceName: name }) => <Links page="services" to={[{ id, name }]} />,
+            sortBy: ({ ServiceName }) => ServiceName,
+          },
+          { title: 'Port', isSecondary: true, render: portOf },
+          {
+            title: 'State',
+            render: ({ State }) => <Status tone={states[State][0]}>{states[State][1]}</Status>,
+            sortBy: ({ State }) => State,
+          },
+          { title: 'Rules', isWide: true, render: (route) => <span title={rulesOf(route)}>{rulesOf(route)}</span> },
+        ]}
+      />
+      <Reasons
+        of={routes.map(({ Hosts, ServiceName, State, Message }) => [
+          Hosts[0] ?? ServiceName,
+          State === 'refused' ? Message : '',
+        ])}
+      />
+    </>
   );
 }
 
@@ -74,7 +89,7 @@ function portOf({ Port, Protocol }: RouteRow) {
   return Protocol === 'http' ? Port : `${Port}, ${Protocol}`;
 }
 
-function remarkOn({ Message, Steps, Source }: RouteRow): string {
+function rulesOf({ Steps, Source }: RouteRow): string {
   const steps = new Set(Steps.map((step) => stepWords[step] ?? step));
-  return Message || [...steps, ...(Source === 'traefik' ? ["from Traefik's labels"] : [])].join(', ');
+  return [...steps, ...(Source === 'traefik' ? ["from Traefik's labels"] : [])].join(', ');
 }

@@ -3,7 +3,7 @@ import { Empty, Page, Section } from '../../../dashboard/components/page.js';
 import { SearchBox, useSearch } from '../../../dashboard/components/search-box.js';
 import { CertificateTable } from './certificate-table.js';
 import { useRoutes } from './route-state.js';
-import { RouteTable } from './route-table.js';
+import { HttpRouteTable } from './route-table.js';
 
 export function RoutesPage() {
   const [revision, setRevision] = useState(0);
@@ -24,7 +24,9 @@ export function RoutesPage() {
             No routes. A service gets one with the labels <code>shoal.http.host</code> and <code>shoal.http.port</code>.
           </Empty>
         ) : (
-          <RouteTable routes={routes.filter((one) => matches(...one.Hosts, one.Match, one.ServiceName, one.State))} />
+          <HttpRouteTable
+            routes={routes.filter((one) => matches(...one.Hosts, one.Match, one.ServiceName, one.State))}
+          />
         )}
       </Section>
       {certificates.length > 0 && (

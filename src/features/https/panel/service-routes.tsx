@@ -4,7 +4,7 @@ import { Section } from '../../../dashboard/components/page.js';
 import type { ServiceObject } from '../../../dashboard/service/api-objects.js';
 import { CertificateTable } from './certificate-table.js';
 import { useRoutes } from './route-state.js';
-import { RouteTable } from './route-table.js';
+import { HttpRouteTable } from './route-table.js';
 
 /** The page of a service without such labels asks nothing. */
 export function ServiceRoutes({ service, details: { Spec } }: { service: ServiceRow; details: ServiceObject }) {
@@ -20,7 +20,7 @@ function Routes({ serviceID }: { serviceID: string }) {
     <>
       {routes.length > 0 && (
         <Section title="Routes">
-          <RouteTable routes={routes} hidesService />
+          <HttpRouteTable routes={routes} hidesService />
         </Section>
       )}
       {certificates.length > 0 && (
