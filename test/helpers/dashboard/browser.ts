@@ -3,10 +3,10 @@ import { delimiter, join } from 'node:path';
 import { type Browser, type BrowserContextOptions, chromium, type Page } from 'playwright-core';
 
 /** Chromium looks for nothing by itself: it reaches this machine only. */
-const flags = [
+const flagsFor = (localNames: readonly string[]) => [
   '--disable-quic',
   '--disable-sync',
-  '--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1, EXCLUDE localhost',
+  `--host-resolver-rules=${localNames.map((name) => `MAP ${name} 127.0.0.1, `).join('')}MAP * ~NOTFOUND, EXCLUDE 127.0.0.1, EXCLUDE localhost`,
 ];
 
 /** A real browser without a window, with a profile of its own that is removed with it. */
@@ -17,11 +17,13 @@ export class TestBrowser {
     readonly errors: string[],
   ) {}
 
-  static async start(): Promise<TestBrowser> {
+  /** `localNames` lead to this machine. `home`: the folder whose `.pki/nssdb` has the roots that the user has added. */
+  static async start({ localNames = [], home }: { localNames?: string[]; home?: string } = {}): Promise<TestBrowser> {
     const names = (process.env.PATH ?? '').split(delimiter).map((folder) => join(folder, 'chromium'));
     const executablePath = names.find(existsSync);
     if (executablePath === undefined) throw new Error('chromium is not installed: npm test installs it');
-    return new TestBrowser(await chromium.launch({ executablePath, args: flags }), []);
+    const env = { ...process.env, ...(home && { HOME: home }) };
+    return new TestBrowser(await chromium.launch({ executablePath, args: flagsFor(localNames), env }), []);
   }
 
   /** A page without cookies. Errors in it are in `errors`. */
