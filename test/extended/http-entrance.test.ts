@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import type { Host } from '../../src/lab/hosts/host.js';
 import { tryRun } from '../../src/lab/run.js';
 import { packageRoot } from '../../src/model/package-root.js';
-import { eventually, formCluster, shoalOutput, startClient, useTestLab } from '../helpers/lab.js';
+import { eventually, formCluster, shoal, shoalOutput, startClient, useTestLab } from '../helpers/lab.js';
 
 /** Sends requests over TLS to each address until it is told to stop: on new connections, on kept ones, and by HTTP/2. */
 const client = `const { Agent, get } = require('https');
@@ -120,6 +120,20 @@ describe('the process of HTTP routes on real nodes', function () {
         return stdout.trim().includes('\n') ? stdout : undefined;
       });
     });
+  });
+
+  it('is reported when a firewall closes its ports, with a command that opens them', async () => {
+    const rules = 'table inet guard { chain in { type filter hook input priority 0; tcp dport { 80, 443 } drop; }; }';
+    assert.equal((await worker().exec(['nft', rules])).code, 0);
+    await restart(worker(), 'SIGTERM');
+    let command: string | undefined;
+    await eventually(async () => {
+      const { stdout } = await shoal(manager(), 'status', '--format', 'json');
+      command = /Open the ports on that node: ([^"]+)/.exec(stdout)?.[1];
+      return command === undefined ? stdout : undefined;
+    });
+    assert.equal((await worker().exec(['sh', '-c', command!])).code, 0);
+    await serves(worker());
   });
 
   it('ends when its node leaves, and with the last route', async () => {

@@ -180,7 +180,7 @@ export function startLocalWorker(
         const ports = [`${listenPort}/tcp`, ...(dataPathPort === undefined ? [] : [`${dataPathPort}/udp`])];
         return { address: local.address, peers, ports };
       },
-      httpPorts: () => httpEntrance.state?.Ports ?? [],
+      http: { ports: () => httpEntrance.state?.Ports ?? [], onClosed: (closed) => httpEntrance.setClosedPorts(closed) },
       changes: () => kernel.changes,
       clock,
       log: networksLog,

@@ -17,14 +17,20 @@ export interface ClusterPorts {
   ports: readonly string[];
 }
 
+export interface BlockedPort {
+  port: string;
+  rule: string;
+  /** The command that opens it. */
+  remedy: string;
+}
+
+/** Stands for the public when rules are evaluated: an address for documentation (RFC 5737), which no rule is about. */
+const anyClient = '203.0.113.1';
 /** Enough to tell a rule for all of the cluster from one for some addresses. */
 const peers_max = 10;
 
 /** The ports at which the host's firewall drops new connections of every other node, each with the rule and what opens it. */
-export function findBlockedPorts(
-  chains: readonly Chain[],
-  { address, peers, ports }: ClusterPorts,
-): { port: string; rule: string; remedy: string }[] {
+export function findBlockedPorts(chains: readonly Chain[], { address, peers, ports }: ClusterPorts): BlockedPort[] {
   const device = Object.entries(networkInterfaces()).find(([, own]) =>
     own?.some((one) => one.address === address),
   )?.[0];
@@ -44,6 +50,22 @@ export function findBlockedPorts(
     if (obstacle === undefined || obstacles.includes(undefined)) return [];
     return [{ port, rule: describeBlockingRule(obstacle), remedy: remedyFor(obstacle, port, chains) }];
   });
+}
+
+/** The TCP ports that are closed to the public. Not those that an accepting rule names: an admin has opened them for some, such as a CDN. */
+export function findPortsClosedToClients(
+  chains: readonly Chain[],
+  address: string,
+  ports: readonly number[],
+): BlockedPort[] {
+  const conditions = chains
+    .flatMap(({ rules }) => rules)
+    .flatMap((rule) => (rule.action === 'accept' ? rule.conditions : []));
+  const to = (port: number): Packets => ({ hook: 'input', protocols: ['tcp'], port: [BigInt(port), BigInt(port)] });
+  const isNamed = (port: number) =>
+    conditions.some((one) => one.matches(to(port), 0) === 'all' && one.matches(to(0), 0) === 'none');
+  const unnamed = ports.filter((port) => !isNamed(port)).map((port) => `${port}/tcp`);
+  return findBlockedPorts(chains, { address, peers: [anyClient], ports: unnamed });
 }
 
 function remedyFor({ chain: { table, name } }: BlockingRule, port: string, chains: readonly Chain[]): string {

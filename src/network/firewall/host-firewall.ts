@@ -30,7 +30,7 @@ import {
   type Packets,
   type Range,
 } from './blocking-rules.js';
-import { type ClusterPorts, findBlockedPorts } from './cluster-ports.js';
+import { type BlockedPort, type ClusterPorts, findBlockedPorts, findPortsClosedToClients } from './cluster-ports.js';
 import { parseIptables } from './parse-iptables.js';
 import { parseNft } from './parse-nft.js';
 
@@ -43,8 +43,8 @@ export interface HostFirewallOptions {
   bridge?: () => string | undefined;
   /** Left out: not checked. */
   clusterPorts?: () => ClusterPorts;
-  /** Where the node listens for HTTP routes; checked together with `clusterPorts`. */
-  httpPorts?: () => readonly number[];
+  /** Where the node listens for HTTP routes; checked together with `clusterPorts`. `onClosed` is called after each scan. */
+  http?: { ports(): readonly number[]; onClosed(ports: readonly BlockedPort[]): void };
   /** Differs once firewall rules have changed; undefined, or left out, while that is not known. */
   changes?: () => number | undefined;
   clock: Clock;
@@ -82,8 +82,6 @@ function neededTraffic(bridge: string | undefined): Readonly<Record<string, Pack
     'packets from clients to published ports of other nodes': { hook: 'forward', output: tunnelDevice, mark },
   };
 }
-/** Stands for the public when rules are evaluated: an address for documentation (RFC 5737), which no rule is about. */
-const anyClient = '203.0.113.1';
 const anyBridge = 'shl1';
 const replies: Packets = { hook: 'input', input: tunnelDevice, areReplies: true };
 
@@ -109,9 +107,10 @@ export class HostFirewall {
     const { clock, log } = this.options;
     const age_ms = clock.monotonic() - this.read_ms;
     const changes = this.options.changes?.();
-    const httpPorts = String(this.options.httpPorts?.() ?? '');
-    const isSame = changes !== undefined && changes === this.changesAtRead && httpPorts === this.httpPortsAtRead;
-    if (age_ms < (isSame && this.isConfirmed ? unchangedInterval_ms : interval_ms)) return this.subnets;
+    const httpPorts = String(this.options.http?.ports() ?? '');
+    const isSame = changes !== undefined && changes === this.changesAtRead;
+    const isRecent = age_ms < (isSame && this.isConfirmed ? unchangedInterval_ms : interval_ms);
+    if (isRecent && httpPorts === this.httpPortsAtRead) return this.subnets;
     this.read_ms = clock.monotonic();
     this.isConfirmed = isSame;
     this.changesAtRead = changes;
@@ -146,12 +145,8 @@ export class HostFirewall {
     for (const { port, ...about } of clusterPorts === undefined ? [] : findBlockedPorts(forIPv4, clusterPorts())) {
       found.set(`a firewall of this node drops what other nodes send to port ${port}`, about);
     }
-    const ofClients = { peers: [anyClient], ports: (this.options.httpPorts?.() ?? []).map((port) => `${port}/tcp`) };
-    for (const { port, ...about } of clusterPorts
-      ? findBlockedPorts(forIPv4, { ...clusterPorts(), ...ofClients })
-      : []) {
-      found.set(`a firewall of this node drops what clients of HTTP routes send to port ${port}`, about);
-    }
+    const { http } = this.options;
+    if (http && clusterPorts) http.onClosed(findPortsClosedToClients(forIPv4, clusterPorts().address, http.ports()));
     if (tools.hasDevice(tunnelDevice)) {
       for (const [what, packets] of Object.entries({ ...neededTraffic(bridge), 'replies of other nodes': replies })) {
         const obstacle = findBlockingRule(chains, packets);

@@ -5,6 +5,7 @@ import { messageOf } from '../../../model/errors.js';
 import { formerTasks, restartWindow_ms } from '../../../model/node/restart-window.js';
 import type { Runtime } from '../../../model/runtime.js';
 import type { HttpSettings, NodeHttp, Route } from '../../../model/types.js';
+import type { BlockedPort } from '../../../network/firewall/cluster-ports.js';
 import type { DesiredHttp, HttpEntrance } from '../../../network/http-entrance.js';
 import type { RecentTraffic } from '../../../network/traffic/node-traffic.js';
 import type { LoopbackAccess } from '../../../network/user-space/validated-route.js';
@@ -60,6 +61,7 @@ export class ProcessEntrance implements HttpEntrance {
   #desired: { http: DesiredHttp; backends: readonly Route[] } | undefined;
   #draining: readonly string[] = [];
   #cancelCheck: (() => void) | undefined;
+  #closedPorts: readonly BlockedPort[] = [];
   #isClosed = false;
   readonly #build: string;
   readonly #limits: typeof defaultLimits;
@@ -92,6 +94,15 @@ export class ProcessEntrance implements HttpEntrance {
     const isOn = desired !== undefined && ['proxy', 'forward'].includes(desired.settings.Role);
     this.#desired = isOn ? { http: desired, backends } : { http: turnedOff, backends: [] };
     return this.#change(() => this.#converge());
+  }
+
+  /** Those that the host's firewall closes to clients. */
+  setClosedPorts(ports: readonly BlockedPort[]): void {
+    if (isDeepStrictEqual(ports, this.#closedPorts)) return;
+    for (const about of ports)
+      this.options.log.warn('a firewall of this node drops requests for HTTP routes', { ...about });
+    this.#closedPorts = ports;
+    this.#updateState();
   }
 
   drainingTasks(): readonly string[] {
@@ -216,11 +227,15 @@ export class ProcessEntrance implements HttpEntrance {
     const role = this.#desired?.http.settings.Role ?? identity?.role ?? 'off';
     if (role === 'off') return null;
     const problems = [failure, ...failedPorts.map((failed) => portProblem(failed, this.options.publishAddress))];
+    const [closed] = this.#closedPorts;
     return {
       Role: identity?.role ?? role,
       Ports: identity ? portsOfIdentity(identity).filter((own) => !failedPorts.some(({ port }) => port === own)) : [],
       ...(this.options.publishAddress !== '' && { Address: this.options.publishAddress }),
       Problem: problems.filter(Boolean).join('; '),
+      ...(closed && {
+        Firewall: { Rule: closed.rule, Command: this.#closedPorts.map(({ remedy }) => remedy).join(' && ') },
+      }),
       ChallengeTokens: current?.configuration?.settings.Challenges.map(({ Token }) => Token) ?? [],
     };
   }

@@ -11,7 +11,12 @@ const isReady = ({ Status }: Node) => Status?.State === 'ready';
 /** What keeps requests from reaching the proxies of a cluster that has routes. */
 export function entranceProblems(view: View): Problem[] {
   const nodes = [...view.list('Node')];
-  return [...noProxyProblem(nodes), ...takenPortProblems(view), ...nodes.flatMap(nodeProblem)];
+  return [
+    ...noProxyProblem(nodes),
+    ...takenPortProblems(view),
+    ...nodes.flatMap(nodeProblem),
+    ...nodes.flatMap(firewallProblem),
+  ];
 }
 
 function noProxyProblem(nodes: readonly Node[]): Problem[] {
@@ -71,6 +76,22 @@ function nodeProblem(node: Node): Problem[] {
       Details,
       Remedy: 'Mend the cause there: it tries again by itself. If no client needs this node, switch its entrance off:',
       Command: `shoal node update --label-add shoal.http=off ${name}`,
+      Facts: { node: name, nodeID: node.ID },
+    }),
+  ];
+}
+
+function firewallProblem(node: Node): Problem[] {
+  const firewall = node.Description?.Http?.Firewall;
+  if (!firewall || !isReady(node) || httpRoleOf(node) === 'off') return [];
+  const name = nodeDisplayName(node);
+  return [
+    newProblem('http-port-closed', node.ID, {
+      Severity: 'warning',
+      Message: `A firewall on ${name} drops requests for HTTP routes`,
+      Details: `Unlike those for published ports they pass its rules for input: ${firewall.Rule}.`,
+      // Not a `Command`: it is for another machine, and the words of a node.
+      Remedy: `Open the ports on that node: ${firewall.Command}`,
       Facts: { node: name, nodeID: node.ID },
     }),
   ];

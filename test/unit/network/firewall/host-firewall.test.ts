@@ -181,20 +181,19 @@ describe('a firewall of another program that drops what it does not know', () =>
 });
 
 describe('a firewall in front of HTTP routes', () => {
-  it('is reported with the port that it closes to clients', async () => {
-    const opened = [is({ payload: { protocol: 'tcp', field: 'dport' } }, 80), { accept: null }];
-    const { said } = await firewallWith(table({ hook: 'input', policy: 'drop' }, opened), undefined, {
-      clusterPorts: () => ({ address: '192.0.2.1', peers: [], ports: [] }),
-      httpPorts: () => [80, 443],
-    });
-    assert.deepEqual(
-      said.filter(([words]) => words.includes('HTTP')).map(([words, { remedy }]) => [words, remedy]),
-      [
-        [
-          'a firewall of this node drops what clients of HTTP routes send to port 443/tcp',
-          'nft insert rule inet filter guard tcp dport 443 accept',
-        ],
-      ],
+  it('is reported with the port that it closes, unless a rule opens that for some clients', async () => {
+    const some = is(source, { prefix: { addr: '198.51.100.0', len: 24 } });
+    const port80 = is({ payload: { protocol: 'tcp', field: 'dport' } }, 80);
+    const listing = table(
+      { hook: 'input', policy: 'drop' },
+      [some, port80, { accept: null }],
+      [some, { accept: null }],
     );
+    let remedies: string[] = [];
+    await firewallWith(listing, undefined, {
+      clusterPorts: () => ({ address: '192.0.2.1', peers: [], ports: [] }),
+      http: { ports: () => [80, 443], onClosed: (ports) => (remedies = ports.map(({ remedy }) => remedy)) },
+    });
+    assert.deepEqual(remedies, ['nft insert rule inet filter guard tcp dport 443 accept']);
   });
 });

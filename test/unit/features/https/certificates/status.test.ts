@@ -89,6 +89,17 @@ describe('the status of HTTP routes', () => {
     await followRemedy();
   });
 
+  it('names a node whose firewall closes the ports', async () => {
+    await api.route('shop', 'shop.test');
+    report('node1', {
+      Role: 'proxy',
+      Ports: [80, 443],
+      Firewall: { Rule: 'policy drop', Command: 'ufw allow 443/tcp' },
+    });
+    assert.deepEqual(await found(), ['http-port-closed warning: A firewall on node1 drops requests for HTTP routes']);
+    assert.match((await only()).Remedy, /: ufw allow 443\/tcp$/);
+  });
+
   it('names a node whose entrance does not work, and a cluster without a proxy', async () => {
     await api.route('shop', 'shop.test');
     report('node1', { Role: 'proxy', Problem: 'port 80 is in use' });

@@ -181,6 +181,11 @@ describe('the process of HTTP routes', () => {
     await until(() => entrance.state?.Problem === '');
     assert.deepEqual(entrance.state.Ports, [PlainPort, SecurePort]);
 
+    entrance.setClosedPorts(['80/tcp', '443/tcp'].map((port) => ({ port, rule: 'drop', remedy: `ufw allow ${port}` })));
+    assert.deepEqual(entrance.state.Firewall, { Rule: 'drop', Command: 'ufw allow 80/tcp && ufw allow 443/tcp' });
+    entrance.setClosedPorts([]);
+    assert.equal(entrance.state.Firewall, undefined);
+
     const port = await freePort();
     await entrance.apply(desired({ PlainPort: port }), backends);
     assert.equal(await ask({ port }), 'one 127.0.0.1');
