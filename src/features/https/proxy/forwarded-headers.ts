@@ -23,7 +23,7 @@ const alwaysReplaced = /^(?:x-forwarded-for|x-forwarded-proto|x-real-ip)$|_/;
 const port = /:(\d+)$/;
 
 /** The headers for the task; undefined if there are two of one that decides where the request goes, or who may pass. */
-export function forwardedHeaders(
+export function headersForTask(
   { headers: sent, fields, version }: ClientRequest,
   { address, isTrusted }: ClientConnection,
   { authority, scheme, clientAddress }: RoutedRequest,

@@ -1,7 +1,7 @@
 import type { ClientRequest } from './clients/client-request.js';
 import { allowanceOf } from './clients/shares.js';
 import { Exchange } from './exchange.js';
-import { clientBehind, forwardedHeaders, headerValueOf, isToken, withChanges } from './forwarded-headers.js';
+import { clientBehind, headersForTask, headerValueOf, isToken, withChanges } from './forwarded-headers.js';
 import type { HeaderList } from './header-lists.js';
 import type { ProxyLimits } from './limits.js';
 import type { Reply } from './reply.js';
@@ -16,7 +16,7 @@ const idempotent = new Set(['GET', 'HEAD', 'OPTIONS', 'PUT', 'DELETE', 'TRACE'])
 export function serveRequest(reply: Reply): void {
   const { state, connection, request } = reply;
   const routed = routedRequestOf(reply);
-  const headers = routed && forwardedHeaders(request, connection, routed);
+  const headers = routed && headersForTask(request, connection, routed);
   const refusal = isTooLarge(request, state.limits) ? 431 : hasClearLength(request) ? 0 : 400;
   if (refusal !== 0 || !routed || !headers) {
     connection.isSpoiled = request.version !== '2.0';
