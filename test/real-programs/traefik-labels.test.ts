@@ -111,7 +111,7 @@ describe("Traefik's labels, beside the real Traefik", function () {
       behind('strip', 'stripprefix.prefixes=/app/v1,/app'),
       behind('stripping', 'stripprefixregex.regex=/app/v[0-9]+'),
       behind('add', 'addprefix.prefix=/inner'),
-      behind('chain', 'chain.middlewares=shared,headers@docker,add'),
+      behind('chain', 'chain.middlewares=shared,headers@docker,strip,add'),
       behind(
         'headers',
         ...['customRequestHeaders.X-Script-Name=/app', 'customResponseHeaders.X-Powered-By=', 'frameDeny=true'].map(

@@ -22,7 +22,10 @@ const noTimes = { NotBefore: '', NotAfter: '', RenewAt: '', NextAttemptAt: '' };
 export function certificateRows(view: View, now_ms: number, routes = httpRoutesOf(view.all ?? view)): CertificateRow[] {
   const all = view.all ?? view;
   const wanted = wantedCertificates(all, routes);
-  const rows = wanted.map((one) => wantedRow(view, one, now_ms)).filter(({ Services }) => Services.length > 0);
+  // Redirects on Traefik's own service outlive it, so a certificate may be needed without a service.
+  const rows = wanted
+    .map((one) => wantedRow(view, one, now_ms))
+    .filter(({ Services }) => !view.stackLimit || Services.length > 0);
   if (!view.stackLimit) {
     const ids = new Set(rows.map(({ ID }) => ID));
     for (const stored of all.list('HttpCertificate')) {

@@ -21,7 +21,11 @@ export function certificateProblems(view: View, now_ms: number, routes: readonly
       Message: found.Message,
       Details: Err + retry,
       ...remedyOf(row),
-      Facts: { host: Name, service: Services[0]!.Name, serviceID: Services[0]!.ID, ...(NotAfter && { end: NotAfter }) },
+      Facts: {
+        host: Name,
+        ...(Services[0] && { service: Services[0].Name, serviceID: Services[0].ID }),
+        ...(NotAfter && { end: NotAfter }),
+      },
     });
   });
 }

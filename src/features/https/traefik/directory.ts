@@ -17,7 +17,13 @@ export type DefinitionKind = 'middlewares' | 'balancers';
 
 /** A string says why there is none, in words that follow the name. */
 export type Found = { source: Source; options: Options } | string;
-export type Find = (kind: DefinitionKind, reference: string, from: Pick<Source, 'id' | 'stack'>) => Found;
+/** `readers`: the stack whose tokens read the reason, if that is not `from`'s. It names no service of another. */
+export type Find = (
+  kind: DefinitionKind,
+  reference: string,
+  from: Pick<Source, 'id' | 'stack'>,
+  readers?: string,
+) => Found;
 
 /**
  * Finds definitions by name. Traefik has one name space for the cluster, in which any stack could replace or break another's password. Here the nearest
@@ -33,7 +39,7 @@ export function directoryOf(sources: readonly Source[], record: TraefikRecord): 
       }
     }
   }
-  return (kind, reference, from) => {
+  return (kind, reference, from, readers = from.stack) => {
     const [name = '', provider = 'swarm'] = reference.toLowerCase().split('@');
     if (provider !== 'swarm' && provider !== 'docker')
       return `comes from the provider ${provider}, and only labels are read`;
@@ -50,7 +56,9 @@ export function directoryOf(sources: readonly Source[], record: TraefikRecord): 
       if (!source) continue;
       const options = source.definitions[kind].get(name)!;
       const other = others.find(({ definitions }) => !isDeepStrictEqual(definitions[kind].get(name), options));
-      return other ? `is defined differently by ${source.name} and ${other.name}` : { source, options };
+      if (!other) return { source, options };
+      const isNamed = readers === '' || [source, other].every(({ stack }) => stack === readers);
+      return `is defined differently by ${isNamed ? `${source.name} and ${other.name}` : 'two services outside of this stack'}`;
     }
     return all.length === 0 ? 'is not defined' : 'is defined only by another stack: define it in this one';
   };

@@ -62,7 +62,7 @@ export function entryPointsOf(record: TraefikRecord, stated: ReadonlyMap<string,
   const hasDefaults = [...groups.values()].some((options) => meansTrue(options.get('asdefault')));
   const unread =
     record.HasUnreadSettings && !stated
-      ? `the settings of ${record.ServiceName} are in a file that managers cannot read. If its entry points have no middlewares, name them: ${entryPointsHint}`
+      ? `Traefik's settings are in a file that managers cannot read. If its entry points have no middlewares, name them: ${entryPointsHint}`
       : '';
 
   return [...groups].map(([name, options]) => {

@@ -1,3 +1,5 @@
+import { isSmallPattern, patternLength_max } from '../routes/pattern-size.js';
+
 // Go's regular expressions, and the templates of Traefik 2, as those of JavaScript without flags.
 
 const posixClasses: Readonly<Record<string, string>> = {
@@ -10,8 +12,10 @@ const posixClasses: Readonly<Record<string, string>> = {
   xdigit: '0-9A-Fa-f',
 };
 
-/** Undefined for what Go refuses, and for what would mean something else here. */
+/** Undefined for what Go refuses, for what would mean something else here, and for what is too large for proxies. */
 export function patternOf(go: string): string | undefined {
+  // Splitting it takes up to the square of its length.
+  if (go.length > patternLength_max) return undefined;
   const [, start, rest] = /^(\^?)\(\?i\)(.*)$/s.exec(go) ?? [];
   const ignoresCase = rest !== undefined;
   let pattern = '';
@@ -24,7 +28,7 @@ export function patternOf(go: string): string | undefined {
   }
   try {
     new RegExp(pattern);
-    return pattern;
+    return isSmallPattern(pattern) ? pattern : undefined;
   } catch {
     return undefined;
   }

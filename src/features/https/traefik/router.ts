@@ -76,6 +76,7 @@ export function routesOfRouter(source: Source, name: string, router: Options, co
         ...listOf(router, 'middlewares').map((reference) => ({ reference, from: source })),
       ],
       isSecure,
+      source.stack,
       context,
     );
     const Refusal =
@@ -133,13 +134,14 @@ function publicEntryPoints(
 function stepsOf(
   pending: { reference: string; from: Pick<Source, 'id' | 'stack'> }[],
   isSecure: boolean,
+  stack: string,
   { find, note }: RouterContext,
 ): HttpStep[] | string {
   const steps: HttpStep[] = [];
   for (let count = 0; pending.length > 0; count++) {
     if (count === middlewares_max) return `it has more than ${middlewares_max} middlewares, or a chain contains itself`;
     const { reference, from } = pending.shift()!;
-    const found = find('middlewares', reference, from);
+    const found = find('middlewares', reference, from, stack);
     if (typeof found === 'string') return `the middleware ${reference} ${found}`;
     const middleware = middlewareOf(found.options, isSecure);
     if (typeof middleware === 'string') return `the middleware ${reference} ${middleware}`;

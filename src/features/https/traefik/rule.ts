@@ -35,7 +35,7 @@ export function ruleOf(text: string, isV2: boolean): RouterRule {
     }
     const match = matchOfCall(part, isV2);
     if (match) return match;
-    problem ||= `${part.name}(${part.values.join(', ')}) in its rule is not understood`;
+    problem ||= `${describeCall(part)} in its rule is not understood`;
     const always = matchOf('path-pattern', '^');
     return unknown ? always : joined('not', [always]);
   };
@@ -49,6 +49,12 @@ export function ruleOf(text: string, isV2: boolean): RouterRule {
     match: rest.length === 0 ? null : joined('all', rest),
     problem,
   };
+}
+
+/** Those who may only look read it, and some use the values of headers and queries as passwords. */
+function describeCall({ name, values }: Call): string {
+  const shown = (/^(?:header|query)/.test(name) ? `${values[0]!.split('=')[0]}, …` : values.join(', ')).slice(0, 200);
+  return `${name}(${shown})`;
 }
 
 const namesHostsOnly = (part: Expression): boolean =>

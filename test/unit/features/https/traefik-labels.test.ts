@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { httpsStatus } from '../../../../src/features/https/status.js';
 import { traefikPortsOf } from '../../../../src/features/https/traefik/ports.js';
 import { translateTraefik } from '../../../../src/features/https/traefik/translate.js';
 import { discoveryTime_ms } from '../../../../src/manager/reconcile/networking/discovering-proxies.js';
@@ -86,6 +87,8 @@ describe("Traefik's labels", () => {
       [/label traefik.http.router.shop/, 'router.shop.middlewares=auth', password],
       [/option middlewares of its service/, 'services.shop.middlewares=auth', password],
       [/headerregexp/, '.rule=Host(`shop.test`) && HeaderRegexp(`Key`, `a+`)'],
+      [/pathregexp.* not understood/, '.rule=Host(`shop.test`) && PathRegexp(`^/(a|b){17}`)'],
+      [/value of regex/, '.middlewares=m', 'middlewares.m.stripprefixregex.regex=/[a-z]{1000}'],
       [/malformed/, '.rule=Host(`shop.test`) && ClientIP(`::1`'],
       [/part of Traefik/, '.service=api@internal'],
     ];
@@ -229,6 +232,41 @@ describe("Traefik's labels", () => {
       assert.equal(await create(`.rule=${rule}`, '.priority=1000'), 403, rule);
     }
     assert.equal(await create(), 201);
+  });
+
+  it("tell a token that may only look at its stack no other's service, and no value of a header", async () => {
+    const shared = (name: string, line: string) => ({ name, stack: 'edge', labels: traefikLabels(line) });
+    const Mounts = [{ Type: 'bind', Source: '/srv/traefik.toml', Target: '/traefik.toml' }];
+    const traefik = { ...traefikService(['--entrypoints.web.http.middlewares=auth']), name: 'hidden-proxy' };
+    const keyed = 'routers.keyed.rule=Host(`shop.test`) && HeaderRegexp(`Key`, `hidden`)';
+    await serve(traefik, shared('hidden-a', password), shared('hidden-b', noPassword), site('shop', keyed));
+    const token = { Name: 'ci', Role: 'view', Stack: 'shop' };
+    const { Token } = (await cluster.api.call('POST', '/shoal/tokens/create', token)).body;
+    const read = async () =>
+      (await cluster.api.call('GET', '/shoal/http-routes', undefined, { Authorization: `Bearer ${Token}` })).text;
+    const before = await read();
+    assert.match(before, /auth is defined differently by two services/);
+    assert.match(before, /headerregexp\(Key, …\)/);
+    await cluster.put({ ...traefik, container: { Mounts } });
+    const after = await read();
+    assert.match(after, /managers cannot read/);
+    assert.doesNotMatch(before + after, /hidden/);
+  });
+
+  it("keep watching the certificate of a redirect that outlives Traefik's service", async () => {
+    const www = traefikLabels(
+      ...['rule=Host(`www.example.com`)', 'tls.certresolver=le', 'service=noop@internal'].map(
+        (one) => `routers.www.${one}`,
+      ),
+    );
+    await serve(traefikService([], www), site('shop'));
+    await cluster.shoal('service rm traefik');
+    const HttpCertificate = { ID: 'acme/www.example.com', Name: 'www.example.com', Issuer: 'acme', Err: 'refused' };
+    cluster.api.backend.commit({ Operations: [{ Action: 'create', HttpCertificate }] });
+    assert.match(await cluster.shoal('certificate ls'), /www\.example\.com.*Failed/);
+    const problems = httpsStatus.problems!(cluster.view, Date.now());
+    assert.ok(problems.some(({ Message }) => Message === 'www.example.com has no certificate'));
+    await cluster.shoal('certificate renew www.example.com');
   });
 
   it("leave the hosts of Shoal's labels to those", async () => {

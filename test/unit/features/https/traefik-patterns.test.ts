@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { linearPattern } from '../../../../src/features/https/proxy/routing/linear-pattern.js';
 import { patternOf } from '../../../../src/features/https/traefik/patterns.js';
 
 describe("a regular expression of Go's", () => {
@@ -16,6 +17,15 @@ describe("a regular expression of Go's", () => {
         go,
       );
     }
+  });
+
+  it("is refused just where a proxy's engine would refuse it for its size", () => {
+    const counts = ['', '+', '*?', '{4}', '{15,}', '{16,}', '{16}', '{2,17}', '{400}'];
+    const patterns = counts.flatMap((inner) =>
+      counts.flatMap((outer) => [`(a${inner}b)${outer}`, `(?:[+]${inner}|\\+)${outer}`, `(((a${inner})+)+?c)${outer}`]),
+    );
+    for (const go of [...patterns, 'a'.repeat(2048), 'a'.repeat(2049)])
+      assert.equal(patternOf(go) !== undefined, linearPattern(go) !== undefined, go);
   });
 
   it('is refused where it would not', () => {

@@ -1,9 +1,7 @@
 import { setFlagsFromString } from 'node:v8';
+import { patternLength_max, withoutCounts } from '../../routes/pattern-size.js';
 
 // Users' regular expressions run on what any client sends. V8's second engine does not backtrack, so its time is linear in the text.
-
-const length_max = 2048;
-const token = /\\x[\da-f]{2}|\\u[\da-f]{4}|\\.|\[(?:\\.|[^\]\\])*\]|\((?:\?(?:<\w+>|.))?|\{\d+(?:,\d*)?\}\??|./gis;
 
 let isEngineOn = false;
 
@@ -13,32 +11,12 @@ export function linearPattern(source: string, flags = ''): RegExp | undefined {
   isEngineOn = true;
   const compiled = (text: string | undefined) => {
     try {
-      return text === undefined || text.length > length_max ? undefined : new RegExp(text, `${flags}l`);
+      return text === undefined || text.length > patternLength_max ? undefined : new RegExp(text, `${flags}l`);
     } catch {
       return undefined;
     }
   };
   return compiled(source) ?? compiled(withoutCounts(source));
-}
-
-/** The engine takes counts up to 16 only, so `a{1,3}` is written out as `aa?a?`. Not for groups that capture, whose numbers would shift. */
-function withoutCounts(source: string): string | undefined {
-  const groups: string[][] = [[]];
-  for (const [text] of source.slice(0, length_max + 1).matchAll(token)) {
-    if (text.startsWith('(')) groups.push([]);
-    const atoms = groups.at(-1)!;
-    const [, least, comma, most, lazy = ''] = /^\{(\d+)(,)?(\d+)?\}(\?)?$/.exec(text) ?? [];
-    const atom = atoms.at(-1) ?? '';
-    if (least === undefined || /\((?!\?:)/.test(atom)) atoms.push(text);
-    else {
-      const optional = Number(most ?? least) - Number(least);
-      if (optional < 0 || Number(most ?? least) * Math.max(atom.length, 1) > length_max) return undefined;
-      const rest = comma && most === undefined ? `${atom}*${lazy}` : `${atom}?${lazy}`.repeat(optional);
-      atoms[atoms.length - 1] = atom.repeat(Number(least)) + rest;
-    }
-    if (text === ')' && groups.length > 1) groups.at(-2)!.push(groups.pop()!.join(''));
-  }
-  return source.length > length_max ? undefined : groups.flat().join('');
 }
 
 /** Of the pattern's length times the text's, each of which costs 0.1 µs at most. A pattern of 60 characters takes the longest head. */

@@ -16,6 +16,8 @@ export interface StepsOutcome {
   answer?: { status: number; headers: Record<string, string>; body: string };
   /** To forward instead of the request's. */
   path?: string;
+  /** Nothing was left of the path, and its slash is not the client's. */
+  isPathEmpty?: boolean;
   requestHeaders?: HeaderChanges;
   responseHeaders?: HeaderChanges;
   /** Whose password was right. */
@@ -142,8 +144,12 @@ function headersStep({ Request, Response, SecureResponse }: HttpHeaders): Step {
 
 function pathStep({ Kind, Values }: HttpPathChange): Step {
   if (Kind === 'add') {
-    const prefix = spelt(`/${Values[0] ?? ''}`.replace(/^\/+/, '/').replace(/\/$/, ''));
-    return (request, before) => ({ ...before, path: prefix + (before.path ?? request.path) });
+    const alone = spelt(`/${Values[0] ?? ''}`.replace(/^\/+/, '/'));
+    const prefix = alone.replace(/\/$/, '');
+    return (request, { isPathEmpty, ...before }) => ({
+      ...before,
+      path: isPathEmpty ? alone : prefix + (before.path ?? request.path),
+    });
   }
   const finders = Values.map((value) => prefixFinder(Kind, value));
   return (request, before) => {
@@ -154,7 +160,8 @@ function pathStep({ Kind, Values }: HttpPathChange): Step {
     const path = rest.startsWith('/') ? rest : `/${rest}`;
     // Of "/shop../admin" there remains "/../admin".
     if (normalisePath(path) !== path) return answered(before, 400, 'The path can be read in several ways.');
-    return { ...before, path, requestHeaders: { ...before.requestHeaders, 'x-forwarded-prefix': prefix } };
+    const requestHeaders = { ...before.requestHeaders, 'x-forwarded-prefix': prefix };
+    return { ...before, path, isPathEmpty: rest === '', requestHeaders };
   };
 }
 

@@ -135,6 +135,12 @@ describe('the steps of an HTTP route', () => {
     assert.deepEqual([path, requestHeaders], ['/x', { 'x-forwarded-prefix': '/v12' }]);
   });
 
+  it('add no slash to a prefix that replaces the whole path', async () => {
+    const run = steps({ Path: { Kind: 'strip', Values: ['/shop'] } }, { Path: { Kind: 'add', Values: ['/inner'] } });
+    const paths = ['/shop', '/shop/', '/'].map(async (path) => (await run(`https://shop.test${path}`)).path);
+    assert.deepEqual(await Promise.all(paths), ['/inner', '/inner/', '/inner/']);
+  });
+
   it('set headers, also in their own answers, and some only over TLS', async () => {
     const Headers = { Request: { 'X-A': '1' }, Response: { Server: '', 'X-B': '1' }, SecureResponse: { 'X-C': '1' } };
     const later = { Headers: { Request: { 'x-a': '2' }, Response: { 'x-b': '2' } } };
