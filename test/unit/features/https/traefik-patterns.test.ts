@@ -19,13 +19,16 @@ describe("a regular expression of Go's", () => {
     }
   });
 
-  it("is refused just where a proxy's engine would refuse it for its size", () => {
+  it("is taken only in a size that a proxy's engine takes, whichever Node it has", () => {
     const counts = ['', '+', '*?', '{4}', '{15,}', '{16,}', '{16}', '{2,17}', '{400}'];
     const patterns = counts.flatMap((inner) =>
       counts.flatMap((outer) => [`(a${inner}b)${outer}`, `(?:[+]${inner}|\\+)${outer}`, `(((a${inner})+)+?c)${outer}`]),
     );
-    for (const go of [...patterns, 'a'.repeat(2048), 'a'.repeat(2049)])
-      assert.equal(patternOf(go) !== undefined, linearPattern(go) !== undefined, go);
+    const taken = ['a'.repeat(2048), '(ab){16}', '[a-z]{2,300}', '((a{4})+)+', '(?:a{16}b){16}'];
+    const refused = ['a'.repeat(2049), '(ab){17}', '[a-z]{1000}', '((a+)+){5}'];
+    for (const go of [...taken, ...refused]) assert.equal(patternOf(go) !== undefined, taken.includes(go), go);
+    // The engine of Node 24 takes some more than that of 20.
+    for (const go of [...patterns, ...taken].filter(patternOf)) assert.ok(linearPattern(go), go);
   });
 
   it('is refused where it would not', () => {
