@@ -1,4 +1,4 @@
-import { takenHttpAddress } from '../features/claims.js';
+import { literalHttpAddressesOf, takenAddressText, takenHttpAddress } from '../features/claims.js';
 import { isEnabled } from '../model/feature-level.js';
 import type { Service } from '../model/types.js';
 import { clusterOf } from './networks.js';
@@ -7,11 +7,10 @@ import type { StagedChanges } from './staged-changes.js';
 
 /** A host and path belong to one service. Other services are looked at only when this one gains such. */
 export function checkHttpAddressesFree(staged: StagedChanges, { ID, Spec }: Service): void {
-  const taken = takenHttpAddress(staged.list('Service'), staged.get('Service', ID), Spec);
+  const taken = takenHttpAddress(staged.list('Service'), staged.get('Service', ID), Spec, literalHttpAddressesOf);
   if (taken === undefined || !isEnabled('http-routes', clusterOf(staged))) return;
   const { address, owner } = taken;
-  const by = (whom: string) =>
-    `${address} is already a route of ${whom}; remove it there, or choose another host or path`;
+  const by = (whom: string) => takenAddressText(address, whom);
   reject('invalid-argument', by(`the service ${owner.Spec?.Name}`), {
     kind: 'Service',
     ids: [owner.ID],

@@ -2,16 +2,26 @@ import type { ServiceRules } from '../../api/services/service-rules.js';
 import { ShoalError } from '../../model/errors.js';
 import type { Service, ServiceSpec } from '../../model/types.js';
 import type { View } from '../../store/view.js';
+import { literalHttpAddressesOf, takenAddressText, takenHttpAddress } from './routes/claims.js';
 import { declaredRoutes, hostsWithPaths } from './routes/declared-routes.js';
 import { httpRoutesOf } from './routes/http-routes.js';
 import { targetPortOfRoute } from './routes/own-routes.js';
 import { routeLabels } from './routes/route-labels.js';
 
 export const httpRules: ServiceRules = {
-  created: (service, _, view) => withEntranceFree(view, undefined, service),
-  updated: (after, { view, before }) => withEntranceFree(view, before, after),
+  created: (service, _, view) => withEntranceFree(view, undefined, withAddressesFree(view, undefined, service)),
+  updated: (after, { view, before }) => withEntranceFree(view, before, withAddressesFree(view, before, after)),
   specWarnings,
 };
+
+/** What the store cannot see: one name that is not ASCII in two spellings. */
+function withAddressesFree(view: View, before: Service | undefined, after: Service): Service {
+  const services = () => (view.all ?? view).list('Service');
+  const taken = takenHttpAddress(services(), before, after.Spec);
+  if (!taken || takenHttpAddress(services(), before, after.Spec, literalHttpAddressesOf)) return after;
+  const whom = view.get('Service', taken.owner.ID) ? `the service ${taken.owner.Spec?.Name}` : 'another stack';
+  throw new ShoalError('invalid-argument', takenAddressText(taken.address, whom));
+}
 
 const tcpPortsOf = (spec: ServiceSpec | null | undefined) =>
   (spec?.EndpointSpec?.Ports ?? []).filter(({ Protocol }) => (Protocol || 'tcp') === 'tcp');

@@ -1,8 +1,12 @@
+import { isEnabled } from '../../../model/feature-level.js';
+import { parseList } from '../../../model/labels/label-values.js';
 import { stackLabel, stackOf } from '../../../model/service/stack-label.js';
-import type { Service, ServiceSpec } from '../../../model/types.js';
+import type { Cluster, Service, ServiceSpec } from '../../../model/types.js';
+import { httpClusterLabels } from '../labels.js';
 import { traefikClaimsOf } from '../traefik/hosts.js';
-import { declaredRoutes, hostsWithPaths } from './declared-routes.js';
-import { canonicalHost, wildcardOf } from './host-names.js';
+import { declaredRoutes, hostsWithPaths, hostWithPath } from './declared-routes.js';
+import { canonicalHost, isASCII, wildcardOf } from './host-names.js';
+import { routeLabels } from './route-labels.js';
 
 // Who has which host. Routers of Traefik may share a host and path, as their priorities decide, so only their hosts count.
 
@@ -11,17 +15,35 @@ type Spec = ServiceSpec | null | undefined;
 /** The hosts with paths that only this service can have. */
 export const httpAddressesOf = (spec: Spec): string[] => hostsWithPaths(declaredRoutes(spec?.Labels));
 
+/** The same on every version of Node, as the store needs them: a name that is not ASCII stays as it is written. */
+export function literalHttpAddressesOf(spec: Spec): string[] {
+  return declaredRoutes(spec?.Labels).flatMap(({ labels, path }) => {
+    try {
+      const entries = parseList(labels[routeLabels.host.name] ?? '');
+      return entries
+        .flatMap((one) => (isASCII(one) ? (canonicalHost(one) ?? []) : one))
+        .map((host) => hostWithPath(host, path));
+    } catch {
+      return []; // only a former version stores such a list
+    }
+  });
+}
+
+export const takenAddressText = (address: string, whom: string) =>
+  `${address} is already a route of ${whom}; remove it there, or choose another host or path`;
+
 /** A host and path that `spec` would add to a service, and another service that has it. */
 export function takenHttpAddress(
   services: Iterable<Service>,
   before: Service | undefined,
   spec: Spec,
+  addressesIn = httpAddressesOf,
 ): { address: string; owner: Service } | undefined {
-  const added = new Set(httpAddressesOf(spec));
-  for (const address of httpAddressesOf(before?.Spec)) added.delete(address);
+  const added = new Set(addressesIn(spec));
+  for (const address of addressesIn(before?.Spec)) added.delete(address);
   if (added.size === 0) return undefined;
   for (const owner of services) {
-    const address = httpAddressesOf(owner.Spec).find((one) => added.has(one));
+    const address = addressesIn(owner.Spec).find((one) => added.has(one));
     if (address !== undefined) return { address, owner };
   }
   return undefined;
@@ -42,9 +64,18 @@ export function hostAlsoOf(services: Iterable<Service>, hosts: readonly string[]
 }
 
 /** Whether the former spec of a service has a host and path that another service has taken since, or a host that another stack has. */
-export function hasLostHttpHosts(services: readonly Service[], service: Service, former: ServiceSpec): boolean {
+export function hasLostHttpHosts(
+  cluster: Cluster | undefined,
+  services: readonly Service[],
+  service: Service,
+  former: ServiceSpec,
+): boolean {
+  if (!isEnabled('http-routes', cluster)) return false;
+  const readsTraefik = httpClusterLabels.labels.read(cluster?.Spec?.Labels) === 'traefik';
   const present = new Set(hostsOf(service.Spec));
-  const regained = hostsOf(former).filter((host) => !present.has(host));
+  const regained = (
+    readsTraefik ? hostsOf(former) : declaredRoutes(former.Labels).flatMap(({ hosts }) => hosts)
+  ).filter((host) => !present.has(host));
   if (takenHttpAddress(services, service, former) !== undefined) return true;
   if (regained.length === 0) return false;
   const others = services.filter((other) => stackOf(other) !== (former.Labels[stackLabel] ?? ''));

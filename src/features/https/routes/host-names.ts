@@ -8,10 +8,17 @@ export function canonicalHost(text: string): string | undefined {
   if (address !== undefined) return formatIP(address);
   const star = text.startsWith('*.') ? '*.' : '';
   const given = text.slice(star.length);
-  if (/[\s/\\:@?#%]/.test(given) || !URL.canParse(`http://${given}`)) return undefined;
-  const name = new URL(`http://${given}`).hostname.replace(/\.$/, '');
-  // A URL takes "1.2.3" and "0x7f" for addresses.
-  return nameForm.test(name) && name.length <= 253 && parseIP(name) === undefined ? star + name : undefined;
+  const name = (isASCII(given) ? given.toLowerCase() : punycodeOf(given)).replace(/\.$/, '');
+  // Clients take "1.2.3" and "0x7f" for addresses.
+  const endsInNumber = /(?:^|\.)(?:\d+|0x[\da-f]*)$/.test(name);
+  return nameForm.test(name) && name.length <= 253 && !endsInNumber ? star + name : undefined;
+}
+
+export const isASCII = (text: string) => /^[ -~]*$/.test(text);
+
+/** '' for what is no name. Versions of Node differ on a few letters. */
+function punycodeOf(name: string): string {
+  return /[\s/\\:@?#%]/.test(name) || !URL.canParse(`http://${name}`) ? '' : new URL(`http://${name}`).hostname;
 }
 
 export const isWildcard = (host: string) => host.startsWith('*.');

@@ -273,7 +273,7 @@ function canRollBack({ service, context }: ServiceReconciler): boolean {
   if (service.UpdateStatus?.Restart) return true;
   const previous = service.PreviousSpec;
   if (previous === null || context.ports.conflict(service.ID, previous.EndpointSpec)) return false;
-  return !hasLostHttpHosts([...context.view.list('Service')], service, previous);
+  return !hasLostHttpHosts(context.view.cluster(), [...context.view.list('Service')], service, previous);
 }
 
 /** Of a restart, only that is undone: the user's last update was not at fault. */

@@ -31,6 +31,12 @@ describe('the owners of HTTP routes', () => {
     await accepted(api.update('web', { host: 'a.test', port: '81' }));
   });
 
+  it('are one service for a name that is not ASCII, in every spelling', async () => {
+    await accepted(api.create('books', { host: 'bücher.test' }));
+    for (const host of ['bücher.test', 'BÜCHER.test.', 'xn--bcher-kva.test'])
+      await refused(api.create('other', { host }), 400, /is already a route of the service books/);
+  });
+
   it('lose no host to a rollback', async () => {
     await api.create('old', { host: 'a.test' });
     await api.update('old', { host: 'b.test' });

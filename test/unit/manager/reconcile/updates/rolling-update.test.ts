@@ -348,6 +348,19 @@ describe('a rolling update', () => {
     });
   }
 
+  it('rolls back onto any host of Traefik while its labels are switched off', () => {
+    const rule = (host: string) => ({ 'traefik.http.routers.r.rule': `Host(\`${host}\`)` });
+    running(1, { Parallelism: 1, FailureAction: 'rollback' }, { Labels: rule('a.test') });
+    world.taskOutcome = (task) => (isNew(task) ? 'failed' : 'running');
+    world.create('other', 1, { Labels: { ...rule('a.test'), [stackLabel]: 'other' } });
+    world.update('web', (spec) => {
+      spec.TaskTemplate!.ContainerSpec!.Image = 'web:2';
+      spec.Labels = rule('b.test');
+    });
+    world.settle();
+    assert.equal(status()?.State, 'rollback_completed');
+  });
+
   it('uses the rollback policy for a manual rollback', () => {
     running(4, { Parallelism: 1 }, { RollbackConfig: { Parallelism: 4 } });
     world.setImage('web', 'web:2');
