@@ -3,6 +3,7 @@ import type { Clock } from '../../../model/async/clock.js';
 import { restartWindow_ms } from '../../../model/node/restart-window.js';
 import type { HttpSettings } from '../../../model/types.js';
 import { descriptorLimit, limitsFor } from '../../../network/user-space/connection-limit.js';
+import { clientKeyOf } from '../proxy/clients/shares.js';
 import type { ConnectionServer, ProxyConfiguration, ProxyTraffic } from '../proxy/configuration.js';
 import { ProxyDialer } from './proxy-dialer.js';
 import { signedProxyHeader } from './proxy-header.js';
@@ -16,7 +17,7 @@ export interface TcpForwarderOptions {
 
 /** A node that has just stopped being a proxy still gets connections, and passes them on. More would be a circle. */
 const hops_max = 2;
-/** After the proxy has closed its side, a client that neither reads the rest nor closes is cut off. */
+/** After the proxy has closed its side, a client has this long to read the rest, whatever it still sends. */
 const lingering_ms = 30_000;
 
 /** Passes connections to the same port of a node that is a proxy. Time limits of requests are the proxy's. */
@@ -27,7 +28,7 @@ export class TcpForwarder implements ConnectionServer {
   readonly #connections_max: number;
   /** With the address of the proxy; '' while it is chosen. */
   readonly #clients = new Map<Socket, string>();
-  readonly #countByAddress = new Map<string, number>();
+  readonly #countByClient = new Map<string, number>();
   /** Of former proxies: cancels the end of their connections. */
   readonly #departures = new Map<string, () => void>();
   #onEmpty = () => {};
@@ -59,14 +60,15 @@ export class TcpForwarder implements ConnectionServer {
     client: Socket,
     { isSecure, clientAddress, hops = 0 }: { isSecure: boolean; clientAddress: string; hops?: number },
   ): void {
-    const refusal = this.#refusal(clientAddress, hops);
+    const key = clientKeyOf(clientAddress);
+    const refusal = this.#refusal(key, hops);
     if (refusal !== undefined) {
       this.options.log(`closed a connection of ${clientAddress}: ${refusal}`);
       client.destroy();
       return;
     }
     this.#clients.set(client, '');
-    this.#count(clientAddress, 1);
+    this.#count(key, 1);
     const port = isSecure ? this.#settings!.SecurePort : this.#settings!.PlainPort;
     const giveUp = this.#dialer.dial(port, (proxy, address) => {
       if (proxy === undefined) {
@@ -79,12 +81,12 @@ export class TcpForwarder implements ConnectionServer {
       this.#clients.set(client, address);
       const header = signedProxyHeader(clientAddress, hops + 1, this.#settings!.ForwardingKey);
       proxy.write(Buffer.concat([header, client.read() ?? Buffer.alloc(0)]));
-      join(client, proxy);
+      join(client, proxy, this.options.clock);
     });
     client.once('close', () => {
       giveUp();
       this.#clients.delete(client);
-      this.#count(clientAddress, -1);
+      this.#count(key, -1);
       if (this.#clients.size === 0) this.#onEmpty();
     });
   }
@@ -105,28 +107,32 @@ export class TcpForwarder implements ConnectionServer {
     });
   }
 
-  #refusal(clientAddress: string, hops: number): string | undefined {
+  #refusal(key: string, hops: number): string | undefined {
     if (hops >= hops_max) return `${hops} nodes have forwarded it, and none was a proxy`;
     const max = this.#connections_max;
     if (this.#clients.size >= max) return `this node forwards ${max} connections, which is its limit`;
     // One address may have many clients behind it, so it is held back only when room is short.
-    const isGreedy = this.#clients.size >= max * 0.8 && (this.#countByAddress.get(clientAddress) ?? 0) >= max * 0.1;
+    const isGreedy = this.#clients.size >= max * 0.8 && (this.#countByClient.get(key) ?? 0) >= max * 0.1;
     return isGreedy ? `the last fifth of this node's ${max} connections is for addresses that have few` : undefined;
   }
 
-  #count(address: string, more: number): void {
-    const count = (this.#countByAddress.get(address) ?? 0) + more;
-    if (count === 0) this.#countByAddress.delete(address);
-    else this.#countByAddress.set(address, count);
+  #count(key: string, more: number): void {
+    const count = (this.#countByClient.get(key) ?? 0) + more;
+    if (count === 0) this.#countByClient.delete(key);
+    else this.#countByClient.set(key, count);
   }
 }
 
-function join(client: Socket, proxy: Socket): void {
+function join(client: Socket, proxy: Socket, clock: Clock): void {
   client.pipe(proxy);
   proxy.pipe(client);
   client.once('close', () => (client.readableEnded ? proxy.destroySoon() : proxy.destroy()));
   // The proxy never reads on after it has ended an answer's connection.
-  proxy.once('end', () => client.setTimeout(lingering_ms, () => client.destroy()));
+  proxy.once('end', () => {
+    if (client.destroyed) return;
+    const cancel = clock.after(lingering_ms, () => client.destroy());
+    client.once('close', cancel);
+  });
   proxy.once('close', () => {
     if (proxy.readableEnded) client.resume();
     // A reset, so that an answer that ends with its connection does not look complete.

@@ -18,6 +18,9 @@ class Message extends IncomingMessage {
   }
 }
 
+/** What a client may send before its upgrade is answered. Those of WebSocket send nothing. */
+const early_bytes = 64 * 1024;
+
 const hasBody = ({ headers }: IncomingMessage) =>
   headers['transfer-encoding'] !== undefined || Number(headers['content-length'] ?? 0) > 0;
 
@@ -46,8 +49,7 @@ export function createHttp1Server(
         return;
       }
       response.on('finish', () => socket.destroySoon());
-      if (rest.length > 0) socket.unshift(rest);
-      serve(socket, new UpgradeRequest(message, response));
+      serve(socket, new UpgradeRequest(message, response, readAhead(socket, rest)));
     });
 }
 
@@ -109,9 +111,32 @@ class Http1Request implements ClientRequest {
   }
 }
 
-/** Nothing more is read from the client until the task has answered 101. Any other answer ends the connection. */
+/** Only a socket that is read tells that its client has left. Returns what stops the reading and puts the bytes back. */
+function readAhead(socket: Socket, rest: Buffer): () => void {
+  let early = rest;
+  const leave = () => socket.destroy();
+  const keep = (chunk: Buffer) => {
+    early = Buffer.concat([early, chunk]);
+    if (early.length > early_bytes) leave();
+  };
+  socket.on('data', keep).on('end', leave).resume();
+  return () => {
+    socket.pause().off('data', keep).off('end', leave);
+    if (early.length > 0) socket.unshift(early);
+  };
+}
+
+/** Nothing more of the client is passed on until the task has answered 101. Any other answer ends the connection. */
 class UpgradeRequest extends Http1Request {
   tunnel: Socket | undefined;
+
+  constructor(
+    message: IncomingMessage,
+    response: ServerResponse,
+    private readonly stopReading: () => void,
+  ) {
+    super(message, response);
+  }
 
   override get upgrade(): string {
     return this.message.headers.upgrade ?? '';
@@ -119,6 +144,7 @@ class UpgradeRequest extends Http1Request {
 
   override sendHead(status: number, headers: HeaderList, how: { isEnd: boolean; isLast: boolean }): void {
     if (status === 101) {
+      this.stopReading();
       this.tunnel = this.message.socket;
       this.tunnel.write(
         `HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\n${headerLines(headers)}\r\n`,

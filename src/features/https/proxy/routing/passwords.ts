@@ -1,5 +1,6 @@
 import { createHash, randomBytes, timingSafeEqual } from 'node:crypto';
 import { hashKindOf, splitUserLine } from '../../routes/password-lines.js';
+import { clientKeyOf } from '../clients/shares.js';
 import { hashInThread } from './hashing-thread.js';
 
 /** `busy`: it was not checked. */
@@ -23,7 +24,7 @@ export class Passwords {
     for (const { user, hash } of lines.map(splitUserLine)) if (hashKindOf(hash)) this.hashes.set(user, hash);
   }
 
-  check(header: string, client: string): Verdict | Promise<Verdict> {
+  check(header: string, clientAddress: string): Verdict | Promise<Verdict> {
     const encoded = /^basic +([a-z\d+/]+={0,2})$/i.exec(header)?.[1];
     if (encoded === undefined) return 'wrong';
     const key = createHash('sha256').update(salt).update(encoded).digest('base64');
@@ -40,6 +41,7 @@ export class Passwords {
       isSame(computed, hash) && this.hashes.has(user) ? this.remember(key, user) : 'wrong';
     if (hashKindOf(hash) === 'sha1') return conclude(`{SHA}${createHash('sha1').update(password!).digest('base64')}`);
 
+    const client = clientKeyOf(clientAddress);
     const ofClient = [...this.waiting.values()].filter((one) => one.client === client).length;
     if (this.waiting.size >= passwordLimits.waiting || ofClient >= passwordLimits.waitingOfClient) return 'busy';
     const verdict = this.last

@@ -209,6 +209,36 @@ describe('connections to the entrance', () => {
     assert.deepEqual(messages, ['closed a connection of 127.0.0.9: 2 nodes have forwarded it, and none was a proxy']);
   });
 
+  it('are counted as those of one client when they come from one IPv6 network', async () => {
+    await listen('127.0.0.2', echo);
+    await forwarder('127.0.0.1', ['127.0.0.2'], 5);
+    const from = (address: string) => `PROXY TCP6 ${address} ::1 1 2\r\nGET`;
+    for (let count = 1; count <= 4; count++) {
+      const { socket, chunks } = open('127.0.2.1');
+      socket.write(from(`2001:db8::${count}`));
+      await until(() => chunks.length > 0);
+    }
+    assert.equal(await exchange(from('2001:db8::5'), '127.0.2.1'), '');
+    assert.equal(await exchange(from('2001:db8:0:1::5'), '127.0.2.1'), '2001:db8:0:1::5 GET');
+  });
+
+  it('end 30 seconds after the proxy has closed them, also if the client goes on sending', async () => {
+    await listen('127.0.0.2', (socket) => socket.resume().end());
+    const { server } = await forwarder('127.0.0.1', ['127.0.0.2']);
+    const client = connect({ host: '127.0.0.1', port, allowHalfOpen: true }).on('error', () => {});
+    client.write('GET');
+    await once(client.resume(), 'end');
+    const forwarded = sockets[0]!;
+    sockets.push(client);
+    await clock.advance(29_000);
+    client.write('x');
+    await until(() => forwarded.bytesRead === 4);
+    assert.equal(forwarded.destroyed, false);
+    await clock.advance(1000);
+    assert.equal(forwarded.destroyed, true);
+    await server.retire();
+  });
+
   it('are limited so that one address cannot take all, and end a while after their proxy is gone', async () => {
     await listen('127.0.0.2', echo);
     const { server, setProxies } = await forwarder('127.0.0.1', ['127.0.0.2'], 5);

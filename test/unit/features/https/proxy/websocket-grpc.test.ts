@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { createHash, randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { createServer } from 'node:http';
+import type { Socket } from 'node:net';
 import * as grpc from '@grpc/grpc-js';
 import { WebSocket, WebSocketServer } from 'ws';
 import { type ProxyFixture, testRoot, useProxies } from '../../../../helpers/https/proxy-fixture.js';
@@ -44,6 +45,42 @@ describe('WebSocket and gRPC through the proxy', () => {
       /^HTTP\/1.1 200.*close\r\n\r\n1$/s,
     );
     assert.deepEqual(paths, ['/a']);
+  });
+
+  describe('while the task has not answered an upgrade', () => {
+    async function ask(early: string) {
+      const server = createServer();
+      await at.serve(server);
+      const client = at.raw(
+        `GET / HTTP/1.1\r\nHost: shop.test\r\nConnection: upgrade\r\nUpgrade: echo\r\n\r\n${early}`,
+      );
+      const task: Socket = (await once(server, 'upgrade'))[1];
+      at.configure([]);
+      assert.deepEqual(at.proxy.drainingTasks(), ['a']);
+      return { client, task };
+    }
+
+    for (const early of ['', 'early']) {
+      it(`notices that the client leaves, after ${early.length} more bytes`, async () => {
+        (await ask(early)).client.socket.end();
+        await until(() => at.proxy.drainingTasks().length === 0);
+      });
+    }
+
+    it('keeps what the client sends for the tunnel', async () => {
+      const { client, task } = await ask('one ');
+      client.socket.write('two ');
+      task.write('HTTP/1.1 101 Switching Protocols\r\nConnection: upgrade\r\nUpgrade: echo\r\n\r\n');
+      task.pipe(task);
+      await until(() => client.text.endsWith('\r\n\r\none two '));
+      client.socket.write('three');
+      await until(() => client.text.endsWith('\r\n\r\none two three'));
+    });
+
+    it('cuts off a client that sends more than 64 KiB', async () => {
+      (await ask('x')).client.socket.write(Buffer.alloc(64 * 1024));
+      await until(() => at.proxy.drainingTasks().length === 0);
+    });
   });
 
   it('carries gRPC: calls, errors, trailers, streams in both directions and cancellation', async () => {

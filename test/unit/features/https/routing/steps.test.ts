@@ -75,6 +75,14 @@ describe('the passwords of an HTTP route', () => {
     assert.equal((await run(undefined, as('max'))).user, 'max');
   });
 
+  it('count the guesses of an IPv6 network as those of one client', async () => {
+    const run = steps({ Passwords: { Users } });
+    const guesses = Array.from({ length: 40 }, (_, at) => run(undefined, as('bea', `guess ${at}`, `2001:db8::${at}`)));
+    assert.equal((await run(undefined, as('max', password, '2001:db8:0:1::1'))).user, 'max');
+    const checked = (await Promise.all(guesses)).filter(({ answer }) => answer?.status === 401);
+    assert.equal(checked.length, passwordLimits.waitingOfClient);
+  });
+
   it('are hashed once for the many requests of a page', async () => {
     const run = steps({ Passwords: { Users } });
     const outcomes = await Promise.all(Array.from({ length: 100 }, () => run(undefined, as('bea'))));
