@@ -1,4 +1,4 @@
-import { useEffect, useRef } from 'preact/hooks';
+import { useLayoutEffect, useRef } from 'preact/hooks';
 import { setQuery, useRoute } from '../data/route.js';
 
 const parameter = 'search';
@@ -16,7 +16,8 @@ export function useSearch(): (...texts: readonly (string | undefined)[]) => bool
 export function SearchBox({ label }: { label: string }) {
   const value = useRoute().query.get(parameter) ?? '';
   const input = useRef<HTMLInputElement>(null);
-  useEffect(() => {
+  // Not a plain effect, which runs a frame later: a key that is pressed as the page appears would be lost.
+  useLayoutEffect(() => {
     const onKey = (event: KeyboardEvent) => {
       const isTyping = event.target instanceof Element && event.target.matches('input, textarea, select, dialog *');
       if (event.key !== '/' || isTyping || event.ctrlKey || event.metaKey || event.altKey) return;
