@@ -5,8 +5,10 @@ import { matchesStack } from '../../model/access/roles.js';
 import { secretNamesFor, stackLabel, stackOf } from '../../model/service/stack-label.js';
 import type { OperationInit, ServiceSpec } from '../../model/types.js';
 import type { View } from '../../store/view.js';
+import { httpClusterLabels } from './labels.js';
 import { hostAlsoOf, traefikHostsOf } from './routes/claims.js';
 import { declaredRoutes, hostWithPath, namedSecrets } from './routes/declared-routes.js';
+import { httpRoutesOf } from './routes/http-routes.js';
 import { routeLabels } from './routes/route-labels.js';
 import { definitionsOf } from './traefik/definitions.js';
 import { traefikClaimsOf } from './traefik/hosts.js';
@@ -24,7 +26,7 @@ export function authorizeHttpLabels(
   after: ServiceSpec,
   operations: readonly OperationInit[],
 ): void {
-  const hasOtherRouters = !isDeepStrictEqual(reachOfRouters(before), reachOfRouters(after));
+  const hasOtherRouters = !isDeepStrictEqual(reachOfRouters(before), reachOfRouters(after)) && servesRoutes(view);
   if (hasOtherRouters && traefikClaimsOf(after).isForAnyHost)
     throw limitedError(caller, "each rule of Traefik's routers must name its hosts with Host(…)");
 
@@ -50,6 +52,10 @@ export function authorizeHttpLabels(
       throw limitedError(caller, `the labels shoal.http.* may only name existing secrets of one of them, not ${name}`);
   }
 }
+
+/** Until then Traefik's labels are Traefik's business alone, and tokens may write any. */
+const servesRoutes = (view: View) =>
+  httpClusterLabels.labels.read(view.cluster()?.Spec?.Labels) === 'traefik' || httpRoutesOf(view).length > 0;
 
 function ownClaimsOf(spec: Before) {
   return declaredRoutes(spec?.Labels).flatMap(({ hosts, path, labels }) =>

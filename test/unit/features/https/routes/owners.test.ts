@@ -117,6 +117,11 @@ describe('the owners of HTTP routes', () => {
       await accepted(api.create('shop_api', { host: 'shop.test', path: '/api' }, own));
     });
 
+    it("leave Traefik's labels to it in a cluster that has no routes of its own", async () => {
+      await accepted(api.update('bank_web', {}, { stack: 'bank' }));
+      await accepted(api.create('shop_web', rule('Host(`old.test`) || PathPrefix(`/shop`)'), own));
+    });
+
     it('share no more of a host than an admin has given away', async () => {
       const given = { host: 'www.bank.test', path: '/shop', ...rule('Host(`old.test`) && Path(`/shop`)') };
       await accepted(api.create('shop_web', given, { stack: 'shop' }));
