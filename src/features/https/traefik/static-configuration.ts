@@ -25,6 +25,8 @@ export function staticConfigurationOf(view: View, container: ContainerSpec): Opt
     ...container.Secrets.map(({ File }) => File?.Name ?? ''),
   ];
   if (named !== undefined || others.some(isFile)) return undefined;
+  // A file there would count instead of the flags, and may have guards that they lack.
+  if (container.Mounts.some(({ Target }) => posix.resolve('/', Target) === '/etc/traefik')) return undefined;
   const options = flags.size > 0 ? flags : variablesOf(container);
   // Without a provider it would read no labels: so there is a file in its image or in a mounted folder.
   return [...options.keys()].some((name) => name.startsWith('providers.')) ? options : undefined;

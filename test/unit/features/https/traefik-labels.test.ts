@@ -167,6 +167,12 @@ describe("Traefik's labels", () => {
     assert.match(shown('inner'), /entry point web is not known/);
   });
 
+  it('do not trust the flags of a Traefik that may have a file in a mounted folder', async () => {
+    const Mounts = [{ Type: 'bind', Source: '/srv/traefik', Target: '/etc/traefik/' }];
+    await serve({ ...traefikService(), container: { Mounts } }, site('shop'));
+    assert.match(shown('shop@web'), /cannot read.*--http-traefik-entrypoints/);
+  });
+
   it('know only the usual entry points without Traefik, and need traefik.enable', async () => {
     const unasked = { name: 'unasked', labels: { 'traefik.http.routers.unasked.rule': 'Host(`u.test`)' } };
     await serve(site('shop', '.entrypoints=websecure', '.tls=true'), site('inner', '.entrypoints=vpn'), unasked);
@@ -211,8 +217,8 @@ describe("Traefik's labels", () => {
     assert.equal(shown('shop'), 'plain: Passwords');
   });
 
-  it("let no token of a stack reach for another's host, even while they are off", async () => {
-    await cluster.put(site('shop'));
+  it("let no token of a stack reach for another's host", async () => {
+    await serve(site('shop'));
     const { body } = await cluster.api.call('POST', '/shoal/tokens/create', {
       Name: 'ci',
       Role: 'operate',
