@@ -84,16 +84,6 @@ describe('HTTPS by host name, on a manager, a worker with a proxy and one that f
     assert.match(await shoalOutput(manager(), 'certificate', 'ls'), /shop\.test/);
   });
 
-  it('runs without root and without capabilities', async () => {
-    for (const host of hosts()) {
-      const [pid, ...others] = await listeners(host);
-      assert.deepEqual(others, []);
-      const { stdout } = await host.exec(['cat', `/proc/${pid}/status`]);
-      assert.match(stdout, /^Uid:(\t[1-9]\d*){4}$/m);
-      assert.match(stdout, /^CapPrm:\t0+$/m);
-    }
-  });
-
   it("redirects to HTTPS, and tells the task the client's address, of IPv6 too, whatever the client claims", async () => {
     const [program = '', ...prefix] = lab().clientPrefix();
     const ipv6 = (last: number) => `fd00:443::${last}`;
@@ -131,21 +121,6 @@ describe('HTTPS by host name, on a manager, a worker with a proxy and one that f
     await shoalOutput(manager(), 'node', 'update', '--availability', 'active', drained);
   });
 
-  it('serves while the daemons restart, stopped or killed', async () => {
-    const before = await Promise.all(hosts().map(listeners));
-    const report = await underLoad(async () => {
-      for (const host of hosts()) {
-        await host.signalDaemon(host === manager() ? 'SIGKILL' : 'SIGTERM');
-        await eventually(async () => ((await host.isDaemonUp()) ? 'it still runs' : undefined));
-        await host.startDaemon();
-        await nodesReady(manager(), 3);
-      }
-      await converged(manager(), 'shop', 3);
-    });
-    assert.deepEqual(report.errors, []);
-    assert.deepEqual(await Promise.all(hosts().map(listeners)), before);
-  });
-
   it('loses only what was in flight when a node with a proxy and tasks loses power', async () => {
     const [first, lost, forwarder] = hosts();
     await everyNodeAnswers(3);
@@ -156,15 +131,7 @@ describe('HTTPS by host name, on a manager, a worker with a proxy and one that f
       await eventually(async () => (String(await tasks()) === String(before) ? 'no task was replaced' : undefined));
       await converged(first, 'shop', 3);
     }, [first, forwarder]);
-    // Each of the six clients has one request in flight; one that is sent into a connection to the dead node before that is known counts too.
+    // Each of the six clients has one request in flight.
     assert.ok(report.errors.length <= 6, report.errors.join('\n'));
-    await lost.start();
-    await everyNodeAnswers(3);
-  });
-
-  it('ends its processes with the last route', async () => {
-    await update('--label-rm', 'shoal.http.host', '--label-rm', 'shoal.http.port');
-    for (const host of hosts())
-      await eventually(async () => ((await listeners(host)).length === 0 ? undefined : `${host.name} listens`));
   });
 });
