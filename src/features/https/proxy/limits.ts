@@ -4,7 +4,7 @@ export const proxyLimits = {
   headers: 200,
   /** Of a task's answer, whose cookies and policies can be long. */
   answerHead_bytes: 128 * 1024,
-  /** `requests`: those in progress, with WebSockets. `held_bytes`: of answers that clients have not taken yet. */
+  /** `requests`: those in progress, with WebSockets. `held_bytes`: of answers, and uploads by HTTP/2, that wait. */
   overall: { connections: 20_000, requests: 20_000, held_bytes: 512 * 1024 * 1024 },
   /** A client is an IPv4 address or an IPv6 /64. Trusted proxies are exempt. */
   perClient: { connections: 2000, requests: 4000, held_bytes: 128 * 1024 * 1024 },
@@ -18,6 +18,8 @@ export const proxyLimits = {
   idle_ms: 75_000,
   /** In which a client sends nothing of a body that is due, or takes nothing of an answer. */
   stall_ms: 60_000,
+  /** The same for an answer, while its client holds more than `perClientWhenCrowded` allows. */
+  crowdedStall_ms: 5000,
   /** After `retire`, for a kept connection to bring one more request, whose answer ends it without a race. */
   retiredIdle_ms: 5000,
   connect_ms: 1500,

@@ -1,7 +1,7 @@
 import { STATUS_CODES } from 'node:http';
 import type { ClientRequest } from './clients/client-request.js';
 import type { ClientConnection, OpenRequest } from './clients/connection.js';
-import { allowanceOf } from './clients/shares.js';
+import { allowanceOf, heldCeilingOf } from './clients/shares.js';
 import type { HeaderList } from './header-lists.js';
 import { holdChunk, releaseChunk } from './held-chunks.js';
 import type { ProxyState } from './proxy-state.js';
@@ -39,6 +39,8 @@ export class Reply implements OpenRequest {
   error: string | undefined;
   private sent_bytes = 0;
   private held_bytes = 0;
+  /** What waited of the request's body at the last check. */
+  private upload_bytes = 0;
   private isEnded = false;
   private isPaused = false;
   private stalledSince_ms: number | undefined;
@@ -125,13 +127,29 @@ export class Reply implements OpenRequest {
   check(now_ms: number): void {
     if (this.isOver) return;
     if (this.held_bytes > 0 || this.isEnded) this.stalledSince_ms ??= now_ms;
-    if (now_ms - (this.stalledSince_ms ?? now_ms) >= this.state.limits.stall_ms) this.cut('the client takes nothing');
+    const { limits, total } = this.state;
+    const stall_ms = this.exceeds(allowanceOf('held_bytes', total, limits)) ? limits.crowdedStall_ms : limits.stall_ms;
+    this.countUpload();
+    if (now_ms - (this.stalledSince_ms ?? now_ms) >= stall_ms) this.cut('the client takes nothing');
+    else if (this.upload_bytes > 0 && this.exceeds(heldCeilingOf(total, limits)))
+      this.cut('the client has too many uploads waiting');
     else this.source?.check(now_ms);
+  }
+
+  /** Each stream of HTTP/2 may send a whole window that nothing has asked for. */
+  private countUpload(): void {
+    const waiting_bytes = this.request.version === '2.0' ? (this.request.body?.readableLength ?? 0) : 0;
+    this.charge(waiting_bytes - this.upload_bytes);
+    this.upload_bytes = waiting_bytes;
+  }
+
+  private exceeds(allowed_bytes: number): boolean {
+    return this.connection.share.held_bytes > allowed_bytes && !this.connection.isTrusted;
   }
 
   private send(chunk: Buffer): void {
     const block = holdChunk(chunk);
-    const { connection, state } = this;
+    const { limits, total } = this.state;
     this.hold(block.length);
     this.request.send(block.subarray(0, chunk.length), () => {
       if (this.isOver) return;
@@ -142,9 +160,8 @@ export class Reply implements OpenRequest {
       this.isPaused = false;
       this.source?.resume();
     });
-    if (connection.share.held_bytes > allowanceOf('held_bytes', state.total, state.limits) && !connection.isTrusted)
-      this.cut('the client leaves too many answers waiting');
-    else if (this.held_bytes > pauseAbove_bytes) {
+    if (this.exceeds(heldCeilingOf(total, limits))) this.cut('the client leaves too many answers waiting');
+    else if (this.held_bytes > (this.exceeds(allowanceOf('held_bytes', total, limits)) ? 0 : pauseAbove_bytes)) {
       this.isPaused = true;
       this.source?.pause();
     }
@@ -152,6 +169,10 @@ export class Reply implements OpenRequest {
 
   private hold(bytes: number): void {
     this.held_bytes += bytes;
+    this.charge(bytes);
+  }
+
+  private charge(bytes: number): void {
     this.connection.share.held_bytes += bytes;
     this.state.total.held_bytes += bytes;
   }
@@ -161,6 +182,7 @@ export class Reply implements OpenRequest {
     const now_ms = state.options.clock.monotonic();
     this.isOver = true;
     this.hold(-this.held_bytes);
+    this.charge(-this.upload_bytes);
     connection.remove(this, now_ms);
     connection.share.requests -= 1;
     state.total.requests -= 1;

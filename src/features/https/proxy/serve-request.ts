@@ -20,13 +20,13 @@ export function serveRequest(reply: Reply): void {
   const refusal = isTooLarge(request, state.limits) ? 431 : hasClearLength(request) ? 0 : 400;
   if (refusal !== 0 || !routed || !headers) {
     connection.isSpoiled = request.version !== '2.0';
-    reply.say(refusal || 400);
+    reply.say(refusal || 400, isGreedy(reply) ? '' : undefined);
     return;
   }
   reply.clientAddress = routed.clientAddress;
   // Other tokens go to the routes: a service may order certificates of its own.
   const proof = routed.path.startsWith(challengePath) && state.challenges.get(routed.path.slice(challengePath.length));
-  if (proof) {
+  if (proof && !isGreedy(reply)) {
     reply.say(200, proof);
     return;
   }
@@ -79,18 +79,26 @@ function hasClearLength({ fields, version }: ClientRequest): boolean {
   return encoding === undefined || (version === '1.1' && encoding.toLowerCase() === 'chunked');
 }
 
+function isGreedy({ state, connection }: Reply): boolean {
+  return (
+    connection.requests.length > state.limits.requestsPerConnection ||
+    (connection.share.requests > allowanceOf('requests', state.total, state.limits) && !connection.isTrusted)
+  );
+}
+
 function isOverLimit(reply: Reply): boolean {
-  const { state, connection } = reply;
+  const { state, connection, request } = reply;
   const { limits, total } = state;
-  const isGreedy =
-    connection.requests.length > limits.requestsPerConnection ||
-    (connection.share.requests > allowanceOf('requests', total, limits) && !connection.isTrusted);
-  if (!isGreedy && total.requests <= limits.overall.requests && total.held_bytes <= limits.overall.held_bytes)
+  const isOwnFault = isGreedy(reply);
+  if (!isOwnFault && total.requests <= limits.overall.requests && total.held_bytes <= limits.overall.held_bytes)
     return false;
-  if (isGreedy)
+  if (isOwnFault)
     state.warn('client requests', `${connection.address} has too many requests in progress: more are refused`);
   else state.warn('requests', 'the proxy has too many requests in progress: more are refused');
-  reply.say(isGreedy ? 429 : 503, undefined, ['retry-after', '1']);
+  // A refusal with a body counts as in progress until the client takes it, so refusals alone could fill the proxy.
+  // Only the one that overfills a pipeline must count: the next request then ends the connection.
+  const overfillsPipeline = request.version !== '2.0' && connection.requests.length > limits.requestsPerConnection;
+  reply.say(isOwnFault ? 429 : 503, overfillsPipeline ? undefined : '', ['retry-after', '1']);
   return true;
 }
 

@@ -205,7 +205,7 @@ describe('the limits of the proxy', () => {
     at.clientAddress = '192.0.2.2';
     const second = at.http2().request({ ':authority': 'shop.test' });
     await until(() => held.length === 3);
-    assert.equal(await at.curl('https://shop.test'), '503 Service Unavailable\n');
+    assert.equal(await at.curl('-w', '%{http_code}', 'https://shop.test'), '503');
     for (const response of held) response.end('ok');
     assert.deepEqual([...(await Promise.all(first)).map(({ body }) => body), await text(second)], ['ok', 'ok', 'ok']);
   });
