@@ -88,8 +88,6 @@ describe('the tasks behind HTTP routes, on real engines', function () {
     }
   });
 
-  if (process.env.HTTP_BACKENDS !== 'all') return;
-
   it('lose no request in an update that changes their port, nor in its rollback', async () => {
     const report = await underLoad(async () => {
       await update('--env-add VERSION=two --env-add PORT=82 --label-add shoal.http.port=82');

@@ -31,7 +31,14 @@ export default class TotalsReporter extends mocha.reporters.Spec {
     });
     runner.once('end', () => {
       const { SHOAL_TEST_TOTALS: totals, SHOAL_TEST_FAILURES: failures } = process.env;
-      if (totals !== undefined) appendFileSync(totals, `${runner.stats?.passes ?? 0} ${runner.stats?.failures ?? 0}\n`);
+      // Mocha counts a file without tests as a failure, and says nothing of it.
+      if (runner.failures > failed.length) {
+        const { spec: files = [] } = options as { spec?: string[] };
+        const empty = files.filter((file) => !counts.has(testName(file)));
+        failed.push(`failed${on}: a file has no tests: ${empty.join(', ')}\n`);
+        process.stdout.write(failed.at(-1)!);
+      }
+      if (totals !== undefined) appendFileSync(totals, `${runner.stats?.passes ?? 0} ${failed.length}\n`);
       if (failures !== undefined) appendFileSync(failures, failed.join(''));
       if (record && engine !== '') recordEngineResults(engine, counts);
     });
