@@ -169,7 +169,7 @@ describe("the daemon's image", function () {
     const home = await cluster('service', 'ps', '--format', '{{.Node}}', 'db');
     const [from, to] = home === other.name ? [other, host()] : [host(), other];
     const inDatabase = async (target: Host, script: string) =>
-      atEngineOf(target, 'exec', await atEngineOf(target, 'ps', '-qf', 'name=db.1'), 'sh', '-c', script);
+      atEngineOf(target, 'exec', await atEngineOf(target, 'ps', '-qf', 'name=^db.1'), 'sh', '-c', script);
     await inDatabase(from, 'echo kept > /data/file; chown 70:71 /data/file');
     await atEngine('exec', 'shoal', 'shoal', '-H', 'unix:///run/shoal/shoal.sock', 'volume', 'move', 'data', to.name);
     assert.equal(await inDatabase(to, 'cat /data/file; stat -c %u:%g /data/file'), 'kept\n70:71');

@@ -61,7 +61,7 @@ describe('images that no registry has', function () {
 
     await load(2, 'moved', 'two');
     const before = await converged(host(0), 'moved', 3);
-    const killed = await must(docker(host(2), 'engine', 'ps', '-q', '--filter=name=moved'));
+    const killed = await must(docker(host(2), 'engine', 'ps', '-q', '--filter=name=^moved'));
     await must(docker(host(2), 'engine', 'kill', killed));
     await eventually(async () => {
       const restarted = (await runningOf(host(0), 'moved')).some(({ ID }) => before.every((task) => task.ID !== ID));

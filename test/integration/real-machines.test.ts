@@ -55,7 +55,7 @@ describe('machines with a firewall, jumbo frames on a path without, a bridge, LA
   });
 
   it('carry large answers over a network of the cluster', async () => {
-    const [caller = ''] = (await docker(host(0), 'engine', 'ps', '-q', '--filter', 'name=caller')).stdout.split('\n');
+    const [caller = ''] = (await docker(host(0), 'engine', 'ps', '-q', '--filter', 'name=^caller')).stdout.split('\n');
     for (const name of ['files', 'tasks.files']) {
       await eventually(async () => {
         const fetch = `timeout 5 wget -q -O - http://${name}/large | wc -c`;

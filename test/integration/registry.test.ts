@@ -140,7 +140,7 @@ describe('images of a registry that wants a login (Debian’s docker-registry)',
     /** The only replica moves there, and runs this version. */
     const runsOn = (at: number, version: string) =>
       eventually(async () => {
-        const [container = 'none'] = (await atEngine(at, 'ps', '-q', '--filter=name=moving')).split('\n');
+        const [container = 'none'] = (await atEngine(at, 'ps', '-q', '--filter=name=^moving')).split('\n');
         const { stdout, stderr } = await docker(host(at), 'engine', 'exec', container, 'sh', '-c', 'echo $VERSION');
         return stdout.trim() === version ? undefined : `${stdout}${stderr}.`;
       });

@@ -56,6 +56,12 @@ describe('the Debian package on a machine with systemd', function () {
   };
   const state = async (unit: string) => (await machine.tryRun('systemctl', 'is-active', unit)).stdout.trim();
   const containers = () => machine.shell('docker ps -q --no-trunc | sort');
+  /** By label: a filter by name is a pattern, which the random id in another task's name may match. */
+  const containersOf = async (service: string, ...flags: string[]) => {
+    const filter = `--filter=label=com.docker.swarm.service.name=${service}`;
+    const lines = await machine.run('docker', 'ps', ...flags, filter, '--format={{.Names}} ({{.Status}})');
+    return lines.split('\n').filter(Boolean);
+  };
   const watchdogs = () => machine.run('pgrep', '--exact', 'lease-watchdog');
   const version = () => daemonVersion(machine.path('/run/shoal.sock'));
   /** Starts a container that mounts a socket, and that the engine starts at boot. */
@@ -71,8 +77,8 @@ describe('the Debian package on a machine with systemd', function () {
   const serves = () =>
     eventually(async () => {
       // After a restart of the machine, the manager counts the former tasks at first.
-      const running = await machine.run('docker', 'ps', '-q', '--filter=name=web');
-      if (running.trim().split('\n').length !== 2) return `containers: ${running}`;
+      const running = await containersOf('web');
+      if (running.length !== 2) return `containers: ${running}`;
       const replicas = await machine.run('shoal', 'service', 'ls', '--format', '{{.Replicas}}');
       if (replicas.trim() !== '2/2') return `replicas: ${replicas}`;
       return (await getFromClient(outside, machine.address, 8080)) === undefined ? 'it does not answer' : undefined;
@@ -177,8 +183,8 @@ describe('the Debian package on a machine with systemd', function () {
 
     const leaves = (count: number) =>
       eventually(async () => {
-        const ids = await machine.run('docker', 'ps', '-q', '--filter=name=db.');
-        return ids.split('\n').length - 1 === count ? undefined : `containers: ${ids}`;
+        const running = await containersOf('db');
+        return running.length === count ? undefined : `containers: ${running}`;
       });
     await machine.shell(`set -- /run/shoal/*.leases/*.guard; sed -i 's/ .*/ 1/' "$1"`); // its deadline has passed
     await leaves(1);
@@ -186,7 +192,7 @@ describe('the Debian package on a machine with systemd', function () {
     await leaves(0);
     await machine.run('systemctl', 'start', 'shoal');
     await machine.run('shoal', 'service', 'rm', 'db');
-    await eventually(async () => (await machine.run('docker', 'ps', '-aq', '--filter=name=db.')) || undefined);
+    await eventually(async () => (await containersOf('db', '--all')).join() || undefined);
     await serves();
   });
 

@@ -101,7 +101,7 @@ describe('clients of a cluster with real engines', () => {
       assert.equal((await docker(place, at, ...create)).stderr, '');
       let id = '';
       await eventually(async () => {
-        id = (await docker(place, at, 'ps', '-q', '-f', 'name=limited')).stdout.trim();
+        id = (await docker(place, at, 'ps', '-q', '-f', 'name=^limited')).stdout.trim();
         return id === '' ? 'no container' : undefined;
       });
       const [{ Config, HostConfig }] = JSON.parse((await docker(place, at, 'inspect', id)).stdout);
