@@ -1,8 +1,12 @@
 import type { Clock } from '../../model/async/clock.js';
 import type { View } from '../../store/view.js';
 
-/** Smaller differences are ignored: correcting them would make the time jump by the latency of messages. */
+/** The time is not set back by less: that would make it jump by the latency of messages. */
 const tolerance_ms = 1_000;
+/** A leader's time that is behind by up to so much may be that of a report which has waited for a cut to heal. */
+const delay_ms_max = 60_000;
+/** Reports that have waited arrive together. So it counts once reports have been behind for so long. */
+const confirmation_ms = 1_000;
 /** A task's time stamp that is further ahead is from a clock that was wrong. */
 const inheritedLead_ms_max = 3_600_000;
 /** A clock that is set by more was wrong before: the new time counts at once. */
@@ -19,6 +23,8 @@ export class ClusterClock implements Clock {
   #offset_ms = 0;
   /** The time that was returned last, and when that was by the monotonic clock. */
   #lastReading: { time_ms: number; at_ms: number } | undefined;
+  /** Since when, by the monotonic clock, every time that was told has been behind. */
+  #behindSince_ms: number | undefined;
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -55,9 +61,18 @@ export class ClusterClock implements Clock {
     if (time_ms > this.now() && time_ms < this.now() + inheritedLead_ms_max) this.synchronise(time_ms);
   }
 
-  /** `time_ms`: the leader's time now, in milliseconds since 1970. */
+  /**
+   * `time_ms`: what the leader has told as its time, in milliseconds since 1970. A delay only makes that seem earlier, so a later time always counts.
+   * A manager that lagged would, as the next leader, take the age of a copy and the loss of a promotion for less than they are.
+   */
   synchronise(time_ms: number): void {
-    if (Math.abs(time_ms - this.now()) <= tolerance_ms) return;
+    const behind_ms = this.now() - time_ms;
+    if (behind_ms > tolerance_ms && behind_ms <= delay_ms_max) {
+      this.#behindSince_ms ??= this.monotonic();
+      if (this.monotonic() - this.#behindSince_ms < confirmation_ms) return;
+    }
+    this.#behindSince_ms = undefined;
+    if (behind_ms >= 0 && behind_ms <= tolerance_ms) return;
     this.#offset_ms = time_ms - this.#clock.now();
     this.#lastReading = undefined;
   }

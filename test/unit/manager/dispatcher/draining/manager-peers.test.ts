@@ -118,7 +118,7 @@ describe('drain reports between managers', () => {
     await tell();
     await hearers.advance(5_000);
     assert.equal(time.now(), clock.now() + 5_000, 'it goes on by its own clock from there');
-    time.synchronise(time.now() + 900);
+    time.synchronise(time.now() - 900);
     assert.equal(time.now(), clock.now() + 5_000, 'what a message was on its way does not move it');
   });
 
