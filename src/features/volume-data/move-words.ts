@@ -1,4 +1,5 @@
 import type { VolumeChange } from '../../model/types.js';
+import { formatSpan } from '../../model/units.js';
 
 // For the API, the commands and the dashboard alike.
 
@@ -10,6 +11,12 @@ export function percentOf(done: number, total: number): number {
 /** `0.4 s`, `17 s` */
 export function formatSeconds(duration_ms: number): string {
   return `${duration_ms < 10_000 ? Math.max(0.1, duration_ms / 1000).toFixed(1) : Math.round(duration_ms / 1000)} s`;
+}
+
+/** Of a promotion that states a loss. */
+export function lossText(move: { LossMilliseconds?: number | undefined; IsLossOpen?: boolean | undefined }): string {
+  const later = move.IsLossOpen ? ', plus any later ones if an old task still runs' : '';
+  return `the writes of at most ${formatSpan(move.LossMilliseconds ?? 0)} are lost${later}`;
 }
 
 export const hasEnded = ({ Phase }: { Phase?: string | undefined }): boolean => Phase === 'done' || Phase === 'failed';

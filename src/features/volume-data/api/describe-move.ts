@@ -51,6 +51,7 @@ export function describeMove(view: View, change: VolumeChange): VolumeMove {
     CopyID,
     StateAt,
     LossMilliseconds,
+    IsLossOpen: change.IsLossOpen,
     IsAutomatic: change.MaxLossMilliseconds > 0,
     Warnings: Phase === 'failed' ? [] : secondTaskWarnings(view, change, uses),
   });

@@ -26,6 +26,8 @@ export function completeChange(view: View, change: VolumeChange, now: number): O
     DefersDrain: false,
     SentBytes: sent?.SentBytes ?? 0,
     LastPassMilliseconds: sent?.PassMilliseconds ?? 0,
+    // An old task without a lease has had the time since the installation was planned, too.
+    LossMilliseconds: Math.max(change.LossMilliseconds, change.IsLossOpen ? now - Date.parse(change.StateAt) : 0),
   });
   operations.push(...changeCopy(view, change, { IsDiscarded: true }), ...followWithStandbys(view, change));
   const current = currentData(view);

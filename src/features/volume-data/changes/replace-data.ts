@@ -3,7 +3,7 @@ import { holdsTasks } from '../../../manager/volumes/changes.js';
 import { rejoinedNodes } from '../../../manager/volumes/rejoined-nodes.js';
 import { nodeDisplayName } from '../../../model/node/node-names.js';
 import { isDesiredUp } from '../../../model/task/task-states.js';
-import type { Node, OperationInit } from '../../../model/types.js';
+import type { Node, OperationInit, Task } from '../../../model/types.js';
 import { volumeNamesOf } from '../../../model/volume/copies.js';
 import { completeChange, formerCopyID } from './endings.js';
 import { groupOfChange, leaseOfGroup, type MovingGroup, replicaName, tasksOfGroup } from './group.js';
@@ -92,9 +92,24 @@ const steps: Readonly<Record<string, (replacement: Replacement) => Step>> = {
     const LossMilliseconds = copy.Purpose === 'standby' ? Math.max(now - Date.parse(StateAt), 0) : 0;
     if (change.MaxLossMilliseconds > 0 && LossMilliseconds > change.MaxLossMilliseconds)
       return 'its copy has become too old meanwhile';
-    return [...enter(replacement, 'installing', { StateAt, LossMilliseconds }), orderInstallation(replacement, to)];
+    const loss = { StateAt, LossMilliseconds, IsLossOpen: copy.Purpose === 'standby' && !haveWritesEnded(replacement) };
+    return [...enter(replacement, 'installing', loss), orderInstallation(replacement, to)];
   },
 };
+
+/** At the end of `stopping`. Of a node that is down only leases tell; where no task is on record, nothing does. */
+function haveWritesEnded({ view, change, from, group }: Replacement): boolean {
+  if (from === undefined) return false;
+  if (isUp(from) || change.MaxLossMilliseconds > 0) return true;
+  const replicas = new Set(group.uses.map(replicaName));
+  const known = [...view.tasksOfNode(from.ID)].filter((task) => replicas.has(replicaName(task)));
+  const unended = [
+    ...tasksOfGroup(view, from.ID, group),
+    ...known.filter(({ Status }) => Status?.State === 'orphaned'),
+  ];
+  const hasLease = ({ Spec }: Task) => Boolean(Spec?.LeaseMilliseconds);
+  return known.some(hasLease) && unended.every(hasLease);
+}
 
 /** Jobs are left to end, and the others serve meanwhile. */
 function stopTasks(replacement: Replacement): Step {

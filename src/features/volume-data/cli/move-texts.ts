@@ -3,7 +3,7 @@ import { formatBytes } from '../../../cli/base/output/units.js';
 import { joinedNames } from '../../../model/text.js';
 import { formatSpan } from '../../../model/units.js';
 import { shortTime } from '../../../model/wording.js';
-import { formatSeconds, wordsOf } from '../move-words.js';
+import { formatSeconds, lossText, wordsOf } from '../move-words.js';
 import type { Move } from './move-client.js';
 
 // What commands say of a move, a promotion or a restore before and after it.
@@ -58,7 +58,7 @@ function movedText(move: Move): string {
 function replacedText(move: Move): string {
   const { Kind, StateAt, LossMilliseconds } = move;
   const state = StateAt ? ` as of ${shortTime(StateAt)}` : '';
-  const loss = LossMilliseconds ? `: the writes of at most ${formatSpan(LossMilliseconds)} are lost` : '';
+  const loss = LossMilliseconds ? `: ${lossText(move)}` : '';
   return `${Kind === 'restore' ? 'Restored' : 'Promoted the copy of'} ${titleOfMove(move)}${state}${loss}.`;
 }
 

@@ -3,8 +3,7 @@ import { Table } from '../../../dashboard/components/table.js';
 import { Ago } from '../../../dashboard/components/time.js';
 import { bytesText } from '../../../dashboard/data/format.js';
 import { mayAct } from '../../../dashboard/data/session.js';
-import { formatSpan } from '../../../model/units.js';
-import { formatSeconds, hasEnded, wordsOf } from '../move-words.js';
+import { formatSeconds, hasEnded, lossText, wordsOf } from '../move-words.js';
 import type { ShownMove } from './volume-state.js';
 
 /** The newest first. */
@@ -63,8 +62,7 @@ function stateOfMove(move: ShownMove): [Tone, string] {
   const { Phase, Message = '', SentBytes = 0, PauseMilliseconds } = move;
   if (Phase === 'failed') return move.IsCancelled ? ['idle', Message] : ['bad', `${Message}: ${move.Error}`];
   if (Phase !== 'done') return ['busy', Message];
-  if (move.LossMilliseconds)
-    return ['warning', `${Message}: the writes of at most ${formatSpan(move.LossMilliseconds)} are lost`];
+  if (move.LossMilliseconds) return ['warning', `${Message}: ${lossText(move)}`];
   if (move.Kind !== 'move') return ['good', Message];
   const pause = PauseMilliseconds ? `, paused for ${formatSeconds(PauseMilliseconds)}` : '';
   return ['good', `${Message}: ${bytesText(SentBytes)} sent${pause}`];

@@ -9,9 +9,6 @@ import type { Repository } from '../hosts/repository.js';
 import type { Content, StoredCopy } from '../hosts/volume-disk.js';
 import { describe, firstMissing, type Histories, type History, type Write } from './histories.js';
 
-/** By so much the time of one manager may differ from that of the leader before it (ClusterClock). */
-const lag_ms_max = 1_000;
-
 export const isGoodStandby = (copy: VolumeCopy | undefined): copy is VolumeCopy =>
   copy?.Purpose === 'standby' && copy.StateAt !== '' && !copy.IsDiscarded;
 
@@ -31,8 +28,8 @@ export class CopyRules {
   readonly errors = { ahead_ms: 0, behind_ms: 0 };
   readonly counts = { states: 0, promotions: 0, failovers: 0, restores: 0, failed: 0 };
   private repository: Repository | undefined;
-  /** The last write when a loss was stated, and by how much the leader's time lagged then. */
-  private readonly stated = new Map<History, { last: Write | undefined; lag_ms: number }>();
+  /** The last write before a copy was ordered to be installed. */
+  private readonly lastBeforeInstalling = new Map<History, Write | undefined>();
   private readonly epoch_ms: number;
   /** Histories that have ended, while their last state must be kept. */
   private kept: History[] = [];
@@ -114,10 +111,7 @@ export class CopyRules {
     assert.ok(!isOwn || this.maxLoss_ms !== undefined, 'the leader promotes a copy that nobody has asked for');
     const [from, to] = [this.hostOf(change.FromNodeID), this.hostOf(change.ToNodeID)];
     const formers = () => volumeNamesOf(change).flatMap((name) => this.histories.latestOn(from, name) ?? []);
-    if (Phase === 'installing') {
-      const lag_ms = Math.min(this.epoch_ms + this.cluster.world.now_ms - Date.parse(change.PhaseAt), lag_ms_max);
-      for (const history of formers()) this.stated.set(history, { last: history.last, lag_ms: Math.max(lag_ms, 0) });
-    }
+    if (Phase === 'installing') for (const history of formers()) this.lastBeforeInstalling.set(history, history.last);
     if (Phase === 'failed') {
       this.counts.failed++;
       assert.notEqual(change.Error, '', `a ${Kind} has failed without a reason`);
@@ -129,9 +123,8 @@ export class CopyRules {
     this.counts[isOwn ? 'failovers' : Kind === 'restore' ? 'restores' : 'promotions']++;
     for (const history of this.histories.all.filter(({ end }) => end?.change === change)) {
       if (history.last !== undefined) this.kept.push(history);
-      if (isOwn) this.checkLoss(history, history.last);
-      else if (change.LossMilliseconds > 0)
-        this.checkLoss(history, this.stated.get(history)?.last, this.stated.get(history)?.lag_ms);
+      if (this.isLossBounded(change)) this.checkLoss(history, history.last);
+      else if (change.LossMilliseconds > 0) this.checkLoss(history, this.lastBeforeInstalling.get(history));
     }
   }
 
@@ -152,11 +145,16 @@ export class CopyRules {
     }
   }
 
-  private checkLoss({ name, end }: History, last: Write | undefined, lag_ms = 0): void {
+  /** Whether the stated loss must cover every write of the old tasks, however late. */
+  private isLossBounded({ ID, Kind, LossMilliseconds, IsLossOpen }: VolumeChange): boolean {
+    return (Kind === 'promotion' && !this.asked.has(ID)) || (LossMilliseconds > 0 && !IsLossOpen);
+  }
+
+  private checkLoss({ name, end }: History, last: Write | undefined): void {
     const { LossMilliseconds: stated_ms, ID } = end!.change;
     const lost_ms = Math.floor((last?.at_ms ?? 0) - (firstMissing(last, end!.base) ?? last ?? { at_ms: 0 }).at_ms);
     assert.ok(
-      lost_ms <= stated_ms + lag_ms + this.errors.ahead_ms + this.errors.behind_ms,
+      lost_ms <= stated_ms + this.errors.ahead_ms + this.errors.behind_ms,
       `the writes of ${lost_ms} ms to ${name} are lost, but ${stated_ms} ms are stated`,
     );
     const most_ms = this.asked.has(ID) ? stated_ms : this.maxLoss_ms!;
@@ -166,9 +164,10 @@ export class CopyRules {
   /** Without a lease, the task of a node that is cut off writes on. */
   private checkLateWrite(history: History, writer: string): void {
     const { end, home } = history;
-    if (end === undefined || this.maxLoss_ms === undefined) return;
+    if (end === undefined) return;
+    if (this.isLossBounded(end.change)) this.checkLoss(history, history.last);
+    if (this.maxLoss_ms === undefined) return;
     assert.ok(!end.successor.isUsed, `${writer} on ${home.name} confirms a write after its successor has`);
-    if (!this.asked.has(end.change.ID)) this.checkLoss(history, history.last);
   }
 
   private copyChanged(before: VolumeCopy | undefined, after: VolumeCopy | undefined, view: View): void {

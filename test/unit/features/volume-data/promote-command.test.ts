@@ -37,7 +37,7 @@ describe('shoal volume promote', () => {
       'shop_data on node3: putting the data in place',
       'shop_data on node3: promoted; shop_db.1: starting',
       'shop_data on node3: promoted',
-      'Promoted the copy of shop_data on node3 as of 2020-01-01T00:00:00Z: the writes of at most N days are lost.',
+      'Promoted the copy of shop_data on node3 as of 2020-01-01T00:00:00Z: the writes of at most N days are lost, plus any later ones if an old task still runs.',
       'The former data is kept on node2.',
       '  To go back to it: shoal volume promote --copy ID-old shop_data',
       '  To remove it:     shoal volume discard ID-old',

@@ -135,6 +135,29 @@ describe('a promotion', () => {
     assert.match(cluster.reasonsOf('db')[0]!, /^waits for node2/);
   });
 
+  it('counts the time until its end as lost, and leaves the loss open, if the old task has no lease', () => {
+    const cluster = promoted();
+    cluster.settleNow();
+    cluster.now += 1_400;
+    cluster.finish('install');
+    assert.deepEqual([cluster.change!.LossMilliseconds, cluster.change!.IsLossOpen], [41_400, true]);
+  });
+
+  it('counts no time after the old task has stopped, or its lease has ended', () => {
+    for (const isLeased of [false, true]) {
+      const cluster = DataCluster.with(isLeased ? { 'shoal.at-most-one': 'true' } : {});
+      const copy = cluster.addStandby('node2', 40);
+      if (isLeased) cluster.setState('node1', 'down');
+      const VolumeChange = planPromotion(cluster.store, { copy }, cluster.now, cluster.random);
+      cluster.commit([{ Action: 'create', VolumeChange }]);
+      cluster.settleNow();
+      cluster.now += 1_400;
+      cluster.finish('install');
+      const { Phase, LossMilliseconds, IsLossOpen } = cluster.change!;
+      assert.deepEqual([Phase, LossMilliseconds, IsLossOpen], ['done', 40_000, false]);
+    }
+  });
+
   it('is given up, with its copy kept, if the node is back first', () => {
     const cluster = promoted();
     cluster.setState('node1', 'ready');
