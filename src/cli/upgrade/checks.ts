@@ -11,15 +11,31 @@ export interface NodeBefore {
   leads: boolean;
   /** Opens the manager's keys after the restart, when the cluster locks them; '' if it does not. */
   unlockKey: string;
-  /** Why the managers could not be asked. */
+  /** Why the managers could not be asked, or cannot do without this one. */
   problem: string | undefined;
 }
 
-/** Asks the managers, through this node if it is one. */
-export async function examineNode(
-  { client }: CommandContext,
-  { ControlAvailable, NodeID }: SwarmInfo,
-): Promise<NodeBefore> {
+/** A follower knows who is reachable from the leader's last report. With the default heartbeat that is a second old at most. */
+const newReport_ms_max = 5_000;
+const pollInterval_ms = 200;
+
+type Asking = Pick<CommandContext, 'client' | 'clock' | 'sleep'>;
+
+/** Asks the managers, through this node if it is one. One that is missed may just have been upgraded, so it gets a moment to be seen. */
+export async function examineNode(context: Asking, swarm: SwarmInfo): Promise<NodeBefore> {
+  const end_ms = context.clock.monotonic() + newReport_ms_max;
+  for (;;) {
+    const before = await askManagers(context, swarm);
+    const problem = quorumProblem(before.managers, swarm.NodeID ?? '');
+    if (problem === undefined) return before;
+    if (before.managers!.every(isReachable) || context.clock.monotonic() >= end_ms) return { ...before, problem };
+    await context.sleep(pollInterval_ms);
+  }
+}
+
+const isReachable = ({ ManagerStatus }: Node) => ManagerStatus?.Reachability === 'reachable';
+
+async function askManagers({ client }: Asking, { ControlAvailable, NodeID }: SwarmInfo): Promise<NodeBefore> {
   const unknown: NodeBefore = { managers: undefined, leads: false, unlockKey: '', problem: undefined };
   if (!ControlAvailable) return unknown;
   try {
@@ -45,9 +61,7 @@ export async function examineNode(
 export function quorumProblem(managers: readonly Node[] | undefined, selfID: string): string | undefined {
   if (managers === undefined || managers.length < 2) return undefined;
   const majority = Math.floor(managers.length / 2) + 1;
-  const others = managers.filter(
-    ({ ID, ManagerStatus }) => ID !== selfID && ManagerStatus?.Reachability === 'reachable',
-  );
+  const others = managers.filter((node) => node.ID !== selfID && isReachable(node));
   if (others.length >= majority) return undefined;
   const missing = managers.filter((node) => node.ID !== selfID && !others.includes(node));
   const names = missing.map(({ ID, Description }) => Description?.Hostname || ID).join(', ');

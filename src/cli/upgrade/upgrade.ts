@@ -9,7 +9,7 @@ import { parseDuration } from '../base/output/units.js';
 import type { Info } from '../system/info.js';
 import type { ServerVersion } from '../system/version.js';
 import { awaitReady, daemonStatus } from './await-ready.js';
-import { examineNode, quorumProblem, stateProblem } from './checks.js';
+import { examineNode, stateProblem } from './checks.js';
 import { findDaemon, localSocket } from './daemon-process.js';
 import { restartDaemon } from './restart.js';
 
@@ -64,10 +64,9 @@ export const upgrade: CommandSpec = {
 
     const daemon = await findDaemon(socket);
     const before = await examineNode(context, Swarm);
-    const problems = [
-      before.problem ?? quorumProblem(before.managers, Swarm.NodeID ?? ''),
-      await stateProblem(daemon.stateDirectory, before.unlockKey),
-    ].filter((problem) => problem !== undefined);
+    const problems = [before.problem, await stateProblem(daemon.stateDirectory, before.unlockKey)].filter(
+      (problem) => problem !== undefined,
+    );
     const report: Report = {
       Node: Name,
       Running: { Version: running.Version, Build: running.Build },

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { quorumProblem, stateProblem } from '../../../../src/cli/upgrade/checks.js';
+import { examineNode, quorumProblem, stateProblem } from '../../../../src/cli/upgrade/checks.js';
 import { unitIn } from '../../../../src/cli/upgrade/daemon-process.js';
 
 const managers = (...reachable: boolean[]) =>
@@ -24,6 +24,33 @@ describe('a restart for an upgrade', () => {
     );
     assert.match(quorumProblem(managers(true, true), 'n0') ?? '', /add a third manager first/);
     assert.equal(quorumProblem(managers(true, true, true, true, false), 'n0'), undefined);
+  });
+
+  /** What is found if the list of nodes is `listAt` a time, and how long that takes by the command's clock. */
+  async function examined(listAt: (time_ms: number) => unknown) {
+    let time_ms = 0;
+    const context = {
+      client: { get: async (path: string) => (path === '/nodes' ? listAt(time_ms) : {}) },
+      clock: { monotonic: () => time_ms },
+      sleep: async (pause_ms: number) => {
+        time_ms += pause_ms;
+      },
+    };
+    const { problem } = await examineNode(context as never, { ControlAvailable: true, NodeID: 'n0' });
+    return { problem: problem?.replace(/.*; /, ''), time_ms };
+  }
+
+  it('waits for the report that a manager is back, and for nothing else', async () => {
+    assert.deepEqual(await examined((at_ms) => managers(true, at_ms >= 1000, true)), {
+      problem: undefined,
+      time_ms: 1000,
+    });
+    assert.deepEqual(await examined(() => managers(true, false, true)), {
+      problem: 'bring back node1 first',
+      time_ms: 5000,
+    });
+    assert.deepEqual(await examined(() => managers(true, true)), { problem: 'add a third manager first', time_ms: 0 });
+    assert.deepEqual(await examined(() => managers(true, true, true, true, false)), { problem: undefined, time_ms: 0 });
   });
 
   it('is refused when the installed version cannot open the state', async () => {
