@@ -1,9 +1,9 @@
 import type { Clock } from '../../../model/async/clock.js';
+import { line_characters_max } from '../proxy/access-line.js';
 import type { LogLines } from './control-messages.js';
 
 /** Below what journald takes from a unit (10,000 lines in 30 s) before it drops the daemon's own messages too. */
 const budgets = { access: { perSecond: 200, burst: 1000 }, messages: { perSecond: 1, burst: 20 } };
-const line_characters_max = 2048;
 
 /** Collects lines for the daemon's log. Clients decide how many there are, so their rate, length and number are limited. */
 export class LogBudget {

@@ -1,4 +1,5 @@
 import { STATUS_CODES } from 'node:http';
+import { accessLine } from './access-line.js';
 import type { ClientRequest } from './clients/client-request.js';
 import type { ClientConnection, OpenRequest } from './clients/connection.js';
 import { allowanceOf, heldCeilingOf } from './clients/shares.js';
@@ -193,7 +194,7 @@ export class Reply implements OpenRequest {
   /** Without the query, which often has secrets. */
   private logLine(now_ms: number): string {
     const { request } = this;
-    return JSON.stringify({
+    return accessLine({
       time: new Date(this.state.options.clock.now()).toISOString(),
       client: this.clientAddress,
       user: this.user,
