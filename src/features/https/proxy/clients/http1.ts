@@ -87,6 +87,7 @@ class Http1Request implements ClientRequest {
 
   sendHead(status: number, headers: HeaderList, { isEnd, isLast }: { isEnd: boolean; isLast: boolean }): void {
     if (isLast) this.response.shouldKeepAlive = false;
+    else if (this.body && !this.body.complete) closeAfterBody(this.body);
     this.response.writeHead(status, headers);
     if (isEnd) this.response.end();
   }
@@ -109,6 +110,22 @@ class Http1Request implements ClientRequest {
   cut(): void {
     this.message.socket.destroy();
   }
+}
+
+/**
+ * node:http closes a connection right after its last answer. If the client is still sending, that is a reset, and many clients never read the answer.
+ * So only the proxy's side ends at once. The connection counts as idle meanwhile, which limits the wait.
+ */
+function closeAfterBody(message: IncomingMessage): void {
+  const { socket } = message;
+  socket.destroySoon = () => {
+    Reflect.deleteProperty(socket, 'destroySoon');
+    if (message.complete) socket.destroySoon();
+    else {
+      socket.end();
+      message.once('end', () => socket.destroySoon());
+    }
+  };
 }
 
 /** Only a socket that is read tells that its client has left. Returns what stops the reading and puts the bytes back. */

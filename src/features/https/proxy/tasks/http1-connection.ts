@@ -6,6 +6,7 @@ import { headerLines } from '../header-lists.js';
 import type { ProxyLimits } from '../limits.js';
 import { AnswerParser, readBuffer } from './answer-parser.js';
 import type { CallFailure, CallListener, TaskCall, TaskRequest } from './call.js';
+import { readAfterReset } from './read-after-reset.js';
 
 /** The kernel asks after this long whether the task's machine is still there. */
 export const taskKeepAlive_ms = 15_000;
@@ -36,6 +37,9 @@ export class Http1Connection implements TaskCall {
   private isPaused = false;
   /** Set while the request's body is being sent. */
   private stopSending: (() => void) | undefined;
+  private readsAfterReset = false;
+  /** The code with which a write has failed. */
+  private writeError: string | undefined;
 
   /** `tlsName`: undefined without TLS. */
   constructor(
@@ -52,7 +56,7 @@ export class Http1Connection implements TaskCall {
     );
     this.socket
       .once(tlsName === undefined ? 'connect' : 'secureConnect', () => this.onConnect())
-      .on('error', (error: NodeJS.ErrnoException) => this.fail(error.code ?? error.message))
+      .on('error', (error: NodeJS.ErrnoException) => this.onError(error.code ?? error.message))
       .on('end', () => this.onEnd())
       .on('close', () => this.parser.free());
   }
@@ -84,6 +88,7 @@ export class Http1Connection implements TaskCall {
   }
 
   tunnel(from: Readable): void {
+    this.expectEarlyClose();
     from.pipe(this.socket);
   }
 
@@ -101,8 +106,19 @@ export class Http1Connection implements TaskCall {
     if (!hasLength && body) head += 'Transfer-Encoding: chunked\r\n';
     else if (!hasLength && methodsWithBody.has(method)) head += 'Content-Length: 0\r\n';
     this.parser.expect(method);
+    if (body) this.expectEarlyClose();
     this.socket.write(`${head}\r\n`, 'latin1');
     if (body) this.sendBody(body, !hasLength);
+  }
+
+  /** A task may answer and close while it is still being sent something. */
+  private expectEarlyClose(): void {
+    if (this.readsAfterReset) return;
+    this.readsAfterReset = true;
+    readAfterReset(this.socket, (code) => {
+      this.writeError = code;
+      if (!this.listener) this.abort();
+    });
   }
 
   private sendBody(body: Readable, isChunked: boolean): void {
@@ -167,7 +183,7 @@ export class Http1Connection implements TaskCall {
     const { request } = this;
     // A task that ignores the body of a GET would read it as the next request, and its answer would go to another client.
     const mayHaveUnread = request?.body && (this.stopSending || !methodsWithBody.has(request.method));
-    if (!this.parser.keepsConnection || mayHaveUnread) {
+    if (!this.parser.keepsConnection || mayHaveUnread || this.writeError) {
       this.abort();
       return;
     }
@@ -177,9 +193,20 @@ export class Http1Connection implements TaskCall {
     this.pool.keep(this);
   }
 
+  private onError(reason: string): void {
+    if (reason === 'ECONNRESET' && this.isRefusal) this.onEnd();
+    else this.fail(reason);
+  }
+
+  /** Closing a connection with an unread body resets it. So a reset ends such an answer, whereas it cuts any other that has no length. */
+  private get isRefusal(): boolean {
+    return this.request?.body !== undefined && this.parser.status >= 400;
+  }
+
   private onEnd(): void {
     const { listener, parser } = this;
-    if (listener && parser.status >= 200) parser.finish();
+    const isCut = this.writeError === 'ECONNRESET' && !this.isRefusal;
+    if (listener && parser.status >= 200 && !isCut) parser.finish();
     if (listener && this.hasRead && (this.isTunnel || parser.isComplete)) {
       this.abort();
       listener.onBody(undefined, true);
