@@ -8,8 +8,7 @@ import type { Slot } from '../../manager/reconcile/slots/slot.js';
 import { isOlder, isTaskRunning } from '../../manager/reconcile/slots/task-state.js';
 import { parseTime } from '../../manager/reconcile/time.js';
 import { isSuccessor } from '../../manager/reconcile/updates/rolling-update.js';
-import { anonymousMountsOf, namedVolumesOf, reportsVolumes } from '../../manager/volumes/task-volumes.js';
-import { isEnabled } from '../../model/feature-level.js';
+import { anonymousMountsOf, hasVolumeOfNode } from '../../manager/volumes/task-volumes.js';
 import { explained } from '../../model/reasons/reasons.js';
 import { namespaceService } from '../../model/service/container-options/shared-namespaces.js';
 import { isBinpacked } from '../../model/service/placement-labels.js';
@@ -117,15 +116,6 @@ function mayMove({ Spec, UpdateStatus }: Service): boolean {
   if (networkAttachmentsOf(Spec).some(({ Target }) => Target === 'host')) return false;
   if (namespaceService(Spec.Labels) !== undefined) return false;
   return !template.ContainerSpec.Mounts.some(({ Type, ReadOnly }) => Type === 'bind' && !ReadOnly);
-}
-
-/** Whether the task has, or may have, a volume that its successor on another node would not have. */
-function hasVolumeOfNode(view: View, task: Task): boolean {
-  if (namedVolumesOf(view, task).some(({ storage }) => storage !== 'shared')) return true;
-  if (task.Spec?.ContainerSpec?.Mounts.some(({ Type, Source }) => Type === 'volume' && Source === '')) return true;
-  // Only the node knows the volumes of the image.
-  const node = view.get('Node', task.NodeID);
-  return isEnabled('reported-volumes', view.cluster()) && node !== undefined && !reportsVolumes(view, node);
 }
 
 /** Whether the successor of a moved task did not start elsewhere, or ended there. A later change of the nodes may have mended that. */

@@ -3,6 +3,7 @@ import type { View } from '../../store/view.js';
 import type { PublishedPorts } from './networking/endpoint.js';
 import type { IPAllocator } from './networking/ip-allocator.js';
 import type { ClusterNodes } from './placement/cluster-nodes.js';
+import type { CompanionTasks } from './placement/companion-tasks.js';
 import type { PlanBuilder } from './plan/plan-builder.js';
 
 /** What the services of one plan share. */
@@ -12,6 +13,7 @@ export interface ReconcileContext {
   now: number;
   random: Random;
   nodes: ClusterNodes;
+  companions: CompanionTasks;
   ports: PublishedPorts;
   addresses: IPAllocator;
   plan: PlanBuilder;

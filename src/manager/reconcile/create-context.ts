@@ -4,6 +4,7 @@ import type { ReconcileContext } from './context.js';
 import { PublishedPorts } from './networking/endpoint.js';
 import { IPAllocator } from './networking/ip-allocator.js';
 import { ClusterNodes } from './placement/cluster-nodes.js';
+import { CompanionTasks } from './placement/companion-tasks.js';
 import { PlanBuilder } from './plan/plan-builder.js';
 
 /** `nodesWithinCapacity`: nodes that have not changed since a plan found room for all their tasks; they are not checked again. */
@@ -18,6 +19,7 @@ export function createReconcileContext(
     now,
     random,
     nodes: new ClusterNodes(view, nodesWithinCapacity),
+    companions: new CompanionTasks(view),
     ports: new PublishedPorts(view),
     addresses: new IPAllocator(view, now),
     plan: new PlanBuilder(),

@@ -39,6 +39,15 @@ export function namedVolumesOf(view: View, task: Task): NamedVolume[] {
   });
 }
 
+/** Whether the task has, or may have, a volume that its successor on another node would not have. */
+export function hasVolumeOfNode(view: View, task: Task): boolean {
+  if (namedVolumesOf(view, task).some(({ storage }) => storage !== 'shared')) return true;
+  if (task.Spec?.ContainerSpec?.Mounts.some(({ Type, Source }) => Type === 'volume' && Source === '')) return true;
+  // Only the node knows the volumes of the image.
+  const node = view.get('Node', task.NodeID);
+  return isEnabled('reported-volumes', view.cluster()) && node !== undefined && !reportsVolumes(view, node);
+}
+
 /** By id of a task: where it has volumes that the engine has made for it alone, for its mounts without a source and for the VOLUMEs of its image. */
 export function anonymousMountsOf(view: View, tasks: readonly Task[]): ReadonlyMap<string, readonly TaskMount[]> {
   const nodeOf = new Map(tasks.map(({ ID, NodeID }) => [ID, NodeID]));

@@ -367,7 +367,7 @@ export const rebalancingMutants: readonly Mutant[] = [
   },
   {
     name: 'a local volume that stays behind',
-    file: 'features/rebalancing/choose-moves.js',
+    file: 'manager/volumes/task-volumes.js',
     find: "storage !== 'shared'",
     replace: 'false',
   },

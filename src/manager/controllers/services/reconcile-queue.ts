@@ -147,6 +147,10 @@ export class ReconcileQueue {
     const hasOtherState =
       before?.Status?.State !== after?.Status?.State || before?.DesiredState !== after?.DesiredState;
     if (hasStarted || hasOtherState) this.#addDependents(ServiceName);
+    const unplaced = [before, after].find((task) => task?.NodeID === '');
+    const shared = unplaced && namespaceService(unplaced.Spec?.ContainerSpec?.OptionLabels ?? {});
+    const lender = shared && view.byName('Service', shared);
+    if (lender) this.#due.add(lender.ID); // it may have to come to this task's data, or no longer
     if (affectsPlan(before, after, this.#awaitingProgress.has(ServiceID))) this.#due.add(ServiceID);
     if (view.get('Service', ServiceID)?.CanaryStatus?.TaskIDs.includes((after ?? before)!.ID)) this.#due.add(ServiceID);
     if (before?.SparedAs !== undefined && after !== undefined && after.SparedAs === undefined) {

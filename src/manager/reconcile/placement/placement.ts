@@ -32,6 +32,7 @@ import { recentFailures } from './recent-failures.js';
 import { namespaceTask } from './shared-namespaces.js';
 import { awaitedChangeOf, type ChangeGroup, groupsWithChanges } from './volume-changes.js';
 import { VolumePlacement } from './volumes.js';
+import { nodeOfCompanions } from './waiting-companions.js';
 
 type Group = PlacementGroup & ChangeGroup;
 
@@ -172,10 +173,12 @@ function groupsOf(
       unplacedTasks.set(task.ID, unplacedTask);
       const group = bySpec.get(spec) ?? [];
       bySpec.set(spec, group);
+      const followed =
+        runningTask && !task.VolumeChangeID ? nodeOfCompanions(reconciler, slot, runningTask) : undefined;
       group.push({
         id: task.ID,
         slot: slot.number,
-        targetNodeID: reconciler.isGlobal ? slot.nodeID : unplacedTask.namespaceTask?.NodeID,
+        targetNodeID: reconciler.isGlobal ? slot.nodeID : (unplacedTask.namespaceTask?.NodeID ?? followed),
         preferredNodeID: newTask?.preferredNodeID,
         replaces: runningTask ?? (newTask && slot.stopping.findLast((one) => !isBeingMoved(one))), // that is not waited for
         startFirst: startsFirst(reconciler, task, runningTask)

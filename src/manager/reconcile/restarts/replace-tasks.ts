@@ -2,6 +2,7 @@ import type { Task } from '../../../model/types.js';
 import { isBeingMoved } from '../placement/rebalancing.js';
 import { hasLostNamespaces } from '../placement/shared-namespaces.js';
 import { mayUseItsNode } from '../placement/volume-changes.js';
+import { followCompanions, nodeOfCompanions } from '../placement/waiting-companions.js';
 import type { ServiceReconciler } from '../service-reconciler.js';
 import type { Slot } from '../slots/slot.js';
 import { isPreempted, isTaskEnded, isTaskRunning } from '../slots/task-state.js';
@@ -22,6 +23,7 @@ export function replaceTasks(reconciler: ServiceReconciler, slot: Slot): void {
     if (isTaskEnded(task)) continue;
     if (mustRelocate(reconciler, task)) relocateTask(reconciler, slot, task);
     else if (isBeingMoved(task)) moveTask(reconciler, slot, task);
+    else followCompanions(reconciler, slot, task);
   }
 }
 
@@ -56,7 +58,7 @@ export function mustRelocate({ context, nodes, specMatch }: ServiceReconciler, t
 
 /** Moves the task to a node with fewer tasks. It stays if its successor gets no other node, or fails. */
 function moveTask(reconciler: ServiceReconciler, slot: Slot, task: Task): void {
-  const successor = slot.live.find((other) => other !== task && isKept(reconciler, other));
+  const successor = slot.live.find((other) => other !== task && isKept(reconciler, slot, other));
   const hasFailed = slot.ended.some(
     ({ ReplacesTaskID, CreatedAt }) => ReplacesTaskID === task.ID && CreatedAt >= task.UpdatedAt, // not of an earlier attempt
   );
@@ -75,7 +77,7 @@ function relocateTask(reconciler: ServiceReconciler, slot: Slot, task: Task): vo
   if (!lost && replaceable && isTaskRunning(task) && specMatch.mayKeepNode(task) && !isPreempted(task)) {
     // On a node that is drained, or has become too small, a task runs until its successor is prepared (start-first: until that runs).
     // It stops at once where constraints forbid it the node, as with Docker, when a successor has failed, and for a task with a higher priority.
-    const successor = slot.live.find((other) => other !== task && isKept(reconciler, other));
+    const successor = slot.live.find((other) => other !== task && isKept(reconciler, slot, other));
     if (successor === undefined) reconciler.createTask(slot, { replaces: task });
     if (successor === undefined || successor.StartAfter === '') return;
   }
@@ -103,13 +105,13 @@ function hasRunningTask(reconciler: ServiceReconciler, slot: Slot): boolean {
 }
 
 function hasSuccessor(reconciler: ServiceReconciler, slot: Slot, task: Task): boolean {
-  return slot.live.some((other) => other !== task && isKept(reconciler, other));
+  return slot.live.some((other) => other !== task && isKept(reconciler, slot, other));
 }
 
 /** Whether the task has the service's present spec and may stay on its node. */
-function isKept(reconciler: ServiceReconciler, task: Task): boolean {
+function isKept(reconciler: ServiceReconciler, slot: Slot, task: Task): boolean {
   if (reconciler.isNew(task)) return true;
-  if (isBeingMoved(task)) return false;
+  if (isBeingMoved(task) || nodeOfCompanions(reconciler, slot, task) !== undefined) return false;
   return !isTaskEnded(task) && reconciler.specMatch.isUpToDate(task) && !mustRelocate(reconciler, task);
 }
 
@@ -120,7 +122,7 @@ function isKept(reconciler: ServiceReconciler, task: Task): boolean {
  */
 export function stopRedundantTasks(reconciler: ServiceReconciler, slot: Slot): void {
   if (slot.live.length < 2) return;
-  const upToDate = slot.live.filter((task) => isKept(reconciler, task));
+  const upToDate = slot.live.filter((task) => isKept(reconciler, slot, task));
   const kept = upToDate.find(isTaskRunning) ?? upToDate[0] ?? slot.live.findLast(isTaskRunning);
   if (kept === undefined) return;
   const meanwhile = isTaskRunning(kept) ? undefined : slot.live.find((task) => task !== kept && isTaskRunning(task));

@@ -12,7 +12,7 @@ describe('copies and backups of volumes in a simulated cluster', function () {
     for (const what of ['states', 'promotions']) assert.ok(sums.get(what)! > 0, `there are no ${what}`);
   });
 
-  it('do so with seeds that once failed', () => simulateEach('volume-copies', [19, 21, 81, 99]));
+  it('do so with seeds that once failed', () => simulateEach('volume-copies', [19, 21, 81, 99, 183, 273]));
 
   it('let a database serve within 30 s of a power cut, and only from a copy that its labels allow', async () => {
     const sums = await simulateSeeds('volume-failover', 1, seeds);

@@ -1,0 +1,55 @@
+import { hasReason } from '../../../model/reasons/reasons.js';
+import { containerName } from '../../../model/task/task-names.js';
+import { isDesiredUp } from '../../../model/task/task-states.js';
+import type { Task } from '../../../model/types.js';
+import { anonymousMountsOf, hasVolumeOfNode } from '../../volumes/task-volumes.js';
+import { hasExited } from '../restarts/restart-attempts.js';
+import type { ServiceReconciler } from '../service-reconciler.js';
+import type { Slot } from '../slots/slot.js';
+import { isOlder, isTaskRunning } from '../slots/task-state.js';
+
+// A new task goes where the data of those is that share its namespaces (volumes.ts). But it may have got its node before their services were created.
+// Then it follows them, and runs on until its successor there is prepared.
+
+/** The id of the node that the task is to leave its own for, because tasks that would share its namespaces have their data there. */
+export function nodeOfCompanions(reconciler: ServiceReconciler, slot: Slot, task: Task): string | undefined {
+  const { view, companions, plan } = reconciler.context;
+  const waiting = companions.of(task.ServiceName, task.Slot);
+  if (waiting.length === 0) return undefined;
+  // With start-first, one may be beside the successor before this task has stopped.
+  const hasJoined = (one: Task) => slot.live.some((next) => isOlder(task, next) && sharesWith(one, next));
+  const isKeptAway = ({ NodeID, Status }: Task) =>
+    NodeID === '' && hasReason(Status, 'volume-node') && hasReason(Status, 'namespaces');
+  if (!waiting.some((one) => isKeptAway(one) || hasJoined(one))) return undefined;
+  const [nodeID, ...others] = new Set(waiting.flatMap(nodesOfData));
+  const node = view.get('Node', nodeID ?? '');
+  if (node === undefined || others.length > 0 || nodeID === task.NodeID) return undefined;
+  if (!reconciler.matchesConstraints(node) || !isFreeToLeave(reconciler, task)) return undefined;
+  if (isTaskRunning(task)) return nodeID;
+  plan.awaitingProgress.add(task.ServiceID); // it is planned again once it runs
+  return undefined;
+}
+
+/** Gives such a task a successor. If that fails, the restart policy says when there is another. */
+export function followCompanions(reconciler: ServiceReconciler, slot: Slot, task: Task): void {
+  if (slot.live.length > 1 || nodeOfCompanions(reconciler, slot, task) === undefined) return;
+  const hasFailed = slot.ended.some((one) => one.ReplacesTaskID === task.ID && hasExited(one));
+  if (!hasFailed) reconciler.createTask(slot, { replaces: task });
+}
+
+const sharesWith = (one: Task, other: Task) => one.NamespaceContainer === containerName(other);
+
+function nodesOfData({ NodeID, Status }: Task): readonly string[] {
+  if (NodeID !== '') return [NodeID];
+  return Status?.Reasons.find(({ Code }) => Code === 'volume-node')?.NodeIDs ?? [];
+}
+
+/** No data is left behind: neither its own, nor that of a task which shares its namespaces already. An outdated task is left to the rolling update. */
+function isFreeToLeave(reconciler: ServiceReconciler, task: Task): boolean {
+  const { context, isGlobal, jobIteration, restartPolicy, specMatch } = reconciler;
+  if (isGlobal || jobIteration !== undefined || restartPolicy.condition === 'none') return false;
+  if (task.NamespaceContainer !== '' || !specMatch.isUpToDate(task)) return false;
+  const neighbours = [...context.view.tasksOfNode(task.NodeID)];
+  const group = [task, ...neighbours.filter((one) => isDesiredUp(one) && sharesWith(one, task))];
+  return !group.some((one) => hasVolumeOfNode(context.view, one)) && anonymousMountsOf(context.view, group).size === 0;
+}

@@ -1,0 +1,98 @@
+import assert from 'node:assert/strict';
+import type { ServiceSpecInit } from '../../../../../src/model/types.js';
+import { mounting, VolumeHarness, volumeMount } from '../../../../helpers/manager/volume-harness.js';
+
+describe('a service that runs before another one comes to share its network, with data on another node', () => {
+  let cluster: VolumeHarness;
+  const share = (name: string, volume: string) => {
+    const OptionLabels = { 'shoal.network-mode': 'service:vpn' };
+    const ContainerSpec = { Image: 'db:1', Mounts: [volumeMount(volume)], OptionLabels };
+    cluster.create(name, 1, { TaskTemplate: { ContainerSpec } });
+  };
+  /** Starts `vpn` on node1, while node2 has the volume `data`. Returns the id of its task. */
+  const start = (spec: ServiceSpecInit = {}): string => {
+    cluster = new VolumeHarness();
+    cluster.addNode('node1');
+    cluster.create('vpn', 1, spec);
+    cluster.settle();
+    for (const id of ['node2', 'node3']) cluster.addNode(id);
+    cluster.createVolume('node2', 'data');
+    return cluster.running('vpn')[0]!.ID;
+  };
+  const places = () => [cluster.nodesOf('vpn'), cluster.nodesOf('db')];
+  const liveIDs = () => cluster.desiredUp('vpn').map(({ ID }) => ID);
+
+  for (const Order of ['stop-first', 'start-first']) {
+    it(`moves there once, with ${Order}`, () => {
+      start({ UpdateConfig: { Parallelism: 1, Order } });
+      share('db', 'data');
+      cluster.settle();
+      assert.deepEqual(places(), [['node2'], ['node2']]);
+      assert.equal(cluster.tasks('vpn').length, 2);
+    });
+  }
+
+  it('stays while that node is down', () => {
+    const id = start();
+    cluster.settle();
+    cluster.setNodeState('node2', 'down');
+    share('db', 'data');
+    cluster.settle();
+    assert.deepEqual(liveIDs(), [id]);
+    cluster.setNodeState('node2', 'ready');
+    cluster.settle();
+    assert.deepEqual(places(), [['node2'], ['node2']]);
+  });
+
+  it('runs on while its successor is not prepared, and stays if the other one goes', () => {
+    const id = start();
+    cluster.settle();
+    cluster.unresponsiveNodes.add('node2');
+    share('db', 'data');
+    cluster.settleNow();
+    assert.deepEqual([liveIDs().length, places()], [2, [['node1'], []]]);
+    cluster.commit([{ Action: 'remove', Kind: 'Service', ID: cluster.service('db').ID }]);
+    cluster.settleNow();
+    assert.deepEqual(liveIDs(), [id]);
+  });
+
+  it('runs on if its successor fails, and tries again only after the restart delay', () => {
+    const id = start();
+    cluster.settle();
+    cluster.unresponsiveNodes.add('node2');
+    share('db', 'data');
+    cluster.settleNow();
+    const successor = () => cluster.desiredUp('vpn').find(({ ID }) => ID !== id)!;
+    cluster.report(successor(), 'rejected');
+    cluster.settleNow();
+    assert.deepEqual([successor().NodeID, successor().StartAfter !== '', places()], ['node2', true, [['node1'], []]]);
+    cluster.unresponsiveNodes.clear();
+    cluster.settle();
+    assert.deepEqual(places(), [['node2'], ['node2']]);
+  });
+
+  it('stays if it has data itself, may not run there, or is not to be restarted', () => {
+    const specs = [
+      mounting([volumeMount('keys')]),
+      { TaskTemplate: { ContainerSpec: { Image: 'vpn:1' }, Placement: { Constraints: ['node.id==node1'] } } },
+      { TaskTemplate: { ContainerSpec: { Image: 'vpn:1' }, RestartPolicy: { Condition: 'none' } } },
+    ];
+    for (const spec of specs) {
+      const id = start(spec);
+      share('db', 'data');
+      cluster.settle();
+      assert.deepEqual([liveIDs(), places()], [[id], [['node1'], []]]);
+    }
+  });
+
+  it('stays if a third one has its data elsewhere', () => {
+    for (const node of ['node1', 'node3']) {
+      const id = start();
+      cluster.createVolume(node, 'logs');
+      share('logger', 'logs');
+      share('db', 'data');
+      cluster.settle();
+      assert.deepEqual(liveIDs(), [id]);
+    }
+  });
+});
