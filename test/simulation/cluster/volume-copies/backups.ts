@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { newID } from '../../../../src/model/ids.js';
 import { seededRandom } from '../../../../src/model/random.js';
+import { volumeNamesOf } from '../../../../src/model/volume/copies.js';
 import type { View } from '../../../../src/store/view.js';
 import { World } from '../../world.js';
 import type { Host } from '../hosts/host.js';
@@ -133,10 +134,21 @@ class BackupsScenario extends CopyingScenario {
   private async useClone(name: string, isDone: boolean): Promise<void> {
     const holders = this.cluster.hosts.filter(({ volumes }) => volumes.has(name));
     assert.equal(holders.length, isDone ? 1 : 0, `${name} is on ${holders.map((host) => host.name)}`);
-    if (!isDone) return;
+    if (!isDone) return this.discardRemains(name);
     await this.call('POST', '/services/create', service(name, [name]));
     await this.until('the clone serves', 30_000, () => this.histories.current(name)[0]!.isUsed);
     await this.call('DELETE', `/services/${name}`);
+  }
+
+  /** Nobody knows how far a node that was lost has got with the installation. No volume stands in for what it may have, so only force removes that. */
+  private async discardRemains(name: string): Promise<void> {
+    const remains = [...this.view.list('VolumeCopy')].filter(
+      (copy) => copy.Purpose === 'replaced' && volumeNamesOf(copy).includes(name),
+    );
+    for (const { ID } of remains) {
+      await assert.rejects(this.call('DELETE', `/shoal/volume-copies/${ID}`), /may be all that is left .* --force/);
+      await this.call('DELETE', `/shoal/volume-copies/${ID}?force=true`);
+    }
   }
 
   private async anything(host: Host): Promise<void> {

@@ -173,9 +173,12 @@ export abstract class CopyingScenario extends FaultyScenario {
     return this.complete(retryOnConflict(attempt));
   }
 
-  protected promote({ ID }: VolumeCopy): Promise<string> {
-    const copy = () => this.view.get('VolumeCopy', ID)!;
-    return this.ask((now_ms) => planPromotion(this.view, { copy: copy() }, now_ms, this.world.random));
+  protected promote({ ID }: VolumeCopy, from?: Host): Promise<string> {
+    const request = () => ({
+      copy: this.view.get('VolumeCopy', ID)!,
+      from: from && this.view.get('Node', from.nodeID),
+    });
+    return this.ask((now_ms) => planPromotion(this.view, request(), now_ms, this.world.random));
   }
 
   protected async cancel(id: string): Promise<void> {

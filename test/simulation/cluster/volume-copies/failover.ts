@@ -3,6 +3,7 @@ import { failoverStatus } from '../../../../src/features/volume-data/failover/st
 import { removeNode } from '../../../../src/manager/membership/removal.js';
 import { seededRandom } from '../../../../src/model/random.js';
 import { isDesiredUp } from '../../../../src/model/task/task-states.js';
+import type { VolumeCopy } from '../../../../src/model/types.js';
 import { processClock, World } from '../../world.js';
 import type { Host } from '../hosts/host.js';
 import { runSeed } from '../turns.js';
@@ -65,7 +66,7 @@ class FailoverScenario extends CopyingScenario {
       await this.until('it serves', 30_000, () => this.histories.current(this.volume).length > 0);
       await this.pass(3 * interval_ms);
       this.happens('the owner thinks again');
-      await this.awaitServing(await this.promote(copy!));
+      await this.promoteAfterEmptyStart(copy!);
     },
     'a volume that somebody removes': async () => {
       const { home } = this;
@@ -181,7 +182,7 @@ class FailoverScenario extends CopyingScenario {
     await this.removeNode(worker.nodeID);
     await this.pass(35_000);
     worker.powerOff();
-    if (isGivenUp) await this.promoteFirstDatabase();
+    if (isGivenUp) await this.promoteAfterEmptyStart(this.copyOfFirstDatabase());
   }
 
   private removeNode(nodeID: string): Promise<void> {
@@ -195,14 +196,27 @@ class FailoverScenario extends CopyingScenario {
     );
   }
 
-  private async promoteFirstDatabase(): Promise<void> {
+  private copyOfFirstDatabase(): VolumeCopy {
     const { database } = this.histories.all.find(({ name }) => name === this.volume)!.last!;
     const copies = [...this.view.list('VolumeCopy')].filter(
       (copy) => this.rules.contentsOf(copy)?.get(this.volume)?.database === database,
     );
-    const copy = copies[0] ?? assert.fail(`no copy is left, and the task ${this.waitsFor()}`);
+    return copies[0] ?? assert.fail(`no copy is left, and the task ${this.waitsFor()}`);
+  }
+
+  private async promoteFirstDatabase(): Promise<void> {
+    const copy = this.copyOfFirstDatabase();
     this.happens('the owner promotes');
     await this.awaitServing(await this.promote(copy));
+  }
+
+  /** A new volume on another node than the copy's could be that of another replica. It is replaced only if the owner names its node. */
+  private async promoteAfterEmptyStart(copy: VolumeCopy): Promise<void> {
+    const { home } = this;
+    const isElsewhere = home.nodeID !== copy.NodeID;
+    this.happens('the owner promotes');
+    if (isElsewhere) await assert.rejects(this.promote(copy), new RegExp(`on ${home.name}; .* --from NODE`));
+    await this.awaitServing(await this.promote(copy, isElsewhere ? home : undefined));
   }
 
   private async awaitServing(id: string): Promise<void> {

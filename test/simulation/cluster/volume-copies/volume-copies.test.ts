@@ -19,8 +19,12 @@ describe('copies and backups of volumes in a simulated cluster', function () {
     assert.ok(sums.get('failovers')! >= 2 * seeds);
   });
 
+  it('fail over with seeds that once failed', () => simulateEach('volume-failover', [20, 125]));
+
   it('are made once for each planned time, and restored exactly or not at all', async () => {
     const sums = await simulateSeeds('volume-backups', 1, seeds);
     for (const what of ['snapshots', 'restores']) assert.ok(sums.get(what)! > 0, `there are no ${what}`);
   });
+
+  it('are restored with seeds that once failed', () => simulateEach('volume-backups', [53]));
 });
