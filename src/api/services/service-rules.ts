@@ -16,8 +16,8 @@ export interface ServiceRules {
   created?(service: Service, now: number, view: View): Service;
   /** The service as it is to be stored. Throws to refuse the update. */
   updated?(after: Service, update: ServiceUpdate): Service;
-  /** For the answer to any request that stores the spec. */
-  specWarnings?(spec: ServiceSpec): string[];
+  /** For the answer to any request that stores the spec. `view`: the caller's; in a deployment it has that one's secrets and configs. */
+  specWarnings?(spec: ServiceSpec, view: View): string[];
   /** For the answer to an update that is no rollback. */
   warnings?(after: Service, before: Service, given: ServiceSpec): string[];
   /** Docker refuses to change the mode of a service. */

@@ -193,7 +193,7 @@ function warningsOf(view: View, spec: ServiceSpec): string[] {
     ...serviceLabelWarnings(spec),
     ...placementWarnings(spec),
     ...overlapWarnings(view, spec),
-    ...featureRules.flatMap((one) => one.specWarnings?.(spec) ?? []),
+    ...featureRules.flatMap((one) => one.specWarnings?.(spec, view) ?? []),
   ];
 }
 

@@ -5,13 +5,14 @@ import type { View } from '../../store/view.js';
 import { literalHttpAddressesOf, takenAddressText, takenHttpAddress } from './routes/claims.js';
 import { declaredRoutes, hostsWithPaths } from './routes/declared-routes.js';
 import { httpRoutesOf } from './routes/http-routes.js';
+import { missingSecretWarnings } from './routes/missing-secrets.js';
 import { targetPortOfRoute } from './routes/own-routes.js';
 import { routeLabels } from './routes/route-labels.js';
 
 export const httpRules: ServiceRules = {
   created: (service, _, view) => withEntranceFree(view, undefined, withAddressesFree(view, undefined, service)),
   updated: (after, { view, before }) => withEntranceFree(view, before, withAddressesFree(view, before, after)),
-  specWarnings,
+  specWarnings: (spec, view) => [...passwordWarnings(spec), ...missingSecretWarnings(spec, view)],
 };
 
 /** What the store cannot see: one name that is not ASCII in two spellings. */
@@ -43,7 +44,7 @@ function withEntranceFree(view: View, before: Service | undefined, after: Servic
   );
 }
 
-function specWarnings(spec: ServiceSpec): string[] {
+function passwordWarnings(spec: ServiceSpec): string[] {
   const { passwords, allow, certificate, plain } = routeLabels;
   const warnings = declaredRoutes(spec.Labels).flatMap((route) => {
     const { labels } = route;

@@ -13,6 +13,7 @@ import { hasReason, reason } from '../../../../src/model/reasons/reasons.js';
 import { withStoredDefaults } from '../../../../src/model/service/spec-defaults.js';
 import type { ServiceSpecInit, Task, TransactionInit } from '../../../../src/model/types.js';
 import { validateServiceLabels } from '../../../../src/model/validate/labels.js';
+import { Store } from '../../../../src/store/store.js';
 import { ReconcileHarness } from '../../../helpers/manager/reconcile-harness.js';
 import { ManualClock } from '../../../helpers/manual-clock.js';
 
@@ -99,7 +100,7 @@ describe('shoal.at-most-one', () => {
         .sort(),
       ['ready', 'running'],
     );
-    assert.match(leaseRules.specWarnings!(specOf(order)).join(), /^updates of db use stop-first/);
+    assert.match(leaseRules.specWarnings!(specOf(order), new Store()).join(), /^updates of db use stop-first/);
   });
 
   it('stops an outdated task that has got the lease for which its successor waits', () => {

@@ -3,6 +3,7 @@ import { standbyRules } from '../../../../src/features/volume-data/standby/servi
 import { replacesTasks } from '../../../../src/manager/reconcile/updates/replaces-tasks.js';
 import { complete } from '../../../../src/model/encoding/codec.js';
 import { copyVolumeName } from '../../../../src/model/volume/copies.js';
+import { Store } from '../../../../src/store/store.js';
 import { StandbyCluster, volumeOn } from '../../../helpers/standby-cluster.js';
 
 const minute_ms = 60_000;
@@ -31,10 +32,13 @@ describe('the labels of standby copies', () => {
       replacesTasks(service, { ...spec, Labels: { ...asking(3, '9s'), 'shoal.volume.max-pause': '1s' } }),
       false,
     );
-    assert.deepEqual(standbyRules.specWarnings!(spec), []);
-    assert.match(standbyRules.specWarnings!({ ...spec, TaskTemplate: null })[0]!, /mounts no named local volume/);
+    assert.deepEqual(standbyRules.specWarnings!(spec, new Store()), []);
+    assert.match(
+      standbyRules.specWarnings!({ ...spec, TaskTemplate: null }, new Store())[0]!,
+      /mounts no named local volume/,
+    );
     const Labels = { 'shoal.volume.interval': '1m' };
-    assert.match(standbyRules.specWarnings!({ ...spec, Labels })[0]!, /without shoal.volume.copies/);
+    assert.match(standbyRules.specWarnings!({ ...spec, Labels }, new Store())[0]!, /without shoal.volume.copies/);
   });
 
   it('warn of an interval that leaves no time for the health check', () => {
@@ -44,6 +48,7 @@ describe('the labels of standby copies', () => {
           Labels: asking(2),
           TaskTemplate: { ContainerSpec: { Mounts: [{ Type: 'volume', Source: 'data' }], Healthcheck } },
         }),
+        new Store(),
       );
     assert.match(warningsWith({ Test: ['CMD', 'true'] })[0]!, /may never run.* longer than 1m0s/);
     assert.deepEqual([warningsWith({ Interval: 29e9 }), warningsWith({ Test: ['NONE'] })], [[], []]);
