@@ -12,6 +12,7 @@ import { httpRoutesOf } from './routes/http-routes.js';
 import { routeLabels } from './routes/route-labels.js';
 import { definitionsOf } from './traefik/definitions.js';
 import { traefikClaimsOf } from './traefik/hosts.js';
+import { hostServedByPattern } from './traefik/pattern-claims.js';
 
 type Before = ServiceSpec | null | undefined;
 
@@ -34,10 +35,12 @@ export function authorizeHttpLabels(
   const hosts = ownClaimsOf(after).flatMap(({ key, host }) => (kept.has(key) ? [] : host));
   if (hasOtherRouters) hosts.push(...traefikHostsOf(after));
   const services = hosts.length > 0 ? [...view.list('Service')] : [];
-  const taken = hostAlsoOf(
-    services.filter((service) => !matchesStack(caller.stack, stackOf(service))),
-    hosts,
-  );
+  const isOthers = (stack: string) => !matchesStack(caller.stack, stack);
+  const taken =
+    hostAlsoOf(
+      services.filter((service) => isOthers(stackOf(service))),
+      hosts,
+    ) ?? hostServedByPattern(view, isOthers, hosts);
   if (taken !== undefined)
     throw limitedError(caller, `a service of another stack has the host ${taken}, or one that overlaps it`);
 

@@ -5,6 +5,9 @@ export const patternLength_max = 2048;
 const copies_max = 16;
 const token = /\\x[\da-f]{2}|\\u[\da-f]{4}|\\.|\[(?:\\.|[^\]\\])*\]|\((?:\?(?:<\w+>|.))?|\{\d+(?:,\d*)?\}\??|./gis;
 
+/** Its characters, classes, escapes, counts, and the openings of its groups. */
+export const patternTokensOf = (source: string): string[] => source.match(token) ?? [];
+
 export function isSmallPattern(source: string): boolean {
   const fits = (text: string | undefined) =>
     text !== undefined && text.length <= patternLength_max && copiesOf(text) <= copies_max;

@@ -122,6 +122,100 @@ describe('the owners of HTTP routes', () => {
       await accepted(api.create('shop_web', rule('Host(`old.test`) || PathPrefix(`/shop`)'), own));
     });
 
+    describe('with a HostRegexp', () => {
+      const switchOn = async () => {
+        const { Spec, Version } = (await api.call('GET', '/swarm')).body;
+        const Labels = { ...Spec.Labels, 'shoal.http.labels': 'traefik' };
+        await accepted(api.call('POST', `/swarm/update?version=${Version.Index}`, { ...Spec, Labels }));
+      };
+      const served = (text: string) => ({
+        ...rule(text),
+        'traefik.enable': 'true',
+        'traefik.http.services.s.loadbalancer.server.port': '80',
+      });
+      const tryOut = (labels: HttpLabels) =>
+        api.call('POST', '/services/create?dryRun=true', routedSpec('shop_web', labels, own), own.as);
+      const isTaken = (host: string) => new RegExp(`another stack has the host ${host.replace(/[.*]/g, '\\$&')},`);
+      const cases: { text: string; taken: string[]; free: string[]; more?: HttpLabels }[] = [
+        {
+          text: 'HostRegexp(`^.+\\.pay\\.test$`)',
+          taken: ['a.pay.test', '*.pay.test', '*.a.pay.test'],
+          free: ['pay.test', '*.shop.test'],
+        },
+        {
+          text: 'HostRegexp(`^(eu|us)-[0-9]{2,20}\\.pay\\.test$`) && Path(`/a`)',
+          taken: ['eu-12.pay.test', '*.pay.test'],
+          free: ['eu-1.pay.test', '*.a.pay.test'],
+        },
+        {
+          text: 'HostRegexp(`^a\\.b\\.pay\\.test$`, `^pay\\.test$`)',
+          taken: ['pay.test', '*.b.pay.test'],
+          free: ['*.pay.test'],
+        },
+        {
+          text: 'HostRegexp(`{name:[a-z]+}.Pay.test`)',
+          taken: ['a.pay.test', '*.pay.test'],
+          free: ['a1.pay.test', '*.shop.test'],
+        },
+        {
+          text: 'HostRegexp(`pay.test`)',
+          more: { 'traefik.http.routers.r.rulesyntax': 'v2' },
+          taken: ['pay.test'],
+          free: ['a.pay.test', '*.pay.test'],
+        },
+        { text: 'HostRegexp(`^www\\.`)', taken: ['www.shop.test', '*.shop.test'], free: ['shop.test'] },
+        {
+          text: 'HostRegexp(`\\.pay\\.test$`) && !Host(`a.pay.test`) && !HostRegexp(`^b`)',
+          taken: ['c.pay.test', '*.pay.test'],
+          free: ['a.pay.test', 'b.pay.test'],
+        },
+        { text: 'HostRegexp(`.+`) || HostRegexp(`^pay\\.test$`)', taken: ['pay.test'], free: ['shop.test'] },
+        // Too large to try on wildcards.
+        { text: 'HostRegexp(`(?:^){0,20}pay\\.test$`)', taken: ['pay.test', '*.pay.test'], free: ['shop.test'] },
+        // Backtracking would not end.
+        {
+          text: 'HostRegexp(`^(a*)*b\\.pay\\.test$`)',
+          taken: ['ab.pay.test'],
+          free: [`${'a'.repeat(63)}.pay.test`, '*.shop.test'],
+        },
+      ];
+      for (const { text, taken, free, more } of cases) {
+        it(`keep the hosts that ${text} serves`, async () => {
+          await switchOn();
+          await accepted(api.create('bank_pay', { ...served(text), ...more }, { stack: 'bank' }));
+          for (const host of taken)
+            for (const labels of [{ host }, rule(`Host(\`${host}\`)`)])
+              await refused(tryOut(labels), 403, isTaken(host));
+          for (const host of free) await accepted(tryOut({ host }));
+        });
+      }
+
+      it('keep none by a pattern for any host, a negated one, or one that is bound to names', async () => {
+        await switchOn();
+        const texts = [
+          'HostRegexp(`.+`)',
+          'HostRegexp(`{any:.*}`)',
+          'HostRegexp(`^[a-z.]+$`)',
+          'HostRegexp(`^[^.]+\\.[a-z]{2,6}$`)',
+          '!HostRegexp(`shop`)',
+          'Host(`pay.test`) && HostRegexp(`test$`)',
+        ];
+        for (const [at, text] of texts.entries()) await accepted(api.create(`all${at}`, served(text)));
+        await accepted(api.create('shop_web', { host: 'shop.test,*.shop.test' }, own));
+      });
+
+      it("keep them only while Traefik's labels are on, and not from their own stack or an admin's gift", async () => {
+        await accepted(api.create('bank_pay', served('HostRegexp(`\\.pay\\.test$`)'), { stack: 'bank' }));
+        await accepted(api.create('shop_all', served('HostRegexp(`\\.shop\\.test$`)'), { stack: 'shop' }));
+        await accepted(tryOut({ host: 'a.pay.test' }));
+        await switchOn();
+        await refused(api.create('shop_web', { host: 'a.pay.test' }, own), 403, isTaken('a.pay.test'));
+        await accepted(api.create('shop_web', { host: 'a.pay.test' }, { stack: 'shop' }));
+        await accepted(api.update('shop_web', { host: 'a.pay.test,a.shop.test', port: '81' }, own));
+        await refused(api.update('shop_web', { host: 'b.pay.test' }, own), 403, isTaken('b.pay.test'));
+      });
+    });
+
     it('share no more of a host than an admin has given away', async () => {
       const given = { host: 'www.bank.test', path: '/shop', ...rule('Host(`old.test`) && Path(`/shop`)') };
       await accepted(api.create('shop_web', given, { stack: 'shop' }));
