@@ -142,6 +142,9 @@ function withComposeLocation(
     const facts = factsOf({ Reasons: thrown.reasons }, 'invalid-field');
     const field = fields.find(([name]) => facts?.field.startsWith(`Spec.${name}`));
     const place = field === undefined ? keys : [...keys, ...field[1].split('.')];
-    throw errorAt(project.documents, place, `${place.join('.')}: ${facts?.problem ?? thrown.message}`);
+    // A key that became a label is named by its place already.
+    const label = field?.[0].endsWith('Labels') ? /Labels\["(.*)"\]$/.exec(facts!.field)?.slice(1) : undefined;
+    const text = [place.join('.'), ...(label ?? []), facts?.problem ?? thrown.message].join(': ');
+    throw errorAt(project.documents, [...place, ...(label ?? [])], text);
   }
 }

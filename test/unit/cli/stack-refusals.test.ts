@@ -51,7 +51,13 @@ describe('what Compose accepts and a cluster has no use for', () => {
     ['restart: never', '', /policy: never; use no, always.*a\.yml:4\)/],
     ['deploy: {mode: global, replicas: 1}', '', /replicas can only .*a\.yml:4\)/],
     ['memswap_limit: 1g', '', /services\.web\.memswap_limit: .* memory limit .*a\.yml:4\)/],
-    ['deploy: {labels: {shoal.memswap-limit: 1g}}', '', /services\.web\.deploy\.labels: /],
+    ['deploy: {labels: {shoal.memswap-limit: 1g}}', '', /services\.web\.deploy\.labels: shoal\.memswap-limit: /],
+    [
+      'deploy:\n      labels:\n        a: b\n        shoal.http.pasword: users',
+      '',
+      /deploy\.labels: shoal\.http\.pasword: is not known.*a\.yml:7\)/,
+    ],
+    ['deploy: {labels: [shoal.priority=high]}', '', /deploy\.labels: shoal\.priority: .*a\.yml:4\)/],
     [
       'networks: {n: {ipv4_address: 10.9.0.5}}\n    scale: 2',
       network('driver: bridge', '10.9.0.0/24'),
