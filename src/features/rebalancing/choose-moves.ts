@@ -8,7 +8,7 @@ import type { Slot } from '../../manager/reconcile/slots/slot.js';
 import { isOlder, isTaskRunning } from '../../manager/reconcile/slots/task-state.js';
 import { parseTime } from '../../manager/reconcile/time.js';
 import { isSuccessor } from '../../manager/reconcile/updates/rolling-update.js';
-import { anonymousMountsOf, hasVolumeOfNode } from '../../manager/volumes/task-volumes.js';
+import { anonymousMountsOf, hasVolumeOfNode, writesToHost } from '../../manager/volumes/task-volumes.js';
 import { explained } from '../../model/reasons/reasons.js';
 import { namespaceService } from '../../model/service/container-options/shared-namespaces.js';
 import { isBinpacked } from '../../model/service/placement-labels.js';
@@ -115,7 +115,7 @@ function mayMove({ Spec, UpdateStatus }: Service): boolean {
   if (Spec.EndpointSpec?.Ports.some(({ PublishMode }) => PublishMode === 'host')) return false;
   if (networkAttachmentsOf(Spec).some(({ Target }) => Target === 'host')) return false;
   if (namespaceService(Spec.Labels) !== undefined) return false;
-  return !template.ContainerSpec.Mounts.some(({ Type, ReadOnly }) => Type === 'bind' && !ReadOnly);
+  return !writesToHost(template);
 }
 
 /** Whether the successor of a moved task did not start elsewhere, or ended there. A later change of the nodes may have mended that. */

@@ -48,6 +48,11 @@ export function hasVolumeOfNode(view: View, task: Task): boolean {
   return isEnabled('reported-volumes', view.cluster()) && node !== undefined && !reportsVolumes(view, node);
 }
 
+/** Whether it may write to a folder of its node. */
+export function writesToHost(spec: Task['Spec']): boolean {
+  return spec?.ContainerSpec?.Mounts.some(({ Type, ReadOnly }) => Type === 'bind' && !ReadOnly) ?? false;
+}
+
 /** By id of a task: where it has volumes that the engine has made for it alone, for its mounts without a source and for the VOLUMEs of its image. */
 export function anonymousMountsOf(view: View, tasks: readonly Task[]): ReadonlyMap<string, readonly TaskMount[]> {
   const nodeOf = new Map(tasks.map(({ ID, NodeID }) => [ID, NodeID]));

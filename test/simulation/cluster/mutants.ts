@@ -392,7 +392,7 @@ export const rebalancingMutants: readonly Mutant[] = [
   {
     name: 'data that stays behind',
     file: 'features/rebalancing/choose-moves.js',
-    find: "Type === 'bind' && !ReadOnly",
+    find: 'writesToHost(template)',
     replace: 'false',
   },
   {

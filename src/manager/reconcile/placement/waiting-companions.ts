@@ -2,7 +2,7 @@ import { hasReason } from '../../../model/reasons/reasons.js';
 import { containerName } from '../../../model/task/task-names.js';
 import { isDesiredUp } from '../../../model/task/task-states.js';
 import type { Task } from '../../../model/types.js';
-import { anonymousMountsOf, hasVolumeOfNode } from '../../volumes/task-volumes.js';
+import { anonymousMountsOf, hasVolumeOfNode, writesToHost } from '../../volumes/task-volumes.js';
 import { hasExited } from '../restarts/restart-attempts.js';
 import type { ServiceReconciler } from '../service-reconciler.js';
 import type { Slot } from '../slots/slot.js';
@@ -51,5 +51,6 @@ function isFreeToLeave(reconciler: ServiceReconciler, task: Task): boolean {
   if (task.NamespaceContainer !== '' || !specMatch.isUpToDate(task)) return false;
   const neighbours = [...context.view.tasksOfNode(task.NodeID)];
   const group = [task, ...neighbours.filter((one) => isDesiredUp(one) && sharesWith(one, task))];
-  return !group.some((one) => hasVolumeOfNode(context.view, one)) && anonymousMountsOf(context.view, group).size === 0;
+  const hasData = (one: Task) => hasVolumeOfNode(context.view, one) || writesToHost(one.Spec);
+  return !group.some(hasData) && anonymousMountsOf(context.view, group).size === 0;
 }

@@ -74,6 +74,7 @@ describe('a service that runs before another one comes to share its network, wit
   it('stays if it has data itself, may not run there, or is not to be restarted', () => {
     const specs = [
       mounting([volumeMount('keys')]),
+      mounting([{ Type: 'bind', Source: '/srv/keys', Target: '/keys' }]),
       { TaskTemplate: { ContainerSpec: { Image: 'vpn:1' }, Placement: { Constraints: ['node.id==node1'] } } },
       { TaskTemplate: { ContainerSpec: { Image: 'vpn:1' }, RestartPolicy: { Condition: 'none' } } },
     ];
