@@ -185,7 +185,12 @@ export class ClusterInvariants {
         const key = `${host.name} ${container.id}`;
         const task = view.get('Task', taskOf(container));
         const isWanted = task?.NodeID === host.nodeID && !isLaterState(task.DesiredState, 'complete');
-        if (isWanted || !isCalm) {
+        // One that has moved may finish its connections, however short its stop grace period is.
+        const isFinishing =
+          task?.Rebalancing === 'moving' &&
+          task.DesiredState === 'shutdown' &&
+          this.hosts.some(({ process }) => process?.plane.drainingTasks().includes(task.ID));
+        if (isWanted || isFinishing || !isCalm) {
           this.unwantedSince.delete(key);
           continue;
         }

@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { isSpared } from '../../../../src/model/task/spared-tasks.js';
 import { isLaterState } from '../../../../src/model/task/task-states.js';
 import type { Task } from '../../../../src/model/types.js';
 import type { Commit, View } from '../../../../src/store/view.js';
@@ -30,7 +31,10 @@ export class DisplacementInvariants {
     const here = [...view.tasksOfNode(task.NodeID)];
     const heir = here.find(({ AwaitedTaskIDs }) => AwaitedTaskIDs.includes(task.ID));
     assert.ok(heir !== undefined, `${what}, which does not come`);
-    const others = here.filter((other) => isWanted(other) && !heir.AwaitedTaskIDs.includes(other.ID));
+    // A task that was lost with its node runs on there, and keeps its resources until it is adopted or given up.
+    const others = here.filter(
+      (other) => (isWanted(other) || isSpared(other)) && !heir.AwaitedTaskIDs.includes(other.ID),
+    );
     const there = view.get('Node', task.NodeID)?.Description?.Resources?.NanoCPUs ?? 0;
     assert.ok(reservedBy([...others, task]) > there, `${what}, which has room beside it`);
   }
