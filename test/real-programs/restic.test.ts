@@ -188,14 +188,15 @@ describe('restic in a container of the engine', function () {
     await assert.rejects(prepare(useOf(servers.at('folder'), { Image }), true), /cannot pull it \(.*refused/);
   });
 
-  it('uses SFTP, but only with the known key of the server', async () => {
-    const { location, credentials, otherHostKey } = await servers.sftp();
+  it('uses SFTP, but only with the known key of the server, and says which key is wrong', async () => {
+    const { location, credentials, otherHostKey, otherUserKey } = await servers.sftp();
     const use = useOf(location, { credentials });
     const options = { series: 'db', mayCreate: true };
     await assert.rejects(
       backups.prepare(useOf(location, { credentials: otherHostKey }), options),
       /Host key verification failed/,
     );
+    await assert.rejects(backups.prepare(useOf(location, { credentials: otherUserKey }), options), /Permission denied/);
     await backups.prepare(use, options);
     let inspected: Promise<string> | undefined;
     const inspect = async () =>

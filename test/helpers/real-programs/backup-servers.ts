@@ -58,7 +58,7 @@ export function useBackupServers(lab: () => Lab) {
     restic: (location: string, password: string, ...args: string[]) =>
       run(join(restic!, 'restic'), ['--no-cache', '--repo', location, ...args], { env: { RESTIC_PASSWORD: password } }),
 
-    async sftp(): Promise<ServedRepository & { otherHostKey: string }> {
+    async sftp(): Promise<ServedRepository & { otherHostKey: string; otherUserKey: string }> {
       const { clientAddress } = lab().layout;
       for (const name of ['host', 'user'])
         await run(join(ssh!, 'ssh-keygen'), ['-q', '-t', 'ed25519', '-N', '', '-f', at(name)]);
@@ -77,10 +77,15 @@ export function useBackupServers(lab: () => Lab) {
         mkdir var && mount -t tmpfs -o mode=755 none var && mkdir -p var/empty var/run var/cache &&
         mount --bind /var/cache var/cache && mount --rbind var /var && exec "$1/sshd" -D -e -f "$PWD/sshd_config"`;
       await serve(['unshare', '--mount', 'sh', '-c', start, 'sh', ssh!], 'Server listening');
-      const withHostKey = (name: string) =>
-        `${readFileSync(at('user'))}[${clientAddress}]:2222 ${readFileSync(at(`${name}.pub`))}`;
+      const withKeys = (user: string, host: string) =>
+        `${readFileSync(at(user))}[${clientAddress}]:2222 ${readFileSync(at(`${host}.pub`))}`;
       const location = `sftp://root@${clientAddress}:2222/${at('by-sftp')}`;
-      return { location, credentials: withHostKey('host'), otherHostKey: withHostKey('user') };
+      return {
+        location,
+        credentials: withKeys('user', 'host'),
+        otherHostKey: withKeys('user', 'user'),
+        otherUserKey: withKeys('host', 'host'),
+      };
     },
 
     /** Its certificate is its own, and is in the credentials. */

@@ -1,9 +1,10 @@
 import { spawn } from 'node:child_process';
-import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { ShoalError } from '../../../../model/errors.js';
 import { type JobReport, places, type RepositoryAccess } from '../job.js';
+import { secretFile } from './secret-file.js';
+import { SSHClient } from './ssh-client.js';
 
 export const resticCodes = { incomplete: 3, missing: 10, locked: 11, wrongPassword: 12 } as const;
 
@@ -11,10 +12,6 @@ export const resticCodes = { incomplete: 3, missing: 10, locked: 11, wrongPasswo
 const opening = { ms_max: 60_000, retries_max: 3 };
 const interruption_ms_max = 8_000;
 const complaint_max = 600;
-const sshOptions = [
-  ...['BatchMode=yes', 'IdentitiesOnly=yes', 'StrictHostKeyChecking=yes', 'GlobalKnownHostsFile=/dev/null'],
-  ...['UpdateHostKeys=no', 'ConnectTimeout=20', 'ServerAliveInterval=15', 'ServerAliveCountMax=8'],
-];
 
 export interface ResticRunOptions {
   /** Gets each line of JSON. */
@@ -27,7 +24,7 @@ export interface ResticRunOptions {
 
 export interface Outcome {
   code: number | null;
-  /** The end of what it wrote to its standard error, without secrets. */
+  /** The end of what it and its ssh complained of, without secrets. */
   complaint: string;
 }
 
@@ -37,6 +34,7 @@ export class Restic {
   readonly #options: string[] = ['--json'];
   readonly #environment: NodeJS.ProcessEnv;
   readonly #secrets: string[];
+  readonly #ssh: SSHClient | undefined;
 
   constructor(
     access: RepositoryAccess,
@@ -60,13 +58,7 @@ export class Restic {
       RESTIC_PROGRESS_FPS: '2',
     };
     if (certificates) this.#options.push(`--cacert=${secretFile('authorities', certificates)}`);
-    if (ssh) {
-      const files = [
-        `IdentityFile=${secretFile('key', ssh.key)}`,
-        `UserKnownHostsFile=${secretFile('hosts', ssh.knownHosts)}`,
-      ];
-      this.#options.push(`--option=sftp.args=-F /dev/null -o ${[...sshOptions, ...files].join(' -o ')}`);
-    }
+    this.#ssh = ssh && new SSHClient(ssh);
     const kibibytes = Math.ceil(rate / 1024);
     if (rate > 0) this.#options.push(`--limit-upload=${kibibytes}`, `--limit-download=${kibibytes}`);
   }
@@ -75,7 +67,8 @@ export class Restic {
   async run(args: readonly string[], { onMessage, signal, isBrief }: ResticRunOptions = {}): Promise<Outcome> {
     const signals = [this.stopping, ...(signal ? [signal] : [])];
     for (const one of signals) one.throwIfAborted();
-    const child = spawn('restic', [...this.#options, ...args], {
+    const connection = this.#ssh?.connection();
+    const child = spawn('restic', [...this.#options, ...(connection ? [connection.option] : []), ...args], {
       env: this.#environment,
       stdio: ['ignore', 'pipe', 'pipe'],
     });
@@ -113,6 +106,7 @@ export class Restic {
     }).finally(() => {
       for (const timer of timers) clearTimeout(timer);
       for (const one of signals) one.removeEventListener('abort', interrupt);
+      complaints.push(...(connection?.end() ?? []).map((line) => this.describe(line)));
     });
     if (code !== 0) for (const one of signals) one.throwIfAborted();
     if (code !== 0 && isGivenUp)
@@ -183,12 +177,6 @@ function parsed(line: string): unknown {
   try {
     return /^[[{]/.test(line) ? JSON.parse(line) : undefined;
   } catch {
-    return undefined; // such as a line of ssh
+    return undefined;
   }
-}
-
-function secretFile(name: string, content: string | Buffer): string {
-  const path = join(places.secrets, name);
-  writeFileSync(path, content, { mode: 0o600 });
-  return path;
 }
