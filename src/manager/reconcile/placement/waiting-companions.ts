@@ -13,7 +13,22 @@ import { isOlder, isTaskRunning } from '../slots/task-state.js';
 
 /** The id of the node that the task is to leave its own for, because tasks that would share its namespaces have their data there. */
 export function nodeOfCompanions(reconciler: ServiceReconciler, slot: Slot, task: Task): string | undefined {
-  const { view, companions, plan } = reconciler.context;
+  return isTaskRunning(task) ? destinationOf(reconciler, slot, task) : undefined;
+}
+
+/** Gives such a task a successor. If that fails, the restart policy says when there is another. */
+export function followCompanions(reconciler: ServiceReconciler, slot: Slot, task: Task): void {
+  if (destinationOf(reconciler, slot, task) === undefined) return;
+  if (!isTaskRunning(task)) {
+    reconciler.plan.awaitingProgress.add(task.ServiceID); // it is planned again once it runs
+    return;
+  }
+  const hasFailed = slot.ended.some((one) => one.ReplacesTaskID === task.ID && hasExited(one));
+  if (slot.live.length <= 1 && !hasFailed) reconciler.createTask(slot, { replaces: task });
+}
+
+function destinationOf(reconciler: ServiceReconciler, slot: Slot, task: Task): string | undefined {
+  const { view, companions } = reconciler.context;
   const waiting = companions.of(task.ServiceName, task.Slot);
   if (waiting.length === 0) return undefined;
   // With start-first, one may be beside the successor before this task has stopped.
@@ -24,17 +39,7 @@ export function nodeOfCompanions(reconciler: ServiceReconciler, slot: Slot, task
   const [nodeID, ...others] = new Set(waiting.flatMap(nodesOfData));
   const node = view.get('Node', nodeID ?? '');
   if (node === undefined || others.length > 0 || nodeID === task.NodeID) return undefined;
-  if (!reconciler.matchesConstraints(node) || !isFreeToLeave(reconciler, task)) return undefined;
-  if (isTaskRunning(task)) return nodeID;
-  plan.awaitingProgress.add(task.ServiceID); // it is planned again once it runs
-  return undefined;
-}
-
-/** Gives such a task a successor. If that fails, the restart policy says when there is another. */
-export function followCompanions(reconciler: ServiceReconciler, slot: Slot, task: Task): void {
-  if (slot.live.length > 1 || nodeOfCompanions(reconciler, slot, task) === undefined) return;
-  const hasFailed = slot.ended.some((one) => one.ReplacesTaskID === task.ID && hasExited(one));
-  if (!hasFailed) reconciler.createTask(slot, { replaces: task });
+  return reconciler.matchesConstraints(node) && isFreeToLeave(reconciler, task) ? nodeID : undefined;
 }
 
 const sharesWith = (one: Task, other: Task) => one.NamespaceContainer === containerName(other);
