@@ -18,7 +18,7 @@ export function isSmallPattern(source: string): boolean {
 function copiesOf(source: string): number {
   const groups = [1];
   let atom = 1;
-  for (const [text] of source.matchAll(token)) {
+  for (const text of patternTokensOf(source)) {
     if (text.startsWith('(')) groups.push(1);
     const [, least, comma, most] = /^\{(\d+)(,)?(\d+)?\}/.exec(text === '+' ? '{1,}' : text) ?? [];
     if (least !== undefined) atom *= comma && most === undefined ? Number(least) + 1 : Number(most ?? least);
@@ -31,7 +31,7 @@ function copiesOf(source: string): number {
 /** The engine takes counts up to 16 only, so `a{1,3}` is written out as `aa?a?`. Not for groups that capture, whose numbers would shift. */
 export function withoutCounts(source: string): string | undefined {
   const groups: string[][] = [[]];
-  for (const [text] of source.slice(0, patternLength_max + 1).matchAll(token)) {
+  for (const text of patternTokensOf(source.slice(0, patternLength_max + 1))) {
     if (text.startsWith('(')) groups.push([]);
     const atoms = groups.at(-1)!;
     const [, least, comma, most, lazy = ''] = /^\{(\d+)(,)?(\d+)?\}(\?)?$/.exec(text) ?? [];
