@@ -45,6 +45,16 @@ async function renewed(cluster: OrderingCluster, former: string) {
   return cluster.when(({ ChainPEM }) => ChainPEM !== former);
 }
 
+/** Which certificate each order replaces, and the status of its answer. */
+const ordersOf = (cluster: OrderingCluster) =>
+  cluster.sent(newOrder).map(({ payload, answer }) => [payload?.replaces, answer.status]);
+
+const ordersAfterFailure = (formerPEM: string) => [
+  [undefined, 201],
+  [renewalID(formerPEM), 500],
+  [undefined, 201],
+];
+
 describe('certificates by ACME', () => {
   describe("from Debian's pebble", () => {
     const newCluster = usePebble('debian');
@@ -307,11 +317,27 @@ describe('certificates by ACME', () => {
       assert.ok(Date.parse(start) <= Date.parse(RenewAt) && Date.parse(RenewAt) <= Date.parse(end));
       cluster.jumpTo(RenewAt);
       assert.notEqual((await renewed(cluster, ChainPEM)).KeyPEM, KeyPEM);
-      const orders = cluster.sent(newOrder).map(({ payload, answer }) => [payload?.replaces, answer.status]);
-      assert.deepEqual(orders, [
+      // Pebble does not find a certificate whose serial number needs a sign byte, as one in 256 does.
+      const isUnknown =
+        /^[89A-F]/.test(new X509Certificate(ChainPEM).serialNumber) &&
+        cluster.sent(newOrder)[1]!.answer.body.includes('could not find an order for the given certificate');
+      const replacing = [
         [undefined, 201],
         [renewalID(ChainPEM), 201],
-      ]);
+      ];
+      assert.deepEqual(ordersOf(cluster), isUnknown ? ordersAfterFailure(ChainPEM) : replacing);
+    });
+
+    it('renews without naming the former certificate if the authority fails on that', async () => {
+      const cluster = await started(bound());
+      const { RenewAt, ChainPEM } = await cluster.when(({ RenewalCheckAt }) => RenewalCheckAt);
+      cluster.intercept = ({ body }) =>
+        Buffer.from(JSON.parse(body ?? '{}').payload ?? '', 'base64url').includes('"replaces"')
+          ? { status: 500, headers: {}, body: '' }
+          : undefined;
+      cluster.jumpTo(RenewAt);
+      await renewed(cluster, ChainPEM);
+      assert.deepEqual(ordersOf(cluster), ordersAfterFailure(ChainPEM));
     });
 
     it('renews early when the window moves, also if the leader dies with the order that replaces', async () => {

@@ -124,7 +124,8 @@ export class AcmeClient {
       return location;
     } catch (error) {
       // An order that a former leader could not store replaces it already, or it is another account's.
-      if (content.replaces && error instanceof AuthorityRefusal && error.isFinal)
+      // An authority that does not find the certificate may answer 500, and would do so until that has expired.
+      if (content.replaces && error instanceof AuthorityRefusal && (error.isFinal || error.httpStatus === 500))
         return this.placeOrder(account, identifier, undefined);
       throw error;
     }
