@@ -20,7 +20,7 @@ export function nodeOfCompanions(reconciler: ServiceReconciler, slot: Slot, task
 export function followCompanions(reconciler: ServiceReconciler, slot: Slot, task: Task): void {
   if (destinationOf(reconciler, slot, task) === undefined) return;
   if (!isTaskRunning(task)) {
-    reconciler.plan.awaitingProgress.add(task.ServiceID); // it is planned again once it runs
+    reconciler.plan.awaitServices(task.ServiceID, [task.ServiceName]); // it is planned again once it runs
     return;
   }
   const hasFailed = slot.ended.some((one) => one.ReplacesTaskID === task.ID && hasExited(one));

@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { ReconcileQueue } from '../../../../../src/manager/controllers/services/reconcile-queue.js';
 import type { ServiceSpecInit } from '../../../../../src/model/types.js';
 import { mounting, VolumeHarness, volumeMount } from '../../../../helpers/manager/volume-harness.js';
 
@@ -31,6 +32,29 @@ describe('a service that runs before another one comes to share its network, wit
       assert.equal(cluster.tasks('vpn').length, 2);
     });
   }
+
+  it('is planned again, and moves, when its first task has become healthy', () => {
+    cluster = new VolumeHarness();
+    cluster.addNode('node1');
+    const { ID } = cluster.create('vpn', 1);
+    cluster.planAll();
+    cluster.report(cluster.tasks('vpn')[0]!, 'starting', { ContainerStatus: { PID: 7 } });
+    cluster.addNode('node2');
+    cluster.createVolume('node2', 'data');
+    share('db', 'data');
+    cluster.planAll();
+    assert.equal(liveIDs().length, 1);
+
+    const queue = new ReconcileQueue();
+    queue.recordPlan(queue.take(cluster.now)!, cluster.reconcile());
+    const before = cluster.tasks('vpn')[0]!;
+    cluster.report(before, 'running', { ContainerStatus: { PID: 7 } });
+    queue.recordChange({ kind: 'Task', id: before.ID, before, after: cluster.tasks('vpn')[0]! }, cluster.store);
+    const due = queue.take(cluster.now);
+    assert.ok(due instanceof Set && due.has(ID));
+    cluster.settle();
+    assert.deepEqual(places(), [['node2'], ['node2']]);
+  });
 
   it('stays while that node is down', () => {
     const id = start();
