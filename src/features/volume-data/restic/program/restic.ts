@@ -79,6 +79,7 @@ export class Restic {
       timers.push(setTimeout(() => child.kill('SIGKILL'), interruption_ms_max));
     };
     let lastWords = '';
+    let ofSSH: string[] = [];
     const giveUp = () => {
       if (isGivenUp) return;
       [isGivenUp, lastWords] = [true, complaints.at(-1) ?? `no answer within ${opening.ms_max / 1000} s`];
@@ -106,12 +107,15 @@ export class Restic {
     }).finally(() => {
       for (const timer of timers) clearTimeout(timer);
       for (const one of signals) one.removeEventListener('abort', interrupt);
-      complaints.push(...(connection?.end() ?? []).map((line) => this.describe(line)));
+      ofSSH = (connection?.end() ?? []).map((line) => this.describe(line));
     });
     if (code !== 0) for (const one of signals) one.throwIfAborted();
     if (code !== 0 && isGivenUp)
-      throw new ShoalError('unavailable', `cannot reach the repository ${this.name}: ${lastWords}`);
-    return { code, complaint: complaints.join('; ').slice(-complaint_max) };
+      throw new ShoalError(
+        'unavailable',
+        `cannot reach the repository ${this.name}: ${[lastWords, ...ofSSH].join('; ')}`,
+      );
+    return { code, complaint: [...complaints, ...ofSSH].join('; ').slice(-complaint_max) };
   }
 
   /** For commands that lock the repository: removes stale locks, and waits for the others, `wait_ms` at most. */
