@@ -66,7 +66,10 @@ describe('shoal lab', function () {
     assert.ok((await roundTrip_ms()) >= 280);
   });
 
-  it('crashes a host and restarts it with its disk', async () => {
+  it('crashes a host, also with a paused container, and restarts it with its disk', async () => {
+    const engine = `--host=unix://${new LabLayout(name).host(1).engineSocket}`;
+    await run('docker', [engine, 'run', '--detach', '--name=paused', 'shoal/web:1']);
+    await run('docker', [engine, 'pause', 'paused']);
     await run('touch', [`${new LabLayout(name).host(1).dataDirectory}/kept`]);
     assert.match((await shoalLab('crash', '--name', name, 'node1')).stdout, /node1 down +node2 up/);
     const gone = await shoalLab('exec', '--name', name, 'node1', 'true');

@@ -125,15 +125,25 @@ exec tini -s -- sh -c ${quoteShellWord(`${quoteShellCommand(engineCommand(host, 
 `;
 }
 
-/** Removes the control groups of a crashed host's engine. Runs in its own mount namespace. */
-export function cgroupCleanScript(host: HostLayout): string {
-  return `mount --make-rprivate /
+/** The start of a script that runs in its own mount namespace. */
+const mountCgroups = `mount --make-rprivate /
 if ! mountpoint -q /sys/fs/cgroup; then
   mount -t tmpfs tmpfs /sys/fs/cgroup
   for c in $(awk '!/^#/ && $4 == 1 { print $1 }' /proc/cgroups); do
     mkdir -p "/sys/fs/cgroup/$c"; mount -t cgroup -o "$c" cgroup "/sys/fs/cgroup/$c" 2>/dev/null || true
   done
-fi
+fi`;
+
+/** Lets the paused containers of a killed host die: with cgroup v1, a frozen process does not. Runs in its own mount namespace. */
+export function thawScript(host: HostLayout): string {
+  return `${mountCgroups}
+for state in /sys/fs/cgroup/freezer/${host.cgroupParent}/*/freezer.state; do [ ! -e "$state" ] || echo THAWED >"$state"; done
+`;
+}
+
+/** Removes the control groups of a crashed host's engine. Runs in its own mount namespace. */
+export function cgroupCleanScript(host: HostLayout): string {
+  return `${mountCgroups}
 for round in 1 2 3 4 5 6 7 8 9 10; do
   left=$(find /sys/fs/cgroup -depth -type d \\( -path '*/${host.cgroupParent}/*' -o -name '${host.cgroupParent}' \\) 2>/dev/null)
   [ -n "$left" ] || exit 0

@@ -13,7 +13,7 @@ import { type CommandOutput, run, runInteractive, startDetached, tryRun, waitFor
 import { BaseHost } from './base-host.js';
 import { daemonCommand } from './daemon-command.js';
 import type { Host } from './host.js';
-import { cgroupCleanScript, engineCommand, initScript } from './init-script.js';
+import { cgroupCleanScript, engineCommand, initScript, thawScript } from './init-script.js';
 import { keeperScript, usesKeeper } from './keeper-script.js';
 
 const boot_ms_max = 60_000; // several engines may start at once on few CPUs
@@ -94,11 +94,12 @@ export class NamespaceHost extends BaseHost implements Host {
     if (this.isUp()) await setHostLink(this.layout, false).catch(() => {});
     signalProcess(initProcess, 'SIGKILL');
     signalProcess(unshareProcess, 'SIGKILL');
-    if (
-      !(await waitFor(() => (!isProcessAlive(initProcess) && !isProcessAlive(unshareProcess)) || undefined, end_ms_max))
-    ) {
-      throw new ShoalError('internal', `${this.name} (process ${unshareProcess?.pid}) did not exit`);
-    }
+    const hasExited = await waitFor(async () => {
+      if (!isProcessAlive(initProcess) && !isProcessAlive(unshareProcess)) return true;
+      await tryRun('unshare', ['--mount', '/bin/sh', '-c', thawScript(this.layout)]); // each time: a pause may be under way
+      return undefined;
+    }, end_ms_max);
+    if (!hasExited) throw new ShoalError('internal', `${this.name} (process ${unshareProcess?.pid}) did not exit`);
     this.removeSavedProcess();
     rmSync(this.engineSocket, { force: true });
     rmSync(this.apiSocket, { force: true });
