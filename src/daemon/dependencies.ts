@@ -1,9 +1,9 @@
 import type { Duplex } from 'node:stream';
+import type { OutsideAccess } from '../manager/controllers/controller.js';
 import type { LeveledStateMachine, OpenedRaft } from '../manager/runtime/manager-runtime.js';
 import type { Runtime } from '../model/runtime.js';
 import type { RecordCipher } from '../raft/log/record-cipher.js';
 import type { Member } from '../raft/node.js';
-import type { AcmeSteps } from '../security/certificates/acme-steps.js';
 import type { Dialer, ServiceHost } from '../security/identity.js';
 import type { LocalWorker, WorkerMembership } from './membership/local-worker.js';
 import type { PortKeeper } from './membership/port-keeper.js';
@@ -35,8 +35,8 @@ export interface DaemonDependencies extends Runtime {
   startWorker: (place: WorkerMembership) => LocalWorker;
   /** Removes what the node's tasks left on this machine, once its worker has stopped. Never rejects. */
   removeNodeResources: (nodeID: string) => Promise<void>;
-  /** Without it no certificate is ordered for HTTP routes. */
-  acme?: AcmeSteps;
+  /** Without it the leader asks nobody outside the cluster. */
+  outside?: OutsideAccess;
   /** The same for every member of the daemon. */
   ports?: PortKeeper;
   /** The member has become a manager, or has stopped being one. */

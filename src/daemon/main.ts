@@ -13,6 +13,7 @@ import { installedBuild } from '../model/build.js';
 import { messageOf, ShoalError } from '../model/errors.js';
 import { systemRandom } from '../model/random.js';
 import { type Runtime, runtimeOf } from '../model/runtime.js';
+import { askWeb } from '../network/ask-web.js';
 import { DockerEngine } from '../worker/engine/docker-engine.js';
 import { proxyWait_ms_max } from '../worker/tasks/proxied-tasks.js';
 import { apiAddresses, tokenTLS } from './api-addresses.js';
@@ -144,7 +145,7 @@ export async function runDaemon(given: Partial<DaemonOptions>): Promise<void> {
     ...runtime,
     connectEngine,
     connectEngineBuffered: () => connectBufferedEngineSocket(engineSocket(), clock),
-    acme,
+    outside: { acme, askWeb },
     prepareRaft,
     openRaft: (place) => openRaft(place, runtimeOf(runtime, 'raft')),
     startWorker: (place) =>

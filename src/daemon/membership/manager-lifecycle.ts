@@ -88,7 +88,7 @@ export class ManagerLifecycle {
       listener,
       dialer: credentials,
       dialAddress: this.place.dialAddress,
-      acme: parts.acme,
+      outside: parts.outside,
       clientCertificate: () => credentials.keyPair,
       connectPeer: ({ nodeID: peer, address }) =>
         serviceClient(

@@ -1,11 +1,18 @@
 import type { Random } from '../../model/random.js';
 import type { TransactionInit } from '../../model/types.js';
+import type { AskWeb } from '../../model/web-request.js';
 import type { Member, RaftStatus } from '../../raft/node.js';
 import type { AcmeSteps } from '../../security/certificates/acme-steps.js';
 import type { Change, View } from '../../store/view.js';
 import type { LoadSource } from '../usage/service-load.js';
 
-export interface ControllerInputs {
+/** What controllers reach outside the cluster. A dry run has none of it, and a simulation its own. */
+export interface OutsideAccess {
+  acme?: AcmeSteps | undefined;
+  askWeb?: AskWeb | undefined;
+}
+
+export interface ControllerInputs extends OutsideAccess {
   /** Undefined: the members of the Raft group must not change now. */
   raftStatus: () => RaftStatus | undefined;
   /** For a dry run: a state that needs no plan, so that only later changes are planned. */
@@ -16,8 +23,6 @@ export interface ControllerInputs {
   monotonic_ms?: () => number;
   /** The highest feature level that this manager supports: lower ones are for simulations of mixed versions. */
   newestLevel?: number | undefined;
-  /** Undefined in dry runs and simulations. */
-  acme?: AcmeSteps | undefined;
 }
 
 /** A feature's line in src/features/controllers.ts. Undefined: it has nothing to do with these inputs. */

@@ -12,7 +12,6 @@ import type {
   TransactionInit,
 } from '../../model/types.js';
 import type { RaftNode, StateMachine } from '../../raft/node.js';
-import type { AcmeSteps } from '../../security/certificates/acme-steps.js';
 import type { ClientIdentity } from '../../security/certificates/external-ca.js';
 import { callOnce } from '../../security/grpc-calls.js';
 import type { AnnouncingDialer, PeerAuthorizer, ServiceHost } from '../../security/identity.js';
@@ -21,6 +20,7 @@ import type { Change, Commit, View } from '../../store/view.js';
 import { issueOwnCertificate } from '../ca/own-certificate.js';
 import { certificateAuthorityHandlers } from '../ca/rpc-handlers.js';
 import { type SwarmUpdate, updateSwarm } from '../ca/update-swarm.js';
+import type { OutsideAccess } from '../controllers/controller.js';
 import { createControllers } from '../controllers/leader-controllers.js';
 import { ControllerRunner } from '../controllers/runner.js';
 import { Dispatcher, type ManagerAddress } from '../dispatcher/dispatcher.js';
@@ -88,7 +88,8 @@ export interface ManagerOptions extends Runtime {
   connectLoad?: (node: Node) => NodeLoadSource;
   /** See ControllerInputs. */
   newestLevel?: number | undefined;
-  acme?: AcmeSteps | undefined;
+  /** What the controllers of features reach outside the cluster. */
+  outside?: OutsideAccess | undefined;
 }
 
 const tunnelTimeout_ms = 5_000;
@@ -225,7 +226,7 @@ export class ManagerRuntime {
         createControllers({
           raftStatus: () => (this.#canChangeMembers ? raft.status() : undefined),
           newestLevel: this.#options.newestLevel,
-          acme: this.#options.acme,
+          ...this.#options.outside,
           load,
           monotonic_ms: () => clock.monotonic(),
         }),

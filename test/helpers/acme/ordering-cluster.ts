@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { createServer, type Server, type Socket } from 'node:net';
 import { connect } from 'node:tls';
-import type { AcmeAccess, AcmeAnswer, AcmeRequest } from '../../../src/features/https/acme/authority/access.js';
+import type { AcmeAccess, AcmeRequest } from '../../../src/features/https/acme/authority/access.js';
 import { acmeStepsWith } from '../../../src/features/https/acme/authority/authority-steps.js';
 import { machineAcmeAccess } from '../../../src/features/https/acme/authority/machine-access.js';
 import { checkPublicName, namePath } from '../../../src/features/https/acme/authority/name-check.js';
@@ -15,6 +15,7 @@ import { systemClock } from '../../../src/model/async/clock.js';
 import { complete } from '../../../src/model/encoding/codec.js';
 import { systemRandom } from '../../../src/model/random.js';
 import type { HttpCertificate, NodeHttpInit } from '../../../src/model/types.js';
+import type { WebAnswer } from '../../../src/model/web-request.js';
 import type { RaftStatus } from '../../../src/raft/node.js';
 import { logLines } from '../log-lines.js';
 import { ReconcileHarness } from '../manager/reconcile-harness.js';
@@ -26,7 +27,7 @@ let clusters = 0;
 export interface SentRequest extends AcmeRequest {
   /** Undefined in a request to read. */
   payload: Record<string, unknown> | undefined;
-  answer: AcmeAnswer;
+  answer: WebAnswer;
 }
 
 /** A store, three real proxies on loopback addresses of their own, and a leader that can be replaced at any point. */
@@ -40,7 +41,7 @@ export class OrderingCluster {
   /** Nodes that learn nothing new. */
   readonly late = new Set<string>();
   /** Answers instead of the authority. */
-  intercept: (request: AcmeRequest) => AcmeAnswer | undefined = () => undefined;
+  intercept: (request: AcmeRequest) => WebAnswer | undefined = () => undefined;
   /** What the leader gets instead of the answer. */
   replace = ({ answer }: SentRequest) => answer;
   /** The leader's own view of the DNS. */

@@ -1,5 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { Controller, ControllerInputs, ControllerPlan } from '../../../manager/controllers/controller.js';
+import { RunningSteps } from '../../../manager/controllers/running-steps.js';
 import { twoThirdsOf } from '../../../model/certificates/pem.js';
 import type { AcmeAccount, HttpCertificate, HttpKeys, OperationInit, Service } from '../../../model/types.js';
 import type { AcmeOutcome, AcmeSettings, AcmeSteps } from '../../../security/certificates/acme-steps.js';
@@ -8,7 +9,6 @@ import { httpKeysOf } from '../certificates/served.js';
 import { certificateID, wantedCertificates } from '../certificates/wanted.js';
 import { minute_ms, needsDNS, nextAttempt_ms, stored_ms, withoutOrder } from './attempts.js';
 import { nodeAddresses, unansweredBy } from './proxies.js';
-import { RunningSteps } from './running-steps.js';
 import { acmeSettings } from './settings.js';
 
 /** Orders that wait for another attempt, or for their name to lead here, do not count. */

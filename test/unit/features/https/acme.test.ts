@@ -5,7 +5,6 @@ import { createServer, type RequestListener } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import type { AcmeAnswer } from '../../../../src/features/https/acme/authority/access.js';
 import { acmeStepsWith } from '../../../../src/features/https/acme/authority/authority-steps.js';
 import { machineAcmeAccess } from '../../../../src/features/https/acme/authority/machine-access.js';
 import { checkPublicName, namePath } from '../../../../src/features/https/acme/authority/name-check.js';
@@ -13,6 +12,7 @@ import { daemonCommand } from '../../../../src/lab/hosts/daemon-command.js';
 import { createControllers } from '../../../../src/manager/controllers/leader-controllers.js';
 import { newKey } from '../../../../src/model/certificates/pem.js';
 import { complete } from '../../../../src/model/encoding/codec.js';
+import type { WebAnswer } from '../../../../src/model/web-request.js';
 import { logLines } from '../../../helpers/log-lines.js';
 
 const challenge = { Token: 'token', KeyAuthorization: 'token.key' };
@@ -44,7 +44,7 @@ describe('ordering certificates', () => {
       binding: undefined,
       fingerprint: 'f',
     };
-    const wait_s = async (status: number, headers: AcmeAnswer['headers']) => {
+    const wait_s = async (status: number, headers: WebAnswer['headers']) => {
       const steps = acmeStepsWith({ ...accessWith('off'), request: async () => ({ status, headers, body: 'null' }) });
       const account = await steps.register(complete('AcmeAccount', { KeyPEM: newKey() }), { settings, now: () => 0 });
       return Date.parse(account.NextAttemptAt) / 1000;

@@ -1,26 +1,14 @@
 import type { AcmeRecord, HttpChallenge } from '../../../../model/types.js';
+import type { WebAnswer, WebRequest } from '../../../../model/web-request.js';
 
-export interface AcmeRequest {
-  method: 'GET' | 'HEAD' | 'POST';
-  url: string;
-  body?: string;
-  /** If there are any, they are trusted instead of the public roots. */
-  rootsPEM: readonly string[];
-}
-
-export interface AcmeAnswer {
-  status: number;
-  /** By lower-case name. */
-  headers: Readonly<Record<string, string | undefined>>;
-  body: string;
-}
+export type AcmeRequest = Pick<WebRequest, 'method' | 'url' | 'body' | 'rootsPEM'>;
 
 /** The I/O of `AcmeSteps`. */
 export interface AcmeAccess {
   /** For a cluster that names no directory; undefined: nothing is ordered for it. */
   defaultDirectory: string | undefined;
   /** Rejects if no answer comes. */
-  request(request: AcmeRequest): Promise<AcmeAnswer>;
+  request(request: AcmeRequest): Promise<WebAnswer>;
   /** Fetches the challenge as the authority would. Resolves to what is wrong, in words for users; to '' if nothing is. */
   checkPublicName(name: string, challenge: HttpChallenge, nodeAddresses: readonly string[]): Promise<string>;
   /** Undefined without `--acme-dns-command`. */

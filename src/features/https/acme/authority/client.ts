@@ -1,9 +1,11 @@
 // The requests of ACME (RFC 8555), with renewal information (RFC 9773) and profiles.
+
 import { messageOf, ShoalError } from '../../../../model/errors.js';
 import { tryParseJSON } from '../../../../model/text.js';
 import type { AcmeAccount } from '../../../../model/types.js';
+import { retryAfter_ms, type WebAnswer } from '../../../../model/web-request.js';
 import type { AcmeSettings } from '../../../../security/certificates/acme-steps.js';
-import type { AcmeAccess, AcmeAnswer, AcmeRequest } from './access.js';
+import type { AcmeAccess, AcmeRequest } from './access.js';
 import { bindingOf, publicJWK, signedBody } from './signatures.js';
 
 /** An authority may refuse any nonce; its refusal brings a new one. */
@@ -181,7 +183,7 @@ export class AcmeClient {
     return this.#directory;
   }
 
-  async #send(request: Omit<AcmeRequest, 'rootsPEM'>): Promise<AcmeAnswer> {
+  async #send(request: Omit<AcmeRequest, 'rootsPEM'>): Promise<WebAnswer> {
     try {
       return await this.access.request({ ...request, rootsPEM: this.settings.rootsPEM });
     } catch (error) {
@@ -197,19 +199,9 @@ export class AcmeClient {
 
 const lacking = (what: string) => new ShoalError('unavailable', `the authority's answer lacks ${what}`);
 
-function replyOf<T>({ status, headers, body }: AcmeAnswer): AcmeReply<T> {
+function replyOf<T>({ status, headers, body }: WebAnswer): AcmeReply<T> {
   const value = tryParseJSON(body) ?? {};
   const wait_ms = retryAfter_ms(headers);
   if (status < 200 || status > 299) throw new AuthorityRefusal(status, value, wait_ms);
   return { value: value as T, text: body, location: headers.location ?? '', wait_ms };
-}
-
-/** Limits of Let's Encrypt last a week at most. */
-const retryAfter_ms_max = 31 * 86_400_000;
-
-/** A date counts from the answer's own, so that this machine's clock does not matter. */
-function retryAfter_ms({ 'retry-after': text, date }: AcmeAnswer['headers']): number | undefined {
-  if (text === undefined) return undefined;
-  const wait_ms = /^\d+$/.test(text) ? Number(text) * 1000 : Date.parse(text) - Date.parse(date ?? '');
-  return Number.isNaN(wait_ms) ? undefined : Math.min(Math.max(wait_ms, 0), retryAfter_ms_max);
 }

@@ -1,10 +1,11 @@
 import { spawn } from 'node:child_process';
-import { request } from 'node:https';
 import type { Logger } from 'winston';
-import { messageOf, ShoalError } from '../../../../model/errors.js';
-import type { AcmeAccess, AcmeAnswer, AcmeRequest } from './access.js';
+import { ShoalError } from '../../../../model/errors.js';
+import type { WebAnswer } from '../../../../model/web-request.js';
+import { askWeb } from '../../../../network/ask-web.js';
+import type { AcmeAccess, AcmeRequest } from './access.js';
 import { acmeStepsWith } from './authority-steps.js';
-import { checkPublicName, limitedText } from './name-check.js';
+import { checkPublicName } from './name-check.js';
 
 const letsEncrypt = 'https://acme-v02.api.letsencrypt.org/directory';
 const request_ms_max = 30_000;
@@ -42,27 +43,10 @@ export function machineAcmeAccess({ directory, dnsCommand, log }: MachineAccessO
   };
 }
 
-function askAuthority({ method, url, body, rootsPEM }: AcmeRequest): Promise<AcmeAnswer> {
-  return new Promise((resolve, reject) => {
-    const signal = AbortSignal.timeout(request_ms_max);
-    const fail = (error: unknown) =>
-      reject(new Error(signal.aborted ? `no answer within ${request_ms_max / 1000} s` : reasonOf(error)));
-    const headers = { 'user-agent': 'shoal', ...(body !== undefined && { 'content-type': 'application/jose+json' }) };
-    const ca = rootsPEM.length === 0 ? undefined : [...rootsPEM];
-    request(url, { method, headers, ca, signal }, (answer) => {
-      const texts = Object.entries(answer.headers).map(([name, value]) => [name, String(value)]);
-      limitedText(answer, answer_bytes_max).then(
-        (text) => resolve({ status: answer.statusCode ?? 0, headers: Object.fromEntries(texts), body: text }),
-        fail,
-      );
-    })
-      .on('error', fail)
-      .end(body);
-  });
+function askAuthority(request: AcmeRequest): Promise<WebAnswer> {
+  const headers = { ...(request.body !== undefined && { 'content-type': 'application/jose+json' }) };
+  return askWeb({ ...request, headers, timeout_ms: request_ms_max, answer_bytes_max });
 }
-
-/** The failure of connections to several addresses has no message of its own. */
-const reasonOf = (error: unknown) => messageOf(error instanceof AggregateError ? error.errors[0] : error);
 
 /** What the command prints may hold the credentials of the DNS provider, so it is logged, and not part of the error. */
 function runCommand(command: string, args: readonly string[], logOutput: (output: string) => void): Promise<void> {

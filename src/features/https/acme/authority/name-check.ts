@@ -1,7 +1,8 @@
 import { lookup } from 'node:dns/promises';
-import { type IncomingMessage, request } from 'node:http';
+import { request } from 'node:http';
 import { BlockList, isIPv6 } from 'node:net';
 import type { HttpChallenge } from '../../../../model/types.js';
+import { limitedText } from '../../../../network/ask-web.js';
 
 const fetch_ms_max = 5_000;
 const answer_bytes_max = 1_024;
@@ -84,15 +85,4 @@ export function namePath(port: number): NamePath {
           .end();
       }),
   };
-}
-
-export async function limitedText(answer: IncomingMessage, bytes_max: number): Promise<string> {
-  const chunks: Buffer[] = [];
-  let bytes = 0;
-  for await (const chunk of answer) {
-    bytes += chunk.length;
-    if (bytes > bytes_max) throw new Error(`the answer has more than ${bytes_max} bytes`);
-    chunks.push(chunk);
-  }
-  return Buffer.concat(chunks).toString('utf8');
 }

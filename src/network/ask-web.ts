@@ -1,0 +1,36 @@
+import { type IncomingMessage, request as plainRequest } from 'node:http';
+import { request as secureRequest } from 'node:https';
+import { messageOf } from '../model/errors.js';
+import type { AskWeb } from '../model/web-request.js';
+
+export const askWeb: AskWeb = ({ method, url, headers, body, rootsPEM = [], timeout_ms, answer_bytes_max }) =>
+  new Promise((resolve, reject) => {
+    const signal = AbortSignal.timeout(timeout_ms);
+    const fail = (error: unknown) =>
+      reject(new Error(signal.aborted ? `no answer within ${timeout_ms / 1000} s` : reasonOf(error)));
+    const request = new URL(url).protocol === 'http:' ? plainRequest : secureRequest;
+    const ca = rootsPEM.length === 0 ? undefined : [...rootsPEM];
+    request(url, { method, headers: { 'user-agent': 'shoal', ...headers }, ca, signal }, (answer) => {
+      const texts = Object.entries(answer.headers).map(([name, value]) => [name, String(value)]);
+      limitedText(answer, answer_bytes_max).then(
+        (text) => resolve({ status: answer.statusCode ?? 0, headers: Object.fromEntries(texts), body: text }),
+        fail,
+      );
+    })
+      .on('error', fail)
+      .end(body);
+  });
+
+/** The failure of connections to several addresses has no message of its own. */
+const reasonOf = (error: unknown) => messageOf(error instanceof AggregateError ? error.errors[0] : error);
+
+export async function limitedText(answer: IncomingMessage, bytes_max: number): Promise<string> {
+  const chunks: Buffer[] = [];
+  let bytes = 0;
+  for await (const chunk of answer) {
+    bytes += chunk.length;
+    if (bytes > bytes_max) throw new Error(`the answer has more than ${bytes_max} bytes`);
+    chunks.push(chunk);
+  }
+  return Buffer.concat(chunks).toString('utf8');
+}
