@@ -65,6 +65,12 @@ const features = {
   'volume-data': 4,
   /** Labels are HTTP routes, and the store has their certificates. */
   'http-routes': 4,
+  /** The store has receivers of notifications. */
+  notifications: 4,
+  /** The leader updates services to newer images. */
+  'image-updates': 4,
+  /** The store has the upgrade of all nodes that is under way. */
+  'cluster-upgrades': 4,
 } as const;
 
 /** The level of the cluster's state. A new cluster starts with the newest one. */

@@ -72,6 +72,10 @@ export const kinds: { readonly [K in ObjectKind]: Kind<ObjectTypes[K]> } = {
   VolumeBackup: { word: 'volume backup', stackOf: ({ Stack }) => Stack, onlyByAdmins: false },
   HttpCertificate: { word: 'certificate', onlyByAdmins: 'seen' },
   HttpKeys: { word: 'keys of HTTPS', onlyByAdmins: 'seen' },
+  Receiver: { word: 'receiver', hasUniqueName: true, onlyByAdmins: 'seen' },
+  Delivery: { word: 'delivery', onlyByAdmins: 'seen' },
+  ImageCheck: { word: 'image check', onlyByAdmins: 'seen' },
+  ClusterUpgrade: { word: 'upgrade', onlyByAdmins: 'changed' },
 };
 
 export const objectKinds = Object.keys(kinds) as readonly ObjectKind[];
