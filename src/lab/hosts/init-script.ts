@@ -82,6 +82,16 @@ function remappedUserScript(host: HostLayout): string {
   ].join('\n');
 }
 
+/** The start of a script that runs in its own mount namespace. */
+const mountCgroups = `mount --make-rprivate /
+if ! mountpoint -q /sys/fs/cgroup; then
+  mount -t tmpfs -o mode=755 tmpfs /sys/fs/cgroup
+  for c in $(awk '!/^#/ && $4 == 1 { print $1 }' /proc/cgroups); do
+    mkdir -p "/sys/fs/cgroup/$c"
+    mount -t cgroup -o "$c" cgroup "/sys/fs/cgroup/$c" 2>/dev/null || rmdir "/sys/fs/cgroup/$c"
+  done
+fi`;
+
 /**
  * The shell script of a host's init process: sets up /sys, /proc, /run, /etc/docker and cgroups, then starts the engine.
  * The order matters: cgroups must be bound before /sys is replaced and before / is made shared; an engine id is made from
@@ -97,14 +107,7 @@ export function initScript(
   const d = quoteShellWord(host.directory);
   return `set -e
 export PATH="$PATH:/usr/sbin:/sbin"
-mount --make-rprivate /
-if ! mountpoint -q /sys/fs/cgroup; then
-  mount -t tmpfs -o mode=755 tmpfs /sys/fs/cgroup
-  for c in $(awk '!/^#/ && $4 == 1 { print $1 }' /proc/cgroups); do
-    mkdir -p "/sys/fs/cgroup/$c"
-    mount -t cgroup -o "$c" cgroup "/sys/fs/cgroup/$c" 2>/dev/null || rmdir "/sys/fs/cgroup/$c"
-  done
-fi
+${mountCgroups}
 mkdir -p ${d}/cgroup ${d}/etc-docker /etc/docker
 mount --rbind /sys/fs/cgroup ${d}/cgroup
 umount -l /sys
@@ -124,15 +127,6 @@ ${beforeEngine}
 exec tini -s -- sh -c ${quoteShellWord(`${quoteShellCommand(engineCommand(host, options, engine))} >>${quoteShellWord(host.engineLog)} 2>&1 & while :; do wait; sleep 3600 & wait; done`)}
 `;
 }
-
-/** The start of a script that runs in its own mount namespace. */
-const mountCgroups = `mount --make-rprivate /
-if ! mountpoint -q /sys/fs/cgroup; then
-  mount -t tmpfs tmpfs /sys/fs/cgroup
-  for c in $(awk '!/^#/ && $4 == 1 { print $1 }' /proc/cgroups); do
-    mkdir -p "/sys/fs/cgroup/$c"; mount -t cgroup -o "$c" cgroup "/sys/fs/cgroup/$c" 2>/dev/null || true
-  done
-fi`;
 
 /** Lets the paused containers of a killed host die: with cgroup v1, a frozen process does not. Runs in its own mount namespace. */
 export function thawScript(host: HostLayout): string {

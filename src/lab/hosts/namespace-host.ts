@@ -21,6 +21,8 @@ const end_ms_max = 30_000;
 const engineStop_ms_max = 60_000; // dockerd gives containers 15 s, or longer if one asks for it
 const daemonPidFile = '/run/shoal.pid'; // in the host's own /run
 
+const runWithOwnMounts = (script: string) => tryRun('unshare', ['--mount', '/bin/sh', '-c', script]);
+
 /** A host made of Linux namespaces, with its own Docker Engine. */
 export class NamespaceHost extends BaseHost implements Host {
   get address() {
@@ -96,7 +98,7 @@ export class NamespaceHost extends BaseHost implements Host {
     signalProcess(unshareProcess, 'SIGKILL');
     const hasExited = await waitFor(async () => {
       if (!isProcessAlive(initProcess) && !isProcessAlive(unshareProcess)) return true;
-      await tryRun('unshare', ['--mount', '/bin/sh', '-c', thawScript(this.layout)]); // each time: a pause may be under way
+      await runWithOwnMounts(thawScript(this.layout)); // each time: a pause may be under way
       return undefined;
     }, end_ms_max);
     if (!hasExited) throw new ShoalError('internal', `${this.name} (process ${unshareProcess?.pid}) did not exit`);
@@ -104,7 +106,7 @@ export class NamespaceHost extends BaseHost implements Host {
     rmSync(this.engineSocket, { force: true });
     rmSync(this.apiSocket, { force: true });
     await removeHostNetwork(this.layout, this.options);
-    await tryRun('unshare', ['--mount', '/bin/sh', '-c', cgroupCleanScript(this.layout)]);
+    await runWithOwnMounts(cgroupCleanScript(this.layout));
   }
 
   async stop(): Promise<void> {

@@ -73,16 +73,16 @@ export class Restic {
       stdio: ['ignore', 'pipe', 'pipe'],
     });
     const timers: NodeJS.Timeout[] = [];
-    let [complaints, retries, isGivenUp] = [[] as string[], 0, false];
+    let [complaints, retries] = [[] as string[], 0];
     const interrupt = () => {
       child.kill('SIGINT');
       timers.push(setTimeout(() => child.kill('SIGKILL'), interruption_ms_max));
     };
-    let lastWords = '';
+    let lastWords: string | undefined; // once it is given up
     let ofSSH: string[] = [];
     const giveUp = () => {
-      if (isGivenUp) return;
-      [isGivenUp, lastWords] = [true, complaints.at(-1) ?? `no answer within ${opening.ms_max / 1000} s`];
+      if (lastWords !== undefined) return;
+      lastWords = complaints.at(-1) ?? `no answer within ${opening.ms_max / 1000} s`;
       interrupt();
     };
     for (const one of signals) one.addEventListener('abort', interrupt);
@@ -110,7 +110,7 @@ export class Restic {
       ofSSH = (connection?.end() ?? []).map((line) => this.describe(line));
     });
     if (code !== 0) for (const one of signals) one.throwIfAborted();
-    if (code !== 0 && isGivenUp)
+    if (code !== 0 && lastWords !== undefined)
       throw new ShoalError(
         'unavailable',
         `cannot reach the repository ${this.name}: ${[lastWords, ...ofSSH].join('; ')}`,
