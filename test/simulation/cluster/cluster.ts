@@ -16,6 +16,7 @@ import { type Ground, Host } from './hosts/host.js';
 import { ClusterInvariants } from './invariants/cluster-invariants.js';
 import { Links } from './network/links.js';
 import { Rpc } from './network/rpc.js';
+import { SimulatedWeb } from './network/web.js';
 import { Trace } from './trace.js';
 import { SimulatedTraffic } from './workload/traffic.js';
 
@@ -29,6 +30,7 @@ export class Cluster {
   readonly rpc: Rpc;
   readonly raft: Network;
   readonly traffic: SimulatedTraffic;
+  readonly web = new SimulatedWeb((error) => this.failed(error));
   readonly hosts: Host[] = [];
   readonly managers: readonly Host[];
   readonly checks: ClusterInvariants;
@@ -63,6 +65,7 @@ export class Cluster {
       trace: this.trace,
       raft: this.raft,
       traffic: this.traffic,
+      web: this.web,
       hosts: this.hosts,
       founders,
       failed: (error: unknown) => this.failed(error),

@@ -16,6 +16,7 @@ import type { Network } from '../../raft/network.js';
 import { processClock, type World } from '../../world.js';
 import type { Links } from '../network/links.js';
 import { Port, type Rpc } from '../network/rpc.js';
+import type { SimulatedWeb } from '../network/web.js';
 import type { Trace } from '../trace.js';
 import type { SimulatedTraffic } from '../workload/traffic.js';
 import { SimulatedDataPlane } from './data-plane.js';
@@ -33,6 +34,7 @@ export interface Ground {
   trace: Trace;
   raft: Network;
   traffic: SimulatedTraffic;
+  web: SimulatedWeb;
   hosts: readonly Host[];
   /** Nobody else of the cluster is known to a node that starts for the first time. */
   founders: readonly Member[];
@@ -204,6 +206,7 @@ export class Host {
       clientCertificate: () => ({ keyPEM: '', certificatePEM: '' }),
       isForcedNewCluster: false,
       newestLevel: own.level,
+      outside: { askWeb: ground.web.askedBy(this.name, clock, caller.alive) },
       clock,
       random: this.draw(),
       log,
