@@ -1,4 +1,4 @@
-import { createHash } from 'node:crypto';
+import { sha256Hex } from '../sha256.js';
 
 const length_max = 63;
 const hashLength = 6;
@@ -10,6 +10,6 @@ const hashLength = 6;
 export function stackServiceName(stack: string, key: string): string {
   const name = `${stack}_${key.replaceAll('.', '--')}`;
   if (name.length <= length_max && !/[-_]$/.test(name)) return name;
-  const hash = createHash('sha256').update(key).digest('hex').slice(0, hashLength);
+  const hash = sha256Hex(key).slice(0, hashLength);
   return `${name.slice(0, Math.max(stack.length + 1, length_max - hashLength - 1))}-${hash}`;
 }

@@ -1,0 +1,42 @@
+import { normaliseImageName, repositoryOf } from '../../../model/service/image-name.js';
+import { sha256Hex } from '../../../model/sha256.js';
+import type { Service } from '../../../model/types.js';
+import { seriesOf, type VersionStep } from '../versions.js';
+
+export interface TaggedImage {
+  tag: string;
+  /** '': not known. */
+  digest: string;
+}
+
+/** What a service wants to know of its registry. */
+export interface ImageQuestion {
+  /** Of the `ImageCheck`. It stays the same when the service takes a newer version. */
+  id: string;
+  /** By its familiar name. */
+  repository: string;
+  /** Undefined: only the digest of the present tag is asked for. */
+  step: VersionStep | undefined;
+  /** As in X-Registry-Auth; '': none. */
+  login: string;
+  present: TaggedImage;
+}
+
+/** Undefined: no registry can be asked, since only nodes have the image, or it has no tag. */
+export function questionOf(
+  { Spec, RegistryAuth: login }: Pick<Service, 'Spec' | 'RegistryAuth'>,
+  follow: VersionStep | 'digest',
+): ImageQuestion | undefined {
+  const { ContainerSpec, ImagePin } = Spec?.TaskTemplate ?? {};
+  const image = normaliseImageName(ContainerSpec?.Image ?? '');
+  const [name = '', digest = ImagePin?.Digest ?? ''] = image.split('@');
+  const tag = /:(\w[\w.-]*)$/.exec(name)?.[1];
+  if (tag === undefined || /^sha256:[0-9a-f]{64}$/.test(name) || ImagePin?.Images.length) return undefined;
+  const repository = repositoryOf(name);
+  const series = follow === 'digest' ? undefined : seriesOf(tag, follow);
+  const id = `${repository}:${series ?? tag}${login && `#${sha256Hex(login).slice(0, 32)}`}`;
+  const step = follow === 'digest' || series === undefined ? undefined : follow;
+  return { id, repository, step, login, present: { tag, digest } };
+}
+
+export const imageKey = ({ tag, digest }: TaggedImage): string => `${tag}@${digest}`;

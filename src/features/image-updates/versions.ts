@@ -1,0 +1,59 @@
+// Which tags are later versions of a tag. Registries give tags no meaning, so only those are compared that differ in nothing but numbers.
+
+export type VersionStep = 'patch' | 'minor';
+
+interface TagVersion {
+  prefix: string;
+  numbers: bigint[];
+  suffix: string;
+}
+
+/** How many numbers at the start stay as they are. */
+const keptNumbers: Record<VersionStep, number> = { patch: 2, minor: 1 };
+/** The first numbers that begin a word: those of `amd64-1.2` and `16-alpine3.20` are 1.2 and 16. */
+const versionSyntax = /^((?:.*?[-_])??[vV]?)(\d+(?:\.\d+)*)(.*)$/;
+const preRelease =
+  /^[ab]\d+(?![a-z\d])|(?<![a-z])(?:alpha|beta|rc|pre|preview|dev|snapshot|nightly|canary|m(?=\d))(?![a-z])/i;
+/** linuxserver.io counts its builds in the suffix, so that no two versions have the same. */
+const buildNumber = /-ls\d+$/;
+
+function parseVersion(tag: string): TagVersion | undefined {
+  const [, prefix = '', numbers, suffix = ''] = versionSyntax.exec(tag) ?? [];
+  return numbers === undefined ? undefined : { prefix, numbers: numbers.split('.').map(BigInt), suffix };
+}
+
+/** Why no later version can ever be found for the tag, and what to write instead; undefined if one can. */
+export function whyNoVersions(tag: string, step: VersionStep): string | undefined {
+  const version = parseVersion(tag);
+  if (version === undefined) return `the tag "${tag}" is no version such as 1.2.3 or v1.2.3-alpine; follow its digest`;
+  if (preRelease.test(version.suffix)) return `the tag "${tag}" is a pre-release; name a release, or follow its digest`;
+  if (buildNumber.test(version.suffix))
+    return `the tag "${tag}" ends with the number of one build; name it without "${buildNumber.exec(tag)}"`;
+  if (version.numbers.length > keptNumbers[step]) return undefined;
+  const instead = version.numbers.length > keptNumbers.minor ? 'minor versions or its digest' : 'its digest';
+  return `the tag "${tag}" has no ${step} number; name a version with more parts, or follow ${instead}`;
+}
+
+/** What a tag has in common with the versions that may follow it, such as `v1.2.*-alpine`. Undefined: none may. */
+export function seriesOf(tag: string, step: VersionStep): string | undefined {
+  const version = parseVersion(tag);
+  if (version === undefined || whyNoVersions(tag, step) !== undefined) return undefined;
+  const numbers = version.numbers.map((number, at) => (at < keptNumbers[step] ? number : '*'));
+  return `${version.prefix}${numbers.join('.')}${version.suffix}`;
+}
+
+/** For tags of one series: negative if `a` is the earlier version. */
+export function compareVersionTags(a: string, b: string): number {
+  const others = parseVersion(b)?.numbers ?? [];
+  const differences = parseVersion(a)?.numbers.map((number, at) => number - (others[at] ?? 0n));
+  return Math.sign(Number(differences?.find((difference) => difference !== 0n) ?? 0));
+}
+
+/** Those of `tags` that are later versions of `present`, the newest first. */
+export function newerVersions(present: string, step: VersionStep, tags: Iterable<string>): string[] {
+  const series = seriesOf(present, step);
+  if (series === undefined) return [];
+  return [...new Set(tags)]
+    .filter((tag) => seriesOf(tag, step) === series && compareVersionTags(tag, present) > 0)
+    .sort((a, b) => compareVersionTags(b, a));
+}
