@@ -1,0 +1,69 @@
+import { unescape as percentDecoded } from 'node:querystring';
+import { messageOf } from '../../../model/errors.js';
+import { tryParseJSON } from '../../../model/text.js';
+import type { Notification, ReceiverSpec } from '../../../model/types.js';
+import { type AskWeb, retryAfter_ms, type WebAnswer } from '../../../model/web-request.js';
+import { cutToBytes, flattened } from './plain-text.js';
+import { receiverRequest } from './request.js';
+
+export interface SendOutcome {
+  /** '': delivered. Everybody who sees the cluster's status may read it, so it has none of the receiver's secrets. */
+  failure: string;
+  retryAfter_ms?: number | undefined;
+}
+
+const failure_bytes_max = 200;
+
+/** One attempt; without a notification, a heartbeat. Never rejects. */
+export async function send(
+  askWeb: AskWeb,
+  spec: ReceiverSpec,
+  notification: Notification | undefined,
+  now_ms: number,
+): Promise<SendOutcome> {
+  try {
+    const answer = await askWeb(receiverRequest(spec, notification, now_ms));
+    if (answer.status >= 200 && answer.status < 300) return { failure: '' };
+    return { failure: refusal(answer, spec), retryAfter_ms: retryAfter_ms(answer.headers) };
+  } catch (thrown) {
+    return { failure: connectionFailure(flattened(messageOf(thrown))) };
+  }
+}
+
+function connectionFailure(message: string): string {
+  if (/wrong version number|packet length too long/.test(message)) return 'the server does not speak TLS at this port';
+  return cutToBytes(message, failure_bytes_max) || 'the connection failed';
+}
+
+function refusal({ status, body }: WebAnswer, spec: ReceiverSpec): string {
+  if (status >= 300 && status < 400) return `HTTP ${status}: redirects are not followed; give the final address`;
+  const why = cutToBytes(withoutSecrets(flattened(explanationIn(body)), spec), failure_bytes_max);
+  return why === '' ? `HTTP ${status}` : `HTTP ${status}: ${why}`;
+}
+
+/** Servers explain in a field of JSON, or in a short text. A page of HTML says no more than its status. */
+function explanationIn(body: string): string {
+  const json = tryParseJSON(body) as Record<string, unknown> | null | undefined;
+  const text =
+    json === undefined ? body : [json?.error, json?.message, json?.msg].find((one) => typeof one === 'string');
+  return typeof text === 'string' && text.length <= 1_000 && !text.trimStart().startsWith('<') ? text : '';
+}
+
+/**
+ * Servers like to repeat what they were asked: `Cannot POST /hooks/…`. They escape and cut it in their own ways, so every word goes that has a piece
+ * of a secret in it. A piece is eight letters or digits in a row, or a shorter word as a whole.
+ */
+function withoutSecrets(text: string, { URL: address, Token, SigningKey }: ReceiverSpec): string {
+  const { username, password, pathname, search } = new URL(address);
+  const login =
+    username + password === '' ? '' : Buffer.from(percentDecoded(`${username}:${password}`)).toString('base64');
+  const wordsOf = (one: string): string[] =>
+    `${one} ${percentDecoded(one)}`.toLowerCase().match(/[\p{L}\p{N}]+/gu) ?? [];
+  const secrets = wordsOf([username, password, pathname, search, login, Token, SigningKey].join(' '));
+  const isSecret = (word: string) => {
+    for (let at = 0; at + 8 <= word.length; at++)
+      if (secrets.some((secret) => secret.includes(word.slice(at, at + 8)))) return true;
+    return secrets.includes(word);
+  };
+  return text.replace(/\S+/g, (part) => (wordsOf(part).some(isSecret) ? '…' : part));
+}

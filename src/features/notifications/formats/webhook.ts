@@ -1,0 +1,47 @@
+import { hmacSHA256 } from '../../../model/hmac.js';
+import type { Notification, NotifiedProblem } from '../../../model/types.js';
+import type { MessageContent } from './content.js';
+import { notificationSummary } from './plain-text.js';
+
+/** A key is this and base64. */
+export const signingKeyPrefix = 'whsec_';
+
+/** Body and signature follow Standard Webhooks 1.0.0. The timestamp is the attempt's, since receivers refuse old ones as replays. */
+export function webhookContent(notification: Notification, signingKey: string, now_ms: number): MessageContent {
+  const body = JSON.stringify(webhookBody(notification));
+  const seconds = String(Math.floor(now_ms / 1000));
+  const key = Buffer.from(signingKey.slice(signingKeyPrefix.length), 'base64');
+  return {
+    method: 'POST',
+    headers: {
+      'content-type': 'application/json',
+      'webhook-id': notification.ID,
+      'webhook-timestamp': seconds,
+      'webhook-signature': `v1,${hmacSHA256(key, `${notification.ID}.${seconds}.${body}`).toString('base64')}`,
+    },
+    body,
+  };
+}
+
+/** Field by field: other people's programs read it (docs/guide/notifications.md), so it must not change with what is stored. */
+function webhookBody(notification: Notification) {
+  const { IsTest, Time, ClusterID, ClusterName, Begun, Over, MoreBegun, MoreOver, Open } = notification;
+  return {
+    type: IsTest ? 'test' : 'problems.changed',
+    timestamp: Time,
+    data: {
+      ClusterID,
+      ClusterName,
+      Summary: notificationSummary(notification),
+      Begun: Begun.map((one) => ({ ...common(one), Details: one.Details, Remedy: one.Remedy, Command: one.Command })),
+      Over: Over.map((one) => ({ ...common(one), Until: one.Until })),
+      MoreBegun,
+      MoreOver,
+      Open,
+    },
+  };
+}
+
+function common({ ID, Code, Severity, Message, Facts, Since }: NotifiedProblem) {
+  return { ID, Code, Severity, Message, Facts, Since };
+}
