@@ -35,7 +35,7 @@ export function whyNoVersions(tag: string, step: VersionStep): string | undefine
 }
 
 /** What a tag has in common with the versions that may follow it, such as `v1.2.*-alpine`. Undefined: none may. */
-export function seriesOf(tag: string, step: VersionStep): string | undefined {
+export function versionSeriesOf(tag: string, step: VersionStep): string | undefined {
   const version = parseVersion(tag);
   if (version === undefined || whyNoVersions(tag, step) !== undefined) return undefined;
   const numbers = version.numbers.map((number, at) => (at < keptNumbers[step] ? number : '*'));
@@ -51,9 +51,9 @@ export function compareVersionTags(a: string, b: string): number {
 
 /** Those of `tags` that are later versions of `present`, the newest first. */
 export function newerVersions(present: string, step: VersionStep, tags: Iterable<string>): string[] {
-  const series = seriesOf(present, step);
+  const series = versionSeriesOf(present, step);
   if (series === undefined) return [];
   return [...new Set(tags)]
-    .filter((tag) => seriesOf(tag, step) === series && compareVersionTags(tag, present) > 0)
+    .filter((tag) => versionSeriesOf(tag, step) === series && compareVersionTags(tag, present) > 0)
     .sort((a, b) => compareVersionTags(b, a));
 }

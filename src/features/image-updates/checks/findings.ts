@@ -2,7 +2,7 @@ import { registryOf } from '../../../model/service/image-name.js';
 import type { ImageCheck, Service } from '../../../model/types.js';
 import type { View } from '../../../store/view.js';
 import { newerVersions, type VersionStep } from '../versions.js';
-import { type ImageQuestion, imageKey, questionOf, type TaggedImage } from './question.js';
+import { questionOf, type RegistryQuestion, type TaggedImage, tagAndDigest } from './question.js';
 
 export interface ImageCandidate extends TaggedImage {
   /** Since when the cluster has seen this digest under this tag. */
@@ -34,7 +34,10 @@ export function findingsOf(
   return question && findingsIn((view.all ?? view).get('ImageCheck', question.id), question);
 }
 
-export function findingsIn(check: ImageCheck | undefined, { repository, step, present }: ImageQuestion): ImageFindings {
+export function findingsIn(
+  check: ImageCheck | undefined,
+  { repository, step, present }: RegistryQuestion,
+): ImageFindings {
   const registry = registryOf(`${repository}:${present.tag}`);
   const failure = check?.Err ? { message: check.Err, since_ms: Date.parse(check.FailingSince) } : undefined;
   const findings = { registry, repository, present, candidates: [], answered_ms: undefined, failure };
@@ -56,7 +59,7 @@ export function findingsIn(check: ImageCheck | undefined, { repository, step, pr
 /** Digests have no order. So an answer from before a service got its image must not count: it may name the image before that one. */
 export function isAnsweredFor({ AnsweredFor, Images }: ImageCheck, present: TaggedImage): boolean {
   return (
-    AnsweredFor.includes(imageKey(present)) ||
+    AnsweredFor.includes(tagAndDigest(present)) ||
     Images.some(({ Tag, Digest }) => Tag === present.tag && Digest !== '' && Digest === present.digest)
   );
 }

@@ -1,7 +1,7 @@
 import { normaliseImageName, repositoryOf } from '../../../model/service/image-name.js';
 import { sha256Hex } from '../../../model/sha256.js';
 import type { Service } from '../../../model/types.js';
-import { seriesOf, type VersionStep } from '../versions.js';
+import { type VersionStep, versionSeriesOf } from '../versions.js';
 
 export interface TaggedImage {
   tag: string;
@@ -10,7 +10,7 @@ export interface TaggedImage {
 }
 
 /** What a service wants to know of its registry. */
-export interface ImageQuestion {
+export interface RegistryQuestion {
   /** Of the `ImageCheck`. It stays the same when the service takes a newer version. */
   id: string;
   /** By its familiar name. */
@@ -26,17 +26,17 @@ export interface ImageQuestion {
 export function questionOf(
   { Spec, RegistryAuth: login }: Pick<Service, 'Spec' | 'RegistryAuth'>,
   follow: VersionStep | 'digest',
-): ImageQuestion | undefined {
+): RegistryQuestion | undefined {
   const { ContainerSpec, ImagePin } = Spec?.TaskTemplate ?? {};
   const image = normaliseImageName(ContainerSpec?.Image ?? '');
   const [name = '', digest = ImagePin?.Digest ?? ''] = image.split('@');
   const tag = /:(\w[\w.-]*)$/.exec(name)?.[1];
   if (tag === undefined || /^sha256:[0-9a-f]{64}$/.test(name) || ImagePin?.Images.length) return undefined;
   const repository = repositoryOf(name);
-  const series = follow === 'digest' ? undefined : seriesOf(tag, follow);
+  const series = follow === 'digest' ? undefined : versionSeriesOf(tag, follow);
   const id = `${repository}:${series ?? tag}${login && `#${sha256Hex(login).slice(0, 32)}`}`;
   const step = follow === 'digest' || series === undefined ? undefined : follow;
   return { id, repository, step, login, present: { tag, digest } };
 }
 
-export const imageKey = ({ tag, digest }: TaggedImage): string => `${tag}@${digest}`;
+export const tagAndDigest = ({ tag, digest }: TaggedImage): string => `${tag}@${digest}`;
