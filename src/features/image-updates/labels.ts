@@ -1,0 +1,86 @@
+import { type LabelMap, labelGroup, labelRow } from '../../model/labels/label-row.js';
+import { durationFrom, oneOf, parseTimezone } from '../../model/labels/label-values.js';
+import { normaliseImageName } from '../../model/service/image-name.js';
+import type { ServiceSpec } from '../../model/types.js';
+import { type VersionStep, whyNoVersions } from './versions.js';
+import { parseWindow, type WeeklyWindow } from './window.js';
+
+/** The labels by which a service follows newer images. */
+export const imageLabels = labelGroup('follow', {
+  follow: labelRow('shoal.image.follow', oneOf('digest', 'patch', 'minor', 'off'), {
+    flag: 'image-follow',
+    help: 'Update it when its tag gets another image ("digest"), or also to newer "patch" or "minor" versions',
+    guide: 'image-updates.md',
+    level: 4,
+    conflict: (follow, spec) => (follow === 'off' ? undefined : whyNotFollowed(follow, spec)),
+  }),
+  action: labelRow('shoal.image.action', oneOf('update', 'report'), {
+    flag: 'image-action',
+    help: 'What a newer image leads to: an update, or only a report in "shoal status"',
+    default: 'update',
+  }),
+  window: labelRow('shoal.image.window', parseWindow, {
+    flag: 'image-window',
+    help: 'Begin such updates only at these times, such as "Sat,Sun 02:00-05:00"',
+    example: 'Sat,Sun 02:00-05:00',
+  }),
+  timezone: labelRow('shoal.image.timezone', parseTimezone, {
+    flag: 'image-timezone',
+    help: 'Time zone of those times, such as "Europe/Berlin"',
+    default: 'UTC',
+  }),
+  minAge: labelRow('shoal.image.min-age', durationFrom('0s', 'a duration such as 72h'), {
+    flag: 'image-min-age',
+    help: 'Take an image only when the cluster has known it for this long, such as "72h"',
+    default: '0s',
+  }),
+  interval: labelRow('shoal.image.interval', durationFrom('1s', 'a duration such as 6h, at least 1s'), {
+    flag: 'image-interval',
+    help: 'Time between two questions to the registry',
+    default: '1h',
+  }),
+  backup: labelRow('shoal.image.backup', oneOf('auto', 'off'), {
+    flag: 'image-backup',
+    help: 'Whether its volumes are backed up before such an update, if it has backups',
+    default: 'auto',
+  }),
+});
+
+export interface FollowPolicy {
+  follow: VersionStep | 'digest';
+  action: 'update' | 'report';
+  /** Undefined: at any time. */
+  window: WeeklyWindow | undefined;
+  timezone: string;
+  minAge_ms: number;
+  interval_ms: number;
+  backup: 'auto' | 'off';
+}
+
+export const followsImage = (labels: LabelMap | null | undefined): boolean =>
+  (imageLabels.follow.read(labels) ?? 'off') !== 'off';
+
+/** Undefined: the service follows no image. */
+export function followPolicyOf(spec: { Labels?: LabelMap | null } | null | undefined): FollowPolicy | undefined {
+  const labels = spec?.Labels;
+  const follow = imageLabels.follow.read(labels);
+  if (follow === undefined || follow === 'off') return undefined;
+  return {
+    follow,
+    action: imageLabels.action.read(labels),
+    window: imageLabels.window.read(labels),
+    timezone: imageLabels.timezone.read(labels),
+    minAge_ms: imageLabels.minAge.read(labels),
+    interval_ms: imageLabels.interval.read(labels),
+    backup: imageLabels.backup.read(labels),
+  };
+}
+
+function whyNotFollowed(follow: FollowPolicy['follow'], { TaskTemplate }: ServiceSpec): string | undefined {
+  const [name = ''] = normaliseImageName(TaskTemplate?.ContainerSpec?.Image ?? '').split('@');
+  const tag = /:(\w[\w.-]*)$/.exec(name)?.[1];
+  if (tag === undefined || /^sha256:[0-9a-f]{64}$/.test(name))
+    return 'needs an image that is named with a tag, not only by its digest or ID';
+  const why = follow === 'digest' ? undefined : whyNoVersions(tag, follow);
+  return why && `cannot be ${follow}: ${why}`;
+}
