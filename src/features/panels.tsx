@@ -1,6 +1,7 @@
 // The parts of features in the dashboard: `FeaturePanels` each.
 export { autoscalingPanels } from './autoscaling/panel.js';
 export { httpsPanels } from './https/panel.js';
+export { notificationPanels } from './notifications/panel.js';
 export { schedulePanels } from './schedules/panel.js';
 export { stackPanels } from './stacks/panel.js';
 export { volumeDataPanels } from './volume-data/panel.js';

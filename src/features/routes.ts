@@ -2,6 +2,7 @@
 export { canaryRoutes } from './canaries/routes.js';
 export { httpsRoutes } from './https/routes.js';
 export { migrationRoutes } from './migration/routes.js';
+export { receiverRoutes } from './notifications/routes.js';
 export { stackRoutes } from './stacks/routes.js';
 export { volumeBackupRoutes } from './volume-data/backups/routes.js';
 export { volumeDataRoutes } from './volume-data/routes.js';

@@ -70,6 +70,7 @@ const sources: Readonly<Record<string, CompletedValue['source']>> = {
   CONFIG: 'config',
   NETWORK: 'network',
   NODE: 'node',
+  RECEIVER: 'receiver',
   SECRET: 'secret',
   SERVICE: 'service',
   STACK: 'stack',

@@ -15,6 +15,8 @@ const readers: Readonly<Record<NamedObject, (client: Client) => Promise<(string 
   config: specNames('/configs'),
   network: async (client) => (await client.get<Network[]>('/networks', limits)).map(({ Name }) => Name),
   node: async (client) => (await client.get<Node[]>('/nodes', limits)).map(({ Description }) => Description?.Hostname),
+  receiver: async (client) =>
+    (await client.get<{ Name: string }[]>('/shoal/receivers', limits)).map(({ Name }) => Name),
   secret: specNames('/secrets'),
   service: specNames('/services'),
   stack: async (client) =>

@@ -6,6 +6,7 @@ import type {
   NetworkInit,
   NodeInit,
   OperationInit,
+  ReceiverInit,
   ServiceInit,
   TaskInit,
   VolumeBackupInit,
@@ -21,6 +22,7 @@ interface Updatable {
   HttpKeys: HttpKeysInit;
   Node: NodeInit;
   Network: NetworkInit;
+  Receiver: ReceiverInit;
   Service: ServiceInit;
   Task: TaskInit;
   Volume: VolumeInit;

@@ -3,7 +3,16 @@ import { CliError } from '../errors.js';
 import { parseInteger } from '../output/units.js';
 
 /** The objects whose names shells complete. */
-export type NamedObject = 'config' | 'network' | 'node' | 'secret' | 'service' | 'stack' | 'token' | 'volume';
+export type NamedObject =
+  | 'config'
+  | 'network'
+  | 'node'
+  | 'receiver'
+  | 'secret'
+  | 'service'
+  | 'stack'
+  | 'token'
+  | 'volume';
 
 /** What a value can be, for completion in shells: one of these words, a path, or the name of an object. */
 export type ValueSource = readonly string[] | 'file' | 'directory' | NamedObject;

@@ -1,0 +1,50 @@
+// What the API says of receivers. Nothing here may give away an address, a token or a key.
+import type { Api } from '../../../api/http/request-context.js';
+import { timestamp } from '../../../model/async/clock.js';
+import { complete } from '../../../model/encoding/codec.js';
+import { newID } from '../../../model/ids.js';
+import type { Notification, Receiver, ReceiverInfo, ReceiverSpec, ShownRequest } from '../../../model/types.js';
+import type { View } from '../../../store/view.js';
+import { receiverRequest } from '../formats/request.js';
+
+export function receiverInfo(view: View, receiver: Pick<Receiver, 'ID' | 'CreatedAt' | 'Spec'>): ReceiverInfo {
+  const { Name, Format, URL: address, Token, RootsPEM, Severity, Interval } = receiver.Spec!;
+  const { DeliveredAt, FailingSince, Err, Pending, Problems } =
+    view.get('Delivery', receiver.ID) ?? complete('Delivery', {});
+  return {
+    ID: receiver.ID,
+    CreatedAt: receiver.CreatedAt,
+    Name,
+    Format,
+    Server: new URL(address).origin,
+    HasToken: Token !== '',
+    RootsPEM,
+    Severity,
+    Interval,
+    State: FailingSince ? 'failing' : Pending ? 'sending' : DeliveredAt ? 'ok' : 'new',
+    DeliveredAt,
+    FailingSince,
+    Err,
+    OpenProblems: Problems.filter(({ Problem }) => !Problem?.Until).length,
+  };
+}
+
+export function testNotification({ clock, random }: Api, view: View): Notification {
+  const cluster = view.cluster();
+  return complete('Notification', {
+    ID: newID(random),
+    Time: timestamp(clock),
+    ClusterID: cluster?.ID ?? '',
+    ClusterName: cluster?.Spec?.Name ?? '',
+    IsTest: true,
+  });
+}
+
+/** The request of a test message, for a dry run. */
+export function shownTestRequest(api: Api, view: View, spec: ReceiverSpec): ShownRequest {
+  const { method, headers, body = '' } = receiverRequest(spec, testNotification(api, view), api.clock.now());
+  const Headers = { ...headers };
+  if (Headers.authorization) Headers.authorization = 'Bearer …';
+  if (Headers['webhook-signature']) Headers['webhook-signature'] = 'v1,…';
+  return { Method: method, URL: `${new URL(spec.URL).origin}/…`, Headers, Body: body };
+}

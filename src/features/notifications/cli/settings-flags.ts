@@ -1,0 +1,79 @@
+import {
+  booleanFlag,
+  choiceFlag,
+  type Flag,
+  type FlagValues,
+  textFlag,
+  valueFlag,
+} from '../../../cli/base/command-line/flag.js';
+import type { CommandContext } from '../../../cli/base/context.js';
+import { CliError } from '../../../cli/base/errors.js';
+import { readContent } from '../../../cli/secrets-and-configs/common.js';
+import type { ReceiverSettings } from '../../../model/types.js';
+import { parseDuration } from '../../../model/units.js';
+import { receiverSeverities } from '../receiver-choices.js';
+
+const fileFlag = (name: string, what: string) =>
+  textFlag(name, `File with ${what}; - for standard input`, { values: 'file' });
+
+const urlFlag = textFlag('url', "The address; --url-file keeps it out of the shell's history");
+const urlFileFlag = fileFlag('url-file', 'the address');
+const tokenFileFlag = fileFlag('token-file', 'a token to send as "Authorization: Bearer"');
+const keyFileFlag = fileFlag('signing-key-file', "a webhook's key (whsec_…), in place of a generated one");
+const caFileFlag = fileFlag('ca-file', 'the certificates to trust in place of the public roots');
+const severityFlag = choiceFlag(
+  'severity',
+  'The least that is sent: "warning" or "error"',
+  receiverSeverities,
+  'warning',
+);
+const intervalFlag = valueFlag(
+  'interval',
+  'duration',
+  'Time between the requests of a heartbeat',
+  (word) => {
+    const interval_ns = parseDuration(word);
+    if (interval_ns <= 0) throw new Error('must be above 0');
+    return interval_ns;
+  },
+  { defaultText: '1m' },
+);
+const tokenRmFlag = booleanFlag('token-rm', 'Send no token');
+const newKeyFlag = booleanFlag('new-signing-key', "Replace a webhook's key with a generated one, and print that");
+const caRmFlag = booleanFlag('ca-rm', 'Trust the public roots');
+
+export const receiverSettingsFlags = [
+  caFileFlag,
+  intervalFlag,
+  severityFlag,
+  keyFileFlag,
+  tokenFileFlag,
+  urlFlag,
+  urlFileFlag,
+];
+export const receiverResetFlags = [caRmFlag, newKeyFlag, tokenRmFlag];
+
+/** Only those that the flags give. */
+export async function readReceiverSettings(context: CommandContext, values: FlagValues) {
+  const fromInput = [urlFileFlag, tokenFileFlag, keyFileFlag, caFileFlag].filter((flag) => values.get(flag) === '-');
+  if (fromInput.length > 1)
+    throw new CliError(`--${fromInput[0]!.name} and --${fromInput[1]!.name} cannot both read standard input`);
+  /** `other`: a flag that gives the value without a file, or empties it. */
+  const read = async (file: Flag<string>, other: Flag<string | boolean>) => {
+    const [path, value] = [values.get(file), values.get(other)];
+    if (path === undefined) return typeof value === 'string' ? value : value ? '' : undefined;
+    if (value) throw new CliError(`--${file.name} and --${other.name} cannot be combined`);
+    const text = (await readContent(context, path)).toString('utf8').trim();
+    // The daemon would take an empty one for a removal.
+    if (text === '') throw new CliError(`error reading from ${path}: data is empty`);
+    return text;
+  };
+  return {
+    URL: await read(urlFileFlag, urlFlag),
+    Token: await read(tokenFileFlag, tokenRmFlag),
+    SigningKey: await read(keyFileFlag, newKeyFlag),
+    RootsPEM: await read(caFileFlag, caRmFlag),
+    Severity: values.get(severityFlag),
+    Interval: values.get(intervalFlag),
+  } satisfies { [Field in keyof ReceiverSettings]?: unknown };
+}

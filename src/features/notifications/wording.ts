@@ -1,0 +1,8 @@
+import type { ReceiverInfo } from '../../model/types.js';
+import { formatDuration } from '../../model/units.js';
+
+/** What the receiver gets. */
+export function receiverPurpose({ Format, Interval, Severity }: ReceiverInfo): string {
+  if (Format === 'heartbeat') return `a request every ${formatDuration(Interval)}`;
+  return Severity === 'error' ? 'errors' : 'warnings and errors';
+}
