@@ -1,5 +1,6 @@
 import type { Duplex } from 'node:stream';
 import type { SwarmUpdate } from '../manager/ca/update-swarm.js';
+import type { OutsideAccess } from '../manager/controllers/controller.js';
 import type { NodeImageNames } from '../manager/images/image-offers.js';
 import type { UsageWatcher } from '../manager/usage/usage-monitor.js';
 import type { NetworkCheckResult } from '../model/network/network-check.js';
@@ -124,6 +125,8 @@ export interface ManagerBackend extends Proposer {
   watchUsage(watcher: UsageWatcher): () => void;
   /** Undefined: nodes are not asked about images, and services are not pinned to them. */
   readonly images?: NodeImageNames | undefined;
+  /** How this manager reaches servers outside the cluster. */
+  readonly outside?: OutsideAccess | undefined;
   /** Throws when giving the node this role must be refused (the last manager, quorum). Called before a node's spec is written. */
   checkRoleChange(node: Node, role: string): void;
   /** Removes a node for good: its membership, its certificate's rights, its object. Refused as Docker refuses unless `force`. */

@@ -6,7 +6,7 @@ import type { Logger } from 'winston';
 import type { ApiAddress } from '../api/http/listen.js';
 import { MetricsRegistry } from '../api/metrics/metrics-registry.js';
 import { createApiServer } from '../api/server.js';
-import { machineAcmeSteps } from '../features/machine.js';
+import { machineAcmeSteps, machineRegistryReach } from '../features/machine.js';
 import { systemClock } from '../model/async/clock.js';
 import { StallTolerantClock } from '../model/async/stall-tolerant-clock.js';
 import { installedBuild } from '../model/build.js';
@@ -145,7 +145,7 @@ export async function runDaemon(given: Partial<DaemonOptions>): Promise<void> {
     ...runtime,
     connectEngine,
     connectEngineBuffered: () => connectBufferedEngineSocket(engineSocket(), clock),
-    outside: { acme, askWeb },
+    outside: { acme, askWeb, reachRegistry: machineRegistryReach(engine.access) },
     prepareRaft,
     openRaft: (place) => openRaft(place, runtimeOf(runtime, 'raft')),
     startWorker: (place) =>

@@ -4,6 +4,7 @@ export { createCanaryController } from './canaries/controller.js';
 export { createAcmeController } from './https/acme/controller.js';
 export { createCertificateController } from './https/controller.js';
 export { createTraefikController } from './https/traefik/controller.js';
+export { createImageCheckController } from './image-updates/checks/controller.js';
 export { createLeaseController } from './leases/controller.js';
 export { createReceiverTestController } from './notifications/test-controller.js';
 export { createRebalancingController } from './rebalancing/controller.js';

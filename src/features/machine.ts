@@ -2,5 +2,6 @@
 
 export { machineAcmeSteps } from './https/acme/authority/machine-access.js';
 export { ProcessEntrance } from './https/entrance/process-entrance.js';
+export { machineRegistryReach } from './image-updates/registry/machine/engine-reach.js';
 export { ProcessWatchdog } from './leases/watchdog/process-watchdog.js';
 export { NodeVolumeMachine } from './volume-data/machine/node-volume-machine.js';

@@ -22,6 +22,12 @@ export interface WebAnswer {
 /** Follows no redirect. Rejects if no whole answer comes, with a message that has neither the path nor the query of the address. */
 export type AskWeb = (request: WebRequest) => Promise<WebAnswer>;
 
+/** How a machine's engine reaches a registry. `isInsecure`: also without TLS, or with any certificate. */
+export interface RegistryWay {
+  ask: AskWeb;
+  isInsecure: boolean;
+}
+
 /** Limits of Let's Encrypt, the longest that are known, last a week at most. */
 const retryAfter_ms_max = 31 * 86_400_000;
 

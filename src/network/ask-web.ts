@@ -1,22 +1,32 @@
 import { type IncomingMessage, request as plainRequest } from 'node:http';
-import { request as secureRequest } from 'node:https';
+import { type RequestOptions, request as secureRequest } from 'node:https';
 import { messageOf } from '../model/errors.js';
-import type { AskWeb } from '../model/web-request.js';
+import type { AskWeb, WebAnswer, WebRequest } from '../model/web-request.js';
 
-export const askWeb: AskWeb = ({ method, url, headers, body, rootsPEM = [], timeout_ms, answer_bytes_max }) =>
+export const askWeb: AskWeb = (request) => askWebWith(request, {});
+
+/** `options`: how to connect, such as through a proxy. */
+export const askWebWith = (
+  { method, url, headers, body, rootsPEM = [], timeout_ms, answer_bytes_max }: WebRequest,
+  options: RequestOptions,
+): Promise<WebAnswer> =>
   new Promise((resolve, reject) => {
     const signal = AbortSignal.timeout(timeout_ms);
     const fail = (error: unknown) =>
       reject(new Error(signal.aborted ? `no answer within ${timeout_ms / 1000} s` : reasonOf(error)));
     const request = new URL(url).protocol === 'http:' ? plainRequest : secureRequest;
     const ca = rootsPEM.length === 0 ? undefined : [...rootsPEM];
-    request(url, { method, headers: { 'user-agent': 'shoal', ...headers }, ca, signal }, (answer) => {
-      const texts = Object.entries(answer.headers).map(([name, value]) => [name, String(value)]);
-      limitedText(answer, answer_bytes_max).then(
-        (text) => resolve({ status: answer.statusCode ?? 0, headers: Object.fromEntries(texts), body: text }),
-        fail,
-      );
-    })
+    request(
+      url,
+      { method, ca, signal, ...options, headers: { 'user-agent': 'shoal', ...headers, ...options.headers } },
+      (answer) => {
+        const texts = Object.entries(answer.headers).map(([name, value]) => [name, String(value)]);
+        limitedText(answer, answer_bytes_max).then(
+          (text) => resolve({ status: answer.statusCode ?? 0, headers: Object.fromEntries(texts), body: text }),
+          fail,
+        );
+      },
+    )
       .on('error', fail)
       .end(body);
   });

@@ -1,6 +1,6 @@
 import type { Random } from '../../model/random.js';
 import type { TransactionInit } from '../../model/types.js';
-import type { AskWeb } from '../../model/web-request.js';
+import type { AskWeb, RegistryWay } from '../../model/web-request.js';
 import type { Member, RaftStatus } from '../../raft/node.js';
 import type { AcmeSteps } from '../../security/certificates/acme-steps.js';
 import type { Change, View } from '../../store/view.js';
@@ -10,6 +10,7 @@ import type { LoadSource } from '../usage/service-load.js';
 export interface OutsideAccess {
   acme?: AcmeSteps | undefined;
   askWeb?: AskWeb | undefined;
+  reachRegistry?: ((registry: string) => Promise<RegistryWay>) | undefined;
 }
 
 export interface ControllerInputs extends OutsideAccess {

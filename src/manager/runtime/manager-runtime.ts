@@ -326,6 +326,10 @@ export class ManagerRuntime {
     return this.#store;
   }
 
+  get outside(): OutsideAccess | undefined {
+    return this.#options.outside;
+  }
+
   watch(call: (commit: Commit) => void): () => void {
     return this.#store.watch(call);
   }

@@ -1,0 +1,71 @@
+import { join } from 'node:path';
+import { createSecureContext, type SecureContext, type SecureContextOptions } from 'node:tls';
+import { isDeepStrictEqual } from 'node:util';
+import { messageOf, ShoalError } from '../../../../model/errors.js';
+import type { AskWeb, RegistryWay } from '../../../../model/web-request.js';
+import { askWebWith } from '../../../../network/ask-web.js';
+import type { EngineAccess } from '../../../../worker/engine/engine-requests.js';
+import { engineCertificates, machineRootFiles } from './engine-certificates.js';
+import { engineProxyFor, throughProxy } from './engine-proxy.js';
+import { type EngineRegistrySettings, isInsecureRegistry } from './engine-settings.js';
+
+const info_ms_max = 10_000;
+
+export interface RegistryMachine {
+  askEngine(): Promise<EngineRegistrySettings>;
+  /** The engine's certs.d. */
+  certificateFolder: string;
+  rootFiles: readonly string[];
+  environment: NodeJS.ProcessEnv;
+}
+
+/** Reaches registries as this machine's engine does, but not through its mirrors, which may be behind. */
+export function machineRegistryReach({ modem, requests }: EngineAccess): (registry: string) => Promise<RegistryWay> {
+  const askEngine = () =>
+    requests.run('info', info_ms_max, (abortSignal) => {
+      const request = { path: '/info', method: 'GET', statusCodes: { 200: true }, abortSignal };
+      return new Promise<EngineRegistrySettings>((resolve, reject) =>
+        modem.dial(request, (error, info) => (error ? reject(error) : resolve(info ?? {}))),
+      );
+    });
+  const certificateFolder = '/etc/docker/certs.d';
+  return registryReachOn({ askEngine, certificateFolder, rootFiles: machineRootFiles, environment: process.env });
+}
+
+/** Settings and files are read anew for each check. Rejects if the engine has never answered, or a certificate cannot be used. */
+export function registryReachOn(machine: RegistryMachine): (registry: string) => Promise<RegistryWay> {
+  let known: EngineRegistrySettings | undefined;
+  /** Parsing the machine's authorities blocks the process for tens of milliseconds, and most registries have the same. */
+  let last: { files: SecureContextOptions; context: SecureContext } | undefined;
+
+  async function contextFor(registry: string): Promise<SecureContext> {
+    const folder = join(machine.certificateFolder, registry);
+    const files = await engineCertificates(folder, machine.rootFiles);
+    try {
+      if (last === undefined || !isDeepStrictEqual(last.files, files))
+        last = { files, context: createSecureContext(files) };
+      return last.context;
+    } catch (error) {
+      throw new ShoalError('failed-precondition', `the certificates in ${folder} cannot be used: ${messageOf(error)}`);
+    }
+  }
+
+  return async (registry) => {
+    const settings = await machine.askEngine().catch((error) => {
+      if (known !== undefined) return known;
+      const message = `the manager's engine does not say how it reaches ${registry}: ${messageOf(error)}`;
+      throw new ShoalError('unavailable', message);
+    });
+    known = settings;
+    const isInsecure = await isInsecureRegistry(settings, registry);
+    const secureContext = await contextFor(registry);
+    const trust = { secureContext, rejectUnauthorized: !isInsecure };
+    const ask: AskWeb = async (request) => {
+      const proxy = engineProxyFor(new URL(request.url), settings, machine.environment);
+      // No agent: it would reuse connections and TLS sessions that were verified with other authorities.
+      const options = proxy ? throughProxy(proxy, request, trust, { secureContext }) : { ...trust, agent: false };
+      return askWebWith(request, options);
+    };
+    return { ask, isInsecure };
+  };
+}

@@ -1,0 +1,173 @@
+import { messageOf, ShoalError } from '../../../model/errors.js';
+import { type RegistryWay, retryAfter_ms, type WebAnswer, type WebRequest } from '../../../model/web-request.js';
+import type { RepositoryAddress } from './address.js';
+import { type LoginChallenge, parseLoginChallenge, parsePullToken, pullTokenRequest } from './challenge.js';
+import type { RegistryLogin } from './login.js';
+
+const request_ms_max = 15_000;
+/** For all requests of one check: a slow registry with many pages must not keep its other checks waiting. */
+const check_ms_max = 120_000;
+const redirects_max = 5;
+/** Some registries answer with all tags at once, whatever they are asked for. */
+const answer_bytes_max = 16 * 2 ** 20;
+/** A token must not expire on its way. */
+const tokenMargin_ms = 10_000;
+
+/** The registry wants no requests for a while. */
+export class RegistryPause extends ShoalError {
+  /** `wait_ms`: undefined if it does not say how long. */
+  constructor(
+    registry: string,
+    readonly wait_ms: number | undefined,
+  ) {
+    super('too-many-requests', pauseMessage(registry));
+  }
+}
+
+export const pauseMessage = (registry: string): string => `${registry} has asked for a pause in requests`;
+
+/** What earlier checks of one repository with one login have learnt, so that the next needs a single request. */
+export interface SessionMemory {
+  isPlain?: boolean;
+  challenge?: LoginChallenge | undefined;
+  token?: { value: string; until_ms: number } | undefined;
+}
+
+export interface SessionInputs {
+  address: RepositoryAddress;
+  login: RegistryLogin | undefined;
+  way: RegistryWay;
+  memory: SessionMemory;
+  now(): number;
+}
+
+type Request = Pick<WebRequest, 'method' | 'url' | 'headers' | 'body'>;
+
+/**
+ * The requests of one check. The login goes to the registry, and to the token server that the registry itself names; never to where a redirect
+ * leads, and without TLS only if the engine takes the registry for insecure. No message has anything of an answer's body.
+ */
+export class RegistrySession {
+  readonly #end_ms: number;
+
+  constructor(private readonly inputs: SessionInputs) {
+    this.#end_ms = inputs.now() + check_ms_max;
+  }
+
+  get address(): RepositoryAddress {
+    return this.inputs.address;
+  }
+
+  /** `resource`: below the repository, such as `tags/list`. Throws `RegistryPause`, `unauthorized` or `unavailable`. */
+  async ask(method: 'GET' | 'HEAD', resource: string, accept: string): Promise<WebAnswer> {
+    const { address, login, memory } = this.inputs;
+    const path = `/v2/${address.path}/${resource}`;
+    const attempt = async () => this.#askRegistry(method, path, { accept, ...(await this.#authorization()) });
+    let answer = await attempt();
+    // Some hide what is private from those who have not logged in, and say only at their root how to.
+    const mayBeHidden = login !== undefined && memory.challenge === undefined && [403, 404].includes(answer.status);
+    const { challenge } = mayBeHidden ? await this.#askRegistry('GET', '/v2/', {}) : answer;
+    if (challenge !== undefined && (challenge.scheme === 'bearer' || login?.basic)) {
+      Object.assign(memory, { challenge, token: undefined });
+      answer = await attempt();
+    }
+    if ([401, 403].includes(answer.status)) throw this.#refusal(answer.status);
+    return answer;
+  }
+
+  async #authorization(): Promise<{ authorization?: string }> {
+    const { address, login, memory, now } = this.inputs;
+    const { challenge } = memory;
+    if (challenge === undefined) return {};
+    if (challenge.scheme === 'basic') return login?.basic ? { authorization: login.basic } : {};
+    if (login?.registryToken) return { authorization: `Bearer ${login.registryToken}` };
+    if (memory.token === undefined || memory.token.until_ms <= now()) {
+      memory.challenge = undefined; // if this fails, the token server may have moved
+      const { answer } = await this.#follow(pullTokenRequest(challenge, address.path, login));
+      if ([400, 401, 403].includes(answer.status)) throw this.#refusal(answer.status);
+      const given = answer.status === 200 ? parsePullToken(answer.body) : undefined;
+      if (given === undefined)
+        throw new ShoalError(
+          'unavailable',
+          `the token server of ${address.registry} gives no token (${answer.status})`,
+        );
+      memory.challenge = challenge;
+      memory.token = { value: given.token, until_ms: now() + given.lifetime_ms - tokenMargin_ms };
+    }
+    return { authorization: `Bearer ${memory.token.value}` };
+  }
+
+  #refusal(status: number): ShoalError {
+    const { address, login, memory } = this.inputs;
+    Object.assign(memory, { challenge: undefined, token: undefined });
+    const { registry, path } = address;
+    const what = login ? `refuses the stored login for ${path}` : `has no ${path}, or wants a login for it`;
+    const remedy = 'run "docker login", and deploy or update the service with --with-registry-auth';
+    return new ShoalError('unauthorized', `${registry} ${what} (${status}): ${remedy}`);
+  }
+
+  /** As engines do, it tries an insecure registry with TLS first. */
+  async #askRegistry(
+    method: Request['method'],
+    path: string,
+    headers: Record<string, string>,
+  ): Promise<WebAnswer & { challenge?: LoginChallenge | undefined }> {
+    const { address, way, memory } = this.inputs;
+    const send = async (isPlain: boolean) => {
+      const url = `${isPlain ? 'http' : 'https'}://${address.host}${path}`;
+      const { answer, isElsewhere } = await this.#follow({ method, url, headers });
+      memory.isPlain = isPlain && answer.status !== 400; // what a server with TLS says to a request without
+      const isChallenge = answer.status === 401 && !isElsewhere;
+      return {
+        ...answer,
+        challenge: isChallenge ? parseLoginChallenge(answer.headers['www-authenticate']) : undefined,
+      };
+    };
+    if (!way.isInsecure) return send(false);
+    const wasPlain = memory.isPlain === true;
+    try {
+      return await send(wasPlain);
+    } catch (error) {
+      if (error instanceof RegistryPause) throw error;
+      return send(!wasPlain).catch((second) => {
+        throw wasPlain && !(second instanceof RegistryPause) ? error : second;
+      });
+    }
+  }
+
+  /** `isElsewhere`: the answer is another server's. */
+  async #follow(first: Request): Promise<{ answer: WebAnswer; isElsewhere: boolean }> {
+    let request = first;
+    let isElsewhere = false;
+    for (let redirects = 0; redirects <= redirects_max; redirects++) {
+      const answer = await this.#send(request);
+      const { location = '' } = answer.headers;
+      const isRedirect = [301, 302, 303, 307, 308].includes(answer.status) && URL.canParse(location, request.url);
+      // The body of a POST is the login.
+      if (!isRedirect || request.method === 'POST') return { answer, isElsewhere };
+      const url = new URL(location, request.url);
+      isElsewhere ||= url.origin !== new URL(first.url).origin;
+      const { authorization: _, ...anonymous } = first.headers ?? {};
+      request = { ...first, url: url.href, ...(isElsewhere && { headers: anonymous }) };
+    }
+    throw new ShoalError('unavailable', `${this.address.registry} redirects more than ${redirects_max} times`);
+  }
+
+  async #send(request: Request): Promise<WebAnswer> {
+    const { way, now } = this.inputs;
+    const { registry } = this.address;
+    const { protocol, host } = new URL(request.url);
+    if (protocol !== 'https:' && !(protocol === 'http:' && way.isInsecure))
+      throw new ShoalError('unavailable', `${registry} refers to ${protocol}//${host.slice(0, 100)}, which has no TLS`);
+    if (now() > this.#end_ms)
+      throw new ShoalError('unavailable', `${registry} takes more than ${check_ms_max / 1000} s for its answers`);
+    const answer = await way.ask({ ...request, timeout_ms: request_ms_max, answer_bytes_max }).catch((error) => {
+      const reason = messageOf(error).trim().slice(0, 300);
+      throw new ShoalError('unavailable', `${host.slice(0, 100)} cannot be asked: ${reason}`);
+    });
+    const wait_ms = retryAfter_ms(answer.headers);
+    if (answer.status === 429 || (answer.status === 503 && wait_ms !== undefined))
+      throw new RegistryPause(registry, wait_ms);
+    return answer;
+  }
+}
