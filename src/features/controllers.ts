@@ -5,6 +5,7 @@ export { createAcmeController } from './https/acme/controller.js';
 export { createCertificateController } from './https/controller.js';
 export { createTraefikController } from './https/traefik/controller.js';
 export { createImageCheckController } from './image-updates/checks/controller.js';
+export { createImageUpdateController } from './image-updates/controller.js';
 export { createLeaseController } from './leases/controller.js';
 export { createReceiverTestController } from './notifications/test-controller.js';
 export { createRebalancingController } from './rebalancing/controller.js';

@@ -3,3 +3,4 @@ export { type CanaryPolicy, canaryPolicyOf } from './canaries/canary-policy.js';
 export { labelledHttpPorts } from './https/publishing/labelled-ports.js';
 export { hasLostHttpHosts } from './https/routes/claims.js';
 export { scheduleOf } from './schedules/schedule.js';
+export { backupsBeforeChange } from './volume-data/backups/before-change.js';

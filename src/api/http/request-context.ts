@@ -29,6 +29,8 @@ export interface Api extends Runtime {
   registryDigests?: Map<string, Promise<string | undefined>>;
   /** Where several requests have one answer: it gets the nodes that were silent about each image, and they warn of none. */
   silentNodes?: Map<string, readonly string[]>;
+  /** Its updates are those of a stack's rollback. */
+  isRestoring?: boolean;
 }
 
 /** One request and its response. */

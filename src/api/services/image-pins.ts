@@ -1,4 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
+import { isRolledBackDigest } from '../../features/settings.js';
 import { chooseAmongNodes, chooseImage, type ImageQuestion } from '../../manager/images/choose-image.js';
 import { replacesTasks } from '../../manager/reconcile/updates/replaces-tasks.js';
 import { abbreviatedList } from '../../model/node/node-names.js';
@@ -34,6 +35,7 @@ export async function pinServiceImage(
   if (!isPinnedAnew && !mayBeRebuilt) return [];
   const question = await askAboutImage(api, nodes, view, { image, own, auth });
   const pin = await choosePin(template, isPinnedAnew ? question : { ...question, askRegistry: async () => undefined });
+  if (own?.Digest && isRolledBackDigest(current, pin?.Digest)) return [];
   const isSame = describePin(pin) === describePin(own);
   if (!isPinnedAnew) {
     const nodeID = isSame ? undefined : pin?.Images[0]?.NodeID;

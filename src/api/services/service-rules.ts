@@ -8,6 +8,8 @@ export interface ServiceUpdate {
   before: Service;
   /** The spec of the request; undefined for a rollback. */
   given: ServiceSpec | undefined;
+  /** The spec is one that its stack had before. */
+  isRestored?: boolean | undefined;
 }
 
 /** A feature's part in what the API does with services: its line in src/features/service-writes.ts. Features are asked one after the other. */

@@ -12,6 +12,7 @@ import { newID } from '../../model/ids.js';
 import { serviceLabelWarnings } from '../../model/labels/label-warnings.js';
 import { isUpToDate } from '../../model/service/background-writes.js';
 import { ignoredOptionWarnings } from '../../model/service/engine-requirements.js';
+import { nextJobStatus } from '../../model/service/job-iterations.js';
 import { placementWarnings } from '../../model/service/placement-labels.js';
 import { isJob, serviceMode } from '../../model/service/service-mode.js';
 import { withEffectiveDefaults, withStoredDefaults } from '../../model/service/spec-defaults.js';
@@ -38,7 +39,6 @@ import { resolveReference } from '../objects/resolve-reference.js';
 import { checkVolumes } from '../volumes/check-volumes.js';
 import { copyWarningsOfGivingUp } from '../volumes/copy-warnings.js';
 import { imagePinChanges, keepImagePin, keepsMixedImages, pinServiceImage } from './image-pins.js';
-import { nextJobStatus } from './job-iterations.js';
 import { generateServiceName } from './name-generator.js';
 import { applyNetworkOptions } from './network-options.js';
 import { receivedRegistryAuth, rollbackRegistryAuth, updatedRegistryAuth } from './registry-auth.js';
@@ -246,7 +246,13 @@ export function updatedService(api: Api, view: View, current: Service, body: Ser
     UpdateStatus: null,
     JobStatus: nextJobStatus(spec, api.clock.now(), current),
   });
-  return withFeatureRules(updated, { view, now: api.clock.now(), before: current, given: body });
+  return withFeatureRules(updated, {
+    view,
+    now: api.clock.now(),
+    before: current,
+    given: body,
+    isRestored: api.isRestoring,
+  });
 }
 
 export function validateSpecAndTemplates(spec: ServiceSpec): void {

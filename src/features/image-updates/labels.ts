@@ -1,7 +1,8 @@
 import { type LabelMap, labelGroup, labelRow } from '../../model/labels/label-row.js';
 import { durationFrom, oneOf, parseTimezone } from '../../model/labels/label-values.js';
-import { normaliseImageName } from '../../model/service/image-name.js';
+import { optionLabel } from '../../model/service/container-options/container-options.js';
 import type { ServiceSpec } from '../../model/types.js';
+import { imageOfSpec } from './spec-image.js';
 import { type VersionStep, whyNoVersions } from './versions.js';
 import { parseWindow, type WeeklyWindow } from './window.js';
 
@@ -76,11 +77,11 @@ export function followPolicyOf(spec: { Labels?: LabelMap | null } | null | undef
   };
 }
 
-function whyNotFollowed(follow: FollowPolicy['follow'], { TaskTemplate }: ServiceSpec): string | undefined {
-  const [name = ''] = normaliseImageName(TaskTemplate?.ContainerSpec?.Image ?? '').split('@');
-  const tag = /:(\w[\w.-]*)$/.exec(name)?.[1];
-  if (tag === undefined || /^sha256:[0-9a-f]{64}$/.test(name))
-    return 'needs an image that is named with a tag, not only by its digest or ID';
-  const why = follow === 'digest' ? undefined : whyNoVersions(tag, follow);
+function whyNotFollowed(follow: FollowPolicy['follow'], spec: ServiceSpec): string | undefined {
+  const image = imageOfSpec(spec);
+  if (image === undefined) return 'needs an image that is named with a tag, not only by its digest or ID';
+  const pullPolicy = optionLabel('pull_policy');
+  if (spec.Labels[pullPolicy] === 'never') return `cannot get newer images with ${pullPolicy}=never`;
+  const why = follow === 'digest' ? undefined : whyNoVersions(image.tag, follow);
   return why && `cannot be ${follow}: ${why}`;
 }

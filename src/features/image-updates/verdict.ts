@@ -1,7 +1,11 @@
-import type { Service } from '../../model/types.js';
+import type { OperationInit, Service } from '../../model/types.js';
 import type { View } from '../../store/view.js';
-import type { ImageFindings } from './checks/findings.js';
-import { followPolicyOf } from './labels.js';
+import { backupsBeforeChange } from '../planning.js';
+import { whyBusy } from './busy.js';
+import type { ImageCandidate, ImageFindings } from './checks/findings.js';
+import { rollbackAgainst } from './followed-image.js';
+import { type FollowPolicy, followPolicyOf, imageLabels } from './labels.js';
+import { windowOpensAt } from './window.js';
 
 export type ImageVerdictCode =
   /** Only nodes have its image. */
@@ -35,14 +39,88 @@ export interface ImageVerdict {
   changesAt_ms?: number | undefined;
   /** Of `check-failed`, `rolled-back`, `reported` and `backup-failed`: since when that is so. */
   since_ms?: number | undefined;
+  /** Of `backing-up` and `backup-failed`: what begins the backups that are due. */
+  operations?: OperationInit[] | undefined;
 }
 
 /** Undefined: the service follows no image. `findings`: those of `findingsOf`, or of a question that was just asked. */
 export function imageVerdictOf(
-  _view: View,
+  view: View,
   service: Service,
-  _findings: ImageFindings | undefined,
-  _now_ms: number,
+  findings: ImageFindings | undefined,
+  now_ms: number,
 ): ImageVerdict | undefined {
-  return followPolicyOf(service.Spec) && { code: 'unchecked', message: 'the registry has not been asked yet' };
+  const policy = followPolicyOf(service.Spec);
+  if (policy === undefined) return undefined;
+  if (findings === undefined)
+    return { code: 'no-registry', message: 'its image was built or loaded on a node, so no registry is asked' };
+  const choice = chooseCandidate(service, policy, findings, now_ms);
+  if (findings.failure !== undefined) {
+    const { message, since_ms } = findings.failure;
+    return { code: 'check-failed', message, since_ms, candidate: choice.candidate };
+  }
+  if (choice.code !== 'due') return choice;
+  if (policy.action === 'report') {
+    const since_ms = choice.candidate!.firstSeen_ms + policy.minAge_ms;
+    return { ...choice, code: 'reported', message: `it is only reported: ${imageLabels.action} is report`, since_ms };
+  }
+  const hold = holdOf(view.all ?? view, service, policy, now_ms);
+  return { ...choice, ...hold, changesAt_ms: hold?.changesAt_ms ?? choice.changesAt_ms };
+}
+
+/** `due` with the newest image that may be taken, or why there is none. */
+function chooseCandidate(
+  service: Service,
+  { action, minAge_ms }: FollowPolicy,
+  { registry, repository, present, candidates, answered_ms }: ImageFindings,
+  now_ms: number,
+): ImageVerdict {
+  if (answered_ms === undefined) return { code: 'unchecked', message: `${registry} has not answered yet` };
+  if (candidates.length === 0) return { code: 'up-to-date', message: `${registry} has nothing newer` };
+  const named = (one: ImageCandidate) => ({ ...one, image: `${repository}:${one.tag}@${one.digest}` });
+  // An update gives the service a digest, once. A report would be made for ever, and may be false.
+  const newer = candidates.filter(({ tag }) => action === 'update' || present.digest !== '' || tag !== present.tag);
+  if (newer.length === 0)
+    return { code: 'unchecked', message: 'it has no digest to compare: update it once with --image' };
+  const rollbackOf = (one: ImageCandidate) => rollbackAgainst(service, { ...one, repository }, one.firstSeen_ms);
+  const untried = newer.filter((one) => rollbackOf(one) === undefined);
+  if (untried.length === 0) {
+    const since_ms = Date.parse(rollbackOf(newer[0]!)!.At);
+    const message = 'it was rolled back, and is not tried again';
+    return { code: 'rolled-back', message, candidate: named(newer[0]!), since_ms };
+  }
+  const ripeAt = ({ firstSeen_ms }: ImageCandidate) => (minAge_ms === 0 ? 0 : firstSeen_ms + minAge_ms);
+  const at = untried.findIndex((one) => ripeAt(one) <= now_ms);
+  const [next] = (at < 0 ? untried : untried.slice(0, at)).toSorted((a, b) => ripeAt(a) - ripeAt(b));
+  const changesAt_ms = next && ripeAt(next);
+  if (at >= 0) return { code: 'due', message: 'the update begins now', candidate: named(untried[at]!), changesAt_ms };
+  return {
+    code: 'too-young',
+    message: `it is younger than ${imageLabels.minAge}`,
+    candidate: named(next!),
+    changesAt_ms,
+  };
+}
+
+/** However short the interval of checks is: a backup may pause the service. */
+const backupRetry_ms_min = 60_000;
+
+/** What keeps an update from beginning now. */
+function holdOf(view: View, service: Service, policy: FollowPolicy, now_ms: number): ImageVerdict | undefined {
+  const opens_ms = policy.window ? windowOpensAt(policy.window, policy.timezone, now_ms) : now_ms;
+  if (opens_ms > now_ms) {
+    const times = `${service.Spec?.Labels[imageLabels.window.name]} (${policy.timezone})`;
+    return { code: 'outside-window', message: `updates begin only at ${times}`, changesAt_ms: opens_ms };
+  }
+  const busy = whyBusy(view, service);
+  if (busy !== undefined) return { code: 'busy', message: busy };
+  if (policy.backup === 'off') return undefined;
+  const from_ms = Math.min(Date.parse(service.FollowedImage?.BackupsFrom ?? '') || now_ms, now_ms);
+  const retry_ms = Math.max(policy.interval_ms, backupRetry_ms_min);
+  const backups = backupsBeforeChange(view, service, { from_ms, now_ms, retry_ms });
+  if (backups === undefined) return undefined;
+  const { failure, operations, retryAt_ms: changesAt_ms } = backups;
+  if (failure === undefined) return { code: 'backing-up', message: 'its volumes are backed up first', operations };
+  const message = `the backup before its update has failed: ${failure}`;
+  return { code: 'backup-failed', message, operations, changesAt_ms, since_ms: from_ms };
 }

@@ -7,8 +7,6 @@ const dayNames = ['monday', 'tuesday', 'wednesday', 'thursday', 'friday', 'satur
 const minutesOfDay = 24 * 60;
 const minutesOfWeek = 7 * minutesOfDay;
 const minute_ms = 60_000;
-/** Clocks are changed at whole quarters of an hour. */
-const quarter_ms = 15 * minute_ms;
 
 export const parseWindow = expecting<WeeklyWindow>(
   'days, times or both, such as "Sat,Sun 02:00-05:00" or "Mon-Fri 22:00-06:00; Sun"',
@@ -61,10 +59,11 @@ export function windowOpensAt(window: WeeklyWindow, timeZone: string, now_ms: nu
     const shown = shownAt(time_ms);
     if (window.some(([from, until]) => minutesBetween(from, shown) < until - from)) return time_ms;
     const wait = Math.min(...window.map(([from]) => minutesBetween(shown, from)));
-    const opening_ms = time_ms - (time_ms % minute_ms) + wait * minute_ms;
-    // If the clocks are changed before that, it is approached in steps that pass no such change.
-    const isSteady = minutesBetween(shown, shownAt(opening_ms)) === wait;
-    time_ms = isSteady ? opening_ms : Math.min(opening_ms, time_ms - (time_ms % quarter_ms) + quarter_ms);
+    // No step passes a change of the clocks, which may put them into the window.
+    let step = wait;
+    const start_ms = time_ms - (time_ms % minute_ms);
+    while (step > 1 && minutesBetween(shown, shownAt(start_ms + step * minute_ms)) !== step) step = Math.ceil(step / 2);
+    time_ms = start_ms + step * minute_ms;
   }
 }
 

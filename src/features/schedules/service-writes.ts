@@ -1,23 +1,23 @@
 import { isDeepStrictEqual } from 'node:util';
-import { iterationStatus } from '../../api/services/job-iterations.js';
 import type { ServiceRules, ServiceUpdate } from '../../api/services/service-rules.js';
 import { findNetwork } from '../../api/services/spec-references.js';
-import { updateInProgress } from '../../manager/reconcile/policy.js';
+import { completedUpdate } from '../../manager/reconcile/policy.js';
 import { observedRun } from '../../manager/reconcile/slots/observed-run.js';
 import { forceUpdateOf, withForceUpdate } from '../../manager/reconcile/updates/own-changes.js';
 import { complete } from '../../model/encoding/codec.js';
 import { comparableTaskSpec } from '../../model/service/comparable-spec.js';
 import { cronjobLabels, isCronjob, isEndingCronjob } from '../../model/service/cronjob.js';
+import { iterationStatus } from '../../model/service/job-iterations.js';
 import { isJob } from '../../model/service/service-mode.js';
 import { networkAttachmentsOf } from '../../model/service/service-networks.js';
 import { isDesiredUp } from '../../model/task/task-states.js';
-import type { Service, ServiceSpec, UpdateStatus } from '../../model/types.js';
+import type { Service, ServiceSpec } from '../../model/types.js';
 import type { View } from '../../store/view.js';
 import { isScheduledJob, scheduleLabels } from './labels.js';
 import { newScheduleStatus, restartedStatus, withNextRun } from './runs.js';
 import { cronjobWarnings, scheduleOf } from './schedule.js';
 
-// A job runs again with every update (api/services/job-iterations.ts). One with a schedule runs when it is due, and by `--force`.
+// A job runs again with every update (model/service/job-iterations.ts). One with a schedule runs when it is due, and by `--force`.
 
 export const scheduleRules: ServiceRules = {
   created: (service, now) => ({ ...service, ...statusOfNewJob(service.Spec!, now) }),
@@ -78,15 +78,6 @@ function updatedCronjob(after: Service, update: ServiceUpdate): Service {
 
 function isForced(after: Service, { before, given }: ServiceUpdate): boolean {
   return given !== undefined && forceUpdateOf(after) !== forceUpdateOf(before);
-}
-
-/**
- * An update of a service between its runs is complete once it is stored. Docker's client waits for that, or else for tasks, which would come with the
- * next run.
- */
-function completedUpdate(now: number): UpdateStatus {
-  const at = new Date(now).toISOString();
-  return { ...updateInProgress(at), State: 'completed', CompletedAt: at, Message: 'it applies from the next run on' };
 }
 
 function differsOnlyInRun(after: Service, before: Service): boolean {

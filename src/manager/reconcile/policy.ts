@@ -1,4 +1,4 @@
-import { isScheduledJob } from '../../features/settings.js';
+import { isOwnImageUpdate, isScheduledJob } from '../../features/settings.js';
 import { monitor_ms_default, restartDelay_ms_default } from '../../model/service/policy-defaults.js';
 import type { Service, UpdateConfig, UpdateStatus } from '../../model/types.js';
 
@@ -48,12 +48,13 @@ export function restartPolicyOf({ Spec }: Pick<Service, 'Spec'>): RestartPolicy 
 export function updatePolicyOf(service: Service): UpdatePolicy {
   const rollingBack = service.UpdateStatus?.State === 'rollback_started';
   const config = (rollingBack ? service.Spec?.RollbackConfig : service.Spec?.UpdateConfig) ?? null;
+  const otherwise = isOwnImageUpdate(service) ? 'rollback' : 'pause'; // nobody is there to end a pause
   return {
     parallelism: parallelismOf(config),
     delay_ms: milliseconds(config?.Delay ?? 0),
     monitor_ms: config?.Monitor ? milliseconds(config.Monitor) : monitor_ms_default,
     failureAction:
-      config?.FailureAction === 'continue' || config?.FailureAction === 'rollback' ? config.FailureAction : 'pause',
+      config?.FailureAction === 'continue' || config?.FailureAction === 'rollback' ? config.FailureAction : otherwise,
     maxFailureRatio: config?.MaxFailureRatio ?? 0,
     startFirst: config?.Order === 'start-first' && service.Spec?.TaskTemplate?.LeaseMilliseconds === undefined,
   };
@@ -71,6 +72,15 @@ export function isPaused(status: UpdateStatus | null): boolean {
 /** Tasks that failed before `StartedAt` do not count as failures of the update. */
 export function updateInProgress(StartedAt: string): UpdateStatus {
   return { State: 'updating', StartedAt, CompletedAt: '', Message: 'update in progress', Reasons: [], Restart: null };
+}
+
+/**
+ * An update of a service between its runs is complete once it is stored. Docker's client waits for that, or else for tasks, which would come with the
+ * next run.
+ */
+export function completedUpdate(now: number): UpdateStatus {
+  const at = new Date(now).toISOString();
+  return { ...updateInProgress(at), State: 'completed', CompletedAt: at, Message: 'it applies from the next run on' };
 }
 
 function parallelismOf(config: UpdateConfig | null): number {

@@ -1,9 +1,9 @@
-import { nextJobStatus } from '../../../src/api/services/job-iterations.js';
 import { scheduledRunsController } from '../../../src/features/schedules/controller.js';
 import { scheduleRules, statusOfNewJob } from '../../../src/features/schedules/service-writes.js';
 import { observedRun } from '../../../src/manager/reconcile/slots/observed-run.js';
 import { complete } from '../../../src/model/encoding/codec.js';
 import { newID } from '../../../src/model/ids.js';
+import { nextJobStatus } from '../../../src/model/service/job-iterations.js';
 import { withStoredDefaults } from '../../../src/model/service/spec-defaults.js';
 import type { ScheduledRun, ServiceSpecInit, Task } from '../../../src/model/types.js';
 import { ReconcileHarness } from './reconcile-harness.js';

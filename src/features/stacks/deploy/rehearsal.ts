@@ -83,7 +83,11 @@ export class Rehearsal {
     const backend = new Proxy(this.#real.backend, {
       get: (target, name) => Reflect.get(Object.hasOwn(replaced, name) ? replaced : target, name),
     });
-    this.api = { ...this.#real, backend: restrictBackend(backend, this.context.caller, silentLog) };
+    this.api = {
+      ...this.#real,
+      isRestoring: !!restored,
+      backend: restrictBackend(backend, this.context.caller, silentLog),
+    };
   }
 
   /** Throws as the cluster would reject the operations. */

@@ -1,4 +1,5 @@
 import { hasLostHttpHosts } from '../../../features/planning.js';
+import { followedImageAfterRollback } from '../../../features/settings.js';
 import { isEnabled } from '../../../model/feature-level.js';
 import { isSchedulable } from '../../../model/node/availability.js';
 import { type Explanation, explained, hasReason, reason, taskFailure } from '../../../model/reasons/reasons.js';
@@ -286,6 +287,7 @@ function rollBack(reconciler: ServiceReconciler, cause: Explanation): void {
         PreviousSpec: null,
         PreviousSpecVersion: 0,
         RegistryAuth: service.PreviousRegistryAuth,
+        FollowedImage: followedImageAfterRollback(service, service.PreviousSpec, now),
       };
   const UpdateStatus = {
     ...updateInProgress(new Date(now).toISOString()),

@@ -1,5 +1,5 @@
-import { isJob } from '../../model/service/service-mode.js';
-import type { JobStatus, Service, ServiceSpec } from '../../model/types.js';
+import type { JobStatus, Service, ServiceSpec } from '../types.js';
+import { isJob } from './service-mode.js';
 
 /** `now`: milliseconds since 1970. */
 export function iterationStatus(iteration: number, now: number): JobStatus {

@@ -1,0 +1,44 @@
+import { isPaused, isUpdating } from '../../manager/reconcile/policy.js';
+import { taskTemplateOf } from '../../manager/reconcile/service-reconciler.js';
+import { differenceBetween } from '../../manager/reconcile/updates/spec-match.js';
+import { isUnderWay } from '../../manager/volumes/changes.js';
+import { isSchedulable } from '../../model/node/availability.js';
+import { openCanariesOf } from '../../model/service/canary-status.js';
+import { isEndingCronjob } from '../../model/service/cronjob.js';
+import { takeoverLabel } from '../../model/service/import-hold.js';
+import { isJob } from '../../model/service/service-mode.js';
+import { isDesiredUp } from '../../model/task/task-states.js';
+import type { Service, Task } from '../../model/types.js';
+import type { View } from '../../store/view.js';
+import { isAutoscaled, isScheduledJob } from '../settings.js';
+
+/** What has to end before the leader may update the service; undefined if nothing has. `view`: the whole state. */
+export function whyBusy(view: View, service: Service): string | undefined {
+  const { UpdateStatus: status } = service;
+  const spec = service.Spec!;
+  const what = status?.State.startsWith('rollback') ? 'rollback' : 'update';
+  if (isPaused(status)) return `its last ${what} is paused`;
+  if (isUpdating(status) || openCanariesOf(service)) return `its last ${what} has not ended`;
+  if (takeoverLabel in spec.Labels) return 'its takeover is not confirmed';
+  for (const change of view.list('VolumeChange')) {
+    if (isUnderWay(change) && change.Uses.some(({ ServiceName }) => ServiceName === spec.Name))
+      return `a ${change.Kind} of its volumes has not ended`;
+  }
+  if (isScheduledJob(spec.Labels)) return undefined; // the update applies from the next run on
+  const live = [...view.tasksOfService(service.ID)].filter(isDesiredUp);
+  if (isJob(spec.Mode) || isEndingCronjob(spec)) return live.length > 0 ? 'its run has not ended' : undefined;
+  // The tasks that wake an idle service count as its update. Those of `service scale` do not, and nothing would take a broken image back.
+  if (spec.Mode?.Replicated?.Replicas === 0 && !isAutoscaled(spec.Labels))
+    return 'it has no replicas to try an image with';
+  if (status === null && live.some((task) => awaitsReplacement(view, service, task)))
+    return 'its last update has not ended';
+  return undefined;
+}
+
+/** An update has no status between being stored and being planned. */
+function awaitsReplacement(view: View, service: Service, { SpecVersion, Spec, NodeID }: Task): boolean {
+  if (SpecVersion === service.SpecVersion || Spec === null) return false;
+  const node = view.get('Node', NodeID);
+  if (node !== undefined && !isSchedulable(node)) return false; // the task of a global service stays as it is there
+  return differenceBetween(Spec, taskTemplateOf(service, null), true) === 'other';
+}

@@ -1,0 +1,72 @@
+import type { Controller, ControllerPlan, FeatureController } from '../../manager/controllers/controller.js';
+import { earliestOf } from '../../manager/reconcile/plan/plan.js';
+import { updateIfUnchanged } from '../../manager/replicated-store/optimistic-updates.js';
+import { isEnabled } from '../../model/feature-level.js';
+import { asBackgroundWrite } from '../../model/service/background-writes.js';
+import type { OperationInit, Service, Task } from '../../model/types.js';
+import type { Change, View } from '../../store/view.js';
+import { findingsOf } from './checks/findings.js';
+import { followedImageOf } from './followed-image.js';
+import { followPolicyOf, followsImage } from './labels.js';
+import { withImageTaken } from './take-image.js';
+import { type ImageVerdict, imageVerdictOf } from './verdict.js';
+
+/** In one entry of Raft's log. */
+const operations_max = 100;
+
+/** None in a dry run: a newer image does not follow from its change. */
+export const createImageUpdateController: FeatureController = ({ upToDate }) =>
+  upToDate ? undefined : new ImageUpdateController();
+
+/** Begins the updates that verdicts call for, and the backups before them. */
+class ImageUpdateController implements Controller {
+  readonly name = 'image updates';
+  readonly isPeriodic = true;
+  /** The services whose update waits for something else than a time. */
+  #waiting = new Set<string>();
+
+  concerns({ kind, before, after }: Change): boolean {
+    if (kind === 'Service')
+      return [before, after].some((one) => followsImage((one as Service | undefined)?.Spec?.Labels));
+    if (kind === 'Task') return this.#waiting.has(((after ?? before) as Task).ServiceID);
+    return kind === 'ImageCheck' || (this.#waiting.size > 0 && ['VolumeBackup', 'VolumeChange', 'Node'].includes(kind));
+  }
+
+  plan(view: View, now: number): ControllerPlan {
+    this.#waiting = new Set();
+    if (!isEnabled('image-updates', view.cluster())) return { transactions: [] };
+    const Operations: OperationInit[] = [];
+    const [times, services]: [number[], string[]] = [[], []];
+    for (const service of view.list('Service')) {
+      const policy = followPolicyOf(service.Spec);
+      if (policy === undefined) continue;
+      const verdict = imageVerdictOf(view, service, findingsOf(view, service, policy.follow), now)!;
+      if (verdict.code === 'busy' || awaitsBackups(verdict)) this.#waiting.add(service.ID);
+      if (verdict.changesAt_ms !== undefined) times.push(verdict.changesAt_ms);
+      if (verdict.code === 'due') services.push(`${service.Spec?.Name}=${verdict.candidate?.image}`);
+      Operations.push(...operationsFor(service, verdict, now));
+      if (Operations.length >= operations_max) break;
+    }
+    if (Operations.length === 0) return { transactions: [], wakeAt: earliestOf(times) };
+    return {
+      transactions: [{ Origin: 'reconcile', Time: new Date(now).toISOString(), Operations }],
+      ...(services.length > 0 && { outcome: { message: 'updating services to newer images', details: { services } } }),
+      wakeAt: now,
+    };
+  }
+}
+
+const awaitsBackups = ({ code }: ImageVerdict) => code === 'backing-up' || code === 'backup-failed';
+
+function operationsFor(service: Service, verdict: ImageVerdict, now: number): OperationInit[] {
+  if (verdict.code === 'due')
+    return [updateIfUnchanged('Service', withImageTaken(service, verdict.candidate!.image, now))];
+  const [state, At] = [followedImageOf(service), new Date(now).toISOString()];
+  // Whatever else holds the update makes the backups so far too old. A time in the future is from a wrong clock.
+  const BackupsFrom = !awaitsBackups(verdict) ? '' : Date.parse(state.BackupsFrom) <= now ? state.BackupsFrom : At;
+  const noted = asBackgroundWrite({ ...service, FollowedImage: { ...state, BackupsFrom } }, At);
+  return [
+    ...(BackupsFrom === state.BackupsFrom ? [] : [updateIfUnchanged('Service', noted)]),
+    ...(verdict.operations ?? []),
+  ];
+}

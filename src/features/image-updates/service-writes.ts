@@ -1,0 +1,92 @@
+import type { ServiceRules, ServiceUpdate } from '../../api/services/service-rules.js';
+import { isPaused, isUpdating } from '../../manager/reconcile/policy.js';
+import { isJob } from '../../model/service/service-mode.js';
+import { imageLabel } from '../../model/service/stack-label.js';
+import type { Service, ServiceSpec } from '../../model/types.js';
+import {
+  followedImageAfterRollback,
+  followedImageOf,
+  isLaterVersion,
+  isOwnImageUpdate,
+  isRecordOf,
+  isRolledBackDigest,
+  remembersImages,
+} from './followed-image.js';
+import { followsImage, imageLabels } from './labels.js';
+import { imageOfSpec, isSameImage, withImageNamed } from './spec-image.js';
+import { followWarnings } from './warnings.js';
+
+export const imageUpdateRules: ServiceRules = { updated, specWarnings: followWarnings, warnings: imageWarnings };
+
+function updated(after: Service, update: ServiceUpdate): Service {
+  const { before, given, now } = update;
+  if (!remembersImages(after.Spec)) return { ...after, FollowedImage: null };
+  const service = given && isOutdatedFile(before, given) ? withPresentImage(after, before) : after;
+  if (given === undefined || update.isRestored || goesBack(before, service.Spec!))
+    return { ...service, FollowedImage: followedImageAfterRollback(before, service.Spec, now) };
+  if (before.FollowedImage === null) return service;
+  const [state, image] = [before.FollowedImage, imageOfSpec(service.Spec)];
+  if (!isSameImage(image, imageOfSpec(before.Spec))) {
+    const RolledBack = state.RolledBack.filter((one) => !isRecordOf(one, image));
+    return { ...service, FollowedImage: { TakenAt: '', IsOnTrial: false, RolledBack, BackupsFrom: '' } };
+  }
+  if (!isUndecided(update)) return { ...service, FollowedImage: { ...state, IsOnTrial: false } };
+  // Scaling or a deployment in the middle of the leader's update must not make the new image the one to go back to.
+  return { ...service, PreviousSpec: { ...service.Spec!, TaskTemplate: before.PreviousSpec!.TaskTemplate } };
+}
+
+/** Whether the spec is from a compose file that names the image as it did last time, and the service knows better by now. */
+function isOutdatedFile(before: Service, given: ServiceSpec): boolean {
+  const written = given.Labels[imageLabel];
+  // `service update` sends back what it has read, with the runtime that was stored as a default. No client makes one of a file.
+  if (written === undefined || written !== before.Spec?.Labels[imageLabel] || given.TaskTemplate?.Runtime) return false;
+  const [asked, present] = [imageOfSpec(given), imageOfSpec(before.Spec)];
+  if (!asked || asked.repository !== present?.repository) return false;
+  const isTaken = followedImageOf(before).TakenAt !== '';
+  // What the leader has taken stays, also if the file follows less from now on.
+  const follow = isTaken ? 'minor' : imageLabels.follow.read(given.Labels);
+  if (asked.tag !== present.tag) return isLaterVersion(present.tag, asked.tag, follow);
+  // Any other digest is the one that the client has just found, and so the newest.
+  return isRolledBackDigest(before, asked.digest) || (isTaken && (asked.digest === '' || written.includes('@')));
+}
+
+function withPresentImage(after: Service, before: Service): Service {
+  const { ContainerSpec, ImagePin, Placement } = before.Spec!.TaskTemplate!;
+  const Spec = withImageNamed(after.Spec!, ContainerSpec!.Image, ImagePin);
+  // Clients send those of the image that they have found, if any, and Shoal's the file's.
+  const template = Spec.TaskTemplate!;
+  const isOfOtherImage = isRolledBackDigest(before, imageOfSpec(after.Spec)?.digest);
+  if (Placement?.Platforms.length && (isOfOtherImage || !template.Placement?.Platforms.length)) {
+    const { Constraints = [], Preferences = [], MaxReplicas = 0 } = template.Placement ?? {};
+    template.Placement = { Constraints, Preferences, MaxReplicas, Platforms: Placement.Platforms };
+  }
+  return { ...after, Spec };
+}
+
+/** Whether a user asks for an earlier image, which the leader must not replace at once with the present one. Digests have no order but the service's own. */
+function goesBack({ Spec, PreviousSpec }: Service, spec: ServiceSpec): boolean {
+  const [asked, present] = [imageOfSpec(spec), imageOfSpec(Spec)];
+  if (!asked || asked.repository !== present?.repository || !followsImage(Spec?.Labels)) return false;
+  if (asked.tag !== present.tag) return isLaterVersion(present.tag, asked.tag, imageLabels.follow.read(spec.Labels));
+  return asked.digest !== '' && asked.digest !== present.digest && isSameImage(asked, imageOfSpec(PreviousSpec));
+}
+
+/** Whether the leader's update can still fail. */
+function isUndecided({ before, view }: ServiceUpdate): boolean {
+  const { UpdateStatus: status } = before;
+  if (!isOwnImageUpdate(before) || before.PreviousSpec === null || isJob(before.Spec?.Mode)) return false;
+  if (status !== null) return isUpdating(status) || isPaused(status);
+  return ![...view.tasksOfService(before.ID)].some(({ SpecVersion }) => SpecVersion === before.SpecVersion);
+}
+
+function imageWarnings(after: Service, before: Service, given: ServiceSpec): string[] {
+  const [{ Name }, asked] = [given, given.TaskTemplate?.ContainerSpec?.Image];
+  const present = before.Spec?.TaskTemplate?.ContainerSpec?.Image;
+  if (!followsImage(after.Spec?.Labels)) return [];
+  if (isOutdatedFile(before, given) && isRolledBackDigest(before, imageOfSpec(given)?.digest)) {
+    const again = `shoal service update --image ${asked} ${Name}`;
+    return [`service ${Name} keeps its image: the registry's was rolled back. To try that again: ${again}`];
+  }
+  if (!goesBack(before, after.Spec!)) return [];
+  return [`service ${Name} goes back from ${present}, and will not be updated to that image again by itself`];
+}

@@ -1,0 +1,41 @@
+import { updateIfUnchanged } from '../../../manager/replicated-store/optimistic-updates.js';
+import type { BackupRun, OperationInit, Service, VolumeBackup } from '../../../model/types.js';
+import type { View } from '../../../store/view.js';
+import { hasBackups } from './labels.js';
+
+export interface AwaitedBackups {
+  /** They begin the runs that are due. */
+  operations: OperationInit[];
+  /** Why the last attempt has failed; also during the next one. */
+  failure?: string | undefined;
+  retryAt_ms?: number | undefined;
+}
+
+/**
+ * For a change of a service that needs a backup of all its volumes, requested at `from_ms` or later. Undefined: there is one, or the service has no backups.
+ * After a failure all runs are repeated, `retry_ms` later. `view`: the whole state. Times are in milliseconds since 1970.
+ */
+export function backupsBeforeChange(
+  view: View,
+  { Spec }: Service,
+  { from_ms, now_ms, retry_ms }: { from_ms: number; now_ms: number; retry_ms: number },
+): AwaitedBackups | undefined {
+  const mounts = Spec?.TaskTemplate?.ContainerSpec?.Mounts ?? [];
+  if (!hasBackups(Spec?.Labels) || !mounts.some(({ Type, Source }) => Type === 'volume' && Source)) return undefined;
+  const records = [...view.list('VolumeBackup')].filter((one) => one.ServiceName === Spec?.Name && one.Location !== '');
+  const isRecent = (run: BackupRun | null) => Date.parse(run?.RequestedAt ?? '') >= from_ms;
+  const isAtWork = ({ Run, NextAt }: VolumeBackup) => Run !== null || Date.parse(NextAt) <= now_ms;
+  const failed = records.find(({ Last }) => isRecent(Last) && Last?.SnapshotID === '')?.Last;
+  const isAnyAtWork = records.some(isAtWork);
+  // Its controller makes a run by the labels of whatever is due, and then finds the next planned time.
+  const begin = (record: VolumeBackup) =>
+    updateIfUnchanged('VolumeBackup', { ...record, NextAt: new Date(now_ms).toISOString() });
+  if (failed) {
+    const [failure, retryAt_ms] = [failed.Error, Date.parse(failed.EndedAt) + retry_ms];
+    if (isAnyAtWork) return { operations: [], failure };
+    return retryAt_ms > now_ms ? { operations: [], failure, retryAt_ms } : { operations: records.map(begin), failure };
+  }
+  const missing = records.filter(({ LastGood }) => !isRecent(LastGood));
+  if (records.length > 0 && missing.length === 0 && !isAnyAtWork) return undefined;
+  return { operations: missing.filter((record) => !isAtWork(record)).map(begin) };
+}
