@@ -10,6 +10,8 @@ RUN if command -v apt-get >/dev/null && { ! command -v nft || ! command -v connt
       apt-get update && apt-get install -y --no-install-recommends iproute2 nftables iptables conntrack && rm -rf /var/lib/apt/lists/*; fi
 ARG TARGETARCH
 ADD shoal-*-linux-${TARGETARCH:-amd64}.tar.gz /usr/local/
+# For `shoal upgrade --all`, which would take this for an installation from the tarball.
+ENV SHOAL_IN_IMAGE=yes
 VOLUME /var/lib/shoal
 EXPOSE 2377
 ENTRYPOINT ["/usr/local/bin/shoal"]

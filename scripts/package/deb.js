@@ -1,7 +1,8 @@
 import { execFileSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
-import { existsSync, lstatSync, mkdirSync, readdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
-import { join, relative } from 'node:path';
+import { existsSync, lstatSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
+import { basename, join, relative } from 'node:path';
+import { filesBelow, writeContents } from './contents.js';
 import { addFile, compress, normalise } from './tree.js';
 
 export const compressions = ['xz', 'gzip', 'none'];
@@ -33,11 +34,18 @@ export function makeDeb(root, output, { architecture, compression, version, time
   const size_KiB = files.reduce((sum, file) => sum + Math.ceil(lstatSync(file).size / 1024), 0);
   writeFileSync(join(control, 'control'), controlFile({ architecture, changelog, debianVersion, size_KiB }));
   writeFileSync(join(control, 'conffiles'), '/etc/default/shoal\n');
-  const sums = files
-    .filter((file) => lstatSync(file).isFile() && !file.startsWith(join(root, 'etc')))
+  for (const script of ['postinst', 'prerm', 'postrm']) addFile(join(source, script), join(control, script), 0o755);
+
+  // dpkg keeps the control files in a form of its own, and the settings are the owner's to change.
+  const prefix = join(root, 'usr');
+  const copyOf = (file) => join(prefix, 'lib/shoal/debian', basename(file));
+  for (const file of filesBelow(root)) if (!file.startsWith(prefix)) addFile(file, copyOf(file), lstatSync(file).mode);
+  writeContents({ top: root, prefix, copyOf }, 'deb', { architecture, version, time_s });
+  // Not in that list, which they cover: dpkg makes them itself for a package that has none.
+  const sums = filesBelow(prefix)
+    .filter((file) => lstatSync(file).isFile())
     .map((file) => `${createHash('md5').update(readFileSync(file)).digest('hex')}  ${relative(root, file)}\n`);
   writeFileSync(join(control, 'md5sums'), sums.join(''));
-  for (const script of ['postinst', 'prerm', 'postrm']) addFile(join(source, script), join(control, script), 0o755);
 
   normalise(root, time_s);
   const file = join(output, `shoal_${debianVersion}_${architecture.name}.deb`);
@@ -61,14 +69,6 @@ function changelogOf(version, time_s) {
 }
 
 const maintainerOf = (changelog) => /^ -- (.*>) /m.exec(changelog)[1];
-
-/** All files and links, in a fixed order. */
-function filesBelow(folder) {
-  return readdirSync(folder, { recursive: true, withFileTypes: true })
-    .filter((entry) => !entry.isDirectory())
-    .map((entry) => join(entry.parentPath, entry.name))
-    .sort();
-}
 
 function controlFile({ architecture, changelog, debianVersion, size_KiB }) {
   // docs/guide/networking.md#requirements. The engine is only recommended: it may also come from elsewhere, and be exchanged.

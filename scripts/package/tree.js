@@ -13,6 +13,7 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { writeContents } from './contents.js';
 
 /**
  * Puts all files of the program below `prefix`, which is /usr or /usr/local where it is installed. lib/shoal is the program's own folder
@@ -92,6 +93,7 @@ export function normalise(path, time_s) {
 /** Makes the tarball, which is unpacked in /usr/local. Returns its path. */
 export function makeTarball(root, output, { architecture, compression, version, time_s }) {
   const prefix = join(root, 'usr');
+  writeContents({ top: prefix, prefix }, 'tar', { architecture, version, time_s });
   normalise(prefix, time_s);
   const file = join(output, `shoal-${version}-linux-${architecture.name}.tar.gz`);
   const options = [

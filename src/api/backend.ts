@@ -3,6 +3,7 @@ import type { SwarmUpdate } from '../manager/ca/update-swarm.js';
 import type { OutsideAccess } from '../manager/controllers/controller.js';
 import type { NodeImageNames } from '../manager/images/image-offers.js';
 import type { UsageWatcher } from '../manager/usage/usage-monitor.js';
+import type { NodeEndpoint } from '../model/encoding/rpc.js';
 import type { NetworkCheckResult } from '../model/network/network-check.js';
 import type { Actor, Node } from '../model/types.js';
 import type { Commit, Proposer, View } from '../store/view.js';
@@ -121,6 +122,8 @@ export interface ManagerBackend extends Proposer {
   managers(): ReadonlyMap<string, { leader: boolean; reachable: boolean; address: string }>;
   /** A byte stream to the Docker Engine API of any node of the cluster. Throws `unavailable` when it cannot be reached. */
   connectEngineOf(node: Node): Promise<Duplex>;
+  /** For calls to the node's cluster port. Throws `unavailable` if its address is unknown. */
+  endpointOf(node: Node): NodeEndpoint;
   /** How busy nodes and tasks are, every few seconds; the result stops it. */
   watchUsage(watcher: UsageWatcher): () => void;
   /** Undefined: nodes are not asked about images, and services are not pinned to them. */

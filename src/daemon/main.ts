@@ -6,7 +6,7 @@ import type { Logger } from 'winston';
 import type { ApiAddress } from '../api/http/listen.js';
 import { MetricsRegistry } from '../api/metrics/metrics-registry.js';
 import { createApiServer } from '../api/server.js';
-import { machineAcmeSteps, machineRegistryReach } from '../features/machine.js';
+import { machineAcmeSteps, machineRegistryReach, PackageReceiver } from '../features/machine.js';
 import { systemClock } from '../model/async/clock.js';
 import { StallTolerantClock } from '../model/async/stall-tolerant-clock.js';
 import { installedBuild } from '../model/build.js';
@@ -141,6 +141,12 @@ export async function runDaemon(given: Partial<DaemonOptions>): Promise<void> {
   const engine = new DockerEngine(engineSocket, clock, metrics);
   const connectEngine = () => connectEngineSocket(engineSocket());
   const lostSockets = new LostSockets(connectEngine, log);
+  const packages = new PackageReceiver({
+    directory: join(resolve(options.stateDirectory), 'upgrade'),
+    apiSocket: socket && resolve(socket),
+    env: process.env,
+    log,
+  });
   const parts: DaemonDependencies = {
     ...runtime,
     connectEngine,
@@ -158,6 +164,7 @@ export async function runDaemon(given: Partial<DaemonOptions>): Promise<void> {
           directory: join(resolve(options.stateDirectory), 'images'),
           retention_ms: options.imageRetention_ms,
         },
+        packages,
         disks: {
           reserve: options.diskReserve,
           stateDirectory: resolve(options.stateDirectory),

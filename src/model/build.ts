@@ -12,11 +12,11 @@ export interface Build {
 }
 
 /** The installed build. A daemon calls it at its start: its files may be replaced while it runs. */
-export function installedBuild(root = packageRoot()): Build {
-  return { Version: shoalVersion(), Build: bundleID(root) };
+export function installedBuild(): Build {
+  return { Version: shoalVersion(), Build: bundleID(packageRoot()) };
 }
 
 /** Written by scripts/bundle.js. */
-function bundleID(root: string): string {
+export function bundleID(root: string): string {
   return tryReadFile(join(root, 'dist', 'bundle', 'build.txt'))?.trim() ?? '';
 }

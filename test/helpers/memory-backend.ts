@@ -48,6 +48,10 @@ export class MemoryBackend implements Backend {
   /** Runs before a proposal is applied: where a test lets something else come first. */
   beforePropose: (() => void) | undefined;
 
+  endpointOf: ManagerBackend['endpointOf'] = ({ ID }) => {
+    throw new ShoalError('unavailable', `node ${ID} has no known address`);
+  };
+
   /** What the nodes say about images. */
   set images(images: ManagerBackend['images']) {
     Object.assign(this.asManager, { images });
@@ -198,6 +202,7 @@ export class MemoryBackend implements Backend {
     watch: (call: (commit: Commit) => void) => this.proposer.store.watch(call),
     managers: () => this.raftMembers,
     connectEngineOf: (node: Node) => this.connect(node.ID === localNodeID ? '' : node.ID),
+    endpointOf: (node: Node) => this.endpointOf(node),
     watchUsage: (watcher) => {
       const log = createLogger({ silent: true });
       this.usageMonitor ??= new UsageMonitor({

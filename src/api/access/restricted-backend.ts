@@ -67,6 +67,7 @@ function restrictManager(manager: ManagerBackend, caller: Caller, log: Logger, n
     },
     managers: () => manager.managers(),
     connectEngineOf: (node) => manager.connectEngineOf(node),
+    endpointOf: (node) => manager.endpointOf(node),
     images: manager.images,
     watchUsage({ wants, send }) {
       const visible = show(manager.view);

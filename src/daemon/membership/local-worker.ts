@@ -1,4 +1,4 @@
-import { NodeVolumeMachine, ProcessEntrance, ProcessWatchdog } from '../../features/machine.js';
+import { NodeVolumeMachine, type PackageReceiver, ProcessEntrance, ProcessWatchdog } from '../../features/machine.js';
 import { serviceClient, serviceDefinition } from '../../model/encoding/rpc.js';
 import { buildLabels } from '../../model/feature-level.js';
 import { type Runtime, runtimeOf } from '../../model/runtime.js';
@@ -73,6 +73,8 @@ export interface WorkerDependencies
   engineAccess?: EngineAccess | undefined;
   /** The engine's images, and a directory for those on their way. Undefined: images come from registries only. */
   images?: Pick<NodeImagesOptions, 'store' | 'directory' | 'retention_ms'> | undefined;
+  /** Undefined: managers cannot upgrade this node. */
+  packages?: PackageReceiver | undefined;
   hostname: string;
   /** Added to the engine's own. */
   labels: Readonly<Record<string, string>>;
@@ -208,6 +210,8 @@ export function startLocalWorker(
       ...runtimeOf(parts, 'volumes'),
     });
   if (volumeMachine) clusterPort.addService(serviceDefinition('VolumeTransfer'), volumeMachine.handlers());
+  const upgrades = parts.packages?.handlers(clusterPort.identityOf);
+  if (upgrades) clusterPort.addService(serviceDefinition('UpgradeTransfer'), upgrades);
   return new NodeWorker({
     node: {
       id: state.nodeID,

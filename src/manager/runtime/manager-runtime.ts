@@ -1,5 +1,6 @@
 import type { Duplex } from 'node:stream';
 import { LeaseGrants } from '../../features/dispatcher.js';
+import type { NodeEndpoint } from '../../model/encoding/rpc.js';
 import { type RPCServices, type ServiceName, serviceDefinition } from '../../model/encoding/rpc.js';
 import { messageOf, ShoalError } from '../../model/errors.js';
 import { type Runtime, runtimeOf } from '../../model/runtime.js';
@@ -358,6 +359,11 @@ export class ManagerRuntime {
     const { nodeID, dialer, connectEngine } = this.#options;
     if (node.ID === nodeID) return connectEngine();
     return openEngineTunnel(dialer, { nodeID: node.ID, address: clusterAddressOf(node) }, tunnelTimeout_ms);
+  }
+
+  endpointOf(node: Node): NodeEndpoint {
+    const credentials = this.#options.dialer.credentials({ nodeID: node.ID });
+    return { address: this.#dialAddress(clusterAddressOf(node)), credentials };
   }
 
   watchUsage(watcher: UsageWatcher): () => void {

@@ -45,6 +45,7 @@ export function protobufRoot(): protobuf.Root {
         'volume-backup-api',
         'volume-moves',
         'volume-transfer',
+        'upgrade-transfer',
       ].map((name) => `${name}.proto`),
       { keepCase: true },
     );

@@ -63,6 +63,11 @@ export interface RPCServices {
     handlers: model.TunnelHandlers;
     definition: model.TunnelDefinition;
   };
+  UpgradeTransfer: {
+    client: model.UpgradeTransferClient;
+    handlers: model.UpgradeTransferHandlers;
+    definition: model.UpgradeTransferDefinition;
+  };
   VolumeTransfer: {
     client: model.VolumeTransferClient;
     handlers: model.VolumeTransferHandlers;
@@ -130,6 +135,12 @@ const message_bytes_max = 64 * 1024 * 1024;
  * gRPC would connect to other nodes through the proxy that `http_proxy` names, which is for the web.
  */
 export const noProxy: grpc.ChannelOptions = { 'grpc.enable_http_proxy': 0 };
+
+/** How one node is called: its cluster port, and credentials that accept only it. */
+export interface NodeEndpoint {
+  address: string;
+  credentials: grpc.ChannelCredentials;
+}
 
 /** A client of a service at `address` (host:port). The caller closes it. */
 export function serviceClient<N extends ServiceName>(

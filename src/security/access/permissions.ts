@@ -33,6 +33,9 @@ const allowedRoles: ReadonlyMap<string, readonly CallerRole[]> = new Map([
   ['/shoal.Raft/Stream', managers],
   ['/shoal.StateCopy/Read', managers],
   ['/shoal.Tunnel/Connect', managers],
+  ['/shoal.UpgradeTransfer/Describe', managers],
+  ['/shoal.UpgradeTransfer/Install', managers],
+  ['/shoal.UpgradeTransfer/Receive', managers],
   ['/shoal.VolumeTransfer/Fill', nodes],
 ]);
 

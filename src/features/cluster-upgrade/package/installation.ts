@@ -1,5 +1,6 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
+import { type Build, bundleID } from '../../../model/build.js';
 import { tryReadFile } from '../../../model/optional-file.js';
 import { packageRoot } from '../../../model/package-root.js';
 import { tryParseJSON } from '../../../model/text.js';
@@ -12,7 +13,7 @@ export interface PackageContents {
   Version: string;
   /** Of all files, in seconds since 1970. */
   Time: number;
-  /** All but the list itself. */
+  /** All but the list itself, and the checksums that dpkg keeps. */
   Files: PackagedFile[];
 }
 
@@ -36,6 +37,12 @@ export function readPackageContents(root: string): PackageContents | undefined {
 
 /** Where the package was unpacked: the program's folder is lib/shoal in it. */
 export const installationPrefix = (root: string) => join(root, '..', '..');
+
+/** As the files are now. The version is '' for a moment while they are replaced. */
+export function buildOnDisk(root: string): Build {
+  const { version = '' } = (tryParseJSON(tryReadFile(join(root, 'package.json')) ?? '') ?? {}) as { version?: string };
+  return { Version: version, Build: bundleID(root) };
+}
 
 /** How the program in `root` was installed. The image is made from the tarball, and says what it is by a variable. */
 export function thisInstallation(

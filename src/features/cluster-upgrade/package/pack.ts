@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { CliError } from '../../../cli/base/errors.js';
 import { run } from '../../../lab/run.js';
-import { installedBuild } from '../../../model/build.js';
+import { bundleID } from '../../../model/build.js';
 import { messageOf } from '../../../model/errors.js';
 import { packageRoot } from '../../../model/package-root.js';
 import type { UpgradePackage } from '../../../model/types.js';
@@ -43,7 +43,7 @@ export async function packInstallation(root = packageRoot()): Promise<PackedInst
     await rm(tree, { recursive: true });
     const { Kind, Architecture, Version } = contents;
     const measured = { SHA256: await checksumOfFile(path), Size: (await stat(path)).size };
-    return { path, Package: { Kind, Architecture, Version, Build: installedBuild(root).Build, ...measured }, remove };
+    return { path, Package: { Kind, Architecture, Version, Build: bundleID(root), ...measured }, remove };
   } catch (error) {
     await remove();
     if (error instanceof CliError) throw error;

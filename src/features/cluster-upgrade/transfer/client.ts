@@ -10,7 +10,7 @@ import type { PackedInstallation } from '../package/pack.js';
 const pathOf = (nodeID: string) => `/shoal/upgrade/nodes/${encodeURIComponent(nodeID)}`;
 const piece_bytes = 1024 * 1024;
 
-export function describeNode(client: Client, nodeID: string): Promise<NodeInstallation> {
+export function describeInstallation(client: Client, nodeID: string): Promise<NodeInstallation> {
   return client.get(pathOf(nodeID));
 }
 

@@ -1,5 +1,4 @@
 // Both ends of the call that carries a transfer.
-import type { Http2Stream } from 'node:http2';
 import type * as grpc from '@grpc/grpc-js';
 import protobuf from 'protobufjs';
 import type { Clock } from '../../../model/async/clock.js';
@@ -17,8 +16,6 @@ export type FillCall = grpc.ServerDuplexStream<VolumeChunk, VolumeChunkInit>;
 
 /** The peer may have to import the copier's image first. */
 const readyTimeout_ms = 180_000;
-/** What may be on its way at a time: enough for 1 Gbit/s at a distance of 60 ms. */
-const window_bytes = 8 * 1024 * 1024;
 
 /** The bytes to and from the peer's copier. `ready` rejects if it does not come to run. */
 export function callReceiver(
@@ -95,19 +92,4 @@ export function channelOfCall(call: FillCall): ByteChannel {
   call.on('data', ({ Data }: VolumeChunk) => channel.deliver(Data));
   call.on('end', () => channel.conclude());
   return channel;
-}
-
-/**
- * Lets the caller have more on its way than the 64 KiB of HTTP/2, which would allow 2 MB/s at a distance of 30 ms. The servers of grpc-js have no
- * option for that, so this goes to the connection below the call and its interceptors. Returns whether it was found.
- */
-export function widenWindow(call: FillCall): boolean {
-  type Layer = { nextCall?: Layer; stream?: Http2Stream };
-  let layer = (call as unknown as { call?: Layer }).call;
-  while (layer?.nextCall !== undefined) layer = layer.nextCall;
-  const session = layer?.stream?.session;
-  if (session === undefined || session.destroyed) return false;
-  session.settings({ initialWindowSize: window_bytes });
-  session.setLocalWindowSize(window_bytes);
-  return true;
 }

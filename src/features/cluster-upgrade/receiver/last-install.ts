@@ -1,0 +1,54 @@
+import { rm, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { tryReadFile } from '../../../model/optional-file.js';
+import type { PackageInstall, UpgradePackage } from '../../../model/types.js';
+import { readPackageRecord } from './held-package.js';
+import { installScript, upgradeFiles } from './install-script.js';
+import { type InstallUnit, installUnitName } from './install-unit.js';
+
+const causeLines_max = 12;
+const causeCharacters_max = 1_500;
+
+/** `args`: see `installScript`. */
+export async function beginInstall(
+  directory: string,
+  unit: InstallUnit,
+  held: UpgradePackage,
+  args: readonly string[],
+): Promise<void> {
+  const pathOf = (file: keyof typeof upgradeFiles) => join(directory, upgradeFiles[file]);
+  await writeFile(pathOf('script'), installScript);
+  await rm(pathOf('exitCode'), { force: true });
+  await rm(pathOf('output'), { force: true });
+  await writeFile(pathOf('lastInstall'), JSON.stringify(held));
+  await unit.start(['/bin/sh', pathOf('script'), ...args]);
+}
+
+/** From the files that it has left, since the daemon that began it is gone. Null if there never was one. */
+export async function readLastInstall(directory: string, unit: InstallUnit): Promise<PackageInstall | null> {
+  const Package = readPackageRecord(directory, upgradeFiles.lastInstall);
+  if (Package === undefined) return null;
+  const exitCode = () => tryReadFile(join(directory, upgradeFiles.exitCode))?.trim();
+  if (exitCode() === undefined && unit.isAvailable && (await unit.isRunning())) {
+    return { Package, State: 'running', Cause: '' };
+  }
+  const code = exitCode(); // again: it may just have ended
+  if (code === '0') return { Package, State: 'done', Cause: '' };
+  const output = endOf(tryReadFile(join(directory, upgradeFiles.output)) ?? '');
+  const Cause =
+    code === undefined
+      ? `the installation was interrupted (\`journalctl -u ${installUnitName}\` there may say why)\n${output}`.trim()
+      : output || `the installation has ended with code ${code}`;
+  return { Package, State: 'failed', Cause };
+}
+
+/** Without dpkg's progress, and without what a terminal would act on. */
+function endOf(output: string): string {
+  return output
+    .split(/[\r\n]+/)
+    .map((line) => line.replace(/\p{Cc}/gu, ' ').trimEnd())
+    .filter((line) => line !== '' && !/^(\(Reading database|Preparing to unpack|Processing triggers) /.test(line))
+    .slice(-causeLines_max)
+    .join('\n')
+    .slice(-causeCharacters_max);
+}
