@@ -40,6 +40,7 @@ export function protobufRoot(): protobuf.Root {
         'membership',
         'raft',
         'preview',
+        'notification-api',
         'import',
         'volumes',
         'volume-backup-api',
