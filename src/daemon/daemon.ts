@@ -10,6 +10,8 @@ import type {
   NodeReadiness,
   RestoreRequest,
 } from '../api/backend.js';
+import { managerFacts } from '../api/system/status.js';
+import { reportOwnProblems } from '../features/planning.js';
 import type { Build } from '../model/build.js';
 import { messageOf, ShoalError } from '../model/errors.js';
 import type { NetworkCheckResult } from '../model/network/network-check.js';
@@ -60,6 +62,7 @@ export class Daemon implements Backend {
       this.#backups = new ScheduledBackups({
         settings: options.backups,
         manager: () => this.manager(),
+        onChecked: () => this.#reportBackups(clock.now()),
         clock,
         log: parts.log.child({ part: 'backups' }),
       });
@@ -88,6 +91,11 @@ export class Daemon implements Backend {
     if (failure === undefined) return undefined;
     const time = last_ms === undefined ? '' : new Date(last_ms).toISOString();
     return { time, failure, interval_ms: this.#options.backups!.interval_ms };
+  }
+
+  async #reportBackups(now_ms: number): Promise<void> {
+    const manager = this.manager();
+    if (manager) await reportOwnProblems(manager, this.local().nodeID, managerFacts(this, manager, now_ms), now_ms);
   }
 
   /** ID of the node's cluster; '' if it is in none. */

@@ -27,6 +27,8 @@ export interface BackupSettings {
 export interface ScheduledBackupsOptions {
   settings: BackupSettings;
   manager: () => ManagerBackend | undefined;
+  /** After each look at the backups, about once a minute. Never rejects. */
+  onChecked?: () => Promise<void>;
   clock: Clock;
   log: Logger;
 }
@@ -70,7 +72,9 @@ export class ScheduledBackups {
   #schedule(delay_ms: number): void {
     if (this.#isStopped) return;
     this.#cancel = this.#options.clock.after(delay_ms, () => {
-      this.#running = this.#backUpIfDue().finally(() => this.#schedule(check_ms));
+      this.#running = this.#backUpIfDue()
+        .then(this.#options.onChecked)
+        .finally(() => this.#schedule(check_ms));
     });
   }
 

@@ -6,6 +6,7 @@ export { httpClusterLabels, httpLabels, httpNodeLabels } from './https/labels.js
 export { imageLabels } from './image-updates/labels.js';
 export { leaseLabels } from './leases/labels.js';
 export { migrationLabels } from './migration/labels.js';
+export { notifyLabels } from './notifications/labels.js';
 export { rebalancingLabels } from './rebalancing/labels.js';
 export { scheduleLabels } from './schedules/labels.js';
 export { backupLabels as volumeBackupLabels } from './volume-data/backups/labels.js';

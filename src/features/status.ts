@@ -3,6 +3,7 @@ export { autoscalingStatus } from './autoscaling/status.js';
 export { canariesStatus } from './canaries/status.js';
 export { httpsStatus } from './https/status.js';
 export { leasesStatus } from './leases/status.js';
+export { notificationsStatus } from './notifications/status.js';
 export { schedulesStatus } from './schedules/status.js';
 export { backupsStatus } from './volume-data/backups/status.js';
 export { failoverStatus } from './volume-data/failover/status.js';

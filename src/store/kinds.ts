@@ -74,6 +74,7 @@ export const kinds: { readonly [K in ObjectKind]: Kind<ObjectTypes[K]> } = {
   HttpKeys: { word: 'keys of HTTPS', onlyByAdmins: 'seen' },
   Receiver: { word: 'receiver', hasUniqueName: true, onlyByAdmins: 'seen' },
   Delivery: { word: 'delivery', onlyByAdmins: 'seen' },
+  ManagerReport: { word: 'report of a manager', onlyByAdmins: 'seen' },
   ImageCheck: { word: 'image check', onlyByAdmins: 'seen' },
   ClusterUpgrade: { word: 'upgrade', onlyByAdmins: 'changed' },
 };

@@ -161,7 +161,7 @@ function endsIn(days: number): string {
   return days < 0 ? 'has ended' : days < 1 ? 'ends today' : `ends in ${countOf(Math.floor(days), 'day')}`;
 }
 
-function* backupProblems({ backup }: ManagerFacts, now_ms: number): Iterable<Problem> {
+export function* backupProblems({ backup }: ManagerFacts, now_ms: number): Iterable<Problem> {
   if (backup === undefined) return;
   const Command = 'shoal swarm backup FILE';
   if (backup.failure !== '') {

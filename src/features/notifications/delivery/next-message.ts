@@ -1,0 +1,52 @@
+import { compareCodeUnits } from '../../../model/text.js';
+import type { Delivery, Notification, NotifiedProblem, TrackedProblem } from '../../../model/types.js';
+import { notifiedProblem, withoutAdvice } from './notified-problem.js';
+import type { Outlook } from './sightings.js';
+import { isUntold } from './tracking.js';
+
+/** In each list of a message. The others are counted. */
+const listed_max = 20;
+
+export const hasNews = ({ Problems, MoreOver }: Delivery): boolean => MoreOver > 0 || Problems.some(isUntold);
+
+/** Makes all news the pending message. It counts as told in the same write, so that no later message has it again. */
+export function withNextMessage(
+  delivery: Delivery,
+  outlook: Outlook,
+  head: Pick<Notification, 'ID' | 'Time' | 'ClusterID' | 'ClusterName'>,
+): Delivery {
+  const begun: NotifiedProblem[] = [];
+  const over: NotifiedProblem[] = [];
+  const Problems = delivery.Problems.map((tracked): TrackedProblem => {
+    if (!isUntold(tracked)) return tracked;
+    if (tracked.Problem!.Until !== '') {
+      over.push(tracked.Problem!);
+      return { ...tracked, Told: 'over' };
+    }
+    const problem = asLastSeen(tracked.Problem!, outlook);
+    begun.push(problem);
+    return { ...tracked, Problem: withoutAdvice(problem), Told: problem.Severity };
+  });
+  const [Begun, Over] = [listed(begun), listed(over)];
+  const Pending: Notification = {
+    ...head,
+    Begun,
+    Over,
+    MoreBegun: begun.length - Begun.length,
+    MoreOver: over.length - Over.length + delivery.MoreOver,
+    Open: Problems.filter(({ Problem }) => !Problem?.Until).length,
+    IsTest: false,
+  };
+  return { ...delivery, Problems, MoreOver: 0, Pending };
+}
+
+function asLastSeen(stored: NotifiedProblem, { all, errors }: Outlook): NotifiedProblem {
+  const sighting = (stored.Severity === 'error' ? errors : all).get(stored.ID);
+  return sighting ? notifiedProblem(sighting.problem, stored.Since) : stored;
+}
+
+/** Of those that are equally bad, problems of nodes and of the cluster come first: they cause those of services. */
+function listed(problems: NotifiedProblem[]): NotifiedProblem[] {
+  const rank = ({ Severity, Facts }: NotifiedProblem) => (Severity === 'error' ? 0 : 2) + (Facts.service ? 1 : 0);
+  return problems.sort((a, b) => rank(a) - rank(b) || compareCodeUnits(a.ID, b.ID)).slice(0, listed_max);
+}

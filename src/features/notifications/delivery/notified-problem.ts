@@ -1,0 +1,33 @@
+import type { Problem } from '../../../model/status/report.js';
+import type { NotifiedProblem } from '../../../model/types.js';
+import { cutToBytes } from '../formats/plain-text.js';
+
+/** Texts have what containers and users wrote, and go into the replicated state. */
+const text_bytes_max = 1_000;
+const line_bytes_max = 300;
+
+export function notifiedProblem(problem: Problem, Since: string): NotifiedProblem {
+  const { ID, Code, Severity, Message, Details, Remedy, Command, Facts } = problem;
+  const line = (text: string) => cutToBytes(text, line_bytes_max);
+  return {
+    ID,
+    Code,
+    Severity,
+    Message: line(Message),
+    Details: cutToBytes(Details, text_bytes_max),
+    Remedy: cutToBytes(Remedy, text_bytes_max),
+    // A part of a command might do something else.
+    Command: line(Command) === Command ? Command : '',
+    Facts: Object.fromEntries(Object.entries(Facts).map(([name, value]) => [name, line(value)])),
+    Since,
+    Until: '',
+  };
+}
+
+/** What is needed to say that it is over. */
+export const withoutAdvice = (problem: NotifiedProblem): NotifiedProblem => ({
+  ...problem,
+  Details: '',
+  Remedy: '',
+  Command: '',
+});

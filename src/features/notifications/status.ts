@@ -1,0 +1,43 @@
+import { type FeatureStatus, newProblem } from '../../manager/status/judgement.js';
+import type { Problem } from '../../model/status/report.js';
+import type { Receiver } from '../../model/types.js';
+import { shortTime } from '../../model/wording.js';
+import type { View } from '../../store/view.js';
+
+/** A restart of the receiver is over sooner. */
+const patience_ms = 60_000;
+
+export const notificationsStatus: FeatureStatus = {
+  problems: (view, now_ms) => [...(view.all ?? view).list('Receiver')].flatMap((one) => failureOf(one, view, now_ms)),
+  metrics: {
+    shoal_receiver_failing: {
+      type: 'gauge',
+      help: 'Whether the last attempt to reach a receiver of notifications has failed',
+      read(view) {
+        const all = view.all ?? view;
+        return [...all.list('Receiver')].map(({ ID, Spec }) => [
+          all.get('Delivery', ID)?.FailingSince ? 1 : 0,
+          { receiver: Spec?.Name ?? '' },
+        ]);
+      },
+    },
+  },
+};
+
+/** Everybody learns that it fails, and those who may see the receiver learn why. */
+function failureOf({ ID, Spec }: Receiver, view: View, now_ms: number): Problem[] {
+  const since = (view.all ?? view).get('Delivery', ID)?.FailingSince;
+  if (!since || now_ms - Date.parse(since) < patience_ms) return [];
+  const name = Spec?.Name ?? '';
+  const cause = view.get('Delivery', ID)?.Err;
+  return [
+    newProblem('receiver-failing', ID, {
+      Severity: 'warning',
+      Message: `${Spec?.Format === 'heartbeat' ? 'Heartbeats' : 'Notifications'} do not reach ${name}`,
+      Details: `Since ${shortTime(since)}${cause ? `: ${cause}` : ''}`,
+      Remedy: 'The leader keeps trying. See that the receiver works, and that managers can reach its address:',
+      Command: `shoal notify test ${name}`,
+      Facts: { receiver: name, receiverID: ID, since },
+    }),
+  ];
+}
