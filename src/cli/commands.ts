@@ -11,13 +11,6 @@ export const topCommands: readonly CommandEntry[] = [
   shoalEntry('status', 'Show what needs attention, and exit with 1 if anything does', () =>
     import('./system/status.js').then((m) => m.status),
   ),
-  {
-    name: 'upgrade',
-    summary: "Restart this node's daemon from the installed version, while its containers run on",
-    isShoalOnly: true,
-    isLocal: true,
-    load: () => import('./upgrade/upgrade.js').then((m) => m.upgrade),
-  },
   entry('version', 'Show the Shoal version information', () => import('./system/version.js').then((m) => m.version)),
 ];
 

@@ -17,6 +17,8 @@ export interface PageEntry {
 
 /** A feature's line in src/features/panels.tsx. */
 export interface FeaturePanels {
+  /** On the overview, above the problems. */
+  Overview?: ComponentType;
   /** On the first page of each service. */
   Service?: ComponentType<{ service: ServiceRow; details: ServiceObject }>;
   /** On the page of each stack. */

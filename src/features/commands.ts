@@ -1,5 +1,6 @@
 // The commands of features: `FeatureCommands` each.
 export { canaryCommands } from './canaries/commands.js';
+export { upgradeCommands } from './cluster-upgrade/commands.js';
 export { certificateCommands, routeCommands } from './https/commands.js';
 export { migrationCommands } from './migration/commands.js';
 export { notifyCommands } from './notifications/commands.js';

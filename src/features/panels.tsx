@@ -1,5 +1,6 @@
 // The parts of features in the dashboard: `FeaturePanels` each.
 export { autoscalingPanels } from './autoscaling/panel.js';
+export { upgradePanels } from './cluster-upgrade/panel.js';
 export { httpsPanels } from './https/panel.js';
 export { notificationPanels } from './notifications/panel.js';
 export { schedulePanels } from './schedules/panel.js';

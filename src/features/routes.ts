@@ -1,5 +1,6 @@
 // The endpoints of features: a list of `Route` each.
 export { canaryRoutes } from './canaries/routes.js';
+export { upgradeRunRoutes } from './cluster-upgrade/run-routes.js';
 export { upgradeTransferRoutes } from './cluster-upgrade/transfer/routes.js';
 export { httpsRoutes } from './https/routes.js';
 export { migrationRoutes } from './migration/routes.js';

@@ -1,6 +1,7 @@
 // What features say of the state of services, and of what needs attention: a `FeatureStatus` each.
 export { autoscalingStatus } from './autoscaling/status.js';
 export { canariesStatus } from './canaries/status.js';
+export { clusterUpgradeStatus } from './cluster-upgrade/status.js';
 export { httpsStatus } from './https/status.js';
 export { leasesStatus } from './leases/status.js';
 export { notificationsStatus } from './notifications/status.js';

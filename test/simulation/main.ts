@@ -11,6 +11,7 @@ import { simulateProxies } from './cluster/proxies/scenario.js';
 import { simulateRestarts } from './cluster/restarts/scenario.js';
 import { simulate as simulateCluster } from './cluster/scenario.js';
 import { simulateSchedules } from './cluster/schedules.js';
+import { simulateUpgradeAll } from './cluster/upgrade-all/scenario.js';
 import { simulateVolumeBackups } from './cluster/volume-copies/backups.js';
 import { simulateVolumeCopies } from './cluster/volume-copies/disturbances.js';
 import { simulateVolumeFailover } from './cluster/volume-copies/failover.js';
@@ -31,6 +32,7 @@ const scenarios = {
   canaries: simulateCanaries,
   clocks: (seed: number) => simulateCluster(seed, 'clocks'),
   upgrades: (seed: number) => simulateCluster(seed, 'upgrades'),
+  'upgrade-all': simulateUpgradeAll,
   rebalancing: (seed: number) => simulateCluster(seed, 'rebalancing'),
   features: simulateFeatures,
   leases: simulateLeases,

@@ -38,6 +38,7 @@ function describe({ Summary, Services, Problems }: StatusReport, now_ms: number)
     `Tasks:     ${Summary.TasksRunning} running`,
     `Stacks:    ${Summary.Stacks}`,
     ...(Summary.VolumeBackups ? [`Backups:   ${describeBackups(Summary.VolumeBackups, now_ms)}`] : []),
+    ...(Summary.Upgrade ? [`Upgrade:   ${describeUpgrade(Summary.Upgrade)}`] : []),
   ].join('\n');
   return [summary, ...(Problems.length === 0 ? ['Nothing needs your attention'] : Problems.map(describeProblem))].join(
     '\n\n',
@@ -51,6 +52,9 @@ function describeBackups(
   const age = `; the last good one${Made > 1 ? ' of each began at most' : ' began'} ${ago(OldestAt, now_ms).toLowerCase()}`;
   return `${Made} of ${Wanted} groups of volumes have one${Made > 0 ? age : ''}`;
 }
+
+const describeUpgrade = ({ ToVersion, NodesDone, Nodes, Node }: NonNullable<ClusterSummary['Upgrade']>) =>
+  oneLine(`to ${ToVersion}; ${NodesDone} of ${Nodes} nodes are done${Node && `, now at ${Node}`}`);
 
 function describeProblem({ Severity, Message, Details, Remedy, Command, Facts }: Problem): string {
   const commands = [Command, Facts.task ? `shoal service logs --tail 10 ${Facts.task}` : ''];

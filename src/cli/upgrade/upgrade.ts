@@ -1,6 +1,6 @@
 import { type Build, installedBuild } from '../../model/build.js';
 import type { CommandSpec } from '../base/command-line/command.js';
-import { booleanFlag, valueFlag } from '../base/command-line/flag.js';
+import { booleanFlag, type FlagValues, valueFlag } from '../base/command-line/flag.js';
 import type { CommandContext } from '../base/context.js';
 import { CliError } from '../base/errors.js';
 import { inspectFormatFlag } from '../base/output/inspect.js';
@@ -27,6 +27,15 @@ function parseTimeout(word: string): number {
 
 const formatFlag = { ...inspectFormatFlag, short: undefined };
 const timeout_ms_default = 120_000;
+export const upgradeFlags = {
+  check: checkFlag,
+  force: forceFlag,
+  format: formatFlag,
+  quiet: quietFlag,
+  timeout: timeoutFlag,
+};
+export const upgradeTimeout_ms = (values: FlagValues): number =>
+  values.has(timeoutFlag) ? values.get(timeoutFlag)! / 1e6 : timeout_ms_default;
 
 /** What --format prints. */
 interface Report {
@@ -44,7 +53,7 @@ interface Report {
 /** Restarts this node's daemon from the installed files, while its containers and connections go on. */
 export const upgrade: CommandSpec = {
   usage: '[OPTIONS]',
-  flags: [checkFlag, forceFlag, formatFlag, quietFlag, timeoutFlag],
+  flags: Object.values(upgradeFlags),
   async run(context, values) {
     const format = values.get(inspectFormatFlag) ?? '';
     const isCheck = values.get(checkFlag) ?? false;
@@ -90,7 +99,7 @@ export const upgrade: CommandSpec = {
     const mustHandOver = before.leads && (before.managers?.length ?? 0) > 1;
     print(`Restarting the daemon of ${Name}${mustHandOver ? '; another manager takes the lead' : ''} …`);
     const started = await restartDaemon(daemon, { keepsNetworks: status !== undefined });
-    const timeout_ms = values.has(timeoutFlag) ? values.get(timeoutFlag)! / 1e6 : timeout_ms_default;
+    const timeout_ms = upgradeTimeout_ms(values);
     const ready = await awaitReady(context, { timeout_ms, unlockKey: before.unlockKey, started });
     if (ready.Version !== installed.Version || ready.Build !== installed.Build) {
       throw new CliError(

@@ -1,5 +1,6 @@
 import type { ComponentChildren } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
+import * as features from '../../features/panels.js';
 import { type ClusterSummary, type Problem, worstFirst } from '../../model/status/report.js';
 import { announce } from '../components/announcer.js';
 import { Page, Section } from '../components/page.js';
@@ -8,6 +9,7 @@ import type { ClusterState } from '../data/cluster-state.js';
 import { countOf } from '../data/format.js';
 import { useCluster } from '../data/live-connection.js';
 import { pageAddress } from '../data/route.js';
+import type { FeaturePanels } from '../feature-panels.js';
 import { LastLines } from '../service/logs/last-lines.js';
 
 function problemsOf(cluster: ClusterState): readonly Problem[] {
@@ -37,6 +39,7 @@ export function OverviewPage() {
   return (
     <Page title="Overview">
       {cluster.summary && <Summary {...cluster.summary} />}
+      {Object.entries<FeaturePanels>(features).map(([name, { Overview }]) => Overview && <Overview key={name} />)}
       <Section title={problems.length === 0 ? 'Nothing needs your attention' : 'Needs your attention'}>
         {problems.length > 0 && (
           <ul class="problems">

@@ -38,7 +38,7 @@ export interface FeatureStatus {
   /** Problems of something else than a service. Asked every second while a dashboard is open. */
   problems?(view: View, now_ms: number): Problem[];
   /** Its part of the summary. Asked as often. */
-  summary?(view: View): Partial<ClusterSummary>;
+  summary?(view: View, now_ms: number): Partial<ClusterSummary>;
   /** Metrics of each service that has a value, by their names. With `isState` the value is a text, which becomes the label `state`. */
   gauges?: Readonly<
     Record<

@@ -64,7 +64,7 @@ export class StatusBoard {
         ServicesUp: judgements.filter(({ health }) => health.IsUp).length,
         TasksRunning: judgements.reduce((sum, { runningTasks }) => sum + runningTasks, 0),
         Stacks: new Set(services.flatMap(({ Spec }) => Spec?.Labels[stackLabel] || [])).size,
-        ...Object.assign({}, ...featureStatuses.map(({ summary }) => summary?.(view))),
+        ...Object.assign({}, ...featureStatuses.map(({ summary }) => summary?.(view, now_ms))),
       },
       Problems: [
         ...findClusterProblems(view, facts, now_ms),

@@ -74,6 +74,8 @@ export interface ClusterSummary {
   Stacks: number;
   /** Of the groups of volumes whose labels ask for backups: how many have a good one, and when the oldest of those began. */
   VolumeBackups?: { Wanted: number; Made: number; OldestAt: string };
+  /** While `shoal upgrade --all` is at work; `Node` is the one that it is at. */
+  Upgrade?: { ToVersion: string; NodesDone: number; Nodes: number; Node: string };
 }
 
 export interface StatusReport {

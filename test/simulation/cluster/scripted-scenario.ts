@@ -16,9 +16,9 @@ export abstract class ScriptedScenario {
 
   constructor(
     protected readonly world: World,
-    { rebalances = false } = {},
+    { rebalances = false, level = newestLevel } = {},
   ) {
-    this.cluster = new Cluster(world, 1, newestLevel, rebalances);
+    this.cluster = new Cluster(world, 1, level, rebalances);
     this.now = processClock(world, 1, () => true).now;
   }
 

@@ -1,0 +1,47 @@
+import type { CommandSpec } from '../../../cli/base/command-line/command.js';
+import { booleanFlag } from '../../../cli/base/command-line/flag.js';
+import { CliError } from '../../../cli/base/errors.js';
+import { dryRunFlag } from '../../../cli/base/output/dry-run.js';
+import { localSocket } from '../../../cli/upgrade/daemon-process.js';
+import { upgrade, upgradeFlags, upgradeTimeout_ms } from '../../../cli/upgrade/upgrade.js';
+import { installedBuild } from '../../../model/build.js';
+import { newestLevel } from '../../../model/feature-level.js';
+import { thisInstallation } from '../package/installation.js';
+import { RealUpgradeMeans } from './real-means.js';
+import { upgradeAllNodes } from './upgrade-all.js';
+
+const allFlag = booleanFlag('all', "Upgrade all nodes to this node's installed version, one at a time, managers first");
+const yesFlag = booleanFlag('yes', 'With --all, do not ask before the step after which managers cannot go back', {
+  short: 'y',
+});
+const planFlag = { ...dryRunFlag, usage: 'As --check; with --all, show the plan (--dry-run=json for JSON)' };
+
+/** `shoal upgrade`, and with --all the same for every node. */
+export const upgradeCommand: CommandSpec = {
+  usage: '[OPTIONS]',
+  flags: [allFlag, planFlag, yesFlag, ...upgrade.flags],
+  async run(context, values) {
+    const { check, force, format, quiet } = upgradeFlags;
+    if (values.has(planFlag)) values.set(check, 'true');
+    if (values.get(planFlag) === 'json' && !values.has(format)) values.set(format, 'json');
+    if (!values.get(allFlag)) {
+      if (values.get(yesFlag)) throw new CliError('--yes needs --all: one node is upgraded unasked', { exitCode: 125 });
+      return upgrade.run(context, values, []);
+    }
+    localSocket(context); // the files here must be those of the node that is asked
+    const target = { ...installedBuild(), ...thisInstallation(), FeatureLevel: newestLevel };
+    const means = new RealUpgradeMeans(context, target.Kind);
+    try {
+      await upgradeAllNodes(context, means, target, {
+        isDryRun: values.get(check) ?? false,
+        isConfirmed: values.get(yesFlag) ?? false,
+        isQuiet: values.get(quiet) ?? false,
+        format: values.get(format) ?? '',
+        force: values.get(force) ?? false,
+        timeout_ms: upgradeTimeout_ms(values),
+      });
+    } finally {
+      await means.removePackage();
+    }
+  },
+};

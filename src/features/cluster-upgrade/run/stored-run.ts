@@ -1,0 +1,53 @@
+import { shoalVersionOf } from '../../../model/feature-level.js';
+import type { ClusterUpgrade, Node } from '../../../model/types.js';
+
+// What the command and the daemon tell each other. The daemon may be of any older version that has the feature, so nothing here may change.
+
+export const upgradeID = 'upgrade';
+/** A command renews its run three times within this. */
+export const runLife_ms = 30_000;
+
+export const runStates = ['running', 'failed', 'interrupted', 'unconfirmed'] as const;
+
+export type StoppedState = Exclude<RunRecord['State'], 'running'>;
+
+/** The body of POST /shoal/upgrade/runs/{id}. */
+export interface RunRecord extends Pick<ClusterUpgrade, 'ToVersion' | 'NodeID' | 'Cause' | 'NodesDone' | 'Nodes'> {
+  State: (typeof runStates)[number];
+}
+
+/** A node as the managers know it. */
+export interface KnownNode {
+  ID: string;
+  Name: string;
+  IsManager: boolean;
+  IsLeader: boolean;
+  /** It is a member of the managers' group, and counts for their majority. */
+  Vote: 'none' | 'reachable' | 'unreachable';
+  IsDown: boolean;
+  /** As last reported; '' before its first report. */
+  Version: string;
+  FeatureLevel: number;
+}
+
+/** The response of GET /shoal/upgrade?run=. */
+export interface UpgradeOverview {
+  /** Of the node that answers. */
+  NodeID: string;
+  FeatureLevel: number;
+  Nodes: readonly KnownNode[];
+  /** Why the run that asks must not go on; '' if it may. */
+  Busy: string;
+  /** Where an earlier run has stopped. */
+  Stopped?: Pick<ClusterUpgrade, 'ToVersion' | 'NodeID'>;
+}
+
+export function isRunAlive({ State, ExpiresAt }: ClusterUpgrade, now_ms: number): boolean {
+  return State === 'running' && now_ms < Date.parse(ExpiresAt);
+}
+
+/** The versions that nodes have reported, each once. */
+export function versionsOfNodes(nodes: Iterable<Node>): string[] {
+  const versions = [...nodes].filter(({ SuccessorID }) => !SuccessorID).map(shoalVersionOf);
+  return [...new Set(versions)].filter((version) => version !== '').sort();
+}

@@ -1,0 +1,133 @@
+import assert from 'node:assert/strict';
+import { createClusterUpgradeController } from '../../../../src/features/cluster-upgrade/controller.js';
+import { runLife_ms } from '../../../../src/features/cluster-upgrade/run/stored-run.js';
+import type { ControllerInputs } from '../../../../src/manager/controllers/controller.js';
+import { systemClock } from '../../../../src/model/async/clock.js';
+import { installedBuild } from '../../../../src/model/build.js';
+import { levelLabel, versionLabel } from '../../../../src/model/feature-level.js';
+import { seededRandom } from '../../../../src/model/random.js';
+import { ApiFixture } from '../../../helpers/api-fixture.js';
+import { cli } from '../../../helpers/cli.js';
+import { startFakeDaemon } from '../../../helpers/fake-daemon.js';
+import { localNodeID } from '../../../helpers/memory-backend.js';
+
+describe('the stored run of an upgrade', () => {
+  let api: ApiFixture;
+  let now_ms: number;
+
+  beforeEach(async () => {
+    now_ms = Date.parse('2026-05-04T12:00:00Z');
+    api = await new ApiFixture({}, { ...systemClock, now: () => now_ms }).start();
+    api.backend.initCluster().addNode({ ID: 'worker' }, 'w1');
+    report(localNodeID, 'm1', '0.4.0');
+    report('worker', 'w1', '0.3.0');
+  });
+  afterEach(() => api.stop());
+
+  function report(ID: string, Hostname: string, version: string, level = 4): void {
+    const Engine = { Labels: { [versionLabel]: version, [levelLabel]: String(level) } };
+    const Node = { ID, Description: { Hostname, Engine } };
+    api.backend.commit({ Operations: [{ Action: 'observe', Node }] });
+  }
+
+  const record = (id: string, more: object = {}) =>
+    api.call('POST', `/shoal/upgrade/runs/${id}`, {
+      ToVersion: '0.4.0',
+      State: 'running',
+      NodeID: 'worker',
+      NodesDone: 1,
+      Nodes: 2,
+      ...more,
+    });
+  const overview = async (id: string) => (await api.call('GET', `/shoal/upgrade?run=${id}`)).body;
+  const shoal = (...words: string[]) => cli({ host: `unix://${api.socket}` }, words);
+  const status = async () => (await shoal('status')).out;
+  const isForgotten = () =>
+    createClusterUpgradeController({} as ControllerInputs)!.plan(api.backend.view, now_ms, seededRandom(1)).transactions
+      .length > 0;
+
+  it('shuts out another command until it has ended or expired', async () => {
+    assert.equal((await record('a')).status, 204);
+    now_ms += runLife_ms - 5_000;
+    assert.equal((await overview('a')).Busy, '');
+    assert.match((await overview('b')).Busy, /^an upgrade to 0\.4\.0 is already running, from m1.* in 5 s$/);
+    assert.equal((await record('b')).status, 409);
+    await api.call('DELETE', '/shoal/upgrade/runs/b');
+    assert.equal(api.backend.view.count('ClusterUpgrade'), 1);
+    now_ms += 5_000;
+    assert.deepEqual((await overview('b')).Stopped, { ToVersion: '0.4.0', NodeID: 'worker' });
+    assert.equal((await record('b')).status, 204);
+    assert.equal((await record('a')).status, 409);
+    await api.call('DELETE', '/shoal/upgrade/runs/b');
+    assert.equal(api.backend.view.count('ClusterUpgrade'), 0);
+  });
+
+  it('is refused with wrong fields, and while a manager is of 0.2.0', async () => {
+    for (const wrong of [{ State: 'done' }, { ToVersion: '' }, { ToVersion: '1\n' }, { Nodes: -1 }, { Cause: 1 }])
+      assert.equal((await record('a', wrong)).status, 400, JSON.stringify(wrong));
+    await api.stop();
+    api = await new ApiFixture().start();
+    Object.assign(api.backend, { state: 'active', isManager: true });
+    api.backend.commit({ Operations: [{ Action: 'create', Cluster: { ID: 'cluster', FeatureLevel: 3 } }] });
+    assert.equal((await record('a')).status, 501);
+    assert.equal((await overview('a')).FeatureLevel, 3);
+  });
+
+  it('is progress in shoal status while it runs, and a problem once it has stopped', async () => {
+    await record('a');
+    assert.match(await status(), /^Upgrade: {3}to 0\.4\.0; 1 of 2 nodes are done, now at w1$/m);
+    assert.doesNotMatch(await status(), /The upgrade to/);
+    now_ms += runLife_ms;
+    assert.match(await status(), /The upgrade to 0\.4\.0 has stopped at w1\n {2}Its command was killed/);
+    assert.doesNotMatch(await status(), /^Upgrade:/m);
+    await record('a', { State: 'failed', Cause: 'no space left' });
+    assert.match(await status(), /has failed at w1\n {2}no space left\n.* on m1:\n {2}\$ shoal upgrade --all\n/);
+  });
+
+  it('is forgotten when its owner has brought all nodes to one version in another way', async () => {
+    await record('a', { State: 'failed' });
+    assert.equal(isForgotten(), false);
+    report('worker', 'w1', '0.4.0');
+    assert.equal(isForgotten(), true);
+  });
+
+  it('stays while it runs, and after a failure that versions do not show', async () => {
+    report('worker', 'w1', '0.4.0');
+    await record('a');
+    assert.equal(isForgotten(), false);
+    await record('a', { State: 'failed' });
+    assert.equal(isForgotten(), false);
+  });
+
+  describe('and the command line', () => {
+    it('shows the plan for --all with --dry-run or --check, and stores nothing', async () => {
+      report('worker', 'w1', '0.2.0', 3);
+      for (const flag of ['--dry-run', '--check']) {
+        const { code, out } = await shoal('upgrade', '--all', flag);
+        assert.equal(code, 0);
+        assert.match(out, /\nw1 +worker +0\.2\.0 +left out: it is too old to take a package/);
+      }
+      const { State, Installed, Nodes } = JSON.parse((await shoal('upgrade', '--all', '--dry-run=json')).out);
+      assert.deepEqual([State, Installed, Nodes.length], ['planned', installedBuild(), 2]);
+      assert.equal(api.backend.view.count('ClusterUpgrade'), 0);
+    });
+
+    it('refuses --yes without --all, another machine, a worker, and a run beside another', async () => {
+      assert.equal((await shoal('upgrade', '--yes')).code, 125);
+      assert.match((await cli({ host: 'tcp://127.0.0.1:1' }, ['upgrade', '--all'])).err, /on the node itself/);
+      await record('a');
+      assert.match((await shoal('upgrade', '--all')).err, /is already running, from m1/);
+      api.backend.isManager = false;
+      assert.match((await shoal('upgrade', '--all')).err, /^this node is no manager/);
+    });
+
+    it('says what to do if the daemon here is of 0.2.0', async () => {
+      const daemon = await startFakeDaemon();
+      try {
+        assert.match((await cli(daemon, ['upgrade', '--all'])).err, /too old for --all: run "shoal upgrade" first/);
+      } finally {
+        await daemon.close();
+      }
+    });
+  });
+});
