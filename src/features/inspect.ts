@@ -2,6 +2,7 @@
 export { describeAutoscaling } from './autoscaling/inspect.js';
 export { describeCanaries } from './canaries/inspect.js';
 export { describeHttpRoutes } from './https/inspect.js';
+export { describeImageUpdates } from './image-updates/inspect.js';
 export { describeLease } from './leases/inspect.js';
 export { describeNotifications } from './notifications/inspect.js';
 export { describeSchedule } from './schedules/inspect.js';

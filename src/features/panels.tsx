@@ -2,6 +2,7 @@
 export { autoscalingPanels } from './autoscaling/panel.js';
 export { upgradePanels } from './cluster-upgrade/panel.js';
 export { httpsPanels } from './https/panel.js';
+export { imageUpdatePanels } from './image-updates/panel.js';
 export { notificationPanels } from './notifications/panel.js';
 export { schedulePanels } from './schedules/panel.js';
 export { stackPanels } from './stacks/panel.js';

@@ -69,6 +69,7 @@ function restrictManager(manager: ManagerBackend, caller: Caller, log: Logger, n
     connectEngineOf: (node) => manager.connectEngineOf(node),
     endpointOf: (node) => manager.endpointOf(node),
     images: manager.images,
+    outside: manager.outside,
     watchUsage({ wants, send }) {
       const visible = show(manager.view);
       return manager.watchUsage({ wants: (task) => wants(task) && visible.get('Task', task.ID) !== undefined, send });

@@ -1,6 +1,5 @@
 import { type LabelMap, labelGroup, labelRow } from '../../model/labels/label-row.js';
 import { durationFrom, oneOf, parseTimezone } from '../../model/labels/label-values.js';
-import { optionLabel } from '../../model/service/container-options/container-options.js';
 import type { ServiceSpec } from '../../model/types.js';
 import { imageOfSpec } from './spec-image.js';
 import { type VersionStep, whyNoVersions } from './versions.js';
@@ -80,7 +79,7 @@ export function followPolicyOf(spec: { Labels?: LabelMap | null } | null | undef
 function whyNotFollowed(follow: FollowPolicy['follow'], spec: ServiceSpec): string | undefined {
   const image = imageOfSpec(spec);
   if (image === undefined) return 'needs an image that is named with a tag, not only by its digest or ID';
-  const pullPolicy = optionLabel('pull_policy');
+  const pullPolicy = 'shoal.pull-policy'; // its row needs Node.js, and the dashboard loads this file
   if (spec.Labels[pullPolicy] === 'never') return `cannot get newer images with ${pullPolicy}=never`;
   const why = follow === 'digest' ? undefined : whyNoVersions(image.tag, follow);
   return why && `cannot be ${follow}: ${why}`;

@@ -13,10 +13,16 @@ import {
   remembersImages,
 } from './followed-image.js';
 import { followsImage, imageLabels } from './labels.js';
+import { withImageUpdate } from './report/image-update.js';
 import { imageOfSpec, isSameImage, withImageNamed } from './spec-image.js';
 import { followWarnings } from './warnings.js';
 
-export const imageUpdateRules: ServiceRules = { updated, specWarnings: followWarnings, warnings: imageWarnings };
+export const imageUpdateRules: ServiceRules = {
+  updated,
+  specWarnings: followWarnings,
+  warnings: imageWarnings,
+  shown: withImageUpdate,
+};
 
 function updated(after: Service, update: ServiceUpdate): Service {
   const { before, given, now } = update;

@@ -19,7 +19,8 @@ export const expectedAccess: Record<RouteAccess, string> = {
     POST /shoal/services/{id}/promote, GET /shoal/tasks/{id}/shell, POST /secrets/create, POST /secrets/{id}/update, DELETE /secrets/{id},
     POST /configs/create, POST /configs/{id}/update, DELETE /configs/{id}, POST /networks/create, DELETE /networks/{id},
     POST /shoal/volumes/{id}/move, POST /shoal/volumes/{id}/promote, POST /shoal/volume-moves/{id}/cancel, DELETE /shoal/volume-copies/{id},
-    POST /shoal/volumes/{id}/backup, POST /shoal/volume-backups/{id}/cancel, POST /shoal/volume-snapshots, POST /shoal/volumes/{id}/restore`,
+    POST /shoal/volumes/{id}/backup, POST /shoal/volume-backups/{id}/cancel, POST /shoal/volume-snapshots, POST /shoal/volumes/{id}/restore,
+    POST /shoal/image-updates/check`,
   operatorsOfAll: `
     POST /nodes/{id}/update, POST /shoal/nodes/{id}/drain`,
   admins: `

@@ -1,0 +1,114 @@
+import { newProblem, serviceProblem } from '../../../manager/status/judgement.js';
+import { groupBy } from '../../../model/collections.js';
+import { abbreviatedList } from '../../../model/node/node-names.js';
+import type { Problem } from '../../../model/status/report.js';
+import type { Service } from '../../../model/types.js';
+import type { View } from '../../../store/view.js';
+import type { ImageFindings } from '../checks/findings.js';
+import { imageLabels } from '../labels.js';
+import { type ImageVerdict, imageVerdictOf } from '../verdict.js';
+import { storedFindingsOf } from './image-update.js';
+import { nameOfNewer } from './wording.js';
+
+/** Registries stumble, and nothing waits for their answer. */
+const failureTolerated_ms = 15 * 60_000;
+/** A better image may never come, and the service runs. */
+const rollbackShown_ms = 24 * 3_600_000;
+const causesShown_max = 3;
+
+interface Follower {
+  service: Service;
+  findings: ImageFindings;
+  /** By the registry's last answer, so that a failed check does not end a problem for a moment. */
+  verdict: ImageVerdict;
+}
+
+/** What needs attention among the services that follow their images. Those with the same cause and remedy are one problem. */
+export function imageProblems(view: View, now_ms: number): Problem[] {
+  const followers: Follower[] = [];
+  for (const service of view.list('Service')) {
+    const findings = storedFindingsOf(view, service);
+    const verdict = findings && imageVerdictOf(view, service, { ...findings, failure: undefined }, now_ms);
+    if (findings && verdict) followers.push({ service, findings, verdict });
+  }
+  const having = (code: ImageVerdict['code']) => followers.filter(({ verdict }) => verdict.code === code);
+  const failing = followers.filter(
+    ({ findings: { failure } }) => failure && now_ms - failure.since_ms >= failureTolerated_ms,
+  );
+  return [
+    ...Array.from(
+      groupBy(failing, ({ findings }) => findings.registry),
+      failingProblem,
+    ),
+    ...Array.from(groupBy(having('reported'), presentNameOf), outdatedProblem),
+    ...having('rolled-back')
+      .filter(({ verdict }) => now_ms - (verdict.since_ms ?? now_ms) < rollbackShown_ms)
+      .map(rollbackProblem),
+    ...having('backup-failed').map(backupProblem),
+  ];
+}
+
+type Group = [subject: string, followers: Follower[]];
+
+const presentNameOf = ({ findings: { repository, present } }: Follower) => `${repository}:${present.tag}`;
+const newerNameOf = (one: Follower) => nameOfNewer(presentNameOf(one), one.verdict.candidate?.image);
+const distinct = (texts: readonly string[]) => [...new Set(texts)].sort();
+
+function servicesOf(followers: readonly Follower[]) {
+  const names = distinct(followers.map(({ service }) => service.Spec?.Name ?? ''));
+  const only = names.length === 1 ? { service: names[0]!, serviceID: followers[0]!.service.ID } : undefined;
+  return {
+    list: abbreviatedList(names),
+    Command: `shoal service outdated${only ? ` ${only.service}` : ''}`,
+    Facts: { services: names.join(','), ...only },
+  };
+}
+
+function failingProblem([registry, followers]: Group): Problem {
+  const { list, Command, Facts } = servicesOf(followers);
+  const causes = distinct(followers.map(({ findings }) => findings.failure?.message ?? ''));
+  return newProblem('image-check-failed', registry, {
+    Severity: 'warning',
+    Message: `${registry} does not say whether there are newer images for ${list}`,
+    Details: causes.slice(0, causesShown_max).join('. '),
+    Remedy: 'Nothing is updated meanwhile. If it wants a login, deploy with --with-registry-auth. To ask it now:',
+    Command,
+    Facts: { ...Facts, registry },
+  });
+}
+
+function outdatedProblem([image, followers]: Group): Problem {
+  const { list, Command, Facts } = servicesOf(followers);
+  return newProblem('image-outdated', image, {
+    Severity: 'warning',
+    Message: `There is a newer image for ${list}`,
+    Details: `After ${image} comes ${distinct(followers.map(newerNameOf)).join(' or ')}`,
+    Remedy: `Deploy it, or have it taken by itself with ${imageLabels.action}=update.`,
+    Command,
+    Facts: { ...Facts, image },
+  });
+}
+
+function rollbackProblem(follower: Follower): Problem {
+  const { service, verdict } = follower;
+  const image = verdict.candidate?.image ?? '';
+  return serviceProblem('image-rolled-back', service, {
+    Severity: 'warning',
+    Message: `The update of ${service.Spec?.Name} to ${newerNameOf(follower)} was rolled back`,
+    Remedy: 'It waits for the next image. To try this one again:',
+    Command: `shoal service update --image ${image} ${service.Spec?.Name}`,
+    Facts: { image },
+  });
+}
+
+function backupProblem(follower: Follower): Problem {
+  const { service, verdict } = follower;
+  return serviceProblem('image-backup-failed', service, {
+    Severity: 'warning',
+    Message: `The update of ${service.Spec?.Name} to ${newerNameOf(follower)} waits for a backup`,
+    Details: verdict.message,
+    Remedy: 'Mend the cause, and back up its volumes. To update it without a backup:',
+    Command: `shoal service update --${imageLabels.backup.flag} off ${service.Spec?.Name}`,
+    Facts: { image: verdict.candidate?.image ?? '' },
+  });
+}

@@ -1,0 +1,17 @@
+import type { FeatureStatus } from '../../manager/status/judgement.js';
+import { storedFindingsOf } from './report/image-update.js';
+import { imageProblems } from './report/problems.js';
+import { imageVerdictOf } from './verdict.js';
+
+export const imageUpdatesStatus: FeatureStatus = {
+  // Not `judge`: its result is kept until the service changes, which a registry's answer does not make it do.
+  problems: imageProblems,
+  gauges: {
+    shoal_service_image_state: {
+      help: 'Services that follow their image by their state, such as up-to-date, reported, rolled-back or check-failed',
+      isState: true,
+      read: (service, _, { view, now_ms }) =>
+        imageVerdictOf(view, service, storedFindingsOf(view, service), now_ms)?.code,
+    },
+  },
+};
