@@ -50,7 +50,7 @@ export async function dockerOutput(host: Host, ...args: string[]): Promise<strin
 
 /** Sends a request to a daemon's API. */
 export function api<T = unknown>(
-  host: Host,
+  host: Pick<Host, 'apiSocket'>,
   method: string,
   path: string,
   body?: unknown,

@@ -1,6 +1,6 @@
 import { basename, dirname } from 'node:path';
-import { tryRun } from '../../../src/lab/run.js';
-import { pauseAfter } from '../lab.js';
+import { tryRun, waitFor } from '../../../src/lab/run.js';
+import { api, pauseAfter } from '../lab.js';
 import { type Line, parseLine } from './scenario.js';
 
 export interface Place {
@@ -32,10 +32,16 @@ export const image = '127.0.0.1:9/web:1';
 const patience_ms = 100_000;
 /** A command that hangs is ended, and counts with the exit code 124. */
 const lineMax_s = 60;
+const reaping_ms_max = 5000;
+/** The `--task-history-limit` of both clusters. */
+const history_tasks = 3;
+
+type ListedTask = { ServiceID: string; Slot?: number; NodeID?: string; DesiredState: string };
 
 /** Runs one line, and waits with it if it is of that kind. */
 export async function runLine(side: Side, text: string): Promise<Outcome> {
   const line = parseLine(text);
+  if (side.isReference === true && removesServices(line)) await untilTasksAreReaped(side);
   const end = performance.now() + patience_ms;
   for (;;) {
     const began = performance.now();
@@ -54,6 +60,22 @@ export async function runLine(side: Side, text: string): Promise<Outcome> {
  */
 const isInterrupted = ({ isReference }: Side, { stderr }: Outcome) =>
   isReference === true && stderr.includes('update out of sequence');
+
+const removesServices = ({ words }: Line) => /^(service|stack) rm | --prune/.test(words.join(' '));
+
+/**
+ * Docker's engine crashes when it deletes a task at the moment at which the task's service is removed (a nil pointer in SetServiceTasksRemove).
+ * It deletes the tasks of a service that was scaled down, and those beyond a slot's history. Some of the latter it keeps, so the wait has a limit.
+ */
+async function untilTasksAreReaped({ A }: Side): Promise<void> {
+  await waitFor(async () => {
+    const { status, body } = await api<ListedTask[]>({ apiSocket: A.socket }, 'GET', '/tasks');
+    if (status !== 200) return true;
+    const slots = body.map((task) => `${task.ServiceID}.${task.Slot ?? task.NodeID}`);
+    const isBeyondHistory = slots.some((slot) => slots.filter((other) => other === slot).length > history_tasks);
+    return isBeyondHistory || body.some((task) => task.DesiredState === 'remove') ? undefined : true;
+  }, reaping_ms_max);
+}
 
 /** A number stands for so many lines, nothing for success. */
 function holds(until: string, { code, stdout, stderr }: Outcome): boolean {
