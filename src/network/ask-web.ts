@@ -13,7 +13,7 @@ export const askWebWith = (
   new Promise((resolve, reject) => {
     const signal = AbortSignal.timeout(timeout_ms);
     const fail = (error: unknown) =>
-      reject(new Error(signal.aborted ? `no answer within ${timeout_ms / 1000} s` : reasonOf(error)));
+      reject(new Error(signal.aborted ? `no answer within ${timeout_ms / 1000} s` : reasonOf(error), { cause: error }));
     const request = new URL(url).protocol === 'http:' ? plainRequest : secureRequest;
     const ca = rootsPEM.length === 0 ? undefined : [...rootsPEM];
     request(

@@ -43,19 +43,15 @@ export async function askRegistriesNow(
   await Promise.all(
     Array.from(byRegistry, ([registry, needs]) =>
       limiter.run(async () => {
-        let isPaused = pauses.has(registry);
+        let whyNotAsked = pauses.has(registry) ? pauseMessage(registry) : '';
         for (const need of needs) {
           const check = stored.get('ImageCheck', need.id) ?? complete('ImageCheck', { ID: need.id });
-          if (isPaused) checks.set(need.id, failingCheck(check, pauseMessage(registry), now_ms));
+          if (now() > end_ms) whyNotAsked ||= 'other images have taken too long: ask for fewer services';
+          if (whyNotAsked !== '') checks.set(need.id, failingCheck(check, whyNotAsked, now_ms));
           else if (reach === undefined) checks.set(need.id, check);
-          else if (now() > end_ms)
-            checks.set(
-              need.id,
-              failingCheck(check, 'other images have taken too long: ask for fewer services', now_ms),
-            );
           else {
             const outcome = await attemptCheck(need, check.Images, { reach, memory: {}, now });
-            isPaused = 'failure' in outcome && outcome.pause !== undefined;
+            if ('failure' in outcome && (outcome.pause || outcome.isUnreachable)) whyNotAsked = outcome.failure;
             checks.set(need.id, checkAfter(check, outcome, now_ms));
           }
         }

@@ -5,7 +5,7 @@ import type { RegistryWay } from '../../../model/web-request.js';
 import { addressOfRepository } from '../registry/address.js';
 import { digestOfTag, tagsOfRepository } from '../registry/client.js';
 import { loginFor } from '../registry/login.js';
-import { RegistryPause, RegistrySession, type SessionMemory } from '../registry/session.js';
+import { RegistryPause, RegistrySession, RegistryUnreachable, type SessionMemory } from '../registry/session.js';
 import { newerVersions, versionSeriesOf } from '../versions.js';
 import type { CheckNeed } from './needs.js';
 import type { TaggedImage } from './question.js';
@@ -19,7 +19,7 @@ export type ReachRegistry = (registry: string) => Promise<RegistryWay>;
 
 export type CheckOutcome =
   | { images: TaggedImage[]; answeredFor: string[] }
-  | { failure: string; pause?: RegistryPause | undefined };
+  | { failure: string; pause?: RegistryPause | undefined; isUnreachable?: boolean };
 
 /** Undefined: nobody outside the cluster can be asked. Without an engine's settings, registries are asked as any other server is. */
 export function registryReachOf({ reachRegistry, askWeb }: OutsideAccess): ReachRegistry | undefined {
@@ -44,7 +44,8 @@ export async function attemptCheck(
       return { failure: `${address.registry} has no ${need.repository}:${images[0]?.tag}` };
     return { images, answeredFor: [...need.presents.keys()] };
   } catch (error) {
-    return { failure: messageOf(error), pause: error instanceof RegistryPause ? error : undefined };
+    const pause = error instanceof RegistryPause ? error : undefined;
+    return { failure: messageOf(error), pause, isUnreachable: error instanceof RegistryUnreachable };
   }
 }
 

@@ -1,6 +1,6 @@
-import { normaliseImageName, repositoryOf } from '../../../model/service/image-name.js';
 import { sha256Hex } from '../../../model/sha256.js';
 import type { Service } from '../../../model/types.js';
+import { imageOfSpec } from '../spec-image.js';
 import { type VersionStep, versionSeriesOf } from '../versions.js';
 
 export interface TaggedImage {
@@ -27,12 +27,9 @@ export function questionOf(
   { Spec, RegistryAuth: login }: Pick<Service, 'Spec' | 'RegistryAuth'>,
   follow: VersionStep | 'digest',
 ): RegistryQuestion | undefined {
-  const { ContainerSpec, ImagePin } = Spec?.TaskTemplate ?? {};
-  const image = normaliseImageName(ContainerSpec?.Image ?? '');
-  const [name = '', digest = ImagePin?.Digest ?? ''] = image.split('@');
-  const tag = /:(\w[\w.-]*)$/.exec(name)?.[1];
-  if (tag === undefined || /^sha256:[0-9a-f]{64}$/.test(name) || ImagePin?.Images.length) return undefined;
-  const repository = repositoryOf(name);
+  const image = imageOfSpec(Spec);
+  if (image === undefined || Spec?.TaskTemplate?.ImagePin?.Images.length) return undefined;
+  const { repository, tag, digest } = image;
   const series = follow === 'digest' ? undefined : versionSeriesOf(tag, follow);
   const id = `${repository}:${series ?? tag}${login && `#${sha256Hex(login).slice(0, 32)}`}`;
   const step = follow === 'digest' || series === undefined ? undefined : follow;

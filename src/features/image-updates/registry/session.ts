@@ -24,6 +24,13 @@ export class RegistryPause extends ShoalError {
   }
 }
 
+/** No answer has come, so the registry's other repositories would most likely fare the same. */
+export class RegistryUnreachable extends ShoalError {
+  constructor(host: string, reason: string) {
+    super('unavailable', `${host.slice(0, 100)} cannot be asked: ${reason.trim().slice(0, 400)}`);
+  }
+}
+
 export const pauseMessage = (registry: string): string => `${registry} has asked for a pause in requests`;
 
 /** What earlier checks of one repository with one login have learnt, so that the next needs a single request. */
@@ -116,21 +123,19 @@ export class RegistrySession {
     const send = async (isPlain: boolean) => {
       const url = `${isPlain ? 'http' : 'https'}://${address.host}${path}`;
       const { answer, isElsewhere } = await this.#follow({ method, url, headers });
-      memory.isPlain = isPlain && answer.status !== 400; // what a server with TLS says to a request without
-      const isChallenge = answer.status === 401 && !isElsewhere;
-      return {
-        ...answer,
-        challenge: isChallenge ? parseLoginChallenge(answer.headers['www-authenticate']) : undefined,
-      };
+      // What a server with TLS says to a request without.
+      if (isPlain && answer.status === 400) throw new RegistryUnreachable(address.host, 'it answers with status 400');
+      memory.isPlain = isPlain;
+      const header = answer.status === 401 && !isElsewhere ? answer.headers['www-authenticate'] : undefined;
+      return { ...answer, challenge: parseLoginChallenge(header) };
     };
-    if (!way.isInsecure) return send(false);
-    const wasPlain = memory.isPlain === true;
+    const wasPlain = way.isInsecure && memory.isPlain === true;
     try {
       return await send(wasPlain);
     } catch (error) {
-      if (error instanceof RegistryPause) throw error;
+      if (!way.isInsecure || !(error instanceof RegistryUnreachable)) throw error;
       return send(!wasPlain).catch((second) => {
-        throw wasPlain && !(second instanceof RegistryPause) ? error : second;
+        throw wasPlain && second instanceof RegistryUnreachable ? error : second;
       });
     }
   }
@@ -162,8 +167,7 @@ export class RegistrySession {
     if (now() > this.#end_ms)
       throw new ShoalError('unavailable', `${registry} takes more than ${check_ms_max / 1000} s for its answers`);
     const answer = await way.ask({ ...request, timeout_ms: request_ms_max, answer_bytes_max }).catch((error) => {
-      const reason = messageOf(error).trim().slice(0, 300);
-      throw new ShoalError('unavailable', `${host.slice(0, 100)} cannot be asked: ${reason}`);
+      throw new RegistryUnreachable(host, messageOf(error));
     });
     const wait_ms = retryAfter_ms(answer.headers);
     if (answer.status === 429 || (answer.status === 503 && wait_ms !== undefined))

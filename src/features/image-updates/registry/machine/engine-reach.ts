@@ -64,8 +64,19 @@ export function registryReachOn(machine: RegistryMachine): (registry: string) =>
       const proxy = engineProxyFor(new URL(request.url), settings, machine.environment);
       // No agent: it would reuse connections and TLS sessions that were verified with other authorities.
       const options = proxy ? throughProxy(proxy, request, trust, { secureContext }) : { ...trust, agent: false };
-      return askWebWith(request, options);
+      return askWebWith(request, options).catch((error) => {
+        throw withRemedy(error, join(machine.certificateFolder, registry));
+      });
     };
     return { ask, isInsecure };
   };
+}
+
+/** OpenSSL's words for the two usual mistakes say nothing of what to do. */
+function withRemedy(error: Error, folder: string): Error {
+  const { code = '', message = '' } = (error.cause ?? {}) as NodeJS.ErrnoException;
+  if (code === 'ERR_SSL_WRONG_VERSION_NUMBER' || (code === 'EPROTO' && message.includes('wrong version number')))
+    return new Error("it has no TLS; to allow that, start the managers' engines with --insecure-registry");
+  if (!/SELF_SIGNED|UNABLE_TO_(?:VERIFY_LEAF|GET_ISSUER)/.test(code)) return error;
+  return new Error(`${error.message}; to trust its authority, put that into ${folder}/ca.crt on all managers`);
 }

@@ -1,0 +1,83 @@
+import assert from 'node:assert/strict';
+import fc from 'fast-check';
+import { newerVersions, versionSeriesOf, whyNoVersions } from '../../../../src/features/image-updates/versions.js';
+
+const steps = fc.constantFrom('patch' as const, 'minor' as const);
+const versions = fc.record({
+  prefix: fc.constantFrom('', '', 'v', 'amd64-', 'release_v'),
+  numbers: fc.array(fc.constantFrom(1, 1, 2, 9, 10), { minLength: 2, maxLength: 4 }),
+  suffix: fc.constantFrom('', '', '-alpine', '-alpine3.20', '-rc1', '.Final'),
+});
+type Version = typeof versions extends fc.Arbitrary<infer T> ? T : never;
+const tagOf = ({ prefix, numbers, suffix }: Version) => `${prefix}${numbers.join('.')}${suffix}`;
+const rank = ({ numbers }: Version) => numbers.reduce((sum, number) => sum * 100 + number, 0);
+
+describe('newer versions of a tag', () => {
+  const tags = '1 1.2 1.3 1.2.2 1.2.3 1.2.4 1.2.10 1.3.0 2.0.0 v1.2.5 1.2.5-alpine 1.2.11-rc1 1.2.3.1 latest'.split(
+    ' ',
+  );
+  const cases = [
+    ['1.2.3', 'patch', ['1.2.10', '1.2.4']],
+    ['1.2.3', 'minor', ['1.3.0', '1.2.10', '1.2.4']],
+    ['1.2', 'minor', ['1.3']],
+    ['v1.2.3', 'minor', ['v1.2.5']],
+    ['1.2.3-alpine', 'patch', ['1.2.5-alpine']],
+    ['2.0.0', 'minor', []],
+  ] as const;
+  for (const [present, step, expected] of cases) {
+    it(`are [${expected}] for ${present} by ${step}`, () => {
+      assert.deepEqual(newerVersions(present, step, tags), expected);
+    });
+  }
+
+  it('are those that differ only by higher numbers after the kept ones, the newest first', () => {
+    const property = fc.property(
+      versions,
+      steps,
+      fc.array(versions, { minLength: 200, maxLength: 300 }),
+      (own, step, all) => {
+        const kept = step === 'patch' ? 2 : 1;
+        const shape = ({ prefix, numbers, suffix }: Version) =>
+          [prefix, numbers.slice(0, kept), numbers.length, suffix].join('|');
+        const newer = all.filter((one) => shape(one) === shape(own) && rank(one) > rank(own) && one.suffix !== '-rc1');
+        const expected = new Set(newer.sort((a, b) => rank(b) - rank(a)).map(tagOf));
+        assert.deepEqual(newerVersions(tagOf(own), step, all.map(tagOf)), [...expected]);
+      },
+    );
+    fc.assert(property, { numRuns: 150 });
+  });
+
+  it('never lead back, whatever the tags', () => {
+    const anyTag = fc.stringMatching(/^v?[01]\.[01](\.[0-2]{1,2})?(-a|b1)?$/);
+    fc.assert(
+      fc.property(fc.array(anyTag, { minLength: 20 }), steps, ([own = '', ...all], step) => {
+        for (const newer of newerVersions(own, step, all)) {
+          assert.deepEqual(newerVersions(newer, step, [own, newer]), []);
+          assert.equal(versionSeriesOf(newer, step), versionSeriesOf(own, step));
+        }
+      }),
+    );
+  });
+
+  it('are compared exactly, also beyond the precision of floating point', () => {
+    assert.deepEqual(newerVersions('1.0.9007199254740992', 'patch', ['1.0.9007199254740993']), [
+      '1.0.9007199254740993',
+    ]);
+  });
+
+  it('do not exist for a tag exactly if there is a reason that says what to write', () => {
+    fc.assert(
+      fc.property(fc.oneof(fc.string(), versions.map(tagOf)), steps, (tag, step) => {
+        assert.equal(versionSeriesOf(tag, step) === undefined, whyNoVersions(tag, step) !== undefined);
+      }),
+    );
+    assert.match(whyNoVersions('latest', 'minor')!, /no version .* follow its digest/);
+    assert.match(whyNoVersions('16.4-alpine', 'patch')!, /no patch number.*minor versions or its digest/);
+    assert.match(whyNoVersions('16-alpine3.20', 'minor')!, /no minor number/);
+    assert.match(whyNoVersions('4.0.9-ls250', 'patch')!, /without "-ls250"/);
+    for (const tag of ['1.2.3-rc1', '3.13.0a4', '3.13.0b1-slim', '1.2.3-beta.2', '7.0.0-M1', '1.2.3-SNAPSHOT'])
+      assert.match(whyNoVersions(tag, 'patch')!, /pre-release/);
+    for (const tag of ['1.2.3-arm64', '1.2.3-devel', '1.2.3-bookworm', '1.2.3-apache', '1.2.3-debian-12-r4'])
+      assert.equal(whyNoVersions(tag, 'patch'), undefined);
+  });
+});
