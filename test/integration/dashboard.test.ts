@@ -76,6 +76,19 @@ describe('the dashboard of a cluster', function () {
     }
   });
 
+  it('shows how far the upgrade of all nodes has come, and why it has failed', async () => {
+    await show('overview');
+    const [first] = lab().hosts as [Host];
+    const run = { ToVersion: '9.0.0', State: 'running', NodesDone: 1, Nodes: 3 };
+    await api(first, 'POST', '/shoal/upgrade/runs/a', run);
+    await page.getByRole('heading', { name: 'Upgrade to 9.0.0' }).waitFor();
+    await page.getByText('1 of 3', { exact: true }).waitFor();
+    await api(first, 'POST', '/shoal/upgrade/runs/a', { ...run, State: 'failed', Cause: 'no space left' });
+    await page.getByText('no space left').waitFor();
+    await api(first, 'DELETE', '/shoal/upgrade/runs/a');
+    await page.getByText('no space left').waitFor({ state: 'detached' });
+  });
+
   it('goes on at another manager when its own one is lost, and says what is wrong', async () => {
     await show('overview');
     const [first] = lab().hosts as [Host];

@@ -55,12 +55,14 @@ export class RealUpgradeMeans implements UpgradeMeans {
     return this.context.client.get('/shoal/daemon', { timeout_ms });
   }
 
-  async upgradeThisNode(settings: InstallSettings): Promise<void> {
+  async upgradeThisNode(settings: InstallSettings, cancel: AbortSignal): Promise<void> {
     const values = new FlagValues();
     values.set(upgradeFlags.quiet, 'true');
     values.set(upgradeFlags.force, String(settings.force));
     values.set(upgradeFlags.timeout, `${settings.timeout_ms}ms`);
-    await upgrade.run(this.context, values, []);
+    // Ctrl-C ends the waiting before and after the restart, and never leaves the daemon stopped.
+    const sleep = (delay_ms: number) => this.sleep(delay_ms, cancel).then(() => cancel.throwIfAborted());
+    await upgrade.run({ ...this.context, sleep }, values, []);
     if (this.kind === 'deb') await configureDebianPackage();
   }
 

@@ -14,7 +14,11 @@ const allFlag = booleanFlag('all', "Upgrade all nodes to this node's installed v
 const yesFlag = booleanFlag('yes', 'With --all, do not ask before the step after which managers cannot go back', {
   short: 'y',
 });
-const planFlag = { ...dryRunFlag, usage: 'As --check; with --all, show the plan (--dry-run=json for JSON)' };
+const planFlag = {
+  ...dryRunFlag,
+  isShoalOnly: false,
+  usage: 'As --check; with --all, show the plan (--dry-run=json for JSON)',
+};
 
 /** `shoal upgrade`, and with --all the same for every node. */
 export const upgradeCommand: CommandSpec = {

@@ -130,7 +130,7 @@ export class UpgradeDriver {
     // Packages are sent through this node's daemon, so there is only packing to do meanwhile. Its failure shows at the next node.
     if (next !== undefined) this.means.pack().catch(() => {});
     this.user.showStep(node, 'restarting');
-    await this.means.upgradeThisNode(this.settings);
+    await this.means.upgradeThisNode(this.settings, this.ended.signal);
     return { is: 'this-node', Running: this.target };
   }
 

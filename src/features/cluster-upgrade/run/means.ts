@@ -19,7 +19,7 @@ export interface UpgradeMeans {
   forget(): Promise<void>;
   ownDaemon(): Promise<Build>;
   /** Resolves once this node is ready again. */
-  upgradeThisNode(settings: InstallSettings): Promise<void>;
+  upgradeThisNode(settings: InstallSettings, cancel: AbortSignal): Promise<void>;
   describe(nodeID: string): Promise<NodeInstallation>;
   /** Makes the package at the first call, and resolves to its SHA-256. */
   pack(): Promise<string>;

@@ -64,7 +64,8 @@ export class OtherNodes {
     });
     const installation = await this.awaitInstalled(nodeID);
     const { LastInstall, Running } = installation;
-    if (LastInstall?.State === 'failed') throw new CliError(LastInstall.Cause);
+    if (LastInstall?.Package?.SHA256 !== sha256) throw new CliError('it was installing another package');
+    if (LastInstall.State === 'failed') throw new CliError(LastInstall.Cause);
     if (!isSameBuild(Running, target)) {
       throw new CliError(
         `the package is installed, but the daemon is ${Running?.Version} (build ${Running?.Build}): see ExecStart in \`systemctl cat shoal\` there`,

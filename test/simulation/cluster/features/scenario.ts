@@ -7,6 +7,7 @@ import { World } from '../../world.js';
 import type { Host } from '../hosts/host.js';
 import { ScriptedScenario } from '../scripted-scenario.js';
 import { runSeed } from '../turns.js';
+import { SimulatedUpgrade } from '../upgrade-all/simulated-upgrade.js';
 import { type CommandResult, composeFile, SimulatedCommand } from './command-line.js';
 import { Deployments } from './deployments.js';
 import { DrawnStack, stackName } from './drawn-stack.js';
@@ -19,6 +20,8 @@ import { imageOf, labelOf, qualityOf } from './versions.js';
 const services = 5;
 const rounds = 3;
 const operationsOfRound = 6;
+/** One seed in so many ends with the upgrade of all nodes. */
+const upgradeEvery = 5;
 /** Canaries, an update with delays, steps down, and the next run of a schedule, one after the other. */
 const rest_ms_max = 240_000;
 
@@ -33,7 +36,10 @@ class FeaturesScenario extends ScriptedScenario {
 
   private lastID = '';
 
-  constructor(world: World, seed: number) {
+  constructor(
+    world: World,
+    private readonly seed: number,
+  ) {
     super(world, { rebalances: true });
     this.stack = new DrawnStack(world, seed, services);
     for (const service of this.stack.services)
@@ -70,6 +76,10 @@ class FeaturesScenario extends ScriptedScenario {
       }
       await this.rest();
     }
+    if (this.seed % upgradeEvery !== 0) return;
+    this.tell('shoal upgrade --all');
+    await new SimulatedUpgrade(this.cluster).runToEnd();
+    await this.rest();
   }
 
   private async operate(): Promise<void> {

@@ -1,28 +1,26 @@
 import assert from 'node:assert/strict';
-import { type UpgradeOverview, upgradeID } from '../../../../src/features/cluster-upgrade/run/stored-run.js';
+import { runLife_ms, upgradeID } from '../../../../src/features/cluster-upgrade/run/stored-run.js';
 import { clusterUpgradeStatus } from '../../../../src/features/cluster-upgrade/status.js';
-import { ShoalError } from '../../../../src/model/errors.js';
-import { featureLevelOf, newestLevel, supportedLevelOf } from '../../../../src/model/feature-level.js';
+import { featureLevelOf, newestLevel } from '../../../../src/model/feature-level.js';
 import { seededRandom } from '../../../../src/model/random.js';
 import type { View } from '../../../../src/store/view.js';
-import { daemonError, PlayedNode, PlayedUpgrade } from '../../../helpers/upgrades/played-upgrade.js';
+import type { PlayedUpgrade } from '../../../helpers/upgrades/played-upgrade.js';
 import { World } from '../../world.js';
-import { callApi } from '../features/api-calls.js';
 import type { Host } from '../hosts/host.js';
 import { ScriptedScenario } from '../scripted-scenario.js';
 import { runSeed } from '../turns.js';
+import { SimulatedUpgrade } from './simulated-upgrade.js';
 
 const disturbances = ['failure', 'interrupt', 'kill', 'rival'] as const;
 const commands_max = 12;
 
 /**
- * `shoal upgrade --all` is disturbed and repeated until it is done, while a service is updated. Packages are played; the driver, its routes and the
- * restarts are real. With `level` below the newest the last manager raises it, and no run can be stored before.
+ * `shoal upgrade --all` is disturbed and repeated until it is done, while a service is updated. With `level` below the newest
+ * the last manager raises it, and no run can be stored before.
  */
 class UpgradeAllScenario extends ScriptedScenario {
-  private readonly nodes = new Map<string, PlayedNode>();
+  private readonly upgrade: SimulatedUpgrade;
   private readonly counts: Record<string, number> = {};
-  private restarting: Host | undefined;
   private isConfirmed = false;
   private commands = 0;
 
@@ -32,7 +30,7 @@ class UpgradeAllScenario extends ScriptedScenario {
   ) {
     super(world, { level });
     this.cluster.addHost('w2');
-    for (const host of this.cluster.hosts) this.nodes.set(host.nodeID, new PlayedNode(world, () => this.restart(host)));
+    this.upgrade = new SimulatedUpgrade(this.cluster);
   }
 
   async run() {
@@ -59,8 +57,8 @@ class UpgradeAllScenario extends ScriptedScenario {
     await this.pass(120_000, () => isUpdated() && featureLevelOf(this.view.cluster()) === newestLevel);
     assert.ok(isUpdated(), 'the update of the service has not ended');
     assert.equal(featureLevelOf(this.view.cluster()), newestLevel);
-    assert.ok([...this.nodes.values()].every(({ isNew }) => isNew));
-    assert.equal(this.counts.restarts, cluster.hosts.length);
+    assert.ok([...this.upgrade.nodes.values()].every(({ isNew }) => isNew));
+    assert.equal(this.upgrade.restarts, cluster.hosts.length);
     assert.equal(this.view.count('ClusterUpgrade'), 0);
     assert.deepEqual(this.runningTasksOf('steady'), steady);
     return { trace: cluster.trace.digest(), simulated_ms: world.now_ms, ...this.counts };
@@ -76,6 +74,7 @@ class UpgradeAllScenario extends ScriptedScenario {
     await this.pass(300_000, () => command.code !== undefined || command.isKilled);
     cluster.trace.add(`the command ends with ${command.code}: ${command.err}`);
     assert.ok(command.code !== undefined || command.isKilled, `the command does not end:\n${command.out}`);
+    if (command.err.includes('is already running')) await this.pass(runLife_ms);
     if (command.err.startsWith('stopped before')) {
       this.count('question');
       this.isConfirmed = true;
@@ -92,13 +91,13 @@ class UpgradeAllScenario extends ScriptedScenario {
     if (disturbance === 'rival') {
       const run = this.cluster.leader?.view?.get('ClusterUpgrade', upgradeID);
       const isLeftLong = run?.RunID === `run${this.commands}` && run.NodesDone < run.Nodes - 1;
-      if (!isLeftLong || this.restarting !== undefined || run.State !== 'running') return;
+      if (!isLeftLong || this.upgrade.restarting !== undefined || run.State !== 'running') return;
       const rival = this.start(this.cluster.leader!, true);
       await this.pass(60_000, () => rival.code !== undefined);
       if (command.code === undefined) assert.match(rival.err, /is already running/);
     }
     if (disturbance === 'failure')
-      this.oneOf([...this.nodes.values()]).failure = this.oneOf(['early', 'late'] as const);
+      this.oneOf([...this.upgrade.nodes.values()]).failure = this.oneOf(['early', 'late'] as const);
     if (disturbance === 'interrupt') command.pressCtrlC();
     if (disturbance === 'kill') command.isKilled = true;
     this.count(disturbance);
@@ -106,44 +105,7 @@ class UpgradeAllScenario extends ScriptedScenario {
 
   private start(from: Host, isDryRun = false): PlayedUpgrade {
     const runID = isDryRun ? 'rival' : `run${++this.commands}`;
-    const call = (method: string, path: string, body?: unknown) =>
-      callApi(this.world, from, method, path, body).catch((thrown) => {
-        throw thrown instanceof ShoalError ? daemonError(thrown.code, thrown.message) : thrown;
-      });
-    const command = new PlayedUpgrade(this.world, this.nodes, from.nodeID, {
-      overview: async () => this.shifted((await call('GET', `/shoal/upgrade?run=${runID}`)) as UpgradeOverview),
-      record: async (run) => void (await call('POST', `/shoal/upgrade/runs/${runID}`, run)),
-      forget: async () => void (await call('DELETE', `/shoal/upgrade/runs/${runID}`)),
-    });
-    command
-      .start({ FeatureLevel: newestLevel + 1 }, { isConfirmed: this.isConfirmed, isDryRun })
-      .catch((error) => this.cluster.failed(error));
-    return command;
-  }
-
-  /** The driver knows that builds of the former level take no package. So it is shown each level as the next one. */
-  private shifted(overview: UpgradeOverview): UpgradeOverview {
-    const Nodes = overview.Nodes.map((node) => ({ ...node, FeatureLevel: node.FeatureLevel + 1 }));
-    return { ...overview, Nodes, FeatureLevel: overview.FeatureLevel + 1 };
-  }
-
-  private async restart(host: Host): Promise<void> {
-    const { world, cluster, restarting } = this;
-    if (restarting !== undefined) cluster.failed(new Error(`${host.name} restarts beside ${restarting.name}`));
-    if (host.raftID === 0 && !cluster.managers.every(({ nodeID }) => this.nodes.get(nodeID)!.isNew))
-      cluster.failed(new Error(`${host.name} is upgraded before a manager`));
-    this.count('restarts');
-    this.restarting = host;
-    host.installed = newestLevel;
-    await host.restart('stop', world.between(200, 3_000));
-    const isReady = () => {
-      const node = cluster.leader?.view?.get('Node', host.nodeID);
-      const isInSession = node?.Status?.State === 'ready' && supportedLevelOf(node) === newestLevel;
-      return isInSession && (host.raftID === 0 || host.manager?.raft.status().leader === cluster.leader?.raftID);
-    };
-    do await world.sleep(500);
-    while (!isReady());
-    this.restarting = undefined;
+    return this.upgrade.start(from, runID, { isConfirmed: this.isConfirmed, isDryRun });
   }
 
   protected check(view: View): void {

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { simulateSeeds } from '../../parallel-seeds.js';
 
 /** `npm run simulate -- upgrade-all --seeds N` runs more of them. */
-const seeds = 8;
+const seeds = 6;
 
 describe('shoal upgrade --all in a simulated cluster', function () {
   this.timeout(3_600_000);

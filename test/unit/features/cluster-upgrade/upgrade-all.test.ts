@@ -35,13 +35,10 @@ describe('shoal upgrade --all', () => {
   beforeEach(() => cluster('w10', 'w2', 'm3', 'm2', 'm1'));
 
   function addNode(name: string): void {
-    let isRestarting = false;
     const restart = async () => {
       const others = [...nodes].filter(([, one]) => one.installation.LastInstall?.State === 'running');
-      restarted.push(others.some(([other]) => other !== name) || isRestarting ? `${name} beside another` : name);
-      isRestarting = true;
+      restarted.push(others.some(([other]) => other !== name) ? `${name} beside another` : name);
       await world.sleep(restart_ms);
-      isRestarting = false;
     };
     nodes.set(name, new PlayedNode(world, restart));
   }
@@ -268,6 +265,12 @@ describe('shoal upgrade --all', () => {
     run.means.install = (...args) => install(...args).then(() => Promise.reject(daemonError('unavailable')));
     assert.equal((await upgrade({}, undefined, run)).code, 0);
     assert.deepEqual(restarted, ['m1', 'm3', 'm2', 'w2', 'w10']);
+  });
+
+  it('stops at a node that is busy with another package', async () => {
+    const run = command();
+    run.means.install = () => Promise.reject(daemonError('conflict'));
+    assert.match((await upgrade({}, undefined, run)).err, /failed at m3: it was installing another package/);
   });
 
   it('stops before the next node when another command has taken over', async () => {
