@@ -1,5 +1,6 @@
 import type { ServiceRules, ServiceUpdate } from '../../api/services/service-rules.js';
 import { isPaused, isUpdating } from '../../manager/reconcile/policy.js';
+import { replacesTasks } from '../../manager/reconcile/updates/replaces-tasks.js';
 import { isJob } from '../../model/service/service-mode.js';
 import { imageLabel } from '../../model/service/stack-label.js';
 import type { Service, ServiceSpec } from '../../model/types.js';
@@ -37,8 +38,14 @@ function updated(after: Service, update: ServiceUpdate): Service {
     return { ...service, FollowedImage: { TakenAt: '', IsOnTrial: false, RolledBack, BackupsFrom: '' } };
   }
   if (!isUndecided(update)) return { ...service, FollowedImage: { ...state, IsOnTrial: false } };
-  // Scaling or a deployment in the middle of the leader's update must not make the new image the one to go back to.
-  return { ...service, PreviousSpec: { ...service.Spec!, TaskTemplate: before.PreviousSpec!.TaskTemplate } };
+  return { ...service, PreviousSpec: specBeforeTrial(before, service.Spec!) };
+}
+
+/** Scaling or a deployment in the middle of the leader's update must not make the new image the one to go back to. What replaces no task stays. */
+function specBeforeTrial(before: Service, spec: ServiceSpec): ServiceSpec {
+  const [previous, { ContainerSpec, ImagePin }] = [before.PreviousSpec!, spec.TaskTemplate!];
+  const apartFromImage = { ...before, Spec: withImageNamed(previous, ContainerSpec!.Image, ImagePin) };
+  return replacesTasks(apartFromImage, spec) ? previous : { ...spec, TaskTemplate: previous.TaskTemplate };
 }
 
 /** Whether the spec is from a compose file that names the image as it did last time, and the service knows better by now. */

@@ -36,6 +36,12 @@ export class StackCluster {
   pushes = 0;
   /** What a task's node has found under the name of its image, where that is not pinned. */
   imageOf: (task: Task) => string = () => '';
+  isBroken = (image: string): boolean => image.startsWith(brokenImage);
+  /** In the registry. `path`: that of the request to the engine. */
+  digestOf = (path: string): string | undefined =>
+    `sha256:${createHash('sha256')
+      .update(`${/[^/]*\/json/.exec(path)} ${this.pushes}`)
+      .digest('hex')}`;
   readonly #random: Random;
   readonly #schedule: ControllerSchedule;
 
@@ -104,13 +110,11 @@ export class StackCluster {
     const engine = await this.api.addEngine();
     engine.responseHeaders['Api-Version'] = '1.47';
     engine.handle = ({ url = '' }, response) => {
-      const digest = `sha256:${createHash('sha256')
-        .update(`${/[^/]*\/json/.exec(url)} ${this.pushes}`)
-        .digest('hex')}`;
+      const digest = this.digestOf(url);
       const answers: [RegExp, unknown][] = [
         [/\/networks(?:\?|$)/, []],
         [/\/info$/, {}],
-        [/\/distribution\//, { Descriptor: { digest }, Platforms: [{ architecture: 'amd64', os: 'linux' }] }],
+        [/\/distribution\//, digest && { Descriptor: { digest }, Platforms: [{ architecture: 'amd64', os: 'linux' }] }],
       ];
       const answer = answers.find(([path]) => path.test(url))?.[1];
       response.writeHead(answer === undefined ? 404 : 200, { 'Content-Type': 'application/json' });
@@ -203,7 +207,7 @@ export class StackCluster {
     if (stateOrder(DesiredState) >= stateOrder('shutdown')) return 'shutdown';
     const next = states.find((one) => stateOrder(one) > stateOrder(state));
     if (next === undefined || stateOrder(next) > stateOrder(DesiredState)) return undefined;
-    if (next === 'running' && Spec?.ContainerSpec?.Image.startsWith(brokenImage)) return 'failed';
+    if (next === 'running' && this.isBroken(Spec?.ContainerSpec?.Image ?? '')) return 'failed';
     const isRun = isScheduledJob(this.store.get('Service', ServiceID)?.Spec?.Labels ?? {});
     return next === 'complete' && isRun && !endsRuns ? undefined : next;
   }
