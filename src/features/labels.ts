@@ -3,7 +3,7 @@
 export { scaleLabels } from './autoscaling/labels.js';
 export { canaryLabels } from './canaries/labels.js';
 export { httpClusterLabels, httpLabels, httpNodeLabels } from './https/labels.js';
-export { imageLabels } from './image-updates/labels.js';
+export { imageLabels as serviceImageLabels } from './image-updates/labels.js';
 export { leaseLabels } from './leases/labels.js';
 export { migrationLabels } from './migration/labels.js';
 export { notifyLabels } from './notifications/labels.js';
