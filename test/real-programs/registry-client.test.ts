@@ -7,8 +7,12 @@ import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { hashSync } from 'bcryptjs';
+import { addressOfRepository } from '../../src/features/image-updates/registry/address.js';
+import { tagsOfRepository } from '../../src/features/image-updates/registry/client.js';
 import { registryReachOn } from '../../src/features/image-updates/registry/machine/engine-reach.js';
+import { RegistrySession } from '../../src/features/image-updates/registry/session.js';
 import type { AskWeb } from '../../src/model/web-request.js';
+import { askWeb } from '../../src/network/ask-web.js';
 import { type Authority, createAuthority } from '../../src/security/certificates/authority.js';
 import { checkImage, digestsOf, failureOf } from '../helpers/image-updates/fake-registries.js';
 import { pushEmptyImage, type RunningRegistry, serveImages } from '../helpers/image-updates/real-registry.js';
@@ -93,6 +97,32 @@ describe('checks of images, with Debian’s docker-registry', () => {
       cpSync(join(tags, '1.0.0/current'), join(tags, `1.0.${patch}/current`), { recursive: true });
     const expected = Object.fromEntries([0, 1100, 1099, 1098].map((patch) => [`1.0.${patch}`, digest]));
     assert.deepEqual(digestsOf(await clientOf(open).check('1.0.0', { follow: 'patch' })), expected);
+  });
+
+  // Version 2.8 gives all tags at once. It divides only its list of repositories into pages, in the form that later versions use for both.
+  it('follow its links from page to page', async () => {
+    const repositories = join(folder, 'images/docker/registry/v2/repositories');
+    const names = Array.from({ length: 25 }, (_, patch) => `2.0.${patch}`);
+    for (const name of names) mkdirSync(join(repositories, name, '_layers'), { recursive: true });
+    let pages = 0;
+    const ask: AskWeb = async (request) => {
+      const { search } = new URL(request.url);
+      const answer = await askWeb({
+        ...request,
+        url: `http://${open.address}/v2/_catalog${search.replace('n=1000', 'n=10')}`,
+      });
+      pages++;
+      return { ...answer, body: answer.body.replace('"repositories"', '"tags"') };
+    };
+    const address = addressOfRepository(`${open.address}/team/web`);
+    const session = new RegistrySession({
+      address,
+      login: undefined,
+      way: { ask, isInsecure: false },
+      memory: {},
+      now: () => 0,
+    });
+    assert.deepEqual([await tagsOfRepository(session, () => true), pages], [names.sort(), 3]);
   });
 
   it('say that a tag is missing', async () => {
