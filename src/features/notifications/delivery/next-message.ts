@@ -1,7 +1,7 @@
 import { compareCodeUnits } from '../../../model/text.js';
 import type { Delivery, Notification, NotifiedProblem, TrackedProblem } from '../../../model/types.js';
 import { notifiedProblem, withoutAdvice } from './notified-problem.js';
-import type { Outlook } from './sightings.js';
+import { lastSeen, type Outlook } from './sightings.js';
 import { isUntold } from './tracking.js';
 
 /** In each list of a message. The others are counted. */
@@ -23,7 +23,8 @@ export function withNextMessage(
       over.push(tracked.Problem!);
       return { ...tracked, Told: 'over' };
     }
-    const problem = asLastSeen(tracked.Problem!, outlook);
+    const seen = lastSeen(outlook, tracked.Problem!);
+    const problem = seen ? notifiedProblem(seen, tracked.Problem!.Since) : tracked.Problem!;
     begun.push(problem);
     return { ...tracked, Problem: withoutAdvice(problem), Told: problem.Severity };
   });
@@ -38,11 +39,6 @@ export function withNextMessage(
     IsTest: false,
   };
   return { ...delivery, Problems, MoreOver: 0, Pending };
-}
-
-function asLastSeen(stored: NotifiedProblem, { all, errors }: Outlook): NotifiedProblem {
-  const sighting = (stored.Severity === 'error' ? errors : all).get(stored.ID);
-  return sighting ? notifiedProblem(sighting.problem, stored.Since) : stored;
 }
 
 /** Of those that are equally bad, problems of nodes and of the cluster come first: they cause those of services. */

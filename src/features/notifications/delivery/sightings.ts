@@ -1,4 +1,5 @@
 import type { Problem } from '../../../model/status/report.js';
+import type { NotifiedProblem } from '../../../model/types.js';
 
 /** A problem is told once it has been there for so long. A restart of a daemon, or an election, is over sooner. */
 export const settle_ms = 10_000;
@@ -63,4 +64,9 @@ export interface Outlook {
   errors: Sightings;
   /** Whether a label keeps it from being told. */
   isMuted(problem: Pick<Problem, 'Facts'>): boolean;
+}
+
+/** A stored problem in its latest words; undefined if this leader has not seen it. */
+export function lastSeen({ all, errors }: Outlook, { ID, Severity }: NotifiedProblem): Problem | undefined {
+  return (Severity === 'error' ? errors : all).get(ID)?.problem;
 }

@@ -1,7 +1,7 @@
 import { compareCodeUnits } from '../../../model/text.js';
 import type { Delivery, Receiver, TrackedProblem } from '../../../model/types.js';
 import { notifiedProblem, withoutAdvice } from './notified-problem.js';
-import { type Outlook, quiet_ms, type Sighting, settle_ms } from './sightings.js';
+import { lastSeen, type Outlook, quiet_ms, type Sighting, settle_ms } from './sightings.js';
 
 /** A problem that comes back later than this after its end is a new one. */
 const memory_ms = 2 * 3_600_000;
@@ -43,7 +43,10 @@ export function trackProblems(delivery: Delivery, receiver: Receiver, outlook: O
   for (const [id, one] of tracked) {
     const problem = one.Problem!;
     const away_ms = all.away_ms(id);
-    if (one.Told === '' && outlook.isMuted(problem)) tracked.delete(id);
+    // The label may have come while it waited for a message, which then has neither its beginning nor that it has worsened.
+    const isMuted = isUntold(one) && outlook.isMuted(lastSeen(outlook, problem) ?? problem);
+    if (isMuted && one.Told === '') tracked.delete(id);
+    else if (isMuted && problem.Until === '') tracked.set(id, { ...one, Problem: { ...problem, Severity: 'warning' } });
     else if (problem.Until !== '') {
       if (one.Told === 'over' && now_ms - Date.parse(problem.Until) > memory_ms) tracked.delete(id);
       // Its end, which no message has yet, is no longer true.

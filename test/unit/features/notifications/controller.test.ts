@@ -185,6 +185,17 @@ describe('what receivers are told', () => {
       );
     });
 
+    it('is not a shared problem that has become its own while it waited for a message', async () => {
+      down();
+      await cluster.pass(13);
+      cluster.world.create('stuck', 1, { Labels: off, TaskTemplate: nowhere });
+      cluster.world.create('web', 1, { TaskTemplate: nowhere });
+      await cluster.pass(18);
+      cluster.world.removeService('web');
+      await cluster.pass(60, 10);
+      assert.deepEqual(chat.story, ['+node-down:node1']);
+    });
+
     it('is the true end of what was told before', async () => {
       cluster.world.create('web', 1, { TaskTemplate: nowhere });
       await cluster.pass(15);
