@@ -12,7 +12,9 @@ describe('services with random combinations of all features', function () {
 
   it(`keep the guide's promises, and meet every feature and operation, seeds 1 to ${seeds}`, async () => {
     const sums = await simulateSeeds('features', 1, seeds);
-    const missing = Object.keys({ ...features, ...operations }).filter((name) => !sums.get(name));
+    const missing = [...Object.keys({ ...features, ...operations }), 'notifications', 'repeated'].filter(
+      (name) => !sums.get(name),
+    );
     assert.deepEqual(missing, [], 'no seed has had these');
   });
 

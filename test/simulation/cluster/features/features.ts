@@ -1,4 +1,5 @@
 import type { Service, Task } from '../../../../src/model/types.js';
+import { notificationFeatures } from './notifications/mix.js';
 import { hasFailed } from './promises/promise.js';
 import { stateOf } from './versions.js';
 
@@ -169,6 +170,7 @@ export const features: Readonly<Record<string, Feature>> = {
       }),
     isAtWork: (_, tasks) => running(tasks).some(({ Status }) => Status?.Addresses.some(({ LocalOnly }) => LocalOnly)),
   },
+  ...notificationFeatures,
   healthcheck: {
     keys: () => ({ healthcheck: { test: ['CMD', 'true'], interval: '2s' } }),
     isAtWork: (_, tasks) => running(tasks).length > 0,

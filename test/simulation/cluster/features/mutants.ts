@@ -1,6 +1,8 @@
 import type { Mutant } from '../../mutants.js';
+import { notificationMutants } from './notifications/mix.js';
 
 export const featureMutants: Mutant[] = [
+  ...notificationMutants,
   {
     name: 'routes that are acknowledged before the entrance has them',
     file: 'network/data-plane-sync.js',

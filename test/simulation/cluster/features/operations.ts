@@ -6,6 +6,8 @@ import type { Host } from '../hosts/host.js';
 import type { CommandResult } from './command-line.js';
 import type { DrawnStack } from './drawn-stack.js';
 import { requestsOfReplica } from './features.js';
+import { notificationOperations } from './notifications/mix.js';
+import type { SimulatedReceivers } from './notifications/receivers.js';
 import {
   commandOf,
   dependencyOf,
@@ -26,6 +28,7 @@ export interface Stage {
   world: World;
   cluster: Cluster;
   stack: DrawnStack;
+  receivers: SimulatedReceivers;
   services(): Service[];
   /** Runs a command at some manager, and adds it to the story. */
   shoal(...args: string[]): Promise<CommandResult>;
@@ -211,6 +214,7 @@ export const operations: Readonly<Record<string, Operation>> = {
       worker.powerOn();
     },
   },
+  ...notificationOperations,
   loseLeader: {
     weight: 2,
     run(stage) {

@@ -12,6 +12,7 @@ import { type CommandResult, composeFile, SimulatedCommand } from './command-lin
 import { Deployments } from './deployments.js';
 import { DrawnStack, stackName } from './drawn-stack.js';
 import { features, requestsOfReplica } from './features.js';
+import { SimulatedReceivers } from './notifications/receivers.js';
 import { operations, type Stage } from './operations.js';
 import { PromiseChecker } from './promise-checker.js';
 import { describeCommit, describeServices } from './report.js';
@@ -30,6 +31,7 @@ class FeaturesScenario extends ScriptedScenario {
   private readonly stack: DrawnStack;
   private readonly promises = new PromiseChecker(() => this.now());
   private readonly deployments = new Deployments();
+  private readonly receivers: SimulatedReceivers;
   private readonly story: string[] = [];
   /** How often each operation was done, and 1 for each feature that was seen at work. */
   private readonly counts: Record<string, number> = {};
@@ -48,6 +50,7 @@ class FeaturesScenario extends ScriptedScenario {
     for (const { engine } of cluster.hosts) engine.registry = this.stack.registry;
     cluster.traffic.demand = (service) => this.promises.pastOf(service).load;
     cluster.traffic.failureRatio = ({ Spec }) => (qualityOf(imageOf(Spec)) === 'erring' ? 0.5 : 0);
+    this.receivers = new SimulatedReceivers(world, cluster, seed, this.now);
     cluster.onCommit = (commit, view) => this.committed(commit, view);
   }
 
@@ -59,12 +62,18 @@ class FeaturesScenario extends ScriptedScenario {
       const error = new Error([messageOf(thrown), ...this.story, `${this.time} it fails:`, ...state].join('\n'));
       throw Object.assign(error, { stack: (thrown as Error).stack });
     }
-    return { trace: this.cluster.trace.digest(), simulated_ms: this.world.now_ms, ...this.counts };
+    return {
+      trace: this.cluster.trace.digest(),
+      simulated_ms: this.world.now_ms,
+      ...this.counts,
+      ...this.receivers.counts,
+    };
   }
 
   private async play(): Promise<void> {
     const { world } = this;
     await this.cluster.found();
+    await this.receivers.add(this.stage);
     await this.deploy();
     for (const service of this.services())
       if ((service.Spec?.EndpointSpec?.Ports.length || labelOf(service, 'shoal.http.host')) && !world.oneIn(3))
@@ -76,10 +85,12 @@ class FeaturesScenario extends ScriptedScenario {
       }
       await this.rest();
     }
-    if (this.seed % upgradeEvery !== 0) return;
-    this.tell('shoal upgrade --all');
-    await new SimulatedUpgrade(this.cluster).runToEnd();
-    await this.rest();
+    if (this.seed % upgradeEvery === 0) {
+      this.tell('shoal upgrade --all');
+      await new SimulatedUpgrade(this.cluster).runToEnd();
+      await this.rest();
+    }
+    await this.receivers.catchUp(this.stage);
   }
 
   private async operate(): Promise<void> {
@@ -106,6 +117,7 @@ class FeaturesScenario extends ScriptedScenario {
       world,
       cluster,
       stack,
+      receivers: this.receivers,
       services: () => this.services(),
       shoal: (...args) => this.shoal(args),
       deploy: (host) => this.deploy(host),
@@ -180,6 +192,7 @@ class FeaturesScenario extends ScriptedScenario {
     for (const line of describeCommit(commit)) this.cluster.trace.add(line);
     this.promises.check(commit, view);
     this.deployments.note(commit);
+    this.receivers.check(commit, view);
     for (const { name, features: drawn } of this.stack.services) {
       const service = view.byName('Service', name);
       for (const feature of service ? drawn.keys() : []) {
