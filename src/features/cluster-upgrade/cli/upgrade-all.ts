@@ -112,7 +112,7 @@ function shortfallOf({ State, Node, Cause, plan }: UpgradeOutcome, { Version }: 
     case 'done': {
       if (left.length === 0) return undefined;
       const reasons = left.map(({ Name, Reason }) => `  ${oneLine(`${Name}: ${Reason}`)}\n`).join('');
-      return `${Version} runs on ${count}. Not upgraded:\n${reasons}Repeat the command after that.`;
+      return `The upgrade to ${Version} is done on ${count}. Not upgraded:\n${reasons}Repeat the command after that.`;
     }
   }
 }

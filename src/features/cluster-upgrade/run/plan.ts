@@ -88,7 +88,7 @@ const isNewer = (version: string, target: Build) => /^\d/.test(version) && isOld
 /** Why the node cannot get this installation, and what to do; undefined if it can. */
 function obstacleOf(installation: NodeInstallation, target: UpgradeTarget): string | undefined {
   if (target.Kind === 'deb' || target.Kind === 'tar') return packageRefusal(installation, target)?.message;
-  return `only the Debian package and the tarball can be sent, and this node has neither: install ${target.Version} there, then run \`shoal upgrade\``;
+  return `only the Debian package and the tarball can be sent, and the installation here is neither: install ${target.Version} there, then run \`shoal upgrade\``;
 }
 
 function planNode(node: KnownNode, finding: NodeFinding, target: UpgradeTarget, hasStoppedHere: boolean): PlannedNode {

@@ -150,7 +150,7 @@ describe('shoal upgrade --all', () => {
     const { code, err } = await upgrade();
     assert.deepEqual([code, restarted, stored], [1, ['m1', 'w8'], undefined]);
     for (const line of [
-      /^0\.4\.0 runs on 2 nodes of 9\. Not upgraded:$/m,
+      /^The upgrade to 0\.4\.0 is done on 2 nodes of 9\. Not upgraded:$/m,
       /^ {2}w1: .*SHOAL_ACCEPT_UPGRADES=yes/m,
       /^ {2}w2: .*arm64/m,
       /^ {2}w3: .*npm/m,
