@@ -23,6 +23,7 @@ const benches: Record<string, () => Promise<{ run(args: string[]): Promise<void>
   raft: () => import('./raft/run.js'),
   'raft-snapshot': () => import('./raft/snapshot.js'),
   takeover: () => import('./takeover.js'),
+  upgrade: () => import('./upgrade.js'),
 };
 
 process.env.SHOAL_ACME_DIRECTORY = 'off'; // for daemons outside a lab

@@ -1,7 +1,7 @@
 import { existsSync, mkdirSync, renameSync, rmSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { debianKeyring, findMirror } from '../../../src/lab/engines/install.js';
-import { tryRun } from '../../../src/lab/run.js';
+import { run, tryRun } from '../../../src/lab/run.js';
 
 const suite = 'bookworm';
 /** Installed: what every Debian server has, without its kernel. */
@@ -45,4 +45,23 @@ async function install(directory: string): Promise<void> {
   const { code, stderr } = await tryRun('mmdebstrap', args);
   if (code !== 0)
     throw new Error(`no Debian tree in ${tree}: mmdebstrap: ${stderr.trim().split('\n').slice(-10).join('\n')}`);
+}
+
+/**
+ * The tree with Docker Engine and the tools installed, which takes each machine longer than all else: as a layer in `folder` above it. Returns what
+ * machines take as their tree.
+ */
+export async function withEngine(tree: string, folder: string): Promise<string> {
+  const script = `set -e
+mkdir -p "$2" && cd "$2" && mkdir layer work root
+mount -t overlay -o "lowerdir=$1,upperdir=layer,workdir=work" overlay root
+mount --bind /dev root/dev
+mount -t proc proc root/proc
+printf '#!/bin/sh\\nexit 101\\n' >root/usr/sbin/policy-rc.d # no service is started here
+chmod +x root/usr/sbin/policy-rc.d
+chroot root apt-get install -qq --no-download --no-install-recommends ${downloaded.join(' ')}
+rm -f root/usr/sbin/policy-rc.d root/etc/machine-id`;
+  const env = { PATH: '/usr/sbin:/usr/bin:/sbin:/bin', DEBIAN_FRONTEND: 'noninteractive', TMPDIR: '/tmp' };
+  await run('unshare', ['--mount', '--net', '--pid', '--fork', 'sh', '-c', script, '-', tree, folder], { env });
+  return `${join(folder, 'layer')}:${tree}`;
 }
