@@ -13,6 +13,8 @@ export const notificationsStatus: FeatureStatus = {
     shoal_receiver_failing: {
       type: 'gauge',
       help: 'Whether the last attempt to reach a receiver of notifications has failed',
+      labels: ['receiver'],
+      openLabels: ['receiver'],
       read(view) {
         const all = view.all ?? view;
         return [...all.list('Receiver')].map(({ ID, Spec }) => [
