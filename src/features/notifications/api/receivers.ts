@@ -14,7 +14,7 @@ import { compareCodeUnits } from '../../../model/text.js';
 import type { Receiver, ReceiverResult, ReceiverSettings } from '../../../model/types.js';
 import type { View } from '../../../store/view.js';
 import { receiverSpecOf, receiverWarnings } from './receiver-spec.js';
-import { receiverInfo, shownTestRequest } from './shown.js';
+import { presentProblemsFor, receiverInfo, shownTestRequest } from './shown.js';
 
 /** Each stores the problems that it was told of. */
 const receivers_max = 20;
@@ -51,7 +51,7 @@ export async function createReceiver(api: Api, context: RequestContext): Promise
     throw new ShoalError('failed-precondition', `a cluster has ${receivers_max} receivers at most: remove one first`);
   const receiver = { ID: newID(api.random), CreatedAt: timestamp(api.clock), Spec };
   if (!isDryRun(context)) await propose(api, manager, [{ Action: 'create', ID: receiver.ID, Receiver: receiver }]);
-  const result = resultOf(api, context, view, receiver, { ...given, SigningKey: given.SigningKey ?? '' });
+  const result = await resultOf(api, context, view, receiver, { ...given, SigningKey: given.SigningKey ?? '' });
   sendJSON(context, isDryRun(context) ? 200 : 201, result);
 }
 
@@ -79,18 +79,19 @@ export async function removeReceiver(api: Api, context: RequestContext): Promise
 }
 
 /** The only answer with a secret: a key that nobody has yet. */
-function resultOf(
+async function resultOf(
   api: Api,
   context: RequestContext,
   view: View,
   receiver: Pick<Receiver, 'ID' | 'CreatedAt' | 'Spec'>,
   given: ReceiverSettings,
-): ReceiverResult {
+): Promise<ReceiverResult> {
   const spec = receiver.Spec!;
   return {
     Receiver: receiverInfo(view, receiver),
     SigningKey: given.SigningKey === '' && !isDryRun(context) ? spec.SigningKey : '',
     Warnings: receiverWarnings(spec),
     Request: isDryRun(context) ? shownTestRequest(api, view, spec) : null,
+    Problems: isDryRun(context) ? await presentProblemsFor(api, view, spec) : [],
   };
 }

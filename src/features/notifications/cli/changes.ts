@@ -44,7 +44,11 @@ async function write(context: CommandContext, values: FlagValues, path: string, 
   const { Receiver: receiver, Request: request, SigningKey: key } = result;
   printWarnings(context, result);
   if (request) {
-    context.out.write(`${dryRunHeadline}${wouldGetText(receiver!)}. A test would be:\n\n${shownRequestText(request)}`);
+    const present = result.Problems.map((problem) => `    ${problem}\n`).join('');
+    context.out.write(
+      `${dryRunHeadline}${wouldGetText(receiver!)}${present ? `, at present:\n\n${present}\n` : '.\n'}`,
+    );
+    context.out.write(`A test would be:\n\n${shownRequestText(request)}`);
     return;
   }
   if (key !== '') context.err.write('The signing key, which is shown only now:\n');

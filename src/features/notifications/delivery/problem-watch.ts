@@ -1,10 +1,9 @@
 import { managerStates } from '../../../manager/runtime/manager-states.js';
 import { StatusBoard } from '../../../manager/status/status-board.js';
 import { readCertificates } from '../../../model/certificates/pem.js';
-import type { Problem } from '../../../model/status/report.js';
 import type { RaftStatus } from '../../../raft/node.js';
 import type { Change, View } from '../../../store/view.js';
-import { notifyLabels } from '../labels.js';
+import { isMuted } from '../muted.js';
 import { reportedProblems } from './manager-reports.js';
 import { type Outlook, Sightings } from './sightings.js';
 
@@ -50,12 +49,4 @@ export class ProblemWatch {
     if (this.#root.pem !== pem) this.#root = { pem, end_ms: Date.parse(readCertificates(pem)[0]!.validTo) };
     return this.#root.end_ms;
   }
-}
-
-/** A problem of several services is told unless all of them are off. A certificate's is that of its host, which services may share. */
-function isMuted(view: View, { Facts: { host, service, services = service } }: Pick<Problem, 'Facts'>): boolean {
-  if (services === undefined || host !== undefined) return false;
-  return services
-    .split(',')
-    .every((name) => notifyLabels.notify.read(view.byName('Service', name)?.Spec?.Labels) === 'off');
 }
