@@ -13,6 +13,7 @@ const packages = {
   openssh: 'openssh',
   restic: 'restic=0.18.1',
   garage: 'garage=2',
+  ntfy: 'ntfy=2',
 } as const;
 
 export type Program = keyof typeof packages;

@@ -1,0 +1,106 @@
+import assert from 'node:assert/strict';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { Webhook } from 'standardwebhooks';
+import type { NotifiedProblem, ReceiverInfo } from '../../src/model/types.js';
+import { api, eventually, formCluster, getFromClient, shoalOutput, startClient } from '../helpers/lab.js';
+import { createService, leaderOf, nodesReady, webSpec } from '../helpers/service.js';
+import { useSharedLab } from '../helpers/shared-lab.js';
+
+const [address, port] = ['10.99.0.100', 8099];
+/** Notes each request in a file before it answers. */
+const receiverProgram = `require('http').createServer(async (request, response) => {
+  const { url, headers, socket } = request;
+  const body = await require('stream/consumers').text(request);
+  require('fs').appendFileSync(process.argv[1], JSON.stringify({ url, headers, body, from: socket.remoteAddress }) + '\\n');
+  response.end('ok');
+}).listen(${port}, '${address}')`;
+
+interface Received {
+  url: string;
+  headers: Record<string, string>;
+  body: string;
+  from: string;
+}
+
+describe('notifications on real engines', function () {
+  this.timeout(300_000);
+  const lab = useSharedLab(3);
+  const folder = mkdtempSync(join(tmpdir(), 'shoal-notify-'));
+  const file = join(folder, 'requests');
+  let receiver: ReturnType<typeof startClient> | undefined;
+  const receivedAt = (path: string) =>
+    readFileSync(file, 'utf8')
+      .split('\n')
+      .slice(0, -1)
+      .map((line) => JSON.parse(line) as Received)
+      .filter(({ url }) => url === path);
+
+  before(async () => {
+    writeFileSync(file, '');
+    receiver = startClient(lab(), [process.execPath, '-e', receiverProgram, file]);
+    await formCluster(lab(), 3);
+    await nodesReady(lab().hosts[0]!, 3);
+    await eventually(async () => ((await getFromClient(lab(), address, port)) ? undefined : 'the receiver is not up'));
+  });
+  after(async () => {
+    await receiver?.stop();
+    rmSync(folder, { recursive: true, force: true });
+  });
+
+  it('tell once that a service fails and once that this is over, though the leader is lost in between', async () => {
+    const { hosts } = lab();
+    const first = await leaderOf(hosts, hosts[0]!);
+    const other = hosts.find((host) => host !== first)!;
+    const add = (format: string) =>
+      shoalOutput(other, 'notify', 'add', format, '--format', format, '--url', `http://${address}:${port}/${format}`);
+    const key = (await add('webhook')).trim();
+    await add('heartbeat');
+    const ContainerSpec = { Image: 'shoal/web:1', Command: ['sh', '-c', '[ "$MENDED" ] || exit 3; exec sleep 9999'] };
+    // Without restarts, since a task that runs for a moment makes a warning of the error, and that may be told first.
+    await createService(
+      other,
+      webSpec('web', 1, { TaskTemplate: { ContainerSpec, RestartPolicy: { Condition: 'none' } } }),
+    );
+    assert.match(await shoalOutput(other, 'notify', 'test', 'webhook'), /delivered from/);
+
+    /** By `webhook-id`, which a message keeps if it is repeated. */
+    const told = (list: 'Begun' | 'Over') =>
+      [...new Map(receivedAt('/webhook').map((one) => [one.headers['webhook-id'], one])).values()].flatMap(
+        ({ body, headers, from }) => {
+          const { data } = new Webhook(key).verify(body, headers) as { data: Record<typeof list, NotifiedProblem[]> };
+          return data[list].filter(({ Facts }) => Facts.service === 'web').map((problem) => ({ ...problem, from }));
+        },
+      );
+    const isTold = (list: 'Begun' | 'Over') =>
+      eventually(async () => (told(list).length > 0 ? undefined : `nothing is in ${list}: ${readFileSync(file)}`));
+    await isTold('Begun');
+    assert.match(JSON.stringify(told('Begun')), /exit code 3/);
+
+    const lost = await leaderOf(hosts, other);
+    const survivor = hosts.find((host) => host !== lost)!;
+    const beats = receivedAt('/heartbeat').length;
+    await lost.signalDaemon('SIGKILL');
+    await eventually(async () =>
+      receivedAt('/heartbeat')
+        .slice(beats)
+        .some(({ from }) => from !== lost.address)
+        ? undefined
+        : 'no other leader sends a heartbeat',
+    );
+    await shoalOutput(survivor, 'service', 'update', '--detach', '--env-add', 'MENDED=1', 'web');
+    await lost.startDaemon();
+    await isTold('Over');
+    assert.equal(told('Begun').length, 1);
+    assert.deepEqual(
+      told('Over').map(({ ID, Since }) => [ID, Since]),
+      told('Begun').map(({ ID, Since }) => [ID, Since]),
+    );
+    const { body } = await api<ReceiverInfo[]>(survivor, 'GET', '/shoal/receivers');
+    assert.deepEqual(
+      body.map(({ Err }) => Err),
+      ['', ''],
+    );
+  });
+});
