@@ -76,7 +76,7 @@ describe('notifications on real engines', function () {
     const isTold = (list: 'Begun' | 'Over') =>
       eventually(async () => (told(list).length > 0 ? undefined : `nothing is in ${list}: ${readFileSync(file)}`));
     await isTold('Begun');
-    assert.match(JSON.stringify(told('Begun')), /exit code 3/);
+    assert.match(told('Begun')[0]!.Details, /non-zero exit \(3\)/);
 
     const lost = await leaderOf(hosts, other);
     const survivor = hosts.find((host) => host !== lost)!;
