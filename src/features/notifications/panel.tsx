@@ -2,7 +2,7 @@ import { useState } from 'preact/hooks';
 import { Empty, Page } from '../../dashboard/components/page.js';
 import { Status } from '../../dashboard/components/status.js';
 import { Table } from '../../dashboard/components/table.js';
-import { Ago } from '../../dashboard/components/time.js';
+import { DayAndTime } from '../../dashboard/components/time.js';
 import { requestJSON } from '../../dashboard/data/api.js';
 import { usePolled } from '../../dashboard/data/polled.js';
 import { mayAct } from '../../dashboard/data/session.js';
@@ -97,13 +97,13 @@ function stateOf({ State, Format, DeliveredAt, FailingSince }: ReceiverInfo) {
   if (State === 'failing')
     return (
       <Status tone="bad">
-        failing since <Ago time={FailingSince} />
+        failing since <DayAndTime time={FailingSince} />
       </Status>
     );
   if (State === 'ok')
     return (
       <Status tone="good">
-        {Format === 'heartbeat' ? 'beating since' : 'delivered'} <Ago time={DeliveredAt} />
+        {Format === 'heartbeat' ? 'beating since' : 'delivered'} <DayAndTime time={DeliveredAt} />
       </Status>
     );
   return State === 'sending' ? <Status tone="busy">sending</Status> : <Status tone="idle">nothing to tell yet</Status>;

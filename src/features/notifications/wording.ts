@@ -3,6 +3,6 @@ import { formatDuration } from '../../model/units.js';
 
 /** What the receiver gets. */
 export function receiverPurpose({ Format, Interval, Severity }: ReceiverInfo): string {
-  if (Format === 'heartbeat') return `a request every ${formatDuration(Interval)}`;
+  if (Format === 'heartbeat') return `a request every ${formatDuration(Interval).replace(/(?<=[hm])0[ms]/g, '')}`;
   return Severity === 'error' ? 'errors' : 'warnings and errors';
 }

@@ -191,7 +191,7 @@ A test would be:
         'chat|slack|https://receiver.test|warnings and errors|Failing since 5 minutes ago|HTTP 404',
         'ops|webhook|https://receiver.test|warnings and errors|Delivered 5 minutes ago',
         'phone|ntfy|https://receiver.test|warnings and errors|Nothing to tell yet',
-        'up|heartbeat|https://receiver.test|a request every 1m0s|Beating since 5 minutes ago',
+        'up|heartbeat|https://receiver.test|a request every 1m|Beating since 5 minutes ago',
       ],
     );
     assert.equal((await notify('inspect ops -f {{.State}},{{.OpenProblems}}')).out, 'ok,1\n');
