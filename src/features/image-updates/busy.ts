@@ -25,14 +25,17 @@ export function whyBusy(view: View, service: Service): string | undefined {
       return `a ${change.Kind} of its volumes has not ended`;
   }
   if (isScheduledJob(spec.Labels)) return undefined; // the update applies from the next run on
-  const live = [...view.tasksOfService(service.ID)].filter(isDesiredUp);
+  const tasks = [...view.tasksOfService(service.ID)];
+  const live = tasks.filter(isDesiredUp);
   if (isJob(spec.Mode) || isEndingCronjob(spec)) return live.length > 0 ? 'its run has not ended' : undefined;
   // The tasks that wake an idle service count as its update. Those of `service scale` do not, and nothing would take a broken image back.
   if (spec.Mode?.Replicated?.Replicas === 0 && !isAutoscaled(spec.Labels))
     return 'it has no replicas to try an image with';
-  if (status === null && live.some((task) => awaitsReplacement(view, service, task)))
-    return 'its last update has not ended';
-  return undefined;
+  if (status !== null) return undefined;
+  // Where a successor fails again and again, the task before it serves for ever, and a newer image may be the remedy.
+  const tried = new Set(tasks.filter(({ SpecVersion }) => SpecVersion === service.SpecVersion).map(({ Name }) => Name));
+  const isUnplanned = live.some((task) => !tried.has(task.Name) && awaitsReplacement(view, service, task));
+  return isUnplanned ? 'its last update has not ended' : undefined;
 }
 
 /** An update has no status between being stored and being planned. */

@@ -216,6 +216,15 @@ describe('a service that follows its image', () => {
       assert.equal(cluster.build, '1.0.3');
     });
 
+    it('takes a mended image when a user has let the failed update go on, and its old task still serves', async () => {
+      await create('--replicas 1 --update-order start-first --restart-max-attempts 3');
+      await cluster.run(`service update -d --image ${cluster.push('1.0.1', 'bad')} web`);
+      await cluster.run('service update -d --label-add again=1 web');
+      assert.equal(cluster.service.UpdateStatus, null);
+      cluster.release('1.0.2');
+      assert.deepEqual(state(), ['1.0.2', 'completed', 'up-to-date']);
+    });
+
     it('does not try what was rolled back when a user gave it', async () => {
       await create('--update-failure-action rollback');
       await cluster.run(`service update -d --image ${cluster.push('1.0.1', 'bad')} web`);
