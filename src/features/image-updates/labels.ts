@@ -1,3 +1,4 @@
+import { memoized } from '../../model/collections.js';
 import { type LabelMap, labelGroup, labelRow } from '../../model/labels/label-row.js';
 import { durationFrom, oneOf, parseTimezone } from '../../model/labels/label-values.js';
 import type { ServiceSpec } from '../../model/types.js';
@@ -62,7 +63,14 @@ export const followsImage = (labels: LabelMap | null | undefined): boolean =>
 
 /** Undefined: the service follows no image. */
 export function followPolicyOf(spec: { Labels?: LabelMap | null } | null | undefined): FollowPolicy | undefined {
-  const labels = spec?.Labels;
+  return spec?.Labels && followsImage(spec.Labels) ? knownPolicy(spec.Labels) : undefined;
+}
+
+type Labels = LabelMap;
+/** Reading a time zone is slow, and the status asks every second. */
+const knownPolicy = memoized<Labels, FollowPolicy | undefined>(readPolicy);
+
+function readPolicy(labels: Labels): FollowPolicy | undefined {
   const follow = imageLabels.follow.read(labels);
   if (follow === undefined || follow === 'off') return undefined;
   return {

@@ -5,7 +5,8 @@ import type { Problem } from '../../../model/status/report.js';
 import type { Service } from '../../../model/types.js';
 import type { View } from '../../../store/view.js';
 import type { ImageFindings } from '../checks/findings.js';
-import { imageLabels } from '../labels.js';
+import { followedImageOf } from '../followed-image.js';
+import { followPolicyOf, imageLabels } from '../labels.js';
 import { type ImageVerdict, imageVerdictOf } from '../verdict.js';
 import { storedFindingsOf } from './image-update.js';
 import { nameOfNewer } from './wording.js';
@@ -20,7 +21,7 @@ interface Follower {
   service: Service;
   findings: ImageFindings;
   /** By the registry's last answer, so that a failed check does not end a problem for a moment. */
-  verdict: ImageVerdict;
+  verdict: ImageVerdict | undefined;
 }
 
 /** What needs attention among the services that follow their images. Those with the same cause and remedy are one problem. */
@@ -28,10 +29,12 @@ export function imageProblems(view: View, now_ms: number): Problem[] {
   const followers: Follower[] = [];
   for (const service of view.list('Service')) {
     const findings = storedFindingsOf(view, service);
-    const verdict = findings && imageVerdictOf(view, service, { ...findings, failure: undefined }, now_ms);
-    if (findings && verdict) followers.push({ service, findings, verdict });
+    if (findings === undefined) continue;
+    const answered = { ...findings, failure: undefined };
+    const verdict = mayBeHeldBack(service) ? imageVerdictOf(view, service, answered, now_ms) : undefined;
+    followers.push({ service, findings, verdict });
   }
-  const having = (code: ImageVerdict['code']) => followers.filter(({ verdict }) => verdict.code === code);
+  const having = (code: ImageVerdict['code']) => followers.filter(({ verdict }) => verdict?.code === code);
   const failing = followers.filter(
     ({ findings: { failure } }) => failure && now_ms - failure.since_ms >= failureTolerated_ms,
   );
@@ -42,16 +45,22 @@ export function imageProblems(view: View, now_ms: number): Problem[] {
     ),
     ...Array.from(groupBy(having('reported'), presentNameOf), outdatedProblem),
     ...having('rolled-back')
-      .filter(({ verdict }) => now_ms - (verdict.since_ms ?? now_ms) < rollbackShown_ms)
+      .filter(({ verdict }) => now_ms - (verdict?.since_ms ?? now_ms) < rollbackShown_ms)
       .map(rollbackProblem),
     ...having('backup-failed').map(backupProblem),
   ];
 }
 
+/** The verdicts on other services are no problem, and those with a window take too long to be made every second. */
+function mayBeHeldBack(service: Service): boolean {
+  const { RolledBack, BackupsFrom } = followedImageOf(service);
+  return RolledBack.length > 0 || BackupsFrom !== '' || followPolicyOf(service.Spec)?.action === 'report';
+}
+
 type Group = [subject: string, followers: Follower[]];
 
 const presentNameOf = ({ findings: { repository, present } }: Follower) => `${repository}:${present.tag}`;
-const newerNameOf = (one: Follower) => nameOfNewer(presentNameOf(one), one.verdict.candidate?.image);
+const newerNameOf = (one: Follower) => nameOfNewer(presentNameOf(one), one.verdict?.candidate?.image);
 const distinct = (texts: readonly string[]) => [...new Set(texts)].sort();
 
 function servicesOf(followers: readonly Follower[]) {
@@ -91,7 +100,7 @@ function outdatedProblem([image, followers]: Group): Problem {
 
 function rollbackProblem(follower: Follower): Problem {
   const { service, verdict } = follower;
-  const image = verdict.candidate?.image ?? '';
+  const image = verdict?.candidate?.image ?? '';
   return serviceProblem('image-rolled-back', service, {
     Severity: 'warning',
     Message: `The update of ${service.Spec?.Name} to ${newerNameOf(follower)} was rolled back`,
@@ -106,9 +115,9 @@ function backupProblem(follower: Follower): Problem {
   return serviceProblem('image-backup-failed', service, {
     Severity: 'warning',
     Message: `The update of ${service.Spec?.Name} to ${newerNameOf(follower)} waits for a backup`,
-    Details: verdict.message,
+    Details: verdict?.message ?? '',
     Remedy: 'Mend the cause, and back up its volumes. To update it without a backup:',
     Command: `shoal service update --${imageLabels.backup.flag} off ${service.Spec?.Name}`,
-    Facts: { image: verdict.candidate?.image ?? '' },
+    Facts: { image: verdict?.candidate?.image ?? '' },
   });
 }
