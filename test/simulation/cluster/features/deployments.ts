@@ -5,7 +5,7 @@ import type { World } from '../../world.js';
 import type { CommandResult } from './command-line.js';
 import type { DrawnStack } from './drawn-stack.js';
 import { isRollbackAfterFailure } from './promises/own-writes.js';
-import { isJob, isPaused, isScheduled, versionOf } from './versions.js';
+import { isJob, isPaused, isScheduled, namedVersionOf, versionOf } from './versions.js';
 
 interface Write {
   index: number;
@@ -49,7 +49,7 @@ export class Deployments {
           'it keeps the version that a rollback leads to',
         );
       }
-      if (versionOf(view().byName('Service', service.name)!.Spec) === service.image)
+      if (namedVersionOf(versionOf(view().byName('Service', service.name)!.Spec)) === service.image)
         this.deployed.set(service.name, text);
     }
   }
@@ -81,7 +81,7 @@ export class Deployments {
         ? [versionOf(written.Spec)]
         : [before.get(name), versionOf(view().byName('Service', name)!.Spec)];
       assert.ok(
-        had.includes(version),
+        had.some((image) => namedVersionOf(image ?? '') === version),
         `${name} breaks "compose: a deployment gives each service its version": ${had[0]}, not ${version}`,
       );
     }

@@ -55,7 +55,7 @@ export class DrawnStack {
   }
 
   newImage(quality: Quality): string {
-    const image = `${quality}:${++this.versions}`;
+    const image = `${quality}:${++this.versions}.0`;
     if (quality !== 'missing') this.registry.add(image);
     return image;
   }

@@ -1,4 +1,5 @@
 import type { Service, Task } from '../../../../src/model/types.js';
+import { imageFeatures } from './images/mix.js';
 import { notificationFeatures } from './notifications/mix.js';
 import { hasFailed } from './promises/promise.js';
 import { stateOf } from './versions.js';
@@ -197,4 +198,5 @@ export const features: Readonly<Record<string, Feature>> = {
     keys: () => update({ failure_action: 'continue' }),
     isAtWork: (service, tasks) => stateOf(service) === 'updating' && tasks.some(hasFailed),
   },
+  ...imageFeatures,
 };

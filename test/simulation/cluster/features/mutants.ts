@@ -1,8 +1,10 @@
 import type { Mutant } from '../../mutants.js';
+import { imageMutants } from './images/mutants.js';
 import { notificationMutants } from './notifications/mix.js';
 
 export const featureMutants: Mutant[] = [
   ...notificationMutants,
+  ...imageMutants,
   {
     name: 'routes that are acknowledged before the entrance has them',
     file: 'network/data-plane-sync.js',

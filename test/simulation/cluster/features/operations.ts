@@ -6,6 +6,8 @@ import type { Host } from '../hosts/host.js';
 import type { CommandResult } from './command-line.js';
 import type { DrawnStack } from './drawn-stack.js';
 import { requestsOfReplica } from './features.js';
+import { imageOperations } from './images/mix.js';
+import type { SimulatedRegistry } from './images/registry.js';
 import { notificationOperations } from './notifications/mix.js';
 import type { SimulatedReceivers } from './notifications/receivers.js';
 import {
@@ -29,6 +31,7 @@ export interface Stage {
   cluster: Cluster;
   stack: DrawnStack;
   receivers: SimulatedReceivers;
+  registry: SimulatedRegistry;
   services(): Service[];
   /** Runs a command at some manager, and adds it to the story. */
   shoal(...args: string[]): Promise<CommandResult>;
@@ -237,6 +240,7 @@ export const operations: Readonly<Record<string, Operation>> = {
       await stage.pass(Math.max(0, until_ms - world.now_ms));
     },
   },
+  ...imageOperations,
 };
 
 /** Its daemon is back within half a second. */

@@ -10,7 +10,18 @@ import { runPromises } from './promises/runs.js';
 import { scalingPromises } from './promises/scaling.js';
 import { statusPromises } from './promises/status.js';
 import { updatePromises } from './promises/updates.js';
-import { cannotRun, imageOf, isAutoscaled, isPaused, isScheduled, replicasOf, stateOf, versionOf } from './versions.js';
+import {
+  cannotRun,
+  imageOf,
+  isAutoscaled,
+  isImageUpdate,
+  isPaused,
+  isScheduled,
+  isUpdating,
+  replicasOf,
+  stateOf,
+  versionOf,
+} from './versions.js';
 
 const promises = [
   ...ownWritePromises,
@@ -38,6 +49,7 @@ export class PromiseChecker {
       hasRun: false,
       wasWithoutTasks: false,
       changedAt: now,
+      isImageByLeader: false,
       forcedAt: 0,
       update: undefined,
       load: { requestsPerSecond: 0, since: now },
@@ -73,7 +85,9 @@ export class PromiseChecker {
     past.wasWithoutTasks ||= isScheduled(service) || replicasOf(service) === 0;
     if (before === undefined) return undefined;
     if (!isByUser && isVerdict(service, before)) this.verdicts++;
-    if (!isByUser) return firstBreach(service, ({ onOwnWrite }) => onOwnWrite?.(moment, before));
+    // The leader's update to a newer image is an ordinary one.
+    if (!isByUser && !isImageUpdate(service, before))
+      return firstBreach(service, ({ onOwnWrite }) => onOwnWrite?.(moment, before));
     const image = versionOf(service.Spec);
     // As in Docker, tasks that a user scales up from none are no update.
     const isOff = replicasOf(before) === 0 && !isAutoscaled(before);
@@ -81,10 +95,12 @@ export class PromiseChecker {
     const hadRunningTask = tasks.some((task) => isServing(task) && !cannotRun(imageOf(task.Spec)));
     const isRollback = stateOf(service) === 'rollback_started';
     const replacesNothing = tasks.length > 0 && tasks.every(({ NodeID }) => NodeID === '');
+    const isUndecided = isUpdating(before) || isPaused(before) || !tasks.some(({ Spec }) => imageOf(Spec) === image);
+    past.isImageByLeader = !isByUser || (past.isImageByLeader && image === versionOf(before.Spec) && isUndecided);
     past.changedAt = now;
     if (service.Spec!.TaskTemplate!.ForceUpdate > before.Spec!.TaskTemplate!.ForceUpdate) past.forcedAt = now;
     past.update = isNew ? { image, index: view.index, hadRunningTask, replacesNothing, isRollback } : undefined;
-    return firstBreach(service, ({ onUserWrite }) => onUserWrite?.(moment, before));
+    return isByUser ? firstBreach(service, ({ onUserWrite }) => onUserWrite?.(moment, before)) : undefined;
   }
 
   private taskWritten(view: View, task: Task, before: Task | undefined): string | undefined {

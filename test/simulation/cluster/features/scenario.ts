@@ -12,6 +12,8 @@ import { type CommandResult, composeFile, SimulatedCommand } from './command-lin
 import { Deployments } from './deployments.js';
 import { DrawnStack, stackName } from './drawn-stack.js';
 import { features, requestsOfReplica } from './features.js';
+import { FollowedImages } from './images/followed-images.js';
+import { SimulatedRegistry } from './images/registry.js';
 import { SimulatedReceivers } from './notifications/receivers.js';
 import { operations, type Stage } from './operations.js';
 import { PromiseChecker } from './promise-checker.js';
@@ -32,6 +34,8 @@ class FeaturesScenario extends ScriptedScenario {
   private readonly promises = new PromiseChecker(() => this.now());
   private readonly deployments = new Deployments();
   private readonly receivers: SimulatedReceivers;
+  private readonly registry: SimulatedRegistry;
+  private readonly images: FollowedImages;
   private readonly story: string[] = [];
   /** How often each operation was done, and 1 for each feature that was seen at work. */
   private readonly counts: Record<string, number> = {};
@@ -48,6 +52,8 @@ class FeaturesScenario extends ScriptedScenario {
       this.tell(`${service.name} ${JSON.stringify(this.stack.keysOf(service))}`);
     const { cluster } = this;
     for (const { engine } of cluster.hosts) engine.registry = this.stack.registry;
+    this.registry = new SimulatedRegistry(world, cluster, this.stack.registry);
+    this.images = new FollowedImages(world, this.registry);
     cluster.traffic.demand = (service) => this.promises.pastOf(service).load;
     cluster.traffic.failureRatio = ({ Spec }) => (qualityOf(imageOf(Spec)) === 'erring' ? 0.5 : 0);
     this.receivers = new SimulatedReceivers(world, cluster, seed, this.now);
@@ -118,6 +124,7 @@ class FeaturesScenario extends ScriptedScenario {
       cluster,
       stack,
       receivers: this.receivers,
+      registry: this.registry,
       services: () => this.services(),
       shoal: (...args) => this.shoal(args),
       deploy: (host) => this.deploy(host),
@@ -136,7 +143,8 @@ class FeaturesScenario extends ScriptedScenario {
 
   private async rest(): Promise<void> {
     await this.awaitLeader();
-    const unkept = () => this.promises.unkept(this.view, this.cluster.hosts);
+    const unkept = () =>
+      this.promises.unkept(this.view, this.cluster.hosts) ?? this.images.unkept(this.view, this.now());
     const until_ms = this.world.now_ms + rest_ms_max;
     do await this.pass(1_000);
     while (unkept() !== undefined && this.world.now_ms < until_ms);
@@ -190,6 +198,7 @@ class FeaturesScenario extends ScriptedScenario {
 
   private committed(commit: Commit, view: View): void {
     for (const line of describeCommit(commit)) this.cluster.trace.add(line);
+    this.images.check(commit);
     this.promises.check(commit, view);
     this.deployments.note(commit);
     this.receivers.check(commit, view);

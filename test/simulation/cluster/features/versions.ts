@@ -3,10 +3,22 @@ import type { Service, ServiceSpec, TaskSpec } from '../../../../src/model/types
 /** What a version does is the name of its image: it works, cannot be pulled, exits a second after its start, or answers with errors. */
 export type Quality = 'good' | 'missing' | 'crashing' | 'erring';
 
-/** Such as `good:3`. */
+/** Such as `good:3.0`; after an update by the leader also `good:3.2@sha256:…`. */
 export const imageOf = (spec: TaskSpec | null | undefined) => spec?.ContainerSpec?.Image ?? '';
 export const versionOf = (spec: ServiceSpec | null) => imageOf(spec?.TaskTemplate);
-export const qualityOf = (image: string) => image.split(':')[0] as Quality;
+/** What a file or a user has named, if the leader has come to this image from there. */
+export const namedVersionOf = (image: string) => image.replace(/\.\d+(?:@.*)?$/, '.0');
+
+const qualities: readonly Quality[] = ['good', 'missing', 'crashing', 'erring'];
+/** Its first digit tells the quality, and its last ones the number. */
+export const digestOf = (quality: Quality, number: number) =>
+  `sha256:${qualities.indexOf(quality)}${String(number).padStart(63, '0')}`;
+
+/** It is the command that crashes, whatever the digest is. */
+export function qualityOf(image: string): Quality {
+  const [named, , digest] = image.split(':') as [Quality, string, string?];
+  return digest === undefined || named === 'crashing' ? named : qualities[Number(digest[0])]!;
+}
 export const cannotRun = (image: string) => qualityOf(image) === 'missing' || qualityOf(image) === 'crashing';
 
 /** The command of a container, as the simulated engine understands it. `ends`: it is a job's. */
@@ -27,3 +39,6 @@ export const failureActionOf = ({ Spec }: Service) => Spec?.UpdateConfig?.Failur
 export const stateOf = ({ UpdateStatus }: Service) => UpdateStatus?.State ?? '';
 export const isPaused = (service: Service) => stateOf(service).endsWith('paused');
 export const isUpdating = (service: Service) => ['updating', 'rollback_started'].includes(stateOf(service));
+/** Of a write by the cluster itself. */
+export const isImageUpdate = (service: Service, before: Service) =>
+  versionOf(service.Spec) !== versionOf(before.Spec) && stateOf(service) !== 'rollback_started';

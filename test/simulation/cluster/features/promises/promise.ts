@@ -23,6 +23,8 @@ export interface Past {
   wasWithoutTasks: boolean;
   /** When a user last changed it. */
   changedAt: number;
+  /** The leader has brought its present image, and no user has changed it after that update had ended. */
+  isImageByLeader: boolean;
   /** When a user last forced an update, which starts a run. */
   forcedAt: number;
   /** The latest change by a user, if that brought another image. */

@@ -38,8 +38,8 @@ export const updatePromises: readonly GuidePromise[] = [
   },
   {
     says: 'services: a failed update pauses, rolls back or goes on, as its failure action says',
-    onOwnWrite({ service }, before) {
-      const action = failureActionOf(before);
+    onOwnWrite({ service, past }, before) {
+      const action = past.isImageByLeader && failureActionOf(before) === 'pause' ? 'rollback' : failureActionOf(before);
       if (isRollbackAfterFailure(service, before)) return action !== 'rollback' && `it is rolled back with ${action}`;
       const haveCanariesFailed = service.CanaryStatus?.State === 'failed';
       const mayPause =
