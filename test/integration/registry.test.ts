@@ -5,15 +5,12 @@ import { join } from 'node:path';
 import type { Host } from '../../src/lab/hosts/host.js';
 import { tryRun } from '../../src/lab/run.js';
 import { docker, eventually, formCluster, startClient } from '../helpers/lab.js';
-import { startRegistry } from '../helpers/registry.js';
+import { passwordLine, registryUser, startRegistry } from '../helpers/registry.js';
 import { converged, nodesReady, runningOf, tasksOf } from '../helpers/service.js';
 import { useSharedLab } from '../helpers/shared-lab.js';
 
 const registry = '10.99.0.100:5000';
-const user = 'somebody';
-const password = 'canary';
-/** The line for them in an htpasswd file (`htpasswd -nbB`). */
-const passwordLine = 'somebody:$2y$05$.5MQ1acZ4hb9VHhrUdct.uVdc4SjYwDWJiqbd46JVtkA3W2Eu1PzW';
+const { user, password } = registryUser;
 
 describe('images of a registry that wants a login (Debian’s docker-registry)', () => {
   const lab = useSharedLab();
