@@ -10,18 +10,22 @@ const install_ms_max = 60_000;
 
 /** A manager's calls to a node's `PackageReceiver`. They throw its errors, `unavailable`, or `not-supported` if it is too old to have one. */
 export class UpgradePeer {
-  constructor(private readonly endpoint: NodeEndpoint) {}
+  constructor(
+    private readonly endpoint: NodeEndpoint,
+    /** By the version that the node has last reported. */
+    private readonly hasReceiver = true,
+  ) {}
 
   describe(): Promise<NodeInstallation> {
     const { address, credentials } = this.endpoint;
     const options = { credentials, timeout_ms: describe_ms_max };
-    return callOnce('UpgradeTransfer', 'Describe', address, {}, options).catch(explain);
+    return callOnce('UpgradeTransfer', 'Describe', address, {}, options).catch(this.explain);
   }
 
   install(request: InstallPackageRequest): Promise<NodeInstallation> {
     const { address, credentials } = this.endpoint;
     const options = { credentials, timeout_ms: install_ms_max };
-    return callOnce('UpgradeTransfer', 'Install', address, request, options).catch(explain);
+    return callOnce('UpgradeTransfer', 'Install', address, request, options).catch(this.explain);
   }
 
   /** Without a time limit, for slow links. If the node refuses, the rest of `data` is left unread. */
@@ -44,13 +48,14 @@ export class UpgradePeer {
       data.on('data', forward);
       finished(data, (error) => (error ? call.cancel() : call.end()));
     })
-      .catch(explain)
+      .catch(this.explain)
       .finally(() => client.close());
   }
-}
 
-/** gRPC's answer to an unknown service arrives as `not-a-manager`. */
-function explain(error: unknown): never {
-  if (codeOf(error) !== 'not-a-manager') throw error;
-  throw new ShoalError('not-supported', 'its version is too old to take a package: install the new one there');
+  /** gRPC's answer to an unknown service arrives as `not-a-manager`. A daemon that starts gives it too: it listens before it has all services. */
+  private readonly explain = (error: unknown): never => {
+    if (codeOf(error) !== 'not-a-manager') throw error;
+    if (this.hasReceiver) throw new ShoalError('unavailable', 'its daemon is starting');
+    throw new ShoalError('not-supported', 'its version is too old to take a package: install the new one there');
+  };
 }
