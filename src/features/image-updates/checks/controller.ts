@@ -53,8 +53,12 @@ class ImageCheckController implements Controller {
     this.#needs ??= checkNeedsOf(view.list('Service'));
     if (!isEnabled('image-updates', view.cluster())) return { transactions: [] };
     const operations: OperationInit[] = [];
-    for (const { id: ID, repository: Repository } of this.#needs.values())
-      if (!view.get('ImageCheck', ID)) operations.push({ Action: 'create', ImageCheck: { ID, Repository } });
+    for (const { id: ID, repository: Repository, formerID = '' } of this.#needs.values()) {
+      if (view.get('ImageCheck', ID)) continue;
+      // They are no answer, but keep their ages if the first has them too. Else no image would grow old where the login is renewed daily.
+      const Images = view.get('ImageCheck', formerID)?.Images ?? [];
+      operations.push({ Action: 'create', ImageCheck: { ID, Repository, Images } });
+    }
 
     const pauses = registryPauses(view.list('ImageCheck'), now);
     const wakeTimes = [...pauses.values()];

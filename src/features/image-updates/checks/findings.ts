@@ -57,7 +57,8 @@ export function findingsIn(
 }
 
 /** Digests have no order. So an answer from before a service got its image must not count: it may name the image before that one. */
-export function isAnsweredFor({ AnsweredFor, Images }: ImageCheck, present: TaggedImage): boolean {
+export function isAnsweredFor({ AnsweredAt, AnsweredFor, Images }: ImageCheck, present: TaggedImage): boolean {
+  if (AnsweredAt === '') return false;
   return (
     AnsweredFor.includes(tagAndDigest(present)) ||
     Images.some(({ Tag, Digest }) => Tag === present.tag && Digest !== '' && Digest === present.digest)

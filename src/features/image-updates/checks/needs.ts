@@ -13,6 +13,8 @@ export interface CheckNeed extends Omit<RegistryQuestion, 'present'> {
   interval_ms: number;
   /** Whether one takes only images of some age. */
   waitsForAge: boolean;
+  /** The check that one of them had before its last update, if that was another for this repository. */
+  formerID?: string | undefined;
 }
 
 /** By the ID of the check. */
@@ -33,6 +35,13 @@ export function checkNeedsOf(services: Iterable<Service>): Map<string, CheckNeed
     need.presents.set(tagAndDigest(present), present);
     need.interval_ms = Math.min(need.interval_ms, policy.interval_ms);
     need.waitsForAge ||= policy.minAge_ms > 0;
+    const former = formerQuestionOf(service);
+    if (former?.repository === need.repository && former.id !== need.id) need.formerID ??= former.id;
   }
   return needs;
+}
+
+function formerQuestionOf({ PreviousSpec: Spec, PreviousRegistryAuth: RegistryAuth }: Service) {
+  const policy = followPolicyOf(Spec);
+  return policy && questionOf({ Spec, RegistryAuth }, policy.follow);
 }

@@ -115,6 +115,21 @@ describe('checks of images', () => {
     assert.ok(!JSON.stringify([...cluster.store.list('ImageCheck')]).includes(RegistryAuth));
   });
 
+  it('keep the age of an image when the login is renewed, once the registry has answered to the new one', async () => {
+    cluster.follow('web', web);
+    registry.push('1.0.0', 'second');
+    await cluster.run(hour_ms);
+    const [before, service] = [cluster.findings().candidates, cluster.service('web')];
+    const RegistryAuth = loginHeader({ username: 'me', password: 'renewed' });
+    registry.intercept = () => answerWith(500);
+    cluster.commit([{ Action: 'update', Service: { ...service, PreviousSpec: service.Spec, RegistryAuth } }]);
+    await cluster.run();
+    assert.deepEqual([before.length, candidates()], [1, []]);
+    registry.intercept = () => undefined;
+    await cluster.run(minute_ms);
+    assert.deepEqual([cluster.findings().candidates, cluster.store.count('ImageCheck')], [before, 1]);
+  });
+
   it('go with the last service that needs them, also during a request', async () => {
     let answer = () => {};
     registry.intercept = () => new Promise((resolve) => (answer = () => resolve(answerWith(500))));
