@@ -8,8 +8,9 @@ import type { Change, View } from '../../store/view.js';
 import { findingsOf } from './checks/findings.js';
 import { followedImageOf } from './followed-image.js';
 import { followPolicyOf, followsImage } from './labels.js';
+import { afterFailedFirstRun, awaitsFirstRun } from './scheduled-trial.js';
 import { withImageTaken } from './take-image.js';
-import { type ImageVerdict, imageVerdictOf } from './verdict.js';
+import { type ImageVerdict, type ImageVerdictCode, imageVerdictOf } from './verdict.js';
 
 /** In one entry of Raft's log. */
 const operations_max = 100;
@@ -18,11 +19,11 @@ const operations_max = 100;
 export const createImageUpdateController: FeatureController = ({ upToDate }) =>
   upToDate ? undefined : new ImageUpdateController();
 
-/** Begins the updates that verdicts call for, and the backups before them. */
+/** Begins the updates that verdicts call for, and the backups before them. It also rolls back those of scheduled jobs. */
 class ImageUpdateController implements Controller {
   readonly name = 'image updates';
   readonly isPeriodic = true;
-  /** The services whose update waits for something else than a time. */
+  /** The services whose update, or its outcome, waits for something else than a time. */
   #waiting = new Set<string>();
 
   concerns({ kind, before, after }: Change): boolean {
@@ -38,14 +39,20 @@ class ImageUpdateController implements Controller {
     const Operations: OperationInit[] = [];
     const [times, services]: [number[], string[]] = [[], []];
     for (const service of view.list('Service')) {
+      if (Operations.length >= operations_max) break;
       const policy = followPolicyOf(service.Spec);
       if (policy === undefined) continue;
+      const rolledBack = afterFailedFirstRun(view, service, now);
+      if (rolledBack !== undefined) {
+        Operations.push(updateIfUnchanged('Service', rolledBack));
+        continue;
+      }
       const verdict = imageVerdictOf(view, service, findingsOf(view, service, policy.follow), now)!;
-      if (verdict.code === 'busy' || awaitsBackups(verdict)) this.#waiting.add(service.ID);
+      if (verdict.code === 'busy' || awaitsBackups(verdict) || awaitsFirstRun(view, service))
+        this.#waiting.add(service.ID);
       if (verdict.changesAt_ms !== undefined) times.push(verdict.changesAt_ms);
       if (verdict.code === 'due') services.push(`${service.Spec?.Name}=${verdict.candidate?.image}`);
-      Operations.push(...operationsFor(service, verdict, now));
-      if (Operations.length >= operations_max) break;
+      Operations.push(...operationsFor(view, service, verdict, now));
     }
     if (Operations.length === 0) return { transactions: [], wakeAt: earliestOf(times) };
     return {
@@ -57,16 +64,17 @@ class ImageUpdateController implements Controller {
 }
 
 const awaitsBackups = ({ code }: ImageVerdict) => code === 'backing-up' || code === 'backup-failed';
+/** The verdicts that do not end a wait for a backup that fits into the window. */
+const mayBeLate: readonly ImageVerdictCode[] = ['backing-up', 'backup-failed', 'busy', 'check-failed', 'unchecked'];
 
-function operationsFor(service: Service, verdict: ImageVerdict, now: number): OperationInit[] {
+function operationsFor(view: View, service: Service, verdict: ImageVerdict, now: number): OperationInit[] {
   if (verdict.code === 'due')
-    return [updateIfUnchanged('Service', withImageTaken(service, verdict.candidate!.image, now))];
+    return [updateIfUnchanged('Service', withImageTaken(view, service, verdict.candidate!.image, now))];
   const [state, At] = [followedImageOf(service), new Date(now).toISOString()];
   // Whatever else holds the update makes the backups so far too old. A time in the future is from a wrong clock.
   const BackupsFrom = !awaitsBackups(verdict) ? '' : Date.parse(state.BackupsFrom) <= now ? state.BackupsFrom : At;
-  const noted = asBackgroundWrite({ ...service, FollowedImage: { ...state, BackupsFrom } }, At);
-  return [
-    ...(BackupsFrom === state.BackupsFrom ? [] : [updateIfUnchanged('Service', noted)]),
-    ...(verdict.operations ?? []),
-  ];
+  const HasMissedWindow = verdict.code === 'backup-late' || (state.HasMissedWindow && mayBeLate.includes(verdict.code));
+  const isSame = BackupsFrom === state.BackupsFrom && HasMissedWindow === state.HasMissedWindow;
+  const noted = asBackgroundWrite({ ...service, FollowedImage: { ...state, BackupsFrom, HasMissedWindow } }, At);
+  return [...(isSame ? [] : [updateIfUnchanged('Service', noted)]), ...(verdict.operations ?? [])];
 }

@@ -61,6 +61,10 @@ export interface FollowPolicy {
 export const followsImage = (labels: LabelMap | null | undefined): boolean =>
   (imageLabels.follow.read(labels) ?? 'off') !== 'off';
 
+/** After a failed backup or pull. It is a minute however short the interval of checks is: a backup may pause the service. */
+export const retryDelay_ms = (labels: LabelMap | undefined): number =>
+  Math.max(imageLabels.interval.read(labels), 60_000);
+
 /** Undefined: the service follows no image. */
 export function followPolicyOf(spec: { Labels?: LabelMap | null } | null | undefined): FollowPolicy | undefined {
   return spec?.Labels && followsImage(spec.Labels) ? knownPolicy(spec.Labels) : undefined;

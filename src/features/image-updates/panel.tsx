@@ -16,7 +16,9 @@ const stateTones: Readonly<Record<string, Tone>> = {
   reported: 'warning',
   'rolled-back': 'warning',
   'check-failed': 'warning',
+  'pull-failed': 'warning',
   'backup-failed': 'warning',
+  'backup-late': 'warning',
 };
 
 export const imageUpdatePanels: FeaturePanels = {

@@ -5,16 +5,19 @@ import { isJob } from '../../model/service/service-mode.js';
 import { imageLabel } from '../../model/service/stack-label.js';
 import type { Service, ServiceSpec } from '../../model/types.js';
 import {
+  endOfDigest,
   followedImageAfterRollback,
   followedImageOf,
   isLaterVersion,
   isOwnImageUpdate,
   isRecordOf,
   isRolledBackDigest,
+  noFollowedImage,
   remembersImages,
 } from './followed-image.js';
 import { followsImage, imageLabels } from './labels.js';
 import { withImageUpdate } from './report/image-update.js';
+import { awaitsFirstRun } from './scheduled-trial.js';
 import { imageOfSpec, isSameImage, withImageNamed } from './spec-image.js';
 import { followWarnings } from './warnings.js';
 
@@ -28,14 +31,15 @@ export const imageUpdateRules: ServiceRules = {
 function updated(after: Service, update: ServiceUpdate): Service {
   const { before, given, now } = update;
   if (!remembersImages(after.Spec)) return { ...after, FollowedImage: null };
-  const service = given && isOutdatedFile(before, given) ? withPresentImage(after, before) : after;
-  if (given === undefined || update.isRestored || goesBack(before, service.Spec!))
+  const isOutdated = given && (update.isRestored ? wasReplacedByLeader : isOutdatedFile)(before, given);
+  const service = isOutdated ? withPresentImage(after, before) : after;
+  if (given === undefined || (update.isRestored && !isOutdated) || goesBack(before, service.Spec!))
     return { ...service, FollowedImage: followedImageAfterRollback(before, service.Spec, now) };
   if (before.FollowedImage === null) return service;
   const [state, image] = [before.FollowedImage, imageOfSpec(service.Spec)];
   if (!isSameImage(image, imageOfSpec(before.Spec))) {
     const RolledBack = state.RolledBack.filter((one) => !isRecordOf(one, image));
-    return { ...service, FollowedImage: { TakenAt: '', IsOnTrial: false, RolledBack, BackupsFrom: '' } };
+    return { ...service, FollowedImage: { ...noFollowedImage, RolledBack } };
   }
   if (!isUndecided(update)) return { ...service, FollowedImage: { ...state, IsOnTrial: false } };
   return { ...service, PreviousSpec: specBeforeTrial(before, service.Spec!) };
@@ -63,6 +67,13 @@ function isOutdatedFile(before: Service, given: ServiceSpec): boolean {
   return isRolledBackDigest(before, asked.digest) || (isTaken && (asked.digest === '' || written.includes('@')));
 }
 
+/** Of a spec that a stack's rollback restores. That takes deployments back: a database must not lose months of updates because another service has failed. */
+function wasReplacedByLeader(before: Service, restored: ServiceSpec): boolean {
+  const [asked, { Replaced }] = [imageOfSpec(restored), followedImageOf(before)];
+  if (!asked || Replaced.length === 0 || restored.Labels[imageLabel] !== before.Spec?.Labels[imageLabel]) return false;
+  return asked.digest === '' || Replaced.includes(endOfDigest(asked.digest));
+}
+
 function withPresentImage(after: Service, before: Service): Service {
   const { ContainerSpec, ImagePin, Placement } = before.Spec!.TaskTemplate!;
   const Spec = withImageNamed(after.Spec!, ContainerSpec!.Image, ImagePin);
@@ -87,6 +98,7 @@ function goesBack({ Spec, PreviousSpec }: Service, spec: ServiceSpec): boolean {
 /** Whether the leader's update can still fail. */
 function isUndecided({ before, view }: ServiceUpdate): boolean {
   const { UpdateStatus: status } = before;
+  if (awaitsFirstRun(view, before)) return true;
   if (!isOwnImageUpdate(before) || before.PreviousSpec === null || isJob(before.Spec?.Mode)) return false;
   if (status !== null) return isUpdating(status) || isPaused(status);
   return ![...view.tasksOfService(before.ID)].some(({ SpecVersion }) => SpecVersion === before.SpecVersion);

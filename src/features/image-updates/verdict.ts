@@ -1,10 +1,11 @@
+import { earliestOf } from '../../manager/reconcile/plan/plan.js';
 import type { OperationInit, Service } from '../../model/types.js';
 import type { View } from '../../store/view.js';
 import { backupsBeforeChange } from '../planning.js';
 import { whyBusy } from './busy.js';
 import type { ImageCandidate, ImageFindings } from './checks/findings.js';
-import { rollbackAgainst } from './followed-image.js';
-import { type FollowPolicy, followPolicyOf, imageLabels } from './labels.js';
+import { followedImageOf, nextTryOf, rollbackAgainst } from './followed-image.js';
+import { type FollowPolicy, followPolicyOf, imageLabels, retryDelay_ms } from './labels.js';
 import { windowOpensAt } from './window.js';
 
 export type ImageVerdictCode =
@@ -16,6 +17,8 @@ export type ImageVerdictCode =
   | 'up-to-date'
   /** All that is newer has been rolled back. */
   | 'rolled-back'
+  /** It was rolled back because a node could not get the image, and is tried again. */
+  | 'pull-failed'
   | 'too-young'
   /** It would be updated, but its labels ask only for a report. */
   | 'reported'
@@ -25,6 +28,8 @@ export type ImageVerdictCode =
   /** A backup is to begin, or has not ended. */
   | 'backing-up'
   | 'backup-failed'
+  /** The window has closed before a backup was good. */
+  | 'backup-late'
   /** The update begins now. */
   | 'due';
 
@@ -82,17 +87,23 @@ function chooseCandidate(
   const newer = candidates.filter(({ tag }) => action === 'update' || present.digest !== '' || tag !== present.tag);
   if (newer.length === 0)
     return { code: 'unchecked', message: 'it has no digest to compare: update it once with --image' };
-  const rollbackOf = (one: ImageCandidate) => rollbackAgainst(service, { ...one, repository }, one.firstSeen_ms);
+  const rollbackOf = (one: ImageCandidate) =>
+    rollbackAgainst(service, { ...one, repository }, one.firstSeen_ms, now_ms);
   const untried = newer.filter((one) => rollbackOf(one) === undefined);
   if (untried.length === 0) {
-    const since_ms = Date.parse(rollbackOf(newer[0]!)!.At);
-    const message = 'it was rolled back, and is not tried again';
-    return { code: 'rolled-back', message, candidate: named(newer[0]!), since_ms };
+    const unpulled = newer.find((one) => rollbackOf(one)!.FailedPulls > 0);
+    const candidate = named(unpulled ?? newer[0]!);
+    const rollback = rollbackOf(candidate)!;
+    const left = { candidate, since_ms: Date.parse(rollback.At) };
+    if (!unpulled) return { code: 'rolled-back', message: 'it was rolled back, and is not tried again', ...left };
+    const message = 'a node could not pull it, and it waits to be tried again';
+    return { code: 'pull-failed', message, ...left, changesAt_ms: nextTryOf(service, rollback) };
   }
   const ripeAt = ({ firstSeen_ms }: ImageCandidate) => (minAge_ms === 0 ? 0 : firstSeen_ms + minAge_ms);
   const at = untried.findIndex((one) => ripeAt(one) <= now_ms);
   const [next] = (at < 0 ? untried : untried.slice(0, at)).toSorted((a, b) => ripeAt(a) - ripeAt(b));
-  const changesAt_ms = next && ripeAt(next);
+  const retries = newer.flatMap((one) => rollbackOf(one) ?? []).map((one) => nextTryOf(service, one));
+  const changesAt_ms = earliestOf([...(next ? [ripeAt(next)] : []), ...retries.filter(Number.isFinite)]);
   if (at >= 0) return { code: 'due', message: 'the update begins now', candidate: named(untried[at]!), changesAt_ms };
   return {
     code: 'too-young',
@@ -102,21 +113,22 @@ function chooseCandidate(
   };
 }
 
-/** However short the interval of checks is: a backup may pause the service. */
-const backupRetry_ms_min = 60_000;
-
 /** What keeps an update from beginning now. */
 function holdOf(view: View, service: Service, policy: FollowPolicy, now_ms: number): ImageVerdict | undefined {
+  const { BackupsFrom, HasMissedWindow } = followedImageOf(service);
   const opens_ms = policy.window ? windowOpensAt(policy.window, policy.timezone, now_ms) : now_ms;
   if (opens_ms > now_ms) {
     const times = `${service.Spec?.Labels[imageLabels.window.name]} (${policy.timezone})`;
-    return { code: 'outside-window', message: `updates begin only at ${times}`, changesAt_ms: opens_ms };
+    const message = `updates begin only at ${times}`;
+    const isLate = policy.backup !== 'off' && (HasMissedWindow || BackupsFrom !== '');
+    if (!isLate) return { code: 'outside-window', message, changesAt_ms: opens_ms };
+    return { code: 'backup-late', message: `${message}, and its backup was not good in time`, changesAt_ms: opens_ms };
   }
   const busy = whyBusy(view, service);
   if (busy !== undefined) return { code: 'busy', message: busy };
   if (policy.backup === 'off') return undefined;
-  const from_ms = Math.min(Date.parse(service.FollowedImage?.BackupsFrom ?? '') || now_ms, now_ms);
-  const retry_ms = Math.max(policy.interval_ms, backupRetry_ms_min);
+  const from_ms = Math.min(Date.parse(BackupsFrom) || now_ms, now_ms);
+  const retry_ms = retryDelay_ms(service.Spec?.Labels);
   const backups = backupsBeforeChange(view, service, { from_ms, now_ms, retry_ms });
   if (backups === undefined) return undefined;
   const { failure, operations, retryAt_ms: changesAt_ms } = backups;

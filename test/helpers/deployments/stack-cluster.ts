@@ -10,6 +10,7 @@ import { complete } from '../../../src/model/encoding/codec.js';
 import { levelLabel, newestLevel } from '../../../src/model/feature-level.js';
 import { newID } from '../../../src/model/ids.js';
 import { type Random, seededRandom } from '../../../src/model/random.js';
+import { reason } from '../../../src/model/reasons/reasons.js';
 import { allowPrivilegedLabel } from '../../../src/model/service/container-options/node-requirements.js';
 import { isFinal, stateOrder } from '../../../src/model/task/task-states.js';
 import type { OperationInit, Service, Task } from '../../../src/model/types.js';
@@ -37,6 +38,8 @@ export class StackCluster {
   /** What a task's node has found under the name of its image, where that is not pinned. */
   imageOf: (task: Task) => string = () => '';
   isBroken = (image: string): boolean => image.startsWith(brokenImage);
+  /** Whether nodes fail to pull it. */
+  isUnavailable = (_image: string): boolean => false;
   /** In the registry. `path`: that of the request to the engine. */
   digestOf = (path: string): string | undefined =>
     `sha256:${createHash('sha256')
@@ -171,7 +174,8 @@ export class StackCluster {
     const Time = new Date(this.clock.now()).toISOString();
     const Operations = [...this.store.list('Task')].flatMap((task): OperationInit[] => {
       const State = this.#nextState(task, endsRuns) ?? '';
-      const Status = { State, Timestamp: Time, Image: this.imageOf(task) };
+      const Reasons = State === 'rejected' ? [reason('image-unavailable', { image: '' })] : [];
+      const Status = { State, Reasons, Timestamp: Time, Image: this.imageOf(task) };
       return State ? [{ Action: 'observe', Task: { ID: task.ID, Status } }] : [];
     });
     if (Operations.length === 0) return false;
@@ -207,6 +211,7 @@ export class StackCluster {
     if (stateOrder(DesiredState) >= stateOrder('shutdown')) return 'shutdown';
     const next = states.find((one) => stateOrder(one) > stateOrder(state));
     if (next === undefined || stateOrder(next) > stateOrder(DesiredState)) return undefined;
+    if (next === 'ready' && this.isUnavailable(Spec?.ContainerSpec?.Image ?? '')) return 'rejected';
     if (next === 'running' && this.isBroken(Spec?.ContainerSpec?.Image ?? '')) return 'failed';
     const isRun = isScheduledJob(this.store.get('Service', ServiceID)?.Spec?.Labels ?? {});
     return next === 'complete' && isRun && !endsRuns ? undefined : next;

@@ -47,14 +47,22 @@ export function imageProblems(view: View, now_ms: number): Problem[] {
     ...having('rolled-back')
       .filter(({ verdict }) => now_ms - (verdict?.since_ms ?? now_ms) < rollbackShown_ms)
       .map(rollbackProblem),
-    ...having('backup-failed').map(backupProblem),
+    ...having('pull-failed').map(pullProblem),
+    ...followers.filter(lacksBackup).map(backupProblem),
   ];
 }
 
 /** The verdicts on other services are no problem, and those with a window take too long to be made every second. */
 function mayBeHeldBack(service: Service): boolean {
-  const { RolledBack, BackupsFrom } = followedImageOf(service);
-  return RolledBack.length > 0 || BackupsFrom !== '' || followPolicyOf(service.Spec)?.action === 'report';
+  const { RolledBack, BackupsFrom, HasMissedWindow } = followedImageOf(service);
+  const awaitsBackup = BackupsFrom !== '' || HasMissedWindow;
+  return RolledBack.length > 0 || awaitsBackup || followPolicyOf(service.Spec)?.action === 'report';
+}
+
+/** Also during the next window's backup, which may be as late. */
+function lacksBackup({ service, verdict }: Follower): boolean {
+  if (verdict?.code === 'backing-up') return followedImageOf(service).HasMissedWindow;
+  return verdict?.code === 'backup-failed' || verdict?.code === 'backup-late';
 }
 
 type Group = [subject: string, followers: Follower[]];
@@ -110,13 +118,28 @@ function rollbackProblem(follower: Follower): Problem {
   });
 }
 
+function pullProblem(follower: Follower): Problem {
+  const { service, verdict } = follower;
+  return serviceProblem('image-pull-failed', service, {
+    Severity: 'warning',
+    Message: `The update of ${service.Spec?.Name} to ${newerNameOf(follower)} was rolled back, since a node could not pull the image`,
+    Remedy: 'It is tried again later. To see the cause:',
+    Command: `shoal service ps --no-trunc ${service.Spec?.Name}`,
+    Facts: { image: verdict?.candidate?.image ?? '' },
+  });
+}
+
 function backupProblem(follower: Follower): Problem {
   const { service, verdict } = follower;
+  const remedy =
+    verdict?.code === 'backup-failed'
+      ? 'Mend the cause, and back up its volumes'
+      : `A backup has to succeed within ${imageLabels.window}: if it takes longer, widen that`;
   return serviceProblem('image-backup-failed', service, {
     Severity: 'warning',
     Message: `The update of ${service.Spec?.Name} to ${newerNameOf(follower)} waits for a backup`,
     Details: verdict?.message ?? '',
-    Remedy: 'Mend the cause, and back up its volumes. To update it without a backup:',
+    Remedy: `${remedy}. To update it without a backup:`,
     Command: `shoal service update --${imageLabels.backup.flag} off ${service.Spec?.Name}`,
     Facts: { image: verdict?.candidate?.image ?? '' },
   });

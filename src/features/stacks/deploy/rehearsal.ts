@@ -10,6 +10,7 @@ import type { NodeImageNames } from '../../../manager/images/image-offers.js';
 import { prepareUserChange } from '../../../manager/replicated-store/user-changes.js';
 import { yieldToEventLoop } from '../../../model/async/yield-to-event-loop.js';
 import { ShoalError } from '../../../model/errors.js';
+import { isMovableName } from '../../../model/service/image-name.js';
 import type { DeployStep, OperationInit, StackService } from '../../../model/types.js';
 import { Store } from '../../../store/store.js';
 import type { View } from '../../../store/view.js';
@@ -71,8 +72,8 @@ export class Rehearsal {
       watch: (call) => store.watch(call),
       propose: async ({ Operations = [] }) => {
         for (const { Service } of Operations) {
-          const pin = pins.get(Service?.Spec?.Name);
-          if (pin) Service!.Spec!.TaskTemplate!.ImagePin = pin;
+          const [pin, template] = [pins.get(Service?.Spec?.Name), Service?.Spec?.TaskTemplate];
+          if (pin && isMovableName(template?.ContainerSpec?.Image ?? '')) template!.ImagePin = pin;
         }
         this.apply(Operations);
         this.#operations.push(...Operations);

@@ -287,7 +287,7 @@ function rollBack(reconciler: ServiceReconciler, cause: Explanation): void {
         PreviousSpec: null,
         PreviousSpecVersion: 0,
         RegistryAuth: service.PreviousRegistryAuth,
-        FollowedImage: followedImageAfterRollback(service, service.PreviousSpec, now),
+        FollowedImage: followedImageAfterRollback(service, service.PreviousSpec, now, cause.reasons),
       };
   const UpdateStatus = {
     ...updateInProgress(new Date(now).toISOString()),

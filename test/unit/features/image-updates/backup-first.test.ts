@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { createImageUpdateController } from '../../../../src/features/image-updates/controller.js';
+import { imageProblems } from '../../../../src/features/image-updates/report/problems.js';
 import { seededRandom } from '../../../../src/model/random.js';
 import { BackupCluster, backupLabelsOf } from '../../../helpers/backup-cluster.js';
 import { storedChecks, storedVerdict } from '../../../helpers/image-updates/following-cluster.js';
@@ -91,15 +92,19 @@ describe('the update of a service with a volume to a newer image', () => {
     assert.equal(isUpdated(), true);
   });
 
-  it('needs a new backup in the next window if the last one ended too late', async () => {
+  it('needs a new backup in the next window if the last one ended too late, and is one problem until then', async () => {
     await follow({ 'shoal.image.window': '12:00-13:00' }, backupLabelsOf({ '': 'manual' }));
     release();
     api.now += hour_ms;
     api.reportBackup();
     lead();
-    assert.equal(verdict().code, 'outside-window');
+    const problems = () => imageProblems(api.backend.view, api.now).map(({ Code }) => Code);
+    assert.deepEqual([verdict().code, problems()], ['backup-late', ['image-backup-failed']]);
     lead(23 * hour_ms);
-    assert.deepEqual([api.works.length, isUpdated()], [1, false]);
+    assert.deepEqual([api.works.length, isUpdated(), problems()], [1, false, ['image-backup-failed']]);
+    api.reportBackup();
+    lead();
+    assert.deepEqual([isUpdated(), problems()], [true, []]);
   });
 
   it('waits for a move of the volume, and for no backup where none are set up', async () => {

@@ -27,16 +27,35 @@ describe('shoal stack deploy of a service that follows its image', () => {
     ['patch', ['1.0.1', '1.0.2']],
     ['digest', ['1.0.0', '1.0.0']],
   ] as const) {
-    it(`is taken back by stack rollback with the image of that time, which stays, following ${follow}`, async () => {
+    it(`keeps the leader's images in a stack rollback, and not one that the file has brought, following ${follow}`, async () => {
       const cluster = clusterOfTest();
       await cluster.run(`stack deploy -d -c ${cluster.compose(`${app}:1.0.0`, follow)} shop`);
       for (const [at, tag] of tags.entries()) cluster.release(tag, `newer ${at}`);
       await cluster.run(`stack deploy -d -c ${cluster.compose(`${app}:1.0.0`, follow, 'environment: {A: b}')} shop`);
       await cluster.run('stack rollback -d shop');
       cluster.check();
-      assert.deepEqual([cluster.build, cluster.verdict.code], ['1.0.0', 'rolled-back']);
+      const { Env } = cluster.service.Spec!.TaskTemplate!.ContainerSpec!;
+      assert.deepEqual([cluster.build, cluster.verdict.code, Env], ['newer 1', 'up-to-date', []]);
+      const tag = follow === 'patch' ? '1.0.3' : '1.0.0';
+      await cluster.run(`stack deploy -d -c ${cluster.compose(`${app}:1.0.0`, follow, 'environment: {A: c}')} shop`);
+      cluster.push(tag, 'deployed');
+      await cluster.run(`stack deploy -d -c ${cluster.compose(`${app}:${tag}`, follow)} shop`);
+      await cluster.run('stack rollback -d shop');
+      cluster.check();
+      assert.deepEqual([cluster.build, cluster.verdict.code], ['newer 1', 'rolled-back']);
     });
   }
+
+  it('does not get the pin of an earlier image from a stack rollback', async () => {
+    const cluster = clusterOfTest();
+    const deploy = (more = '') =>
+      cluster.run(`stack deploy -d --resolve-image never -c ${cluster.compose(`${app}:1.0.0`, 'digest', more)} shop`);
+    await deploy();
+    cluster.release('1.0.0', 'second');
+    await deploy('environment: {A: b}');
+    await cluster.run('stack rollback -d shop');
+    assert.deepEqual([cluster.build, cluster.service.Spec?.TaskTemplate?.ImagePin], ['second', null]);
+  });
 
   it('keeps the newer version for a token that is limited to the stack too, which sees nothing of what is remembered', async () => {
     const cluster = clusterOfTest();

@@ -91,7 +91,7 @@ describe('a service that follows its image', () => {
       const asked = complete('ServiceSpec', withImageNamed(service.Spec!, image));
       const byUser = updatedService({ clock } as unknown as Api, store, service, asked);
       const compared = (one: Service) => complete('Service', { ...one, FollowedImage: null, BackgroundWrites: null });
-      assert.deepEqual(compared(withImageTaken(service, image, clock.now())), compared(byUser));
+      assert.deepEqual(compared(withImageTaken(store, service, image, clock.now())), compared(byUser));
     });
   }
 
@@ -167,19 +167,6 @@ describe('a service that follows its image', () => {
       assert.deepEqual(plan().transactions, []);
       cluster.release('1.0.2', 'mended');
       assert.deepEqual(state(), ['mended', 'completed', 'up-to-date']);
-    });
-
-    it('keeps all its tasks if the image cannot be pulled', async () => {
-      await create();
-      begin('1.0.1');
-      await cluster.api.backend.proposer.propose({
-        Operations: [{ Action: 'check', Kind: 'Service', ID: cluster.service.ID }],
-      });
-      const { ID } = [...cluster.store.list('Task')].find(({ DesiredState }) => DesiredState === 'ready')!;
-      const Status = { State: 'rejected', Err: 'no matching manifest' };
-      cluster.api.backend.commit({ Operations: [{ Action: 'observe', Task: { ID, Status } }], Origin: 'dispatcher' });
-      cluster.settle();
-      assert.deepEqual([state(), cluster.started], [['1.0.0', 'rollback_completed', 'rolled-back'], ['1.0.1']]);
     });
 
     it('gives it only to its canaries', async () => {

@@ -1,13 +1,13 @@
 import assert from 'node:assert/strict';
 import { isDeepStrictEqual } from 'node:util';
 import { imageUpdatesStatus } from '../../../../../src/features/image-updates/status.js';
+import { hasReason } from '../../../../../src/model/reasons/reasons.js';
 import type { Service, ServiceSpec } from '../../../../../src/model/types.js';
 import type { Commit, View } from '../../../../../src/store/view.js';
 import type { World } from '../../../world.js';
 import { isWanted } from '../promises/promise.js';
 import {
   isAutoscaled,
-  isImageUpdate,
   isJob,
   isPaused,
   isUpdating,
@@ -43,13 +43,14 @@ export class FollowedImages {
     for (const change of changes) {
       const [before, after] = [change.before, change.after] as (Service | undefined)[];
       if (change.kind !== 'Service' || !before || !after || versionOf(before.Spec) === versionOf(after.Spec)) continue;
-      if (origin !== 'api' && isImageUpdate(after, before)) {
+      if (origin !== 'api' && !stateOf(after).startsWith('rollback')) {
         const breach = this.breachOfUpdate(after, before);
         assert.ok(!breach, `entry ${index}: ${after.Spec?.Name} breaks "image updates: ${breach}"`);
         continue;
       }
-      const isRollback = stateOf(after) === 'rollback_started' && labelOf(after, 'shoal.image.follow');
-      const left = isRollback ? [...(this.rolledBack.get(after.ID) ?? []), versionOf(before.Spec)] : [];
+      const isRollback = stateOf(after).startsWith('rollback') && labelOf(after, 'shoal.image.follow');
+      const failed = hasReason(after.UpdateStatus, 'image-unavailable') ? [] : [versionOf(before.Spec)];
+      const left = isRollback ? [...(this.rolledBack.get(after.ID) ?? []), ...failed] : [];
       this.rolledBack.set(after.ID, new Set(left.filter((image) => image !== versionOf(after.Spec))));
       this.leftAt_ms.set(after.ID, this.world.now_ms);
     }
