@@ -18,7 +18,7 @@ export interface CliResult {
 export interface CliEnvironment {
   env?: Record<string, string>;
   tls?: ClientTLS;
-  files?: Record<string, string>;
+  files?: Record<string, string | Buffer>;
   /** A directory whose files can be read in addition to `files`. */
   folder?: string;
   input?: string;

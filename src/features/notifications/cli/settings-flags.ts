@@ -9,6 +9,7 @@ import {
 import type { CommandContext } from '../../../cli/base/context.js';
 import { CliError } from '../../../cli/base/errors.js';
 import { readContent } from '../../../cli/secrets-and-configs/common.js';
+import { decodeText } from '../../../model/text-files.js';
 import type { ReceiverSettings } from '../../../model/types.js';
 import { parseDuration } from '../../../model/units.js';
 import { receiverSeverities } from '../receiver-choices.js';
@@ -63,7 +64,7 @@ export async function readReceiverSettings(context: CommandContext, values: Flag
     const [path, value] = [values.get(file), values.get(other)];
     if (path === undefined) return typeof value === 'string' ? value : value ? '' : undefined;
     if (value) throw new CliError(`--${file.name} and --${other.name} cannot be combined`);
-    const text = (await readContent(context, path)).toString('utf8').trim();
+    const text = secretText(await readContent(context, path), path).trim();
     // The daemon would take an empty one for a removal.
     if (text === '') throw new CliError(`error reading from ${path}: data is empty`);
     return text;
@@ -76,4 +77,13 @@ export async function readReceiverSettings(context: CommandContext, values: Flag
     Severity: values.get(severityFlag),
     Interval: values.get(intervalFlag),
   } satisfies { [Field in keyof ReceiverSettings]?: unknown };
+}
+
+/** The decoder's own error would quote the line. */
+function secretText(content: Uint8Array, path: string): string {
+  try {
+    return decodeText(content, path);
+  } catch {
+    throw new CliError(`error reading from ${path}: expected text in UTF-8 or UTF-16; certificates as PEM`);
+  }
 }

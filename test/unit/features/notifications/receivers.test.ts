@@ -113,6 +113,20 @@ describe('the settings of receivers', () => {
     assert.deepEqual(stored().Spec, { ...first, Severity: 'error', SigningKey: out.trim(), Token: '', RootsPEM: '' });
   });
 
+  it('come from files as Windows saves them, and no other encoding is quoted', async () => {
+    const add = (name: string, content: Buffer) =>
+      cli({ host: `unix://${api.socket}` }, ['notify', 'add', name, '--format', 'slack', '--url-file', 'file'], {
+        files: { file: content },
+      });
+    for (const encoding of ['utf8', 'utf16le'] as const) {
+      await add(encoding, Buffer.from(`\ufeff${address}\r\n`, encoding));
+      assert.equal(api.backend.view.byName('Receiver', encoding)?.Spec?.URL, address);
+    }
+    const { err } = await add('ops', Buffer.from(`${address}é\n`, 'latin1'));
+    assert.match(err, /expected text in UTF-8/);
+    assert.doesNotMatch(err, /hidden/);
+  });
+
   it('keep their name and format, and their token from another server', async () => {
     await create({ Token: 'one' });
     const update = async (settings: object) =>
