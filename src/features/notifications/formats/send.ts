@@ -1,7 +1,7 @@
 import { unescape as percentDecoded } from 'node:querystring';
 import { messageOf } from '../../../model/errors.js';
 import { tryParseJSON } from '../../../model/text.js';
-import type { Notification, ReceiverSpec } from '../../../model/types.js';
+import type { Notification, NotifiedProblem, ReceiverSpec } from '../../../model/types.js';
 import { type AskWeb, retryAfter_ms, type WebAnswer } from '../../../model/web-request.js';
 import { cutToBytes, flattened } from './plain-text.js';
 import { receiverRequest } from './request.js';
@@ -13,6 +13,8 @@ export interface SendOutcome {
 }
 
 const failure_bytes_max = 200;
+/** The receiver, or a firewall before it, may mean this message's size or words. Then no repetition would pass, and no later message. */
+const refusalsOfContent = [400, 403, 413, 422];
 
 /** One attempt; without a notification, a heartbeat. Never rejects. */
 export async function send(
@@ -22,12 +24,27 @@ export async function send(
   now_ms: number,
 ): Promise<SendOutcome> {
   try {
-    const answer = await askWeb(receiverRequest(spec, notification, now_ms));
+    let answer = await askWeb(receiverRequest(spec, notification, now_ms));
+    if (notification?.IsTest === false && refusalsOfContent.includes(answer.status))
+      answer = await askWeb(receiverRequest(spec, shortened(notification), now_ms));
     if (answer.status >= 200 && answer.status < 300) return { failure: '' };
     return { failure: refusal(answer, spec), retryAfter_ms: retryAfter_ms(answer.headers) };
   } catch (thrown) {
     return { failure: connectionFailure(flattened(messageOf(thrown))) };
   }
+}
+
+/** Without the words of users and containers, and without commands. */
+function shortened(notification: Notification): Notification {
+  const bare = (problem: NotifiedProblem): NotifiedProblem => ({
+    ...problem,
+    Message: `${problem.Code} (the full message was refused)`,
+    Details: '',
+    Remedy: '',
+    Command: '',
+    Facts: {},
+  });
+  return { ...notification, Begun: notification.Begun.map(bare), Over: notification.Over.map(bare) };
 }
 
 function connectionFailure(message: string): string {

@@ -109,6 +109,23 @@ describe('the failure of an attempt', () => {
     assert.equal(failure, 'HTTP 401: refused … and …');
   });
 
+  it('is none if the receiver refuses the words of a message, and takes its problems without them', async () => {
+    const bodies: string[] = [];
+    const askWeb = async ({ body = '' }) => {
+      bodies.push(body);
+      return { status: body.includes('語') ? 413 : 200, headers: {}, body: '' };
+    };
+    const message = { ...longestMessage(), ClusterName: 'default' };
+    assert.deepEqual(await send(askWeb, spec, message, 0), { failure: '' });
+    const [full, short] = bodies.map((body) => JSON.parse(body).data);
+    const story = ({ Begun, Over, Open }: Notification) => [
+      [...Begun, ...Over].map(({ ID, Severity }) => [ID, Severity]),
+      Open,
+    ];
+    assert.deepEqual(story(short), story(full));
+    assert.equal(short.Begun[0].Message, 'service-down (the full message was refused)');
+  });
+
   it('has the wait that the receiver asks for', async () => {
     assert.equal((await outcomeOf(429, '', { 'retry-after': '7' })).retryAfter_ms, 7_000);
   });
