@@ -61,7 +61,8 @@ class NotificationController implements Controller {
     }
     const Time = new Date(now_ms).toISOString();
     return {
-      transactions: Operations.length > 0 ? [{ Origin: 'reconcile', Time, Operations }] : [],
+      // With a thousand problems, all deliveries together would be an entry of megabytes.
+      transactions: Operations.map((one) => ({ Origin: 'reconcile', Time, Operations: [one] })),
       wakeAt: earliestOf(wakeTimes),
       notes,
     };
