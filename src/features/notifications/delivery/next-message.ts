@@ -1,7 +1,8 @@
 import { compareCodeUnits } from '../../../model/text.js';
 import type { Delivery, Notification, NotifiedProblem, TrackedProblem } from '../../../model/types.js';
 import { notifiedProblem, withoutAdvice } from './notified-problem.js';
-import { lastSeen, type Outlook } from './sightings.js';
+import { servicesOf } from './shared-problems.js';
+import { type Outlook, sightingOf } from './sightings.js';
 import { isUntold } from './tracking.js';
 
 /** In each list of a message. The others are counted. */
@@ -23,10 +24,11 @@ export function withNextMessage(
       over.push(tracked.Problem!);
       return { ...tracked, Told: 'over' };
     }
-    const seen = lastSeen(outlook, tracked.Problem!);
+    const seen = sightingOf(outlook, tracked.Problem!)?.problem;
     const problem = seen ? notifiedProblem(seen, tracked.Problem!.Since) : tracked.Problem!;
     begun.push(problem);
-    return { ...tracked, Problem: withoutAdvice(problem), Told: problem.Severity };
+    const Services = [...new Set([...tracked.Services, ...servicesOf(seen ?? problem)])];
+    return { ...tracked, Problem: withoutAdvice(problem), Told: problem.Severity, Services, HasSpread: false };
   });
   const [Begun, Over] = [listed(begun), listed(over)];
   const Pending: Notification = {

@@ -5,6 +5,7 @@ import type { RaftStatus } from '../../../raft/node.js';
 import type { Change, View } from '../../../store/view.js';
 import { isMuted } from '../muted.js';
 import { reportedProblems } from './manager-reports.js';
+import { sharesOf } from './shared-problems.js';
 import { type Outlook, Sightings } from './sightings.js';
 
 /** How often the leader asks for the cluster's problems, however much changes. */
@@ -16,6 +17,7 @@ const kindsOfBoard = ['Service', 'Task', 'Node', 'Delivery'];
 export class ProblemWatch {
   readonly #all = new Sightings();
   readonly #errors = new Sightings();
+  readonly #shares = new Sightings();
   #board: StatusBoard | undefined;
   #root = { pem: '', end_ms: 0 };
   /** When to look again. */
@@ -40,7 +42,8 @@ export class ProblemWatch {
     const errors = problems.filter(({ Severity }) => Severity === 'error');
     this.#all.record(problems, now_ms, look_ms);
     this.#errors.record(errors, now_ms, look_ms);
-    return { all: this.#all, errors: this.#errors, isMuted: (problem) => isMuted(view, problem) };
+    this.#shares.record(problems.flatMap(sharesOf), now_ms, look_ms);
+    return { all: this.#all, errors: this.#errors, shares: this.#shares, isMuted: (problem) => isMuted(view, problem) };
   }
 
   #rootEnd_ms(view: View): number | undefined {

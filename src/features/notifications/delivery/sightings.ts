@@ -5,7 +5,7 @@ import type { NotifiedProblem } from '../../../model/types.js';
 export const settle_ms = 10_000;
 /** It is over once it has stayed away for so long, and for four times as long after each return. */
 const quiet_ms_min = 30_000;
-const quiet_ms_max = 64 * quiet_ms_min;
+export const quiet_ms_max = 64 * quiet_ms_min;
 
 export const quiet_ms = (returns: number): number => Math.min(quiet_ms_min * 4 ** returns, quiet_ms_max);
 
@@ -62,11 +62,13 @@ export interface Outlook {
   all: Sightings;
   /** Of the same problems, the time in which they were errors. */
   errors: Sightings;
+  /** Of those that several services share, the time in which each service had them. */
+  shares: Sightings;
   /** Whether a label keeps it from being told. */
   isMuted(problem: Pick<Problem, 'Facts'>): boolean;
 }
 
-/** A stored problem in its latest words; undefined if this leader has not seen it. */
-export function lastSeen({ all, errors }: Outlook, { ID, Severity }: NotifiedProblem): Problem | undefined {
-  return (Severity === 'error' ? errors : all).get(ID)?.problem;
+/** Has a stored problem in its latest words; undefined if this leader has not seen it. */
+export function sightingOf({ all, errors }: Outlook, { ID, Severity }: NotifiedProblem): Sighting | undefined {
+  return (Severity === 'error' ? errors : all).get(ID);
 }

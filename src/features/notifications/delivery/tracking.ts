@@ -1,7 +1,9 @@
 import { compareCodeUnits } from '../../../model/text.js';
 import type { Delivery, Receiver, TrackedProblem } from '../../../model/types.js';
 import { notifiedProblem, withoutAdvice } from './notified-problem.js';
-import { lastSeen, type Outlook, quiet_ms, type Sighting, settle_ms } from './sightings.js';
+import { toldServices, untoldShares } from './shared-problems.js';
+import { type Outlook, quiet_ms, type Sighting, settle_ms, sightingOf } from './sightings.js';
+import { relief_ms } from './successors.js';
 
 /** A problem that comes back later than this after its end is a new one. */
 const memory_ms = 2 * 3_600_000;
@@ -14,9 +16,9 @@ export interface Tracking extends Pick<Delivery, 'Problems' | 'MoreOver'> {
 }
 
 /** Whether the next message has to name it. */
-export function isUntold({ Problem, Told }: TrackedProblem): boolean {
+export function isUntold({ Problem, Told, HasSpread }: TrackedProblem): boolean {
   if (Problem?.Until) return Told !== 'over';
-  return Told === '' || (Told === 'warning' && Problem?.Severity === 'error');
+  return Told === '' || HasSpread || (Told === 'warning' && Problem?.Severity === 'error');
 }
 
 /**
@@ -41,10 +43,17 @@ export function trackProblems(delivery: Delivery, receiver: Receiver, outlook: O
   }
 
   for (const [id, one] of tracked) {
+    const untold = untoldShares(one, outlook);
+    const HasSpread = untold.some(({ present_ms }) => present_ms >= settle_ms);
+    if (untold.length > 0 && !HasSpread) isMoreComing = true;
+    tracked.set(id, { ...one, Services: toldServices(one, outlook), HasSpread });
+  }
+
+  for (const [id, one] of tracked) {
     const problem = one.Problem!;
-    const away_ms = all.away_ms(id);
+    const away_ms = relief_ms(one, outlook);
     // The label may have come while it waited for a message, which then has neither its beginning nor that it has worsened.
-    const isMuted = isUntold(one) && outlook.isMuted(lastSeen(outlook, problem) ?? problem);
+    const isMuted = isUntold(one) && outlook.isMuted(sightingOf(outlook, problem)?.problem ?? problem);
     if (isMuted && one.Told === '') tracked.delete(id);
     else if (isMuted && problem.Until === '') tracked.set(id, { ...one, Problem: { ...problem, Severity: 'warning' } });
     else if (problem.Until !== '') {
@@ -71,6 +80,8 @@ function begun({ problem }: Sighting, known: TrackedProblem | undefined, since_m
     Problem: withoutAdvice(notifiedProblem(problem, Since)),
     Told: goesOn ? known.Told : '',
     Returns: (known?.Returns ?? 0) + (known?.Problem?.Until ? 1 : 0),
+    Services: goesOn ? known.Services : [],
+    HasSpread: false,
   };
 }
 

@@ -161,6 +161,54 @@ describe('what receivers are told', () => {
     assert.deepEqual([late.story, chat.story], [['+node-down:node1'], ['+node-down:node1']]);
   });
 
+  it('has a shared problem again when it spreads to another service, once for each, whoever leads', async () => {
+    cluster.world.create('stuck', 1, { TaskTemplate: nowhere });
+    await cluster.pass(60, 10);
+    cluster.world.create('quiet', 1, { Labels: off, TaskTemplate: nowhere });
+    cluster.world.create('brief', 1, { TaskTemplate: nowhere });
+    await cluster.pass(6);
+    cluster.world.removeService('brief');
+    await cluster.pass(60, 10);
+    for (let round = 0; round < 3; round++) {
+      cluster.world.create('web', 1, { TaskTemplate: nowhere });
+      await cluster.pass(60, 10);
+      cluster.world.removeService('web');
+      cluster.changeLeader();
+      await cluster.pass(60, 10);
+    }
+    const named = () => chat.taken.flatMap(({ Begun }) => Begun.map(({ Facts }) => Facts.services));
+    assert.deepEqual(named(), ['stuck', 'quiet,stuck,web']);
+    await cluster.pass(33 * 60, 33 * 60);
+    cluster.world.create('web', 1, { TaskTemplate: nowhere });
+    await cluster.pass(20, 10);
+    assert.equal(named().length, 3);
+  });
+
+  it('is not that tasks wait no longer while they wait for another reason', async () => {
+    cluster.world.create('web', 1, { TaskTemplate: nowhere });
+    await cluster.pass(60, 10);
+    for (const node of ['node1', 'node2', 'node3']) cluster.world.setNode(node, { Availability: 'pause' });
+    await cluster.pass(90, 10);
+    cluster.changeLeader();
+    await cluster.pass(90, 10);
+    const signs = () => chat.story.map((line) => line.replace(/tasks-waiting:\S+/g, ''));
+    assert.deepEqual(signs(), ['+', '+']);
+    cluster.world.removeService('web');
+    await cluster.pass(60, 10);
+    assert.deepEqual(signs(), ['+', '+', '- -']);
+  });
+
+  it('is not that tasks fail no longer once their service is given up', async () => {
+    cluster.world.taskOutcome = () => 'failed';
+    cluster.world.create('web', 1, { TaskTemplate: { RestartPolicy: { Delay: 20e9, MaxAttempts: 2 } } });
+    await cluster.pass(240, 2);
+    const codes = () => chat.story.map((line) => line.replace(/:\S+/g, ''));
+    assert.deepEqual(codes(), ['+tasks-failing', '+service-failed']);
+    cluster.world.removeService('web');
+    await cluster.pass(60, 10);
+    assert.deepEqual(codes().slice(2), ['-service-failed -tasks-failing']);
+  });
+
   it('has long texts cut', async () => {
     cluster.world.unresponsiveNodes.add('node1').add('node2').add('node3');
     cluster.world.create('web', 1, { TaskTemplate: never });

@@ -11,6 +11,7 @@ export class Listener {
   messages = 0;
   repetitions = 0;
   private readonly bodies = new Map<string, string>();
+  private readonly services = new Map<string, string[]>();
   private readonly ended = new Set<string>();
 
   constructor(readonly name: string) {}
@@ -28,9 +29,12 @@ export class Listener {
     const { Begun, Over, MoreBegun, MoreOver, Open }: Message = JSON.parse(body).data;
     assert.equal(MoreBegun + MoreOver, 0, 'the simulation has more problems than a message lists');
     assert.ok(Begun.length + Over.length > 0, `${this.name} gets an empty message`);
-    for (const { ID, Severity } of Begun) {
+    for (const { ID, Severity, Facts } of Begun) {
       const hasWorsened = this.open.get(ID) === 'warning' && Severity === 'error';
-      assert.ok(!this.open.has(ID) || hasWorsened, `${this.name} is told twice that ${ID} has begun`);
+      const services = Facts.services?.split(',') ?? [];
+      const hasSpread = services.some((name) => !this.services.get(ID)?.includes(name));
+      this.services.set(ID, services);
+      assert.ok(!this.open.has(ID) || hasWorsened || hasSpread, `${this.name} is told twice that ${ID} has begun`);
       this.open.set(ID, Severity);
     }
     for (const { ID, Since } of Over) {

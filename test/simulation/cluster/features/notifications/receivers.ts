@@ -103,6 +103,9 @@ export class SimulatedReceivers {
   private lag(): string | undefined {
     const view = this.cluster.checks.latest()!;
     const { now_ms } = this.world;
+    const present = [...this.seen.values()].flatMap(({ problem, last_ms }) =>
+      now_ms - last_ms <= look_ms ? [problem] : [],
+    );
     for (const { name, open } of [this.steady, this.flaky]) {
       const receiverID = view.byName('Receiver', name)!.ID;
       const tracked = view.get('Delivery', receiverID)!.Problems;
@@ -112,7 +115,8 @@ export class SimulatedReceivers {
         if (lasts && last_ms - since_ms >= noticed_ms && isForIt && !open.has(id)) return `${name} does not know ${id}`;
         // The end of one that has come back takes minutes, which the unit tests have.
         const hasReturned = tracked.some(({ Problem, Returns }) => Problem?.ID === id && Returns > 0);
-        if (!lasts && !hasReturned && open.has(id)) return `${name} does not know that ${id} is over`;
+        const mayBeReplaced = present.some((other) => haveOneSubject(problem, other));
+        if (!lasts && !hasReturned && !mayBeReplaced && open.has(id)) return `${name} does not know that ${id} is over`;
       }
     }
     return undefined;
@@ -168,6 +172,11 @@ export class SimulatedReceivers {
       return undefined;
     }
   }
+}
+
+function haveOneSubject(a: Problem, b: Problem): boolean {
+  if (a.Code === b.Code && a.Facts.services !== undefined) return true;
+  return a.ID.slice(a.Code.length) === b.ID.slice(b.Code.length);
 }
 
 function isOff(view: View, { Facts }: Pick<Problem, 'Facts'>): boolean {

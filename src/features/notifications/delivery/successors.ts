@@ -1,0 +1,25 @@
+import type { TrackedProblem } from '../../../model/types.js';
+import { shareID } from './shared-problems.js';
+import type { Outlook } from './sightings.js';
+
+/** By code: the problems of the same subject that take its place in `shoal status`, although nothing has become better. */
+const successors: Readonly<Record<string, readonly string[]>> = {
+  'replicas-missing': ['tasks-failing', 'service-failed', 'run-failed'],
+  'tasks-failing': ['service-failed', 'run-failed'],
+  'service-failed': ['tasks-failing', 'run-failed'],
+  'node-flaps': ['node-down'],
+  'node-certificate-ends': ['node-down'],
+  'certificate-not-renewed': ['certificate-ends', 'certificate-missing'],
+  'volume-copy-old': ['volume-copy-failing'],
+  'volume-retention-failed': ['volume-backup-failed'],
+};
+
+/** For how long neither the problem nor a successor has been there. Tasks that wait for another reason than before still wait. */
+export function relief_ms({ Problem, Services }: TrackedProblem, { all, shares }: Outlook): number {
+  const { ID, Code } = Problem!;
+  const subject = ID.slice(Code.length);
+  return [
+    ...(successors[Code] ?? []).map((code) => all.away_ms(code + subject)),
+    ...Services.map((name) => shares.away_ms(shareID(Code, name))),
+  ].reduce((a, b) => Math.min(a, b), all.away_ms(ID));
+}
