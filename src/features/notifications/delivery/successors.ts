@@ -14,12 +14,11 @@ const successors: Readonly<Record<string, readonly string[]>> = {
   'volume-retention-failed': ['volume-backup-failed'],
 };
 
-/** For how long neither the problem nor a successor has been there. Tasks that wait for another reason than before still wait. */
+/** For how long neither the problem nor a successor has been there. A shared one goes on while all its services have it for another reason. */
 export function relief_ms({ Problem, Services }: TrackedProblem, { all, shares }: Outlook): number {
   const { ID, Code } = Problem!;
   const subject = ID.slice(Code.length);
-  return [
-    ...(successors[Code] ?? []).map((code) => all.away_ms(code + subject)),
-    ...Services.map((name) => shares.away_ms(shareID(Code, name))),
-  ].reduce((a, b) => Math.min(a, b), all.away_ms(ID));
+  const ofSuccessors = (successors[Code] ?? []).map((code) => all.away_ms(code + subject));
+  if (Services.length > 0) ofSuccessors.push(Math.max(...Services.map((name) => shares.away_ms(shareID(Code, name)))));
+  return Math.min(all.away_ms(ID), ...ofSuccessors);
 }

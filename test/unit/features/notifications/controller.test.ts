@@ -198,6 +198,21 @@ describe('what receivers are told', () => {
     assert.deepEqual(signs(), ['+', '+', '- -']);
   });
 
+  it('is the end of a shared problem although one of its services waits as it did before', async () => {
+    const setAll = (Availability: string) => {
+      for (const node of ['node1', 'node2', 'node3']) cluster.world.setNode(node, { Availability });
+    };
+    cluster.world.create('stuck', 1, { TaskTemplate: nowhere });
+    await cluster.pass(60, 10);
+    setAll('pause');
+    cluster.world.create('web', 1);
+    await cluster.pass(90, 10);
+    setAll('active');
+    await cluster.pass(60, 10);
+    const named = chat.taken.map(({ Begun, Over }) => [...Begun, ...Over].map(({ Facts }) => Facts.services).join(' '));
+    assert.deepEqual([named, chat.taken[2]!.Open], [['stuck', 'stuck,web', 'stuck,web'], 1]);
+  });
+
   it('is not that tasks fail no longer once their service is given up', async () => {
     cluster.world.taskOutcome = () => 'failed';
     cluster.world.create('web', 1, { TaskTemplate: { RestartPolicy: { Delay: 20e9, MaxAttempts: 2 } } });
