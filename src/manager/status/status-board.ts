@@ -3,7 +3,7 @@ import { isLowOnDisk } from '../../model/node/disks.js';
 import { abbreviatedList } from '../../model/node/node-names.js';
 import { reasonCodeOf } from '../../model/reasons/reasons.js';
 import { stackLabel } from '../../model/service/stack-label.js';
-import { type Problem, type StatusReport, worstFirst } from '../../model/status/report.js';
+import { type ClusterSummary, type Problem, type StatusReport, worstFirst } from '../../model/status/report.js';
 import type { Node, Service, Task } from '../../model/types.js';
 import { countOf } from '../../model/wording.js';
 import type { Change, View } from '../../store/view.js';
@@ -56,6 +56,10 @@ export class StatusBoard {
     const nodes = [...view.list('Node')];
     const services = [...view.list('Service')];
     const judgements = services.map((service) => this.judge(service, now_ms));
+    const ofFeatures: Partial<ClusterSummary> = Object.assign(
+      {},
+      ...featureStatuses.map(({ summary }) => summary?.(view, now_ms)),
+    );
     return {
       Summary: {
         Nodes: nodes.length,
@@ -64,10 +68,12 @@ export class StatusBoard {
         ServicesUp: judgements.filter(({ health }) => health.IsUp).length,
         TasksRunning: judgements.reduce((sum, { runningTasks }) => sum + runningTasks, 0),
         Stacks: new Set(services.flatMap(({ Spec }) => Spec?.Labels[stackLabel] || [])).size,
-        ...Object.assign({}, ...featureStatuses.map(({ summary }) => summary?.(view, now_ms))),
+        ...ofFeatures,
       },
       Problems: [
-        ...findClusterProblems(view, facts, now_ms),
+        ...findClusterProblems(view, facts, now_ms).filter(
+          ({ Code }) => Code !== 'mixed-versions' || !ofFeatures.Upgrade,
+        ),
         ...nodes.flatMap((node) => flappingProblems(node, now_ms)),
         ...judgements.flatMap(({ problems }) => problems),
         ...waitingProblems(view, judgements),

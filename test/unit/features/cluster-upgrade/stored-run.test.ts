@@ -76,8 +76,9 @@ describe('the stored run of an upgrade', () => {
   it('is progress in shoal status while it runs, and a problem once it has stopped', async () => {
     await record('a');
     assert.match(await status(), /^Upgrade: {3}to 0\.4\.0; 1 of 2 nodes are done, now at w1$/m);
-    assert.doesNotMatch(await status(), /The upgrade to/);
+    assert.doesNotMatch(await status(), /The upgrade to|different versions/);
     now_ms += runLife_ms;
+    assert.match(await status(), /Nodes run different versions/);
     assert.match(await status(), /The upgrade to 0\.4\.0 has stopped at w1\n {2}Its command was killed/);
     assert.doesNotMatch(await status(), /^Upgrade:/m);
     await record('a', { State: 'failed', Cause: 'no space left' });
