@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 import { createReadStream, existsSync } from 'node:fs';
-import { chmod, copyFile, lutimes, mkdir, mkdtemp, readdir, rm, stat, symlink } from 'node:fs/promises';
+import { chmod, copyFile, lutimes, mkdir, mkdtemp, open, readdir, rm, stat, symlink } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { CliError } from '../../../cli/base/errors.js';
@@ -17,7 +17,7 @@ import {
   readPackageContents,
 } from './installation.js';
 
-/** A package in a temporary file. */
+/** A package in a file that is only open, and in no folder: it goes with the process, however that ends. */
 export interface PackedInstallation {
   path: string;
   Package: UpgradePackage;
@@ -34,20 +34,21 @@ export async function packInstallation(root = packageRoot()): Promise<PackedInst
     throw new CliError(`${root} was installed from neither the Debian package nor the tarball, so it cannot be sent`);
   }
   const folder = await mkdtemp(join(tmpdir(), 'shoal-upgrade-'));
-  const remove = () => rm(folder, { recursive: true, force: true });
   try {
     const tree = join(folder, 'tree');
     const path = join(folder, 'package');
     await gather(root, contents, tree);
     await archive(tree, path, contents);
-    await rm(tree, { recursive: true });
     const { Kind, Architecture, Version } = contents;
     const measured = { SHA256: await checksumOfFile(path), Size: (await stat(path)).size };
-    return { path, Package: { Kind, Architecture, Version, Build: bundleID(root), ...measured }, remove };
+    const Package = { Kind, Architecture, Version, Build: bundleID(root), ...measured };
+    const file = await open(path);
+    return { path: `/proc/${process.pid}/fd/${file.fd}`, Package, remove: () => file.close() };
   } catch (error) {
-    await remove();
     if (error instanceof CliError) throw error;
     throw new CliError(`cannot put the package together in ${folder}: ${messageOf(error)}`, { cause: error });
+  } finally {
+    await rm(folder, { recursive: true, force: true });
   }
 }
 

@@ -1,5 +1,14 @@
 import assert from 'node:assert/strict';
-import { appendFileSync, existsSync, mkdirSync, mkdtempSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
+import {
+  appendFileSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readlinkSync,
+  rmSync,
+  utimesSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { thisInstallation } from '../../../../src/features/cluster-upgrade/package/installation.js';
@@ -21,7 +30,6 @@ describe('the package that is put together from an installation', () => {
     const { path, Package, remove } = await packInstallation(root);
     const names = (await run('tar', ['-tf', path])).split('\n').filter((name) => /[^/]$/.test(name));
     await remove();
-    assert.ok(!existsSync(dirname(path)));
     return { Package, names };
   };
 
@@ -38,6 +46,14 @@ describe('the package that is put together from an installation', () => {
       'lib/shoal/package.json',
       'share/man/man1/shoal.1',
     ]);
+  });
+
+  it('is in no folder, where a killed command would leave it', async () => {
+    const { path, remove } = await packInstallation(root);
+    const folder = dirname(readlinkSync(path));
+    await remove();
+    assert.match(folder, /shoal-upgrade-/);
+    assert.ok(!existsSync(folder));
   });
 
   it('is the same each time, whatever the times of the files', async () => {
