@@ -31,7 +31,10 @@ export class PlayedNode {
   isAnswering = true;
   /** Of its next installation. `late`: after the new daemon has started; `fatal`: that does not start. */
   failure: 'early' | 'late' | 'fatal' | undefined;
+  /** The new daemon starts, and does not become ready. */
+  isNeverReady = false;
   received = 0;
+  lateFailures = 0;
 
   constructor(
     private readonly world: World,
@@ -54,14 +57,17 @@ export class PlayedNode {
     this.isAnswering = true;
   }
 
-  async install(): Promise<void> {
-    const { failure } = this;
+  /** As `shoal upgrade`, it restarts a daemon that is up to date only by force, and waits only for one that it has restarted. */
+  async install(force: boolean): Promise<void> {
+    const restarts = force || !this.isNew;
+    const failure = this.failure ?? (restarts && this.isNeverReady ? 'late' : undefined);
     this.failure = undefined;
     const Package = { ...newBuild, Kind: 'deb', Architecture: 'amd64', SHA256: sha256, Size: 1 };
     this.change({ LastInstall: { Package, State: 'running', Cause: '' } });
     await this.world.sleep(playedTimes.unpack_ms);
     if (failure === 'fatal') this.isAnswering = false;
-    else if (failure !== 'early' && !this.isNew) await this.restart();
+    else if (failure !== 'early' && restarts) await this.restart();
+    if (failure === 'late') this.lateFailures++;
     const Cause = failure ? 'dpkg: no space left\non \x1b[2Jdevice' : '';
     this.change({ LastInstall: { Package, State: failure ? 'failed' : 'done', Cause } });
   }
@@ -95,6 +101,9 @@ export class PlayedUpgrade {
       if (!nodes.get(id)!.isAnswering) throw daemonError('unavailable', 'connection refused');
       return nodes.get(id)!;
     };
+    const finishThisNode = async () => {
+      if (own.isNeverReady) throw new CliError('the new daemon runs, but is not ready');
+    };
     let packed: Promise<string> | undefined;
     this.means = {
       clock,
@@ -102,8 +111,9 @@ export class PlayedUpgrade {
       overview: () => reach().then(managers.overview),
       record: (run) => reach().then(() => managers.record(run)),
       forget: () => reach().then(managers.forget),
-      ownDaemon: async () => (await reach()).installation.Running!,
-      upgradeThisNode: async () => (await reach()).restart(),
+      ownDaemon: async () => ({ ...(await reach()).installation.Running!, Ready: !own.isNeverReady }),
+      upgradeThisNode: async () => (await reach()).restart().then(finishThisNode),
+      finishThisNode,
       describe: async (id) => (await reach(id)).installation,
       pack: () => (packed ??= sleep(playedTimes.pack_ms).then(() => sha256)),
       async send(id, cancel) {
@@ -113,11 +123,11 @@ export class PlayedUpgrade {
         node.received++;
         node.change({ HeldSHA256: sha256 });
       },
-      async install(id) {
+      async install(id, _sha256, { force }) {
         const node = await reach(id);
         if (node.installation.LastInstall?.State === 'running') throw daemonError('conflict');
         if (node.installation.HeldSHA256 !== sha256) throw daemonError('failed-precondition');
-        void node.install();
+        void node.install(force);
       },
     };
   }

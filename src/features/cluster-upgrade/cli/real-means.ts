@@ -1,7 +1,7 @@
 import { FlagValues } from '../../../cli/base/command-line/flag.js';
 import type { CommandContext } from '../../../cli/base/context.js';
 import { CliError, DaemonError, isUnknownToDaemon } from '../../../cli/base/errors.js';
-import type { DaemonStatus } from '../../../cli/upgrade/await-ready.js';
+import { awaitReady, type DaemonStatus } from '../../../cli/upgrade/await-ready.js';
 import { upgrade, upgradeFlags } from '../../../cli/upgrade/upgrade.js';
 import { run, tryRun } from '../../../lab/run.js';
 import { newID } from '../../../model/ids.js';
@@ -60,10 +60,19 @@ export class RealUpgradeMeans implements UpgradeMeans {
     values.set(upgradeFlags.quiet, 'true');
     values.set(upgradeFlags.force, String(settings.force));
     values.set(upgradeFlags.timeout, `${settings.timeout_ms}ms`);
-    // Ctrl-C ends the waiting before and after the restart, and never leaves the daemon stopped.
-    const sleep = (delay_ms: number) => this.sleep(delay_ms, cancel).then(() => cancel.throwIfAborted());
-    await upgrade.run({ ...this.context, sleep }, values, []);
+    await upgrade.run(this.contextUntil(cancel), values, []);
+    await this.finishThisNode(settings, cancel);
+  }
+
+  async finishThisNode(settings: InstallSettings, cancel: AbortSignal): Promise<void> {
+    await awaitReady(this.contextUntil(cancel), { timeout_ms: settings.timeout_ms, unlockKey: '', started: undefined });
     if (this.kind === 'deb') await configureDebianPackage();
+  }
+
+  /** Ctrl-C ends the waiting before and after the restart, and never leaves the daemon stopped. */
+  private contextUntil(cancel: AbortSignal): CommandContext {
+    const sleep = (delay_ms: number) => this.sleep(delay_ms, cancel).then(() => cancel.throwIfAborted());
+    return { ...this.context, sleep };
   }
 
   describe(nodeID: string) {
@@ -88,7 +97,7 @@ export class RealUpgradeMeans implements UpgradeMeans {
   }
 }
 
-/** The package restarts the daemon itself. That it was left to this command means that the package's script was refused. */
+/** The package restarts the daemon itself. If its script was refused or has failed, dpkg waits for another attempt. */
 async function configureDebianPackage(): Promise<void> {
   const { stdout } = await tryRun('dpkg-query', ['--status', 'shoal']);
   if (!/^Status: .* half-configured$/m.test(stdout)) return;

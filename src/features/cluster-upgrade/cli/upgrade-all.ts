@@ -20,7 +20,12 @@ export interface UpgradeAllOptions extends InstallSettings {
 
 type Terminal = Pick<CommandContext, 'out' | 'err' | 'input' | 'onInterrupt'>;
 
-const stepTexts = { sending: 'sending the package', installing: 'installing', restarting: 'restarting the daemon' };
+const stepTexts = {
+  sending: 'sending the package',
+  installing: 'installing',
+  restarting: 'restarting the daemon',
+  waiting: 'waiting until it is ready',
+};
 
 /** What the user sees of `shoal upgrade --all`. Throws `CliError` unless all nodes run the version in the end, or a dry run finds no problem. */
 export async function upgradeAllNodes(

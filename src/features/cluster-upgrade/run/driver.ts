@@ -18,7 +18,7 @@ import type { StoppedState, UpgradeOverview } from './stored-run.js';
 export interface UpgradeUser {
   /** Once, before anything is changed. */
   showPlan(plan: UpgradePlan): void;
-  showStep(node: PlannedNode, step: 'sending' | 'installing' | 'restarting'): void;
+  showStep(node: PlannedNode, step: 'sending' | 'installing' | 'restarting' | 'waiting'): void;
   showUpgraded(node: PlannedNode, time_ms: number): void;
   allowsLastManager(node: PlannedNode): Promise<boolean>;
   interrupt: AbortSignal;
@@ -72,6 +72,7 @@ export class UpgradeDriver {
     let State: 'done' | StoppedState;
     let Cause = '';
     try {
+      await this.finishThisNode(keeper);
       await this.awaitEarlierRun(keeper);
       State = await this.upgradeEach(keeper);
     } catch (thrown) {
@@ -89,6 +90,15 @@ export class UpgradeDriver {
 
   private get isRefused(): boolean {
     return this.plan.Problems.length > 0 && !this.settings.force;
+  }
+
+  /** The upgrade that has started its daemon may have been interrupted then, or have waited for it in vain. */
+  private async finishThisNode(keeper: RunKeeper): Promise<void> {
+    const node = this.plan.Nodes.find(({ ID }) => ID === this.overview.NodeID);
+    if (node?.Action !== 'none') return;
+    await this.advance(keeper, node);
+    if (!(await this.means.ownDaemon()).Ready) this.user.showStep(node, 'waiting');
+    await this.means.finishThisNode(this.settings, this.ended.signal);
   }
 
   /** A node goes on installing when its command has ended, and no other may restart beside it. */

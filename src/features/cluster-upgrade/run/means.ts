@@ -17,9 +17,11 @@ export interface UpgradeMeans {
   overview(): Promise<UpgradeOverview>;
   record(run: RunRecord): Promise<void>;
   forget(): Promise<void>;
-  ownDaemon(): Promise<Build>;
+  ownDaemon(): Promise<Build & { Ready: boolean }>;
   /** Resolves once this node is ready again. */
   upgradeThisNode(settings: InstallSettings, cancel: AbortSignal): Promise<void>;
+  /** For a daemon that runs the installed build: resolves once this node is ready, and its package is configured. */
+  finishThisNode(settings: InstallSettings, cancel: AbortSignal): Promise<void>;
   describe(nodeID: string): Promise<NodeInstallation>;
   /** Makes the package at the first call, and resolves to its SHA-256. */
   pack(): Promise<string>;

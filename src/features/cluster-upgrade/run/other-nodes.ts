@@ -58,8 +58,11 @@ export class OtherNodes {
   async install(nodeID: string): Promise<NodeInstallation> {
     const { means, target } = this;
     const sha256 = await means.pack();
+    // After a late failure `shoal upgrade` would find the daemon up to date, ready or not. By force it restarts it, and waits for it.
+    const force = this.settings.force || isSameBuild((await this.describe(nodeID)).Running, target);
+    const settings = { ...this.settings, force };
     this.cancel.throwIfAborted();
-    await despiteRestarts(means, this.cancel, () => means.install(nodeID, sha256, this.settings)).catch((thrown) => {
+    await despiteRestarts(means, this.cancel, () => means.install(nodeID, sha256, settings)).catch((thrown) => {
       if (!hasErrorCode(thrown, 'conflict')) throw thrown; // it has begun, and the answer was lost
     });
     const installation = await this.awaitInstalled(nodeID);

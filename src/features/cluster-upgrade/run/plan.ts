@@ -49,9 +49,9 @@ export function planUpgrade(
   findings: ReadonlyMap<string, NodeFinding>,
   target: UpgradeTarget,
 ): UpgradePlan {
-  // The leader is last, so that the lead changes hands once.
-  const rank = ({ ID, IsManager, IsLeader }: KnownNode) =>
-    ID === overview.NodeID ? 0 : !IsManager ? 3 : IsLeader ? 2 : 1;
+  // A node whose installation has failed may not be ready, so it comes before its like. The leader is last, so that the lead changes hands once.
+  const turn = ({ ID, IsLeader }: KnownNode) => (isUnfinished(findings.get(ID)!, target) ? 1 : IsLeader ? 3 : 2);
+  const rank = (node: KnownNode) => (node.ID === overview.NodeID ? 0 : turn(node) + (node.IsManager ? 0 : 3));
   const known = overview.Nodes.toSorted(
     (a, b) => rank(a) - rank(b) || a.Name.localeCompare(b.Name, 'en', { numeric: true }),
   );
@@ -78,8 +78,8 @@ export function planUpgrade(
   }
 
   const next = nodes.find(({ Action }) => Action === 'upgrade');
-  const problems = next && [lostNodeProblem(overview, findings, target), majorityProblem(known, next.ID)];
-  return { Nodes: nodes, Problems: (problems ?? []).filter((problem) => problem !== undefined) };
+  const problems = [lostNodeProblem(overview, findings, target), next && majorityProblem(known, next.ID)];
+  return { Nodes: nodes, Problems: problems.filter((problem) => problem !== undefined) };
 }
 
 /** The version of 0.1.0's nodes is "before 0.2.0". */
@@ -89,6 +89,12 @@ const isNewer = (version: string, target: Build) => /^\d/.test(version) && isOld
 function obstacleOf(installation: NodeInstallation, target: UpgradeTarget): string | undefined {
   if (target.Kind === 'deb' || target.Kind === 'tar') return packageRefusal(installation, target)?.message;
   return `only the Debian package and the tarball can be sent, and the installation here is neither: install ${target.Version} there, then run \`shoal upgrade\``;
+}
+
+/** An installation that failed late has started the new daemon, and left the package half-configured. */
+function isUnfinished(finding: NodeFinding, target: Build): boolean {
+  const last = finding.is === 'described' ? finding.installation.LastInstall : null;
+  return last?.State !== 'done' && isSameBuild(last?.Package ?? null, target);
 }
 
 function planNode(node: KnownNode, finding: NodeFinding, target: UpgradeTarget, hasStoppedHere: boolean): PlannedNode {
@@ -105,12 +111,11 @@ function planNode(node: KnownNode, finding: NodeFinding, target: UpgradeTarget, 
       if (node.Version === target.Version && !hasStoppedHere) return planned('none', node.Version);
       return planned('leave-out', node.Version, `${finding.cause}: bring it back, or remove it with \`shoal node rm\``);
     case 'described': {
-      const { Running, LastInstall } = finding.installation;
+      const { Running } = finding.installation;
       const version = Running?.Version ?? node.Version;
       const refusal = obstacleOf(finding.installation, target);
-      // An installation that failed late has started the new daemon, and left the package half-configured.
-      const isUnfinished = LastInstall?.State !== 'done' && isSameBuild(LastInstall?.Package ?? null, target);
-      if (isSameBuild(Running, target) && (!isUnfinished || refusal !== undefined)) return planned('none', version);
+      if (isSameBuild(Running, target) && (!isUnfinished(finding, target) || refusal !== undefined))
+        return planned('none', version);
       return refusal === undefined ? planned('upgrade', version) : planned('leave-out', version, refusal);
     }
   }

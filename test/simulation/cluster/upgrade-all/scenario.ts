@@ -58,7 +58,8 @@ class UpgradeAllScenario extends ScriptedScenario {
     assert.ok(isUpdated(), 'the update of the service has not ended');
     assert.equal(featureLevelOf(this.view.cluster()), newestLevel);
     assert.ok([...this.upgrade.nodes.values()].every(({ isNew }) => isNew));
-    assert.equal(this.upgrade.restarts, cluster.hosts.length);
+    const repeats = [...this.upgrade.nodes.values()].reduce((sum, { lateFailures }) => sum + lateFailures, 0);
+    assert.equal(this.upgrade.restarts, cluster.hosts.length + repeats);
     assert.equal(this.view.count('ClusterUpgrade'), 0);
     assert.deepEqual(this.runningTasksOf('steady'), steady);
     return { trace: cluster.trace.digest(), simulated_ms: world.now_ms, ...this.counts };

@@ -227,7 +227,7 @@ describe('shoal upgrade --all', () => {
       assert.match(err, /^the upgrade has failed at m2: dpkg: no space left\n {2}on {2}\[2Jdevice\n.*2 nodes of 5/);
       assert.deepEqual([stored?.State, stored?.NodeID, node('w2').isNew], ['failed', 'm2', false]);
       assert.equal((await upgrade()).code, 0);
-      assert.deepEqual(restarted, ['m1', 'm3', 'm2', 'w2', 'w10']);
+      assert.deepEqual(restarted, ['m1', 'm3', 'm2', ...(failure === 'late' ? ['m2'] : []), 'w2', 'w10']);
       assert.deepEqual([node('m2').installation.LastInstall?.State, node('m2').received], ['done', 1]);
     });
   }
@@ -239,6 +239,28 @@ describe('shoal upgrade --all', () => {
     assert.equal(node('w10').isNew, false);
     await upgrade({ force: true });
     assert.equal(node('w10').isNew, true);
+  });
+
+  for (const name of ['m1', 'm3', 'w2']) {
+    it(`does not get past ${name} by being repeated, for as long as its new daemon is not ready`, async () => {
+      node(name).isNeverReady = true;
+      await upgrade();
+      const upgraded = new Set(restarted);
+      leader = 'm3';
+      addNode('w1');
+      assert.match((await upgrade()).err, new RegExp(`^the upgrade has failed at ${name}:`));
+      assert.deepEqual(new Set(restarted), upgraded);
+      node(name).isNeverReady = false;
+      assert.equal((await upgrade()).code, 0);
+    });
+  }
+
+  it('does not forget the last manager if that has reported the new version and then fallen silent', async () => {
+    node('m2').failure = 'fatal';
+    await upgrade();
+    known.m2 = { Version: newBuild.Version, IsDown: true };
+    for (let times = 0; times < 2; times++) assert.match((await upgrade()).err, /the upgrade stopped at m2/);
+    assert.deepEqual(restarted, ['m1', 'm3']);
   });
 
   it('ends at Ctrl-C, and when repeated waits for the installation that goes on', async () => {
