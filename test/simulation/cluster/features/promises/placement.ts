@@ -89,12 +89,13 @@ export const placementPromises: readonly GuidePromise[] = [
     },
   },
   {
-    says: 'compose: nothing waits for a service that runs, has no replicas, or has a schedule',
+    says: 'compose: nothing waits for a service that runs, has no replicas, or is between its runs',
     atRest(moment) {
       const { other, condition, restarts } = awaited(moment) ?? {};
       if (other === undefined || condition === 'completed' || (restarts && isUpdating(other))) return false;
-      const isThere =
-        replicasOf(other) === 0 || isScheduled(other) || [...moment.view.tasksOfService(other.ID)].some(isServing);
+      const tasks = [...moment.view.tasksOfService(other.ID)];
+      const comesToRest = isScheduled(other) && !tasks.some(isUnplaced); // a run without a node does not end
+      const isThere = replicasOf(other) === 0 || comesToRest || tasks.some(isServing);
       return isThere && `it waits for ${other.Spec?.Name}`;
     },
   },
