@@ -10,7 +10,13 @@ const minute_ms = 60_000;
 
 export const parseWindow = expecting<WeeklyWindow>(
   'days, times or both, such as "Sat,Sun 02:00-05:00" or "Mon-Fri 22:00-06:00; Sun"',
-  (text) => text.split(';').flatMap(rangesOf),
+  // Text that was copied from a page has other spaces and dashes, which look the same in the refusal.
+  (text) =>
+    text
+      .replace(/\s/g, ' ')
+      .replace(/\p{Pd}/gu, '-')
+      .split(';')
+      .flatMap(rangesOf),
 );
 
 /** Times that pass midnight begin on the named days. */
