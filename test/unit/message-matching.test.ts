@@ -18,6 +18,7 @@ const readersOfOthers: Readonly<Record<string, string>> = {
   'api/volumes/engine-usage.ts': 'the engine',
   'cli/swarm/init.ts': "Docker's Swarm mode",
   'compose/document.ts': 'the parser of YAML',
+  'features/image-updates/registry/machine/engine-reach.ts': 'OpenSSL',
   'features/migration/import/read-swarm.ts': "Docker's Swarm mode",
   'features/migration/takeover/run-steps.ts': "Docker's Swarm mode",
   'features/notifications/formats/send.ts': 'OpenSSL',

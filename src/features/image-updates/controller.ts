@@ -8,7 +8,7 @@ import type { Change, View } from '../../store/view.js';
 import { findingsOf } from './checks/findings.js';
 import { followedImageOf } from './followed-image.js';
 import { followPolicyOf, followsImage } from './labels.js';
-import { afterFailedFirstRun, awaitsFirstRun } from './scheduled-trial.js';
+import { afterFailedFirstRun, awaitsTrialRun } from './scheduled-trial.js';
 import { withImageTaken } from './take-image.js';
 import { type ImageVerdict, type ImageVerdictCode, imageVerdictOf } from './verdict.js';
 
@@ -48,7 +48,7 @@ class ImageUpdateController implements Controller {
         continue;
       }
       const verdict = imageVerdictOf(view, service, findingsOf(view, service, policy.follow), now)!;
-      if (verdict.code === 'busy' || awaitsBackups(verdict) || awaitsFirstRun(view, service))
+      if (verdict.code === 'busy' || awaitsBackups(verdict) || awaitsTrialRun(view, service))
         this.#waiting.add(service.ID);
       if (verdict.changesAt_ms !== undefined) times.push(verdict.changesAt_ms);
       if (verdict.code === 'due') services.push(`${service.Spec?.Name}=${verdict.candidate?.image}`);

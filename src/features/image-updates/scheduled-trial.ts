@@ -18,7 +18,7 @@ function runsAroundUpdate(view: View, service: Service): { before: ScheduledRun[
 }
 
 /** Whether it is a scheduled job of which no run has ended with the image that the leader gave it. */
-export const awaitsFirstRun = (view: View, service: Service): boolean =>
+export const awaitsTrialRun = (view: View, service: Service): boolean =>
   runsAroundUpdate(view, service)?.since.length === 0;
 
 /**

@@ -17,7 +17,7 @@ import {
 } from './followed-image.js';
 import { followsImage, imageLabels } from './labels.js';
 import { withImageUpdate } from './report/image-update.js';
-import { awaitsFirstRun } from './scheduled-trial.js';
+import { awaitsTrialRun } from './scheduled-trial.js';
 import { imageOfSpec, isSameImage, withImageNamed } from './spec-image.js';
 import { followWarnings } from './warnings.js';
 
@@ -98,7 +98,7 @@ function goesBack({ Spec, PreviousSpec }: Service, spec: ServiceSpec): boolean {
 /** Whether the leader's update can still fail. */
 function isUndecided({ before, view }: ServiceUpdate): boolean {
   const { UpdateStatus: status } = before;
-  if (awaitsFirstRun(view, before)) return true;
+  if (awaitsTrialRun(view, before)) return true;
   if (!isOwnImageUpdate(before) || before.PreviousSpec === null || isJob(before.Spec?.Mode)) return false;
   if (status !== null) return isUpdating(status) || isPaused(status);
   return ![...view.tasksOfService(before.ID)].some(({ SpecVersion }) => SpecVersion === before.SpecVersion);

@@ -6,7 +6,7 @@ import type { Service } from '../../model/types.js';
 import type { View } from '../../store/view.js';
 import { isAutoscaled, isScheduledJob } from '../settings.js';
 import { endOfDigest, followedImageOf, noFollowedImage } from './followed-image.js';
-import { awaitsFirstRun } from './scheduled-trial.js';
+import { awaitsTrialRun } from './scheduled-trial.js';
 import { imageOfSpec, withImageNamed } from './spec-image.js';
 
 /** A stack's rollback to an image from before so many updates brings that one. */
@@ -21,7 +21,7 @@ export function withImageTaken(view: View, service: Service, image: string, now_
   const isBetweenRuns = isScheduledJob(spec.Labels) || isEndingCronjob(spec);
   // A rollback must lead to a spec that has run.
   const isIdle = isAutoscaled(spec.Labels) && spec.Mode?.Replicated?.Replicas === 0;
-  const isUntried = isIdle ? hasUntriedUpdate(service) : awaitsFirstRun(view, service);
+  const isUntried = isIdle ? hasUntriedUpdate(service) : awaitsTrialRun(view, service);
   const { RolledBack, Replaced: earlier } = followedImageOf(service);
   const Replaced = [...new Set([...earlier, endOfDigest(imageOfSpec(spec)!.digest)])].slice(-replaced_max);
   const TakenAt = new Date(now_ms).toISOString();
