@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { Webhook } from 'standardwebhooks';
 import type { NotifiedProblem, ReceiverInfo } from '../../src/model/types.js';
 import { api, eventually, formCluster, getFromClient, shoalOutput, startClient } from '../helpers/lab.js';
-import { createService, leaderOf, nodesReady, webSpec } from '../helpers/service.js';
+import { converged, createService, leaderOf, nodesReady, webSpec } from '../helpers/service.js';
 import { useSharedLab } from '../helpers/shared-lab.js';
 
 const [address, port] = ['10.99.0.100', 8099];
@@ -89,8 +89,10 @@ describe('notifications on real engines', function () {
         ? undefined
         : 'no other leader sends a heartbeat',
     );
-    await shoalOutput(survivor, 'service', 'update', '--detach', '--env-add', 'MENDED=1', 'web');
+    // Now with restarts, since its new task may be given to the lost node.
+    await shoalOutput(survivor, ...'service update --detach --env-add MENDED=1 --restart-condition any web'.split(' '));
     await lost.startDaemon();
+    await converged(survivor, 'web', 1);
     await isTold('Over');
     assert.equal(told('Begun').length, 1);
     assert.deepEqual(
