@@ -90,7 +90,7 @@ export class PromiseChecker {
       return firstBreach(service, ({ onOwnWrite }) => onOwnWrite?.(moment, before));
     const image = versionOf(service.Spec);
     // As in Docker, tasks that a user scales up from none are no update.
-    const isOff = replicasOf(before) === 0 && !isAutoscaled(before);
+    const isOff = replicasOf(before) === 0 && !(isAutoscaled(before) && isAutoscaled(service));
     const isNew = !isOff && image !== versionOf(before.Spec) && !tasks.some(({ Spec }) => imageOf(Spec) === image);
     const hadRunningTask = tasks.some((task) => isServing(task) && !cannotRun(imageOf(task.Spec)));
     const isRollback = stateOf(service) === 'rollback_started';

@@ -65,8 +65,10 @@ export class FollowedImages {
       return 'nothing but the image changes';
     if (isUpdating(before) || isPaused(before)) return `it waits for any other update, but one was ${stateOf(before)}`;
     if (this.rolledBack.get(service.ID)?.has(image)) return `${image} was rolled back, and is not tried again`;
-    const isWoken = isAutoscaled(before) && replicasOf(before) === 0; // an image that never ran is nothing to go back to
-    if (!isWoken && versionOf(service.PreviousSpec) !== was) return `a rollback leads to ${was}`;
+    // An image that never ran is nothing to go back to.
+    const mayBeUntried = isAutoscaled(before) ? replicasOf(before) === 0 : labelOf(before, 'shoal.schedule');
+    const waysBack = mayBeUntried ? [was, versionOf(before.PreviousSpec)] : [was];
+    if (!waysBack.includes(versionOf(service.PreviousSpec))) return `a rollback leads to ${was}`;
     const isFollowed =
       tagOf(image) === tagOf(was)
         ? this.publishedAt_ms(image) >= this.publishedAt_ms(was)
