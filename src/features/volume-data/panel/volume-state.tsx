@@ -1,7 +1,6 @@
 import { useEffect, useState } from 'preact/hooks';
 import { requestJSON } from '../../../dashboard/data/api.js';
-import { sleepUnlessAborted } from '../../../dashboard/data/json-lines.js';
-import { whileShown } from '../../../dashboard/data/page-visibility.js';
+import { usePolled } from '../../../dashboard/data/polled.js';
 import type { ApiType } from '../../../model/encoding/api-type.js';
 import type {
   VolumeBackupInfo,
@@ -17,9 +16,7 @@ export type ShownMove = ApiType<VolumeMove>;
 export type ShownCopy = ApiType<VolumeCopyDetails>;
 export type ShownBackup = ApiType<VolumeBackupInfo>;
 type ShownList = ApiType<VolumeList>;
-
-const idle_ms = 5_000;
-const moving_ms = 1_000;
+type VolumeAnswer = Required<Omit<VolumeState, 'failure'>>;
 
 export interface VolumeState {
   /** Undefined until the first answer. */
@@ -30,34 +27,23 @@ export interface VolumeState {
   failure: string;
 }
 
-/** Asks again and again while the page is shown, and at once when `revision` changes. It costs the nodes nothing. */
+/** Kept up to date while the page is shown, and asked at once when `revision` changes. It costs the nodes nothing. */
 export function useVolumes(revision: number): VolumeState {
-  const [state, setState] = useState<VolumeState>({ moves: [], backups: [], failure: '' });
-  useEffect(() => {
-    const closed = new AbortController();
-    void whileShown(closed.signal, async (signal) => {
-      while (!signal.aborted) {
-        let delay_ms = idle_ms;
-        try {
-          const { Moves: moves } = await requestJSON<{ Moves: ShownMove[] }>('GET', '/shoal/volume-moves', { signal });
-          const { Volumes: volumes = [] } = await requestJSON<ShownList>('GET', '/shoal/volumes', { signal });
-          const { Backups: backups } = await requestJSON<{ Backups: ShownBackup[] }>('GET', '/shoal/volume-backups', {
-            signal,
-          });
-          setState({ volumes, moves, backups, failure: '' });
-          if (!moves.every(hasEnded) || backups.some(({ Run }) => Run) || volumes.some(({ Copy }) => Copy?.IsDiscarded))
-            delay_ms = moving_ms;
-        } catch (error) {
-          if (signal.aborted) return;
-          setState((last) => ({ ...last, failure: (error as Error).message }));
-        }
-        await sleepUnlessAborted(delay_ms, signal);
-      }
-    });
-    return () => closed.abort();
-  }, [revision]);
-  return state;
+  const { answer, failure } = usePolled(askVolumes, isChanging, [revision]);
+  return { ...(answer ?? { moves: [], backups: [] }), failure };
 }
+
+async function askVolumes(signal: AbortSignal): Promise<VolumeAnswer> {
+  const { Moves: moves } = await requestJSON<{ Moves: ShownMove[] }>('GET', '/shoal/volume-moves', { signal });
+  const { Volumes: volumes = [] } = await requestJSON<ShownList>('GET', '/shoal/volumes', { signal });
+  const { Backups: backups } = await requestJSON<{ Backups: ShownBackup[] }>('GET', '/shoal/volume-backups', {
+    signal,
+  });
+  return { volumes, moves, backups };
+}
+
+const isChanging = ({ volumes, moves, backups }: VolumeAnswer) =>
+  !moves.every(hasEnded) || backups.some(({ Run }) => Run) || volumes.some(({ Copy }) => Copy?.IsDiscarded);
 
 /** What only engines know, by id of a volume. They read all folders for it, so they are asked only when `key` changes. */
 export function useUsage(key: string | undefined): { measured: Map<string, ShownVolume>; warnings: string[] } {
