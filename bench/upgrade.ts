@@ -62,16 +62,25 @@ async function upgradeEach(cluster: MachineCluster, file: string): Promise<numbe
   const leader = await cluster.leader();
   const order = [...cluster.machines];
   if (leader !== order[0]) order.splice(managers - 1, 0, ...order.splice(order.indexOf(leader), 1));
-  let sum_s = 0;
+  const times_s: number[] = [];
   for (const machine of order) {
     const command = installCommand(copyTo(machine, file), 'upgrade');
-    sum_s += await secondsOf(() => machine.shell(command));
+    times_s.push(await secondsOf(() => machine.shell(command)));
   }
-  return sum_s;
+  console.error(`single: ${times_s.map((time_s) => time_s.toFixed(1)).join(' ')}`);
+  return times_s.reduce((sum_s, time_s) => sum_s + time_s);
 }
 
 /** With the installation on the first node, and with packing and sending. */
-function upgradeAll({ machines: [first] }: MachineCluster, file: string): Promise<number> {
+async function upgradeAll({ machines: [first] }: MachineCluster, file: string): Promise<number> {
   const command = installCommand(copyTo(first!, file), 'upgrade');
-  return secondsOf(() => first!.shell(`${command} && shoal upgrade --all --yes`));
+  const own_s = await secondsOf(() => first!.shell(command));
+  let steps = '';
+  const others_s = await secondsOf(async () => {
+    steps = await first!.run('shoal', 'upgrade', '--all', '--yes', '--format={{range .Upgraded}} {{.Seconds}}{{end}}');
+  });
+  console.error(
+    `--all: ${own_s.toFixed(1)} s for the first node, ${others_s.toFixed(1)} s for the others:${steps.trimEnd()}`,
+  );
+  return own_s + others_s;
 }

@@ -13,6 +13,9 @@ export interface InstallUnit {
 
 export const installUnitName = 'shoal-upgrade.service';
 
+/** A manager asks several times a second, and each process would slow the installation. Its ordinary end shows in a file, without this delay. */
+const answerLife_ms = 3_000;
+
 const execute = (program: string, args: readonly string[]) => promisify(execFile)(program, args, { timeout: 20_000 });
 
 /** A transient unit of systemd. */
@@ -21,6 +24,7 @@ export function systemdInstallUnit(env: NodeJS.ProcessEnv): InstallUnit {
     execute(program, args).catch((error) => {
       throw new ShoalError('internal', `${program} has failed: ${error.stderr?.trim() || messageOf(error)}`);
     });
+  let seenRunning_ms = Number.NEGATIVE_INFINITY;
   return {
     // systemd gives that variable to what it starts.
     isAvailable: env.INVOCATION_ID !== undefined && existsSync('/run/systemd/system'),
@@ -29,8 +33,11 @@ export function systemdInstallUnit(env: NodeJS.ProcessEnv): InstallUnit {
       await ask('systemd-run', '--quiet', '--collect', `--unit=${installUnitName}`, description, '--', ...command);
     },
     async isRunning() {
+      if (performance.now() - seenRunning_ms < answerLife_ms) return true;
       const { stdout } = await ask('systemctl', 'show', '--property=ActiveState', '--value', installUnitName);
-      return !['inactive', 'failed'].includes(stdout.trim());
+      if (['inactive', 'failed'].includes(stdout.trim())) return false;
+      seenRunning_ms = performance.now();
+      return true;
     },
   };
 }
