@@ -8,6 +8,9 @@ import { type InstallUnit, installUnitName } from './install-unit.js';
 
 const causeLines_max = 12;
 const causeCharacters_max = 1_500;
+/** What apt and dpkg print at every installation. The cause would be lost among it. */
+const routineLine =
+  /^(\(Reading database|debconf: delaying|Preparing to unpack|Unpacking|Setting up|Processing triggers) /;
 
 /** `args`: see `installScript`. */
 export async function beginInstall(
@@ -47,7 +50,7 @@ function endOf(output: string): string {
   return output
     .split(/[\r\n]+/)
     .map((line) => line.replace(/\p{Cc}/gu, ' ').trimEnd())
-    .filter((line) => line !== '' && !/^(\(Reading database|Preparing to unpack|Processing triggers) /.test(line))
+    .filter((line) => line !== '' && !routineLine.test(line))
     .slice(-causeLines_max)
     .join('\n')
     .slice(-causeCharacters_max);

@@ -137,7 +137,9 @@ describe('a package on its way from a manager to a node', () => {
   });
 
   it('gives the cause of a failure as plain text, and stays for the next attempt', async () => {
-    writeFileSync(join(prefix, 'failure'), 'not restarted:\u001b no quorum\n');
+    const progress =
+      'debconf: delaying package configuration\nUnpacking shoal (1.10.0) ...\nSetting up shoal (1.10.0) ...\n';
+    writeFileSync(join(prefix, 'failure'), `${progress}not restarted:\u001b no quorum\n`);
     await send();
     await install();
     await unit.finish();
