@@ -21,6 +21,7 @@ for (const kind of kinds) {
     let worker: Machine;
     let requests: ReturnType<typeof startRequests> | undefined;
     let containersBefore: string[];
+    let newerPackage: string;
 
     const containers = () => Promise.all(cluster.machines.map((one) => one.shell('docker ps -q --no-trunc | sort')));
     const upgradeAll = async (...flags: string[]) => {
@@ -37,6 +38,7 @@ for (const kind of kinds) {
         buildPackage(kind, cluster.folder, next),
         cluster.start(4),
       ]);
+      newerPackage = newer;
       [first, worker] = [cluster.machines[0]!, cluster.machines[3]!];
       await cluster.form(present, 3, (machine) => machine !== worker);
       for (const { name, address } of cluster.machines) {
@@ -129,6 +131,15 @@ for (const kind of kinds) {
     });
 
     if (!hasAllCases || kind !== 'deb') return;
+
+    it('configures the package of its own node if the daemon there is upgraded and dpkg was left waiting', async () => {
+      const refusing = `SHOAL_UPGRADE_FLAGS=--nonsense dpkg --install ${copyTo(first, newerPackage)}`;
+      await assert.rejects(first.shell(refusing));
+      assert.equal(await dpkgStatus(first), `install ok half-configured ${next}`);
+      const { code, output } = await upgradeAll();
+      assert.equal(code, 0, output);
+      assert.equal(await dpkgStatus(first), `install ok installed ${next}`);
+    });
 
     it('upgrades two managers only with --force, and stops at a node where the package is held', async () => {
       const third = cluster.machines[2]!;

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { createClusterUpgradeController } from '../../../../src/features/cluster-upgrade/controller.js';
-import { runLife_ms } from '../../../../src/features/cluster-upgrade/run/stored-run.js';
+import { runLife_ms, upgradeID } from '../../../../src/features/cluster-upgrade/run/stored-run.js';
 import type { ControllerInputs } from '../../../../src/manager/controllers/controller.js';
 import { systemClock } from '../../../../src/model/async/clock.js';
 import { installedBuild } from '../../../../src/model/build.js';
@@ -111,6 +111,24 @@ describe('the stored run of an upgrade', () => {
       const { State, Installed, Nodes } = JSON.parse((await shoal('upgrade', '--all', '--dry-run=json')).out);
       assert.deepEqual([State, Installed, Nodes.length], ['planned', installedBuild(), 2]);
       assert.equal(api.backend.view.count('ClusterUpgrade'), 0);
+    });
+
+    it('waits for its own node if that runs the installed build and is not ready, until the timeout or Ctrl-C', async () => {
+      report('worker', 'w1', '0.2.0', 3);
+      const { Version: version, Build: build } = installedBuild();
+      const readiness = async () => ({ pendingReason: 'no routes', tasks: { assigned: 0, adopted: 0 } });
+      Object.assign(api.backend, { version, build, readiness });
+      const { err } = await shoal('upgrade', '--all', '--timeout=1s');
+      assert.match(err, /^the upgrade has failed at m1: .* not ready after 1 s: no routes\n/);
+
+      let pressCtrlC = () => {};
+      const { code } = await cli({ host: `unix://${api.socket}` }, ['upgrade', '--all'], {
+        interrupt: (press) => {
+          pressCtrlC = press;
+        },
+        onOutput: (text) => text.startsWith('m1: waiting') && pressCtrlC(),
+      });
+      assert.deepEqual([code, api.backend.view.get('ClusterUpgrade', upgradeID)?.State], [130, 'interrupted']);
     });
 
     it('refuses --yes without --all, another machine, a worker, and a run beside another', async () => {
