@@ -6,7 +6,7 @@ import { run, tryRun } from '../../src/lab/run.js';
 import { packageRoot } from '../../src/model/package-root.js';
 import { eventually } from '../helpers/lab.js';
 
-/** The program has 1.63 MB. A package or a source map that gets into it by mistake would exceed this. */
+/** The program has just under 1.7 MB. A package or a source map that gets into it by mistake would exceed this. */
 const size_bytes_max = 1_700_000;
 
 // Both need the package registry. Installing from a clone builds the program first, which takes minutes: .ci/run asks for it.
