@@ -42,7 +42,7 @@ export function addSampleCluster(backend: MemoryBackend): void {
     if (at === 4)
       add(12, {
         Action: 'observe',
-        Node: { ID, Status: { ...Node.Status, State: 'down', Message: 'heartbeats missed' } },
+        Node: { ID, Status: { ...Node.Status, State: 'down', Message: 'heartbeat failure' } },
       });
   }
   const id = (name: string) => name.replace(/\W/g, '').padEnd(25, '0');
