@@ -166,7 +166,9 @@ describe('image updates from Debian’s docker-registry, which wants a login', f
 
   describe('of 100 services with one image', () => {
     const services = 100;
-    const image = () => `${registry.address}/common:latest`;
+    /** Named in the file: a client goes on without a digest if the registry is slow to give it. */
+    let firstDigest: string;
+    const image = () => `${registry.address}/common:latest@${firstDigest}`;
     const asked = () => requestsOfShoal().filter(({ path }) => !path.includes('/web/'));
     const allAre = (state: string) =>
       eventually(async () => {
@@ -191,7 +193,7 @@ describe('image updates from Debian’s docker-registry, which wants a login', f
         'deploy',
         '-d',
         '--with-registry-auth',
-        '--resolve-image=changed',
+        '--resolve-image=never',
         '-c',
         file,
         'many',
@@ -199,7 +201,7 @@ describe('image updates from Debian’s docker-registry, which wants a login', f
     }
 
     it('cost one request a check, and download nothing', async () => {
-      await registry.publish('common', 'latest', 'ENV VERSION=first');
+      firstDigest = await registry.publish('common', 'latest', 'ENV VERSION=first');
       await deployAll('1h');
       await allAre('up-to-date');
       const answered = () => asked().filter(({ status }) => status !== 401); // a new check first learns which login it needs

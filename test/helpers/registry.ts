@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { shoalCommand } from '../../src/lab/hosts/daemon-command.js';
 import type { Lab } from '../../src/lab/lab.js';
 import { run, tryRun } from '../../src/lab/run.js';
+import { sha256Hex } from '../../src/model/sha256.js';
 import { eventually, startClient } from './lab.js';
 
 export const registryUser = { user: 'somebody', password: 'canary' };
@@ -85,8 +86,8 @@ export function useRegistry(lab: () => Lab) {
     shoal: (...args: string[]) => loggedIn(shoalCommand(...atDaemon(), ...args)),
     docker: (...args: string[]) => loggedIn(['docker', ...atDaemon(), ...args]),
 
-    /** Publishes the lab's web server, changed by lines of a Dockerfile. It gets its tag only when no node has it any more. */
-    async publish(repository: string, tag: string, ...changes: string[]): Promise<void> {
+    /** Publishes the lab's web server, changed by lines of a Dockerfile. It gets its tag only when no node has it any more. Returns its digest. */
+    async publish(repository: string, tag: string, ...changes: string[]): Promise<string> {
       const staged = `${labRegistry}/${repository}:staged`;
       const container = (await atEngine('create', 'shoal/web:1')).trim();
       await atEngine('commit', ...changes.map((change) => `--change=${change}`), container, staged);
@@ -97,6 +98,7 @@ export function useRegistry(lab: () => Lab) {
       const manifest = await curl('-H', `Accept: ${types}`, `${manifests}/staged`);
       const type = `Content-Type: ${JSON.parse(manifest).mediaType}`;
       await curl('-X', 'PUT', '-H', type, '--data-binary', manifest, `${manifests}/${tag}`);
+      return `sha256:${sha256Hex(manifest)}`;
     },
   };
 }

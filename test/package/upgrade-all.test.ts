@@ -50,8 +50,11 @@ for (const kind of kinds) {
       await first.shell(`${installCommand(path, 'upgrade')} && rm ${path}`);
     });
     after(async () => {
-      await requests?.stop();
-      await cluster?.remove();
+      try {
+        await requests?.stop();
+      } finally {
+        await cluster?.remove();
+      }
     });
 
     it('changes nothing in a dry run, which names the node that does not allow it', async () => {

@@ -29,7 +29,7 @@ describe('an image update of a service with backups by restic', function () {
 
   before(async () => {
     await Promise.all([formCluster(lab(), 1), loadImage([host()], 'restic/restic:0.18.1')]);
-    await Promise.all([nodesReady(host(), 1), registry.publish('db', '1.0.0', 'ENV VERSION=1.0.0')]);
+    const [digest] = await Promise.all([registry.publish('db', '1.0.0', 'ENV VERSION=1.0.0'), nodesReady(host(), 1)]);
     writeFileSync(registry.at('password'), 'known-to-its-owner-alone');
     await shoal('secret create password', registry.at('password'));
     const labels = { '': 'manual', '.repository': registry.at('backups'), '.password': 'password' };
@@ -37,7 +37,7 @@ describe('an image update of a service with backups by restic', function () {
       'service create -d --with-registry-auth --name db --mount source=data,target=/data',
       ...'--image-follow patch --image-interval 1s --update-monitor 1s'.split(' '),
       ...Object.entries(labels).map(([name, value]) => `--label=shoal.volume.backup${name}=${value}`),
-      ...[`${registry.address}/db:1.0.0`, 'sh', '-c', server],
+      ...[`${registry.address}/db:1.0.0@${digest}`, 'sh', '-c', server],
     );
     await runs('1.0.0');
     await hasMigrated('1.0.0\n');

@@ -242,6 +242,7 @@ describe('a package on its way from a manager to a node', () => {
     const silent = await stalled();
     assert.equal((await send()).HeldSHA256, packed.Package.SHA256);
     await silent.failed;
+    rmSync(directory(), { recursive: true }); // or its package would be taken for the next one's
     const givenUp = await stalled();
     givenUp.data.destroy();
     await givenUp.failed;

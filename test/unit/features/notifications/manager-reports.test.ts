@@ -67,9 +67,7 @@ describe("a manager's failed backup of the cluster", () => {
   });
 });
 
-describe('a daemon whose backups fail', function () {
-  this.timeout(60_000);
-
+describe('a daemon whose backups fail', () => {
   it('stores that for the leader', async () => {
     const daemons = new Daemons(new RaftGroup());
     // It looks at its backups once a minute.
