@@ -1,4 +1,5 @@
-import { createHash, createHmac, timingSafeEqual } from 'node:crypto';
+import { createHash, timingSafeEqual } from 'node:crypto';
+import { hmacSHA256 } from '../../model/hmac.js';
 import { newID } from '../../model/ids.js';
 import type { Random } from '../../model/random.js';
 import type { AccessToken } from '../../model/types.js';
@@ -50,7 +51,7 @@ export function isSessionOf(token: AccessToken, text: string): boolean {
 }
 
 function macOf(token: AccessToken, content: string): Buffer {
-  return createHmac('sha256', token.SecretHash).update(content).digest();
+  return hmacSHA256(token.SecretHash, content);
 }
 
 function hashOf(secret: string): Buffer {

@@ -1,6 +1,7 @@
 import { CliError, DaemonError } from '../../../cli/base/errors.js';
 import type { Clock } from '../../../model/async/clock.js';
 import type { Build } from '../../../model/build.js';
+import { messageOf } from '../../../model/errors.js';
 import type { NodeInstallation } from '../../../model/types.js';
 import type { RunRecord, UpgradeOverview } from './stored-run.js';
 
@@ -62,6 +63,5 @@ export async function despiteRestarts<T>(
 
 /** The text of an error, without words that name "the daemon": there are several. */
 export function answerTextOf(thrown: unknown): string {
-  if (thrown instanceof DaemonError) return thrown.answer;
-  return thrown instanceof Error ? thrown.message : String(thrown);
+  return thrown instanceof DaemonError ? thrown.answer : messageOf(thrown);
 }
