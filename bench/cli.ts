@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { packageRoot } from '../src/model/package-root.js';
 import { DaemonProcess } from '../test/helpers/daemon-process.js';
-import { freePort } from '../test/helpers/daemons.js';
+import { freePort } from '../test/helpers/net.js';
 import { endedChildrenSeconds, processSeconds } from './cpu-time.js';
 import { median, printTable } from './figures.js';
 

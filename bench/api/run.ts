@@ -7,7 +7,7 @@ import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
 import type { Host } from '../../src/lab/hosts/host.js';
 import { Lab } from '../../src/lab/lab.js';
-import { eventually } from '../../test/helpers/lab.js';
+import { eventually } from '../../test/helpers/eventually.js';
 import { printTable } from '../figures.js';
 import { type CallFigures, callAPI, measureCalls, type Side, sideOf } from './client.js';
 import { measureSlowClients } from './slow-clients.js';

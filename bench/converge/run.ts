@@ -3,7 +3,8 @@ import Docker from 'dockerode';
 import type { Host } from '../../src/lab/hosts/host.js';
 import { Lab } from '../../src/lab/lab.js';
 import { jsonLines } from '../../src/worker/engine/json-lines.js';
-import { api, eventually, formCluster } from '../../test/helpers/lab.js';
+import { eventually } from '../../test/helpers/eventually.js';
+import { api, formCluster } from '../../test/helpers/lab.js';
 import { median, printTable } from '../figures.js';
 import { compareWithSwarm } from './swarm.js';
 import {

@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { DaemonProcess } from '../../test/helpers/daemon-process.js';
-import { freePort } from '../../test/helpers/daemons.js';
+import { freePort } from '../../test/helpers/net.js';
 import type { FleetProcesses } from './cpu-cost.js';
 import type { HollowNodes } from './hollow-nodes.js';
 

@@ -3,7 +3,8 @@ import { chmodSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'nod
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Host } from '../../src/lab/hosts/host.js';
-import { docker, eventually, formCluster, shoalOutput } from '../helpers/lab.js';
+import { eventually } from '../helpers/eventually.js';
+import { docker, formCluster, shoalOutput } from '../helpers/lab.js';
 import { converged, nodesReady } from '../helpers/service.js';
 import { useSharedLab } from '../helpers/shared-lab.js';
 

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import type { Host } from '../../src/lab/hosts/host.js';
-import { docker, dockerOutput, eventually, formCluster, networkDifferences, useTestLab } from '../helpers/lab.js';
+import { eventually } from '../helpers/eventually.js';
+import { docker, dockerOutput, formCluster, networkDifferences, useTestLab } from '../helpers/lab.js';
 import { converged, nodesReady } from '../helpers/service.js';
 
 // 40 s on two cores.

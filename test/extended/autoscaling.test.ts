@@ -5,11 +5,11 @@ import { join } from 'node:path';
 import type { Host } from '../../src/lab/hosts/host.js';
 import { run } from '../../src/lab/run.js';
 import type { Service } from '../../src/model/types.js';
+import { eventually } from '../helpers/eventually.js';
 import {
   api,
   docker,
   dockerOutput,
-  eventually,
   formCluster,
   networkDifferences,
   shoalOutput,

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import type { Host } from '../../src/lab/hosts/host.js';
-import { eventually, formCluster, getFromClient, networkDifferences, shoal, useTestLab } from '../helpers/lab.js';
+import { eventually } from '../helpers/eventually.js';
+import { formCluster, getFromClient, networkDifferences, shoal, useTestLab } from '../helpers/lab.js';
 import { converged, leaderOf, nodesOf, runningOf } from '../helpers/service.js';
 
 const port = 8080;

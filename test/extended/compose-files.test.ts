@@ -2,7 +2,8 @@ import assert from 'node:assert/strict';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import type { Host } from '../../src/lab/hosts/host.js';
-import { docker, eventually, formCluster, getFromClient, shoal, useTestLab } from '../helpers/lab.js';
+import { eventually } from '../helpers/eventually.js';
+import { docker, formCluster, getFromClient, shoal, useTestLab } from '../helpers/lab.js';
 import { converged, nodesReady, runningOf, tasksOf } from '../helpers/service.js';
 
 // What a compose file says is compared with what its containers see.

@@ -4,7 +4,8 @@ import { Agent, get, type IncomingMessage } from 'node:http';
 import type { Host } from '../../src/lab/hosts/host.js';
 import { messageOf } from '../../src/model/errors.js';
 import { packageRoot } from '../../src/model/package-root.js';
-import { dockerOutput, eventually, formCluster, shoalOutput, useTestLab } from '../helpers/lab.js';
+import { eventually } from '../helpers/eventually.js';
+import { dockerOutput, formCluster, shoalOutput, useTestLab } from '../helpers/lab.js';
 import { converged, nodesReady } from '../helpers/service.js';
 import { releases, useRelease } from '../helpers/upgrades/releases.js';
 

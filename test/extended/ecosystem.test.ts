@@ -6,7 +6,8 @@ import Docker from 'dockerode';
 import type { Host } from '../../src/lab/hosts/host.js';
 import { tryRun } from '../../src/lab/run.js';
 import { packageRoot } from '../../src/model/package-root.js';
-import { api, docker, eventually, formCluster, getFromClient, shoal, useTestLab } from '../helpers/lab.js';
+import { eventually } from '../helpers/eventually.js';
+import { api, docker, formCluster, getFromClient, shoal, useTestLab } from '../helpers/lab.js';
 import { converged, type ListedTask, nodesReady, tasksOf } from '../helpers/service.js';
 
 /** A stack of the usual parts; `web` is what changes. */

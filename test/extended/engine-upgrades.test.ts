@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import type { Host } from '../../src/lab/hosts/host.js';
-import { docker, dockerOutput, eventually, formCluster, useTestLab } from '../helpers/lab.js';
+import { eventually } from '../helpers/eventually.js';
+import { docker, dockerOutput, formCluster, useTestLab } from '../helpers/lab.js';
 
 describe('engines that are upgraded one after the other', function () {
   this.timeout(240_000);

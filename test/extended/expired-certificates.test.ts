@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import type { Host } from '../../src/lab/hosts/host.js';
-import { api, dockerOutput, eventually, formCluster, getFromClient, useTestLab } from '../helpers/lab.js';
+import { eventually } from '../helpers/eventually.js';
+import { api, dockerOutput, formCluster, getFromClient, useTestLab } from '../helpers/lab.js';
 
 describe('a cluster of two managers and a worker whose machines are off for longer than certificates live', function () {
   this.timeout(180_000);

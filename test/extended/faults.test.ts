@@ -2,7 +2,8 @@ import assert from 'node:assert/strict';
 import type { Host } from '../../src/lab/hosts/host.js';
 import type { NamespaceHost } from '../../src/lab/hosts/namespace-host.js';
 import { seededRandom } from '../../src/model/random.js';
-import { api, docker, eventually, formCluster, getFromClient, useTestLab } from '../helpers/lab.js';
+import { eventually } from '../helpers/eventually.js';
+import { api, docker, formCluster, getFromClient, useTestLab } from '../helpers/lab.js';
 import {
   converged,
   createService,

@@ -3,17 +3,9 @@ import { fileURLToPath } from 'node:url';
 import type { Host } from '../../src/lab/hosts/host.js';
 import type { NamespaceHost } from '../../src/lab/hosts/namespace-host.js';
 import { tryRun } from '../../src/lab/run.js';
+import { eventually } from '../helpers/eventually.js';
 import { onHost, prepareFirewalls, restartFirewalld, stopFirewalld } from '../helpers/host-firewalls.js';
-import {
-  docker,
-  eventually,
-  formCluster,
-  getFromClient,
-  shoal,
-  shoalOutput,
-  startClient,
-  useTestLab,
-} from '../helpers/lab.js';
+import { docker, formCluster, getFromClient, shoal, shoalOutput, startClient, useTestLab } from '../helpers/lab.js';
 import type { Reachability } from '../helpers/network/reachability.js';
 import { converged, nodesReady, runningOf } from '../helpers/service.js';
 

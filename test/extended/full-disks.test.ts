@@ -2,7 +2,8 @@ import assert from 'node:assert/strict';
 import { dirname, join } from 'node:path';
 import type { Host } from '../../src/lab/hosts/host.js';
 import type { StatusReport } from '../../src/model/status/report.js';
-import { api, eventually, formCluster, useTestLab } from '../helpers/lab.js';
+import { eventually } from '../helpers/eventually.js';
+import { api, formCluster, useTestLab } from '../helpers/lab.js';
 import { converged, leaderOf, nodesReady, webSpec } from '../helpers/service.js';
 
 describe('one of three managers with a full disk', function () {

@@ -5,7 +5,8 @@ import type { LoadReport } from '../../src/lab/load-generator.js';
 import { tryRun } from '../../src/lab/run.js';
 import { packageRoot } from '../../src/model/package-root.js';
 import type { Service } from '../../src/model/types.js';
-import { api, eventually, formCluster, networkDifferences, shoalOutput, startClient } from '../helpers/lab.js';
+import { eventually } from '../helpers/eventually.js';
+import { api, formCluster, networkDifferences, shoalOutput, startClient } from '../helpers/lab.js';
 import { converged, nodesReady, runningOf } from '../helpers/service.js';
 import { useSharedLab } from '../helpers/shared-lab.js';
 

@@ -5,7 +5,8 @@ import { join } from 'node:path';
 import type { Host } from '../../src/lab/hosts/host.js';
 import { tryRun } from '../../src/lab/run.js';
 import { packageRoot } from '../../src/model/package-root.js';
-import { eventually, formCluster, shoal, shoalOutput, startClient, useTestLab } from '../helpers/lab.js';
+import { eventually } from '../helpers/eventually.js';
+import { formCluster, shoal, shoalOutput, startClient, useTestLab } from '../helpers/lab.js';
 
 /** Sends requests over TLS to each address until it is told to stop: on new connections, on kept ones, and by HTTP/2. */
 const client = `const { Agent, get } = require('https');

@@ -5,7 +5,8 @@ import { basename, dirname, join } from 'node:path';
 import type { Host } from '../../src/lab/hosts/host.js';
 import { run, tryRun } from '../../src/lab/run.js';
 import { packageRoot } from '../../src/model/package-root.js';
-import { eventually, useTestLab } from '../helpers/lab.js';
+import { eventually } from '../helpers/eventually.js';
+import { useTestLab } from '../helpers/lab.js';
 import { buildPackage } from '../package/machines/package-files.js';
 
 const read = (path: string) => readFileSync(join(packageRoot(), path), 'utf8');

@@ -6,7 +6,8 @@ import type { Host } from '../../src/lab/hosts/host.js';
 import { buildImageArchive, importImage } from '../../src/lab/image.js';
 import type { Lab } from '../../src/lab/lab.js';
 import { packageRoot } from '../../src/model/package-root.js';
-import { docker, dockerOutput, eventually, formCluster, shoal, shoalOutput, useTestLab } from '../helpers/lab.js';
+import { eventually } from '../helpers/eventually.js';
+import { docker, dockerOutput, formCluster, shoal, shoalOutput, useTestLab } from '../helpers/lab.js';
 import { converged, nodesReady, runningOf, tasksOf } from '../helpers/service.js';
 import { releases, useRelease } from '../helpers/upgrades/releases.js';
 

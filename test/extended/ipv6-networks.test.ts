@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import type { Host } from '../../src/lab/hosts/host.js';
-import { api, docker, dockerOutput, eventually, formCluster, shoal, useTestLab } from '../helpers/lab.js';
+import { eventually } from '../helpers/eventually.js';
+import { api, docker, dockerOutput, formCluster, shoal, useTestLab } from '../helpers/lab.js';
 import { converged, type ListedTask, nodesReady, runningOf } from '../helpers/service.js';
 
 // 45 s on two busy cores.

@@ -8,7 +8,8 @@ import { Lab } from '../../src/lab/lab.js';
 import { LabLayout } from '../../src/lab/layout.js';
 import { identifyProcess } from '../../src/lab/processes.js';
 import { run, tryRun } from '../../src/lab/run.js';
-import { docker, eventually, getFromClient, useTestLab } from '../helpers/lab.js';
+import { eventually } from '../helpers/eventually.js';
+import { docker, getFromClient, useTestLab } from '../helpers/lab.js';
 
 const shoalLab = (...args: string[]) => {
   const [program = '', ...rest] = shoalCommand('lab', ...args);

@@ -2,15 +2,8 @@ import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Host } from '../../src/lab/hosts/host.js';
-import {
-  docker,
-  eventually,
-  formCluster,
-  getFromClient,
-  networkDifferences,
-  shoalOutput,
-  useTestLab,
-} from '../helpers/lab.js';
+import { eventually } from '../helpers/eventually.js';
+import { docker, formCluster, getFromClient, networkDifferences, shoalOutput, useTestLab } from '../helpers/lab.js';
 
 describe('services on networks that each node has by itself', function () {
   this.timeout(180_000);

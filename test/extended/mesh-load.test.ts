@@ -1,15 +1,7 @@
 import assert from 'node:assert/strict';
 import type { Host } from '../../src/lab/hosts/host.js';
-import {
-  docker,
-  dockerOutput,
-  eventually,
-  formCluster,
-  getFromClient,
-  shoal,
-  startClient,
-  useTestLab,
-} from '../helpers/lab.js';
+import { eventually } from '../helpers/eventually.js';
+import { docker, dockerOutput, formCluster, getFromClient, shoal, startClient, useTestLab } from '../helpers/lab.js';
 import { converged, nodesOf, nodesReady, runningOf } from '../helpers/service.js';
 import { nodeProgram } from '../helpers/task-shell.js';
 

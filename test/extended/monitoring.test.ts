@@ -5,7 +5,8 @@ import { join } from 'node:path';
 import type { Host } from '../../src/lab/hosts/host.js';
 import { tryRun } from '../../src/lab/run.js';
 import { packageRoot } from '../../src/model/package-root.js';
-import { dockerOutput, eventually, formCluster, startClient, useTestLab } from '../helpers/lab.js';
+import { eventually } from '../helpers/eventually.js';
+import { dockerOutput, formCluster, startClient, useTestLab } from '../helpers/lab.js';
 import { converged, nodesReady } from '../helpers/service.js';
 
 /** Of Prometheus, on the loopback address of the lab's client. */

@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import type { Host } from '../../src/lab/hosts/host.js';
 import { packageRoot } from '../../src/model/package-root.js';
-import { dockerOutput, eventually, formCluster, networkDifferences, startClient, useTestLab } from '../helpers/lab.js';
+import { eventually } from '../helpers/eventually.js';
+import { dockerOutput, formCluster, networkDifferences, startClient, useTestLab } from '../helpers/lab.js';
 import { lookUp, nameServerSource } from '../helpers/network/name-server.js';
 import { converged, nodesReady, runningOf } from '../helpers/service.js';
 import { runInContainer } from '../helpers/task-shell.js';

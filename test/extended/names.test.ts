@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { isDeepStrictEqual } from 'node:util';
 import type { Host } from '../../src/lab/hosts/host.js';
-import { dockerOutput, eventually, formCluster, networkDifferences, startClient, useTestLab } from '../helpers/lab.js';
+import { eventually } from '../helpers/eventually.js';
+import { dockerOutput, formCluster, networkDifferences, startClient, useTestLab } from '../helpers/lab.js';
 import { lookUp, nameServerSource, startNameServer } from '../helpers/network/name-server.js';
 import { converged, nodesReady, runningOf, tasksOf } from '../helpers/service.js';
 import { nodeProgram, runInContainer } from '../helpers/task-shell.js';

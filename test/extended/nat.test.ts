@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import type { Host } from '../../src/lab/hosts/host.js';
 import { run } from '../../src/lab/run.js';
+import { eventually } from '../helpers/eventually.js';
 import {
   api,
   dockerOutput,
-  eventually,
   getFromClient,
   networkDifferences,
   shoal,

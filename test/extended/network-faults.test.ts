@@ -2,15 +2,8 @@ import assert from 'node:assert/strict';
 import type { Host } from '../../src/lab/hosts/host.js';
 import type { NamespaceHost } from '../../src/lab/hosts/namespace-host.js';
 import { seededRandom } from '../../src/model/random.js';
-import {
-  docker,
-  dockerOutput,
-  eventually,
-  formCluster,
-  getFromClient,
-  networkDifferences,
-  useTestLab,
-} from '../helpers/lab.js';
+import { eventually } from '../helpers/eventually.js';
+import { docker, dockerOutput, formCluster, getFromClient, networkDifferences, useTestLab } from '../helpers/lab.js';
 import { converged, nodesReady } from '../helpers/service.js';
 
 /** `NETWORK_FAULTS=60 NETWORK_SEED=7 npm test -- extended` goes on for longer, another way. */

@@ -4,7 +4,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Webhook } from 'standardwebhooks';
 import type { NotifiedProblem, ReceiverInfo } from '../../src/model/types.js';
-import { api, eventually, formCluster, getFromClient, shoalOutput, startClient } from '../helpers/lab.js';
+import { eventually } from '../helpers/eventually.js';
+import { api, formCluster, getFromClient, shoalOutput, startClient } from '../helpers/lab.js';
 import { converged, createService, leaderOf, nodesReady, webSpec } from '../helpers/service.js';
 import { useSharedLab } from '../helpers/shared-lab.js';
 

@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import type { Host } from '../../src/lab/hosts/host.js';
 import { tryRun } from '../../src/lab/run.js';
-import { docker, dockerOutput, eventually, formCluster, getFromClient, shoal, useTestLab } from '../helpers/lab.js';
+import { eventually } from '../helpers/eventually.js';
+import { docker, dockerOutput, formCluster, getFromClient, shoal, useTestLab } from '../helpers/lab.js';
 import { converged, nodesOf, nodesReady, runningOf } from '../helpers/service.js';
 
 /** Listening sockets that are not at loopback, but for the daemon's own. */

@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import type { Host } from '../../src/lab/hosts/host.js';
 import { packageRoot } from '../../src/model/package-root.js';
-import { docker, dockerOutput, eventually, formCluster, getFromClient, useTestLab } from '../helpers/lab.js';
+import { eventually } from '../helpers/eventually.js';
+import { docker, dockerOutput, formCluster, getFromClient, useTestLab } from '../helpers/lab.js';
 import { converged, nodesReady, removeService, runningOf } from '../helpers/service.js';
 import { releases, useRelease } from '../helpers/upgrades/releases.js';
 

@@ -4,15 +4,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Host } from '../../src/lab/hosts/host.js';
 import { tryRun } from '../../src/lab/run.js';
-import {
-  docker,
-  dockerOutput,
-  eventually,
-  formCluster,
-  getFromClient,
-  networkDifferences,
-  shoalOutput,
-} from '../helpers/lab.js';
+import { eventually } from '../helpers/eventually.js';
+import { docker, dockerOutput, formCluster, getFromClient, networkDifferences, shoalOutput } from '../helpers/lab.js';
 import { askCommand, serveIn } from '../helpers/network/port-clients.js';
 import { converged, type ListedTask, nodesOf, nodesReady, removeService, runningOf } from '../helpers/service.js';
 import { useSharedLab } from '../helpers/shared-lab.js';

@@ -6,8 +6,9 @@ import { request } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Host } from '../../src/lab/hosts/host.js';
+import { eventually } from '../helpers/eventually.js';
 import { UpgradedConnection } from '../helpers/hijack.js';
-import { api, docker, eventually, formCluster, useTestLab } from '../helpers/lab.js';
+import { api, docker, formCluster, useTestLab } from '../helpers/lab.js';
 import { converged, createService, nodesReady, removeService, tasksOf, webSpec } from '../helpers/service.js';
 
 const onNode2 = { Constraints: ['node.hostname==node2'] };

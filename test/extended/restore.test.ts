@@ -7,7 +7,8 @@ import { join } from 'node:path';
 import { shoalCommand } from '../../src/lab/hosts/daemon-command.js';
 import type { Host } from '../../src/lab/hosts/host.js';
 import { run } from '../../src/lab/run.js';
-import { api, dockerOutput, eventually, getFromClient, useTestLab } from '../helpers/lab.js';
+import { eventually } from '../helpers/eventually.js';
+import { api, dockerOutput, getFromClient, useTestLab } from '../helpers/lab.js';
 
 describe('a swarm whose only manager is destroyed', function () {
   this.timeout(180_000);

@@ -3,7 +3,8 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { shoalCommand } from '../../src/lab/hosts/daemon-command.js';
 import type { Host } from '../../src/lab/hosts/host.js';
-import { dockerOutput, eventually, getFromClient, useTestLab } from '../helpers/lab.js';
+import { eventually } from '../helpers/eventually.js';
+import { dockerOutput, getFromClient, useTestLab } from '../helpers/lab.js';
 import {
   deployStacks,
   engineOutput,

@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 import type { Host } from '../../src/lab/hosts/host.js';
 import { probePort } from '../../src/network/kernel/identifiers.js';
+import { eventually } from '../helpers/eventually.js';
 import {
   api,
   docker,
   dockerOutput,
-  eventually,
   formCluster,
   getFromClient,
   networkDifferences,

@@ -19,7 +19,8 @@ import { ClusterListener } from '../../src/security/access/cluster-listener.js';
 import { type Authority, createAuthority } from '../../src/security/certificates/authority.js';
 import { Credentials } from '../../src/security/credentials.js';
 import { DockerEngine } from '../../src/worker/engine/docker-engine.js';
-import { docker, eventually, useTestLab } from '../helpers/lab.js';
+import { eventually } from '../helpers/eventually.js';
+import { docker, useTestLab } from '../helpers/lab.js';
 import { issueKeyPair, nodeID } from '../helpers/security/certificates.js';
 
 const image = 'shoal/web:1';

@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { dirname, join } from 'node:path';
 import type { Host } from '../../src/lab/hosts/host.js';
-import { docker, eventually, formCluster, shoal, useTestLab } from '../helpers/lab.js';
+import { eventually } from '../helpers/eventually.js';
+import { docker, formCluster, shoal, useTestLab } from '../helpers/lab.js';
 import { converged, createService, nodesReady, tasksOf, webSpec } from '../helpers/service.js';
 
 describe('a database with a local volume on three nodes', function () {

@@ -21,8 +21,6 @@ async function noSocket(): Promise<never> {
   throw new ShoalError('unavailable', 'a simulated engine has no socket');
 }
 
-export { freePort };
-
 export const initRequest = (request: Partial<InitRequest> = {}): InitRequest => ({
   listenAddress: '',
   advertiseAddress: '',
@@ -45,15 +43,6 @@ export const joinRequest = (token: string, remote: string, request: Partial<Join
   availability: 'active',
   ...request,
 });
-
-/** Resolves once `holds`; fails with `what` after a time that only a broken cluster takes. */
-export async function waitUntil(holds: () => boolean | Promise<boolean>, what: string): Promise<void> {
-  const end = Date.now() + 120_000;
-  while (!(await holds())) {
-    if (Date.now() > end) throw new Error(`it never came to hold that ${what}`);
-    await new Promise((resolve) => setTimeout(resolve, 20));
-  }
-}
 
 /** Daemons in this process, on loopback, with simulated engines; over Raft, or over a group that agrees without it. */
 export class Daemons {

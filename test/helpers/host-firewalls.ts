@@ -1,5 +1,5 @@
 import type { Host } from '../../src/lab/hosts/host.js';
-import { eventually } from './lab.js';
+import { eventually } from './eventually.js';
 
 /** What firewalld and ufw write to. Each host gets copies in its own /run, so that the machine's own settings stay as they are. */
 const privateFolders = ['/etc/ufw', '/etc/default', '/etc/firewalld', '/var/log'];

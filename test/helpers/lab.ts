@@ -113,47 +113,6 @@ export async function getFromClient(
   return output.code === 0 ? output.stdout.trim() : undefined;
 }
 
-/**
- * Waits until `look` returns undefined. Otherwise it returns the remaining problem, which becomes the error when time runs out. The
- * limit is below mocha's, whose error would not name the problem, and long enough for a machine with ten times the work it can do.
- */
-export async function eventually(
-  findProblem: () => Promise<string | undefined>,
-  limit_ms = 120_000,
-  pause_ms = 50,
-): Promise<void> {
-  const end = performance.now() + limit_ms;
-  let before = '';
-  for (;;) {
-    const began = performance.now();
-    const wrong = await resultOrTimeout(findProblem, end - began);
-    if (wrong === undefined) return;
-    if (performance.now() > end) throw new Error(`still after ${limit_ms} ms: ${wrong}${before}`);
-    before = `; the check before: ${wrong}`;
-    await pauseAfter(began, pause_ms);
-  }
-}
-
-/** Checks must not take CPU time from the system under test: pauses three times as long as the last check took. */
-export function pauseAfter(began: number, pause_ms: number): Promise<void> {
-  const rest_ms = Math.min(1000, 3 * (performance.now() - began));
-  return new Promise((resolve) => setTimeout(resolve, Math.max(pause_ms, rest_ms)));
-}
-
-async function resultOrTimeout(look: () => Promise<string | undefined>, limit_ms: number): Promise<string | undefined> {
-  let timer: NodeJS.Timeout | undefined;
-  const late = new Promise<string>((resolve) => {
-    // The last check is usually cut off by the limit. Only the time tells that from one that hangs.
-    const left_ms = Math.max(0, Math.round(limit_ms));
-    timer = setTimeout(() => resolve(`the last check did not finish in the ${left_ms} ms that were left`), left_ms);
-  });
-  try {
-    return await Promise.race([look().catch((error: Error) => error.message), late]);
-  } finally {
-    clearTimeout(timer);
-  }
-}
-
 /** Runs a program in the background on the external client. `stop` ends it and returns its output. */
 export function startClient(
   lab: Pick<Lab, 'clientPrefix'>,

@@ -1,14 +1,6 @@
 import { once } from 'node:events';
 import { type AddressInfo, connect, createServer, type Server, type Socket } from 'node:net';
-
-/** Resolves once `done`; looks again every few milliseconds, and gives up before mocha does. */
-export async function until(done: () => boolean | Promise<boolean>): Promise<void> {
-  const start = performance.now();
-  while (!(await done())) {
-    if (performance.now() - start > 120_000) throw new Error('did not come true');
-    await new Promise((resolve) => setTimeout(resolve, 5));
-  }
-}
+import { eventually } from './eventually.js';
 
 /** Processes of mocha that run at once have ports of their own: another one could take a port between the look and its use. */
 const firstPort = process.env.MOCHA_WORKER_ID === '1' ? 20_000 : 10_000;
@@ -101,7 +93,7 @@ export class TestClient {
 
   /** What the server says until it ends the connection; throws when the connection breaks. */
   async rest(): Promise<string> {
-    await until(() => this.ended || this.error !== undefined);
+    await eventually(() => this.ended || this.error !== undefined);
     this.socket.destroy();
     if (this.error !== undefined) throw new Error(this.error);
     return this.text;
@@ -112,7 +104,7 @@ export class TestClient {
     for (const message of messages) {
       const expected = this.text + message;
       this.socket.write(message);
-      await until(() => this.text === expected);
+      await eventually(() => this.text === expected);
     }
   }
 }

@@ -5,7 +5,8 @@ import { shoalCommand } from '../../src/lab/hosts/daemon-command.js';
 import type { Lab } from '../../src/lab/lab.js';
 import { run, tryRun } from '../../src/lab/run.js';
 import { sha256Hex } from '../../src/model/sha256.js';
-import { eventually, startClient } from './lab.js';
+import { eventually } from './eventually.js';
+import { startClient } from './lab.js';
 
 export const registryUser = { user: 'somebody', password: 'canary' };
 /** The line for them in an htpasswd file (`htpasswd -nbB`). */

@@ -1,5 +1,6 @@
 import type { Host } from '../../src/lab/hosts/host.js';
-import { api, eventually } from './lab.js';
+import { eventually } from './eventually.js';
+import { api } from './lab.js';
 
 /** Tasks as the API lists them, as far as tests look at them. */
 export interface ListedTask {

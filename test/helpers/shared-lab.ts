@@ -1,7 +1,8 @@
 import Docker from 'dockerode';
 import type { Host } from '../../src/lab/hosts/host.js';
 import { Lab } from '../../src/lab/lab.js';
-import { api, eventually } from './lab.js';
+import { eventually } from './eventually.js';
+import { api } from './lab.js';
 import { sharedLabName } from './mocha-hooks.js';
 
 /**

@@ -5,7 +5,8 @@ import type { Host } from '../../src/lab/hosts/host.js';
 import type { Lab } from '../../src/lab/lab.js';
 import type { LoadReport } from '../../src/lab/load-generator.js';
 import { packageRoot } from '../../src/model/package-root.js';
-import { docker, dockerOutput, eventually, shoal, startClient } from './lab.js';
+import { eventually } from './eventually.js';
+import { docker, dockerOutput, shoal, startClient } from './lab.js';
 
 // A Docker Swarm with stacks on the engines of a lab, and an empty cluster of Shoal beside it. Traffic uses host ports and dnsrr, which need no IPVS.
 

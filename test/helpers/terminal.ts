@@ -2,6 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { existsSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
+import { eventually } from './eventually.js';
 
 /** The lines that a terminal shows after `output`. */
 export function renderTerminal(output: string): string[] {
@@ -70,7 +71,7 @@ export class Terminal {
   async close(): Promise<void> {
     const program = this.tmux('display-message', '-p', '#{pane_pid}').trim();
     this.tmux('kill-server');
-    while (existsSync(`/proc/${program}`)) await new Promise((resolve) => setTimeout(resolve, 20));
+    await eventually(() => !existsSync(`/proc/${program}`));
     rmSync(dirname(this.socket), { recursive: true });
   }
 

@@ -3,7 +3,8 @@ import { join } from 'node:path';
 import type { Host } from '../../src/lab/hosts/host.js';
 import type { LoadReport } from '../../src/lab/load-generator.js';
 import { packageRoot } from '../../src/model/package-root.js';
-import { docker, eventually, getFromClient, shoal, shoalOutput, startClient } from '../helpers/lab.js';
+import { eventually } from '../helpers/eventually.js';
+import { docker, getFromClient, shoal, shoalOutput, startClient } from '../helpers/lab.js';
 import { converged, nodesOf, nodesReady, runningOf, tasksOf } from '../helpers/service.js';
 import { useSharedLab } from '../helpers/shared-lab.js';
 

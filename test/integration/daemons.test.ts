@@ -4,7 +4,8 @@ import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { DaemonProcess } from '../helpers/daemon-process.js';
-import { freePort, waitUntil } from '../helpers/daemons.js';
+import { eventually } from '../helpers/eventually.js';
+import { freePort } from '../helpers/net.js';
 
 // Three daemons on loopback addresses, each a process with its own disk, no engine: what a cluster must do whatever runs on it.
 describe('daemons as processes', function () {
@@ -45,7 +46,7 @@ describe('daemons as processes', function () {
     (await daemon.ok('GET', '/configs')).map((config: { Spec: { Name: string } }) => config.Spec.Name).sort();
   const leader = async (asked: DaemonProcess): Promise<DaemonProcess> => {
     let found: DaemonProcess | undefined;
-    await waitUntil(async () => {
+    await eventually(async () => {
       const list = await nodes(asked).catch(() => []);
       const address = list.find((node) => node.ManagerStatus?.Leader)?.ManagerStatus?.Addr;
       found = daemons.find((daemon) => daemon.address === address);
@@ -55,7 +56,7 @@ describe('daemons as processes', function () {
   };
   const others = (one: DaemonProcess) => daemons.filter((daemon) => daemon !== one);
   const canWrite = (daemon: DaemonProcess, name: string) =>
-    waitUntil(
+    eventually(
       () =>
         write(daemon, name).then(
           () => true,
@@ -92,7 +93,7 @@ describe('daemons as processes', function () {
     for (const daemon of others(lost))
       await canWrite(daemon, `without-${lost.address}-${daemon.address}`.replaceAll(/[:.]/g, '-'));
     await lost.start();
-    await waitUntil(async () => (await lost.call('GET', '/nodes')).status === 200, 'the lost manager serves again');
+    await eventually(async () => (await lost.call('GET', '/nodes')).status === 200, 'the lost manager serves again');
     assert.deepEqual((await nodes(lost)).map((node) => node.ID).sort(), before);
     assert.deepEqual(await configs(lost), [...written].sort());
   });
@@ -101,7 +102,7 @@ describe('daemons as processes', function () {
     await Promise.all(daemons.map((daemon) => daemon.end('SIGKILL')));
     await Promise.all(daemons.map((daemon) => daemon.start()));
     for (const daemon of daemons) {
-      await waitUntil(async () => (await daemon.call('GET', '/configs')).status === 200, 'the manager serves again');
+      await eventually(async () => (await daemon.call('GET', '/configs')).status === 200, 'the manager serves again');
       assert.deepEqual(await configs(daemon), [...written].sort());
     }
     await canWrite(daemons[0]!, 'after-all');
@@ -112,9 +113,9 @@ describe('daemons as processes', function () {
     assert.equal(await former.end('SIGTERM'), 0, former.output);
     await assert.rejects(stat(former.socket), { code: 'ENOENT' });
     await canWrite(others(former)[0]!, 'after-hand-over');
-    await waitUntil(() => others(former).some(({ output }) => /planning begins/.test(output)), 'another one plans');
+    await eventually(() => others(former).some(({ output }) => /planning begins/.test(output)), 'another one plans');
     await former.start();
-    await waitUntil(async () => (await former.call('GET', '/nodes')).status === 200, 'it is back');
+    await eventually(async () => (await former.call('GET', '/nodes')).status === 200, 'it is back');
     assert.deepEqual(await configs(former), [...written].sort());
   });
 
@@ -122,7 +123,7 @@ describe('daemons as processes', function () {
     const [first, second, third] = daemons as [DaemonProcess, DaemonProcess, DaemonProcess];
     await second.end('SIGKILL');
     await third.end('SIGKILL');
-    await waitUntil(async () => (await first.call('GET', '/nodes')).status === 503, 'the lone manager refuses');
+    await eventually(async () => (await first.call('GET', '/nodes')).status === 503, 'the lone manager refuses');
     const refused = await first.call('POST', '/configs/create', { Name: 'lonely', Data: 'eA==' });
     assert.equal(refused.status, 503, JSON.stringify(refused.body));
     assert.match(refused.body.message, /leader/);
@@ -130,7 +131,7 @@ describe('daemons as processes', function () {
     await second.start();
     await canWrite(first, 'two-again');
     await third.start();
-    await waitUntil(async () => (await third.call('GET', '/nodes')).status === 200, 'the third is back');
+    await eventually(async () => (await third.call('GET', '/nodes')).status === 200, 'the third is back');
     assert.deepEqual(await configs(third), [...written].sort());
   });
 
@@ -172,7 +173,7 @@ describe('daemons as processes', function () {
     const whole = await readFile(path);
     await writeFile(path, whole.subarray(0, 30));
     await first.start();
-    await waitUntil(
+    await eventually(
       async () => (await first.ok('GET', '/info')).Swarm.LocalNodeState === 'error',
       'the node says it is broken',
     );
@@ -181,7 +182,7 @@ describe('daemons as processes', function () {
     await first.end('SIGTERM');
     await writeFile(path, whole);
     await first.start();
-    await waitUntil(async () => (await first.call('GET', '/nodes')).status === 200, 'it is back');
+    await eventually(async () => (await first.call('GET', '/nodes')).status === 200, 'it is back');
   });
 
   it('leave by force; the rest keep their quorum', async () => {

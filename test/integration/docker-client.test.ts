@@ -4,7 +4,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Host } from '../../src/lab/hosts/host.js';
 import { tryRun } from '../../src/lab/run.js';
-import { docker as dockerAt, eventually, formCluster } from '../helpers/lab.js';
+import { eventually } from '../helpers/eventually.js';
+import { docker as dockerAt, formCluster } from '../helpers/lab.js';
 import { converged, nodesReady } from '../helpers/service.js';
 import { useSharedLab } from '../helpers/shared-lab.js';
 

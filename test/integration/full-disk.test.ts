@@ -2,7 +2,8 @@ import assert from 'node:assert/strict';
 import { dirname, join } from 'node:path';
 import { shoalCommand } from '../../src/lab/hosts/daemon-command.js';
 import type { Host } from '../../src/lab/hosts/host.js';
-import { api, docker, eventually, shoal, useTestLab } from '../helpers/lab.js';
+import { eventually } from '../helpers/eventually.js';
+import { api, docker, shoal, useTestLab } from '../helpers/lab.js';
 import { converged, createService, webSpec } from '../helpers/service.js';
 
 describe('a manager whose disk is full', function () {

@@ -9,7 +9,7 @@ import winston from 'winston';
 import type { ClusterEvent } from '../../src/manager/event-store/cluster-events.js';
 import { type EventStore, MemoryEventStore } from '../../src/manager/event-store/event-store.js';
 import { RedisEventStore } from '../../src/manager/event-store/redis-event-store.js';
-import { eventually } from '../helpers/lab.js';
+import { eventually } from '../helpers/eventually.js';
 import { logLines } from '../helpers/log-lines.js';
 
 const log = winston.createLogger({ silent: true });

@@ -1,16 +1,8 @@
 import assert from 'node:assert/strict';
 import type { Host } from '../../src/lab/hosts/host.js';
 import { run, tryRun } from '../../src/lab/run.js';
-import {
-  api,
-  dockerOutput,
-  eventually,
-  formCluster,
-  networkDifferences,
-  shoal,
-  startClient,
-  useTestLab,
-} from '../helpers/lab.js';
+import { eventually } from '../helpers/eventually.js';
+import { api, dockerOutput, formCluster, networkDifferences, shoal, startClient, useTestLab } from '../helpers/lab.js';
 import { portLeadsTo } from '../helpers/network/in-rotation.js';
 import { converged, nodesReady } from '../helpers/service.js';
 

@@ -4,7 +4,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Host } from '../../src/lab/hosts/host.js';
 import { buildImageArchive, importImage } from '../../src/lab/image.js';
-import { docker, eventually, formCluster, shoal, useTestLab } from '../helpers/lab.js';
+import { eventually } from '../helpers/eventually.js';
+import { docker, formCluster, shoal, useTestLab } from '../helpers/lab.js';
 import { converged, nodesReady, runningOf, tasksOf } from '../helpers/service.js';
 
 describe('images that no registry has', function () {

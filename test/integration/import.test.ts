@@ -8,8 +8,8 @@ import type { Host } from '../../src/lab/hosts/host.js';
 import { httpGet } from '../../src/lab/http.js';
 import type { LoadReport } from '../../src/lab/load-generator.js';
 import { packageRoot } from '../../src/model/package-root.js';
-import { docker, dockerOutput, eventually, getFromClient, shoal, startClient } from '../helpers/lab.js';
-import { until } from '../helpers/net.js';
+import { eventually } from '../helpers/eventually.js';
+import { docker, dockerOutput, getFromClient, shoal, startClient } from '../helpers/lab.js';
 import { useSharedLab } from '../helpers/shared-lab.js';
 import { runInContainer } from '../helpers/task-shell.js';
 
@@ -75,7 +75,7 @@ describe('importing a Docker Swarm', function () {
     const ended = new Promise((resolve) => command.on('exit', resolve));
     // The container is there for a second or less: no time to start programs that look for it.
     const containers = () => httpGet({ socketPath: host().engineSocket, path: '/containers/json?all=1' }, false);
-    await until(async () => (await containers()).includes('"/shoal-import'));
+    await eventually(async () => (await containers()).includes('"/shoal-import'), 'the import has its container');
     command.kill('SIGINT');
     assert.equal(await ended, 130);
     assert.deepEqual(await leftBehind(), before);

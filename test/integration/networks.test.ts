@@ -2,15 +2,8 @@ import assert from 'node:assert/strict';
 import type { Host } from '../../src/lab/hosts/host.js';
 import { ipsecUnsupportedReason } from '../../src/network/encryption/ipsec-capability.js';
 import { systemTools } from '../../src/network/tools/kernel-tools.js';
-import {
-  docker,
-  dockerOutput,
-  eventually,
-  formCluster,
-  networkDifferences,
-  shoal,
-  startClient,
-} from '../helpers/lab.js';
+import { eventually } from '../helpers/eventually.js';
+import { docker, dockerOutput, formCluster, networkDifferences, shoal, startClient } from '../helpers/lab.js';
 import { virtualIPsLeadTo } from '../helpers/network/in-rotation.js';
 import { converged, type ListedTask, nodesReady, runningOf } from '../helpers/service.js';
 import { useSharedLab } from '../helpers/shared-lab.js';

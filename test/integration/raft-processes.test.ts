@@ -10,6 +10,7 @@ import { LabLayout } from '../../src/lab/layout.js';
 import { run, tryRun } from '../../src/lab/run.js';
 import { packageRoot } from '../../src/model/package-root.js';
 import { seededRandom } from '../../src/model/random.js';
+import { eventually } from '../helpers/eventually.js';
 import type { Order, Outcome } from '../helpers/raft/raft-process.js';
 import { OperationHistory } from '../simulation/raft/operation-history.js';
 
@@ -209,18 +210,20 @@ describe(`five managers as processes that are killed, stopped and cut off (RAFT_
     await clients;
     const limit_ms = performance.now() + recovery_ms;
     /** Any request may meet an election. */
-    const recovered = async (problem: string, attempt: () => Promise<boolean>) => {
-      while (!(await attempt())) {
-        assert.deepEqual(failures, []);
-        assert.ok(performance.now() < limit_ms, `${problem} after the faults`);
-        await sleep(100);
-      }
-    };
+    const recovered = (what: string, attempt: () => Promise<boolean>) =>
+      eventually(
+        () => {
+          assert.deepEqual(failures, []);
+          return attempt();
+        },
+        `${what} after the faults`,
+        limit_ms - performance.now(),
+      );
     for (const member of all) {
-      await recovered(`member ${member.id} takes no writes`, () => append(member, `last ${member.id} ${++said}`));
+      await recovered(`member ${member.id} takes writes`, () => append(member, `last ${member.id} ${++said}`));
     }
     let lists: (string[] | undefined)[] = [];
-    await recovered('not all members serve reads', async () => {
+    await recovered('all members serve reads', async () => {
       lists = await Promise.all(all.map(async (member) => (await member.order({ items: true })).items));
       return !lists.includes(undefined);
     });

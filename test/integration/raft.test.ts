@@ -2,7 +2,8 @@ import assert from 'node:assert/strict';
 import { mkdir, unlink, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { run } from '../../src/lab/run.js';
-import { GrpcRaftCluster, until } from '../helpers/raft/grpc-cluster.js';
+import { eventually } from '../helpers/eventually.js';
+import { GrpcRaftCluster } from '../helpers/raft/grpc-cluster.js';
 
 describe('raft on real disks and gRPC', () => {
   let cluster: GrpcRaftCluster;
@@ -22,8 +23,9 @@ describe('raft on real disks and gRPC', () => {
     for (const id of [2, 3]) {
       const joining = await cluster.start(id, options);
       await first.node.addMember(joining.member);
-      await until(`${id} to become a voter`, () =>
-        first.node.status().members.some((member) => member.id === id && !member.learner),
+      await eventually(
+        () => first.node.status().members.some((member) => member.id === id && !member.learner),
+        `${id} to become a voter`,
       );
     }
     return first;
@@ -56,7 +58,7 @@ describe('raft on real disks and gRPC', () => {
       await leader.node.propose(Buffer.from(`without ${id}`));
       said.push(`without ${id}`);
       const back = await cluster.start(id);
-      await until(`${id} to see the leader`, () => back.node.status().leader !== 0);
+      await eventually(() => back.node.status().leader !== 0, `${id} to see the leader`);
       await back.node.readBarrier();
       assert.deepEqual(back.machine.items, said);
     }
@@ -71,7 +73,7 @@ describe('raft on real disks and gRPC', () => {
       await propose(count % 2 === 0 ? 1 : 2, `${count}`);
     }
     const back = await cluster.start(3, { snapshotEveryEntries: 20, trailingEntries: 5 });
-    await until('all of it', () => back.machine.items.length === said.length);
+    await eventually(() => back.machine.items.length === said.length, 'all of it');
     assert.deepEqual(back.machine.items, said);
   });
 
@@ -80,9 +82,12 @@ describe('raft on real disks and gRPC', () => {
     for (let count = 0; count < 60; count++) await propose(1, `${count}`);
     await cluster.nodes.get(3)?.stop();
     for (const id of [1, 2]) cluster.nodes.get(id)?.node.setSnapshotPolicy({ everyEntries: 20, trailingEntries: 5 });
-    await until('a snapshot on both', () => [1, 2].every((id) => (cluster.nodes.get(id)?.machine.snapshots ?? 0) > 0));
+    await eventually(
+      () => [1, 2].every((id) => (cluster.nodes.get(id)?.machine.snapshots ?? 0) > 0),
+      'a snapshot on both',
+    );
     const back = await cluster.start(3);
-    await until('all of it', () => back.machine.items.length === 60);
+    await eventually(() => back.machine.items.length === 60, 'all of it');
   });
 
   it('hands leadership over, and on when the leader stops cleanly', async () => {
@@ -100,7 +105,7 @@ describe('raft on real disks and gRPC', () => {
   it('removes members, the leader too, down to one', async () => {
     const first = await three();
     await first.node.removeMember(1);
-    await until('1 to step down', () => first.node.status().role !== 'leader');
+    await eventually(() => first.node.status().role !== 'leader', '1 to step down');
     await first.stop();
     const leader = await cluster.leader();
     const other = leader.member.id === 2 ? 3 : 2;
@@ -153,7 +158,7 @@ describe('raft on real disks and gRPC', () => {
           (await propose(1, 'refused').catch((error) => error.code === 'overloaded')),
       );
       await unlink(join(folder, 'filler'));
-      await until('room', () => again.node.status().role === 'leader');
+      await eventually(() => again.node.status().role === 'leader', 'room');
       const { result } = await propose(1, 'after');
       assert.ok(result === said.length + 1 || result === said.length + 2);
       assert.deepEqual(again.machine.items.slice(0, said.length), said);
@@ -168,7 +173,7 @@ describe('raft on real disks and gRPC', () => {
     const { member } = await cluster.leader();
     const [other, lonely] = [1, 2, 3].filter((id) => id !== member.id) as [number, number];
     for (const id of [other, member.id]) await cluster.nodes.get(id)?.stop();
-    await until('the leader to be missed', () => cluster.nodes.get(lonely)?.node.status().leader === 0);
+    await eventually(() => cluster.nodes.get(lonely)?.node.status().leader === 0, 'the leader to be missed');
     await assert.rejects(propose(lonely, 'y'), { code: 'no-leader' });
     await assert.rejects(cluster.nodes.get(lonely)!.node.readBarrier(), { code: 'no-leader' });
   });

@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import type { Host } from '../../src/lab/hosts/host.js';
 import { tryRun } from '../../src/lab/run.js';
-import { docker, dockerOutput, eventually, formCluster, shoal, useTestLab } from '../helpers/lab.js';
+import { eventually } from '../helpers/eventually.js';
+import { docker, dockerOutput, formCluster, shoal, useTestLab } from '../helpers/lab.js';
 import { converged, nodesReady } from '../helpers/service.js';
 
 const size = 200_000;

@@ -4,7 +4,8 @@ import { readdirSync, readFileSync, rmSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import type { Host } from '../../src/lab/hosts/host.js';
 import { tryRun } from '../../src/lab/run.js';
-import { api, docker, eventually, formCluster, startClient, useTestLab } from '../helpers/lab.js';
+import { eventually } from '../helpers/eventually.js';
+import { api, docker, formCluster, startClient, useTestLab } from '../helpers/lab.js';
 import {
   converged,
   createService,

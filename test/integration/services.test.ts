@@ -5,7 +5,8 @@ import type { Host } from '../../src/lab/hosts/host.js';
 import type { LoadReport } from '../../src/lab/load-generator.js';
 import { tryRun } from '../../src/lab/run.js';
 import { packageRoot } from '../../src/model/package-root.js';
-import { api, docker, eventually, formCluster, shoal, shoalOutput, startClient } from '../helpers/lab.js';
+import { eventually } from '../helpers/eventually.js';
+import { api, docker, formCluster, shoal, shoalOutput, startClient } from '../helpers/lab.js';
 import { converged, nodesOf, nodesReady, runningOf, tasksOf, webSpec } from '../helpers/service.js';
 import { useSharedLab } from '../helpers/shared-lab.js';
 

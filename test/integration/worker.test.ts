@@ -7,7 +7,8 @@ import { tryRun } from '../../src/lab/run.js';
 import { type Clock, systemClock } from '../../src/model/async/clock.js';
 import type { ContainerSpecInit, TaskInit } from '../../src/model/types.js';
 import { DockerEngine } from '../../src/worker/engine/docker-engine.js';
-import { docker, eventually, useTestLab } from '../helpers/lab.js';
+import { eventually } from '../helpers/eventually.js';
+import { docker, useTestLab } from '../helpers/lab.js';
 import { useSharedLab } from '../helpers/shared-lab.js';
 import { assignedTask, taskID, WorkerNode } from '../helpers/worker/worker-node.js';
 

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { run } from '../../src/lab/run.js';
 import { packageRoot } from '../../src/model/package-root.js';
 import { shoalVersion } from '../../src/model/version.js';
-import { eventually } from '../helpers/lab.js';
+import { eventually } from '../helpers/eventually.js';
 import { buildPackage } from './machines/package-files.js';
 
 const libraries = '/usr/aarch64-linux-gnu';

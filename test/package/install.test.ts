@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { run, tryRun } from '../../src/lab/run.js';
 import { packageRoot } from '../../src/model/package-root.js';
-import { eventually } from '../helpers/lab.js';
+import { eventually } from '../helpers/eventually.js';
 
 /** The program has just under 1.7 MB. A package or a source map that gets into it by mistake would exceed this. */
 const size_bytes_max = 1_700_000;

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { shoalVersion } from '../../src/model/version.js';
-import { eventually, getFromClient } from '../helpers/lab.js';
+import { eventually } from '../helpers/eventually.js';
+import { getFromClient } from '../helpers/lab.js';
 import { startRequests } from '../helpers/upgrades/request-load.js';
 import type { Machine } from './machines/machine.js';
 import { allEnded, copyTo, installCommand, MachineCluster } from './machines/machine-cluster.js';

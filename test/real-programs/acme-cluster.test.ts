@@ -10,7 +10,8 @@ import { newKey } from '../../src/model/certificates/pem.js';
 import { systemRandom } from '../../src/model/random.js';
 import { privateRoot } from '../../src/security/certificates/private-authority.js';
 import { pebbleEnvironment, writePebbleConfig } from '../helpers/acme/pebble.js';
-import { eventually, formCluster, shoal, shoalOutput } from '../helpers/lab.js';
+import { eventually } from '../helpers/eventually.js';
+import { formCluster, shoal, shoalOutput } from '../helpers/lab.js';
 import { createService, leaderOf, nodesReady, webSpec } from '../helpers/service.js';
 import { useSharedLab } from '../helpers/shared-lab.js';
 

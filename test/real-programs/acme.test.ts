@@ -10,7 +10,7 @@ import { systemRandom } from '../../src/model/random.js';
 import { privateIssuer } from '../../src/security/certificates/private-authority.js';
 import type { OrderingCluster } from '../helpers/acme/ordering-cluster.js';
 import { usePebble } from '../helpers/acme/use-pebble.js';
-import { until } from '../helpers/net.js';
+import { eventually } from '../helpers/eventually.js';
 
 const minute_ms = 60_000;
 const hour_ms = 60 * minute_ms;
@@ -26,7 +26,7 @@ async function assertOneCertificate(cluster: OrderingCluster, name = cluster.nam
   const { ChainPEM, Err, Challenge } = await cluster.issued(name);
   const { serialNumber } = new X509Certificate(ChainPEM);
   assert.deepEqual(await cluster.presented(name.replace('*', 'any')), [serialNumber, serialNumber, serialNumber]);
-  await until(() => cluster.issuedCount > 0);
+  await eventually(() => cluster.issuedCount > 0);
   assert.deepEqual([cluster.issuedCount, Err, Challenge ?? null], [1, '', null]);
 }
 
@@ -180,9 +180,9 @@ describe('certificates by ACME', () => {
       for (let at = 0; at < 15; at++) cluster.route(`host${at}.${cluster.name}`);
       await cluster.start();
       const refused = () => [...cluster.world.store.list('HttpCertificate')].filter(({ Hold }) => Hold);
-      await until(() => refused().length >= 10);
+      await eventually(() => refused().length >= 10);
       cluster.jumpTo(cluster.now() + minute_ms);
-      await until(() => refused().length === 15);
+      await eventually(() => refused().length === 15);
       const times_ms = refused()
         .map(({ UpdatedAt }) => Date.parse(UpdatedAt))
         .sort();
@@ -246,7 +246,7 @@ describe('certificates by ACME', () => {
       assert.equal(next.RenewAt, twoThirdsOf(next));
       cluster.world.removeService(cluster.name.replace('.', ''));
       cluster.jumpTo(next.NotAfter);
-      await until(() => cluster.certificate() === undefined);
+      await eventually(() => cluster.certificate() === undefined);
     });
 
     it('replaces the certificate of another directory at once', async () => {
@@ -349,7 +349,7 @@ describe('certificates by ACME', () => {
       cluster.diesAfter = () => cluster.leaders === 1 && cluster.sent(newOrder).length === 2;
       cluster.jumpTo(RenewalCheckAt);
       await renewed(cluster, ChainPEM);
-      await until(() => cluster.issuedCount >= 2);
+      await eventually(() => cluster.issuedCount >= 2);
       assert.deepEqual([cluster.leaders, cluster.issuedCount], [2, 2]);
     });
   });

@@ -1,8 +1,9 @@
 import assert from 'node:assert/strict';
 import { run } from '../../src/lab/run.js';
+import { eventually } from '../helpers/eventually.js';
 import { login, userLine } from '../helpers/https/traefik/corpus.js';
 import { traefikLabels } from '../helpers/https/traefik/labelled-cluster.js';
-import { dockerOutput, eventually, formCluster, shoalOutput, useTestLab } from '../helpers/lab.js';
+import { dockerOutput, formCluster, shoalOutput, useTestLab } from '../helpers/lab.js';
 import { loadImage } from '../helpers/real-programs/images.js';
 import { converged } from '../helpers/service.js';
 

@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import type { Host } from '../../src/lab/hosts/host.js';
 import type { VolumeMove } from '../../src/model/types.js';
-import { api, docker, eventually, formCluster, shoal, shoalOutput } from '../helpers/lab.js';
+import { eventually } from '../helpers/eventually.js';
+import { api, docker, formCluster, shoal, shoalOutput } from '../helpers/lab.js';
 import { loadImage } from '../helpers/real-programs/images.js';
 import { dataFolder, lockingServer, NumberedRows } from '../helpers/real-programs/numbered-rows.js';
 import { Pgbench } from '../helpers/real-programs/pgbench.js';

@@ -8,7 +8,8 @@ import { send } from '../../src/features/notifications/formats/send.js';
 import { run } from '../../src/lab/run.js';
 import type { Notification, ReceiverSpecInit } from '../../src/model/types.js';
 import { askWeb } from '../../src/network/ask-web.js';
-import { freePort, until } from '../helpers/net.js';
+import { eventually } from '../helpers/eventually.js';
+import { freePort } from '../helpers/net.js';
 import { longestMessage, sampleMessage, sampleProblem, sampleReceiver } from '../helpers/notifications/messages.js';
 import { useProgram } from '../helpers/real-programs/programs.js';
 
@@ -44,7 +45,7 @@ describe('a real server of ntfy', () => {
       JSON.stringify({ 'listen-http': host, 'auth-file': join(folder, 'users.db'), 'auth-default-access': 'deny-all' }),
     );
     server = spawn(program, ['serve', '--config', config], { stdio: 'ignore' });
-    await until(async () => (await get('v1/health').catch(() => undefined))?.status === 200);
+    await eventually(async () => (await get('v1/health').catch(() => undefined))?.status === 200, 'ntfy is healthy');
     await run('env', ['NTFY_PASSWORD=p@ss', program, 'user', '--config', config, 'add', '--role=admin', 'ann']);
     const added = await run('sh', ['-c', '"$0" token --config "$1" add ann 2>&1', program, config]);
     Token = /tk_\w+/.exec(added)![0];

@@ -3,7 +3,8 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Host } from '../../src/lab/hosts/host.js';
-import { eventually, formCluster, shoalOutput } from '../helpers/lab.js';
+import { eventually } from '../helpers/eventually.js';
+import { formCluster, shoalOutput } from '../helpers/lab.js';
 import {
   database,
   databaseStack,

@@ -7,7 +7,8 @@ import type { Host } from '../../src/lab/hosts/host.js';
 import { run } from '../../src/lab/run.js';
 import { packageRoot } from '../../src/model/package-root.js';
 import { traefikInterval_ms_default } from '../../src/model/service/proxy-discovery.js';
-import { api, dockerOutput, eventually, formCluster, shoalOutput, useTestLab } from '../helpers/lab.js';
+import { eventually } from '../helpers/eventually.js';
+import { api, dockerOutput, formCluster, shoalOutput, useTestLab } from '../helpers/lab.js';
 import {
   databasePassword,
   StackOwner,

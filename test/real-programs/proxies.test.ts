@@ -2,15 +2,8 @@ import assert from 'node:assert/strict';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import {
-  docker,
-  dockerOutput,
-  eventually,
-  formCluster,
-  getFromClient,
-  shoalOutput,
-  useTestLab,
-} from '../helpers/lab.js';
+import { eventually } from '../helpers/eventually.js';
+import { docker, dockerOutput, formCluster, getFromClient, shoalOutput, useTestLab } from '../helpers/lab.js';
 import { loadImage } from '../helpers/real-programs/images.js';
 import { StackOwner, sites, sitesAnswer, stackFile, underRequests } from '../helpers/real-programs/production-stack.js';
 import { converged, tasksOf } from '../helpers/service.js';

@@ -14,9 +14,10 @@ import { RegistrySession } from '../../src/features/image-updates/registry/sessi
 import type { AskWeb } from '../../src/model/web-request.js';
 import { askWeb } from '../../src/network/ask-web.js';
 import { type Authority, createAuthority } from '../../src/security/certificates/authority.js';
+import { eventually } from '../helpers/eventually.js';
 import { checkImage, digestsOf, failureOf } from '../helpers/image-updates/fake-registries.js';
 import { pushEmptyImage, type RunningRegistry, serveImages } from '../helpers/image-updates/real-registry.js';
-import { api, eventually, formCluster, shoalOutput } from '../helpers/lab.js';
+import { api, formCluster, shoalOutput } from '../helpers/lab.js';
 import { issueServerCertificate } from '../helpers/security/simulated-external-ca.js';
 import { useSharedLab } from '../helpers/shared-lab.js';
 

@@ -5,7 +5,7 @@ import { createClient } from '../../src/cli/base/client/client.js';
 import { run, tryRun } from '../../src/lab/run.js';
 import { packageRoot } from '../../src/model/package-root.js';
 import { ApiFixture, type FakeEngine, smallSpec } from '../helpers/api-fixture.js';
-import { eventually } from '../helpers/lab.js';
+import { eventually } from '../helpers/eventually.js';
 import { freePort } from '../helpers/net.js';
 import { withDashboard } from '../helpers/real-programs/remote-dashboard.js';
 import { useSSHServer } from '../helpers/real-programs/ssh-server.js';

@@ -17,9 +17,9 @@ import { systemRandom } from '../../../src/model/random.js';
 import type { HttpCertificate, NodeHttpInit } from '../../../src/model/types.js';
 import type { WebAnswer } from '../../../src/model/web-request.js';
 import type { RaftStatus } from '../../../src/raft/node.js';
+import { eventually } from '../eventually.js';
 import { logLines } from '../log-lines.js';
 import { ReconcileHarness } from '../manager/reconcile-harness.js';
-import { until } from '../net.js';
 import type { Pebble } from './pebble.js';
 
 let clusters = 0;
@@ -134,7 +134,7 @@ export class OrderingCluster {
 
   async when(holds: (certificate: HttpCertificate) => unknown, name = this.name): Promise<HttpCertificate> {
     let found: HttpCertificate | undefined;
-    await until(() => {
+    await eventually(() => {
       found = this.certificate(name);
       return found !== undefined && Boolean(holds(found));
     }).catch((error) => {

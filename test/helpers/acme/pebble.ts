@@ -11,8 +11,9 @@ import { unpackDebianPackages } from '../../../src/lab/engines/install.js';
 import { newKey } from '../../../src/model/certificates/pem.js';
 import { systemRandom } from '../../../src/model/random.js';
 import { privateIssuer, privateRoot } from '../../../src/security/certificates/private-authority.js';
+import { eventually } from '../eventually.js';
 import { logLines } from '../log-lines.js';
-import { freePort, until } from '../net.js';
+import { freePort } from '../net.js';
 import { cacheDirectory } from '../real-programs/programs.js';
 
 /** The pebble of Debian testing. That of Debian 12 has neither renewal information nor profiles. */
@@ -102,10 +103,10 @@ export class Pebble {
   async restart(): Promise<void> {
     await this.#kill();
     this.#run();
-    await until(async () => {
+    await eventually(async () => {
       if (this.#child?.exitCode !== null) throw new Error(`pebble has ended: ${this.output}`);
       return Promise.all([this.#get(this.directory), this.issuerRoot()]).then(Boolean, () => false);
-    });
+    }, 'pebble responds');
   }
 
   async stop(): Promise<void> {

@@ -1,6 +1,7 @@
 import { basename, dirname } from 'node:path';
 import { tryRun, waitFor } from '../../../src/lab/run.js';
-import { api, pauseAfter } from '../lab.js';
+import { eventually } from '../eventually.js';
+import { api } from '../lab.js';
 import { type Line, parseLine } from './scenario.js';
 
 export interface Place {
@@ -42,16 +43,18 @@ type ListedTask = { ServiceID: string; Slot?: number; NodeID?: string; DesiredSt
 export async function runLine(side: Side, text: string): Promise<Outcome> {
   const line = parseLine(text);
   if (side.isReference === true && removesServices(line)) await untilTasksAreReaped(side);
-  const end = performance.now() + patience_ms;
-  for (;;) {
-    const began = performance.now();
-    const outcome = await run(side, line);
-    if (!isInterrupted(side, outcome) && (line.until === undefined || holds(line.until, outcome))) return outcome;
-    if (performance.now() > end) {
-      throw new Error(`${side.A.name}: ${text}: still ${outcome.code} ${outcome.stdout}${outcome.stderr}`);
-    }
-    await pauseAfter(began, 200);
-  }
+  let outcome = await run(side, line);
+  const isFinal = () => !isInterrupted(side, outcome) && (line.until === undefined || holds(line.until, outcome));
+  if (isFinal()) return outcome;
+  await eventually(
+    async () => {
+      outcome = await run(side, line);
+      return isFinal() ? undefined : `${side.A.name}: ${text}: ${outcome.code} ${outcome.stdout}${outcome.stderr}`;
+    },
+    patience_ms,
+    200,
+  );
+  return outcome;
 }
 
 /**

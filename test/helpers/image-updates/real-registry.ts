@@ -5,7 +5,8 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { sha256Hex } from '../../../src/model/sha256.js';
 import { askWeb } from '../../../src/network/ask-web.js';
-import { freePort, until } from '../net.js';
+import { eventually } from '../eventually.js';
+import { freePort } from '../net.js';
 
 export interface RunningRegistry {
   address: string;
@@ -29,7 +30,7 @@ export async function serveImages(
   const closed = once(child, 'close');
   let log = '';
   child.stderr.on('data', (chunk) => (log += chunk));
-  await until(() => log.includes('listening on') || child.exitCode !== null);
+  await eventually(() => log.includes('listening on') || child.exitCode !== null);
   assert.equal(child.exitCode, null, log);
   return {
     address,

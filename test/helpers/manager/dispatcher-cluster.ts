@@ -22,8 +22,8 @@ import type {
 } from '../../../src/model/types.js';
 import { DesiredRoutes } from '../../../src/network/routes/desired-routes.js';
 import { ManagerSession, type SessionState } from '../../../src/worker/session/session.js';
+import { eventually } from '../eventually.js';
 import { ManualClock } from '../manual-clock.js';
-import { until } from '../net.js';
 import { type LogMember, TestLog } from '../test-log.js';
 import { silentLog } from '../worker/worker-node.js';
 
@@ -342,17 +342,17 @@ export class TestCluster {
   async pass(by_ms: number): Promise<void> {
     for (let left_ms = by_ms; left_ms > 0; left_ms -= 100) {
       await this.clock.advance(Math.min(100, left_ms));
-      await until(() => this.nodes.every((node) => node.isMute || node.beatsAnswered >= node.beatsSent));
-      await until(() => this.managers.every(({ asking }) => asking.size === 0));
+      await eventually(() => this.nodes.every((node) => node.isMute || node.beatsAnswered >= node.beatsSent));
+      await eventually(() => this.managers.every(({ asking }) => asking.size === 0));
     }
   }
 
   /** Waits for what messages on their way bring about; timers that wait (a retry, at once) fire, but no time passes. */
   async until(done: () => boolean): Promise<void> {
-    await until(async () => {
+    await eventually(async () => {
       await this.clock.advance(0);
       return done();
-    });
+    }, String(done));
   }
 
   /** A service with a published port, and a task of it that runs on the node. */

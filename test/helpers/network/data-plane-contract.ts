@@ -4,7 +4,8 @@ import { createSocket, type Socket as UdpSocket } from 'node:dgram';
 import { createServer, type Socket } from 'node:net';
 import type { Route } from '../../../src/model/types.js';
 import type { DataPlane } from '../../../src/network/data-plane.js';
-import { freePort, TestClient, TestServer, until } from '../net.js';
+import { eventually } from '../eventually.js';
+import { freePort, TestClient, TestServer } from '../net.js';
 
 /** Where a server answers; a route's endpoints are made of these. */
 export interface Serving {
@@ -118,7 +119,7 @@ export function dataPlaneContract(make: () => Promise<DataPlane> | DataPlane, pl
   const conversing = async (port = published) => {
     const made = client(port);
     made.socket.write('hello\n');
-    await until(() => made.text !== '');
+    await eventually(() => made.text !== '');
     return made;
   };
 
@@ -271,7 +272,7 @@ export function dataPlaneContract(make: () => Promise<DataPlane> | DataPlane, pl
       await apply(routeTo(published, [a]));
       const one = client();
       one.socket.pause();
-      await until(() => wrote > 0);
+      await eventually(() => wrote > 0);
       let before = -1;
       while (before !== wrote) {
         before = wrote;
@@ -305,9 +306,9 @@ export function dataPlaneContract(make: () => Promise<DataPlane> | DataPlane, pl
       });
       await apply(routeTo(published, [a]));
       const one = client();
-      await until(() => one.ended);
+      await eventually(() => one.ended);
       one.socket.end('and thanks');
-      await until(() => heard === 'and thanks' && one.closed && a.server.sockets.size === 0);
+      await eventually(() => heard === 'and thanks' && one.closed && a.server.sockets.size === 0);
       assert.equal(one.text, 'bye');
     });
 
@@ -318,7 +319,7 @@ export function dataPlaneContract(make: () => Promise<DataPlane> | DataPlane, pl
       await apply(routeTo(published, [a]));
       const one = client();
       one.socket.write('hello');
-      await until(() => one.ended || one.error !== undefined);
+      await eventually(() => one.ended || one.error !== undefined);
       assert.deepEqual([one.error, one.text], ['ECONNRESET', 'half']);
 
       const b = await talking('b');
@@ -336,9 +337,9 @@ export function dataPlaneContract(make: () => Promise<DataPlane> | DataPlane, pl
       await apply(routeTo(published, servers));
       const clients = Array.from({ length: 300 }, () => client());
       for (const one of clients) one.socket.write('hello\n');
-      await until(() => clients.every((one) => one.text.length === 1));
+      await eventually(() => clients.every((one) => one.text.length === 1));
       for (const one of clients) one.socket.write('again\n');
-      await until(() => clients.every((one) => one.text.length === 2));
+      await eventually(() => clients.every((one) => one.text.length === 2));
       assert.ok(clients.every((one) => one.text[0] === one.text[1] && one.error === undefined));
       assert.deepEqual(
         servers.map(({ server }) => server.accepted),
@@ -386,7 +387,7 @@ export function dataPlaneContract(make: () => Promise<DataPlane> | DataPlane, pl
               servers.filter((_, at) => at !== round % servers.length),
             ),
           );
-          await until(() => answers >= before + 5 || failures.length > 0);
+          await eventually(() => answers >= before + 5 || failures.length > 0);
         }
       } finally {
         on = false;
@@ -400,7 +401,7 @@ export function dataPlaneContract(make: () => Promise<DataPlane> | DataPlane, pl
       await apply(routeTo(published, [a]));
       const one = await conversing();
       one.socket.write('a question'); // and the server answers only what it hears
-      await until(() => one.text === 'aa');
+      await eventually(() => one.text === 'aa');
       let released = 0;
       plane.onDrained(() => {
         released += 1;
@@ -411,10 +412,10 @@ export function dataPlaneContract(make: () => Promise<DataPlane> | DataPlane, pl
       assert.deepEqual(plane.drainingTasks(), ['a']);
       assert.equal((await conversing()).text, 'b');
       for (const socket of a.server.sockets) socket.write('the answer');
-      await until(() => one.text === 'aathe answer');
+      await eventually(() => one.text === 'aathe answer');
       assert.equal(one.ended, false);
       one.socket.end();
-      await until(() => released === 1);
+      await eventually(() => released === 1);
       assert.deepEqual(plane.drainingTasks(), []);
     });
 
@@ -423,7 +424,7 @@ export function dataPlaneContract(make: () => Promise<DataPlane> | DataPlane, pl
       await apply(routeTo(published, [a]));
       const idle = await conversing();
       const silent = client();
-      await until(() => a.server.accepted === 2 && silent.connected);
+      await eventually(() => a.server.accepted === 2 && silent.connected);
       let stop = () => {};
       const released = new Promise<void>((resolve) => {
         stop = plane.onDrained(resolve);
@@ -431,7 +432,7 @@ export function dataPlaneContract(make: () => Promise<DataPlane> | DataPlane, pl
       await apply(routeTo(published, [b]));
       await released;
       stop();
-      await until(() => idle.ended && silent.ended && a.server.sockets.size === 0);
+      await eventually(() => idle.ended && silent.ended && a.server.sockets.size === 0);
       assert.deepEqual([idle.error, silent.error, idle.text], [undefined, undefined, 'a']);
       assert.deepEqual(plane.drainingTasks(), []);
     });
@@ -449,11 +450,11 @@ export function dataPlaneContract(make: () => Promise<DataPlane> | DataPlane, pl
       waiting.socket.write('long');
       const ended = await conversing();
       ended.socket.end();
-      await until(() => a.server.accepted === 2);
+      await eventually(() => a.server.accepted === 2);
       await apply(routeTo(published, []));
       assert.deepEqual(plane.drainingTasks(), ['a']);
-      await until(() => waiting.text === 'done' && ended.text === 'partrest');
-      await until(() => plane.drainingTasks().length === 0);
+      await eventually(() => waiting.text === 'done' && ended.text === 'partrest');
+      await eventually(() => plane.drainingTasks().length === 0);
     });
 
     it('and has kept HTTP connections to a removed one end with an answer, unless the route is opaque', async () => {
@@ -472,7 +473,7 @@ export function dataPlaneContract(make: () => Promise<DataPlane> | DataPlane, pl
       const asks = async (one: TestClient) => {
         const before = one.text.length;
         one.socket.write('GET /index.html?some=words HTTP/1.1\r\nHost: web\r\n\r\n');
-        await until(() => one.text.length > before);
+        await eventually(() => one.text.length > before);
         return one.text.slice(before);
       };
       const isLast = (answer = '') => /^HTTP\/1\.0|^connection: close/im.test(answer);
@@ -487,7 +488,7 @@ export function dataPlaneContract(make: () => Promise<DataPlane> | DataPlane, pl
         assert.ok(answers.every((answer) => /^HTTP\/1\.[01] 200 OK\r\n/.test(answer) && answer.endsWith('\r\n\r\na')));
         assert.equal(isLast(answers.at(-1)), !KeepsHttpUntouched, answers.join());
         one.socket.end();
-        await until(() => plane.drainingTasks().length === 0);
+        await eventually(() => plane.drainingTasks().length === 0);
       }
     });
 
@@ -566,7 +567,7 @@ export function dataPlaneContract(make: () => Promise<DataPlane> | DataPlane, pl
         async ask(text: string) {
           const count = heard.length;
           socket.send(text, published, place.asked);
-          await until(() => heard.length > count);
+          await eventually(() => heard.length > count);
           return heard.at(-1);
         },
       };
@@ -598,7 +599,7 @@ export function dataPlaneContract(make: () => Promise<DataPlane> | DataPlane, pl
       const one = await asker();
       assert.equal(await one.ask('1'), 'a 1');
       await apply(routeTo(published, [b], udp('')));
-      await until(() => plane.drainingTasks().length === 0);
+      await eventually(() => plane.drainingTasks().length === 0);
       assert.equal(await one.ask('2'), 'b 2');
     });
 
@@ -624,7 +625,7 @@ export function dataPlaneContract(make: () => Promise<DataPlane> | DataPlane, pl
       await apply(routeTo(published, [a]), routeTo(published, [a], { Protocol: 'udp' }));
       const one = await conversing();
       await plane.close();
-      await until(() => one.closed && a.server.sockets.size === 0);
+      await eventually(() => one.closed && a.server.sockets.size === 0);
       const holder = createServer();
       await new Promise<void>((resolve) => holder.listen(published, '0.0.0.0', resolve));
       holder.close();

@@ -3,7 +3,8 @@ import { once } from 'node:events';
 import type { Socket } from 'node:net';
 import type { DataPlane } from '../../../src/network/data-plane.js';
 import { systemTools } from '../../../src/network/tools/kernel-tools.js';
-import { freePort, TestClient, TestServer, until } from '../net.js';
+import { eventually } from '../eventually.js';
+import { freePort, TestClient, TestServer } from '../net.js';
 import { route } from './data-plane-contract.js';
 
 const settings = ['fin_wait', 'close_wait'].map((state) => `net/netfilter/nf_conntrack_tcp_timeout_${state}`);
@@ -38,14 +39,14 @@ export function halfClosedContract(make: () => Promise<DataPlane>, place: { aske
       await once(client.socket, 'connect');
       const count = halfClosed.length;
       client.socket.end('request');
-      await until(() => halfClosed.length > count);
+      await eventually(() => halfClosed.length > count);
       return client;
     };
     const client = await closeSide(published, place.asked);
     // A later connection that is none of Shoal's shows when the timeouts are over.
     const other = await closeSide(server.port, place.servers);
     const listOther = () => systemTools.run('conntrack', ['-L', '-p', 'tcp', '--dport', String(server.port)]);
-    await until(async () => (await listOther()) === '');
+    await eventually(async () => (await listOther()) === '', 'the list is empty');
     halfClosed[0]!.end('late');
     assert.equal(await client.rest(), 'late');
     other.socket.destroy();

@@ -1,6 +1,8 @@
 // Managers list a task as running before the nodes' kernels send clients to it.
+
 import type { Host } from '../../../src/lab/hosts/host.js';
-import { eventually, networkDifferences } from '../lab.js';
+import { eventually } from '../eventually.js';
+import { networkDifferences } from '../lab.js';
 import type { ListedTask } from '../service.js';
 
 /** Waits until each host balances a published TCP port over this many tasks. */

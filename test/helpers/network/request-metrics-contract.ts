@@ -2,7 +2,8 @@ import assert from 'node:assert/strict';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { MetricsRegistry } from '../../../src/api/metrics/metrics-registry.js';
 import type { DataPlane } from '../../../src/network/data-plane.js';
-import { freePort, TestClient, TestServer, until } from '../net.js';
+import { eventually } from '../eventually.js';
+import { freePort, TestClient, TestServer } from '../net.js';
 import { route } from './data-plane-contract.js';
 
 export const httpResponse = (status: number) => `HTTP/1.1 ${status} X\r\n\r\n`;
@@ -106,7 +107,7 @@ export function requestMetricsContract(
     try {
       await plane.apply([route(published, [{ task: 'silent', port: silent.port }], {}, servers)]);
       (await connect()).socket.write('GET / HTTP/1.1\r\n\r\n');
-      await until(async () => (await value('requests_total')) === 1);
+      await eventually(async () => (await value('requests_total')) === 1, 'the request is counted');
       assert.equal(await value('response_seconds_count'), 0);
     } finally {
       silent.end();

@@ -4,7 +4,8 @@ import { systemClock } from '../../../src/model/async/clock.js';
 import type { Route } from '../../../src/model/types.js';
 import type { DataPlane } from '../../../src/network/data-plane.js';
 import { NodeTraffic, type TrafficSource } from '../../../src/network/traffic/node-traffic.js';
-import { freePort, TestClient, TestServer, until } from '../net.js';
+import { eventually } from '../eventually.js';
+import { freePort, TestClient, TestServer } from '../net.js';
 import { route } from './data-plane-contract.js';
 import { httpResponse } from './request-metrics-contract.js';
 
@@ -90,7 +91,7 @@ export function trafficContract(
         await publish([server.port]);
         const { socket } = connect();
         socket.write(request);
-        await until(() => socket.readableEnded || socket.destroyed);
+        await eventually(() => socket.readableEnded || socket.destroyed);
         assert.deepEqual((await counts())[0]!.slice(0, 2), [1, failed]);
       } finally {
         server.end();
@@ -104,7 +105,7 @@ export function trafficContract(
     assert.deepEqual(await counts(), [[2, 0, 2]]);
     await publish([echo.port, await freePort()]);
     clients[0]!.socket.end();
-    await until(async () => (await counts())[0]?.[2] === 1);
+    await eventually(async () => (await counts())[0]?.[2] === 1, 'the connection is counted');
     assert.deepEqual(await counts(), [
       [2, 0, 1],
       [0, 0, 0],
@@ -114,7 +115,7 @@ export function trafficContract(
   it('counts a refused connection as failed', async () => {
     await publish([await freePort()]);
     const client = connect();
-    await until(() => client.socket.destroyed);
+    await eventually(() => client.socket.destroyed);
     assert.deepEqual(await counts(), [[1, 1, 0]]);
   });
 
@@ -129,19 +130,19 @@ export function trafficContract(
     assert.deepEqual((await read()).AwaitedServiceIDs, []);
     const client = connect();
     client.socket.write('first');
-    await until(async () => (await read()).AwaitedServiceIDs.includes('service'));
+    await eventually(async () => (await read()).AwaitedServiceIDs.includes('service'), 'the service is awaited');
     await publish([await freePort()], { StartsOnDemand: true });
     await publish([echo.port], { StartsOnDemand: true });
-    await until(() => client.text === 'first');
+    await eventually(() => client.text === 'first');
     assert.deepEqual(await counts(), [[1, 0, 1]]);
   });
 
   it('resets a waiting client when its port is no longer published', async () => {
     await publish([], { StartsOnDemand: true });
     const client = connect();
-    await until(async () => (await read()).AwaitedServiceIDs.length === 1);
+    await eventually(async () => (await read()).AwaitedServiceIDs.length === 1, 'the service is awaited');
     await plane.apply([]);
-    await until(() => client.socket.destroyed);
+    await eventually(() => client.socket.destroyed);
     assert.equal(client.error, 'ECONNRESET');
   });
 

@@ -11,6 +11,7 @@ import type { Member, RaftNode, StateMachine } from '../../../src/raft/node.js';
 import type { RaftOptions } from '../../../src/raft/options.js';
 import { startRaft } from '../../../src/raft/start-raft.js';
 import { GrpcTransport } from '../../../src/raft/transport/grpc-transport.js';
+import { eventually } from '../eventually.js';
 
 /** A list of texts: what was applied, in order. */
 export class ListMachine implements StateMachine {
@@ -113,29 +114,21 @@ export class GrpcRaftCluster {
   }
 
   async leader(): Promise<GrpcRaftNode> {
-    return until('a leader', () =>
-      [...this.nodes.values()].find(({ node }) => {
+    let leader: GrpcRaftNode | undefined;
+    await eventually(() => {
+      leader = [...this.nodes.values()].find(({ node }) => {
         const { role, id, term } = node.status();
         return (
           role === 'leader' && [...this.nodes.values()].every((other) => other.node.status().term <= term) && id > 0
         );
-      }),
-    );
+      });
+      return leader !== undefined;
+    }, 'a leader');
+    return leader!;
   }
 
   async destroy(): Promise<void> {
     for (const real of [...this.nodes.values()]) await real.stop();
     await rm(this.folder, { recursive: true, force: true });
-  }
-}
-
-/** Waits for `look` to give something. */
-export async function until<T>(what: string, look: () => T | undefined | false, limit_ms = 120_000): Promise<T> {
-  const end = Date.now() + limit_ms;
-  for (;;) {
-    const found = look();
-    if (found !== undefined && found !== false) return found;
-    if (Date.now() > end) throw new Error(`waited in vain for ${what}`);
-    await new Promise((resolve) => setTimeout(resolve, 10));
   }
 }

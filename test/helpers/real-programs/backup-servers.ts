@@ -1,4 +1,5 @@
 // Real servers for repositories of backups, on the lab's client.
+
 import { type ChildProcess, spawn } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
@@ -7,7 +8,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Lab } from '../../../src/lab/lab.js';
 import { run } from '../../../src/lab/run.js';
-import { eventually } from '../lab.js';
+import { eventually } from '../eventually.js';
 import { useProgram } from './programs.js';
 
 export interface ServedRepository {

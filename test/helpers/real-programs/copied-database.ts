@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import type { Host } from '../../../src/lab/hosts/host.js';
 import { copyVolumeName } from '../../../src/model/volume/copies.js';
-import { docker, eventually } from '../lab.js';
+import { eventually } from '../eventually.js';
+import { docker } from '../lab.js';
 import { dataFolder } from './numbered-rows.js';
 import { sumsQuery } from './pgbench.js';
 

@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import type { Host } from '../../../src/lab/hosts/host.js';
 import type { Lab } from '../../../src/lab/lab.js';
-import { api, docker, dockerOutput, eventually, shoal, shoalOutput } from '../lab.js';
+import { eventually } from '../eventually.js';
+import { api, docker, dockerOutput, shoal, shoalOutput } from '../lab.js';
 import { converged, leaderOf, nodesOf, nodesReady, runningOf, tasksOf } from '../service.js';
 import { runInTask } from '../task-shell.js';
 import { dataFolder, lockingServer } from './numbered-rows.js';

@@ -4,7 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { Host } from '../../../src/lab/hosts/host.js';
 import type { Lab } from '../../../src/lab/lab.js';
 import { tryRun } from '../../../src/lab/run.js';
-import { eventually } from '../lab.js';
+import { eventually } from '../eventually.js';
 
 export const dataFolder = '/var/lib/postgresql';
 const password = 'numbered';

@@ -6,7 +6,8 @@ import type { Lab } from '../../../src/lab/lab.js';
 import type { LoadReport } from '../../../src/lab/load-generator.js';
 import { type CommandOutput, run, tryRun } from '../../../src/lab/run.js';
 import { packageRoot } from '../../../src/model/package-root.js';
-import { eventually, startClient } from '../lab.js';
+import { eventually } from '../eventually.js';
+import { startClient } from '../lab.js';
 import { loadImage } from './images.js';
 
 export const stackFile = join(packageRoot(), 'deploy/stacks/production.yml');

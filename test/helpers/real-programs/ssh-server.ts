@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { run } from '../../../src/lab/run.js';
 import { packageRoot } from '../../../src/model/package-root.js';
-import { eventually } from '../lab.js';
+import { eventually } from '../eventually.js';
 import { freePort } from '../net.js';
 import { useProgram } from './programs.js';
 

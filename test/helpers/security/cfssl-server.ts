@@ -5,7 +5,8 @@ import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Authority } from '../../../src/security/certificates/authority.js';
-import { freePort, waitUntil } from '../daemons.js';
+import { eventually } from '../eventually.js';
+import { freePort } from '../net.js';
 import { issueServerCertificate } from './simulated-external-ca.js';
 
 /** What docs/guide/security.md tells an operator to give cfssl: certificates of nodes, and under the profile CA those of roots. */
@@ -57,7 +58,7 @@ export class CfsslServer {
     const words = Object.entries(flags).map(([name, value]) => `-${name}=${value}`);
     const child = spawn('cfssl', ['serve', ...words], { cwd: directory, stdio: 'ignore' });
     const server = new CfsslServer(child, directory, port);
-    await waitUntil(() => answers(port) || child.exitCode !== null, 'cfssl listens');
+    await eventually(() => answers(port) || child.exitCode !== null, 'cfssl listens');
     return server;
   }
 

@@ -3,7 +3,8 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Host } from '../../../src/lab/hosts/host.js';
 import type { Lab } from '../../../src/lab/lab.js';
-import { docker, dockerOutput, eventually, shoal, shoalOutput } from '../lab.js';
+import { eventually } from '../eventually.js';
+import { docker, dockerOutput, shoal, shoalOutput } from '../lab.js';
 import { converged, nodesOf, runningOf } from '../service.js';
 import { changeNode } from './change-node.js';
 

@@ -2,7 +2,8 @@ import assert from 'node:assert/strict';
 import { RaftLogReader } from '../../../src/daemon/state/raft-log-reader.js';
 import type { Host } from '../../../src/lab/hosts/host.js';
 import type { Lab } from '../../../src/lab/lab.js';
-import { api, eventually } from '../lab.js';
+import { eventually } from '../eventually.js';
+import { api } from '../lab.js';
 
 const lists = [
   'nodes',

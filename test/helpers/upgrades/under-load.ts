@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import type { Host } from '../../../src/lab/hosts/host.js';
 import type { Lab } from '../../../src/lab/lab.js';
-import { eventually } from '../lab.js';
+import { eventually } from '../eventually.js';
 import { raftLog } from './managers-agree.js';
 import { startRequests } from './request-load.js';
 import { WriteLoad } from './write-load.js';

@@ -3,6 +3,7 @@ import { ShoalError } from '../../../src/model/errors.js';
 import { isGeneratedName } from '../../../src/model/volume/storage.js';
 import type { ContainerConfig, ContainerEvent } from '../../../src/worker/engine/container.js';
 import type { Engine, VolumeEvent } from '../../../src/worker/engine/engine.js';
+import { eventually } from '../eventually.js';
 
 export interface EngineUnderTest {
   engine: Engine;
@@ -61,12 +62,12 @@ export function engineContract(under: () => EngineUnderTest): void {
     assert.equal(before?.labels.colour, 'blue');
 
     await under().engine.start(id);
-    await until(() => events.some((event) => event.kind === 'die'));
+    await eventually(() => events.some((event) => event.kind === 'die'));
     const after = await under().engine.inspect(id);
     assert.deepEqual([after?.phase, after?.started, after?.exitCode, after?.pid], ['exited', true, 3, 0]);
 
     await under().engine.remove(id);
-    await until(() => events.some((event) => event.kind === 'destroy'));
+    await eventually(() => events.some((event) => event.kind === 'destroy'));
     assert.equal(await under().engine.inspect(id), undefined);
     assert.deepEqual(await under().engine.endOf(id), { cause: 'itself', exitCode: 3 });
     assert.deepEqual(
@@ -106,7 +107,7 @@ export function engineContract(under: () => EngineUnderTest): void {
     const stream = await under().engine.events({ [label]: 'mine', colour: 'red' }, (event) => events.push(event));
     await started({ Labels: { colour: 'blue' } });
     const red = await started({ Labels: { colour: 'red' } });
-    await until(() => events.length > 0);
+    await eventually(() => events.length > 0);
     assert.deepEqual(
       events.map((event) => event.id),
       [red],
@@ -138,7 +139,10 @@ export function engineContract(under: () => EngineUnderTest): void {
     const id = await started({ StopTimeout: 7 });
     // The image's shell starts its server once it handles the signal.
     const findServer = { command: ['pidof', 'httpd'], user: '', workingDir: '', environment: [], privileged: false };
-    await until(async () => (await under().engine.run(id, findServer, { timeout_ms: 20_000 })).exitCode === 0);
+    await eventually(
+      async () => (await under().engine.run(id, findServer, { timeout_ms: 20_000 })).exitCode === 0,
+      'the server runs',
+    );
     await under().engine.stop(id, 20_000);
     const after = await under().engine.inspect(id);
     assert.deepEqual([after?.phase, after?.exitCode, after?.stopGrace_ms], ['exited', 0, 7_000]);
@@ -185,7 +189,7 @@ export function engineContract(under: () => EngineUnderTest): void {
     const ill = await started({ Healthcheck: check('false') });
     const plain = await started();
     const healthOf = (id: string) => events.findLast((event) => event.kind === 'health' && event.id === id);
-    await until(() => healthOf(well) !== undefined && healthOf(ill) !== undefined);
+    await eventually(() => healthOf(well) !== undefined && healthOf(ill) !== undefined);
     for (const [id, health] of [
       [well, 'healthy'],
       [ill, 'unhealthy'],
@@ -237,7 +241,7 @@ export function engineContract(under: () => EngineUnderTest): void {
 
     await under().engine.remove(id);
     const kinds = () => [...new Set(events.filter((event) => event.name === name).map(({ kind }) => kind))];
-    await until(() => kinds().includes('destroy'));
+    await eventually(() => kinds().includes('destroy'));
     assert.deepEqual([kinds(), await volumes.has(name)], [['create', 'mount', 'destroy'], false]);
     stream.close();
   });
@@ -247,7 +251,7 @@ export function engineContract(under: () => EngineUnderTest): void {
     const stream = await under().engine.events({ [label]: 'mine' }, () => {});
     const stop = under().engine.stop(id, 600_000);
     stop.catch(() => {});
-    await until(async () => (await under().engine.inspect(id))?.phase === 'running');
+    await eventually(async () => (await under().engine.inspect(id))?.phase === 'running', 'the container runs');
     under().engine.reset();
     await assert.rejects(stop, refusal('unavailable', /aborted/));
     assert.match(await stream.ended, /aborted/);
@@ -262,12 +266,4 @@ function refusal(code: ShoalError['code'], words: RegExp) {
     assert.equal(error.code, code);
     return true;
   };
-}
-
-async function until(done: () => boolean | Promise<boolean>): Promise<void> {
-  const end = performance.now() + 30_000;
-  while (!(await done())) {
-    assert.ok(performance.now() < end, 'did not come true');
-    await new Promise((resolve) => setTimeout(resolve, 20));
-  }
 }

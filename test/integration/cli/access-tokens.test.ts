@@ -5,9 +5,9 @@ import { join } from 'node:path';
 import { tryRun } from '../../../src/lab/run.js';
 import { packageRoot } from '../../../src/model/package-root.js';
 import { DaemonProcess } from '../../helpers/daemon-process.js';
-import { freePort } from '../../helpers/daemons.js';
 import { TestBrowser } from '../../helpers/dashboard/browser.js';
-import { until } from '../../helpers/net.js';
+import { eventually } from '../../helpers/eventually.js';
+import { freePort } from '../../helpers/net.js';
 
 const program = join(packageRoot(), 'bin', 'shoal');
 
@@ -104,7 +104,7 @@ describe('access tokens, with the programs that people use', function () {
     assert.equal(await status(), '200');
     await daemon.end('SIGTERM');
     await daemon.start();
-    await until(async () => (await status()) !== '000'); // it gets its certificate once the node is a manager again
+    await eventually(async () => (await status()) !== '000', 'the daemon responds'); // it gets its certificate once the node is a manager again
     assert.equal(await status(), '200');
     await shoal('token', 'rm', 'viewer');
     assert.equal(await status(), '401');

@@ -14,7 +14,7 @@ import { type ApiOptions, apiAddresses } from '../../../src/daemon/api-addresses
 import { eventStoreFactory } from '../../../src/daemon/event-store.js';
 import { defaultDaemonOptions } from '../../../src/daemon/options.js';
 import { type Authority, createAuthority } from '../../../src/security/certificates/authority.js';
-import { waitUntil } from '../../helpers/daemons.js';
+import { eventually } from '../../helpers/eventually.js';
 import { logLines } from '../../helpers/log-lines.js';
 import { MemoryBackend } from '../../helpers/memory-backend.js';
 import { issueKeyPair, nodeID } from '../../helpers/security/certificates.js';
@@ -116,7 +116,7 @@ describe('the addresses of the API', () => {
     const { port } = (await server.listen(address!)) as { port: number };
     const { keyPEM: key, certificatePEM: cert } = await issueKeyPair(authority, nodeID(2), 'worker', old);
     https.get({ host: '127.0.0.1', port, key, cert, rejectUnauthorized: false, agent: false }).on('error', () => {});
-    await waitUntil(() => lines.length === 2, 'both are logged');
+    await eventually(() => lines.length === 2, 'both are logged');
     assert.match(String(lines[0]!.message), /--tlscert .*: a certificate in it expired at .*: clients will refuse it/);
     assert.match(String(lines[1]!.reason), /client certificate rejected: CERT_HAS_EXPIRED/);
     await server.close();
@@ -250,9 +250,9 @@ describe('the addresses of the API', () => {
         'POST /swarm/init HTTP/1.1\r\nHost: d\r\nContent-Type: application/json\r\nContent-Length: 9\r\n\r\n{';
       socket.write(head);
     }
-    await waitUntil(async () => (await status('/swarm')) === 503, 'the daemon is busy with eight requests');
+    await eventually(async () => (await status('/swarm')) === 503, 'the daemon is busy with eight requests');
     for (const socket of sockets) socket.destroy();
-    await waitUntil(async () => (await status('/swarm')) === 200, 'they are over');
+    await eventually(async () => (await status('/swarm')) === 200, 'they are over');
     await server.close();
   });
 });

@@ -6,7 +6,7 @@ import type { ManagerBackend } from '../../../src/api/backend.js';
 import { ScheduledBackups } from '../../../src/daemon/scheduled-backups.js';
 import { openBackup } from '../../../src/manager/backup/open-backup.js';
 import type { Clock } from '../../../src/model/async/clock.js';
-import { waitUntil } from '../../helpers/daemons.js';
+import { eventually } from '../../helpers/eventually.js';
 import { LocalProposer } from '../../helpers/local-proposer.js';
 import { logLines } from '../../helpers/log-lines.js';
 import { ManualClock } from '../../helpers/manual-clock.js';
@@ -44,7 +44,7 @@ describe('backups on a schedule', () => {
     await start('phrase\r\nsecond line');
     for (let count = 1; count <= 3; count++) {
       const before = backups.last_ms;
-      await waitUntil(async () => {
+      await eventually(async () => {
         await clock.advance(60_000);
         return backups.last_ms !== before;
       }, 'there is another one');
@@ -69,7 +69,7 @@ describe('backups on a schedule', () => {
     await start('phrase');
     const check = async () => {
       await clock.advance(60_000);
-      await waitUntil(async () => clock.waiting > 0, 'the check has ended');
+      await eventually(async () => clock.waiting > 0, 'the check has ended');
     };
     await check();
     const first = backups.last_ms;
@@ -82,7 +82,7 @@ describe('backups on a schedule', () => {
   });
 
   const hasFailed = () =>
-    waitUntil(async () => {
+    eventually(async () => {
       await clock.advance(60_000);
       return backups.failure !== '';
     }, 'it has failed');
@@ -99,7 +99,7 @@ describe('backups on a schedule', () => {
     await writeFile(join(folder, 'passphrase'), 'phrase');
     for (let minute = 0; minute < 12; minute++) {
       await clock.advance(60_000);
-      await waitUntil(() => clock.waiting > 0, 'the check has ended');
+      await eventually(() => clock.waiting > 0, 'the check has ended');
     }
     assert.equal((await files()).length, 1);
   });

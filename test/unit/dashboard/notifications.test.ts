@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { ApiFixture } from '../../helpers/api-fixture.js';
 import { TestBrowser } from '../../helpers/dashboard/browser.js';
 import { SocketProxy } from '../../helpers/dashboard/socket-proxy.js';
-import { until } from '../../helpers/net.js';
+import { eventually } from '../../helpers/eventually.js';
 
 describe('receivers in the dashboard', () => {
   const api = new ApiFixture();
@@ -38,7 +38,7 @@ describe('receivers in the dashboard', () => {
     await page.locator('tbody tr', { hasText: /chat.*https:\/\/chat\.test.*failing since/ }).waitFor();
     await page.getByText(`chat: ${Err}`).waitFor();
     await page.getByRole('button', { name: 'Test chat' }).click();
-    await until(() => stored().Test?.IsDone === false);
+    await eventually(() => stored().Test?.IsDone === false);
     api.backend.commit({ Operations: [{ Action: 'update', Receiver: { ...stored(), Test: { IsDone: true } } }] });
     await page.getByText('The test of chat was delivered from node1.').waitFor();
     assert.doesNotMatch(await page.content(), /\/hidden/);

@@ -15,8 +15,9 @@ import { streamPath } from '../../../src/raft/transport/service.js';
 import { encodeChunks, encodeHello } from '../../../src/raft/wire/frame.js';
 import { encodeBatch } from '../../../src/raft/wire/message.js';
 import { collectGarbage } from '../../helpers/collect-garbage.js';
+import { eventually } from '../../helpers/eventually.js';
 import { freePort } from '../../helpers/net.js';
-import { build, until } from '../../helpers/raft/grpc-cluster.js';
+import { build } from '../../helpers/raft/grpc-cluster.js';
 
 interface Station {
   member: Member;
@@ -166,7 +167,7 @@ describe('raft over gRPC', () => {
     const [one, two] = await pair();
     for (let commit = 1; commit <= 50; commit++)
       one.transport.send([heartbeat(1, 2, commit), heartbeat(1, 2, commit + 1000)]);
-    await until('all of them', () => two.received.length === 100);
+    await eventually(() => two.received.length === 100, 'all of them');
     const commits = two.received.map((message) => (message.type === 'heartbeat' ? message.commit : 0));
     assert.deepEqual(commits.slice(0, 4), [1, 1001, 2, 1002]);
     assert.equal(commits.at(-1), 1050);
@@ -184,7 +185,7 @@ describe('raft over gRPC', () => {
       one.transport.send([heartbeat(1, 2, commit)]);
       await setImmediate();
     }
-    await until('all of them', () => two.received.length === messages);
+    await eventually(() => two.received.length === messages, 'all of them');
     assert.ok(held_bytes() - before < (messages * Buffer.poolSize) / 2);
   });
 
@@ -192,7 +193,8 @@ describe('raft over gRPC', () => {
     const [one, two] = await pair();
     const data = Buffer.alloc(9 * 1024 * 1024, 'shoal');
     one.transport.send([appendOf(data)]);
-    const message = await until('the entry', () => two.received[0]);
+    await eventually(() => two.received.length > 0, 'the entry');
+    const message = two.received[0]!;
     assert.ok(message.type === 'append' && Buffer.compare(message.entries[0]?.data ?? data.subarray(1), data) === 0);
   });
 
@@ -205,14 +207,14 @@ describe('raft over gRPC', () => {
       const address = await slowLink(Number(two.member.address.split(':')[1]));
       one.transport.setPeers([{ ...two.member, address }]);
       one.transport.send([heartbeat(1, 2, 1)]);
-      await until('the first', () => two.received.length === 1);
+      await eventually(() => two.received.length === 1, 'the first');
       one.transport.send([large(Buffer.alloc(9 * 1024 * 1024))]);
       for (let commit = 2; commit <= 5; commit++) {
         one.transport.send([heartbeat(1, 2, commit)]);
-        await until('the next', () => two.received.length === commit);
+        await eventually(() => two.received.length === commit, 'the next');
       }
       assert.ok(two.received.every(({ type }) => type === 'heartbeat'));
-      await until('what was large', () => two.received.some(({ type }) => type !== 'heartbeat'), 50_000);
+      await eventually(() => two.received.some(({ type }) => type !== 'heartbeat'), 'what was large', 50_000);
     });
   }
 
@@ -221,9 +223,9 @@ describe('raft over gRPC', () => {
     one.transport.setPeers([two.member]);
     two.transport.setPeers([]);
     one.transport.send([heartbeat(1, 2)]);
-    await until('the heartbeat', () => two.received.length === 1);
+    await eventually(() => two.received.length === 1, 'the heartbeat');
     two.transport.send([{ type: 'heartbeat-response', from: 2, to: 1, term: 1, readSequence: 0 }]);
-    await until('the answer', () => one.received.length === 1);
+    await eventually(() => one.received.length === 1, 'the answer');
   });
 
   it('reaches a member at the address from which it calls, whatever the group still says', async () => {
@@ -231,25 +233,25 @@ describe('raft over gRPC', () => {
     two.transport.setPeers([{ ...one.member, address: `127.0.0.1:${await freePort()}` }]);
     two.transport.send([heartbeat(2, 1)]);
     one.transport.send([heartbeat(1, 2)]);
-    await until('the heartbeat', () => two.received.length === 1);
+    await eventually(() => two.received.length === 1, 'the heartbeat');
     two.transport.send([{ type: 'heartbeat-response', from: 2, to: 1, term: 1, readSequence: 0 }]);
-    await until('the answer', () => one.received.some(({ type }) => type === 'heartbeat-response'));
+    await eventually(() => one.received.some(({ type }) => type === 'heartbeat-response'), 'the answer');
   });
 
   it('finds a peer again that was gone, and says meanwhile that it was', async () => {
     const [one, two] = await pair();
     one.transport.send([heartbeat(1, 2)]);
-    await until('the first', () => two.received.length === 1);
+    await eventually(() => two.received.length === 1, 'the first');
     await two.close();
-    await until('the loss', () => {
+    await eventually(() => {
       one.transport.send([heartbeat(1, 2)]);
       return one.unreachable.includes(2);
-    });
+    }, 'the loss');
     const again = await station(2, { port: Number(two.member.address.split(':')[1]) });
-    await until('the next', () => {
+    await eventually(() => {
       one.transport.send([heartbeat(1, 2)]);
       return again.received.length > 0;
-    });
+    }, 'the next');
   });
 
   it('connects again to a peer that no longer answers, and only then', async () => {
@@ -266,9 +268,9 @@ describe('raft over gRPC', () => {
     two.transport.setPeers([one.member]);
     for (let commit = 1; commit <= 3; commit++) {
       one.transport.send([heartbeat(1, 2, commit)]);
-      await until('the heartbeat', () => two.received.length === commit);
+      await eventually(() => two.received.length === commit, 'the heartbeat');
       two.transport.send([{ type: 'heartbeat-response', from: 2, to: 1, term: 1, readSequence: 0 }]);
-      await until('the answer', () => one.received.length === commit);
+      await eventually(() => one.received.length === commit, 'the answer');
       skipped_ms += 10_000;
     }
     assert.equal(link.connections, 1);
@@ -278,7 +280,7 @@ describe('raft over gRPC', () => {
     assert.equal(link.connections, 1);
     skipped_ms += 5_000;
     one.transport.send([heartbeat(1, 2, 6)]);
-    await until('a heartbeat over another connection', () => two.received.length === 4);
+    await eventually(() => two.received.length === 4, 'a heartbeat over another connection');
     assert.equal(link.connections, 2);
     assert.equal((two.received[3] as { commit?: number }).commit, 6);
   });
@@ -290,10 +292,10 @@ describe('raft over gRPC', () => {
       const other = await station(3, { port });
       other.transport.setPeers([one.member]);
       one.transport.setPeers([leader.member, other.member]);
-      await until('its hello', () => {
+      await eventually(() => {
         one.transport.send([heartbeat(1, 2)]);
         return other.transport.supportsLevel(newestLevel);
-      });
+      }, 'its hello');
       assert.deepEqual(other.received, []);
       await other.close();
     }
@@ -320,7 +322,7 @@ describe('raft over gRPC', () => {
     }
     assert.deepEqual(two.received, []);
     one.transport.send([heartbeat(1, 2)]);
-    await until('an honest one', () => two.received.length === 1);
+    await eventually(() => two.received.length === 1, 'an honest one');
   });
 
   it('does not gather a batch without end', async () => {

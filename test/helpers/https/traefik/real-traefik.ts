@@ -2,7 +2,8 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { freePort, until } from '../../net.js';
+import { eventually } from '../../eventually.js';
+import { freePort } from '../../net.js';
 import type { LabelledService } from './labelled-cluster.js';
 import { ask } from './requests.js';
 
@@ -58,13 +59,13 @@ export async function startTraefik(
     docker.close().closeAllConnections();
   };
   try {
-    await until(async () => {
+    await eventually(async () => {
       if (child.exitCode !== null) throw new Error(`Traefik has ended: ${log}`);
       const answer = await ask({ plain: apiPort, secure: 0 }, { url: 'http://api.test/api/http/routers' }).catch(
         () => {},
       );
       return answer?.body.includes('@docker') ?? false;
-    });
+    }, 'Traefik has its routers');
   } catch (thrown) {
     await stop();
     throw thrown;

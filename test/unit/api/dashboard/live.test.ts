@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import type { LiveUpdate, LoadUpdate } from '../../../../src/api/dashboard/live-data.js';
 import { ApiFixture } from '../../../helpers/api-fixture.js';
-import { waitUntil } from '../../../helpers/daemons.js';
 import { addSampleCluster, sampleUsage } from '../../../helpers/dashboard/sample-cluster.js';
+import { eventually } from '../../../helpers/eventually.js';
 import { localNodeID } from '../../../helpers/memory-backend.js';
 
 /** A page that is open until `close`. */
@@ -51,7 +51,7 @@ describe('the live stream of the dashboard', () => {
 
   it('sends everything first, and never the value of a secret', async () => {
     const page = new OpenPage<LiveUpdate>(fixture, '/shoal/live');
-    await waitUntil(() => isComplete(page), 'the page has everything');
+    await eventually(() => isComplete(page), 'the page has everything');
     page.close();
     const count = (table: 'nodes' | 'services' | 'tasks' | 'secrets') =>
       page.updates.reduce((sum, update) => sum + Object.keys(update[table] ?? {}).length, 0);
@@ -67,11 +67,11 @@ describe('the live stream of the dashboard', () => {
 
   it('sends only what changes to all open pages', async () => {
     const pages = [1, 2].map(() => new OpenPage<LiveUpdate>(fixture, '/shoal/live'));
-    await waitUntil(() => pages.every(isComplete), 'both pages have everything');
+    await eventually(() => pages.every(isComplete), 'both pages have everything');
     const before = pages.map(({ updates }) => updates.length);
     const service = fixture.backend.view.byName('Service', 'whoami')!;
     fixture.backend.commit({ Operations: [{ Action: 'remove', Kind: 'Service', ID: service.ID }] });
-    await waitUntil(
+    await eventually(
       () => pages.every(({ updates }, at) => updates.length > before[at]!),
       'both pages know that the service was removed',
     );
@@ -95,13 +95,13 @@ describe('the live stream of the dashboard', () => {
     assert.equal(created.status, 201, created.text);
     const all = new OpenPage<LiveUpdate>(fixture, '/shoal/live');
     const page = new OpenPage<LiveUpdate>(fixture, '/shoal/live', created.body.Token);
-    await waitUntil(() => [all, page].every(isComplete), 'both pages have everything');
+    await eventually(() => [all, page].every(isComplete), 'both pages have everything');
     const { ID } = fixture.backend.view.byName('Service', 'shop_web')!;
     const remove = (id: string) =>
       fixture.backend.commit({ Operations: [{ Action: 'remove', Kind: 'Service', ID: id }] });
     remove(ID);
     remove(fixture.backend.view.byName('Service', 'monitoring_agent')!.ID);
-    await waitUntil(() => JSON.stringify(page.updates).includes('"remove"'), 'the page knows of the removal');
+    await eventually(() => JSON.stringify(page.updates).includes('"remove"'), 'the page knows of the removal');
     for (const one of [all, page]) one.close();
     const names = page.updates
       .flatMap(({ services = {} }) => Object.values(services))
@@ -113,9 +113,9 @@ describe('the live stream of the dashboard', () => {
 
   it('ends when the node is no manager any more', async () => {
     const page = new OpenPage<LiveUpdate>(fixture, '/shoal/live');
-    await waitUntil(() => isComplete(page), 'the page has everything');
+    await eventually(() => isComplete(page), 'the page has everything');
     fixture.backend.isManager = false;
-    await waitUntil(() => page.isOver, 'the stream ends');
+    await eventually(() => page.isOver, 'the stream ends');
     assert.equal((await fixture.call('GET', '/shoal/live')).status, 503);
   });
 
@@ -135,7 +135,7 @@ describe('the live stream of the dashboard', () => {
       const tasks = updates.flatMap((update) => Object.keys(update.tasks).map((id) => view.get('Task', id)!));
       return new Set(tasks.map(({ ServiceID }) => view.get('Service', ServiceID)!.Spec!.Name.split('_')[0]));
     };
-    await waitUntil(() => stacksOf(pages[0]!).has('shop') && stacksOf(pages[1]!).size > 0, 'both have loads');
+    await eventually(() => stacksOf(pages[0]!).has('shop') && stacksOf(pages[1]!).size > 0, 'both have loads');
     for (const page of pages) page.close();
     assert.deepEqual([...stacksOf(pages[1]!)], ['monitoring']);
     assert.deepEqual(connected, [...new Set(connected)]);
@@ -144,7 +144,7 @@ describe('the live stream of the dashboard', () => {
   it('tells how busy nodes are, and the tasks of the one that is shown', async () => {
     fixture.backend.usage = sampleUsage(fixture.backend);
     const page = new OpenPage<LoadUpdate>(fixture, `/shoal/live/load?node=${localNodeID}`);
-    await waitUntil(() => page.updates.length > 0, 'a load arrives');
+    await eventually(() => page.updates.length > 0, 'a load arrives');
     page.close();
     const { nodes, tasks } = page.updates[0]!;
     const ready = [...fixture.backend.view.list('Node')].filter(({ Status }) => Status?.State === 'ready');

@@ -15,6 +15,7 @@ import { createAuthority } from '../../../../src/security/certificates/authority
 import { Credentials } from '../../../../src/security/credentials.js';
 import { ApiFixture, smallSpec } from '../../../helpers/api-fixture.js';
 import { collectGarbage } from '../../../helpers/collect-garbage.js';
+import { eventually } from '../../../helpers/eventually.js';
 import { issueKeyPair, nodeID } from '../../../helpers/security/certificates.js';
 import { StreamingEngine } from '../../../helpers/worker/streaming-engine.js';
 
@@ -150,24 +151,16 @@ describe('connections that break at any moment', function () {
     await Promise.all(Array.from({ length: atOnce }, client));
   }
 
-  /** Waits for what each way of ending takes its time for: gRPC looks only every ten seconds for connections that nobody uses. */
-  async function until(what: () => string | undefined): Promise<void> {
-    let wrong = what();
-    for (let waited = 0; wrong !== undefined && waited < 1_000; waited++) {
-      await pause(40);
-      wrong = what();
-    }
-    assert.equal(wrong, undefined);
-  }
-
   /** Sockets of this process, of every kind. */
   const handles = () => process.getActiveResourcesInfo().filter((kind) => /Pipe|TCP|TLS/.test(kind)).length;
 
   it(`${breaks} times end no daemon, and leave no connection and no memory behind`, async () => {
     const rest = async () => {
       for (const engine of engines) engine.closeConnections(); // the connections that are kept for questions
-      await until(() => (engines.some(({ sockets }) => sockets.size > 0) ? 'an engine has connections' : undefined));
-      await until(() => (onWire.size > 0 ? `${onWire.size} ends of connections to the other node` : undefined));
+      await eventually(() =>
+        engines.some(({ sockets }) => sockets.size > 0) ? 'an engine has connections' : undefined,
+      );
+      await eventually(() => (onWire.size > 0 ? `${onWire.size} ends of connections to the other node` : undefined));
     };
     await troubles(0, Math.ceil(breaks / 3));
     await rest();
@@ -175,7 +168,9 @@ describe('connections that break at any moment', function () {
     const before = { handles: handles(), heap: process.memoryUsage().heapUsed };
     await troubles(breaks, breaks);
     await rest();
-    await until(() => (handles() <= before.handles ? undefined : `${handles()} sockets, before ${before.handles}`));
+    await eventually(() =>
+      handles() <= before.handles ? undefined : `${handles()} sockets, before ${before.handles}`,
+    );
     assert.deepEqual(uncaught, []);
     assert.equal((await api.call('GET', `/containers/${there}/json`)).status, 200);
     assert.equal((await api.call('GET', '/services')).status, 200);

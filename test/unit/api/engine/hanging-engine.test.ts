@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import type http from 'node:http';
 import { type Answer, ApiFixture, type FakeEngine } from '../../../helpers/api-fixture.js';
-import { waitUntil } from '../../../helpers/daemons.js';
+import { eventually } from '../../../helpers/eventually.js';
 import { ManualClock } from '../../../helpers/manual-clock.js';
 
 describe('a call', () => {
@@ -23,11 +23,11 @@ describe('a call', () => {
   async function callFor(time_ms: number, method: string, path: string, headers = {}) {
     const before = held.length;
     const answer: Promise<Answer> = api.call(method, path, undefined, headers);
-    await waitUntil(() => held.length > before, 'the engine has the call');
+    await eventually(() => held.length > before, 'the engine has the call');
     for (let passed_ms = 0; passed_ms < time_ms; passed_ms += 1_000) {
       const pings = engine.closedPings;
       await clock.advance(1_000);
-      if (engine.answersPings) await waitUntil(() => engine.closedPings > pings, 'the ping is answered');
+      if (engine.answersPings) await eventually(() => engine.closedPings > pings, 'the ping is answered');
     }
     return { answer };
   }
@@ -72,7 +72,7 @@ describe('a call', () => {
     it('whose answer has begun is not cut', async () => {
       const { answer } = await callFor(0, 'GET', '/containers/a/logs');
       held[0]!.writeHead(200, { 'Content-Type': 'application/json' }).write('[1,');
-      await waitUntil(() => clock.waiting === 0, 'the engine is no longer watched');
+      await eventually(() => clock.waiting === 0, 'the engine is no longer watched');
       await clock.advance(600_000);
       held[0]!.end('2]');
       assert.deepEqual((await answer).body, [1, 2]);

@@ -4,7 +4,7 @@ import http from 'node:http';
 import { connect, type Socket } from 'node:net';
 import { gzipSync } from 'node:zlib';
 import { ApiFixture } from '../../../helpers/api-fixture.js';
-import { waitUntil } from '../../../helpers/daemons.js';
+import { eventually } from '../../../helpers/eventually.js';
 
 describe('attacks on the API', () => {
   let api: ApiFixture;
@@ -154,7 +154,7 @@ describe('attacks on the API', () => {
         const call = http.request({ socketPath: small.socket, path: '/containers/json' });
         return call.on('error', () => {}).end();
       });
-      while (engine.requestsWithoutPings.length < held.length) await new Promise((resolve) => setTimeout(resolve, 5));
+      await eventually(() => engine.requestsWithoutPings.length >= held.length);
       const refused = await small.call('GET', '/swarm');
       assert.equal(refused.status, 503);
       assert.match(refused.text, /too many concurrent requests/);
@@ -187,7 +187,7 @@ describe('attacks on the API', () => {
     socket.on('data', (chunk) => {
       text += chunk;
     });
-    await waitUntil(
+    await eventually(
       () => text.split('HTTP/1.1 200').length === 33,
       'as many as a connection may ask at once are answered',
     );

@@ -8,7 +8,7 @@ import { packageRoot } from '../../../../src/model/package-root.js';
 import { type StatusReport, worstFirst } from '../../../../src/model/status/report.js';
 import { ApiFixture } from '../../../helpers/api-fixture.js';
 import { type CliEnvironment, cli } from '../../../helpers/cli.js';
-import { waitUntil } from '../../../helpers/daemons.js';
+import { eventually } from '../../../helpers/eventually.js';
 import { startFakeDaemon } from '../../../helpers/fake-daemon.js';
 import { ScheduledHarness } from '../../../helpers/manager/scheduled-harness.js';
 
@@ -82,7 +82,7 @@ describe('what is up, and what needs attention', () => {
           .list('services')
           .map(({ health: { ID, Name, State, IsUp, Ready, Desired } }) => ({ ID, Name, State, IsUp, Ready, Desired })),
       });
-    await waitUntil(() => shown() === out.trim(), `the dashboard shows ${out}`);
+    await eventually(() => shown() === out.trim(), `the dashboard shows ${out}`);
     const { text } = await fixture.call('GET', '/shoal/metrics');
     assert.match(text, new RegExp(`^shoal_service_up.service="s_web". ${Number(IsUp)}$`, 'm'));
     const codes = Problems.map(({ Code }) => Code);

@@ -4,7 +4,7 @@ import type { NetworkInterfaceInfo } from 'node:os';
 import { checkAddresses, checkOwnOrBehindNat } from '../../../../src/daemon/addresses/check-addresses.js';
 import { dialAddress, findLocalAddresses } from '../../../../src/daemon/addresses/local-addresses.js';
 import { findArrival, whileGreeting } from '../../../../src/security/join/address-check.js';
-import { freePort } from '../../../helpers/daemons.js';
+import { freePort } from '../../../helpers/net.js';
 
 describe('an address that a node is to advertise', () => {
   const device = (...cidrs: string[]) =>

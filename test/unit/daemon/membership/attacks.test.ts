@@ -17,7 +17,9 @@ import { Credentials, type NodeKeyPair, subjectOf } from '../../../../src/securi
 import { callOnce } from '../../../../src/security/grpc-calls.js';
 import { identityFrom } from '../../../../src/security/identity.js';
 import { loadNodeKeyFile } from '../../../../src/security/storage/node-key-file.js';
-import { Daemons, freePort, initRequest, joinRequest, waitUntil } from '../../../helpers/daemons.js';
+import { Daemons, initRequest, joinRequest } from '../../../helpers/daemons.js';
+import { eventually } from '../../../helpers/eventually.js';
+import { freePort } from '../../../helpers/net.js';
 import { RaftGroup } from '../../../helpers/raft/raft-group.js';
 
 /** Carries TCP to `target`, remembers what clients sent, and cuts after `limit` bytes of it. */
@@ -258,7 +260,7 @@ describe('attacks on a cluster', function () {
           ({ local }) => local !== undefined,
           (error) => assert.equal(error.code, 'unavailable'),
         );
-      await waitUntil(async () => (await isIn()) === true, 'a node is let in meanwhile');
+      await eventually(async () => (await isIn()) === true, 'a node is let in meanwhile');
     }
     await Promise.all(ended);
   });
@@ -304,6 +306,6 @@ describe('attacks on a cluster', function () {
       assert.notEqual(ended, '0');
     }
     session.destroy();
-    await waitUntil(async () => (await founder.manager()!.read()).count('Node') > 0, 'the manager answers');
+    await eventually(async () => (await founder.manager()!.read()).count('Node') > 0, 'the manager answers');
   });
 });

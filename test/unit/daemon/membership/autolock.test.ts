@@ -6,7 +6,8 @@ import { systemClock, timestamp } from '../../../../src/model/async/clock.js';
 import { complete } from '../../../../src/model/encoding/codec.js';
 import type { SwarmSpec } from '../../../../src/model/types.js';
 import { newUnlockKey } from '../../../../src/security/storage/unlock-key.js';
-import { Daemons, initRequest, joinRequest, waitUntil } from '../../../helpers/daemons.js';
+import { Daemons, initRequest, joinRequest } from '../../../helpers/daemons.js';
+import { eventually } from '../../../helpers/eventually.js';
 
 const canary = 'canary-7f3a';
 
@@ -56,7 +57,7 @@ describe('managers that are locked', function () {
     const id = await daemon.init(initRequest({ spec: complete('SwarmSpec', autolock(true)) }));
     const key = (await clusterOf(daemon)).UnlockKey;
     assert.match(key, /^SWMKEY-1-[A-Za-z0-9+/]{43}$/);
-    await waitUntil(() => isSealed(daemon), 'the keys are locked');
+    await eventually(() => isSealed(daemon), 'the keys are locked');
     await writeSecret(daemon);
     assert.equal((await onDisk(daemon)).includes(canary), false);
 
@@ -71,7 +72,7 @@ describe('managers that are locked', function () {
     });
     assert.equal(daemon.local().state, 'locked');
     await daemon.unlock(key);
-    await waitUntil(() => daemon.local().state === 'active', 'the manager is back');
+    await eventually(() => daemon.local().state === 'active', 'the manager is back');
     assert.equal(daemon.local().nodeID, id);
     const secret = (await daemon.manager()!.read()).get('Secret', 's');
     assert.equal(Buffer.from(secret!.Spec!.Data).toString(), canary);
@@ -93,21 +94,21 @@ describe('managers that are locked', function () {
     assert.equal(await change(daemon, {}, true), '', 'there is no key to rotate');
 
     const first = await change(daemon, autolock(true));
-    await waitUntil(() => isSealed(daemon), 'the keys are locked');
+    await eventually(() => isSealed(daemon), 'the keys are locked');
     const before = await nodeFile(daemon);
     const second = await change(daemon, {}, true);
     assert.notEqual(second, first);
-    await waitUntil(async () => (await nodeFile(daemon)) !== before, 'there is a new lock');
+    await eventually(async () => (await nodeFile(daemon)) !== before, 'there is a new lock');
     daemon = await restart(daemon);
     await assert.rejects(daemon.unlock(first), /invalid key provided/);
     await daemon.unlock(second);
-    await waitUntil(async () => daemon.local().state === 'active', 'the manager is back');
+    await eventually(async () => daemon.local().state === 'active', 'the manager is back');
     assert.ok((await daemon.manager()!.read()).get('Secret', 's'));
 
     assert.equal(await change(daemon, autolock(false)), '');
-    await waitUntil(async () => !(await isSealed(daemon)), 'nothing is locked');
+    await eventually(async () => !(await isSealed(daemon)), 'nothing is locked');
     daemon = await restart(daemon);
-    await waitUntil(() => daemon.local().state === 'active', 'the manager is back by itself');
+    await eventually(() => daemon.local().state === 'active', 'the manager is back by itself');
     assert.ok((await daemon.manager()!.read()).get('Secret', 's'));
   });
 
@@ -120,7 +121,7 @@ describe('managers that are locked', function () {
     await second.join(joinRequest(Manager, first.listenAddress));
     const worker = await daemons.start(await daemons.options());
     await worker.join(joinRequest(Worker, first.listenAddress));
-    await waitUntil(() => isSealed(second), 'the second manager is locked');
+    await eventually(() => isSealed(second), 'the second manager is locked');
     assert.equal(await isSealed(worker), false);
     const node = (await founder.manager()!.read()).get('Node', second.local().nodeID)!;
     await founder.manager()!.propose({
@@ -128,7 +129,7 @@ describe('managers that are locked', function () {
       Time: timestamp(systemClock),
       Operations: [{ Action: 'update', ID: node.ID, Node: { ...node, Spec: { ...node.Spec, Role: 'worker' } } }],
     });
-    await waitUntil(() => second.manager() === undefined, 'it is a worker');
-    await waitUntil(async () => !(await isSealed(second)), 'a worker starts without being unlocked');
+    await eventually(() => second.manager() === undefined, 'it is a worker');
+    await eventually(async () => !(await isSealed(second)), 'a worker starts without being unlocked');
   });
 });

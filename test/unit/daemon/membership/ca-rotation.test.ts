@@ -13,7 +13,8 @@ import { joinPEM, parseCertificates } from '../../../../src/security/certificate
 import { Credentials } from '../../../../src/security/credentials.js';
 import { rootDigest } from '../../../../src/security/join/tokens.js';
 import { loadNodeKeyFile } from '../../../../src/security/storage/node-key-file.js';
-import { Daemons, initRequest, joinRequest, waitUntil } from '../../../helpers/daemons.js';
+import { Daemons, initRequest, joinRequest } from '../../../helpers/daemons.js';
+import { eventually } from '../../../helpers/eventually.js';
 import { RaftGroup } from '../../../helpers/raft/raft-group.js';
 import { SimulatedExternalCA } from '../../../helpers/security/simulated-external-ca.js';
 
@@ -62,9 +63,9 @@ describe("the cluster's root", function () {
   it('is replaced without a session being lost; a node that was away comes back, and only then is the old root trusted no more', async () => {
     const [second, worker, late] = [await joined('Manager'), await joined('Worker'), await joined('Worker')];
     const sessions = [founder, second, worker];
-    await waitUntil(async () => (await epochs(...sessions)).every((epoch) => (epoch ?? 0) > 0), 'all have sessions');
+    await eventually(async () => (await epochs(...sessions)).every((epoch) => (epoch ?? 0) > 0), 'all have sessions');
     const managers = [founder, second].map((one) => ({ nodeID: one.local().nodeID, address: '' }));
-    await waitUntil(async () => {
+    await eventually(async () => {
       const view = await founder.manager()!.read();
       return sessions.every((one) => {
         const { nodeID } = one.local();
@@ -81,7 +82,7 @@ describe("the cluster's root", function () {
     assert.equal(during.RootRotationInProgress, true);
     assert.equal(during.TLSInfo!.TrustRoot, before.TLSInfo!.TrustRoot, 'joining nodes still check the old root');
     const next = during.RootCA!.Rotation!.CertificatePEM;
-    await waitUntil(async () => {
+    await eventually(async () => {
       const all = await Promise.all(sessions.map(materialOf));
       return all.every(({ certificatePEM, rootPEM }) => {
         const isNew = parseCertificates(certificatePEM)[0]!.verify(parseCertificates(next)[0]!.publicKey);
@@ -93,9 +94,9 @@ describe("the cluster's root", function () {
     assert.equal(await isOver(), false, 'the node that is away is waited for');
 
     const back = await daemons.start(lateOptions);
-    await waitUntil(() => back.local().state === 'active', 'the node that was away is back');
-    await waitUntil(isOver, 'the rotation is over');
-    await waitUntil(async () => {
+    await eventually(() => back.local().state === 'active', 'the node that was away is back');
+    await eventually(isOver, 'the rotation is over');
+    await eventually(async () => {
       const roots = await Promise.all([...sessions, back, joiner].map(rootFile));
       return roots.every((root) => root === joinPEM(next));
     }, 'only the new root is trusted, everywhere');
@@ -145,7 +146,7 @@ describe("the cluster's root", function () {
     assert.equal(await isOver(), true);
 
     await given(own.certificatePEM, own.keyPEM);
-    await waitUntil(isOver, 'the rotation is over');
+    await eventually(isOver, 'the rotation is over');
     const cluster = await clusterOf();
     assert.equal(joinPEM(cluster.TLSInfo!.TrustRoot), joinPEM(own.certificatePEM));
     assert.equal(cluster.Spec!.CAConfig!.SigningCAKey, '');
@@ -162,7 +163,7 @@ describe("the cluster's root", function () {
     signer = await SimulatedExternalCA.start(external, (await clusterOf()).RootCA!.CertificatePEM);
     const ExternalCAs = [{ Protocol: 'cfssl', URL: signer.url, CACert: external.certificatePEM }];
     await change({ SigningCACert: external.certificatePEM, ExternalCAs });
-    await waitUntil(isOver, 'the rotation is over');
+    await eventually(isOver, 'the rotation is over');
     assert.equal((await clusterOf()).RootCA!.KeyPEM, '', 'its key is not here');
     const worker = await joined('Worker');
     assert.ok(signer.signed.includes(worker.local().nodeID));
@@ -180,9 +181,9 @@ describe("the cluster's root", function () {
     signer = await SimulatedExternalCA.start(external, (await clusterOf()).RootCA!.CertificatePEM);
     const ofExternal = { Protocol: 'cfssl', URL: signer.url, CACert: external.certificatePEM };
     await change({ SigningCACert: external.certificatePEM, ExternalCAs: [ofExternal] });
-    await waitUntil(isOver, 'the external CA is the one');
+    await eventually(isOver, 'the external CA is the one');
     const [worker, late] = [await joined('Worker'), await joined('Worker')];
-    await waitUntil(
+    await eventually(
       async () => (await epochs(founder, worker, late)).every((epoch) => (epoch ?? 0) > 0),
       'all are there',
     );
@@ -217,18 +218,18 @@ describe("the cluster's root", function () {
     const joiner = await joined('Worker');
     assert.equal(signer.signed.includes(joiner.local().nodeID), false);
     const back = await daemons.start(lateOptions);
-    await waitUntil(() => back.local().state === 'active', 'the node that was away is back');
-    await waitUntil(isOver, 'the rotation is over');
+    await eventually(() => back.local().state === 'active', 'the node that was away is back');
+    await eventually(isOver, 'the rotation is over');
     const after = await clusterOf();
     assert.notEqual(after.RootCA!.KeyPEM, '', 'the key is here now');
-    await waitUntil(async () => (await rootFile(worker)) === after.TLSInfo!.TrustRoot, 'only the new root is trusted');
+    await eventually(async () => (await rootFile(worker)) === after.TLSInfo!.TrustRoot, 'only the new root is trusted');
     assert.deepEqual(await epochs(founder, worker), held, 'the sessions are those from before');
   });
 
   it('is replaced by yet another while not everybody has moved, and nobody is lost on the way', async () => {
     const [worker, late, gone] = [await joined('Worker'), await joined('Worker'), await joined('Worker')];
     const all = [founder, worker, late, gone];
-    await waitUntil(async () => (await epochs(...all)).every((epoch) => (epoch ?? 0) > 0), 'all are there');
+    await eventually(async () => (await epochs(...all)).every((epoch) => (epoch ?? 0) > 0), 'all are there');
     const issuer = async (daemon: Daemon) => {
       const { certificatePEM } = await materialOf(daemon);
       const { Rotation } = (await clusterOf()).RootCA!;
@@ -237,7 +238,7 @@ describe("the cluster's root", function () {
     const [lateOptions, goneOptions] = [daemons.optionsOf(late), daemons.optionsOf(gone)];
     await gone.stop(); // with a certificate of the first root
     await change({ ForceRotate: 1 });
-    await waitUntil(
+    await eventually(
       async () => (await issuer(worker)) && (await issuer(late)),
       'two have a certificate of the second root',
     );
@@ -245,21 +246,21 @@ describe("the cluster's root", function () {
     const held = await epochs(founder, worker);
     await change({ ForceRotate: 2 });
     const third = (await clusterOf()).RootCA!.Rotation!.CertificatePEM;
-    await waitUntil(
+    await eventually(
       async () => (await issuer(worker)) && (await issuer(founder)),
       'who is there has moved on to the third',
     );
     assert.equal(await isOver(), false);
     for (const options of [lateOptions, goneOptions]) await daemons.start(options);
-    await waitUntil(isOver, 'who was away has as well');
-    await waitUntil(async () => (await rootFile(worker)) === joinPEM(third), 'only the third is trusted');
+    await eventually(isOver, 'who was away has as well');
+    await eventually(async () => (await rootFile(worker)) === joinPEM(third), 'only the third is trusted');
     assert.deepEqual(await epochs(founder, worker), held, 'the sessions are those from before');
   });
 
   it('is given back while not everybody has moved, as if nothing had been', async () => {
     const worker = await joined('Worker');
     const late = await joined('Worker');
-    await waitUntil(async () => (await epochs(worker, late)).every((epoch) => (epoch ?? 0) > 0), 'both are there');
+    await eventually(async () => (await epochs(worker, late)).every((epoch) => (epoch ?? 0) > 0), 'both are there');
     const lateOptions = daemons.optionsOf(late);
     await late.stop();
     const before = await clusterOf();
@@ -269,15 +270,18 @@ describe("the cluster's root", function () {
       return node?.Description?.TLSInfo?.CertIssuerPublicKey;
     };
     const [old, next] = [before.TLSInfo!.CertIssuerPublicKey, (await clusterOf()).TLSInfo!.CertIssuerPublicKey];
-    await waitUntil(async () => (await issuerOf(worker)) === next, 'the worker has moved');
+    await eventually(async () => (await issuerOf(worker)) === next, 'the worker has moved');
     const { CertificatePEM, KeyPEM } = before.RootCA!;
     await change({ SigningCACert: CertificatePEM, SigningCAKey: KeyPEM });
     assert.deepEqual((await clusterOf()).TLSInfo, before.TLSInfo);
-    await waitUntil(async () => (await issuerOf(worker)) === old, 'the worker has moved back');
-    await waitUntil(async () => (await issuerOf(founder)) === old, 'so has the manager');
+    await eventually(async () => (await issuerOf(worker)) === old, 'the worker has moved back');
+    await eventually(async () => (await issuerOf(founder)) === old, 'so has the manager');
     await daemons.start(lateOptions);
     const nobody = await daemons.start(await daemons.options());
     await nobody.join(joinRequest(before.JoinTokens!.Worker, address));
-    await waitUntil(async () => (await rootFile(worker)) === before.TLSInfo!.TrustRoot, 'only the old root is trusted');
+    await eventually(
+      async () => (await rootFile(worker)) === before.TLSInfo!.TrustRoot,
+      'only the old root is trusted',
+    );
   });
 });

@@ -4,7 +4,9 @@ import { StateDirectory } from '../../../../src/daemon/state/state-directory.js'
 import type { ManagerRuntime } from '../../../../src/manager/runtime/manager-runtime.js';
 import { complete } from '../../../../src/model/encoding/codec.js';
 import type { Node } from '../../../../src/model/types.js';
-import { Daemons, freePort, initRequest, joinRequest, waitUntil } from '../../../helpers/daemons.js';
+import { Daemons, initRequest, joinRequest } from '../../../helpers/daemons.js';
+import { eventually } from '../../../helpers/eventually.js';
+import { freePort } from '../../../helpers/net.js';
 
 describe('managers that start at new addresses', function () {
   this.timeout(180_000);
@@ -31,7 +33,7 @@ describe('managers that start at new addresses', function () {
       all.push(daemon);
     }
     const hasSession = (daemon: Daemon) => daemons.workerOf(daemons.directoryOf(daemon)).hasSession;
-    await waitUntil(() => all.every(hasSession), 'all have sessions');
+    await eventually(() => all.every(hasSession), 'all have sessions');
     return all;
   }
 
@@ -46,7 +48,7 @@ describe('managers that start at new addresses', function () {
   }
 
   const knowEachOther = (...managers: Daemon[]) =>
-    waitUntil(
+    eventually(
       () =>
         managers.every((one) =>
           managers.every((other) => statusOf(one).get(other.local().nodeID)?.address === addressOf(other)),
@@ -60,7 +62,7 @@ describe('managers that start at new addresses', function () {
     await second.stop();
     const leader = await startMoved(second);
     await knowEachOther(stayed, leader);
-    await waitUntil(async () => {
+    await eventually(async () => {
       await (stayed.manager() as ManagerRuntime).transferLeadership();
       return statusOf(stayed).get(leader.local().nodeID)!.leader;
     }, 'the manager that moved leads');
@@ -77,7 +79,7 @@ describe('managers that start at new addresses', function () {
       for (const { id, after } of changes) if (id === worker.local().nodeID) states.add((after as Node).Status?.State);
     });
 
-    await waitUntil(() => worker.local().remoteManagers[0]?.Addr === addressOf(moved), 'the worker has found it');
+    await eventually(() => worker.local().remoteManagers[0]?.Addr === addressOf(moved), 'the worker has found it');
     assert.ok(!states.has('down'));
   });
 });

@@ -10,7 +10,8 @@ import type { Node } from '../../../../src/model/types.js';
 import { Credentials } from '../../../../src/security/credentials.js';
 import { callOnce } from '../../../../src/security/grpc-calls.js';
 import { loadNodeKeyFile } from '../../../../src/security/storage/node-key-file.js';
-import { Daemons, initRequest, joinRequest, waitUntil } from '../../../helpers/daemons.js';
+import { Daemons, initRequest, joinRequest } from '../../../helpers/daemons.js';
+import { eventually } from '../../../helpers/eventually.js';
 import { RaftGroup } from '../../../helpers/raft/raft-group.js';
 
 for (const agreement of ['Raft', 'agreement without Raft'] as const) {
@@ -82,13 +83,13 @@ for (const agreement of ['Raft', 'agreement without Raft'] as const) {
       assert.match(object.JoinTokens!.Worker, /^SWMTKN-1-/);
       assert.equal(view.get('Node', nodeID)?.Spec?.Role, 'manager');
       assert.equal(daemon.local().state, 'active');
-      await waitUntil(() => view.get('Node', nodeID)?.Status?.State === 'ready', 'the founder is ready');
+      await eventually(() => view.get('Node', nodeID)?.Status?.State === 'ready', 'the founder is ready');
       await assert.rejects(daemon.init(initRequest()), /already part of a swarm/);
 
       await daemon.stop();
       const again = await daemons.start(options);
       assert.equal(again.local().nodeID, nodeID);
-      await waitUntil(() => again.local().state === 'active', 'the manager is back');
+      await eventually(() => again.local().state === 'active', 'the manager is back');
     });
 
     it('takes in managers and workers by the token that they show', async () => {
@@ -96,12 +97,12 @@ for (const agreement of ['Raft', 'agreement without Raft'] as const) {
       const [founder, second, third, worker] = all as [Daemon, Daemon, Daemon, Daemon];
       assert.equal(founder.manager()!.managers().size, 3);
       for (const daemon of all) {
-        await waitUntil(async () => (await nodeOf(founder, daemon)).Status?.State === 'ready', 'the node is ready');
+        await eventually(async () => (await nodeOf(founder, daemon)).Status?.State === 'ready', 'the node is ready');
       }
       assert.ok(second.manager() && third.manager());
       assert.equal(worker.manager(), undefined);
       assert.equal((await nodeOf(founder, worker)).Spec?.Role, 'worker');
-      await waitUntil(() => worker.local().remoteManagers.length === 3, 'the worker knows every manager');
+      await eventually(() => worker.local().remoteManagers.length === 3, 'the worker knows every manager');
     });
 
     it('refuses tokens that are no token, of another cluster, or rotated', async () => {
@@ -153,21 +154,21 @@ for (const agreement of ['Raft', 'agreement without Raft'] as const) {
       const { all } = await cluster(1, 1);
       const [founder, worker] = all as [Daemon, Daemon];
       await setRole(founder, worker, 'manager');
-      await waitUntil(() => worker.manager() !== undefined, 'the worker became a manager');
-      await waitUntil(() => serves(worker), 'it serves');
+      await eventually(() => worker.manager() !== undefined, 'the worker became a manager');
+      await eventually(() => serves(worker), 'it serves');
       assert.equal(founder.manager()!.managers().size, 2);
       assert.equal((await worker.manager()!.read()).count('Node'), 2);
       const firstID = (await nodeOf(founder, worker)).RaftID;
 
       await setRole(founder, worker, 'worker');
-      await waitUntil(() => worker.manager() === undefined, 'it is a worker again');
+      await eventually(() => worker.manager() === undefined, 'it is a worker again');
       assert.equal(founder.manager()!.managers().size, 1);
       const node = await nodeOf(founder, worker);
       assert.equal(node.CertificateRole, 'worker');
       assert.equal(node.RaftID, 0);
 
       await setRole(founder, worker, 'manager');
-      await waitUntil(() => worker.manager() !== undefined, 'it is a manager once more');
+      await eventually(() => worker.manager() !== undefined, 'it is a manager once more');
       assert.notEqual((await nodeOf(founder, worker)).RaftID, firstID, 'a Raft id is never used twice');
     });
 
@@ -190,11 +191,11 @@ for (const agreement of ['Raft', 'agreement without Raft'] as const) {
       daemons.raftOpened = ({ self }) => opened.push(self.id);
       const joiner = await daemons.start(await daemons.options());
       await joiner.join(joinRequest((await tokens(founder)).manager, addresses[0]!));
-      await waitUntil(() => joiner.manager() !== undefined, 'it is a manager');
-      await waitUntil(() => serves(joiner), 'it serves');
+      await eventually(() => joiner.manager() !== undefined, 'it is a manager');
+      await eventually(() => serves(joiner), 'it serves');
       assert.equal((await joiner.manager()!.read()).count('Config'), 6);
       await setRole(founder, joiner, 'worker');
-      await waitUntil(() => joiner.manager() === undefined, 'it is a worker');
+      await eventually(() => joiner.manager() === undefined, 'it is a worker');
       assert.deepEqual(opened, [2], 'it was one member all the time');
     });
 
@@ -205,10 +206,10 @@ for (const agreement of ['Raft', 'agreement without Raft'] as const) {
       const opened: number[] = [];
       daemons.raftOpened = ({ self }) => opened.push(self.id);
       await setRole(founder, second, 'worker');
-      await waitUntil(() => second.manager() === undefined, 'it is a worker');
+      await eventually(() => second.manager() === undefined, 'it is a worker');
       await setRole(founder, second, 'manager');
-      await waitUntil(() => second.manager() !== undefined, 'it is a manager again');
-      await waitUntil(() => serves(second), 'it serves');
+      await eventually(() => second.manager() !== undefined, 'it is a manager again');
+      await eventually(() => serves(second), 'it serves');
       assert.deepEqual(opened, [RaftID + 1]);
     });
 
@@ -216,7 +217,7 @@ for (const agreement of ['Raft', 'agreement without Raft'] as const) {
       const { all } = await cluster(2, 0);
       const [founder, second] = all as [Daemon, Daemon];
       await setRole(founder, founder, 'worker');
-      await waitUntil(() => founder.manager() === undefined, 'the former leader is a worker');
+      await eventually(() => founder.manager() === undefined, 'the former leader is a worker');
       assert.equal(second.manager()!.managers().size, 1);
       const last = await nodeOf(second, second);
       assert.throws(() => second.manager()!.checkRoleChange(last, 'worker'), {
@@ -228,12 +229,12 @@ for (const agreement of ['Raft', 'agreement without Raft'] as const) {
       const { all } = await cluster(2, 1);
       const [founder, second, worker] = all as [Daemon, Daemon, Daemon];
       const manager = founder.manager()!;
-      await waitUntil(async () => (await nodeOf(founder, worker)).Status?.State === 'ready', 'the worker is ready');
+      await eventually(async () => (await nodeOf(founder, worker)).Status?.State === 'ready', 'the worker is ready');
       const [secondNode, workerNode] = [await nodeOf(founder, second), await nodeOf(founder, worker)];
       await assert.rejects(manager.removeNode(secondNode, true), /It must be demoted to worker before removal/);
       await assert.rejects(manager.removeNode(workerNode, false), /is not down and can't be removed/);
       await manager.removeNode(workerNode, true);
-      await waitUntil(() => worker.local().state === 'error', 'the removed node knows');
+      await eventually(() => worker.local().state === 'error', 'the removed node knows');
       assert.match(worker.local().error, /was removed from the cluster/);
       assert.equal((await manager.read()).get('Node', workerNode.ID), undefined);
       await worker.leave();
@@ -263,12 +264,12 @@ for (const agreement of ['Raft', 'agreement without Raft'] as const) {
         message: /^FeatureLevel: .* needs shoal .*; the caller has an older one/,
       });
       await setRole(founder, second, 'worker');
-      await waitUntil(() => second.manager() === undefined, 'it is a worker');
+      await eventually(() => second.manager() === undefined, 'it is a worker');
       await assert.rejects(joinRaft(addresses[0]!), { code: 'forbidden', message: /is no longer a manager/ });
-      await waitUntil(async () => /no longer a manager/.test(await tunnel(addresses[2]!)), 'the worker was told');
+      await eventually(async () => /no longer a manager/.test(await tunnel(addresses[2]!)), 'the worker was told');
       await setRole(founder, second, 'manager');
-      await waitUntil(() => second.manager() !== undefined, 'it is a manager again');
-      await waitUntil(() => serves(second), 'it serves, with the certificate that it has now');
+      await eventually(() => second.manager() !== undefined, 'it is a manager again');
+      await eventually(() => serves(second), 'it serves, with the certificate that it has now');
       assert.ok(worker.local().remoteManagers.length > 0);
     });
 
@@ -300,7 +301,7 @@ for (const agreement of ['Raft', 'agreement without Raft'] as const) {
       const { all } = await cluster(1, 2);
       const [founder, leaver] = all as [Daemon, Daemon];
       const manager = founder.manager()!;
-      await waitUntil(
+      await eventually(
         async () => [...(await manager.read()).list('Node')].every((node) => node.Status?.State === 'ready'),
         'all nodes are ready',
       );
@@ -319,7 +320,7 @@ for (const agreement of ['Raft', 'agreement without Raft'] as const) {
       const tasks = async () => [...(await manager.read()).list('Task')];
       const running = async () =>
         (await tasks()).filter(({ Status, DesiredState }) => `${Status?.State} ${DesiredState}` === 'running running');
-      await waitUntil(async () => (await running()).length === 6, 'all tasks run');
+      await eventually(async () => (await running()).length === 6, 'all tasks run');
       const nodeID = leaver.local().nodeID;
       const before = (await tasks()).filter((task) => task.NodeID === nodeID);
       assert.ok(before.length > 0);
@@ -330,7 +331,7 @@ for (const agreement of ['Raft', 'agreement without Raft'] as const) {
       for (const { ID } of before) {
         assert.equal((await manager.read()).get('Task', ID)?.Status?.State ?? 'shutdown', 'shutdown');
       }
-      await waitUntil(async () => (await running()).length === 6, 'all tasks run elsewhere');
+      await eventually(async () => (await running()).length === 6, 'all tasks run elsewhere');
       assert.ok((await running()).every((task) => task.NodeID !== nodeID));
     });
 
@@ -338,7 +339,7 @@ for (const agreement of ['Raft', 'agreement without Raft'] as const) {
       const { all } = await cluster(1, 2);
       const [founder, removed] = all as [Daemon, Daemon];
       const manager = founder.manager()!;
-      await waitUntil(
+      await eventually(
         async () => [...(await manager.read()).list('Node')].every((one) => one.Status?.State === 'ready'),
         'all nodes are ready',
       );
@@ -356,14 +357,14 @@ for (const agreement of ['Raft', 'agreement without Raft'] as const) {
         [...(await manager.read()).list('Task')].filter(
           ({ DesiredState, Status }) => DesiredState === 'running' && Status?.State === 'running',
         );
-      await waitUntil(async () => (await running()).length === 6, 'all tasks run');
+      await eventually(async () => (await running()).length === 6, 'all tasks run');
       const engine = daemons.engines.get(removed)!;
       assert.ok(engine.containers.size > 0);
       const node = await nodeOf(founder, removed);
       await manager.removeNode(node, true);
-      await waitUntil(() => engine.containers.size === 0, 'the removed node runs nothing');
+      await eventually(() => engine.containers.size === 0, 'the removed node runs nothing');
       assert.ok((engine.counts.get('stop') ?? 0) > 0, 'they were stopped with their grace');
-      await waitUntil(async () => (await running()).length === 6, 'all tasks run elsewhere');
+      await eventually(async () => (await running()).length === 6, 'all tasks run elsewhere');
       assert.match(removed.local().error, /was removed from the cluster/);
       await removed.leave();
     });
@@ -421,9 +422,9 @@ for (const agreement of ['Raft', 'agreement without Raft'] as const) {
           worker: await expiry(worker),
           epochs: await Promise.all(await epochs()),
         };
-        await waitUntil(async () => (await expiry(worker)) > before.worker, 'the worker has a new certificate');
-        await waitUntil(async () => (await expiry(founder)) > before.founder, 'the manager has a new certificate');
-        await waitUntil(() => Date.now() > Date.parse(before.worker), 'the old certificate has ended');
+        await eventually(async () => (await expiry(worker)) > before.worker, 'the worker has a new certificate');
+        await eventually(async () => (await expiry(founder)) > before.founder, 'the manager has a new certificate');
+        await eventually(() => Date.now() > Date.parse(before.worker), 'the old certificate has ended');
         assert.deepEqual(await Promise.all(await epochs()), before.epochs, 'the sessions are the same');
         const another = await daemons.start(await daemons.options());
         await another.join(joinRequest((await tokens(founder)).worker, first.listenAddress));
@@ -435,7 +436,7 @@ for (const agreement of ['Raft', 'agreement without Raft'] as const) {
         const [survivor, lost] = all as [Daemon, Daemon];
         const lostID = lost.local().nodeID;
         await lost.stop();
-        await waitUntil(async () => !(await serves(survivor)), 'the quorum is lost');
+        await eventually(async () => !(await serves(survivor)), 'the quorum is lost');
         const nodeID = survivor.local().nodeID;
         assert.equal(await survivor.init(initRequest({ forceNewCluster: true })), nodeID);
         const view = await survivor.manager()!.read();
@@ -458,13 +459,13 @@ for (const agreement of ['Raft', 'agreement without Raft'] as const) {
           const { ID, RaftID } = await nodeOf(survivor, absent);
           await absent.stop();
           await dismiss(survivor, ID);
-          await waitUntil(() => !survivor.manager()!.managers().has(ID), 'it is out of the group');
+          await eventually(() => !survivor.manager()!.managers().has(ID), 'it is out of the group');
           await setRoleOf(survivor, ID, 'manager');
 
           const returned = await daemons.start(daemons.optionsOf(absent));
           const ownID = () => (returned.manager() as ManagerRuntime | undefined)?.raft.status().id ?? 0;
-          await waitUntil(() => ownID() > RaftID, 'it is a new member'); // a removed one may still answer for a while
-          await waitUntil(() => serves(returned), 'it serves');
+          await eventually(() => ownID() > RaftID, 'it is a new member'); // a removed one may still answer for a while
+          await eventually(() => serves(returned), 'it serves');
           assert.equal((await nodeOf(returned, returned)).RaftID, ownID());
         });
       }

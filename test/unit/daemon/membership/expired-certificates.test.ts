@@ -12,7 +12,9 @@ import { systemClock, timestamp } from '../../../../src/model/async/clock.js';
 import { complete } from '../../../../src/model/encoding/codec.js';
 import type { Node } from '../../../../src/model/types.js';
 import { Credentials } from '../../../../src/security/credentials.js';
-import { Daemons, freePort, initRequest, joinRequest, waitUntil } from '../../../helpers/daemons.js';
+import { Daemons, initRequest, joinRequest } from '../../../helpers/daemons.js';
+import { eventually } from '../../../helpers/eventually.js';
+import { freePort } from '../../../helpers/net.js';
 import { expiredValidity, replaceCertificate } from '../../../helpers/security/certificates.js';
 
 const day_ms = 24 * 3600 * 1000;
@@ -90,7 +92,7 @@ describe('a cluster that was off until its certificates had expired', function (
     const { options, nodeID, restore } = await loseManager();
     const worker = await daemons.start(options);
     await restore();
-    await waitUntil(() => isActive(worker), 'the worker is back');
+    await eventually(() => isActive(worker), 'the worker is back');
     assert.equal(worker.local().nodeID, nodeID);
     assert.ok((await expiryOnDisk(options)) > Date.now());
   });
@@ -100,14 +102,14 @@ describe('a cluster that was off until its certificates had expired', function (
     const worker = await daemons.start(options);
     const forced = await daemons.start(await move(manager));
     await forced.init(initRequest({ forceNewCluster: true }));
-    await waitUntil(() => isActive(worker), 'the worker is back');
+    await eventually(() => isActive(worker), 'the worker is back');
   });
 
   it('is restored at another address, which a worker that has moved too is told to join', async () => {
     const { options, nodeID, token, restore } = await loseManager();
     const worker = await daemons.start(await move(options));
     await worker.join(joinRequest(token, daemons.optionsOf(await restore()).listenAddress));
-    await waitUntil(() => isActive(worker), 'the worker is back');
+    await eventually(() => isActive(worker), 'the worker is back');
     assert.equal(worker.local().nodeID, nodeID);
   });
 
@@ -116,7 +118,7 @@ describe('a cluster that was off until its certificates had expired', function (
     const heir = await restore();
     await update(heir, nodeID, () => ({ CertificateExpiry: new Date(Date.now() - day_ms).toISOString() }));
     const copy = await daemons.start(options);
-    await waitUntil(() => /not the latest one issued to this node/.test(copy.local().error), 'it is refused');
+    await eventually(() => /not the latest one issued to this node/.test(copy.local().error), 'it is refused');
     assert.ok((await expiryOnDisk(options)) < Date.now());
   });
 
@@ -129,13 +131,13 @@ describe('a cluster that was off until its certificates had expired', function (
 
     const worker = await daemons.start(options[2]!);
     assert.equal(worker.local().state, 'pending');
-    await waitUntil(
+    await eventually(
       () => /expired at .* could not be renewed yet/.test(worker.local().error),
       'it says what it waits for',
     );
     const managers = [await daemons.start(options[0]!), await daemons.start(options[1]!)];
     const back = [...managers, worker];
-    await waitUntil(() => back.every(isActive), 'all are back');
+    await eventually(() => back.every(isActive), 'all are back');
     assert.deepEqual(
       back.map((daemon) => daemon.local().nodeID),
       ids,
@@ -154,9 +156,9 @@ describe('a cluster that was off until its certificates had expired', function (
     const forced = await daemons.start(options[0]!);
     await forced.unlock(key);
     await forced.init(initRequest({ forceNewCluster: true }));
-    await waitUntil(() => isActive(forced), 'it is the only manager');
+    await eventually(() => isActive(forced), 'it is the only manager');
     const back = await daemons.start(options[2]!);
-    await waitUntil(() => isActive(back), 'the worker is back');
+    await eventually(() => isActive(back), 'the worker is back');
   });
 
   it('keeps out who was removed and who was demoted meanwhile, and lets nobody in as a manager', async () => {
@@ -180,16 +182,16 @@ describe('a cluster that was off until its certificates had expired', function (
 
     for (const each of [options[1]!, options[3]!]) {
       const daemon = await daemons.start(each);
-      await waitUntil(() => daemon.local().state === 'error', 'it is refused');
+      await eventually(() => daemon.local().state === 'error', 'it is refused');
       assert.match(daemon.local().error, /was removed from the cluster/);
       await daemon.stop(); // two of the three former managers would be a majority of their own
     }
     const late = await daemons.start(options[4]!);
-    await waitUntil(() => late.local().error.includes(`docker node demote ${promoted}`), 'it says what to do');
+    await eventually(() => late.local().error.includes(`docker node demote ${promoted}`), 'it says what to do');
     await update(manager, promoted!, ({ Spec }) => ({ Spec: complete('NodeSpec', { ...Spec, Role: 'worker' }) }));
     const former = await daemons.start(options[2]!);
-    await waitUntil(() => isActive(former) && isActive(late), 'both are back');
-    await waitUntil(() => former.manager() === undefined, 'it is a worker now');
+    await eventually(() => isActive(former) && isActive(late), 'both are back');
+    await eventually(() => former.manager() === undefined, 'it is a worker now');
     assert.equal((await nodeOf(manager, demoted!))!.Spec!.Role, 'worker');
     assert.equal(manager.manager()!.managers().size, 1);
   });
@@ -203,10 +205,10 @@ describe('a cluster that was off until its certificates had expired', function (
     await cp(options[1]!.stateDirectory, copy.stateDirectory, { recursive: true });
     await daemons.start(options[0]!);
     const back = await daemons.start(options[1]!);
-    await waitUntil(() => isActive(back), 'the node is back');
+    await eventually(() => isActive(back), 'the node is back');
     await back.stop();
     const impostor = await daemons.start(copy);
-    await waitUntil(() => /not the latest one issued to this node/.test(impostor.local().error), 'it is refused');
+    await eventually(() => /not the latest one issued to this node/.test(impostor.local().error), 'it is refused');
   });
 
   it('is not initialised while the clock is certainly wrong, and says what to do', async () => {
@@ -228,7 +230,7 @@ describe('a cluster that was off until its certificates had expired', function (
     const back = await daemons.start(daemons.optionsOf(founder));
     assert.match(back.local().error, /the clock of this machine says 1970-.*: waiting until it is set/);
     behind_ms = 0;
-    await waitUntil(() => isActive(back), 'it goes on');
+    await eventually(() => isActive(back), 'it goes on');
   });
 
   it('renews certificates that were issued while a clock was ahead', async () => {
@@ -237,7 +239,7 @@ describe('a cluster that was off until its certificates had expired', function (
     const worker = await admit(founder, 'worker');
     const options = await stopWith([founder, worker], { now_ms: Date.now() + 400 * day_ms, expiry_ms: 90 * day_ms });
     const back = [await daemons.start(options[0]!), await daemons.start(options[1]!)];
-    await waitUntil(() => back.every(isActive), 'both are back');
+    await eventually(() => back.every(isActive), 'both are back');
     for (const each of options) assert.ok((await expiryOnDisk(each)) < Date.now() + 100 * day_ms);
   });
 });

@@ -1,3 +1,4 @@
+import { eventually } from '../../../helpers/eventually.js';
 import 'reflect-metadata';
 import assert from 'node:assert/strict';
 import { webcrypto } from 'node:crypto';
@@ -9,7 +10,7 @@ import { type Authority, createAuthority } from '../../../../src/security/certif
 import { joinPEM, parseCertificates } from '../../../../src/security/certificates/chain.js';
 import { defaultAlgorithm, exportKey, signingKey } from '../../../../src/security/certificates/keys.js';
 import { loadNodeKeyFile } from '../../../../src/security/storage/node-key-file.js';
-import { Daemons, initRequest, joinRequest, waitUntil } from '../../../helpers/daemons.js';
+import { Daemons, initRequest, joinRequest } from '../../../helpers/daemons.js';
 import { RaftGroup } from '../../../helpers/raft/raft-group.js';
 import { replaceCertificate } from '../../../helpers/security/certificates.js';
 import { CfsslServer, hasCfssl } from '../../../helpers/security/cfssl-server.js';
@@ -105,9 +106,9 @@ describe('an external CA', function () {
     const opened = await SimulatedExternalCA.start(external, joinPEM(external.certificatePEM, own.CertificatePEM));
     server = opened;
     await change({ SigningCACert: external.certificatePEM, ExternalCAs: [ofRoot(external, opened.url)] });
-    await waitUntil(isOver, 'every node has moved');
+    await eventually(isOver, 'every node has moved');
     assert.equal((await clusterOf()).RootCA!.KeyPEM, '');
-    await waitUntil(() => isFrom(worker, external), 'the worker’s certificate is from there');
+    await eventually(() => isFrom(worker, external), 'the worker’s certificate is from there');
     assert.ok(opened.signed.includes(founder.local().nodeID));
   });
 
@@ -127,7 +128,7 @@ describe('an external CA', function () {
       /let the external CA sign without client certificates until the managers are back/,
     );
     signer.demandsClients = false;
-    await waitUntil(() => founder.local().error === '', 'it has a certificate again');
+    await eventually(() => founder.local().error === '', 'it has a certificate again');
   });
 
   itReally('signs from the first certificate on when init names its root', async () => {
@@ -184,18 +185,18 @@ describe('an external CA', function () {
     const cfssl = await CfsslServer.serve(external, joinPEM(own, external.certificatePEM));
     server = cfssl;
     await change({ SigningCACert: external.certificatePEM, ExternalCAs: [ofRoot(external, cfssl.url)] });
-    await waitUntil(isOver, 'every node has moved to its root');
+    await eventually(isOver, 'every node has moved to its root');
     const manager = await joined('Manager');
     for (const daemon of [founder, worker, manager]) assert.equal(await isFrom(daemon, external), true);
 
     await change({ SigningCACert: '', ForceRotate: 1 });
-    await waitUntil(isOver, 'every node has moved to a root of the cluster’s own');
+    await eventually(isOver, 'every node has moved to a root of the cluster’s own');
     const { RootCA } = await clusterOf();
     assert.notEqual(RootCA!.KeyPEM, '');
     await cfssl.close();
     const next = { certificatePEM: RootCA!.CertificatePEM, keyPEM: '' };
     for (const daemon of [founder, worker, manager, await joined('Worker')]) {
-      await waitUntil(() => isFrom(daemon, next), 'its certificate is from the new root');
+      await eventually(() => isFrom(daemon, next), 'its certificate is from the new root');
     }
   });
 });

@@ -3,8 +3,9 @@ import { once } from 'node:events';
 import type { Daemon } from '../../../../src/daemon/daemon.js';
 import { complete } from '../../../../src/model/encoding/codec.js';
 import { withStoredDefaults } from '../../../../src/model/service/spec-defaults.js';
-import { Daemons, freePort, initRequest, waitUntil } from '../../../helpers/daemons.js';
-import { TestClient } from '../../../helpers/net.js';
+import { Daemons, initRequest } from '../../../helpers/daemons.js';
+import { eventually } from '../../../helpers/eventually.js';
+import { freePort, TestClient } from '../../../helpers/net.js';
 import { RaftGroup } from '../../../helpers/raft/raft-group.js';
 
 describe('a port that is served in user space', function () {
@@ -35,7 +36,7 @@ describe('a port that is served in user space', function () {
     const Spec = withStoredDefaults(complete('ServiceSpec', { ...spec, EndpointSpec }));
     const Operations = [{ Action: 'create', Service: { ID: 'web'.padEnd(25, '0'), Spec } }];
     await daemon.manager()!.propose({ Operations, Time: new Date().toISOString() });
-    await waitUntil(isOpen, 'the port is open');
+    await eventually(isOpen, 'the port is open');
   });
   afterEach(() => daemons.close());
 
@@ -43,7 +44,7 @@ describe('a port that is served in user space', function () {
     const checks: Promise<boolean>[] = [];
     daemons.raftOpened = () => checks.push(isOpen());
     await force();
-    await waitUntil(() => daemons.workerOf(daemons.directoryOf(daemon)).hasAppliedRoutes, 'the new worker serves');
+    await eventually(() => daemons.workerOf(daemons.directoryOf(daemon)).hasAppliedRoutes, 'the new worker serves');
     assert.deepEqual([...(await Promise.all(checks)), await isOpen()], [true, true]);
     await daemon.stop();
     assert.equal(await isOpen(), false);

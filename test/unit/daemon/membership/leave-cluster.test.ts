@@ -6,7 +6,8 @@ import type { Daemon } from '../../../../src/daemon/daemon.js';
 import { tmpfsLocations } from '../../../../src/daemon/host/tmpfs-directory.js';
 import { systemClock, timestamp } from '../../../../src/model/async/clock.js';
 import { complete } from '../../../../src/model/encoding/codec.js';
-import { Daemons, initRequest, waitUntil } from '../../../helpers/daemons.js';
+import { Daemons, initRequest } from '../../../helpers/daemons.js';
+import { eventually } from '../../../helpers/eventually.js';
 import type { SimulatedEngine } from '../../../helpers/worker/simulated-engine.js';
 
 describe('a node that leaves and cannot ask anybody', function () {
@@ -44,7 +45,7 @@ describe('a node that leaves and cannot ask anybody', function () {
     await daemon.manager()!.propose({ Origin: 'test', Time: timestamp(systemClock), Operations });
     const running = async () =>
       [...(await daemon.manager()!.read()).list('Task')].filter(({ Status }) => Status?.State === 'running').length;
-    await waitUntil(async () => (await running()) === 2, 'the tasks run');
+    await eventually(async () => (await running()) === 2, 'the tasks run');
     assert.equal(engineOf(daemon).containers.size, 2);
     assert.notDeepEqual(inMemory(nodeID), []);
     return { daemon, nodeID, options };

@@ -2,7 +2,8 @@ import assert from 'node:assert/strict';
 import { managerFacts } from '../../../../src/api/system/status.js';
 import { findClusterProblems } from '../../../../src/manager/status/cluster-problems.js';
 import { isLowOnDisk } from '../../../../src/model/node/disks.js';
-import { Daemons, initRequest, waitUntil } from '../../../helpers/daemons.js';
+import { Daemons, initRequest } from '../../../helpers/daemons.js';
+import { eventually } from '../../../helpers/eventually.js';
 import { RaftGroup } from '../../../helpers/raft/raft-group.js';
 
 describe('a node whose engine is low on disk', function () {
@@ -18,7 +19,7 @@ describe('a node whose engine is low on disk', function () {
       const daemon = await daemons.start(await daemons.options());
       const id = await daemon.init(initRequest());
       const manager = daemon.manager()!;
-      await waitUntil(() => isLowOnDisk(manager.view.get('Node', id)!), 'the node is low on disk');
+      await eventually(() => isLowOnDisk(manager.view.get('Node', id)!), 'the node is low on disk');
       assert.equal(manager.view.get('Node', id)!.Status?.State, 'ready');
       const [problem] = findClusterProblems(manager.view, managerFacts(daemon, manager, Date.now()), Date.now());
       assert.match(problem!.Message, /is low on disk, and gets no new tasks/);

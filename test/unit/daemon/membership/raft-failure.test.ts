@@ -2,7 +2,8 @@ import assert from 'node:assert/strict';
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { RaftLogReader } from '../../../../src/daemon/state/raft-log-reader.js';
-import { Daemons, initRequest, joinRequest, waitUntil } from '../../../helpers/daemons.js';
+import { Daemons, initRequest, joinRequest } from '../../../helpers/daemons.js';
+import { eventually } from '../../../helpers/eventually.js';
 import { RaftGroup } from '../../../helpers/raft/raft-group.js';
 
 describe('a manager whose Raft cannot go on', function () {
@@ -24,7 +25,7 @@ describe('a manager whose Raft cannot go on', function () {
       const daemon = await daemons.start(options);
       assert.match(daemon.local().error, /Raft failed on this manager: the disk is gone/);
       assert.equal(opened, 1, 'never two at a time');
-      await waitUntil(() => opened === 2 && daemon.local().error === '', 'the manager is back');
+      await eventually(() => opened === 2 && daemon.local().error === '', 'the manager is back');
       assert.ok(daemon.manager());
     } finally {
       await daemons.close();

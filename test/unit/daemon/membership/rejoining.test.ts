@@ -4,7 +4,8 @@ import { createServer, type Server } from 'node:net';
 import { join } from 'node:path';
 import type { DaemonOptions } from '../../../../src/daemon/options.js';
 import { systemClock } from '../../../../src/model/async/clock.js';
-import { Daemons, initRequest, waitUntil } from '../../../helpers/daemons.js';
+import { Daemons, initRequest } from '../../../helpers/daemons.js';
+import { eventually } from '../../../helpers/eventually.js';
 import { RaftGroup } from '../../../helpers/raft/raft-group.js';
 
 describe('a daemon that cannot rejoin its cluster', function () {
@@ -61,7 +62,7 @@ describe('a daemon that cannot rejoin its cluster', function () {
     assert.match(daemon.local().error, /cannot listen on 127\.0\.0\.1:\d+: .*EADDRINUSE/);
     await assert.rejects(daemon.init(initRequest()), { code: 'already-in-swarm' });
     other!.close();
-    await waitUntil(() => daemon.local().state === 'active', 'it is back');
+    await eventually(() => daemon.local().state === 'active', 'it is back');
     assert.deepEqual([daemon.local().nodeID, daemon.local().error], [nodeID, '']);
   });
 
@@ -71,7 +72,7 @@ describe('a daemon that cannot rejoin its cluster', function () {
     const daemon = await daemons.start(options);
     assert.match(daemon.local().error, /swarm-node\.pem: cannot be read: ENOENT/);
     await rename(`${path}.away`, path);
-    await waitUntil(() => daemon.local().state === 'active', 'it is back');
+    await eventually(() => daemon.local().state === 'active', 'it is back');
   });
 
   it('is never taken for a node of no cluster', async () => {

@@ -2,7 +2,8 @@ import assert from 'node:assert/strict';
 import { buffer } from 'node:stream/consumers';
 import { createBackup } from '../../../../src/manager/backup/create-backup.js';
 import { systemClock, timestamp } from '../../../../src/model/async/clock.js';
-import { Daemons, initRequest, joinRequest, waitUntil } from '../../../helpers/daemons.js';
+import { Daemons, initRequest, joinRequest } from '../../../helpers/daemons.js';
+import { eventually } from '../../../helpers/eventually.js';
 
 describe('a cluster that lost all managers', function () {
   this.timeout(60_000);
@@ -49,7 +50,7 @@ describe('a cluster that lost all managers', function () {
     const view = await heir.manager()!.read();
     assert.equal(Buffer.from(view.byName('Secret', 'password')!.Spec!.Data).toString(), 'hunter2');
     const workerID = worker.local().nodeID;
-    await waitUntil(
+    await eventually(
       () =>
         heir
           .manager()!
@@ -64,7 +65,7 @@ describe('a cluster that lost all managers', function () {
 
     await heir.stop();
     const again = await daemons.start(options);
-    await waitUntil(
+    await eventually(
       async () => again.manager() !== undefined && again.local().state === 'active',
       'it is the manager after a restart',
     );

@@ -3,7 +3,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { DaemonProcess } from '../../../helpers/daemon-process.js';
-import { freePort } from '../../../helpers/daemons.js';
+import { freePort } from '../../../helpers/net.js';
 
 describe('the log of a daemon', () => {
   it('may lose its reader: the daemon serves on, and stops when it is told to', async () => {

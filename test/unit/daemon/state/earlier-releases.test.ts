@@ -4,7 +4,8 @@ import { join } from 'node:path';
 import { featureLevelOf } from '../../../../src/model/feature-level.js';
 import { subnetsOf } from '../../../../src/model/network/subnets.js';
 import { packageRoot } from '../../../../src/model/package-root.js';
-import { Daemons, waitUntil } from '../../../helpers/daemons.js';
+import { Daemons } from '../../../helpers/daemons.js';
+import { eventually } from '../../../helpers/eventually.js';
 
 const stored = join(packageRoot(), 'test/data/stored-state');
 
@@ -22,7 +23,7 @@ describe('a state directory of an earlier release', () => {
       writeFileSync(file, readFileSync(file, 'utf8').replaceAll('10.99.0.11:2377', listenAddress), { mode: 0o600 });
 
       const daemon = await daemons.start(options);
-      await waitUntil(() => daemon.local().state === 'active', `the manager serves (${daemon.local().error})`);
+      await eventually(() => daemon.local().state === 'active', `the manager serves (${daemon.local().error})`);
       const view = await daemon.manager()!.read();
       const named = <T extends { Spec: { Name: string } | null }>(objects: Iterable<T>) =>
         new Map([...objects].map((object) => [object.Spec!.Name, object]));

@@ -24,7 +24,7 @@ import { ClusterListener } from '../../../../src/security/access/cluster-listene
 import { createAuthority } from '../../../../src/security/certificates/authority.js';
 import { Credentials } from '../../../../src/security/credentials.js';
 import { ApiFixture } from '../../../helpers/api-fixture.js';
-import { until } from '../../../helpers/net.js';
+import { eventually } from '../../../helpers/eventually.js';
 import { issueKeyPair, nodeID } from '../../../helpers/security/certificates.js';
 import { installSmallTarball } from '../../../helpers/upgrades/small-installation.js';
 
@@ -236,7 +236,7 @@ describe('a package on its way from a manager to a node', () => {
       const data = new PassThrough();
       const peer = new UpgradePeer(endpointFor(credentials.manager));
       const failed = assert.rejects(peer.send(packed.Package, data));
-      await until(() => filesKept().join() === 'package.tar.gz');
+      await eventually(() => filesKept().join() === 'package.tar.gz');
       return { data, failed };
     };
     const silent = await stalled();
@@ -246,7 +246,7 @@ describe('a package on its way from a manager to a node', () => {
     const givenUp = await stalled();
     givenUp.data.destroy();
     await givenUp.failed;
-    await until(() => filesKept().length === 0);
+    await eventually(() => filesKept().length === 0);
   });
 
   it('is not taken from a worker', async () => {

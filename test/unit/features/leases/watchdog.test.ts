@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { GuardFiles } from '../../../../src/features/leases/watchdog/guard-files.js';
 import { ProcessWatchdog } from '../../../../src/features/leases/watchdog/process-watchdog.js';
-import { eventually } from '../../../helpers/lab.js';
+import { eventually } from '../../../helpers/eventually.js';
 import { silentLog } from '../../../helpers/worker/worker-node.js';
 
 // Its kills need real containers: test/extended/at-most-one.test.ts, test/package/debian.test.ts.

@@ -11,7 +11,8 @@ import { createClient } from '../../../../src/cli/base/client/client.js';
 import { createAuthority } from '../../../../src/security/certificates/authority.js';
 import { cli } from '../../../helpers/cli.js';
 import { DaemonProcess } from '../../../helpers/daemon-process.js';
-import { freePort, until } from '../../../helpers/net.js';
+import { eventually } from '../../../helpers/eventually.js';
+import { freePort } from '../../../helpers/net.js';
 import { sampleSigningKey } from '../../../helpers/notifications/messages.js';
 import { issueServerCertificate } from '../../../helpers/security/simulated-external-ca.js';
 
@@ -88,7 +89,7 @@ describe('a daemon with receivers', () => {
 
   it('requests the address of a heartbeat by itself', async () => {
     await shoal(`notify add up --format heartbeat --url http://ann:p%40ss@${plain}/ping?status=up`);
-    await until(async () => (await daemon.ok('GET', '/shoal/receivers/up')).State === 'ok');
+    await eventually(async () => (await daemon.ok('GET', '/shoal/receivers/up')).State === 'ok', 'the receiver is ok');
     const { method, headers } = received.find(({ url }) => url === '/ping?status=up')!;
     assert.deepEqual([method, headers.authorization], ['GET', `Basic ${btoa('ann:p@ss')}`]);
   });
@@ -120,7 +121,7 @@ describe('a daemon with receivers', () => {
     }
     await run('notify update signed --severity error', /^signed$/m);
     await run('notify test signed beat', /signed: .*HTTP 404.*\nbeat: .*HTTP 404/);
-    await until(() => /beat fails: HTTP 404/.test(daemon.output));
+    await eventually(() => /beat fails: HTTP 404/.test(daemon.output));
     await run('notify ls', /Failing.*HTTP 404/);
     await run('notify inspect signed beat', /"HasToken": true/);
     await run('notify test --dry-run', /would send/);

@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { reportOwnProblems } from '../../../../src/features/notifications/delivery/manager-reports.js';
 import { systemClock } from '../../../../src/model/async/clock.js';
-import { Daemons, initRequest, waitUntil } from '../../../helpers/daemons.js';
+import { Daemons, initRequest } from '../../../helpers/daemons.js';
+import { eventually } from '../../../helpers/eventually.js';
 import { NotifyingCluster } from '../../../helpers/notifications/notifying-cluster.js';
 import { RaftGroup } from '../../../helpers/raft/raft-group.js';
 
@@ -83,7 +84,7 @@ describe('a daemon whose backups fail', () => {
       const id = await daemon.init(initRequest());
       const manager = daemon.manager()!;
       await manager.propose({ Operations: [{ Action: 'create', Receiver: { ID: 'chat', Spec: { Name: 'chat' } } }] });
-      await waitUntil(() => manager.view.count('ManagerReport') > 0, 'there is a report');
+      await eventually(() => manager.view.count('ManagerReport') > 0, 'there is a report');
       assert.match(manager.view.get('ManagerReport', id)!.Problems[0]!.Details, /no such file/);
     } finally {
       await daemons.close();

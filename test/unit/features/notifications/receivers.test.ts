@@ -3,7 +3,7 @@ import type { DeliveryInit } from '../../../../src/model/types.js';
 import { createAuthority } from '../../../../src/security/certificates/authority.js';
 import { ApiFixture } from '../../../helpers/api-fixture.js';
 import { cli, now_ms } from '../../../helpers/cli.js';
-import { until } from '../../../helpers/net.js';
+import { eventually } from '../../../helpers/eventually.js';
 import { sampleSigningKey } from '../../../helpers/notifications/messages.js';
 
 // This API has no leader's controllers, so no address is ever asked.
@@ -231,7 +231,7 @@ A test would be:
   it('end a test that waits for the leader when they are removed', async () => {
     await create();
     const tested = notify('test ops');
-    await until(() => stored().Test?.IsDone === false);
+    await eventually(() => stored().Test?.IsDone === false);
     await notify('rm ops');
     assert.match((await tested).err, /receiver ops was removed/);
   });

@@ -12,6 +12,7 @@ import { serviceDefinition } from '../../../../src/model/encoding/rpc.js';
 import { ClusterListener } from '../../../../src/security/access/cluster-listener.js';
 import { type Authority, createAuthority } from '../../../../src/security/certificates/authority.js';
 import { Credentials } from '../../../../src/security/credentials.js';
+import { eventually } from '../../../helpers/eventually.js';
 import { issueKeyPair, nodeID } from '../../../helpers/security/certificates.js';
 
 const log = winston.createLogger({ silent: true });
@@ -122,7 +123,7 @@ describe('the tunnel to an engine', () => {
     const stream = await openEngineTunnel(manager, target, 5_000);
     stream.on('error', () => {});
     stream.write('GET');
-    while (sockets.length === 0) await new Promise((resolve) => setTimeout(resolve, 10));
+    await eventually(() => sockets.length > 0);
     stream.destroy();
     await new Promise((resolve) => setTimeout(resolve, 200)); // the cancellation arrives: nothing else tells of it
     const closed = once(sockets[0]!.resume(), 'end');

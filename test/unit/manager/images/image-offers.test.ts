@@ -12,7 +12,7 @@ import { ClusterListener } from '../../../../src/security/access/cluster-listene
 import { createAuthority } from '../../../../src/security/certificates/authority.js';
 import { Credentials } from '../../../../src/security/credentials.js';
 import type { View } from '../../../../src/store/view.js';
-import { waitUntil } from '../../../helpers/daemons.js';
+import { eventually } from '../../../helpers/eventually.js';
 import { ManualClock } from '../../../helpers/manual-clock.js';
 import { issueKeyPair, nodeID } from '../../../helpers/security/certificates.js';
 
@@ -114,7 +114,7 @@ describe('a manager that asks nodes for an image', () => {
       held = [];
       let silent: string[] | undefined;
       void offers.search('web').then((found) => (silent = found.silent));
-      await waitUntil(() => questions === 1, 'it is asked');
+      await eventually(() => questions === 1, 'it is asked');
       await clock.advance(2_000);
       assert.equal(silent, undefined);
       lose();
@@ -127,7 +127,7 @@ describe('a manager that asks nodes for an image', () => {
     this.timeout(60_000);
     [nodeCount, held] = [70, []];
     const first = offers.search('web');
-    await waitUntil(() => questions === 64, 'as many questions are open as may be');
+    await eventually(() => questions === 64, 'as many questions are open as may be');
     imageID = 'new';
     const later = [offers.search('web'), offers.search('web'), offers.search('web')];
     const answers = held;

@@ -14,7 +14,8 @@ import { Forwarder } from '../../../../src/network/dns/forwarder.js';
 import { answerQuery, asDatagram } from '../../../../src/network/dns/query-answer.js';
 import { encodeTcpMessage, TcpMessageReader } from '../../../../src/network/dns/tcp-messages.js';
 import type { NetworkTopology } from '../../../../src/network/routes/network-table.js';
-import { freePort } from '../../../helpers/daemons.js';
+import { eventually } from '../../../helpers/eventually.js';
+import { freePort } from '../../../helpers/net.js';
 import { items, service, task } from '../../../helpers/network/name-records.js';
 
 const world = items(
@@ -455,7 +456,7 @@ describe('the name server of a node', () => {
       cleanUp.push(() => socket.destroy());
       await new Promise<void>((resolve) => socket.once('connect', resolve));
     }
-    while (closed.length < 4) await new Promise((resolve) => setTimeout(resolve, 5));
+    await eventually(() => closed.length >= 4);
     assert.deepEqual(closed, [16, 17, 18, 19]);
     const { port: another } = await start();
     const bad = connect(another, '127.0.0.1').on('error', () => {});

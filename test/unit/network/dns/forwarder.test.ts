@@ -3,8 +3,8 @@ import { createSocket } from 'node:dgram';
 import packet from 'dns-packet';
 import { systemRandom } from '../../../../src/model/random.js';
 import { Forwarder } from '../../../../src/network/dns/forwarder.js';
-import { freePort } from '../../../helpers/daemons.js';
 import { ManualClock } from '../../../helpers/manual-clock.js';
+import { freePort } from '../../../helpers/net.js';
 
 describe('external names that the node asks for', () => {
   const addresses = ['127.3.0.1', '127.3.0.2', '127.3.0.3'];

@@ -3,7 +3,7 @@ import { createSocket, type Socket } from 'node:dgram';
 import { systemClock } from '../../../../src/model/async/clock.js';
 import { systemRandom } from '../../../../src/model/random.js';
 import { InterimRelay } from '../../../../src/network/dns/interim-relay.js';
-import { freePort } from '../../../helpers/daemons.js';
+import { freePort } from '../../../helpers/net.js';
 
 const gateway = '127.0.0.1';
 

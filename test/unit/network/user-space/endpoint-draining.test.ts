@@ -9,7 +9,8 @@ import { LibuvTransport } from '../../../../src/network/user-space/transport/lib
 import { SocketTransport } from '../../../../src/network/user-space/transport/socket-transport.js';
 import type { TcpTransport } from '../../../../src/network/user-space/transport/tcp-transport.js';
 import { UserSpaceDataPlane } from '../../../../src/network/user-space/user-space-data-plane.js';
-import { freePort, TestClient, TestServer, until } from '../../../helpers/net.js';
+import { eventually } from '../../../helpers/eventually.js';
+import { freePort, TestClient, TestServer } from '../../../helpers/net.js';
 import { route } from '../../../helpers/network/data-plane-contract.js';
 
 const request = 'GET / HTTP/1.1\r\nHost: web\r\n\r\n';
@@ -37,7 +38,7 @@ function both(wires: () => TcpTransport): void {
   /** Sends, and waits until the server has said `count` bytes in all. */
   const say = async (one: TestClient, bytes: Uint8Array | string, count: number) => {
     one.socket.write(bytes);
-    await until(() => one.received.length >= count || one.closed);
+    await eventually(() => one.received.length >= count || one.closed);
   };
   const echo = async () => {
     const server = await TestServer.start((socket) => socket.pipe(socket));
@@ -88,14 +89,14 @@ function both(wires: () => TcpTransport): void {
     await publish(next.port);
     assert.equal(plane.drainingTasks().length, 1);
     one.socket.write(request);
-    await until(() => one.text.split('\r\n\r\nok').length === 3);
+    await eventually(() => one.text.split('\r\n\r\nok').length === 3);
     one.socket.write('POST / HTTP/1.1\r\nHost: web\r\nConnection: keep-alive\r\nContent-Length: 4\r\n\r\nab');
     one.socket.write('cd');
-    await until(() => one.ended);
+    await eventually(() => one.ended);
     assert.deepEqual(server.heads[2], ['Connection', 'close', 'Host', 'web', 'Content-Length', '4']);
     assert.match(one.text, /Connection: close\r\n.*\r\n\r\nok$/s);
     one.socket.end();
-    await until(() => plane.drainingTasks().length === 0);
+    await eventually(() => plane.drainingTasks().length === 0);
     assert.equal(one.error, undefined);
   });
 
@@ -141,7 +142,7 @@ function both(wires: () => TcpTransport): void {
         }
         assert.deepEqual(one.received, Buffer.concat([Buffer.from('hello'), ...pieces]));
         one.socket.end();
-        await until(() => one.ended);
+        await eventually(() => one.ended);
       }),
       { numRuns: 20 },
     );
@@ -157,7 +158,7 @@ function both(wires: () => TcpTransport): void {
     await publish();
     await say(after, upgrade, after.received.length + 1);
     assert.deepEqual(server.heads.at(-1), ['Host', 'web', 'Connection', 'Upgrade', 'Upgrade', 'echo']);
-    await until(() => after.text.includes(' 101 ') && after.text.endsWith('\r\n\r\n'));
+    await eventually(() => after.text.includes(' 101 ') && after.text.endsWith('\r\n\r\n'));
     const frames = ['\x81\x83\x01\x02\x03\x04abc', '\x82\x80\x00\x00\x00\x00'];
     for (const one of [before, after]) {
       const start = one.received.length;
@@ -182,10 +183,10 @@ function both(wires: () => TcpTransport): void {
     cleanUp.push(() => server.end());
     await publish(server.port);
     const one = client();
-    await until(() => one.text === 'ready');
+    await eventually(() => one.text === 'ready');
     await publish();
     hold!.write(' again');
-    await until(() => one.text === 'ready again');
+    await eventually(() => one.text === 'ready again');
     hold!.pause();
     const body = Buffer.alloc(24 * 1024 * 1024);
     for (let at = 0; at < body.length; at += 4) body.writeUInt32BE(at, at);
@@ -193,9 +194,9 @@ function both(wires: () => TcpTransport): void {
     one.socket.write(head);
     one.socket.end(body);
     // The client is stuck with some of it: nobody between takes more than a little.
-    await until(() => one.socket.bytesWritten > 0 && one.socket.writableLength > 0);
+    await eventually(() => one.socket.bytesWritten > 0 && one.socket.writableLength > 0);
     hold!.resume();
-    await until(() => total(received) >= head.length + 19 + body.length);
+    await eventually(() => total(received) >= head.length + 19 + body.length);
     const all = Buffer.concat(received);
     const changed = head.replace('\r\n', '\r\nConnection: close\r\n');
     assert.equal(all.toString('latin1', 0, changed.length), changed);

@@ -12,8 +12,9 @@ import {
   type UserSpaceDataPlaneOptions,
 } from '../../../../src/network/user-space/user-space-data-plane.js';
 import { validateRoute } from '../../../../src/network/user-space/validated-route.js';
+import { eventually } from '../../../helpers/eventually.js';
 import { ManualClock } from '../../../helpers/manual-clock.js';
-import { freePort, TestClient, TestServer, until } from '../../../helpers/net.js';
+import { freePort, TestClient, TestServer } from '../../../helpers/net.js';
 import { route } from '../../../helpers/network/data-plane-contract.js';
 
 const log = winston.createLogger({ silent: true });
@@ -146,13 +147,13 @@ describe('the user-space data plane with invalid input or overload', () => {
     server = await TestServer.start(() => {});
     await plane.apply([good()]);
     const held = Array.from({ length: 4 }, () => new TestClient(published));
-    await until(() => server.accepted === 4);
+    await eventually(() => server.accepted === 4);
     await assert.rejects(new TestClient(published).rest(), /ECONNRESET/);
     assert.equal(plane.openCount, 4);
     held[0]!.socket.resetAndDestroy();
-    await until(() => plane.openCount === 3);
+    await eventually(() => plane.openCount === 3);
     held.push(new TestClient(published));
-    await until(() => server.accepted === 5);
+    await eventually(() => server.accepted === 5);
     for (const client of held) client.socket.destroy();
   });
 
@@ -174,7 +175,7 @@ describe('the user-space data plane with invalid input or overload', () => {
       const heard: string[] = [];
       const client = await udpSocket((_, datagram) => heard.push(String(datagram)));
       client.send(text, published, '127.0.0.1');
-      await until(() => heard.length > 0);
+      await eventually(() => heard.length > 0);
       assert.deepEqual(heard, [text]);
       client.close();
     }
@@ -191,7 +192,7 @@ describe('the user-space data plane with invalid input or overload', () => {
       const client = await udpSocket((_, datagram) => heard.push(String(datagram)));
       clients.push(client);
       client.send('hello', published, '127.0.0.1');
-      await until(() => heard.length > 0);
+      await eventually(() => heard.length > 0);
       assert.ok(plane.openCount <= 2);
     }
     for (const socket of [...clients, echo]) socket.close();
@@ -207,10 +208,10 @@ describe('the user-space data plane with invalid input or overload', () => {
       heard += 1;
     });
     client.send('hello', published, '127.0.0.1');
-    await until(() => heard === 1);
+    await eventually(() => heard === 1);
     await clock.advance(50_000);
     client.send('hello', published, '127.0.0.1');
-    await until(() => heard === 2);
+    await eventually(() => heard === 2);
     await clock.advance(50_000);
     assert.equal(plane.openCount, 1);
     await clock.advance(20_000);
@@ -233,7 +234,7 @@ describe('the user-space data plane with invalid input or overload', () => {
     const deaf = { TaskID: 'deaf', NodeID: 'n', Host: '192.0.2.1', Port: 9, ContainerAddress: '', LocalOnly: false };
     await plane.apply([{ ...good(), Endpoints: [deaf, ...good().Endpoints] }]);
     const client = new TestClient(published);
-    await until(() => plane.openCount === 1);
+    await eventually(() => plane.openCount === 1);
     for (let passed = 0; passed < 1750 && client.text === ''; passed += 250) {
       await clock.advance(250);
       await new Promise((resolve) => setTimeout(resolve, 10));
@@ -250,11 +251,13 @@ describe('the user-space data plane with invalid input or overload', () => {
     assert.equal(failed.length, 1);
     holder.end();
     await clock.advance(500);
-    await until(() =>
-      new TestClient(published).rest().then(
-        () => true,
-        () => false,
-      ),
+    await eventually(
+      () =>
+        new TestClient(published).rest().then(
+          () => true,
+          () => false,
+        ),
+      'the port serves again',
     );
     await answers();
   });

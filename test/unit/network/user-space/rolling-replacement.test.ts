@@ -12,7 +12,8 @@ import { LibuvTransport } from '../../../../src/network/user-space/transport/lib
 import { SocketTransport } from '../../../../src/network/user-space/transport/socket-transport.js';
 import type { TcpTransport } from '../../../../src/network/user-space/transport/tcp-transport.js';
 import { UserSpaceDataPlane } from '../../../../src/network/user-space/user-space-data-plane.js';
-import { freePort, until } from '../../../helpers/net.js';
+import { eventually } from '../../../helpers/eventually.js';
+import { freePort } from '../../../helpers/net.js';
 import { route, type Serving } from '../../../helpers/network/data-plane-contract.js';
 
 const program = fileURLToPath(new URL(`../../../helpers/http-task${import.meta.url.slice(-3)}`, import.meta.url));
@@ -126,11 +127,11 @@ describe('a rolling replacement under steady HTTP load', () => {
     isReplacing = true;
     await publish([old, ...running]);
     await publish(running);
-    await until(() => !plane.drainingTasks().includes(old.task));
+    await eventually(() => !plane.drainingTasks().includes(old.task));
     const before = total();
     old.child.send(how);
     await once(old.child, 'exit');
-    await until(() => total() > before + 10 || failures.length > 0);
+    await eventually(() => total() > before + 10 || failures.length > 0);
     isReplacing = false;
   };
 
@@ -144,7 +145,7 @@ describe('a rolling replacement under steady HTTP load', () => {
       for (let asked = 0; asked < 8; asked++) await ask(agent, random.below(30));
       await new Promise((resolve) => setTimeout(resolve, 2_500));
       // Not in the moment in which the plane ends the connection for that pause: no server can save such a request.
-      await until(() => !isReplacing || !loadIsOn);
+      await eventually(() => !isReplacing || !loadIsOn);
       await ask(agent, 0);
       agent.destroy();
     });

@@ -4,7 +4,8 @@ import { libuvHandles } from '../../../../src/network/user-space/transport/libuv
 import { LibuvTransport } from '../../../../src/network/user-space/transport/libuv-transport.js';
 import { SocketTransport } from '../../../../src/network/user-space/transport/socket-transport.js';
 import { noEvents, type TcpStream } from '../../../../src/network/user-space/transport/tcp-transport.js';
-import { TestServer, until } from '../../../helpers/net.js';
+import { eventually } from '../../../helpers/eventually.js';
+import { TestServer } from '../../../helpers/net.js';
 
 /** The open sockets of this process, as `socket:[inode]`. */
 function openSockets(): string[] {
@@ -28,14 +29,14 @@ for (const transport of [new LibuvTransport(libuvHandles()!), new SocketTranspor
       await new Promise((resolve) => {
         stream = transport.connect('127.0.0.1', server.port, resolve);
       });
-      await until(() => server.accepted === 1);
+      await eventually(() => server.accepted === 1);
     });
     afterEach(() => server.end());
 
     const socketsAfterReset = async () => {
       stream.reset();
       for (const socket of server.sockets) socket.destroy();
-      await until(() => server.sockets.size === 0);
+      await eventually(() => server.sockets.size === 0);
       await new Promise(setImmediate);
       return openSockets().filter((socket) => !before.includes(socket));
     };

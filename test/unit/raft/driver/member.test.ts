@@ -6,7 +6,8 @@ import type { RaftNode } from '../../../../src/raft/node.js';
 import type { RaftOptions } from '../../../../src/raft/options.js';
 import { initialiseLog, startRaft } from '../../../../src/raft/start-raft.js';
 import type { Transport } from '../../../../src/raft/transport/transport.js';
-import { ListMachine, until } from '../../../helpers/raft/grpc-cluster.js';
+import { eventually } from '../../../helpers/eventually.js';
+import { ListMachine } from '../../../helpers/raft/grpc-cluster.js';
 import { SimulatedDisk } from '../../../helpers/raft/simulated-disk.js';
 
 const self = { id: 1, nodeID: 'node-1', address: 'host-1' };
@@ -68,7 +69,7 @@ describe('a single member', () => {
     await propose('before');
     device.faults.capacity = 0;
     const stuck = assert.rejects(propose('stuck'), { code: 'unavailable', message: /outcome unknown.*disk/ });
-    await until('the full disk', () => logged.includes('the disk is full'));
+    await eventually(() => logged.includes('the disk is full'), 'the full disk');
     skipped_ms += requestTimeout_ms;
     await stuck;
     await assert.rejects(propose('refused'), {
@@ -78,7 +79,7 @@ describe('a single member', () => {
     await (node as RaftNode).readBarrier();
     assert.deepEqual(machine.items, ['before']);
     device.faults.capacity = Number.POSITIVE_INFINITY;
-    await until('room', () => logged.includes('the disk is writable again'));
+    await eventually(() => logged.includes('the disk is writable again'), 'room');
     await propose('after');
     assert.deepEqual(machine.items, ['before', 'stuck', 'after']);
     assert.deepEqual(fatal, []);
@@ -95,7 +96,7 @@ describe('a single member', () => {
     await (node as RaftNode).readBarrier();
     assert.deepEqual(machine.items, ['before']);
     device.faults.capacity = Number.POSITIVE_INFINITY;
-    await until('room', () => node?.status().role === 'leader');
+    await eventually(() => node?.status().role === 'leader', 'room');
     await propose('after');
     assert.deepEqual(machine.items, ['before', 'after']);
     assert.deepEqual(fatal, []);
@@ -108,11 +109,11 @@ describe('a single member', () => {
     const used = device.fileNames().reduce((bytes, name) => bytes + device.content(name).length, 0);
     device.faults.capacity = used + 2000;
     for (let count = 0; count < 8; count++) await propose('');
-    await until('the failure', () => logged.includes('cannot take a snapshot'));
+    await eventually(() => logged.includes('cannot take a snapshot'), 'the failure');
     assert.deepEqual(snapshots(), []);
     device.faults.capacity = Number.POSITIVE_INFINITY;
     for (let count = 0; count < 12; count++) await propose('');
-    await until('a snapshot', () => snapshots().length === 1);
+    await eventually(() => snapshots().length === 1, 'a snapshot');
   });
 
   it('stops when its disk fails, and rejects pending requests', async () => {
@@ -150,7 +151,7 @@ describe('a single member', () => {
     await assert.rejects((node as RaftNode).propose(Buffer.alloc(17 * 1024 * 1024)), { code: 'invalid-argument' });
     device.faults.capacity = 0;
     const waiting = assert.rejects(propose('x'), { code: 'unavailable' });
-    await until('the full disk', () => logged.includes('the disk is full'));
+    await eventually(() => logged.includes('the disk is full'), 'the full disk');
     await node?.stop();
     await waiting;
     await assert.rejects(propose('y'), { code: 'unavailable' });

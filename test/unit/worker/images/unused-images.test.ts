@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import winston from 'winston';
 import { ImageCopies } from '../../../../src/worker/images/image-copies.js';
 import { UnusedImages } from '../../../../src/worker/images/unused-images.js';
-import { waitUntil } from '../../../helpers/daemons.js';
+import { eventually } from '../../../helpers/eventually.js';
 import { ManualClock } from '../../../helpers/manual-clock.js';
 import { MemoryImageStore } from '../../../helpers/worker/image-node.js';
 
@@ -44,10 +44,10 @@ describe('unused images', () => {
     };
     const unused = new UnusedImages({ store, copies, findUnused, retention_ms: hour_ms, clock, log });
     await clock.advance(hour_ms);
-    await waitUntil(() => asked.length === 1 && clock.waiting === 1, 'the first check ended');
+    await eventually(() => asked.length === 1 && clock.waiting === 1, 'the first check ended');
     assert.deepEqual([...store.images.keys()], [copied, needed, rebuilt, pulled, plain, 'own']);
     await clock.advance(hour_ms);
-    await waitUntil(() => asked.length === 2 && clock.waiting === 1, 'the second check ended');
+    await eventually(() => asked.length === 2 && clock.waiting === 1, 'the second check ended');
     assert.deepEqual([...store.images.keys()], [needed, rebuilt, pulled, plain, 'own']);
     assert.deepEqual(asked[0], [copied, needed]);
     assert.deepEqual(

@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import type { PortConfigInit, Route } from '../../../../src/model/types.js';
 import { parseEngineInfo } from '../../../../src/worker/engine/docker-responses.js';
 import { longestGap, PortNumbers } from '../../../../src/worker/tasks/port-numbers.js';
+import { eventually } from '../../../helpers/eventually.js';
 import { ManualClock } from '../../../helpers/manual-clock.js';
-import { until } from '../../../helpers/net.js';
 import { route } from '../../../helpers/network/data-plane-contract.js';
 import { SimulatedEngine } from '../../../helpers/worker/simulated-engine.js';
 import { assignedTask, WorkerNode } from '../../../helpers/worker/worker-node.js';
@@ -26,7 +26,7 @@ describe('the ports that lead to tasks', () => {
     await clock.advance(1_000);
   }
   /** Ports are chosen after a look at the machine's sockets, which takes real time. */
-  const passUntil = (done: () => boolean) => until(() => clock.advance(100).then(done));
+  const passUntil = (done: () => boolean) => eventually(() => clock.advance(100).then(done), String(done));
   async function run(number: number, EndpointPorts: PortConfigInit[], state = 'running') {
     const id = node.assign(assignedTask(number, node.id, {}, { Spec: { EndpointPorts } }));
     await passUntil(() => ['running', 'failed', 'rejected'].includes(node.state(id)));

@@ -9,7 +9,7 @@ import { encode } from '../../../../../src/model/encoding/codec.js';
 import { nodeDisk } from '../../../../../src/raft/log/node-disk.js';
 import { RaftStorage } from '../../../../../src/raft/log/storage.js';
 import { smallSpec } from '../../../../helpers/api-fixture.js';
-import { waitUntil } from '../../../../helpers/daemons.js';
+import { eventually } from '../../../../helpers/eventually.js';
 import { buyCertificate, rootPEM, shakeHands } from '../../../../helpers/https/bought-certificates.js';
 import { ordered, RouteCluster } from '../../../../helpers/https/route-cluster.js';
 import { ManualClock } from '../../../../helpers/manual-clock.js';
@@ -31,7 +31,7 @@ describe('the keys of HTTPS', () => {
           streamed[path] += text;
       })().catch((error) => assert.ok(hangUp.signal.aborted, error));
     }
-    await waitUntil(() => streamed['/shoal/live'] !== '', 'the dashboard is fed');
+    await eventually(() => streamed['/shoal/live'] !== '', 'the dashboard is fed');
     const own = await buyCertificate(['blog.test']);
     await api.addSecret('tls', own.file);
     await api.route('blog', 'blog.test', { certificate: 'secret:tls' });
@@ -88,7 +88,7 @@ describe('the keys of HTTPS', () => {
   it("are not in events, the dashboard's feed or the log", async () => {
     assert.equal((await api.call('POST', '/shoal/certificates/api.test/renew')).status, 200);
     await api.deploy(smallSpec('the-last'));
-    await waitUntil(() => Object.values(streamed).every((text) => text.includes('the-last')), 'all has been streamed');
+    await eventually(() => Object.values(streamed).every((text) => text.includes('the-last')), 'all has been streamed');
     for (const [where, text] of Object.entries({ ...streamed, log: JSON.stringify(api.logged) }))
       assertHidden(text, where);
   });

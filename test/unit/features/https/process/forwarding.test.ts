@@ -7,8 +7,9 @@ import { parseProxyHeader, signedProxyHeader } from '../../../../../src/features
 import { type ConnectionOrigin, Reception } from '../../../../../src/features/https/process/reception.js';
 import { TcpForwarder } from '../../../../../src/features/https/process/tcp-forwarder.js';
 import { complete } from '../../../../../src/model/encoding/codec.js';
+import { eventually } from '../../../../helpers/eventually.js';
 import { ManualClock } from '../../../../helpers/manual-clock.js';
-import { freePort, until } from '../../../../helpers/net.js';
+import { freePort } from '../../../../helpers/net.js';
 
 const key = Buffer.alloc(32, 7);
 /** Of version 2, without further fields: from 192.0.2.7 to 192.0.2.1, port 443. */
@@ -138,7 +139,7 @@ describe('connections to the entrance', () => {
     const silent = [];
     for (let count = 1; count <= 3; count++) {
       silent.push(open());
-      await until(() => accepted === count);
+      await eventually(() => accepted === count);
     }
     await silent[0]!.all;
     silent[1]!.socket.end('GET');
@@ -165,13 +166,13 @@ describe('connections to the entrance', () => {
     const advanceUntil = async (answer: Promise<string>, step_ms: number) => {
       let isDone = false;
       void answer.then(() => (isDone = true));
-      await until(() => clock.advance(step_ms).then(() => isDone));
+      await eventually(() => clock.advance(step_ms).then(() => isDone), 'the request ends');
       return answer;
     };
     assert.equal(await advanceUntil(exchange('GET'), 1000), '');
     assert.deepEqual(messages, [`no proxy accepts connections at port ${port}; tried: 127.0.0.2`]);
     const waiting = exchange('GET');
-    await until(() => accepted === 2);
+    await eventually(() => accepted === 2);
     await listen('127.0.0.2', echo);
     assert.equal(await advanceUntil(waiting, 5), '127.0.0.9 GET');
   });
@@ -193,7 +194,7 @@ describe('connections to the entrance', () => {
       await listen('127.0.0.3', echo);
       await forwarder('127.0.0.1', ['127.0.0.2', '127.0.0.3']);
       const first = exchange('GET');
-      await until(() => clock.waiting === 2); // the rival, and the end of the search
+      await eventually(() => clock.waiting === 2); // the rival, and the end of the search
       await clock.advance(300);
       assert.equal(await first, '127.0.0.9 GET');
       for (let count = 0; count < 2; count++) assert.equal(await exchange('GET'), '127.0.0.9 GET');
@@ -216,7 +217,7 @@ describe('connections to the entrance', () => {
     for (let count = 1; count <= 4; count++) {
       const { socket, chunks } = open('127.0.2.1');
       socket.write(from(`2001:db8::${count}`));
-      await until(() => chunks.length > 0);
+      await eventually(() => chunks.length > 0);
     }
     assert.equal(await exchange(from('2001:db8::5'), '127.0.2.1'), '');
     assert.equal(await exchange(from('2001:db8:0:1::5'), '127.0.2.1'), '2001:db8:0:1::5 GET');
@@ -232,7 +233,7 @@ describe('connections to the entrance', () => {
     sockets.push(client);
     await clock.advance(29_000);
     client.write('x');
-    await until(() => forwarded.bytesRead === 4);
+    await eventually(() => forwarded.bytesRead === 4);
     assert.equal(forwarded.destroyed, false);
     await clock.advance(1000);
     assert.equal(forwarded.destroyed, true);
@@ -245,7 +246,7 @@ describe('connections to the entrance', () => {
     const keep = async (from?: string) => {
       const client = open(from);
       client.socket.write('GET');
-      await until(() => client.chunks.length > 0);
+      await eventually(() => client.chunks.length > 0);
       return client;
     };
     const kept = [await keep(), await keep(), await keep(), await keep()];

@@ -7,8 +7,9 @@ import { getPriority, networkInterfaces } from 'node:os';
 import { join } from 'node:path';
 import { MetricsRegistry } from '../../../../../src/api/metrics/metrics-registry.js';
 import { entranceUser } from '../../../../../src/features/https/process/privileges.js';
+import { eventually } from '../../../../helpers/eventually.js';
 import { ManualClock } from '../../../../helpers/manual-clock.js';
-import { freePort, until } from '../../../../helpers/net.js';
+import { freePort } from '../../../../helpers/net.js';
 import { backendsOf, isRunning, useEntrances } from './entrance-fixture.js';
 
 describe('the process of HTTP routes', () => {
@@ -46,7 +47,7 @@ describe('the process of HTTP routes', () => {
     await entrance.apply(desired({ Role: 'off' }), []);
     assert.equal(entrance.state, null);
     assert.equal(await ask(), 'ECONNREFUSED');
-    await until(() => !isRunning(pid));
+    await eventually(() => !isRunning(pid));
   });
 
   it('names a task that left until its request is answered, counts requests, and logs them', async () => {
@@ -55,7 +56,7 @@ describe('the process of HTTP routes', () => {
     const http = desired({ LogsAccess: true });
     await entrance.apply(http, backendsOf(one));
     const held = ask({ path: '/held' });
-    await until(() => one.held.length === 1);
+    await eventually(() => one.held.length === 1);
     await entrance.apply(http, backendsOf(two));
     assert.deepEqual(entrance.drainingTasks(), ['one']);
     assert.equal(await ask(), 'two 127.0.0.1');
@@ -72,12 +73,12 @@ describe('the process of HTTP routes', () => {
     const { tasks } = await entrance.takeTraffic();
     assert.equal(tasks.find(({ TaskID }) => TaskID === 'two')?.Requests, 2);
     assert.equal(await answered(), '3');
-    await until(() => fixture.lines.some(({ request }) => String(request).includes('/held')));
+    await eventually(() => fixture.lines.some(({ request }) => String(request).includes('/held')));
 
     const [pid] = pids() as [number];
     await entrance.close();
     assert.equal(existsSync(join(fixture.root, 'a')), false);
-    await until(() => !isRunning(pid));
+    await eventually(() => !isRunning(pid));
   });
 
   it('serves while the daemon restarts, and is adopted by the next', async () => {
@@ -87,7 +88,7 @@ describe('the process of HTTP routes', () => {
     await first.close({ isRestart: true });
     assert.equal(await ask(), 'one 127.0.0.1');
     const second = daemon();
-    await until(() => second.state !== null);
+    await eventually(() => second.state !== null);
     assert.deepEqual(second.state, first.state);
     assert.equal(await ask(), 'one 127.0.0.1');
     await second.apply(desired(), backendsOf(await task('two')));
@@ -102,7 +103,7 @@ describe('the process of HTTP routes', () => {
     await entrance.apply(desired({ Role: 'forward' }), []);
     assert.equal(entrance.state?.Ports.length, 2);
     await entrance.close({ isRestart: true });
-    await until(() => pids().length === 0);
+    await eventually(() => pids().length === 0);
   });
 
   it('is started again after a crash, and when it hangs', async () => {
@@ -116,13 +117,13 @@ describe('the process of HTTP routes', () => {
       fixture.lines.some((line) => line.pid === pids()[0]);
     const [first] = pids() as [number];
     process.kill(first, 'SIGKILL');
-    await until(() => isReplaced(first));
+    await eventually(() => isReplaced(first));
     assert.equal(await ask(), 'one 127.0.0.1');
 
     const [second] = pids() as [number];
     process.kill(second, 'SIGSTOP');
     await clock.advance(121_000);
-    await until(() => isReplaced(second));
+    await eventually(() => isReplaced(second));
     assert.equal(await ask(), 'one 127.0.0.1');
   });
 
@@ -132,7 +133,7 @@ describe('the process of HTTP routes', () => {
     await entrance.apply(desired(), backendsOf(one));
     const [oldest] = pids() as [number];
     const held = ask({ path: '/held' });
-    await until(() => one.held.length === 1);
+    await eventually(() => one.held.length === 1);
 
     const agent = new Agent({ keepAlive: true });
     const answers: string[] = [];
@@ -148,7 +149,7 @@ describe('the process of HTTP routes', () => {
         assert.equal(entrance.state?.Problem, '');
         assert.ok(entrance.drainingTasks().includes('one'));
         const count = answers.length;
-        await until(() => answers.length > count + 50);
+        await eventually(() => answers.length > count + 50);
       }
     } finally {
       isLoading = false;
@@ -162,7 +163,7 @@ describe('the process of HTTP routes', () => {
     assert.ok(isRunning(oldest));
     one.held[0]!.end('late');
     assert.equal(await held, 'late');
-    await until(() => !isRunning(oldest) && pids().length === 1 && entrance.drainingTasks().length === 0);
+    await eventually(() => !isRunning(oldest) && pids().length === 1 && entrance.drainingTasks().length === 0);
   });
 
   it('says that a port is busy, takes it when it is free, and gives up one that is no longer wanted', async () => {
@@ -178,7 +179,7 @@ describe('the process of HTTP routes', () => {
     } finally {
       other.close();
     }
-    await until(() => entrance.state?.Problem === '');
+    await eventually(() => entrance.state?.Problem === '');
     assert.deepEqual(entrance.state.Ports, [PlainPort, SecurePort]);
 
     entrance.setClosedPorts(['80/tcp', '443/tcp'].map((port) => ({ port, rule: 'drop', remedy: `ufw allow ${port}` })));
@@ -214,14 +215,14 @@ describe('the process of HTTP routes', () => {
 
     // They change roles, while a request is in progress.
     const held = ask({ path: '/held' });
-    await until(() => one.held.length === 1);
+    await eventually(() => one.held.length === 1);
     await forwarder.apply(desired(), backendsOf(one));
     await proxy.apply(desired({ Role: 'forward', Proxies: [{ NodeID: 'b', Address: '127.0.0.1' }] }), []);
     assert.equal(await ask({ host: '127.0.0.3', localAddress: '127.0.0.9' }), 'one 127.0.0.9');
     assert.deepEqual(proxy.drainingTasks(), ['one']);
     one.held[0]!.end('late');
     assert.equal(await held, 'late');
-    await until(() => pids('a').length === 1 && pids('b').length === 1 && proxy.drainingTasks().length === 0);
+    await eventually(() => pids('a').length === 1 && pids('b').length === 1 && proxy.drainingTasks().length === 0);
   });
 
   it('cannot run without a tmpfs, which the node reports', async () => {

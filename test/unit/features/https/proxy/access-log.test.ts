@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { LogBudget } from '../../../../../src/features/https/process/log-budget.js';
 import { accessLine } from '../../../../../src/features/https/proxy/access-line.js';
+import { eventually } from '../../../../helpers/eventually.js';
 import { useProxies } from '../../../../helpers/https/proxy-fixture.js';
 import { ManualClock } from '../../../../helpers/manual-clock.js';
-import { until } from '../../../../helpers/net.js';
 
 /** As the daemon gets it. */
 function logged(line: string) {
@@ -21,7 +21,7 @@ describe('a line of the access log', () => {
     await at.serve();
     const paths = [`/${'a'.repeat(1500)}`, `/${'a'.repeat(9000)}`];
     for (const path of paths) await at.ask(path, { headers: { 'user-agent': 'curl' } });
-    await until(() => at.accessLines.length === 2);
+    await eventually(() => at.accessLines.length === 2);
     assert.deepEqual(
       at.accessLines.map(logged).map(({ path, status, agent }) => [path, status, agent]),
       [

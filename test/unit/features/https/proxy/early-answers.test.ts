@@ -8,9 +8,9 @@ import { Readable } from 'node:stream';
 import { TLSSocket } from 'node:tls';
 import { proxyLimits } from '../../../../../src/features/https/proxy/limits.js';
 import { TaskEndpoint } from '../../../../../src/features/https/proxy/tasks/task-endpoint.js';
+import { eventually } from '../../../../helpers/eventually.js';
 import { certificateFor, type ProxyFixture, useProxies } from '../../../../helpers/https/proxy-fixture.js';
 import { ManualClock } from '../../../../helpers/manual-clock.js';
-import { until } from '../../../../helpers/net.js';
 
 const refusal = 'HTTP/1.1 413 Too Large\r\nContent-Length: 2\r\n\r\nno';
 
@@ -95,7 +95,7 @@ describe('an upload that is refused before its end', () => {
 
   it('can be sent to its end on a connection that closes after the answer', async () => {
     const client = at.raw(head);
-    await until(() => client.ended);
+    await eventually(() => client.ended);
     assert.match(client.text, /^HTTP\/1.1 413 .*no$/s);
     assert.ifError(await new Promise((resolve) => client.socket.write(upload, resolve)));
     await at.proxy.retire();
@@ -103,7 +103,7 @@ describe('an upload that is refused before its end', () => {
 
   it('keeps such a connection no longer than an idle one', async () => {
     const client = at.raw(head);
-    await until(() => client.ended);
+    await eventually(() => client.ended);
     await at.pass(proxyLimits.idle_ms);
     await at.proxy.retire();
   });

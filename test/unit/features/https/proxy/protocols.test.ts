@@ -8,6 +8,7 @@ import { createServer as createTcpServer } from 'node:net';
 import { Readable } from 'node:stream';
 import { buffer, text } from 'node:stream/consumers';
 import { connect } from 'node:tls';
+import { eventually } from '../../../../helpers/eventually.js';
 import {
   certificateFor,
   type ProxyFixture,
@@ -15,7 +16,6 @@ import {
   testRoot,
   useProxies,
 } from '../../../../helpers/https/proxy-fixture.js';
-import { until } from '../../../../helpers/net.js';
 
 const digest = (bytes: Buffer) => createHash('sha256').update(bytes).digest('hex');
 /** A task that answers each read with these pieces, one after the other, and then closes. */
@@ -134,13 +134,13 @@ describe('the protocols of the proxy', () => {
       });
       const answer = version === 1 ? await at.open() : at.http2().request({ ':authority': 'shop.test' });
       answer.on('error', () => {});
-      await until(async () => {
+      await eventually(async () => {
         const before = blocks;
         for (let turn = 0; turn < 20; turn++) await at.ask('/other');
         return blocks > 0 && blocks === before;
-      });
+      }, 'no more blocks are sent');
       assert.ok(blocks < 1000, `${blocks} blocks`); // what the kernel's buffers hold
-      await until(() => at.pass(60_000).then(() => isClosed));
+      await eventually(() => at.pass(60_000).then(() => isClosed), 'the connection is closed');
     });
   }
 
@@ -150,7 +150,7 @@ describe('the protocols of the proxy', () => {
     const { socket } = at.raw('');
     const session = connectHttp2('http://shop.test', { createConnection: () => socket }).on('error', () => {});
     session.request().on('error', () => {});
-    await until(() => held.length === 1);
+    await eventually(() => held.length === 1);
     socket.end();
     await once(held[0]!, 'close');
   });
@@ -228,9 +228,9 @@ describe('the protocols of the proxy', () => {
       await at.serve(Protocol === 'http' ? listen : createHttp2Server().on('stream', listen));
       const upload = at.http2().request({ ':method': 'POST', ':authority': 'shop.test' });
       upload.on('error', () => {}).write('half');
-      await until(() => events.length > 0);
+      await eventually(() => events.length > 0);
       upload.destroy(new Error('broken off'));
-      await until(() => events.includes('close'));
+      await eventually(() => events.includes('close'));
       assert.deepEqual(events, ['data', 'aborted', 'close']);
     });
   }

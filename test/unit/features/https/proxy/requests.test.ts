@@ -4,8 +4,8 @@ import type { ServerResponse } from 'node:http';
 import { text } from 'node:stream/consumers';
 import { proxyLimits } from '../../../../../src/features/https/proxy/limits.js';
 import type { HttpStep } from '../../../../../src/model/types.js';
+import { eventually } from '../../../../helpers/eventually.js';
 import { useProxies } from '../../../../helpers/https/proxy-fixture.js';
-import { until } from '../../../../helpers/net.js';
 
 const { overall, perClient } = proxyLimits;
 const get = 'GET / HTTP/1.1\r\nHost: shop.test\r\n';
@@ -123,7 +123,7 @@ describe('the limits of the proxy', () => {
       let served = 0;
       await at.serve((_, response) => response.end(`${++served}`));
       const client = at.raw(`${sent}${get}\r\n`);
-      await until(() => client.ended || client.closed);
+      await eventually(() => client.ended || client.closed);
       assert.deepEqual(client.text.match(/^HTTP\/1.1 \d+/gm), [`HTTP/1.1 ${status}`]);
       assert.equal((await at.ask('/', { headers: { a: 'a'.repeat(31 * 1024) } })).body, '1');
     });
@@ -149,13 +149,13 @@ describe('the limits of the proxy', () => {
     await at.serve();
     const slow = [at.raw('GET / HT'), at.raw('\x16\x03', at.securePort)];
     const kept = at.raw(`${get}\r\nGET /`);
-    await until(() => at.accepted === 3 && kept.text.includes('"task"'));
+    await eventually(() => at.accepted === 3 && kept.text.includes('"task"'));
     await at.pass(10_000);
-    await until(() => slow.every((client) => client.ended || client.closed));
+    await eventually(() => slow.every((client) => client.ended || client.closed));
     kept.socket.write(' HTTP/1.1\r\nHost: shop.test\r\n\r\n');
-    await until(() => kept.text.split('"task"').length === 3);
+    await eventually(() => kept.text.split('"task"').length === 3);
     await at.pass(75_000);
-    await until(() => kept.ended || kept.closed);
+    await eventually(() => kept.ended || kept.closed);
   });
 
   it('lets an upload take as long as it moves, and says 408 when it has not for a minute', async () => {
@@ -165,7 +165,7 @@ describe('the limits of the proxy', () => {
     const client = at.raw(`${post}Content-Length: 100\r\n\r\n`);
     for (let sent = 1; sent <= 10; sent++) {
       client.socket.write('a');
-      await until(() => received === sent);
+      await eventually(() => received === sent);
       await at.pass(50_000);
     }
     await at.pass(10_000);
@@ -179,7 +179,7 @@ describe('the limits of the proxy', () => {
     for (const address of ['2001:db8::1', '2001:db8::2', '2001:db8::3', '2001:db8:1::1']) {
       at.clientAddress = address;
       const client = at.raw(`${get}\r\n`);
-      await until(() => client.text !== '' || client.ended || client.closed);
+      await eventually(() => client.text !== '' || client.ended || client.closed);
       outcomes.push(client.text !== '');
     }
     assert.deepEqual(outcomes, [true, true, false, true]);
@@ -190,9 +190,9 @@ describe('the limits of the proxy', () => {
     const at = await start({ overall: { ...overall, connections: 1 } });
     await at.serve();
     const idle = at.raw('GET');
-    await until(() => at.accepted === 1);
+    await eventually(() => at.accepted === 1);
     assert.equal((await at.ask()).status, 200);
-    await until(() => idle.ended || idle.closed);
+    await eventually(() => idle.ended || idle.closed);
   });
 
   it('says 429 to a client with too many requests, and 503 when all together have', async () => {
@@ -200,11 +200,11 @@ describe('the limits of the proxy', () => {
     const held: ServerResponse[] = [];
     await at.serve((_, response) => held.push(response));
     const first = [at.ask(), at.ask()];
-    await until(() => held.length === 2);
+    await eventually(() => held.length === 2);
     assert.equal((await at.ask()).status, 429);
     at.clientAddress = '192.0.2.2';
     const second = at.http2().request({ ':authority': 'shop.test' });
-    await until(() => held.length === 3);
+    await eventually(() => held.length === 3);
     assert.equal(await at.curl('-w', '%{http_code}', 'https://shop.test'), '503');
     for (const response of held) response.end('ok');
     assert.deepEqual([...(await Promise.all(first)).map(({ body }) => body), await text(second)], ['ok', 'ok', 'ok']);
@@ -218,7 +218,7 @@ describe('the limits of the proxy', () => {
     let held = 0;
     await at.serve(({ url }, response) => (url === '/held' ? held++ : response.end()));
     for (let count = 0; count < 6; count++) at.raw('GET /held HTTP/1.1\r\nHost: shop.test\r\n\r\n');
-    await until(() => held === 6);
+    await eventually(() => held === 6);
     assert.equal((await at.ask()).status, 429);
     at.clientAddress = '192.0.2.2';
     assert.equal(await at.curl('-w', '%{http_code}', 'http://shop.test'), '200');
@@ -228,11 +228,11 @@ describe('the limits of the proxy', () => {
     const at = await start();
     await at.serve(({ url }, response) => url === '/' || response.end(`<${url}>`));
     const few = at.raw(['/1', '/2', '/3'].map((path) => `${get.replace('/', path)}\r\n`).join(''));
-    await until(() => few.text.includes('</3>'));
+    await eventually(() => few.text.includes('</3>'));
     assert.deepEqual(few.text.match(/<.*?>/g), ['</1>', '</2>', '</3>']);
     const many = at.raw(`${get}\r\n`.repeat(140));
-    await until(() => many.ended || many.closed);
-    await until(() => at.proxy.takeTraffic().tasks[0]!.OpenConnections === 0);
+    await eventually(() => many.ended || many.closed);
+    await eventually(() => at.proxy.takeTraffic().tasks[0]!.OpenConnections === 0);
   });
 
   it('cuts the answers of a client that leaves too much waiting', async () => {
@@ -241,6 +241,6 @@ describe('the limits of the proxy', () => {
     await at.serve((_, response) => response.end(Buffer.alloc(1 << 21)));
     const session = at.http2();
     for (let count = 0; count < 8; count++) session.request({ ':authority': 'shop.test' }).on('error', () => {});
-    await until(() => at.accessLines.some((line) => line.includes('too many answers waiting')));
+    await eventually(() => at.accessLines.some((line) => line.includes('too many answers waiting')));
   });
 });

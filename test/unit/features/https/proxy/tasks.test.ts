@@ -6,8 +6,9 @@ import type { ServerResponse } from 'node:http';
 import { createServer as createHttp2Server } from 'node:http2';
 import { text } from 'node:stream/consumers';
 import { promisify } from 'node:util';
+import { eventually } from '../../../../helpers/eventually.js';
 import { type ProxyFixture, telling, useProxies } from '../../../../helpers/https/proxy-fixture.js';
-import { freePort, until } from '../../../../helpers/net.js';
+import { freePort } from '../../../../helpers/net.js';
 
 const upload = { method: 'POST', body: 'order' };
 
@@ -40,9 +41,9 @@ describe('the proxy and the tasks of a service', () => {
     await at.serve(port);
     return async () => {
       child.kill('SIGSTOP');
-      await until(() => readFileSync(`/proc/${child.pid}/stat`, 'utf8').includes(') T '));
+      await eventually(() => readFileSync(`/proc/${child.pid}/stat`, 'utf8').includes(') T '));
       const backlog = [at.raw('', port), at.raw('', port)];
-      await until(() => backlog.every(({ connected }) => connected));
+      await eventually(() => backlog.every(({ connected }) => connected));
     };
   }
 
@@ -127,7 +128,7 @@ describe('the proxy and the tasks of a service', () => {
     for (const leaves of [false, true]) {
       at.configure(['a']);
       const answer = at.told('/', upload);
-      await until(() => openRequests() === 1);
+      await eventually(() => openRequests() === 1);
       at.configure(leaves ? ['b'] : ['a', 'b']);
       at.clock.skip(leaves ? 0 : 1500);
       await at.clock.advance(0);
@@ -140,7 +141,7 @@ describe('the proxy and the tasks of a service', () => {
     await at.ask();
     await cutPower();
     const answer = at.told();
-    await until(() => openRequests() === 1);
+    await eventually(() => openRequests() === 1);
     at.configure(['a', 'b']);
     await at.clock.advanceUntil(() => at.messages.length > 0, 3500);
     assert.equal((await answer).task, 'b');
@@ -152,7 +153,7 @@ describe('the proxy and the tasks of a service', () => {
     await at.ask();
     await cutPower();
     const answer = at.ask('/', upload);
-    await until(() => openRequests() === 1);
+    await eventually(() => openRequests() === 1);
     at.configure(['a', 'b']);
     await at.clock.advance(10_000);
     at.configure(['b']);
@@ -168,7 +169,7 @@ describe('the proxy and the tasks of a service', () => {
     at.proxy.onDrained = () => drained++;
     await at.serve((_, response) => held.push(response));
     const answer = at.ask();
-    await until(() => held.length === 1);
+    await eventually(() => held.length === 1);
     at.configure(['b']);
     assert.deepEqual(await tasksOf(2), { b: 2 });
     for (let count = 0; count < 3; count++) {
@@ -180,12 +181,12 @@ describe('the proxy and the tasks of a service', () => {
     held[0]!.end('late');
     assert.equal((await answer).body, 'late');
     assert.deepEqual([at.proxy.drainingTasks(), drained], [[], 1]);
-    await until(() => socket!.destroyed);
+    await eventually(() => socket!.destroyed);
   });
 
   it('holds requests for a service that starts on demand, and reports them, for two minutes', async () => {
     const asleep = () => at.configure([], { StartsOnDemand: true });
-    const reported = () => until(() => at.proxy.takeTraffic().awaited.includes('s1'));
+    const reported = () => eventually(() => at.proxy.takeTraffic().awaited.includes('s1'));
     asleep();
     const answer = at.told('/', upload);
     await reported();
@@ -203,7 +204,7 @@ describe('the proxy and the tasks of a service', () => {
   it('takes a request that no task has got yet to the new port of its route', async () => {
     at.configure([], { StartsOnDemand: true });
     const answer = at.told('/', upload);
-    await until(() => at.proxy.takeTraffic().awaited.includes('s1'));
+    await eventually(() => at.proxy.takeTraffic().awaited.includes('s1'));
     at.configure(['b'], { ID: 'http/s1/81' });
     assert.equal((await answer).body, 'order');
   });
@@ -265,7 +266,7 @@ describe('the proxy and the tasks of a service', () => {
     const slow = session.request({ ':authority': 'shop.test', ':path': '/slow' });
     const idle = at.raw('GET / HTTP/1.1\r\nHost: shop.test\r\n\r\n');
     await at.ask();
-    await until(() => held.length === 1 && idle.text.endsWith('ok'));
+    await eventually(() => held.length === 1 && idle.text.endsWith('ok'));
     let isRetired = false;
     const retired = at.proxy.retire().then(() => {
       isRetired = true;

@@ -5,8 +5,8 @@ import { createServer } from 'node:http';
 import type { Socket } from 'node:net';
 import * as grpc from '@grpc/grpc-js';
 import { WebSocket, WebSocketServer } from 'ws';
+import { eventually } from '../../../../helpers/eventually.js';
 import { type ProxyFixture, testRoot, useProxies } from '../../../../helpers/https/proxy-fixture.js';
-import { until } from '../../../../helpers/net.js';
 
 const digest = (bytes: Buffer) => createHash('sha256').update(bytes).digest('hex');
 
@@ -33,7 +33,7 @@ describe('WebSocket and gRPC through the proxy', () => {
     assert.deepEqual(at.proxy.drainingTasks(), ['a']);
     client.close(4000);
     assert.equal((await once(client, 'close'))[0], 4000);
-    await until(() => at.proxy.drainingTasks().length === 0);
+    await eventually(() => at.proxy.drainingTasks().length === 0);
   });
 
   it('makes no tunnel of an upgrade that the task has not taken', async () => {
@@ -63,7 +63,7 @@ describe('WebSocket and gRPC through the proxy', () => {
     for (const early of ['', 'early']) {
       it(`notices that the client leaves, after ${early.length} more bytes`, async () => {
         (await ask(early)).client.socket.end();
-        await until(() => at.proxy.drainingTasks().length === 0);
+        await eventually(() => at.proxy.drainingTasks().length === 0);
       });
     }
 
@@ -72,14 +72,14 @@ describe('WebSocket and gRPC through the proxy', () => {
       client.socket.write('two ');
       task.write('HTTP/1.1 101 Switching Protocols\r\nConnection: upgrade\r\nUpgrade: echo\r\n\r\n');
       task.pipe(task);
-      await until(() => client.text.endsWith('\r\n\r\none two '));
+      await eventually(() => client.text.endsWith('\r\n\r\none two '));
       client.socket.write('three');
-      await until(() => client.text.endsWith('\r\n\r\none two three'));
+      await eventually(() => client.text.endsWith('\r\n\r\none two three'));
     });
 
     it('cuts off a client that sends more than 64 KiB', async () => {
       (await ask('x')).client.socket.write(Buffer.alloc(64 * 1024));
-      await until(() => at.proxy.drainingTasks().length === 0);
+      await eventually(() => at.proxy.drainingTasks().length === 0);
     });
   });
 
@@ -139,7 +139,7 @@ describe('WebSocket and gRPC through the proxy', () => {
       await at.pass(600_000);
     }
     stream.cancel();
-    await until(() => cancelled === 1);
+    await eventually(() => cancelled === 1);
     const ending = client.makeBidiStreamRequest('/Shop/Many', same, same).resume().end(Buffer.from('last'));
     assert.equal((await once(ending, 'status'))[0].code, grpc.status.OK);
   });

@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { complete } from '../../../../../src/model/encoding/codec.js';
 import type { TaskInit } from '../../../../../src/model/types.js';
 import { LocalDnat } from '../../../../../src/network/ingress/local-dnat.js';
+import { eventually } from '../../../../helpers/eventually.js';
 import { ManualClock } from '../../../../helpers/manual-clock.js';
-import { until } from '../../../../helpers/net.js';
 import { SimulatedEngine } from '../../../../helpers/worker/simulated-engine.js';
 import { assignedTask, WorkerNode } from '../../../../helpers/worker/worker-node.js';
 
@@ -67,7 +67,7 @@ describe("the ports of HTTP routes on a task's node", () => {
   it('are forwarded to a running container, and keep their numbers when the daemon restarts', async () => {
     const id = await run(true, {});
     node.assign({ ...node.tasks.get(id)!, Http: http(80) });
-    await until(() => clock.advance(100).then(() => addresses(id).length > 0)); // the node reads which ports are in use
+    await eventually(() => clock.advance(100).then(() => addresses(id).length > 0), 'the task has an address'); // the node reads which ports are in use
     const { Addresses } = node.status(id);
     assert.deepEqual([addresses(id), node.status(id).Lacking], [[[80, true]], undefined]);
     await node.stop();

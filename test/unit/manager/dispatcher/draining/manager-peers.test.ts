@@ -7,8 +7,8 @@ import {
 import { ClusterClock } from '../../../../../src/manager/runtime/cluster-clock.js';
 import { serviceClient, serviceDefinition } from '../../../../../src/model/encoding/rpc.js';
 import { seededRandom } from '../../../../../src/model/random.js';
+import { eventually } from '../../../../helpers/eventually.js';
 import { ManualClock } from '../../../../helpers/manual-clock.js';
-import { until } from '../../../../helpers/raft/grpc-cluster.js';
 import { silentLog } from '../../../../helpers/worker/worker-node.js';
 
 describe('drain reports between managers', () => {
@@ -47,14 +47,14 @@ describe('drain reports between managers', () => {
     };
     const { teller, hearer } = await pair({ onProgress });
     teller.broadcast({ revision: 1, tasksWithConnections: new Set(), newestSession: 0 });
-    await until('the first word', () => heard === 1);
+    await eventually(() => heard === 1, 'the first word');
 
     hearer.expire(0);
     teller.broadcast({ revision: 2, tasksWithConnections: new Set(), newestSession: 0 });
-    await until('word on a new stream', () => {
+    await eventually(() => {
       void clock.advance(1_000);
       return heard === 2;
-    });
+    }, 'word on a new stream');
   });
 
   it('go over a new stream to a manager that has become silent itself', async () => {
@@ -84,12 +84,12 @@ describe('drain reports between managers', () => {
     two!.manager.setManagers([{ nodeID: 'one', address: one!.address }]);
     one!.manager.broadcast({ revision: 1, tasksWithConnections: new Set(), newestSession: 0 });
     two!.manager.broadcast({ revision: 2, tasksWithConnections: new Set(), newestSession: 0 });
-    await until('both reports', () => heard.length === 2);
+    await eventually(() => heard.length === 2, 'both reports');
     one!.manager.expire(0);
-    await until('new streams of both', () => {
+    await eventually(() => {
       void clock.advance(1_000);
       return connections.length === 4;
-    });
+    }, 'new streams of both');
   });
 
   it('carry the time of the leader, which the others use', async () => {
@@ -107,7 +107,7 @@ describe('drain reports between managers', () => {
     );
     const tell = async () => {
       teller.broadcast({ revision: ++said, tasksWithConnections: new Set(), newestSession: 0 });
-      await until('word', () => heard === said);
+      await eventually(() => heard === said, 'word');
     };
     await tell();
     assert.equal(time.now(), hearers.now(), 'who leads nobody says what time it is');
