@@ -1,9 +1,21 @@
-// What features do when the API stores or shows a service: `ServiceRules` each.
-export { autoscalingRules } from './autoscaling/service-writes.js';
-export { httpRules } from './https/service-writes.js';
-export { imageUpdateRules } from './image-updates/service-writes.js';
-export { leaseRules } from './leases/service-writes.js';
-export { takeoverRules } from './migration/takeover-rules.js';
-export { scheduleRules } from './schedules/service-writes.js';
-export { volumeDataRules } from './volume-data/service-writes.js';
-export { standbyRules } from './volume-data/standby/service-writes.js';
+import type { ServiceRules } from '../manager/services/service-rules.js';
+import { autoscalingRules } from './autoscaling/service-writes.js';
+import { httpRules } from './https/service-writes.js';
+import { imageUpdateRules } from './image-updates/service-writes.js';
+import { leaseRules } from './leases/service-writes.js';
+import { takeoverRules } from './migration/service-writes.js';
+import { scheduleRules } from './schedules/service-writes.js';
+import { volumeDataRules } from './volume-data/service-writes.js';
+import { standbyRules } from './volume-data/standby/service-writes.js';
+
+/** Applied in this order, which is also that of warnings. Each gets the service as the rules before it have left it. */
+export const serviceRules: readonly ServiceRules[] = [
+  autoscalingRules, // first: it decides the replicas, which later rules copy into the spec for a rollback
+  httpRules,
+  imageUpdateRules, // may keep the present image
+  leaseRules,
+  scheduleRules, // after replicas and image are final: it asks whether an update changes anything, or only starts a run
+  standbyRules,
+  takeoverRules,
+  volumeDataRules,
+];

@@ -42,7 +42,7 @@ const layerOfList: Record<string, string> = {
   'machine.ts': 'worker',
   'routes.ts': 'api',
   'rights.ts': 'api',
-  'service-writes.ts': 'api',
+  'service-writes.ts': 'manager',
   'cluster-writes.ts': 'api',
   'commands.ts': 'cli',
   'inspect.ts': 'cli',

@@ -1,4 +1,4 @@
-import * as features from '../../features/service-writes.js';
+import { serviceRules } from '../../features/service-writes.js';
 import { CurrentTasks } from '../../manager/reconcile/updates/current-tasks.js';
 import { memoized } from '../../model/collections.js';
 import { toJSON } from '../../model/encoding/message-json.js';
@@ -14,7 +14,6 @@ import { type Filters, parseFilters } from '../http/filters.js';
 import { type Api, type RequestContext, requireManager } from '../http/request-context.js';
 import { sendJSON, sendJSONList } from '../http/response.js';
 import type { Route } from '../http/router.js';
-import type { ServiceRules } from '../services/service-rules.js';
 import { resolveReference } from './resolve-reference.js';
 
 export const taskRoutes: readonly Route[] = [
@@ -55,14 +54,12 @@ async function list(api: Api, context: RequestContext): Promise<void> {
   await sendJSONList(context, found, (task) => taskToJSON(view, task));
 }
 
-const featureRules = Object.values<ServiceRules>(features);
-
 /** Specs as they are shown: tasks of one service share theirs, which is most of what is to be written of each. */
 const specToJSON = memoized((spec: TaskSpec) => toJSON('TaskSpec', spec));
 
 /** A task of a global service that waits for room shows the node it is for, as in Docker. */
 function taskToJSON(view: View, stored: Task): Record<string, unknown> {
-  const given = featureRules.reduce((last, rules) => rules.shownTask?.(last, view) ?? last, stored);
+  const given = serviceRules.reduce((last, rules) => rules.shownTask?.(last, view) ?? last, stored);
   const task = { ...given, NodeID: nodeOf(given), Status: statusOf(given) };
   if (task.Spec === null) return withGenericResources(toJSON('Task', task));
   return withGenericResources({ ...toJSON('Task', { ...task, Spec: null }), Spec: specToJSON(task.Spec) });

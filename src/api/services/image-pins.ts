@@ -62,12 +62,6 @@ export function silenceWarnings(view: View, silent: ReadonlyMap<string, readonly
   });
 }
 
-/** Clients do not know the pin, so a spec that names the same image keeps it. */
-export function keepImagePin(before: ServiceSpec | null, after: ServiceSpec): void {
-  if (after.TaskTemplate && imageOf(before) === imageOf(after))
-    after.TaskTemplate.ImagePin = before?.TaskTemplate?.ImagePin ?? null;
-}
-
 /** For a dry run: that the same name now stands for another image, or is no longer pinned. */
 export function imagePinChanges(before: ServiceSpec | null, after: ServiceSpec | null): PreviewChange[] {
   const [was, is] = [before, after].map((spec) => describePin(spec?.TaskTemplate?.ImagePin));

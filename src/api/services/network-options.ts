@@ -1,3 +1,4 @@
+import { findNetwork } from '../../manager/services/find-network.js';
 import { ShoalError } from '../../model/errors.js';
 import { contains, formatIP, parseCIDR, parseIP } from '../../model/network/ip.js';
 import { isPerNode } from '../../model/network/per-node-networks.js';
@@ -9,7 +10,6 @@ import type { Network, NetworkAttachmentConfig, ServiceSpec } from '../../model/
 import { fail, quotedValue } from '../../model/validate/check.js';
 import type { View } from '../../store/view.js';
 import { wholeView } from '../access/visible-view.js';
-import { findNetwork } from './spec-references.js';
 
 /**
  * Moves the options of networks from the service's labels to its attachments (in `spec`), whose targets are ids. Networks with a higher priority come

@@ -1,5 +1,4 @@
 import { ShoalError } from '../../model/errors.js';
-import { openCanariesOf } from '../../model/service/canary-status.js';
 import { registryOf } from '../../model/service/image-name.js';
 import { tryParseJSON } from '../../model/text.js';
 import type { Service, ServiceSpec } from '../../model/types.js';
@@ -37,11 +36,4 @@ export function updatedRegistryAuth(context: RequestContext, current: Service, n
   return receivedRegistryAuth(context) || (mayKeep ? kept : '');
 }
 
-/** The credentials for what a rollback leads to after an update of `current`. That is not always its spec: features may keep the one before. */
-export function rollbackRegistryAuth(current: Service, target: ServiceSpec | null): string {
-  const isKept = openCanariesOf(current) !== undefined || imageOf(target) !== imageOf(current.Spec);
-  return isKept ? current.PreviousRegistryAuth : current.RegistryAuth;
-}
-
-const imageOf = (spec: ServiceSpec | null) => spec?.TaskTemplate?.ContainerSpec?.Image ?? '';
-const registryOfService = (spec: ServiceSpec | null) => registryOf(imageOf(spec));
+const registryOfService = (spec: ServiceSpec | null) => registryOf(spec?.TaskTemplate?.ContainerSpec?.Image ?? '');

@@ -1,25 +1,27 @@
-import * as features from '../../features/service-writes.js';
+import { serviceRules } from '../../features/service-writes.js';
 import { updateInProgress } from '../../manager/reconcile/policy.js';
 import { isOutOfSequence, updateIfUnchanged } from '../../manager/replicated-store/optimistic-updates.js';
+import {
+  createdService,
+  rollbackAfterPinning,
+  updatedService,
+  validateSpecAndTemplates,
+} from '../../manager/services/write-service.js';
 import { anonymousDataOfUpdate } from '../../manager/volumes/anonymous-data.js';
 import { giveUpVolumes } from '../../manager/volumes/give-up.js';
 import { overlapWarnings } from '../../manager/volumes/overlap.js';
 import { timestamp } from '../../model/async/clock.js';
-import { complete } from '../../model/encoding/codec.js';
 import { fromJSON, toJSON } from '../../model/encoding/message-json.js';
 import { ShoalError } from '../../model/errors.js';
 import { newID } from '../../model/ids.js';
 import { serviceLabelWarnings } from '../../model/labels/label-warnings.js';
 import { isUpToDate } from '../../model/service/background-writes.js';
 import { ignoredOptionWarnings } from '../../model/service/engine-requirements.js';
-import { nextJobStatus } from '../../model/service/job-iterations.js';
 import { placementWarnings } from '../../model/service/placement-labels.js';
-import { isJob, serviceMode } from '../../model/service/service-mode.js';
+import { serviceMode } from '../../model/service/service-mode.js';
 import { withEffectiveDefaults, withStoredDefaults } from '../../model/service/spec-defaults.js';
-import type { OperationInit, Service, ServiceInit, ServiceSpec } from '../../model/types.js';
-import { validateServiceSpec } from '../../model/validate/service.js';
+import type { OperationInit, Service, ServiceSpec } from '../../model/types.js';
 import type { View } from '../../store/view.js';
-import { validateTemplates } from '../../template/index.js';
 import { withAllVolumes } from '../access/visible-view.js';
 import { supportedMinor } from '../http/api-version.js';
 import { parseFilters } from '../http/filters.js';
@@ -38,21 +40,17 @@ import { outOfSequenceError, propose } from '../objects/propose.js';
 import { resolveReference } from '../objects/resolve-reference.js';
 import { checkVolumes } from '../volumes/check-volumes.js';
 import { copyWarningsOfGivingUp } from '../volumes/copy-warnings.js';
-import { imagePinChanges, keepImagePin, keepsMixedImages, pinServiceImage } from './image-pins.js';
+import { imagePinChanges, keepsMixedImages, pinServiceImage } from './image-pins.js';
 import { generateServiceName } from './name-generator.js';
 import { applyNetworkOptions } from './network-options.js';
-import { receivedRegistryAuth, rollbackRegistryAuth, updatedRegistryAuth } from './registry-auth.js';
-import type { ServiceRules, ServiceUpdate } from './service-rules.js';
+import { receivedRegistryAuth, updatedRegistryAuth } from './registry-auth.js';
 import { countServiceTasks, placementStatusOf } from './service-status.js';
 import { specForVersion } from './spec-for-version.js';
 import { rejectLocalNetworks, resolveSpecReferences } from './spec-references.js';
 import { withStackDefaults } from './stack-defaults.js';
-import { rollbackTarget } from './update-control.js';
 
 /** Attempts when a referenced secret or config is removed concurrently, or a generated name is taken. */
 const attemptsMax = 5;
-
-const featureRules = Object.values<ServiceRules>(features);
 
 export const serviceRoutes: readonly Route[] = [
   { method: 'GET', pattern: '/services', access: 'viewers', handle: list },
@@ -112,7 +110,7 @@ async function create(api: Api, context: RequestContext): Promise<void> {
     const RegistryAuth = receivedRegistryAuth(context);
     if (booleanParameter(context, 'pinImage', true))
       warnings.push(...(await pinServiceImage(api, context, view, { Spec: spec, RegistryAuth })));
-    const service = createdService(api, view, { ID: id, Spec: spec, Endpoint: {}, RegistryAuth });
+    const service = createdService(view, { ID: id, Spec: spec, Endpoint: {}, RegistryAuth }, api.clock.now());
     const operation: OperationInit = { Action: 'create', ID: id, Service: service };
     warnings.push(...checkVolumes(context.caller, view, service));
     if (isDryRun(context)) return sendDryRun(api, context, manager, [operation], [], warnings);
@@ -142,33 +140,22 @@ async function update(api: Api, context: RequestContext): Promise<void> {
     const view = await manager.read();
     const current = resolveReference(view, 'Service', context.params.id!);
     if (!isUpToDate(current, version)) throw outOfSequenceError();
-    const service =
-      rollback === ''
-        ? { ...updatedService(api, view, current, body), RegistryAuth: updatedRegistryAuth(context, current, body) }
-        : rolledBackService(api, view, current);
+    const change = { view, now: api.clock.now(), before: current, given: rollback === '' ? body : undefined };
+    const service = updatedService({ ...change, isRestored: api.isRestoring });
+    if (rollback === '') service.RegistryAuth = updatedRegistryAuth(context, current, body);
     await rejectLocalNetworks(api, view, service.Spec!);
     const warnings = warningsOf(view, service.Spec!);
-    if (rollback === '') warnings.push(...featureRules.flatMap((one) => one.warnings?.(service, current, body) ?? []));
+    if (rollback === '') warnings.push(...serviceRules.flatMap((one) => one.warnings?.(service, current, body) ?? []));
     const checks = resolveSpecReferences(view, service.Spec!);
     if (rollback === '') {
       applyNetworkOptions(view, service.Spec!, current.ID);
       warnings.push(...(await pinServiceImage(api, context, view, service, current)));
-      if (imagePinChanges(current.Spec, service.Spec).length > 0) {
-        // Features have chosen the rollback without knowing that the name now stands for another image. The pin cannot come first: it asks whether
-        // the replicas change, which they decide, and has nodes keep an image, which a refused update must not.
-        const pinned = { ...service, PreviousSpec: rollbackTarget(current, service.Spec!) };
-        service.PreviousSpec = withFeatureRules(pinned, {
-          view,
-          now: api.clock.now(),
-          before: current,
-          given: body,
-        }).PreviousSpec;
-      }
-      service.PreviousRegistryAuth = rollbackRegistryAuth(current, service.PreviousSpec);
+      if (imagePinChanges(current.Spec, service.Spec).length > 0)
+        Object.assign(service, rollbackAfterPinning(service, change));
       if (keepsMixedImages(current, service.Spec!)) service.UpdateStatus = updateInProgress(timestamp(api.clock));
     }
     const givingUp = startsEmpty ? giveUpVolumes(withAllVolumes(view), current, api.clock.now()) : [];
-    const operations = [updateIfUnchanged('Service', { ...service, BackgroundWrites: null }), ...givingUp];
+    const operations = [updateIfUnchanged('Service', service), ...givingUp];
     warnings.push(...copyWarningsOfGivingUp(view, givingUp));
     warnings.push(...checkVolumes(context.caller, view, service, rollback !== ''));
     warnings.push(...anonymousDataOfUpdate(view, current, service.Spec!));
@@ -193,7 +180,7 @@ function warningsOf(view: View, spec: ServiceSpec): string[] {
     ...serviceLabelWarnings(spec),
     ...placementWarnings(spec),
     ...overlapWarnings(view, spec),
-    ...featureRules.flatMap((one) => one.specWarnings?.(spec, view) ?? []),
+    ...serviceRules.flatMap((one) => one.specWarnings?.(spec, view) ?? []),
   ];
 }
 
@@ -203,86 +190,7 @@ function nullIfEmpty(warnings: string[]): string[] | null {
 }
 
 function shownService(api: Api, view: View, stored: Service): Service {
-  return featureRules.reduce((service, one) => one.shown?.(service, view, api.clock.now()) ?? service, stored);
-}
-
-/** A new service as it is to be stored. */
-export function createdService(api: Api, view: View, given: ServiceInit): Service {
-  const now = api.clock.now();
-  const created = complete('Service', given);
-  created.JobStatus = nextJobStatus(created.Spec, now);
-  return featureRules.reduce((service, one) => one.created?.(service, now, view) ?? service, created);
-}
-
-function withFeatureRules(after: Service, update: ServiceUpdate): Service {
-  return featureRules.reduce((service, one) => one.updated?.(service, update) ?? service, after);
-}
-
-/** The service with another spec. */
-export function updatedService(api: Api, view: View, current: Service, body: ServiceSpec): Service {
-  const before = current.Spec;
-  const spec = withStoredDefaults(body);
-  validateSpecAndTemplates(spec);
-  if (spec.Name !== before?.Name) {
-    throw new ShoalError(
-      'not-supported',
-      `rpc error: code = Unimplemented desc = renaming services is not supported (Spec.Name: the service is named ${before?.Name})`,
-    );
-  }
-  if (
-    serviceMode(spec.Mode) !== serviceMode(before?.Mode) &&
-    !featureRules.some((one) => one.allowsOtherMode?.(before, spec))
-  ) {
-    throw new ShoalError(
-      'not-supported',
-      'rpc error: code = Unimplemented desc = service mode change is not allowed (Spec.Mode)',
-    );
-  }
-  keepImagePin(before, spec);
-  const updated = complete('Service', {
-    ...current,
-    Spec: spec,
-    PreviousSpec: rollbackTarget(current, spec),
-    UpdateStatus: null,
-    JobStatus: nextJobStatus(spec, api.clock.now(), current),
-  });
-  return withFeatureRules(updated, {
-    view,
-    now: api.clock.now(),
-    before: current,
-    given: body,
-    isRestored: api.isRestoring,
-  });
-}
-
-export function validateSpecAndTemplates(spec: ServiceSpec): void {
-  validateServiceSpec(spec);
-  validateTemplates(spec);
-}
-
-/** Docker's `rollback=previous`: swaps the two specs; the body is ignored. */
-function rolledBackService(api: Api, view: View, current: Service): Service {
-  if (!current.PreviousSpec) {
-    throw new ShoalError(
-      'failed-precondition',
-      `rpc error: code = FailedPrecondition desc = service ${current.ID} does not have a previous spec`,
-    );
-  }
-  const UpdateStatus = {
-    State: 'rollback_started',
-    Message: 'manually requested rollback',
-    StartedAt: timestamp(api.clock),
-  };
-  const rolledBack = complete('Service', {
-    ...current,
-    Spec: current.PreviousSpec,
-    PreviousSpec: current.Spec,
-    RegistryAuth: current.PreviousRegistryAuth,
-    PreviousRegistryAuth: current.RegistryAuth,
-    UpdateStatus: isJob(current.PreviousSpec.Mode) ? null : UpdateStatus, // a job runs again from the start: no rolling update
-    JobStatus: nextJobStatus(current.PreviousSpec, api.clock.now(), current),
-  });
-  return withFeatureRules(rolledBack, { view, now: api.clock.now(), before: current, given: undefined });
+  return serviceRules.reduce((service, one) => one.shown?.(service, view, api.clock.now()) ?? service, stored);
 }
 
 async function remove(api: Api, context: RequestContext): Promise<void> {

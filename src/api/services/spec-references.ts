@@ -1,6 +1,7 @@
+import { findNetwork } from '../../manager/services/find-network.js';
 import { ShoalError } from '../../model/errors.js';
 import { engineNetworks } from '../../model/network/engine-networks.js';
-import type { Network, OperationInit, ServiceSpec } from '../../model/types.js';
+import type { OperationInit, ServiceSpec } from '../../model/types.js';
 import type { View } from '../../store/view.js';
 import { getJSON } from '../engine/engine-request.js';
 import { patience_ms } from '../engine/engine-watch.js';
@@ -29,10 +30,6 @@ export async function rejectLocalNetworks(api: Api, view: View, spec: ServiceSpe
 
 function attachmentsOf(spec: ServiceSpec) {
   return [...(spec.TaskTemplate?.Networks ?? []), ...spec.Networks];
-}
-
-export function findNetwork(view: View, reference: string): Network | undefined {
-  return view.get('Network', reference) ?? view.byName('Network', reference);
 }
 
 /**

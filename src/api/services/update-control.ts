@@ -6,7 +6,7 @@ import { ShoalError } from '../../model/errors.js';
 import { reason } from '../../model/reasons/reasons.js';
 import { isUpToDate } from '../../model/service/background-writes.js';
 import { openCanariesOf, untriedCanaries } from '../../model/service/canary-status.js';
-import type { Service, ServiceSpec } from '../../model/types.js';
+import type { Service } from '../../model/types.js';
 import { type Handler, requireManager, versionParameter } from '../http/request-context.js';
 import { sendEmpty } from '../http/response.js';
 import type { Route } from '../http/router.js';
@@ -93,12 +93,4 @@ function resumedUpdate(service: Service, now: string): Partial<Service> {
     UpdateStatus: { ...updateInProgress(now), Restart: service.UpdateStatus!.Restart },
     ...(canaries?.State === 'failed' && { CanaryStatus: { ...canaries, ...untriedCanaries } }),
   };
-}
-
-/** What a rollback leads to after an update to `next`. Never a spec whose canaries were not promoted; scaling meanwhile stays. */
-export function rollbackTarget(current: Service, next: ServiceSpec): ServiceSpec | null {
-  const { Spec, PreviousSpec } = current;
-  if (openCanariesOf(current) === undefined || PreviousSpec === null) return Spec;
-  const isScaled = next.Mode?.Replicated && next.Mode.Replicated.Replicas !== Spec?.Mode?.Replicated?.Replicas;
-  return isScaled ? { ...PreviousSpec, Mode: next.Mode } : PreviousSpec;
 }

@@ -1,5 +1,5 @@
-import type { ServiceRules } from '../../api/services/service-rules.js';
 import { hasUntriedUpdate } from '../../manager/reconcile/updates/own-changes.js';
+import type { ServiceRules, ServiceUpdate } from '../../manager/services/service-rules.js';
 import type { Service, ServiceSpec } from '../../model/types.js';
 import { replicasFollowLoad } from './labels.js';
 import { replicasOf, scaledTo, scalePolicyOf } from './scale-policy.js';
@@ -8,17 +8,18 @@ import { replicasOf, scaledTo, scalePolicyOf } from './scale-policy.js';
 
 export const autoscalingRules: ServiceRules = {
   created: (service) => ({ ...service, Spec: scaledTo(service.Spec!, replicasOf(service.Spec)) }),
-  updated: (after, { before, given }) => withKeptReplicas(after, before, given),
+  updated: withKeptReplicas,
   warnings: keptReplicasWarnings,
 };
 
 /** `after`, which an update with the spec `given` or a rollback has made of `before`, with the replicas that autoscaling had chosen. */
-function withKeptReplicas(after: Service, before: Service, given?: ServiceSpec): Service {
+function withKeptReplicas(after: Service, { before, given, isAutomatic }: ServiceUpdate): Service {
   if (scalePolicyOf(after.Spec) === undefined) return { ...after, ScaleStatus: null };
   const initial = scalePolicyOf(before.Spec) === undefined ? given?.Mode?.Replicated?.Replicas : undefined;
   const Spec = scaledTo(after.Spec!, initial ?? replicasOf(before.Spec));
   // A rollback after a failure takes the previous spec as it is. So that must not be one that has never been tried.
-  const skipsBefore = given !== undefined && Spec.UpdateConfig?.FailureAction === 'rollback' && awaitsTrial(before);
+  const rollsBack = isAutomatic || Spec.UpdateConfig?.FailureAction === 'rollback';
+  const skipsBefore = given !== undefined && rollsBack && awaitsTrial(before);
   const previous = (skipsBefore ? before : after).PreviousSpec;
   return { ...after, Spec, PreviousSpec: previous && scaledTo(previous, replicasOf(Spec)) };
 }

@@ -1,4 +1,4 @@
-import type { ServiceRules } from '../../api/services/service-rules.js';
+import type { ServiceRules } from '../../manager/services/service-rules.js';
 import { ShoalError } from '../../model/errors.js';
 import type { Service, ServiceSpec } from '../../model/types.js';
 import type { View } from '../../store/view.js';

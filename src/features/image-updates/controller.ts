@@ -1,6 +1,7 @@
 import type { Controller, ControllerPlan, FeatureController } from '../../manager/controllers/controller.js';
 import { earliestOf } from '../../manager/reconcile/plan/plan.js';
 import { updateIfUnchanged } from '../../manager/replicated-store/optimistic-updates.js';
+import { updatedService } from '../../manager/services/write-service.js';
 import { isEnabled } from '../../model/feature-level.js';
 import { asBackgroundWrite } from '../../model/service/background-writes.js';
 import type { OperationInit, Service, Task } from '../../model/types.js';
@@ -9,7 +10,7 @@ import { findingsOf } from './checks/findings.js';
 import { followedImageOf } from './followed-image.js';
 import { followPolicyOf, followsImage } from './labels.js';
 import { afterFailedFirstRun, awaitsTrialRun } from './scheduled-trial.js';
-import { withImageTaken } from './take-image.js';
+import { withImageNamed } from './spec-image.js';
 import { type ImageVerdict, type ImageVerdictCode, imageVerdictOf } from './verdict.js';
 
 /** In one entry of Raft's log. */
@@ -68,8 +69,10 @@ const awaitsBackups = ({ code }: ImageVerdict) => code === 'backing-up' || code 
 const mayBeLate: readonly ImageVerdictCode[] = ['backing-up', 'backup-failed', 'busy', 'check-failed', 'unchecked'];
 
 function operationsFor(view: View, service: Service, verdict: ImageVerdict, now: number): OperationInit[] {
-  if (verdict.code === 'due')
-    return [updateIfUnchanged('Service', withImageTaken(view, service, verdict.candidate!.image, now))];
+  if (verdict.code === 'due') {
+    const given = withImageNamed(service.Spec!, verdict.candidate!.image); // with its digest, so it needs no pin
+    return [updateIfUnchanged('Service', updatedService({ view, now, before: service, given, isAutomatic: true }))];
+  }
   const [state, At] = [followedImageOf(service), new Date(now).toISOString()];
   // Whatever else holds the update makes the backups so far too old. A time in the future is from a wrong clock.
   const BackupsFrom = !awaitsBackups(verdict) ? '' : Date.parse(state.BackupsFrom) <= now ? state.BackupsFrom : At;

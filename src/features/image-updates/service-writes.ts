@@ -1,6 +1,6 @@
-import type { ServiceRules, ServiceUpdate } from '../../api/services/service-rules.js';
 import { isPaused, isUpdating } from '../../manager/reconcile/policy.js';
 import { replacesTasks } from '../../manager/reconcile/updates/replaces-tasks.js';
+import type { ServiceRules, ServiceUpdate } from '../../manager/services/service-rules.js';
 import { isJob } from '../../model/service/service-mode.js';
 import { imageLabel } from '../../model/service/stack-label.js';
 import type { Service, ServiceSpec } from '../../model/types.js';
@@ -21,6 +21,9 @@ import { awaitsTrialRun } from './scheduled-trial.js';
 import { imageOfSpec, isSameImage, withImageNamed } from './spec-image.js';
 import { followWarnings } from './warnings.js';
 
+/** A stack's rollback to an image from before so many updates brings that one. */
+const replaced_max = 100;
+
 export const imageUpdateRules: ServiceRules = {
   updated,
   specWarnings: followWarnings,
@@ -30,6 +33,7 @@ export const imageUpdateRules: ServiceRules = {
 
 function updated(after: Service, update: ServiceUpdate): Service {
   const { before, given, now } = update;
+  if (update.isAutomatic) return withImageOnTrial(after, update);
   if (!remembersImages(after.Spec)) return { ...after, FollowedImage: null };
   const isOutdated = given && (update.isRestored ? wasReplacedByLeader : isOutdatedFile)(before, given);
   const service = isOutdated ? withPresentImage(after, before) : after;
@@ -43,6 +47,16 @@ function updated(after: Service, update: ServiceUpdate): Service {
   }
   if (!isUndecided(update)) return { ...service, FollowedImage: { ...state, IsOnTrial: false } };
   return { ...service, PreviousSpec: specBeforeTrial(before, service.Spec!) };
+}
+
+function withImageOnTrial(after: Service, { view, before, now }: ServiceUpdate): Service {
+  const { RolledBack, Replaced: earlier } = followedImageOf(before);
+  const Replaced = [...new Set([...earlier, endOfDigest(imageOfSpec(before.Spec)!.digest)])].slice(-replaced_max);
+  return {
+    ...after,
+    ...(awaitsTrialRun(view, before) && { PreviousSpec: before.PreviousSpec }), // a rollback must lead to a spec that has run
+    FollowedImage: { ...noFollowedImage, TakenAt: new Date(now).toISOString(), IsOnTrial: true, RolledBack, Replaced },
+  };
 }
 
 /** Scaling or a deployment in the middle of the leader's update must not make the new image the one to go back to. What replaces no task stays. */

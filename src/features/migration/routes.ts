@@ -20,7 +20,7 @@ import { importNodeLabels, importVolumes } from './staging/import-nodes.js';
 import { importService } from './staging/import-services.js';
 import { type OnDifference, StagedCluster } from './staging/staged-cluster.js';
 import { UsedAddresses } from './staging/used-addresses.js';
-import { stopReplacedTask } from './takeover-rules.js';
+import { stopReplacedTask } from './stop-replaced-task.js';
 
 export const migrationRoutes: readonly Route[] = [
   { method: 'POST', pattern: '/shoal/import', access: 'admins', handle: importSwarm, supportsDryRun: true },

@@ -1,9 +1,9 @@
 import { isDeepStrictEqual } from 'node:util';
-import type { ServiceRules, ServiceUpdate } from '../../api/services/service-rules.js';
-import { findNetwork } from '../../api/services/spec-references.js';
 import { completedUpdate } from '../../manager/reconcile/policy.js';
 import { observedRun } from '../../manager/reconcile/slots/observed-run.js';
 import { forceUpdateOf, withForceUpdate } from '../../manager/reconcile/updates/own-changes.js';
+import { findNetwork } from '../../manager/services/find-network.js';
+import type { ServiceRules, ServiceUpdate } from '../../manager/services/service-rules.js';
 import { complete } from '../../model/encoding/codec.js';
 import { comparableTaskSpec } from '../../model/service/comparable-spec.js';
 import { cronjobLabels, isCronjob, isEndingCronjob } from '../../model/service/cronjob.js';

@@ -1,4 +1,4 @@
-import type { ServiceRules } from '../../api/services/service-rules.js';
+import type { ServiceRules } from '../../manager/services/service-rules.js';
 import { isUnderWay } from '../../manager/volumes/changes.js';
 import { nodeNameByID } from '../../model/node/node-names.js';
 import { reason } from '../../model/reasons/reasons.js';

@@ -1,9 +1,9 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { Api } from '../../../api/http/request-context.js';
 import { applyNetworkOptions } from '../../../api/services/network-options.js';
-import { createdService, updatedService, validateSpecAndTemplates } from '../../../api/services/services.js';
 import { resolveSpecReferences } from '../../../api/services/spec-references.js';
 import { withStackDefaults } from '../../../api/services/stack-defaults.js';
+import { createdService, updatedService, validateSpecAndTemplates } from '../../../manager/services/write-service.js';
 import { toJSON } from '../../../model/encoding/message-json.js';
 import { ShoalError } from '../../../model/errors.js';
 import { newID } from '../../../model/ids.js';
@@ -35,7 +35,8 @@ export function importService(
     if (existing !== undefined) {
       if (isDeepStrictEqual(comparable(existing.Spec!), comparable(spec))) return kept;
       return staged.resolveDifference('its specification differs', () => {
-        const service = updatedService(api, store, existing, isHeld ? heldBack(spec) : spec);
+        const given = isHeld ? heldBack(spec) : spec;
+        const service = updatedService({ view: store, now: api.clock.now(), before: existing, given });
         staged.apply([
           {
             Action: 'update',
@@ -58,7 +59,7 @@ export function importService(
       RegistryAuth,
       ...ofCronjob,
     };
-    staged.apply([{ Action: 'create', ID, Service: createdService(api, store, service) }, ...checks]);
+    staged.apply([{ Action: 'create', ID, Service: createdService(store, service, api.clock.now()) }, ...checks]);
     used.add(addresses);
     return created;
   });

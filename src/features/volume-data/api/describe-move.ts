@@ -1,4 +1,3 @@
-import { wholeView } from '../../../api/access/visible-view.js';
 import { isUnderWay } from '../../../manager/volumes/changes.js';
 import { shownText } from '../../../manager/volumes/shown-text.js';
 import { complete } from '../../../model/encoding/codec.js';
@@ -60,7 +59,7 @@ export function describeMove(view: View, change: VolumeChange): VolumeMove {
 const servicesOf = (uses: readonly VolumeUse[]) => [...new Set(uses.map(({ ServiceName }) => ServiceName))].sort();
 
 const progressWhileUnderWay = (view: View, change: VolumeChange) =>
-  isUnderWay(change) ? progressOf(wholeView(view), change) : undefined;
+  isUnderWay(change) ? progressOf(view.all ?? view, change) : undefined;
 
 /** What it does now, for people. */
 export function messageOfChange(view: View, change: VolumeChange): string {

@@ -1,4 +1,4 @@
-import type { ServiceRules } from '../../../api/services/service-rules.js';
+import type { ServiceRules } from '../../../manager/services/service-rules.js';
 import { localVolumesOf } from '../../../model/service/local-volumes.js';
 import type { ServiceSpec } from '../../../model/types.js';
 import { formatDuration } from '../../../model/units.js';

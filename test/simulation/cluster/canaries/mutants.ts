@@ -88,7 +88,7 @@ export const canaryMutants: readonly Mutant[] = [
   },
   {
     name: 'a rollback to a version that was never promoted',
-    file: 'api/services/update-control.js',
+    file: 'manager/services/write-service.js',
     find: 'openCanariesOf(current) === undefined',
     replace: 'true',
   },

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
-import { rollbackTarget } from '../../../../src/api/services/update-control.js';
 import { promotedUpdate } from '../../../../src/features/canaries/routes.js';
 import { updateIfUnchanged } from '../../../../src/manager/replicated-store/optimistic-updates.js';
+import { rollbackTarget } from '../../../../src/manager/services/write-service.js';
 import { complete } from '../../../../src/model/encoding/codec.js';
 import { seededRandom } from '../../../../src/model/random.js';
 import { withStoredDefaults } from '../../../../src/model/service/spec-defaults.js';

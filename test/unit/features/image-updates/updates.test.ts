@@ -1,10 +1,8 @@
 import assert from 'node:assert/strict';
-import type { Api } from '../../../../src/api/http/request-context.js';
-import { updatedService } from '../../../../src/api/services/services.js';
 import { createImageUpdateController } from '../../../../src/features/image-updates/controller.js';
 import { withImageNamed } from '../../../../src/features/image-updates/spec-image.js';
-import { withImageTaken } from '../../../../src/features/image-updates/take-image.js';
 import { updateIfUnchanged } from '../../../../src/manager/replicated-store/optimistic-updates.js';
+import { updatedService } from '../../../../src/manager/services/write-service.js';
 import { noLoad } from '../../../../src/manager/usage/service-load.js';
 import { complete } from '../../../../src/model/encoding/codec.js';
 import { seededRandom } from '../../../../src/model/random.js';
@@ -89,11 +87,21 @@ describe('a service that follows its image', () => {
       await create(flags);
       const [{ service, store, clock }, image] = [cluster, cluster.push('1.0.1')];
       const asked = complete('ServiceSpec', withImageNamed(service.Spec!, image));
-      const byUser = updatedService({ clock } as unknown as Api, store, service, asked);
+      const update = { view: store, now: clock.now(), before: service, given: asked };
       const compared = (one: Service) => complete('Service', { ...one, FollowedImage: null, BackgroundWrites: null });
-      assert.deepEqual(compared(withImageTaken(store, service, image, clock.now())), compared(byUser));
+      assert.deepEqual(compared(updatedService({ ...update, isAutomatic: true })), compared(updatedService(update)));
     });
   }
+
+  it('is updated although its stored spec would no longer pass validation', async () => {
+    await create();
+    const Spec = complete('ServiceSpec', cluster.service.Spec!);
+    Spec.TaskTemplate!.ContainerSpec!.Hostname = '{{';
+    const given = withImageNamed(Spec, cluster.push('1.0.1'));
+    const update = { view: cluster.store, now: cluster.clock.now(), before: { ...cluster.service, Spec }, given };
+    assert.throws(() => updatedService(update), { code: 'invalid-argument' });
+    assert.deepEqual(updatedService({ ...update, isAutomatic: true }).Spec, given);
+  });
 
   it('keeps its login for the new image and for the way back', async () => {
     await create();

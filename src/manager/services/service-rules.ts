@@ -1,7 +1,7 @@
 import type { Service, ServiceSpec, Task } from '../../model/types.js';
 import type { View } from '../../store/view.js';
 
-/** A user's update or rollback of a service. */
+/** An update or rollback of a service. */
 export interface ServiceUpdate {
   view: View;
   now: number;
@@ -10,9 +10,11 @@ export interface ServiceUpdate {
   given: ServiceSpec | undefined;
   /** The spec is one that its stack had before. */
   isRestored?: boolean | undefined;
+  /** The leader's own update to a newer image: `given` is the stored spec with that image. It is rolled back if it fails. */
+  isAutomatic?: boolean;
 }
 
-/** A feature's part in what the API does with services: its line in src/features/service-writes.ts. Features are asked one after the other. */
+/** A feature's part in storing and showing services. src/features/service-writes.ts has their order. */
 export interface ServiceRules {
   /** A new service as it is to be stored. Throws to refuse it. */
   created?(service: Service, now: number, view: View): Service;

@@ -1,0 +1,121 @@
+import { serviceRules } from '../../features/service-writes.js';
+import { complete } from '../../model/encoding/codec.js';
+import { ShoalError } from '../../model/errors.js';
+import { openCanariesOf } from '../../model/service/canary-status.js';
+import { normaliseImageName } from '../../model/service/image-name.js';
+import { nextJobStatus } from '../../model/service/job-iterations.js';
+import { isJob, serviceMode } from '../../model/service/service-mode.js';
+import { withStoredDefaults } from '../../model/service/spec-defaults.js';
+import type { Service, ServiceInit, ServiceSpec } from '../../model/types.js';
+import { validateServiceSpec } from '../../model/validate/service.js';
+import type { View } from '../../store/view.js';
+import { validateTemplates } from '../../template/index.js';
+import type { ServiceUpdate } from './service-rules.js';
+
+/** A new service as it is to be stored. `now`: milliseconds since 1970. */
+export function createdService(view: View, given: ServiceInit, now: number): Service {
+  const created = complete('Service', given);
+  created.JobStatus = nextJobStatus(created.Spec, now);
+  return serviceRules.reduce((service, one) => one.created?.(service, now, view) ?? service, created);
+}
+
+/** The service as it is to be stored after an update or a requested rollback. Throws if the spec is invalid, or a rule refuses it. */
+export function updatedService(update: ServiceUpdate): Service {
+  const { before, given, now, isAutomatic } = update;
+  if (given === undefined) return withFeatureRules(withSwappedSpecs(before, now), update);
+  // A spec that an earlier release has stored may not pass today's validation, and the leader has nobody to report that to.
+  const spec = isAutomatic ? complete('ServiceSpec', given) : validatedSpec(before.Spec, given);
+  // Clients do not know the pin, so a spec that names the same image keeps it.
+  if (spec.TaskTemplate && normaliseImageName(imageOf(before.Spec)) === normaliseImageName(imageOf(spec)))
+    spec.TaskTemplate.ImagePin = before.Spec?.TaskTemplate?.ImagePin ?? null;
+  const updated = complete('Service', {
+    ...before,
+    Spec: spec,
+    PreviousSpec: rollbackTarget(before, spec),
+    UpdateStatus: null,
+    JobStatus: nextJobStatus(spec, now, before),
+    BackgroundWrites: null, // a client that has missed this update would undo it
+  });
+  const service = withFeatureRules(updated, update);
+  return { ...service, ...rollbackFields(before, service.PreviousSpec) };
+}
+
+/**
+ * Chooses the rollback of an updated service again, after its image name was pinned to another image. The pin cannot come first: it asks whether
+ * the replicas change, which the rules decide, and has nodes keep an image, which a refused update must not.
+ */
+export function rollbackAfterPinning(service: Service, update: ServiceUpdate): Partial<Service> {
+  const pinned = { ...service, PreviousSpec: rollbackTarget(update.before, service.Spec!) };
+  return rollbackFields(update.before, withFeatureRules(pinned, update).PreviousSpec);
+}
+
+function withFeatureRules(after: Service, update: ServiceUpdate): Service {
+  return serviceRules.reduce((service, one) => one.updated?.(service, update) ?? service, after);
+}
+
+function validatedSpec(before: ServiceSpec | null, given: ServiceSpec): ServiceSpec {
+  const spec = withStoredDefaults(given);
+  validateSpecAndTemplates(spec);
+  if (spec.Name !== before?.Name) {
+    throw new ShoalError(
+      'not-supported',
+      `rpc error: code = Unimplemented desc = renaming services is not supported (Spec.Name: the service is named ${before?.Name})`,
+    );
+  }
+  if (
+    serviceMode(spec.Mode) !== serviceMode(before?.Mode) &&
+    !serviceRules.some((one) => one.allowsOtherMode?.(before, spec))
+  ) {
+    throw new ShoalError(
+      'not-supported',
+      'rpc error: code = Unimplemented desc = service mode change is not allowed (Spec.Mode)',
+    );
+  }
+  return spec;
+}
+
+export function validateSpecAndTemplates(spec: ServiceSpec): void {
+  validateServiceSpec(spec);
+  validateTemplates(spec);
+}
+
+/** What a rollback leads to after an update to `next`. Never a spec whose canaries were not promoted; scaling meanwhile stays. */
+export function rollbackTarget(current: Service, next: ServiceSpec): ServiceSpec | null {
+  const { Spec, PreviousSpec } = current;
+  if (openCanariesOf(current) === undefined || PreviousSpec === null) return Spec;
+  const isScaled = next.Mode?.Replicated && next.Mode.Replicated.Replicas !== Spec?.Mode?.Replicated?.Replicas;
+  return isScaled ? { ...PreviousSpec, Mode: next.Mode } : PreviousSpec;
+}
+
+/** With the credentials that belong to `PreviousSpec`. That is not always the spec of `current`: features may keep the one before. */
+function rollbackFields(current: Service, PreviousSpec: ServiceSpec | null): Partial<Service> {
+  const isKept = openCanariesOf(current) !== undefined || imageOf(PreviousSpec) !== imageOf(current.Spec);
+  return { PreviousSpec, PreviousRegistryAuth: isKept ? current.PreviousRegistryAuth : current.RegistryAuth };
+}
+
+const imageOf = (spec: ServiceSpec | null) => spec?.TaskTemplate?.ContainerSpec?.Image ?? '';
+
+/** Docker's `rollback=previous`. */
+function withSwappedSpecs(current: Service, now: number): Service {
+  if (!current.PreviousSpec) {
+    throw new ShoalError(
+      'failed-precondition',
+      `rpc error: code = FailedPrecondition desc = service ${current.ID} does not have a previous spec`,
+    );
+  }
+  const UpdateStatus = {
+    State: 'rollback_started',
+    Message: 'manually requested rollback',
+    StartedAt: new Date(now).toISOString(),
+  };
+  return complete('Service', {
+    ...current,
+    Spec: current.PreviousSpec,
+    PreviousSpec: current.Spec,
+    RegistryAuth: current.PreviousRegistryAuth,
+    PreviousRegistryAuth: current.RegistryAuth,
+    UpdateStatus: isJob(current.PreviousSpec.Mode) ? null : UpdateStatus, // a job runs again from the start: no rolling update
+    JobStatus: nextJobStatus(current.PreviousSpec, now, current),
+    BackgroundWrites: null,
+  });
+}
