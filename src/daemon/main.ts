@@ -13,7 +13,7 @@ import { installedBuild } from '../model/build.js';
 import { messageOf, ShoalError } from '../model/errors.js';
 import { systemRandom } from '../model/random.js';
 import { type Runtime, runtimeOf } from '../model/runtime.js';
-import { askWeb } from '../network/ask-web.js';
+import { askWeb } from '../security/ask-web.js';
 import { DockerEngine } from '../worker/engine/docker-engine.js';
 import { proxyWait_ms_max } from '../worker/tasks/proxied-tasks.js';
 import { apiAddresses, tokenTLS } from './api-addresses.js';

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { send } from '../../src/features/notifications/formats/send.js';
 import { run } from '../../src/lab/run.js';
 import type { Notification, ReceiverSpecInit } from '../../src/model/types.js';
-import { askWeb } from '../../src/network/ask-web.js';
+import { askWeb } from '../../src/security/ask-web.js';
 import { eventually } from '../helpers/eventually.js';
 import { freePort } from '../helpers/net.js';
 import { longestMessage, sampleMessage, sampleProblem, sampleReceiver } from '../helpers/notifications/messages.js';

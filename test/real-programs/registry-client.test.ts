@@ -12,7 +12,7 @@ import { tagsOfRepository } from '../../src/features/image-updates/registry/clie
 import { registryReachOn } from '../../src/features/image-updates/registry/machine/engine-reach.js';
 import { RegistrySession } from '../../src/features/image-updates/registry/session.js';
 import type { AskWeb } from '../../src/model/web-request.js';
-import { askWeb } from '../../src/network/ask-web.js';
+import { askWeb } from '../../src/security/ask-web.js';
 import { type Authority, createAuthority } from '../../src/security/certificates/authority.js';
 import { eventually } from '../helpers/eventually.js';
 import { checkImage, digestsOf, failureOf } from '../helpers/image-updates/fake-registries.js';

@@ -1,19 +1,18 @@
 import { once } from 'node:events';
 import 'reflect-metadata';
-import { request } from 'node:https';
 import { isIP } from 'node:net';
 import { connect } from 'node:tls';
 import * as x509 from '@peculiar/x509';
 import { messageOf, ShoalError } from '../../model/errors.js';
+import { askWeb } from '../ask-web.js';
 import type { NodeKeyPair } from '../credentials.js';
 import { certificateRole, type Identity, indexAltName } from '../identity.js';
 import type { Authority } from './authority.js';
 import { parseCertificates } from './chain.js';
 import { signingKey } from './keys.js';
 
-const responseTimeout_ms = 10_000;
+const responseLimits = { timeout_ms: 10_000, answer_bytes_max: 256 * 1024 };
 const handshakeTimeout_ms = 5_000; // as swarmkit
-const responseBytes_max = 256 * 1024;
 
 /** A manager's TLS client certificate and key. */
 export type ClientIdentity = Pick<NodeKeyPair, 'keyPEM' | 'certificatePEM'>;
@@ -61,29 +60,15 @@ function tlsAs(caller: ClientIdentity | undefined, rootsPEM: string) {
 }
 
 /** Posts JSON over TLS 1.2 or later, with the manager's client certificate. The server's certificate must come from `rootsPEM`. */
-function post(url: string, body: object, caller: ClientIdentity | undefined, rootsPEM: string): Promise<string> {
-  const text = JSON.stringify(body);
-  return new Promise((resolve, reject) => {
-    const headers = { 'Content-Type': 'application/json', 'Content-Length': Buffer.byteLength(text) };
-    const options = { method: 'POST', headers, ...tlsAs(caller, rootsPEM), agent: false, timeout: responseTimeout_ms };
-    const call = request(url, options, (answer) => {
-      const chunks: Buffer[] = [];
-      let size = 0;
-      answer.on('data', (chunk: Buffer) => {
-        size += chunk.length;
-        if (size > responseBytes_max) call.destroy(new Error(`its response exceeds ${responseBytes_max} bytes`));
-        else chunks.push(chunk);
-      });
-      answer.once('error', reject);
-      answer.once('end', () => {
-        if (answer.statusCode === 200) resolve(Buffer.concat(chunks).toString());
-        else reject(new Error(`it responded with status ${answer.statusCode}`));
-      });
-    });
-    call.once('timeout', () => call.destroy(new Error(`no answer within ${responseTimeout_ms / 1000} s`)));
-    call.once('error', reject);
-    call.end(text);
-  });
+async function post(url: string, body: object, caller: ClientIdentity | undefined, rootsPEM: string): Promise<string> {
+  if (new URL(url).protocol !== 'https:') throw new Error('it is not an https:// URL');
+  const headers = { 'content-type': 'application/json' };
+  const response = await askWeb(
+    { method: 'POST', url, headers, body: JSON.stringify(body), ...responseLimits },
+    { ...tlsAs(caller, rootsPEM), agent: false },
+  );
+  if (response.status !== 200) throw new Error(`it responded with status ${response.status}`);
+  return response.body;
 }
 
 function parseSignResponse(text: string): string {

@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { sha256Hex } from '../../../src/model/sha256.js';
-import { askWeb } from '../../../src/network/ask-web.js';
+import { askWeb } from '../../../src/security/ask-web.js';
 import { eventually } from '../eventually.js';
 import { freePort } from '../net.js';
 

@@ -2,7 +2,7 @@ import { spawn } from 'node:child_process';
 import type { Logger } from 'winston';
 import { ShoalError } from '../../../../model/errors.js';
 import type { WebAnswer } from '../../../../model/web-request.js';
-import { askWeb } from '../../../../network/ask-web.js';
+import { askWeb } from '../../../../security/ask-web.js';
 import type { AcmeAccess, AcmeRequest } from './access.js';
 import { acmeStepsWith } from './authority-steps.js';
 import { checkPublicName } from './name-check.js';

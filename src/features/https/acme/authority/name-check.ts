@@ -1,8 +1,7 @@
 import { lookup } from 'node:dns/promises';
-import { request } from 'node:http';
 import { BlockList, isIPv6 } from 'node:net';
 import type { HttpChallenge } from '../../../../model/types.js';
-import { limitedText } from '../../../../network/ask-web.js';
+import { askWeb } from '../../../../security/ask-web.js';
 
 const fetch_ms_max = 5_000;
 const answer_bytes_max = 1_024;
@@ -73,16 +72,17 @@ export async function checkPublicName(
 export function namePath(port: number): NamePath {
   return {
     resolve: async (name) => (await lookup(name, { all: true })).map(({ address }) => address),
-    fetch: (host, name, path) =>
-      new Promise((resolve, reject) => {
-        const headers = { host: isIPv6(name) ? `[${name}]` : name, 'user-agent': 'shoal' };
-        request({ host, port, path, headers, agent: false, signal: AbortSignal.timeout(fetch_ms_max) }, (answer) => {
-          if (answer.statusCode !== 200) answer.destroy(new Error(`status ${answer.statusCode}`));
-          limitedText(answer, answer_bytes_max).then(resolve, reject);
-        })
-          .on('error', reject)
-          .on('close', () => setImmediate(() => reject(new Error('closed without an answer'))))
-          .end();
-      }),
+    async fetch(address, name, path) {
+      const [url, headers] = [`http://${urlHost(address)}:${port}`, { host: urlHost(name) }];
+      const request = { method: 'GET', url, headers, timeout_ms: fetch_ms_max, answer_bytes_max } as const;
+      // The cause has the code that `isOwnFault` needs.
+      const { status, body } = await askWeb(request, { path, agent: false }).catch((error) =>
+        Promise.reject(error.cause ?? error),
+      );
+      if (status !== 200) throw new Error(`status ${status}`);
+      return body;
+    },
   };
 }
+
+const urlHost = (host: string) => (isIPv6(host) ? `[${host}]` : host);

@@ -3,7 +3,7 @@ import { createSecureContext, type SecureContext, type SecureContextOptions } fr
 import { isDeepStrictEqual } from 'node:util';
 import { messageOf, ShoalError } from '../../../../model/errors.js';
 import type { AskWeb, RegistryWay } from '../../../../model/web-request.js';
-import { askWebWith } from '../../../../network/ask-web.js';
+import { askWeb } from '../../../../security/ask-web.js';
 import type { EngineAccess } from '../../../../worker/engine/engine-requests.js';
 import { engineCertificates, machineRootFiles } from './engine-certificates.js';
 import { engineProxyFor, throughProxy } from './engine-proxy.js';
@@ -64,7 +64,7 @@ export function registryReachOn(machine: RegistryMachine): (registry: string) =>
       const proxy = engineProxyFor(new URL(request.url), settings, machine.environment);
       // No agent: it would reuse connections and TLS sessions that were verified with other authorities.
       const options = proxy ? throughProxy(proxy, request, trust, { secureContext }) : { ...trust, agent: false };
-      return askWebWith(request, options).catch((error) => {
+      return askWeb(request, options).catch((error) => {
         throw withRemedy(error, join(machine.certificateFolder, registry));
       });
     };

@@ -1,14 +1,12 @@
 import { type IncomingMessage, request as plainRequest } from 'node:http';
 import { type RequestOptions, request as secureRequest } from 'node:https';
 import { messageOf } from '../model/errors.js';
-import type { AskWeb, WebAnswer, WebRequest } from '../model/web-request.js';
+import type { WebAnswer, WebRequest } from '../model/web-request.js';
 
-export const askWeb: AskWeb = (request) => askWebWith(request, {});
-
-/** `options`: how to connect, such as through a proxy. */
-export const askWebWith = (
+/** The HTTP client for all servers outside the cluster: see `AskWeb`. `options`: how to connect, such as through a proxy. */
+export const askWeb = (
   { method, url, headers, body, rootsPEM = [], timeout_ms, answer_bytes_max }: WebRequest,
-  options: RequestOptions,
+  options: RequestOptions = {},
 ): Promise<WebAnswer> =>
   new Promise((resolve, reject) => {
     const signal = AbortSignal.timeout(timeout_ms);
@@ -28,13 +26,18 @@ export const askWebWith = (
       },
     )
       .on('error', fail)
+      // Without a listener, Node.js ends the request with neither a response nor an error, and the timeout no longer applies.
+      .on('upgrade', (_, socket) => {
+        socket.destroy();
+        fail(new Error('the server switched protocols (status 101)'));
+      })
       .end(body);
   });
 
 /** The failure of connections to several addresses has no message of its own. */
 const reasonOf = (error: unknown) => messageOf(error instanceof AggregateError ? error.errors[0] : error);
 
-export async function limitedText(answer: IncomingMessage, bytes_max: number): Promise<string> {
+async function limitedText(answer: IncomingMessage, bytes_max: number): Promise<string> {
   const chunks: Buffer[] = [];
   let bytes = 0;
   for await (const chunk of answer) {
