@@ -100,7 +100,7 @@ const imageRetentionFlag = valueFlag(
 const diskReserveFlag = valueFlag(
   'min-free-disk',
   'size',
-  'Take no new tasks with less than this free on the disk of the engine ("2g", "10%"; 0: no limit)',
+  'Disk space to keep free: below it, accept no new tasks, images from other nodes, volume data or upgrade packages ("2g", "10%"; 0: no limit)',
   parseDiskReserve,
   { defaultText: '512m, or 5% if that is less' },
 );

@@ -143,6 +143,7 @@ export async function runDaemon(given: Partial<DaemonOptions>): Promise<void> {
   const lostSockets = new LostSockets(connectEngine, log);
   const packages = new PackageReceiver({
     directory: join(resolve(options.stateDirectory), 'upgrade'),
+    diskReserve: options.diskReserve,
     apiSocket: socket && resolve(socket),
     env: process.env,
     log,

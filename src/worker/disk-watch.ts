@@ -1,18 +1,9 @@
 import type { Logger } from 'winston';
 import type { Clock } from '../model/async/clock.js';
 import { waitAtMost } from '../model/async/pause.js';
-import type { DiskReserve } from '../model/node/disks.js';
+import { type DiskReserve, type DiskUsage, diskSpaceOf } from '../model/node/disks.js';
 import { hasReason, reasonCodeOf } from '../model/reasons/reasons.js';
 import type { DiskShortage, TaskStatus } from '../model/types.js';
-
-/** As statfs(2) has them. */
-export interface DiskUsage {
-  bsize: number;
-  blocks: number;
-  bavail: number;
-  files: number;
-  ffree: number;
-}
 
 export interface NodeDisks {
   reserve: DiskReserve;
@@ -122,14 +113,12 @@ export class DiskWatch {
     const lacked = (Lacks: string) => this.#shortages.some((one) => one.Use === Use && one.Lacks === Lacks);
     if (await isReadOnly?.(Directory, isSuspected || lacked('read-only')).catch(() => false))
       return [{ Use, Directory, Lacks: 'read-only' }];
-    const { bsize, blocks, bavail, files, ffree } = usage;
+    const { bsize, blocks, files, ffree } = usage;
     const isBelow = (Lacks: string, free: number, limit: number, total: number) =>
       free < (lacked(Lacks) ? Math.min(limit * recovery, (limit + total) / 2) : limit);
     // File systems without a fixed size, or number of inodes, report a total of 0.
-    const size_bytes = blocks * bsize;
-    if (isBelow('space', bavail * bsize, Math.min(reserve.bytes, size_bytes * reserve.share), size_bytes)) {
-      return [{ Use, Directory, Lacks: 'space' }];
-    }
+    const { free_bytes, reserve_bytes } = diskSpaceOf(usage, reserve);
+    if (isBelow('space', free_bytes, reserve_bytes, blocks * bsize)) return [{ Use, Directory, Lacks: 'space' }];
     const inodes_min = Math.min(inodeReserve.count, files * inodeReserve.share);
     return isBelow('inodes', ffree, inodes_min, files) ? [{ Use, Directory, Lacks: 'inodes' }] : [];
   }

@@ -12,6 +12,7 @@ import type { Host } from '../../src/lab/hosts/host.js';
 import { systemClock as clock } from '../../src/model/async/clock.js';
 import { serviceDefinition } from '../../src/model/encoding/rpc.js';
 import { newID } from '../../src/model/ids.js';
+import { defaultDiskReserve } from '../../src/model/node/disks.js';
 import { packageRoot } from '../../src/model/package-root.js';
 import { systemRandom } from '../../src/model/random.js';
 import type { VolumeDescription } from '../../src/model/types.js';
@@ -49,7 +50,16 @@ async function startNode(host: Host, number: number, authority: Authority) {
   const { identityOf } = listener;
   const pausesDirectory = mkdtempSync(join(tmpdir(), 'shoal-pauses-'));
   const pauseRecords = join(pausesDirectory, 'paused.');
-  const options = { nodeID: nodeID(number), engine: engine.access, dialer, identityOf, pauseRecords, clock, log };
+  const options = {
+    nodeID: nodeID(number),
+    engine: engine.access,
+    dialer,
+    identityOf,
+    pauseRecords,
+    diskReserve: defaultDiskReserve,
+    clock,
+    log,
+  };
   const machine = new NodeVolumeMachine(options);
   listener.addService(serviceDefinition('VolumeTransfer'), machine.handlers());
   const address = `127.0.0.1:${await listener.listen('127.0.0.1', 0)}`;

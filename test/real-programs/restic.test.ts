@@ -9,6 +9,7 @@ import { readCommandOutput } from '../../src/features/volume-data/restic/command
 import { ResticMachine } from '../../src/features/volume-data/restic/restic-machine.js';
 import { type Clock, systemClock as clock } from '../../src/model/async/clock.js';
 import { newID } from '../../src/model/ids.js';
+import { defaultDiskReserve, parseDiskReserve } from '../../src/model/node/disks.js';
 import { systemRandom } from '../../src/model/random.js';
 import { copyVolumeName } from '../../src/model/volume/copies.js';
 import { labelNames } from '../../src/worker/container/labels.js';
@@ -45,9 +46,9 @@ describe('restic in a container of the engine', function () {
     return stdout.trim();
   }
 
-  function machineOf(nodeID: string): ResticMachine {
+  function machineOf(nodeID: string, diskReserve = defaultDiskReserve): ResticMachine {
     const [calls, log] = [new EngineCalls(engine.access), winston.createLogger({ silent: true })];
-    const containers = new CopierContainers(calls, nodeID, log);
+    const containers = new CopierContainers(calls, nodeID, log, diskReserve);
     return new ResticMachine({ nodeID, engine: calls, volumes, containers, clock, log, alone: (_, work) => work() });
   }
 
@@ -272,6 +273,8 @@ describe('restic in a container of the engine', function () {
     const { ID } = await save(use, await staged('head -c 30000000 /dev/urandom >random'));
     await assert.rejects(restored(use, ID, ['other']), /has no volume other/);
     const request = { snapshotID: ID, copyID: id(), volumes: [{ name: 'data', source: 'data' }] };
+    const reserving = machineOf(id(), parseDiskReserve('1p'));
+    await assert.rejects(reserving.restore(use, { ...request, copyID: id() }), /must stay free \(--min-free-disk\)/);
     const Options = { type: 'tmpfs', device: 'tmpfs', o: 'size=20m' };
     await volumes.create({ Name: copyVolumeName(request.copyID, 'data'), Driver: 'local', Options, Labels: {} });
     await assert.rejects(backups.restore(use, request), /too little room .* 29 MiB are needed/);

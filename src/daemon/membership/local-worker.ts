@@ -1,6 +1,7 @@
 import { NodeVolumeMachine, type PackageReceiver, ProcessEntrance, ProcessWatchdog } from '../../features/machine.js';
 import { serviceClient, serviceDefinition } from '../../model/encoding/rpc.js';
 import { buildLabels } from '../../model/feature-level.js';
+import { defaultDiskReserve } from '../../model/node/disks.js';
 import { type Runtime, runtimeOf } from '../../model/runtime.js';
 import type { GenericResource } from '../../model/types.js';
 import { dnsPort, gatewayDnsPort } from '../../network/dns/resolv-conf.js';
@@ -187,10 +188,12 @@ export function startLocalWorker(
       clock,
       log: networksLog,
     });
+  const diskReserve = parts.disks?.reserve ?? defaultDiskReserve;
   const images =
     parts.images &&
     new NodeImages({
       ...parts.images,
+      diskReserve,
       dialer: credentials,
       identityOf: clusterPort.identityOf,
       ...createImageDirectoryClient(callManager, credentials),
@@ -204,6 +207,7 @@ export function startLocalWorker(
     new NodeVolumeMachine({
       nodeID,
       engine: parts.engineAccess,
+      diskReserve,
       dialer: credentials,
       identityOf: clusterPort.identityOf,
       pauseRecords: tmpfsDirectory && `${tmpfsDirectory}.paused.`,

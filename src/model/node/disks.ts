@@ -17,6 +17,28 @@ export function parseDiskReserve(text: string): DiskReserve {
   return { bytes: Number.POSITIVE_INFINITY, share: Number.parseFloat(text) / 100 };
 }
 
+/** As statfs(2) has them. */
+export interface DiskUsage {
+  bsize: number;
+  blocks: number;
+  bavail: number;
+  files: number;
+  ffree: number;
+}
+
+export function diskSpaceOf({ bsize, blocks, bavail }: DiskUsage, reserve: DiskReserve) {
+  return { free_bytes: bavail * bsize, reserve_bytes: Math.min(reserve.bytes, blocks * bsize * reserve.share) };
+}
+
+/** Why the disk cannot take `needed_bytes` more and keep its reserve; undefined if it can. */
+export function spaceShortage(usage: DiskUsage, reserve: DiskReserve, needed_bytes: number): string | undefined {
+  const { free_bytes, reserve_bytes } = diskSpaceOf(usage, reserve);
+  if (needed_bytes <= free_bytes - reserve_bytes) return undefined;
+  const mebibytes = (bytes: number) => `${Math.ceil(bytes / 1024 ** 2)} MiB`;
+  const needed = needed_bytes > 0 ? `${mebibytes(needed_bytes)} are needed, ` : '';
+  return `${needed}${mebibytes(free_bytes)} are free, and ${mebibytes(reserve_bytes)} must stay free (--min-free-disk)`;
+}
+
 /** Whether the node's engine cannot write, or soon cannot. It gets no new tasks then. */
 export function isLowOnDisk(node: { readonly Status?: HasReasons }): boolean {
   return hasReason(node.Status, 'disk-low');

@@ -6,6 +6,7 @@ import { finished, pipeline } from 'node:stream/promises';
 import tar from 'tar-stream';
 import { tarSize } from '../../model/encoding/tar-size.js';
 import { ShoalError } from '../../model/errors.js';
+import type { DiskReserve } from '../../model/node/disks.js';
 import type { ImageDescription, ImageFile } from '../../model/types.js';
 import { GrowingFile } from './growing-file.js';
 import { readTar } from './read-tar.js';
@@ -25,12 +26,12 @@ export class ImageArchive {
   ) {}
 
   /** Splits what an engine exports. `directory` must exist, and belongs to the archive. */
-  static async split(exported: Readable, directory: string): Promise<ImageArchive> {
+  static async split(exported: Readable, directory: string, reserve: DiskReserve): Promise<ImageArchive> {
     const described: ImageFile[] = [];
     const files = new Map<string, GrowingFile>();
     const reading = readTar(exported, async ({ name: Name, size = 0, type, linkname }, content) => {
       if (type === 'file' && size > inline_bytes_max) {
-        const growing = new GrowingFile(join(directory, String(files.size)), size);
+        const growing = new GrowingFile(join(directory, String(files.size)), size, reserve);
         files.set(Name, growing);
         await finished(content.pipe(appendTo(growing))); // leaving a loop over the library's stream would never end
         described.push({ Name, Size: size, LinkTarget: '', Data: Buffer.alloc(0) });
@@ -50,11 +51,16 @@ export class ImageArchive {
   }
 
   /** One whose large files are to be appended, without those in `leftOut`. `directory` must exist, and belongs to the archive. */
-  static toReceive(description: ImageDescription, directory: string, leftOut: ReadonlySet<string>): ImageArchive {
+  static toReceive(
+    description: ImageDescription,
+    directory: string,
+    reserve: DiskReserve,
+    leftOut: ReadonlySet<string>,
+  ): ImageArchive {
     const large = description.Files.filter((file) => isLarge(file) && !leftOut.has(file.Name));
     const files = large.map(({ Name, Size }, at): [string, GrowingFile] => [
       Name,
-      new GrowingFile(join(directory, String(at)), Size),
+      new GrowingFile(join(directory, String(at)), Size, reserve),
     ]);
     return new ImageArchive(description, directory, new Map(files));
   }

@@ -1,8 +1,6 @@
 import { statfs } from 'node:fs/promises';
 import { ShoalError } from '../../model/errors.js';
-
-const reserve_bytes_max = 1024 ** 3;
-const reserve_part = 0.1;
+import { type DiskReserve, spaceShortage } from '../../model/node/disks.js';
 
 /** This node cannot store an image's archive: it does not help to read it from another node. */
 export class StorageError extends ShoalError {
@@ -12,16 +10,8 @@ export class StorageError extends ShoalError {
   }
 }
 
-/** Throws StorageError unless `needed_bytes` fit on the directory's disk and leave a reserve: the Raft log of a manager is on the same one. */
-export async function requireSpace(directory: string, needed_bytes: number): Promise<void> {
-  const { bavail, blocks, bsize } = await statfs(directory);
-  const free_bytes = bavail * bsize;
-  const reserve_bytes = Math.min(reserve_bytes_max, blocks * bsize * reserve_part);
-  if (needed_bytes === 0 || needed_bytes + reserve_bytes <= free_bytes) return;
-  const [needed, reserve, free] = [needed_bytes, reserve_bytes, free_bytes].map((bytes) =>
-    Math.ceil(bytes / 1024 ** 2),
-  );
-  throw new StorageError(
-    `not enough disk space in ${directory}: the image needs ${needed} MiB and ${reserve} MiB must stay free, but only ${free} MiB are`,
-  );
+/** Throws StorageError unless `needed_bytes` fit on the directory's disk and leave the reserve: the Raft log of a manager is on the same one. */
+export async function requireSpace(directory: string, reserve: DiskReserve, needed_bytes: number): Promise<void> {
+  const shortage = needed_bytes > 0 && spaceShortage(await statfs(directory), reserve, needed_bytes);
+  if (shortage) throw new StorageError(`not enough disk space in ${directory} for the image: ${shortage}`);
 }

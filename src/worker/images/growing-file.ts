@@ -1,6 +1,7 @@
 import { type FileHandle, open } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { messageOf, ShoalError } from '../../model/errors.js';
+import type { DiskReserve } from '../../model/node/disks.js';
 import { requireSpace, StorageError } from './free-space.js';
 
 const piece_bytes = 256 * 1024;
@@ -18,6 +19,7 @@ export class GrowingFile {
   constructor(
     private readonly path: string,
     readonly size_bytes: number,
+    private readonly reserve: DiskReserve,
   ) {}
 
   /** Where the next `append` writes. */
@@ -48,7 +50,7 @@ export class GrowingFile {
 
   private async write(data: Uint8Array): Promise<void> {
     if (this.written_bytes >= this.nextSpaceCheck_bytes) {
-      await requireSpace(dirname(this.path), this.size_bytes - this.written_bytes);
+      await requireSpace(dirname(this.path), this.reserve, this.size_bytes - this.written_bytes);
       this.nextSpaceCheck_bytes = this.written_bytes + spaceCheckInterval_bytes;
     }
     this.writer ??= await open(this.path, 'w', 0o600);

@@ -3,6 +3,7 @@ import { exponentialDelay } from '../../model/async/backoff.js';
 import type { Clock } from '../../model/async/clock.js';
 import { pause } from '../../model/async/pause.js';
 import { codeOf, type ErrorCode, messageOf, ShoalError } from '../../model/errors.js';
+import type { DiskReserve } from '../../model/node/disks.js';
 import { copyName } from '../../model/service/image-name.js';
 import type { FindImageRequestInit, FindImageResponse } from '../../model/types.js';
 import type { Dialer } from '../../security/identity.js';
@@ -18,6 +19,7 @@ import { unneededFiles } from './present-layers.js';
 export interface ImageReceiverOptions {
   store: ImageStore;
   archives: ImageArchives;
+  diskReserve: DiskReserve;
   copies: ImageCopies;
   dialer: Dialer;
   /** Asks the managers which nodes have an image. */
@@ -196,8 +198,10 @@ class Transfer {
     const present = this.leavesOut ? this.options.store.listLayers() : Promise.resolve([]);
     present.catch(() => {}); // thrown below
     const description = await this.fromAnyPeer((peer) => peer.describe(ImageID, this.signal));
-    const archive = ImageArchive.toReceive(description, directory, unneededFiles(description, await present));
-    await requireSpace(directory, archive.size_bytes);
+    const { diskReserve } = this.options;
+    const leftOut = unneededFiles(description, await present);
+    const archive = ImageArchive.toReceive(description, directory, diskReserve, leftOut);
+    await requireSpace(directory, diskReserve, archive.size_bytes);
     return archive;
   }
 

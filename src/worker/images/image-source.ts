@@ -2,6 +2,7 @@ import { once } from 'node:events';
 import type * as grpc from '@grpc/grpc-js';
 import type { Clock } from '../../model/async/clock.js';
 import { ShoalError } from '../../model/errors.js';
+import type { DiskReserve } from '../../model/node/disks.js';
 import { copyName, normaliseImageName } from '../../model/service/image-name.js';
 import type {
   DescribeImageRequest,
@@ -27,6 +28,7 @@ const permission_ms = 6 * 3_600_000;
 export interface ImageSourceOptions {
   store: ImageStore;
   archives: ImageArchives;
+  diskReserve: DiskReserve;
   copies: ImageCopies;
   names: ImageNames;
   pinned: PinnedImages;
@@ -131,7 +133,7 @@ export class ImageSource {
     return archives.useOrCreate(imageID, async (directory) => {
       let archive: ImageArchive | undefined;
       await store.export(id, archives.closed, async (exported) => {
-        archive = await ImageArchive.split(exported, directory);
+        archive = await ImageArchive.split(exported, directory, this.options.diskReserve);
       });
       return archive!;
     });

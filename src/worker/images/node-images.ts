@@ -10,6 +10,7 @@
 // A manager decides who reads from whom: src/manager/images/.
 
 import { join } from 'node:path';
+import type { DiskReserve } from '../../model/node/disks.js';
 import type { Runtime } from '../../model/runtime.js';
 import { copyName } from '../../model/service/image-name.js';
 import type { FindImageRequestInit, FindImageResponse, ImageSourceHandlers } from '../../model/types.js';
@@ -27,6 +28,7 @@ export interface NodeImagesOptions extends Runtime {
   store: ImageStore;
   /** Belongs to this object. */
   directory: string;
+  diskReserve: DiskReserve;
   dialer: Dialer;
   identityOf: IdentityOf;
   /** ImageDirectory.Find of any manager. */

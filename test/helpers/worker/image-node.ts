@@ -9,6 +9,7 @@ import winston from 'winston';
 import { systemClock } from '../../../src/model/async/clock.js';
 import { serviceDefinition } from '../../../src/model/encoding/rpc.js';
 import { ShoalError } from '../../../src/model/errors.js';
+import { defaultDiskReserve } from '../../../src/model/node/disks.js';
 import { systemRandom } from '../../../src/model/random.js';
 import type { FindImageResponse } from '../../../src/model/types.js';
 import { ClusterListener } from '../../../src/security/access/cluster-listener.js';
@@ -130,6 +131,7 @@ export class ImageNode {
   readonly id: string;
   readonly store = new MemoryImageStore();
   readonly images: NodeImages;
+  readonly diskReserve = { ...defaultDiskReserve };
   /** What the managers answer to it. */
   find: () => Promise<FindImageResponse> = async () => ({ ImageID: '', IsLocal: false, Locations: [] });
   /** Names that the managers call unused. */
@@ -145,6 +147,7 @@ export class ImageNode {
     this.id = nodeID(number);
     this.images = new NodeImages({
       store: this.store,
+      diskReserve: this.diskReserve,
       directory,
       dialer: credentials,
       identityOf: listener.identityOf,

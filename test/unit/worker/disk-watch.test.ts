@@ -2,9 +2,14 @@ import assert from 'node:assert/strict';
 import winston from 'winston';
 import { hasReadOnlyFileSystem } from '../../../src/daemon/host/read-only-disk.js';
 import { complete } from '../../../src/model/encoding/codec.js';
-import { type DiskReserve, defaultDiskReserve, parseDiskReserve } from '../../../src/model/node/disks.js';
+import {
+  type DiskReserve,
+  type DiskUsage,
+  defaultDiskReserve,
+  parseDiskReserve,
+} from '../../../src/model/node/disks.js';
 import { reason } from '../../../src/model/reasons/reasons.js';
-import { type DiskUsage, DiskWatch } from '../../../src/worker/disk-watch.js';
+import { DiskWatch } from '../../../src/worker/disk-watch.js';
 import { ManualClock } from '../../helpers/manual-clock.js';
 
 const disk = (size_MiB: number, free_MiB: number, files = 1e6, ffree = files): DiskUsage => ({

@@ -3,14 +3,11 @@ import { existsSync } from 'node:fs';
 import { mkdir, rm, statfs, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { ShoalError } from '../../../model/errors.js';
+import { type DiskReserve, spaceShortage } from '../../../model/node/disks.js';
 import { tryReadFile } from '../../../model/optional-file.js';
 import { tryParseJSON } from '../../../model/text.js';
 import type { UpgradePackage } from '../../../model/types.js';
 import { packageFileOf, upgradeFiles } from './install-script.js';
-
-const MiB = 1024 * 1024;
-/** What must stay free: a manager's log is on the same disk. */
-const reserve_bytes = 256 * MiB;
 
 /** The package that such a file of the folder describes. */
 export function readPackageRecord(directory: string, name: string): UpgradePackage | undefined {
@@ -25,6 +22,7 @@ export function heldPackage(directory: string): UpgradePackage | undefined {
 /** Replaces the package that the node holds. If `data` is not what was `offered`, it throws and holds none. */
 export async function holdPackage(
   directory: string,
+  reserve: DiskReserve,
   offered: UpgradePackage,
   data: AsyncIterable<Uint8Array>,
 ): Promise<void> {
@@ -33,7 +31,8 @@ export async function holdPackage(
   await mkdir(directory, { recursive: true, mode: 0o700 });
   await rm(record, { force: true });
   await rm(path, { force: true });
-  await checkRoom(directory, offered.Size);
+  const shortage = spaceShortage(await statfs(directory), reserve, offered.Size);
+  if (shortage) throw new ShoalError('failed-precondition', `not enough disk space in ${directory}: ${shortage}`);
   try {
     // On the disk before the record that vouches for it.
     await writeFile(path, verified(data, offered), { flush: true });
@@ -42,13 +41,6 @@ export async function holdPackage(
     await rm(path, { force: true });
     throw error;
   }
-}
-
-async function checkRoom(directory: string, size_bytes: number): Promise<void> {
-  const { bavail, bsize } = await statfs(directory);
-  if (bavail * bsize >= size_bytes + reserve_bytes) return;
-  const [free, needed] = [Math.floor((bavail * bsize) / MiB), Math.ceil((size_bytes + reserve_bytes) / MiB)];
-  throw new ShoalError('failed-precondition', `${directory} has ${free} MiB free, and ${needed} MiB are needed`);
 }
 
 async function* verified(data: AsyncIterable<Uint8Array>, { Size, SHA256 }: UpgradePackage) {

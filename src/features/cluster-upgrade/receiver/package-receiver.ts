@@ -1,6 +1,7 @@
 import type * as grpc from '@grpc/grpc-js';
 import type { Logger } from 'winston';
 import { messageOf, ShoalError } from '../../../model/errors.js';
+import type { DiskReserve } from '../../../model/node/disks.js';
 import { packageRoot } from '../../../model/package-root.js';
 import type {
   InstallPackageRequest,
@@ -22,6 +23,7 @@ import { beginInstall, readLastInstall } from './last-install.js';
 export interface PackageReceiverOptions {
   /** For the package and the outcome of its installation. Made when the first one comes. */
   directory: string;
+  diskReserve: DiskReserve;
   /** The path of the daemon's unix socket. */
   apiSocket: string | undefined;
   env: NodeJS.ProcessEnv;
@@ -107,7 +109,7 @@ export class PackageReceiver {
       yield first!.Data;
       for await (const { Data } of chunks) yield Data;
     }
-    await holdPackage(this.#options.directory, first.Package, data());
+    await holdPackage(this.#options.directory, this.#options.diskReserve, first.Package, data());
   }
 
   async #install({ SHA256, Force, TimeoutSeconds }: InstallPackageRequest, manager: string): Promise<void> {

@@ -1,6 +1,7 @@
 import { statfsSync } from 'node:fs';
-import { defaultDiskReserve } from '../../../model/node/disks.js';
+import { diskSpaceOf } from '../../../model/node/disks.js';
 import { CopierRefusal, type DaemonLink } from './daemon-link.js';
+import { inheritedReserve } from './reserve-variable.js';
 import { pathOfPinned, statusOfOpen, syncFileSystem } from './system-calls.js';
 
 /** At most twice as much waits in memory: another program's fsync, such as Raft's, may have to wait for it. */
@@ -72,10 +73,9 @@ export class TargetDisks {
 }
 
 function roomOn(fd: number) {
-  const { bsize, blocks, bavail, files, ffree } = statfsSync(pathOfPinned(fd));
+  const usage = statfsSync(pathOfPinned(fd));
   return {
-    free_bytes: bavail * bsize,
-    reserve_bytes: Math.min(defaultDiskReserve.bytes, defaultDiskReserve.share * blocks * bsize),
-    files: files === 0 ? Number.POSITIVE_INFINITY : ffree, // btrfs has no limit
+    ...diskSpaceOf(usage, inheritedReserve()),
+    files: usage.files === 0 ? Number.POSITIVE_INFINITY : usage.ffree, // btrfs has no limit
   };
 }

@@ -2,8 +2,10 @@ import type { Socket } from 'node:net';
 import type { Logger } from 'winston';
 import { stdoutStream } from '../../../model/encoding/log-frames.js';
 import { codeOf, messageOf, ShoalError } from '../../../model/errors.js';
+import type { DiskReserve } from '../../../model/node/disks.js';
 import { copierLabel, copierNamePrefix } from '../../../model/volume/copies.js';
 import { ignoreStatuses } from '../../../worker/engine/engine-requests.js';
+import { reserveVariable } from '../copier/reserve-variable.js';
 import { ByteChannel } from './byte-channel.js';
 import { CopierImage, type CopierProgram, copierCommand } from './copier-image.js';
 import { CopyVolumes } from './copy-volumes.js';
@@ -41,6 +43,7 @@ export class CopierContainers {
     private readonly engine: EngineCalls,
     private readonly nodeID: string,
     private readonly log: Logger,
+    private readonly diskReserve: DiskReserve,
   ) {
     this.image = new CopierImage(engine, log);
   }
@@ -95,6 +98,7 @@ export class CopierContainers {
     const body = {
       Image: this.image.name,
       Cmd: [...copierCommand(program), ...args],
+      Env: [reserveVariable(this.diskReserve)],
       Labels,
       AttachStdin: true,
       AttachStdout: true,

@@ -1,5 +1,6 @@
 import { SerialQueue } from '../../../model/async/serial-queue.js';
 import { ShoalError } from '../../../model/errors.js';
+import type { DiskReserve } from '../../../model/node/disks.js';
 import type { Runtime } from '../../../model/runtime.js';
 import type { VolumeDescription } from '../../../model/types.js';
 import type { Dialer, IdentityOf } from '../../../security/identity.js';
@@ -27,6 +28,7 @@ import { VolumeSwaps } from './volume-swaps.js';
 export interface VolumeMachineOptions extends Pick<Runtime, 'clock' | 'log'> {
   nodeID: string;
   engine: EngineAccess;
+  diskReserve: DiskReserve;
   dialer: Dialer;
   identityOf: IdentityOf;
   /** The prefix of the paths of PauseRecords. */
@@ -59,7 +61,7 @@ export class EngineVolumeMachine implements VolumeMachine {
   ) {
     const engine = new EngineCalls(options.engine);
     this.#volumes = new CopyVolumes(engine);
-    this.#containers = new CopierContainers(engine, options.nodeID, options.log);
+    this.#containers = new CopierContainers(engine, options.nodeID, options.log, options.diskReserve);
     this.#swaps = new VolumeSwaps(this.#volumes, this.#containers, options.clock);
     this.#freezes = new Freezes(engine, this.#volumes, pauses, inherited);
     this.backups = new ResticMachine({

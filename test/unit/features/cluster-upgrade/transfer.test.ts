@@ -19,6 +19,7 @@ import { tryRun } from '../../../../src/lab/run.js';
 import { systemClock } from '../../../../src/model/async/clock.js';
 import { serviceDefinition } from '../../../../src/model/encoding/rpc.js';
 import { buildLabels } from '../../../../src/model/feature-level.js';
+import { defaultDiskReserve, parseDiskReserve } from '../../../../src/model/node/disks.js';
 import type { UpgradePackage } from '../../../../src/model/types.js';
 import { ClusterListener } from '../../../../src/security/access/cluster-listener.js';
 import { createAuthority } from '../../../../src/security/certificates/authority.js';
@@ -65,12 +66,23 @@ describe('a package on its way from a manager to a node', () => {
     sendPackage(client, node, { path, Package: { ...packed.Package, ...changes } });
   const install = (options = {}) => installPackage(client, node, packed.Package.SHA256, options);
 
-  async function restartDaemon(env: NodeJS.ProcessEnv = { SHOAL_ACCEPT_UPGRADES: 'yes' }): Promise<void> {
+  async function restartDaemon(
+    env: NodeJS.ProcessEnv = { SHOAL_ACCEPT_UPGRADES: 'yes' },
+    diskReserve = defaultDiskReserve,
+  ): Promise<void> {
     await listener?.close();
     listener = new ClusterListener({ credentials: credentials.node, clock: systemClock, log });
     listener.setAuthorizer({ removalReason: () => undefined, demotionReason: () => undefined });
     const root = join(prefix, 'lib/shoal');
-    const receiver = new PackageReceiver({ directory: directory(), apiSocket: `${prefix}/api`, env, log, root, unit });
+    const receiver = new PackageReceiver({
+      directory: directory(),
+      apiSocket: `${prefix}/api`,
+      env,
+      log,
+      root,
+      unit,
+      diskReserve,
+    });
     listener.addService(serviceDefinition('UpgradeTransfer'), receiver.handlers(listener.identityOf));
     address = `127.0.0.1:${await listener.listen('127.0.0.1', 0)}`;
   }
@@ -134,6 +146,17 @@ describe('a package on its way from a manager to a node', () => {
     const after = await describeInstallation(client, node);
     assert.deepEqual([after.Running?.Version, after.LastInstall?.State, after.HeldSHA256], ['1.10.0', 'done', '']);
     assert.deepEqual(readdirSync(join(prefix, 'lib')), ['shoal']);
+  });
+
+  it('is refused, and leaves no file, if less than --min-free-disk would stay free', async () => {
+    await restartDaemon(undefined, parseDiskReserve('1p'));
+    await assert.rejects(
+      send(),
+      /not enough disk space in .*upgrade: 1 MiB are needed, .* must stay free \(--min-free-disk\)/,
+    );
+    assert.deepEqual(filesKept(), []);
+    await restartDaemon(undefined, parseDiskReserve('0'));
+    assert.equal((await send()).HeldSHA256, packed.Package.SHA256);
   });
 
   it('gives the cause of a failure as plain text, and stays for the next attempt', async () => {

@@ -3,6 +3,8 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
+import { reserveVariable } from '../../../../src/features/volume-data/copier/reserve-variable.js';
+import { parseDiskReserve } from '../../../../src/model/node/disks.js';
 import type { PassProgress } from '../../../../src/worker/volumes/volume-machine.js';
 import { assertSameTree, bashIn, nodeAnHourAhead, useCopierFolders } from '../../../helpers/copier-trees.js';
 
@@ -186,6 +188,18 @@ while True:
       });
       assert.equal(existsSync(join(state, 'complete')), false);
     });
+
+    const passWithReserve = (limit: string, size: string) => {
+      const { source, target, start } = newFolders();
+      bashIn(source, `head -c ${size} /dev/zero > large`);
+      const receiveWith = ['env', reserveVariable(parseDiskReserve(limit)), ...mounting('size=40m', target)];
+      return start({ receiveWith }).transfer.pass(early);
+    };
+
+    it('keeps as much free as --min-free-disk says', () =>
+      assert.rejects(passWithReserve('50%', '21M'), /and 20 MiB must stay free/));
+
+    it('keeps nothing free with --min-free-disk 0', () => passWithReserve('0', '39M'));
 
     it('refuses more files than the disk can take', async () => {
       const { source, target, start } = newFolders();

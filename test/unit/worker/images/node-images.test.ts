@@ -6,6 +6,7 @@ import { statfs } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { ShoalError } from '../../../../src/model/errors.js';
+import { defaultDiskReserve, parseDiskReserve } from '../../../../src/model/node/disks.js';
 import { type Authority, createAuthority } from '../../../../src/security/certificates/authority.js';
 import { requireSpace } from '../../../../src/worker/images/free-space.js';
 import { ImagePeer } from '../../../../src/worker/images/image-peer.js';
@@ -141,12 +142,30 @@ describe('images between nodes', () => {
 
   it('are refused when they do not fit on the disk', async () => {
     await assert.rejects(
-      requireSpace(tmpdir(), 2 ** 60),
-      /not enough disk space in .*: the image needs 1099511627776 MiB/,
+      requireSpace(tmpdir(), defaultDiskReserve, 2 ** 60),
+      /not enough disk space in .* for the image: 1099511627776 MiB are needed/,
     );
     const { bavail, bsize } = await statfs(tmpdir());
-    await assert.rejects(requireSpace(tmpdir(), bavail * bsize), /MiB must stay free/);
-    await requireSpace(tmpdir(), 1);
+    await assert.rejects(requireSpace(tmpdir(), defaultDiskReserve, bavail * bsize), /MiB must stay free/);
+    await requireSpace(tmpdir(), defaultDiskReserve, 1);
+  });
+
+  it('are refused by a node whose --min-free-disk they would use up', async () => {
+    const [source, reader] = nodes as [ImageNode, ImageNode];
+    await readsFrom(reader, source.store.add('app', [layer()]), source);
+    Object.assign(reader.diskReserve, parseDiskReserve('1p'));
+    await assert.rejects(reader.images.fetch('app', options), /3 MiB are needed, .* must stay free/);
+    Object.assign(reader.diskReserve, parseDiskReserve('0'));
+    assert.equal(await reader.images.fetch('app', options), 'app');
+  });
+
+  it('are not exported by a node whose --min-free-disk they would use up', async () => {
+    const [source, reader] = nodes as [ImageNode, ImageNode];
+    const id = source.store.add('app', [layer()]);
+    await readsFrom(reader, id, source);
+    Object.assign(source.diskReserve, parseDiskReserve('1p'));
+    const peer = new ImagePeer(source.location, reader.credentials, new ManualClock());
+    await assert.rejects(peer.describe(id, options.signal), /must stay free/).finally(() => peer.close());
   });
 
   /** Resolves when the node has begun an export, which goes on until it is cancelled. */
