@@ -331,10 +331,7 @@ describe('certificates by ACME', () => {
     it('renews without naming the former certificate if the authority fails on that', async () => {
       const cluster = await started(bound());
       const { RenewAt, ChainPEM } = await cluster.when(({ RenewalCheckAt }) => RenewalCheckAt);
-      cluster.intercept = ({ body }) =>
-        Buffer.from(JSON.parse(body ?? '{}').payload ?? '', 'base64url').includes('"replaces"')
-          ? { status: 500, headers: {}, body: '' }
-          : undefined;
+      cluster.intercept = ({ payload }) => (payload?.replaces ? { status: 500, headers: {}, body: '' } : undefined);
       cluster.jumpTo(RenewAt);
       await renewed(cluster, ChainPEM);
       assert.deepEqual(ordersOf(cluster), ordersAfterFailure(ChainPEM));

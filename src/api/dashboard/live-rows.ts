@@ -2,7 +2,7 @@ import { isBeingMoved } from '../../manager/reconcile/placement/rebalancing.js';
 import { stateTimeOf } from '../../manager/status/service-slots.js';
 import { levelLabel, shoalVersionOf, versionLabel } from '../../model/feature-level.js';
 import { isEncrypted } from '../../model/network/encrypted-networks.js';
-import { diskTroubleOf, isLowOnDisk } from '../../model/node/disks.js';
+import { diskTroubleOf } from '../../model/node/disks.js';
 import { nodeDisplayName } from '../../model/node/node-names.js';
 import { openCanariesOf } from '../../model/service/canary-status.js';
 import { serviceMode } from '../../model/service/service-mode.js';
@@ -48,13 +48,14 @@ export function liveRow<K extends ObjectKind>(
 function nodeRow(node: Node): NodeRow {
   const { Spec, Status, Description } = node;
   const { Architecture = '', OS = '' } = Description?.Platform ?? {};
+  const diskTrouble = diskTroubleOf(node);
   return {
     id: node.ID,
     name: Spec?.Name || nodeDisplayName(node),
     role: Spec?.Role === 'manager' ? 'manager' : 'worker',
     availability: Spec?.Availability || 'active',
     state: Status?.State || 'unknown',
-    ...(isLowOnDisk(node) && { diskTrouble: diskTroubleOf(node)! }),
+    ...(diskTrouble && { diskTrouble }),
     message: optional(Status?.Message),
     address: optional(Status?.Addr),
     cpus: (Description?.Resources?.NanoCPUs ?? 0) / nano,

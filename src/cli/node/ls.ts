@@ -1,6 +1,6 @@
 import type { Node } from '../../model/api-types.js';
 import { shoalVersionOf } from '../../model/feature-level.js';
-import { diskTroubleOf, isLowOnDisk } from '../../model/node/disks.js';
+import { diskTroubleOf } from '../../model/node/disks.js';
 import { capital } from '../../model/text.js';
 import { encodeFilters, filterFlag } from '../base/client/filter.js';
 import type { CommandSpec } from '../base/command-line/command.js';
@@ -41,7 +41,10 @@ export const nodeListing: ListFormat<Row> = {
       name: 'Status',
       header: 'STATUS',
       value: ({ node }) => capital(node.Status?.State),
-      cell: ({ node }) => `${capital(node.Status?.State)}${isLowOnDisk(node) ? ` (${diskTroubleOf(node)})` : ''}`,
+      cell: ({ node }) => {
+        const trouble = diskTroubleOf(node);
+        return `${capital(node.Status?.State)}${trouble ? ` (${trouble})` : ''}`;
+      },
     },
     { name: 'Availability', header: 'AVAILABILITY', value: ({ node }) => capital(node.Spec?.Availability) },
     { name: 'ManagerStatus', header: 'MANAGER STATUS', value: ({ node }) => managerStatus(node) },

@@ -1,7 +1,7 @@
 import { shoalVersionOf } from '../../model/feature-level.js';
-import { isLowOnDisk } from '../../model/node/disks.js';
+import { diskTroubleOf, isLowOnDisk } from '../../model/node/disks.js';
 import { nodeDisplayName } from '../../model/node/node-names.js';
-import { factsOf, hasReason, reasonCodeOf } from '../../model/reasons/reasons.js';
+import { hasReason, reasonCodeOf } from '../../model/reasons/reasons.js';
 import type { Problem } from '../../model/status/report.js';
 import type { Node } from '../../model/types.js';
 import { countOf } from '../../model/wording.js';
@@ -24,7 +24,7 @@ const nodeCertificate_days = 10;
 const rootCertificate_days = 90;
 
 /** What is wrong with the cluster itself. */
-export function findClusterProblems(view: View, facts: ManagerFacts, now_ms: number): Problem[] {
+export function findClusterProblems(view: View, facts: ManagerFacts, now_ms: number, isUpgrading = false): Problem[] {
   const nodes = [...view.list('Node')];
   return [
     managerProblem(view, facts),
@@ -33,7 +33,7 @@ export function findClusterProblems(view: View, facts: ManagerFacts, now_ms: num
     ...nodes.map(diskProblem),
     rootProblem(facts, now_ms),
     ...backupProblems(facts, now_ms),
-    versionProblem(nodes),
+    isUpgrading ? undefined : versionProblem(nodes),
   ].filter((problem) => problem !== undefined);
 }
 
@@ -113,13 +113,12 @@ function downProblem(node: Node): Problem | undefined {
 }
 
 function diskProblem(node: Node): Problem | undefined {
-  if (!hasReason(node.Status, 'disk-low', 'state-disk-low')) return undefined;
-  const isEngine = isLowOnDisk(node);
-  const isReadOnly = factsOf(node.Status, isEngine ? 'disk-low' : 'state-disk-low')?.lacks === 'read-only';
-  const trouble = isReadOnly ? 'has a read-only disk' : 'is low on disk';
+  const trouble = diskTroubleOf(node) ?? diskTroubleOf(node, 'state-disk-low');
+  if (trouble === undefined) return undefined;
+  const [isEngine, isReadOnly] = [isLowOnDisk(node), trouble === 'read-only disk'];
   return newProblem('node-disk-low', node.ID, {
     Severity: 'warning',
-    Message: `${nodeDisplayName(node)} ${trouble}${isEngine ? ', and gets no new tasks' : ''}`,
+    Message: `${nodeDisplayName(node)} ${isReadOnly ? 'has a' : 'is'} ${trouble}${isEngine ? ', and gets no new tasks' : ''}`,
     Details: node.Status!.Message,
     Remedy: isEngine
       ? 'Make room there: it takes tasks again by itself. The limit is --min-free-disk of its daemon.'

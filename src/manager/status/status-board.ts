@@ -71,9 +71,7 @@ export class StatusBoard {
         ...ofFeatures,
       },
       Problems: [
-        ...findClusterProblems(view, facts, now_ms).filter(
-          ({ Code }) => Code !== 'mixed-versions' || !ofFeatures.Upgrade,
-        ),
+        ...findClusterProblems(view, facts, now_ms, Boolean(ofFeatures.Upgrade)),
         ...nodes.flatMap((node) => flappingProblems(node, now_ms)),
         ...judgements.flatMap(({ problems }) => problems),
         ...waitingProblems(view, judgements),

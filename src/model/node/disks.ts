@@ -44,8 +44,11 @@ export function isLowOnDisk(node: { readonly Status?: HasReasons }): boolean {
   return hasReason(node.Status, 'disk-low');
 }
 
-/** Why, in the words of a list of nodes; undefined if the engine can write. */
-export function diskTroubleOf(node: { readonly Status?: HasReasons }): string | undefined {
-  const lacks = factsOf(node.Status, 'disk-low')?.lacks;
-  return lacks && (lacks === 'read-only' ? 'read-only disk' : 'low on disk');
+/** What is wrong with the disk of the engine, or with that of the state directory; undefined if nothing is. */
+export function diskTroubleOf(
+  node: { readonly Status?: HasReasons },
+  code: 'disk-low' | 'state-disk-low' = 'disk-low',
+) {
+  if (!hasReason(node.Status, code)) return undefined;
+  return factsOf(node.Status, code)?.lacks === 'read-only' ? 'read-only disk' : 'low on disk';
 }

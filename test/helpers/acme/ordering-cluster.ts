@@ -41,7 +41,7 @@ export class OrderingCluster {
   /** Nodes that learn nothing new. */
   readonly late = new Set<string>();
   /** Answers instead of the authority. */
-  intercept: (request: AcmeRequest) => WebAnswer | undefined = () => undefined;
+  intercept: (request: Omit<SentRequest, 'answer'>) => WebAnswer | undefined = () => undefined;
   /** What the leader gets instead of the answer. */
   replace = ({ answer }: SentRequest) => answer;
   /** The leader's own view of the DNS. */
@@ -246,9 +246,10 @@ export class OrderingCluster {
       ...real,
       request: (request) =>
         act(`${request.method} ${new URL(request.url).pathname.split('/')[1]}`, async () => {
-          const answer = this.intercept(request) ?? (await real.request(request));
           const payload = Buffer.from(JSON.parse(request.body ?? '{}').payload ?? '', 'base64url').toString();
-          this.requests.push({ ...request, answer, payload: payload ? JSON.parse(payload) : undefined });
+          const decoded = { ...request, payload: payload ? JSON.parse(payload) : undefined };
+          const answer = this.intercept(decoded) ?? (await real.request(request));
+          this.requests.push({ ...decoded, answer });
           return this.replace(this.requests.at(-1)!);
         }),
       checkPublicName: (name, challenge, nodes) => act('check', () => checkPublicName(name, challenge, nodes, path)),

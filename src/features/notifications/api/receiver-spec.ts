@@ -7,11 +7,11 @@ import { formatDuration } from '../../../model/units.js';
 import { checkOneOf, fail } from '../../../model/validate/check.js';
 import { checkObjectName } from '../../../model/validate/names.js';
 import { signingKeyPrefix } from '../formats/webhook.js';
-import { receiverFormats, receiverSeverities } from '../receiver-choices.js';
+import { heartbeatInterval_ms_default, receiverFormats, receiverSeverities } from '../receiver-choices.js';
 
 const secretLength_max = 4_096;
 const rootsLength_max = 65_536;
-const interval_ns = { min: 1e9, byDefault: 60e9, max: 86_400e9 };
+const interval_ns = { min: 1e9, byDefault: heartbeatInterval_ms_default * 1e6, max: 86_400e9 };
 /** As Standard Webhooks has it. */
 const key_bytes = { min: 24, generated: 32, max: 64 };
 

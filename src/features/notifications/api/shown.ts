@@ -1,11 +1,10 @@
 // What the API says of receivers. Nothing here may give away an address, a token or a key.
 import { type Api, requireManager } from '../../../api/http/request-context.js';
 import { filledBoard, managerFacts } from '../../../api/system/status.js';
-import { timestamp } from '../../../model/async/clock.js';
 import { complete } from '../../../model/encoding/codec.js';
-import { newID } from '../../../model/ids.js';
 import type { Notification, Receiver, ReceiverInfo, ReceiverSpec, ShownRequest } from '../../../model/types.js';
 import type { View } from '../../../store/view.js';
+import { newMessageHeader } from '../delivery/next-message.js';
 import { flattened } from '../formats/plain-text.js';
 import { receiverRequest } from '../formats/request.js';
 import { isMuted } from '../muted.js';
@@ -33,14 +32,7 @@ export function receiverInfo(view: View, receiver: Pick<Receiver, 'ID' | 'Create
 }
 
 export function testNotification({ clock, random }: Api, view: View): Notification {
-  const cluster = view.cluster();
-  return complete('Notification', {
-    ID: newID(random),
-    Time: timestamp(clock),
-    ClusterID: cluster?.ID ?? '',
-    ClusterName: cluster?.Spec?.Name ?? '',
-    IsTest: true,
-  });
+  return complete('Notification', { ...newMessageHeader(view, clock.now(), random), IsTest: true });
 }
 
 /** The request of a test message, for a dry run. */

@@ -7,6 +7,7 @@ import { resolveReference } from '../../../api/objects/resolve-reference.js';
 import { retryOnConflict, updateIfUnchanged } from '../../../manager/replicated-store/optimistic-updates.js';
 import { poll } from '../../../model/async/poll.js';
 import { ShoalError } from '../../../model/errors.js';
+import { nodeNameByID } from '../../../model/node/node-names.js';
 import type { ReceiverTestResult } from '../../../model/types.js';
 import { attempt_ms_max } from '../formats/request.js';
 import { shownTestRequest, testNotification } from './shown.js';
@@ -50,5 +51,5 @@ export async function testReceiver(api: Api, context: RequestContext): Promise<v
 
 function leaderName(manager: ManagerBackend): string {
   const [id = ''] = [...manager.managers()].find(([, { leader }]) => leader) ?? [];
-  return manager.view.get('Node', id)?.Description?.Hostname || id;
+  return nodeNameByID(manager.view, id);
 }

@@ -2,12 +2,12 @@ import { exponentialDelay } from '../../../model/async/backoff.js';
 import type { Delivery, Notification, Receiver } from '../../../model/types.js';
 import type { AskWeb } from '../../../model/web-request.js';
 import { type SendOutcome, send } from '../formats/send.js';
+import { heartbeatInterval_ms_default } from '../receiver-choices.js';
 
 const retry_ms_min = 5_000;
 const retry_ms_max = 5 * 60_000;
 /** A receiver that asks for more would silence the cluster. */
 const retryAfter_ms_max = 3_600_000;
-const heartbeat_ms_default = 60_000;
 
 export const isHeartbeat = ({ Spec }: Receiver): boolean => Spec?.Format === 'heartbeat';
 
@@ -65,7 +65,7 @@ export class ReceiverAttempts {
     if (last?.receiverVersion !== version) return notBefore_ms;
     const retry_ms = (last.ended_ms ?? now_ms) + exponentialDelay(this.#failures, retry_ms_min, retry_ms_max);
     if (!isHeartbeat(receiver)) return this.#failures > 0 ? Math.max(notBefore_ms, retry_ms) : 0;
-    const beat_ms = last.started_ms + ((receiver.Spec?.Interval ?? 0) / 1e6 || heartbeat_ms_default);
+    const beat_ms = last.started_ms + ((receiver.Spec?.Interval ?? 0) / 1e6 || heartbeatInterval_ms_default);
     return Math.max(notBefore_ms, this.#failures > 0 ? Math.min(beat_ms, retry_ms) : beat_ms);
   }
 

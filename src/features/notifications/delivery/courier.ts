@@ -1,12 +1,11 @@
 import { isDeepStrictEqual } from 'node:util';
 import { RunningSteps } from '../../../manager/controllers/running-steps.js';
-import { newID } from '../../../model/ids.js';
 import type { Random } from '../../../model/random.js';
 import type { Delivery, Receiver } from '../../../model/types.js';
 import type { AskWeb } from '../../../model/web-request.js';
 import type { View } from '../../../store/view.js';
 import { isHeartbeat, ReceiverAttempts } from './attempts.js';
-import { hasNews, withNextMessage } from './next-message.js';
+import { hasNews, newMessageHeader, withNextMessage } from './next-message.js';
 import { type Outlook, settle_ms } from './sightings.js';
 import { trackProblems } from './tracking.js';
 
@@ -56,12 +55,6 @@ export class Courier {
     if (isMoreComing && now_ms - this.#newsSince_ms < settle_ms) return delivery;
     if (Math.abs(now_ms - Date.parse(delivery.DeliveredAt)) < spacing_ms) return delivery;
     this.#newsSince_ms = undefined;
-    const cluster = view.cluster();
-    return withNextMessage(delivery, outlook, {
-      ID: newID(random),
-      Time: new Date(now_ms).toISOString(),
-      ClusterID: cluster?.ID ?? '',
-      ClusterName: cluster?.Spec?.Name ?? '',
-    });
+    return withNextMessage(delivery, outlook, newMessageHeader(view, now_ms, random));
   }
 }

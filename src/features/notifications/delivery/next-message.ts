@@ -1,5 +1,8 @@
+import { newID } from '../../../model/ids.js';
+import type { Random } from '../../../model/random.js';
 import { compareCodeUnits } from '../../../model/text.js';
 import type { Delivery, Notification, NotifiedProblem, TrackedProblem } from '../../../model/types.js';
+import type { View } from '../../../store/view.js';
 import { notifiedProblem, withoutAdvice } from './notified-problem.js';
 import { servicesOf } from './shared-problems.js';
 import { type Outlook, sightingOf } from './sightings.js';
@@ -9,6 +12,12 @@ import { isUntold } from './tracking.js';
 const listed_max = 20;
 
 export const hasNews = ({ Problems, MoreOver }: Delivery): boolean => MoreOver > 0 || Problems.some(isUntold);
+
+/** The fields that every message has. */
+export function newMessageHeader(view: View, now_ms: number, random: Random) {
+  const { ID: ClusterID = '', Spec } = view.cluster() ?? {};
+  return { ID: newID(random), Time: new Date(now_ms).toISOString(), ClusterID, ClusterName: Spec?.Name ?? '' };
+}
 
 /** Makes all news the pending message. It counts as told in the same write, so that no later message has it again. */
 export function withNextMessage(
