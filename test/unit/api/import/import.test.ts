@@ -159,6 +159,15 @@ describe('POST /shoal/import', () => {
     assert.equal(Buffer.from(data).toString(), 'new');
   });
 
+  it('keeps the registry credentials of a service that it overwrites, for a rollback', async () => {
+    const [first, second] = [importRequest(), changed()];
+    for (const one of first.Services) one.RegistryAuth = 'old';
+    for (const one of second.Services) one.RegistryAuth = 'new';
+    await post(first);
+    await post({ ...second, Existing: 'overwrite' });
+    assert.deepEqual([service('rr').PreviousRegistryAuth, service('rr').RegistryAuth], ['old', 'new']);
+  });
+
   it('does not change a network that has another subnet here', async () => {
     await api.call('POST', '/networks/create', {
       Name: 'back',
