@@ -2,8 +2,7 @@ import type { Duplex } from 'node:stream';
 import type { SwarmUpdate } from '../manager/ca/update-swarm.js';
 import type { OutsideAccess } from '../manager/controllers/controller.js';
 import type { NodeImageNames } from '../manager/images/image-offers.js';
-import type { UsageWatcher } from '../manager/usage/usage-monitor.js';
-import type { NodeEndpoint } from '../model/encoding/rpc.js';
+import type { NodeConnections } from '../manager/runtime/node-connections.js';
 import type { NetworkCheckResult } from '../model/network/network-check.js';
 import type { Actor, Node } from '../model/types.js';
 import type { Commit, Proposer, View } from '../store/view.js';
@@ -120,12 +119,7 @@ export interface ManagerBackend extends Proposer {
   watch(call: (commit: Commit) => void): () => void;
   /** Raft's view of the managers, by node id. */
   managers(): ReadonlyMap<string, { leader: boolean; reachable: boolean; address: string }>;
-  /** A byte stream to the Docker Engine API of any node of the cluster. Throws `unavailable` when it cannot be reached. */
-  connectEngineOf(node: Node): Promise<Duplex>;
-  /** For calls to the node's cluster port. Throws `unavailable` if its address is unknown. */
-  endpointOf(node: Node): NodeEndpoint;
-  /** How busy nodes and tasks are, every few seconds; the result stops it. */
-  watchUsage(watcher: UsageWatcher): () => void;
+  readonly nodes: Pick<NodeConnections, 'connectEngineOf' | 'endpointOf' | 'watchUsage'>;
   /** Undefined: nodes are not asked about images, and services are not pinned to them. */
   readonly images?: NodeImageNames | undefined;
   /** How this manager reaches servers outside the cluster. */

@@ -11,7 +11,7 @@ import type {
   RestoreRequest,
 } from '../api/backend.js';
 import { managerFacts } from '../api/system/status.js';
-import { reportOwnProblems } from '../features/planning.js';
+import * as features from '../features/daemon.js';
 import type { Build } from '../model/build.js';
 import { messageOf, ShoalError } from '../model/errors.js';
 import type { NetworkCheckResult } from '../model/network/network-check.js';
@@ -19,6 +19,7 @@ import { parseUnlockKey } from '../security/storage/unlock-key.js';
 import type { UnmanagedContainers } from '../worker/networks/unmanaged-containers.js';
 import { checkRequestedAddress } from './addresses/check-addresses.js';
 import { joinHostPort, parseRemoteAddresses } from './addresses/node-addresses.js';
+import type { DaemonFeature } from './daemon-feature.js';
 import type { DaemonDependencies } from './dependencies.js';
 import { ClusterMember } from './membership/cluster-member.js';
 import { CurrentMember } from './membership/current-member.js';
@@ -95,7 +96,10 @@ export class Daemon implements Backend {
 
   async #reportBackups(now_ms: number): Promise<void> {
     const manager = this.manager();
-    if (manager) await reportOwnProblems(manager, this.local().nodeID, managerFacts(this, manager, now_ms), now_ms);
+    if (!manager) return;
+    const facts = managerFacts(this, manager, now_ms);
+    for (const feature of Object.values<DaemonFeature>(features))
+      await feature.recordManagerFacts?.(manager, this.local().nodeID, facts, now_ms);
   }
 
   /** ID of the node's cluster; '' if it is in none. */

@@ -6,7 +6,7 @@ import type { Logger } from 'winston';
 import type { ApiAddress } from '../api/http/listen.js';
 import { MetricsRegistry } from '../api/metrics/metrics-registry.js';
 import { createApiServer } from '../api/server.js';
-import { machineAcmeSteps, machineRegistryReach, PackageReceiver } from '../features/machine.js';
+import * as features from '../features/daemon.js';
 import { systemClock } from '../model/async/clock.js';
 import { StallTolerantClock } from '../model/async/stall-tolerant-clock.js';
 import { installedBuild } from '../model/build.js';
@@ -18,6 +18,7 @@ import { DockerEngine } from '../worker/engine/docker-engine.js';
 import { proxyWait_ms_max } from '../worker/tasks/proxied-tasks.js';
 import { apiAddresses, tokenTLS } from './api-addresses.js';
 import { Daemon } from './daemon.js';
+import type { DaemonFeature } from './daemon-feature.js';
 import { clusterCertificate } from './dashboard-certificate.js';
 import type { DaemonDependencies } from './dependencies.js';
 import { eventStoreFactory } from './event-store.js';
@@ -110,8 +111,6 @@ export async function runDaemon(given: Partial<DaemonOptions>): Promise<void> {
   const options: DaemonOptions = { ...defaultDaemonOptions, ...given };
   validateDaemonOptions(options);
   const log = createLog(options.logLevel);
-  const { SHOAL_ACME_DIRECTORY: directory } = process.env;
-  const acme = machineAcmeSteps({ directory, dnsCommand: options.acmeDNSCommand, log: log.child({ part: 'acme' }) });
   const passed = passedSockets();
   const hosts = apiAddresses({ ...options, apiHosts: withPassedSockets(options.apiHosts, passed) }, log);
   const monitoringAddress = metricsAddress(options);
@@ -141,18 +140,13 @@ export async function runDaemon(given: Partial<DaemonOptions>): Promise<void> {
   const engine = new DockerEngine(engineSocket, clock, metrics);
   const connectEngine = () => connectEngineSocket(engineSocket());
   const lostSockets = new LostSockets(connectEngine, log);
-  const packages = new PackageReceiver({
-    directory: join(resolve(options.stateDirectory), 'upgrade'),
-    diskReserve: options.diskReserve,
-    apiSocket: socket && resolve(socket),
-    env: process.env,
-    log,
-  });
+  const context = { options, engine: engine.access, apiSocket: socket && resolve(socket), log };
+  const startedFeatures = Object.values<DaemonFeature>(features).flatMap((one) => one.start?.(context) ?? []);
   const parts: DaemonDependencies = {
     ...runtime,
     connectEngine,
     connectEngineBuffered: () => connectBufferedEngineSocket(engineSocket(), clock),
-    outside: { acme, askWeb, reachRegistry: machineRegistryReach(engine.access) },
+    outside: Object.assign({ askWeb }, ...startedFeatures.map(({ outside }) => outside)),
     prepareRaft,
     openRaft: (place) => openRaft(place, runtimeOf(runtime, 'raft')),
     startWorker: (place) =>
@@ -165,7 +159,7 @@ export async function runDaemon(given: Partial<DaemonOptions>): Promise<void> {
           directory: join(resolve(options.stateDirectory), 'images'),
           retention_ms: options.imageRetention_ms,
         },
-        packages,
+        startedFeatures,
         disks: {
           reserve: options.diskReserve,
           stateDirectory: resolve(options.stateDirectory),

@@ -1,4 +1,4 @@
-// What managers answer in the sessions of nodes.
+// What features do in the sessions of nodes, on every manager: a `DispatcherFeatureClass` each.
 export { HttpPublisher } from './https/publishing/http-publisher.js';
 export { LeaseGrants } from './leases/grants.js';
 export { VolumeWorkExchange } from './volume-data/work/orders.js';

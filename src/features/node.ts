@@ -1,5 +1,5 @@
-// What features do on each node: a `NodeFeatureClass` each.
+// What features do on each node: a `StartNodeFeature` each.
 
-export { LeaseKeeper } from './leases/node.js';
-export { OverlapGuard } from './overlap-guard/node.js';
-export { VolumeWorker } from './volume-data/node.js';
+export { startLeaseKeeper } from './leases/node.js';
+export { startOverlapGuard } from './overlap-guard/node.js';
+export { startVolumeWorker } from './volume-data/node.js';

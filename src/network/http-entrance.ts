@@ -1,5 +1,8 @@
+import type { Runtime } from '../model/runtime.js';
 import type { HttpRoute, HttpSettings, NodeHttp, Route, ServedCertificate } from '../model/types.js';
+import type { BlockedPort } from './firewall/cluster-ports.js';
 import type { TrafficSource } from './traffic/node-traffic.js';
+import type { LoopbackAccess } from './user-space/validated-route.js';
 
 /** The sum of the managers' `HttpUpdate`s, by id. What has not changed is the same object as before. */
 export interface DesiredHttp {
@@ -24,4 +27,17 @@ export interface HttpEntrance extends TrafficSource {
   onStateChange: () => void;
   /** With `isRestart` it serves on for the next daemon, for `restartWindow_ms` at most. */
   close(options?: { isRestart: boolean }): Promise<void>;
+}
+
+/** One on a real machine, whose firewall may block its ports. */
+export interface HostEntrance extends HttpEntrance {
+  setClosedPorts(closed: readonly BlockedPort[]): void;
+}
+
+export interface HostEntranceOptions extends Omit<Runtime, 'random'> {
+  /** For the sockets of the processes: on a tmpfs, undefined without one. It is created with the first need. */
+  directory: string | undefined;
+  /** '' is all of the node's addresses. */
+  publishAddress: string;
+  loopbackAccess: LoopbackAccess;
 }

@@ -1,9 +1,7 @@
-import { acmeSecretNameOf, httpSecretsOf } from '../features/claims.js';
-import { backupSecretNames } from '../features/settings.js';
-import { isEnabled } from '../model/feature-level.js';
-import type { Service } from '../model/types.js';
+import * as features from '../features/claims.js';
+import type { Secret, Service } from '../model/types.js';
+import type { FeatureClaims } from './feature-claims.js';
 import type { ObjectTypes } from './kinds.js';
-import { clusterOf } from './networks.js';
 import { reject } from './rejection.js';
 import type { StagedChanges } from './staged-changes.js';
 
@@ -13,19 +11,12 @@ export function checkFileUnused(
   kind: 'Secret' | 'Config',
   file: ObjectTypes['Secret' | 'Config'],
 ): void {
-  const opensBackups = ({ Spec }: Service) => {
-    const exists = (name: string) => [...staged.list('Secret')].some((secret) => secret.Spec?.Name === name);
-    const names = kind === 'Secret' ? backupSecretNames(Spec?.Labels ?? {}, exists) : [];
-    return names.includes(file.Spec?.Name ?? '') && isEnabled('volume-data', clusterOf(staged));
-  };
-  const hasRoutes = kind === 'Secret' && isEnabled('http-routes', clusterOf(staged));
-  const byName = (name: string) => [...staged.list('Secret')].find((secret) => secret.Spec?.Name === name);
-  const servesRoutes = ({ Spec }: Service) =>
-    hasRoutes && httpSecretsOf(Spec?.Labels ?? {}, byName).some(({ ID }) => ID === file.ID);
-  if (hasRoutes && acmeSecretNameOf(clusterOf(staged)) === file.Spec?.Name)
-    reject('invalid-argument', `secret '${file.Spec?.Name}' is in use by the swarm; see "swarm update --acme-secret"`);
+  const claims = kind === 'Secret' ? Object.values<FeatureClaims>(features) : [];
+  for (const one of claims) one.checkSecretUnused?.(staged, file as Secret);
   const users = [...staged.list('Service')].filter(
-    (service) => fileIDs(service, kind).includes(file.ID) || opensBackups(service) || servesRoutes(service),
+    (service) =>
+      fileIDs(service, kind).includes(file.ID) ||
+      claims.some((one) => one.usesSecret?.(staged, service, file as Secret)),
   );
   if (users.length === 0) return;
   const names = users.map((service) => service.Spec?.Name ?? service.ID).join(', ');

@@ -1,11 +1,12 @@
 import { isDeepStrictEqual } from 'node:util';
+import * as features from '../features/claims.js';
 import { messageOf, outOfSequenceText } from '../model/errors.js';
 import { isEnabled } from '../model/feature-level.js';
 import { withReturn } from '../model/node/probation.js';
 import { ingressPortKeys } from '../model/service/published-ports.js';
 import type { Operation, Service, Transaction } from '../model/types.js';
+import type { FeatureClaims } from './feature-claims.js';
 import { checkFileUnused } from './files-in-use.js';
-import { checkHttpAddressesFree } from './http-hosts.js';
 import { type ObjectKind, type ObjectTypes, objectKinds } from './kinds.js';
 import { mergeNodeReport, mergeTaskStatus } from './merge-status.js';
 import { allocateNumber, checkNetworkUnused, checkSubnetFree, clusterOf, recordSubnets } from './networks.js';
@@ -253,7 +254,7 @@ function checkUnique(staged: StagedChanges, kind: ObjectKind, object: ObjectType
     );
   }
   if (kind !== 'Service') return;
-  checkHttpAddressesFree(staged, object as Service);
+  for (const claims of Object.values<FeatureClaims>(features)) claims.checkService?.(staged, object as Service);
   for (const port of ingressPortKeys(object as Service)) {
     const owner = staged.ownerOfPort(port);
     if (owner === undefined || owner === object.ID) continue;

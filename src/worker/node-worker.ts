@@ -48,7 +48,7 @@ export class NodeWorker {
   /** Connects to the known managers and carries out what they assign. */
   constructor(options: NodeWorkerOptions) {
     this.#options = options;
-    const { node, events, clock, log, volumeMachine: machine } = options;
+    const { node, events, clock, log } = options;
     this.#managers = options.managers.map(({ Addr }) => Addr);
     this.#networks = new NodeNetworks({
       nodeID: node.id,
@@ -86,8 +86,9 @@ export class NodeWorker {
       networks: this.#networks,
       images: options.images,
       volumes: this.#volumes,
-      leases: options.watchdog && { watchdog: options.watchdog, send: (one) => this.#session.askForLeases(one) },
-      volumeData: machine && { nodeID: node.id, machine, send: (one) => this.#session.reportVolumeWork(one) },
+      features: options.features,
+      host: options.host,
+      send: (message) => this.#session.send(message),
       attachNetwork: (request) => this.#session.attachNetwork(request),
     });
     this.#dataPlaneSync = new DataPlaneSync({
@@ -109,11 +110,8 @@ export class NodeWorker {
       handlers: {
         onAssignments: (assignments) => this.#assign(assignments),
         onRoutes: (routes) => this.#dataPlaneSync.receive(routes),
-        onLeases: (answer) => {
-          for (const feature of this.#agent.features) feature.receiveLeases?.(answer);
-        },
-        onVolumeOrders: (orders) => {
-          for (const feature of this.#agent.features) feature.receiveVolumeOrders?.(orders);
+        onMessage: (message) => {
+          for (const feature of this.#agent.features) feature.receive?.(message);
         },
         onManagers: ({ Managers, TrustedIDs, ValidAtIndex }) => {
           this.#managers = Managers.map(({ Addr }) => Addr);
@@ -209,7 +207,7 @@ export class NodeWorker {
   }
 
   #reportVolumes(): void {
-    if (this.#volumes.report !== undefined) this.#session.reportVolumes(this.#volumes.report);
+    if (this.#volumes.report !== undefined) this.#session.send({ VolumeReport: this.#volumes.report });
   }
 
   async #describe(): Promise<NodeDescription> {
@@ -311,6 +309,6 @@ export class NodeWorker {
     const { dataPlane, httpEntrance, images } = this.#options;
     await httpEntrance?.close(how); // first: its requests go through the tunnel
     await Promise.all([dataPlane.close(how), this.#networks.close(how), this.#agent.stop(), images?.close()]);
-    await this.#options.volumeMachine?.close();
+    for (const feature of this.#agent.features) await feature.close?.();
   }
 }

@@ -12,8 +12,7 @@ import type { Engine } from './engine/engine.js';
 import type { NodeImages } from './images/node-images.js';
 import type { HostNetwork } from './networks/host-network.js';
 import type { SessionOptions } from './session/session.js';
-import type { Watchdog } from './tasks/node-feature.js';
-import type { VolumeMachine } from './volumes/volume-machine.js';
+import type { AgentOptions } from './tasks/agent.js';
 
 /** What managers tell the node about itself and the cluster. */
 export interface WorkerEvents {
@@ -31,7 +30,10 @@ export interface WorkerEvents {
   onRejected: (reason: string) => void;
 }
 
-export interface NodeWorkerOptions extends Runtime, Pick<SessionOptions, 'raftSilence_ms'> {
+export interface NodeWorkerOptions
+  extends Runtime,
+    Pick<SessionOptions, 'raftSilence_ms'>,
+    Pick<AgentOptions, 'host' | 'features'> {
   /**
    * `address`: where other nodes reach its tasks. `clusterAddress`: host:port of its cluster port. `dataPathAddress`: '' means `address`.
    * The local ones are the machine's own behind these, which differ behind NAT.
@@ -76,10 +78,6 @@ export interface NodeWorkerOptions extends Runtime, Pick<SessionOptions, 'raftSi
   sockets?: NodeSockets | undefined;
   /** Undefined: they are not watched. */
   disks?: NodeDisks | undefined;
-  /** Undefined: tasks that need a lease are rejected. */
-  watchdog?: Watchdog | undefined;
-  /** Owned by the worker. Undefined: it moves no volumes. */
-  volumeMachine?: VolumeMachine | undefined;
   /** See AgentOptions. */
   tmpfsDirectory: string | undefined;
   /** TLS info of the node's current certificate and roots. */

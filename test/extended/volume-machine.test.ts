@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import winston from 'winston';
 import { killContainers } from '../../src/features/leases/watchdog/container-processes.js';
-import { NodeVolumeMachine } from '../../src/features/machine.js';
+import { NodeVolumeMachine } from '../../src/features/volume-data/machine/node-volume-machine.js';
 import type { Host } from '../../src/lab/hosts/host.js';
 import { systemClock as clock } from '../../src/model/async/clock.js';
 import { serviceDefinition } from '../../src/model/encoding/rpc.js';

@@ -48,7 +48,7 @@ export class MemoryBackend implements Backend {
   /** Runs before a proposal is applied: where a test lets something else come first. */
   beforePropose: (() => void) | undefined;
 
-  endpointOf: ManagerBackend['endpointOf'] = ({ ID }) => {
+  endpointOf: ManagerBackend['nodes']['endpointOf'] = ({ ID }) => {
     throw new ShoalError('unavailable', `node ${ID} has no known address`);
   };
 
@@ -201,17 +201,19 @@ export class MemoryBackend implements Backend {
     },
     watch: (call: (commit: Commit) => void) => this.proposer.store.watch(call),
     managers: () => this.raftMembers,
-    connectEngineOf: (node: Node) => this.connect(node.ID === localNodeID ? '' : node.ID),
-    endpointOf: (node: Node) => this.endpointOf(node),
-    watchUsage: (watcher) => {
-      const log = createLogger({ silent: true });
-      this.usageMonitor ??= new UsageMonitor({
-        view: this.view,
-        connect: ({ ID }) => this.usage(ID),
-        clock: systemClock,
-        log,
-      });
-      return this.usageMonitor.watch(watcher);
+    nodes: {
+      connectEngineOf: (node: Node) => this.connect(node.ID === localNodeID ? '' : node.ID),
+      endpointOf: (node: Node) => this.endpointOf(node),
+      watchUsage: (watcher) => {
+        const log = createLogger({ silent: true });
+        this.usageMonitor ??= new UsageMonitor({
+          view: this.view,
+          connect: ({ ID }) => this.usage(ID),
+          clock: systemClock,
+          log,
+        });
+        return this.usageMonitor.watch(watcher);
+      },
     },
     checkRoleChange: (node, role) => {
       if (role === 'worker' && node.Spec?.Role === 'manager' && this.raftMembers.size === 1) {

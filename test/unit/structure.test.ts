@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
-import { join, relative, resolve } from 'node:path';
+import { basename, join, relative, resolve } from 'node:path';
 import { packageRoot } from '../../src/model/package-root.js';
 import { hunts } from '../simulation/hunts.js';
 
@@ -31,19 +31,18 @@ const mayImport: Record<string, readonly string[]> = {
 /** The lists in src/features/, and the layer of each. The files of a feature have the layers of the lists that lead to them. */
 const layerOfList: Record<string, string> = {
   'labels.ts': 'model',
-  'settings.ts': 'model',
   'validation.ts': 'model',
-  'claims.ts': 'model',
+  'claims.ts': 'store',
   'status.ts': 'manager',
   'planning.ts': 'manager',
   'controllers.ts': 'manager',
   'dispatcher.ts': 'manager',
   'node.ts': 'worker',
-  'machine.ts': 'worker',
   'routes.ts': 'api',
   'rights.ts': 'api',
   'service-writes.ts': 'manager',
   'cluster-writes.ts': 'api',
+  'daemon.ts': 'daemon',
   'commands.ts': 'cli',
   'inspect.ts': 'cli',
   'panels.tsx': 'dashboard',
@@ -127,6 +126,20 @@ function filesOfList(list: string): string[] {
   return [...reached];
 }
 
+/** The layer of a file that a list leads to. */
+function layerIn(list: string, file: string): string {
+  if (inFeatures(file) === 'cluster-upgrade/transfer/upgrade-peer.ts') return 'manager'; // an RPC client, which routes use
+  if (list !== 'daemon.ts' || basename(file) === list) return layerOfList[list]!;
+  // Like the daemon itself, its entries only compose parts of managers and workers.
+  return importsFromAbove(file, 'manager').length === 0 ? 'manager' : 'worker';
+}
+
+/** The other features that a feature says it imports. */
+function dependenciesOf(feature: string): string[] {
+  const file = join(src, 'features', feature, 'dependencies.json');
+  return existsSync(file) ? JSON.parse(readFileSync(file, 'utf8')) : [];
+}
+
 const listsOf = (layer: string) => Object.keys(layerOfList).filter((list) => layerOfList[list] === layer);
 
 /** What the file imports although its layer may not. */
@@ -154,21 +167,61 @@ describe('the structure of the sources', () => {
   });
 
   it('does so in features', () => {
-    const wrong = Object.entries(layerOfList).flatMap(([list, layer]) =>
-      filesOfList(list).flatMap((file) => importsFromAbove(file, layer)),
+    const wrong = Object.keys(layerOfList).flatMap((list) =>
+      filesOfList(list).flatMap((file) => importsFromAbove(file, layerIn(list, file))),
     );
     assert.deepEqual(wrong, []);
   });
 
-  it('reaches a feature only through the lists, from the core as from another feature', () => {
-    const wrong = files
+  it('lets the core reach a feature only through the lists', () => {
+    const wrong = core
       .filter((file) => !(inFeatures(file) in layerOfList))
       .flatMap((file) =>
         importsOf(file)
-          .filter((target) => featureOf(target) && featureOf(target) !== featureOf(file))
+          .filter(featureOf)
           .map((target) => `${fromRoot(file)} imports ${fromRoot(target)}`),
       );
     assert.deepEqual(wrong, []);
+  });
+
+  it('uses a list of features only as a whole, and never an entry by its name', () => {
+    // A list whose order matters exports one array, whose entries have no names.
+    const isArray = (list: string) =>
+      /^export const \w+: readonly \w+\[\] = \[$/.test(
+        readFileSync(list, 'utf8')
+          .match(/^export .*/gm)!
+          .join(),
+      );
+    const wrong = files.filter((file) => {
+      const lists = importsOf(file).filter((target) => inFeatures(target) in layerOfList && !isArray(target));
+      if (lists.length === 0) return false;
+      const text = readFileSync(file, 'utf8');
+      const names = [...text.matchAll(/^import \* as (\w+) from '[./]+\/features\/[\w-]+\.js'/gm)].map(
+        ([, name]) => name,
+      );
+      const picksEntry = new RegExp(`(?<![\\w./-])(${names.join('|')})(\\.\\w|\\[)|\\} = (${names.join('|')});`);
+      return names.length !== lists.length || picksEntry.test(text);
+    });
+    assert.deepEqual(wrong.map(fromRoot), []);
+  });
+
+  const features = [...new Set(files.flatMap((file) => featureOf(file) ?? []))];
+
+  it('lets a feature import exactly the features that its dependencies.json names', () => {
+    for (const feature of features) {
+      const targets = files.filter((file) => featureOf(file) === feature).flatMap(importsOf);
+      const imported = new Set(targets.map(featureOf).filter((other) => other && other !== feature));
+      assert.deepEqual({ [feature]: [...imported].sort() }, { [feature]: dependenciesOf(feature).sort() });
+    }
+  });
+
+  it('has no feature that depends on itself through others', () => {
+    const circular = features.filter((feature) => {
+      const reached = new Set(dependenciesOf(feature));
+      for (const one of reached) for (const next of dependenciesOf(one)) reached.add(next);
+      return reached.has(feature);
+    });
+    assert.deepEqual(circular, []);
   });
 
   it('loads no package for a command that only the daemon needs', () => {
@@ -199,6 +252,7 @@ describe('the structure of the sources', () => {
     'src/scheduler/',
     'src/raft/core/',
     'src/manager/reconcile/',
+    ...['autoscaling', 'canary-', 'image-following', 'lease-', 'schedule'].map((name) => `src/model/service/${name}`),
     ...listsOf('manager').flatMap(filesOfList).map(fromRoot),
     'src/manager/controllers/',
   ];

@@ -66,13 +66,18 @@ function restrictManager(manager: ManagerBackend, caller: Caller, log: Logger, n
       return result;
     },
     managers: () => manager.managers(),
-    connectEngineOf: (node) => manager.connectEngineOf(node),
-    endpointOf: (node) => manager.endpointOf(node),
     images: manager.images,
     outside: manager.outside,
-    watchUsage({ wants, send }) {
-      const visible = show(manager.view);
-      return manager.watchUsage({ wants: (task) => wants(task) && visible.get('Task', task.ID) !== undefined, send });
+    nodes: {
+      connectEngineOf: (node) => manager.nodes.connectEngineOf(node),
+      endpointOf: (node) => manager.nodes.endpointOf(node),
+      watchUsage({ wants, send }) {
+        const visible = show(manager.view);
+        return manager.nodes.watchUsage({
+          wants: (task) => wants(task) && visible.get('Task', task.ID) !== undefined,
+          send,
+        });
+      },
     },
     checkRoleChange: (node, role) => manager.checkRoleChange(node, role),
     async removeNode(node, force) {

@@ -54,7 +54,7 @@ async function load(api: Api, context: RequestContext): Promise<void> {
   const manager = requireManager(api);
   const [node, service] = [query.get('node'), query.get('service')];
   startStream(context);
-  const stop = manager.watchUsage({
+  const stop = manager.nodes.watchUsage({
     wants: ({ NodeID, ServiceID }) => NodeID === node || (ServiceID !== '' && ServiceID === service),
     send(update: LoadUpdate) {
       if (api.backend.manager() !== manager) response.end();

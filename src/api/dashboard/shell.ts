@@ -83,7 +83,7 @@ async function runShell(
     const container = runningContainer(task);
     const node = (await manager.read()).get('Node', task.NodeID);
     if (node === undefined) throw new ShoalError('not-found', `node ${task.NodeID} is not available`);
-    const connect = () => manager.connectEngineOf(node);
+    const connect = () => manager.nodes.connectEngineOf(node);
     const options = { connect, clock: api.clock, nodeID: node.ID, container, mark: newID(api.random), command, size };
     const session = await ExecSession.start(options);
     const place = { task: task.ID, service: task.ServiceName, node: node.Description?.Hostname || node.ID };

@@ -202,7 +202,7 @@ export class EngineRouter {
         const manager = this.manager;
         const node = manager && (await manager.read()).get('Node', nodeID);
         if (!manager || !node) throw new Error(`node ${nodeID} is no longer in the cluster`);
-        return manager.connectEngineOf(node);
+        return manager.nodes.connectEngineOf(node);
       };
       engine = openConnections(nodeID, connect, connect, this.clock); // the tunnel's other end reads in large pieces
       this.remote.set(nodeID, engine);

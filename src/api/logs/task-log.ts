@@ -77,7 +77,7 @@ export class TaskLog {
   private async *readOnce(task: Task): AsyncGenerator<readonly LogMessage[]> {
     const node = (await this.manager.read()).get('Node', task.NodeID);
     if (node === undefined) throw new ShoalError('not-found', `node ${task.NodeID} is not available`);
-    const connect = () => this.manager.connectEngineOf(node);
+    const connect = () => this.manager.nodes.connectEngineOf(node);
     const request = await openRequest(connect, {
       method: 'GET',
       path: `/containers/${task.Status?.ContainerStatus?.ContainerID}/logs?${this.query()}`,

@@ -1,9 +1,9 @@
 import { isDeepStrictEqual } from 'node:util';
-import { isRolledBackDigest } from '../../features/settings.js';
 import { chooseAmongNodes, chooseImage, type ImageQuestion } from '../../manager/images/choose-image.js';
 import { replacesTasks } from '../../manager/reconcile/updates/replaces-tasks.js';
 import { abbreviatedList } from '../../model/node/node-names.js';
 import { hasReason } from '../../model/reasons/reasons.js';
+import { isRolledBackDigest } from '../../model/service/image-following.js';
 import { isMovableName, normaliseImageName } from '../../model/service/image-name.js';
 import { describePin, keyReference, pullPolicyOf } from '../../model/service/image-pin.js';
 import type { ImagePin, PreviewChange, Service, ServiceSpec, TaskSpec } from '../../model/types.js';

@@ -125,7 +125,7 @@ export async function usagesOf(
   const usageOf = async (node: Node): Promise<EngineUsage> => {
     if (node.Status?.State !== 'ready') return { failure: 'the node is down' };
     const isLocal = node.ID === api.backend.local().nodeID;
-    const connect = isLocal ? api.engines.local.connect : () => manager.connectEngineOf(node);
+    const connect = isLocal ? api.engines.local.connect : () => manager.nodes.connectEngineOf(node);
     return limiter.run(() => readEngineUsage(connect, api.clock, end_ms, closed));
   };
   return new Map(await Promise.all(nodes.map(async (node) => [node.ID, await usageOf(node)] as const)));

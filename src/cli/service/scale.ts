@@ -1,7 +1,7 @@
-import { isAutoscaled, replicasFollowLoad } from '../../features/settings.js';
 import type { Service, ServiceSpec } from '../../model/api-types.js';
 import { cloneExact } from '../../model/encoding/int64.js';
 import { messageOf } from '../../model/errors.js';
+import { isAutoscaled, replicasFollowLoad } from '../../model/service/autoscaling.js';
 import type { CommandSpec } from '../base/command-line/command.js';
 import type { CommandContext } from '../base/context.js';
 import { CliError } from '../base/errors.js';

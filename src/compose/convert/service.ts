@@ -1,7 +1,7 @@
-import { canaryLabels } from '../../features/settings.js';
 import type { PortConfig, ServiceSpec, TaskSpec, UpdateConfig } from '../../model/api-types.js';
 import { messageOf } from '../../model/errors.js';
 import { requiredPlatform } from '../../model/node/platforms.js';
+import { canaryLabels } from '../../model/service/canary-labels.js';
 import { dependsOnLabel, formatDependencies } from '../../model/service/depends-on.js';
 import { externalLinksLabel } from '../../model/service/external-links.js';
 import { moveHostIPsToLabels } from '../../model/service/port-syntax.js';

@@ -1,4 +1,4 @@
-import { NodeVolumeMachine, type PackageReceiver, ProcessEntrance, ProcessWatchdog } from '../../features/machine.js';
+import * as features from '../../features/daemon.js';
 import { serviceClient, serviceDefinition } from '../../model/encoding/rpc.js';
 import { buildLabels } from '../../model/feature-level.js';
 import { defaultDiskReserve } from '../../model/node/disks.js';
@@ -33,6 +33,7 @@ import { type NodeUsageOptions, nodeUsageHandlers } from '../../worker/usage/nod
 import type { NodeWorkerOptions, WorkerEvents } from '../../worker/worker-options.js';
 import { dialAddress, type LocalAddresses } from '../addresses/local-addresses.js';
 import { splitHostPort } from '../addresses/node-addresses.js';
+import type { DaemonFeature, StartedFeature } from '../daemon-feature.js';
 import type { EncryptionSupport } from '../host/kernel-features.js';
 import { createTmpfsDirectory, removeTmpfsDirectories, tmpfsLocations } from '../host/tmpfs-directory.js';
 import type { NodeState } from '../state/state-directory.js';
@@ -70,12 +71,11 @@ export interface WorkerDependencies
     Pick<NodeUsageOptions, 'usageFromEngine'>,
     Pick<NodeWorkerOptions, 'sockets' | 'disks'> {
   engine: Engine;
-  /** Undefined: the data of volumes cannot move. */
+  /** See NodeHost. */
   engineAccess?: EngineAccess | undefined;
   /** The engine's images, and a directory for those on their way. Undefined: images come from registries only. */
   images?: Pick<NodeImagesOptions, 'store' | 'directory' | 'retention_ms'> | undefined;
-  /** Undefined: managers cannot upgrade this node. */
-  packages?: PackageReceiver | undefined;
+  startedFeatures?: readonly StartedFeature[];
   hostname: string;
   /** Added to the engine's own. */
   labels: Readonly<Record<string, string>>;
@@ -165,7 +165,8 @@ export function startLocalWorker(
       : { addresses: [publishAddress] }),
   });
   const tmpfsDirectory = createTmpfsDirectory(state.nodeID, tmpfsLocations(process.env), log);
-  const httpEntrance = new ProcessEntrance({
+  const proxy = Object.values<DaemonFeature>(features).find((one) => one.createHttpEntrance);
+  const httpEntrance = proxy?.createHttpEntrance?.({
     directory: tmpfsDirectory && `${tmpfsDirectory}.http`,
     publishAddress,
     loopbackAccess,
@@ -183,7 +184,10 @@ export function startLocalWorker(
         const ports = [`${listenPort}/tcp`, ...(dataPathPort === undefined ? [] : [`${dataPathPort}/udp`])];
         return { address: local.address, peers, ports };
       },
-      http: { ports: () => httpEntrance.state?.Ports ?? [], onClosed: (closed) => httpEntrance.setClosedPorts(closed) },
+      http: {
+        ports: () => httpEntrance?.state?.Ports ?? [],
+        onClosed: (closed) => httpEntrance?.setClosedPorts(closed),
+      },
       changes: () => kernel.changes,
       clock,
       log: networksLog,
@@ -199,23 +203,10 @@ export function startLocalWorker(
       ...createImageDirectoryClient(callManager, credentials),
       ...runtimeOf(parts, 'images'),
     });
-  const traffic = new NodeTraffic([userSpace, httpEntrance, ...(kernel ? [kernel.traffic] : [])], clock);
+  const traffic = new NodeTraffic([userSpace, httpEntrance ?? [], kernel?.traffic ?? []].flat(), clock);
   clusterPort.addService(serviceDefinition('NodeUsage'), nodeUsageHandlers({ ...parts, traffic }));
   if (images !== undefined) clusterPort.addService(serviceDefinition('ImageSource'), images.handlers());
-  const volumeMachine =
-    parts.engineAccess &&
-    new NodeVolumeMachine({
-      nodeID,
-      engine: parts.engineAccess,
-      diskReserve,
-      dialer: credentials,
-      identityOf: clusterPort.identityOf,
-      pauseRecords: tmpfsDirectory && `${tmpfsDirectory}.paused.`,
-      ...runtimeOf(parts, 'volumes'),
-    });
-  if (volumeMachine) clusterPort.addService(serviceDefinition('VolumeTransfer'), volumeMachine.handlers());
-  const upgrades = parts.packages?.handlers(clusterPort.identityOf);
-  if (upgrades) clusterPort.addService(serviceDefinition('UpgradeTransfer'), upgrades);
+  for (const feature of parts.startedFeatures ?? []) feature.serve?.(clusterPort);
   return new NodeWorker({
     node: {
       id: state.nodeID,
@@ -234,7 +225,7 @@ export function startLocalWorker(
     raftSilence_ms,
     engine,
     images,
-    ...(volumeMachine && { volumeMachine }),
+    host: { ...parts, diskReserve, tmpfsDirectory, clusterPort, dialer: credentials },
     dataPlane: isInKernel ? new KernelDataPlane({ userSpace, kernel, ownRoutes }) : userSpace,
     httpEntrance,
     kernel,
@@ -256,8 +247,6 @@ export function startLocalWorker(
     sockets: parts.sockets,
     disks: parts.disks,
     tmpfsDirectory,
-    // Beside it: containers that a node could not remove when it left must still be killed.
-    watchdog: new ProcessWatchdog(tmpfsDirectory && `${tmpfsDirectory}.leases`, log),
     tlsInfo: () => credentials.tlsInfo,
     onTLSChange: (call) => credentials.onSwap(call),
     events,

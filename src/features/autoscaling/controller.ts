@@ -2,9 +2,9 @@ import type { Controller, ControllerPlan, FeatureController } from '../../manage
 import { updateIfUnchanged } from '../../manager/replicated-store/optimistic-updates.js';
 import type { LoadExtra, LoadSource, ServiceLoad } from '../../manager/usage/service-load.js';
 import { isEnabled } from '../../model/feature-level.js';
+import { isAutoscaled } from '../../model/service/autoscaling.js';
 import type { Service } from '../../model/types.js';
 import type { Change, View } from '../../store/view.js';
-import { isAutoscaled } from './labels.js';
 import { ScaleHistory } from './scale-history.js';
 import { replicasOf, scalePolicyOf } from './scale-policy.js';
 import { type AutoscaledService, scaleService } from './scale-service.js';

@@ -1,7 +1,8 @@
 import { section } from '../../cli/base/output/section.js';
 import type { Service } from '../../model/api-types.js';
+import { isAutoscaled } from '../../model/service/autoscaling.js';
 import { shortTime } from '../../model/wording.js';
-import { describeScaleLabels, isAutoscaled } from './labels.js';
+import { describeScaleLabels } from './labels.js';
 
 export function describeAutoscaling({ Spec, ScaleStatus: status }: Service): string[] {
   const labels = Spec?.Labels ?? {};

@@ -1,5 +1,6 @@
 import { countsTraffic, labelGroup, labelRow, type TrafficOptions } from '../../model/labels/label-row.js';
 import { durationFrom, integerFrom, numberLike } from '../../model/labels/label-values.js';
+import { isAutoscaled, scaleLabelNames } from '../../model/service/autoscaling.js';
 import { isIngressPort } from '../../model/service/published-ports.js';
 import { serviceMode, tasksMax } from '../../model/service/service-mode.js';
 import { networkAttachmentsOf } from '../../model/service/service-networks.js';
@@ -21,14 +22,14 @@ const requestRate = numberLike(
 
 /** The labels by which a service's number of replicas follows its load. */
 export const scaleLabels = labelGroup('max', {
-  min: labelRow('shoal.scale.min', integerFrom(0), {
+  min: labelRow(scaleLabelNames.min, integerFrom(0), {
     flag: 'scale-min',
     help: 'Fewest replicas of autoscaling; 0 stops the service while it has no clients',
     default: '1',
     conflict: minConflict,
     traffic: startsOnDemand,
   }),
-  max: labelRow('shoal.scale.max', integerFrom(1), {
+  max: labelRow(scaleLabelNames.max, integerFrom(1), {
     flag: 'scale-max',
     help: 'Scale by load, up to this many replicas; "" turns autoscaling off',
     example: '10',
@@ -116,11 +117,4 @@ export function describeScaleLabels(labels: Labels): { range: string; targets: s
     range: `${scaleLabels.min.read(labels)} to ${labels[scaleLabels.max.name]}`,
     targets: given.map((metric) => `${metric} ${labels[scaleLabels[metric].name]}`).join(', '),
   };
-}
-
-/** Why a number of replicas that a user asks for has no effect. */
-export const replicasFollowLoad = `the number of replicas follows the load; to set it, change the labels ${scaleLabels.min} and ${scaleLabels.max}`;
-
-export function isAutoscaled(labels: Labels): boolean {
-  return labels[scaleLabels.max.name] !== undefined;
 }

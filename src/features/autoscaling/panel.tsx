@@ -2,7 +2,8 @@ import { Facts, Section } from '../../dashboard/components/page.js';
 import { Ago } from '../../dashboard/components/time.js';
 import type { FeaturePanels } from '../../dashboard/feature-panels.js';
 import type { ServiceObject } from '../../dashboard/service/api-objects.js';
-import { describeScaleLabels, isAutoscaled } from './labels.js';
+import { isAutoscaled } from '../../model/service/autoscaling.js';
+import { describeScaleLabels } from './labels.js';
 
 export const autoscalingPanels: FeaturePanels = { Service: Autoscaling };
 

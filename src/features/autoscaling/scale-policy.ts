@@ -1,6 +1,7 @@
 import { usesGroup } from '../../model/labels/label-row.js';
+import { isAutoscaled } from '../../model/service/autoscaling.js';
 import type { ServiceSpec } from '../../model/types.js';
-import { isAutoscaled, type ScaleMetric, scaleLabels, scaleMetrics } from './labels.js';
+import { type ScaleMetric, scaleLabels, scaleMetrics } from './labels.js';
 
 /** How a service's number of replicas follows its load. */
 export interface ScalePolicy {

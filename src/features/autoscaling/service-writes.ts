@@ -1,7 +1,7 @@
 import { hasUntriedUpdate } from '../../manager/reconcile/updates/own-changes.js';
 import type { ServiceRules, ServiceUpdate } from '../../manager/services/service-rules.js';
+import { replicasFollowLoad } from '../../model/service/autoscaling.js';
 import type { Service, ServiceSpec } from '../../model/types.js';
-import { replicasFollowLoad } from './labels.js';
 import { replicasOf, scaledTo, scalePolicyOf } from './scale-policy.js';
 
 // Docker's client sends the whole spec with every update, with the replicas of the compose file or of the moment at which it read the service.

@@ -3,9 +3,9 @@ import type { Controller, ControllerPlan, FeatureController } from '../../manage
 import { updateIfUnchanged } from '../../manager/replicated-store/optimistic-updates.js';
 import type { LoadSource } from '../../manager/usage/service-load.js';
 import { asBackgroundWrite } from '../../model/service/background-writes.js';
+import { canaryPolicyOf } from '../../model/service/canary-policy.js';
 import type { CanaryStatus, Service } from '../../model/types.js';
 import type { Change, View } from '../../store/view.js';
-import { canaryPolicyOf } from './canary-policy.js';
 import { CanaryObservation, passedCanaries } from './observation.js';
 
 const interval_ms = 1_000;

@@ -1,9 +1,9 @@
 import { isInTheFuture } from '../../manager/reconcile/time.js';
 import type { RequestCounts, ServiceLoad } from '../../manager/usage/service-load.js';
 import { explained, reason } from '../../model/reasons/reasons.js';
+import type { CanaryPolicy } from '../../model/service/canary-policy.js';
 import { describeCanaryRequests, failedCanaries, promoted } from '../../model/service/canary-status.js';
 import type { CanaryStatus } from '../../model/types.js';
-import type { CanaryPolicy } from './canary-policy.js';
 import { type CanaryCounts, failMoreOften } from './failure-rates.js';
 
 /** A leader promotes nothing before it has counted for this long: the one before it may not have saved what it saw last. */

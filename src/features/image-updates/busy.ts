@@ -3,14 +3,15 @@ import { taskTemplateOf } from '../../manager/reconcile/service-reconciler.js';
 import { differenceBetween } from '../../manager/reconcile/updates/spec-match.js';
 import { isUnderWay } from '../../manager/volumes/changes.js';
 import { isSchedulable } from '../../model/node/availability.js';
+import { isAutoscaled } from '../../model/service/autoscaling.js';
 import { openCanariesOf } from '../../model/service/canary-status.js';
 import { isEndingCronjob } from '../../model/service/cronjob.js';
 import { takeoverLabel } from '../../model/service/import-hold.js';
+import { isScheduledJob } from '../../model/service/schedule-labels.js';
 import { isJob } from '../../model/service/service-mode.js';
 import { isDesiredUp } from '../../model/task/task-states.js';
 import type { Service, Task } from '../../model/types.js';
 import type { View } from '../../store/view.js';
-import { isAutoscaled, isScheduledJob } from '../settings.js';
 
 /** What has to end before the leader may update the service; undefined if nothing has. `view`: the whole state. */
 export function whyBusy(view: View, service: Service): string | undefined {

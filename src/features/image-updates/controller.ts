@@ -4,11 +4,12 @@ import { updateIfUnchanged } from '../../manager/replicated-store/optimistic-upd
 import { updatedService } from '../../manager/services/write-service.js';
 import { isEnabled } from '../../model/feature-level.js';
 import { asBackgroundWrite } from '../../model/service/background-writes.js';
+import { followsImage } from '../../model/service/image-following.js';
 import type { OperationInit, Service, Task } from '../../model/types.js';
 import type { Change, View } from '../../store/view.js';
 import { findingsOf } from './checks/findings.js';
 import { followedImageOf } from './followed-image.js';
-import { followPolicyOf, followsImage } from './labels.js';
+import { followPolicyOf } from './labels.js';
 import { afterFailedFirstRun, awaitsTrialRun } from './scheduled-trial.js';
 import { withImageNamed } from './spec-image.js';
 import { type ImageVerdict, type ImageVerdictCode, imageVerdictOf } from './verdict.js';

@@ -1,7 +1,7 @@
 import { exponentialDelay } from '../../model/async/backoff.js';
 import { hasReason } from '../../model/reasons/reasons.js';
 import type { FollowedImage, Reason, RolledBackImage, Service, ServiceSpec } from '../../model/types.js';
-import { followsImage, imageLabels, retryDelay_ms } from './labels.js';
+import { imageLabels, retryDelay_ms } from './labels.js';
 import { imageOfSpec, isSameImage, type SpecImage } from './spec-image.js';
 import { newerVersions } from './versions.js';
 
@@ -30,10 +30,6 @@ export const followedImageOf = ({ FollowedImage }: Service): FollowedImage => Fo
 /** As in `Replaced`. */
 export const endOfDigest = (digest: string): string => digest.slice(-12);
 
-/** Whether the update that replaces the service's tasks now is one that the leader began for a newer image. */
-export const isOwnImageUpdate = ({ FollowedImage, UpdateStatus }: Service): boolean =>
-  FollowedImage?.IsOnTrial === true && !UpdateStatus?.Restart;
-
 /** What the service remembers once it has gone back to `spec`. `now_ms`: milliseconds since 1970. `Reasons`: why its update has failed. */
 export function followedImageAfterRollback(
   service: Service,
@@ -59,11 +55,6 @@ export function followedImageAfterRollback(
 
 export function isRecordOf({ Repository, Tag, Digest }: RolledBackImage, image: SpecImage | undefined): boolean {
   return Repository === image?.repository && (Digest === '' ? Tag === image.tag : Digest === image.digest);
-}
-
-export function isRolledBackDigest(service: Service | undefined, digest: string | undefined): boolean {
-  if (!digest || !followsImage(service?.Spec?.Labels)) return false;
-  return service?.FollowedImage?.RolledBack.some((one) => one.Digest === digest && one.FailedPulls === 0) ?? false;
 }
 
 /** When the image may be tried again, in milliseconds since 1970: never, unless a node could not get it, which says nothing against it. */

@@ -1,6 +1,7 @@
 import { memoized } from '../../model/collections.js';
 import { type LabelMap, labelGroup, labelRow } from '../../model/labels/label-row.js';
 import { durationFrom, oneOf, parseTimezone } from '../../model/labels/label-values.js';
+import { followLabelName, followModes, followsImage } from '../../model/service/image-following.js';
 import type { ServiceSpec } from '../../model/types.js';
 import { imageOfSpec } from './spec-image.js';
 import { type VersionStep, whyNoVersions } from './versions.js';
@@ -8,7 +9,7 @@ import { parseWindow, type WeeklyWindow } from './window.js';
 
 /** The labels by which a service follows newer images. */
 export const imageLabels = labelGroup('follow', {
-  follow: labelRow('shoal.image.follow', oneOf('digest', 'patch', 'minor', 'off'), {
+  follow: labelRow(followLabelName, oneOf(...followModes, 'off'), {
     flag: 'image-follow',
     help: 'Update it when its tag gets another image ("digest"), or also to newer "patch" or "minor" versions',
     guide: 'image-updates.md',
@@ -57,9 +58,6 @@ export interface FollowPolicy {
   interval_ms: number;
   backup: 'auto' | 'off';
 }
-
-export const followsImage = (labels: LabelMap | null | undefined): boolean =>
-  (imageLabels.follow.read(labels) ?? 'off') !== 'off';
 
 /** After a failed backup or pull. It is a minute however short the interval of checks is: a backup may pause the service. */
 export const retryDelay_ms = (labels: LabelMap | undefined): number =>

@@ -4,11 +4,12 @@ import { sendJSON } from '../../api/http/response.js';
 import type { Route } from '../../api/http/router.js';
 import { resolveReference } from '../../api/objects/resolve-reference.js';
 import { ShoalError } from '../../model/errors.js';
+import { followModes, followsImage } from '../../model/service/image-following.js';
 import { compareCodeUnits } from '../../model/text.js';
 import type { Service } from '../../model/types.js';
 import { askRegistriesNow } from './checks/ask-now.js';
-import { followsImage, imageLabels } from './labels.js';
-import { type CheckedService, followModes, imageCheckPath } from './report/answers.js';
+import { imageLabels } from './labels.js';
+import { type CheckedService, imageCheckPath } from './report/answers.js';
 import { imageUpdateOf } from './report/image-update.js';
 
 export const imageUpdateRoutes: readonly Route[] = [

@@ -1,9 +1,10 @@
 import { completedUpdate } from '../../manager/reconcile/policy.js';
 import { observedRun } from '../../manager/reconcile/slots/observed-run.js';
+import { isOwnImageUpdate } from '../../model/service/image-following.js';
+import { isScheduledJob } from '../../model/service/schedule-labels.js';
 import type { ScheduledRun, Service } from '../../model/types.js';
 import type { View } from '../../store/view.js';
-import { isScheduledJob } from '../settings.js';
-import { followedImageAfterRollback, followedImageOf, isOwnImageUpdate } from './followed-image.js';
+import { followedImageAfterRollback, followedImageOf } from './followed-image.js';
 
 // A scheduled job has no rolling update that could fail: its next run tries the image.
 

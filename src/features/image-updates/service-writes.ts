@@ -1,6 +1,7 @@
 import { isPaused, isUpdating } from '../../manager/reconcile/policy.js';
 import { replacesTasks } from '../../manager/reconcile/updates/replaces-tasks.js';
 import type { ServiceRules, ServiceUpdate } from '../../manager/services/service-rules.js';
+import { followsImage, isOwnImageUpdate, isRolledBackDigest } from '../../model/service/image-following.js';
 import { isJob } from '../../model/service/service-mode.js';
 import { imageLabel } from '../../model/service/stack-label.js';
 import type { Service, ServiceSpec } from '../../model/types.js';
@@ -9,13 +10,11 @@ import {
   followedImageAfterRollback,
   followedImageOf,
   isLaterVersion,
-  isOwnImageUpdate,
   isRecordOf,
-  isRolledBackDigest,
   noFollowedImage,
   remembersImages,
 } from './followed-image.js';
-import { followsImage, imageLabels } from './labels.js';
+import { imageLabels } from './labels.js';
 import { withImageUpdate } from './report/image-update.js';
 import { awaitsTrialRun } from './scheduled-trial.js';
 import { imageOfSpec, isSameImage, withImageNamed } from './spec-image.js';

@@ -1,7 +1,7 @@
 import { earliestOf } from '../../manager/reconcile/plan/plan.js';
 import type { OperationInit, Service } from '../../model/types.js';
 import type { View } from '../../store/view.js';
-import { backupsBeforeChange } from '../planning.js';
+import { backupsBeforeChange } from '../volume-data/backups/before-change.js';
 import { whyBusy } from './busy.js';
 import type { ImageCandidate, ImageFindings } from './checks/findings.js';
 import { followedImageOf, nextTryOf, rollbackAgainst } from './followed-image.js';

@@ -1,8 +1,8 @@
 import type { LabelMap } from '../../model/labels/label-row.js';
 import { isEndingCronjob } from '../../model/service/cronjob.js';
+import { isScheduledJob } from '../../model/service/schedule-labels.js';
 import { isJob } from '../../model/service/service-mode.js';
 import type { ServiceSpec } from '../../model/types.js';
-import { isScheduledJob } from '../settings.js';
 import { remembersImages } from './followed-image.js';
 import { followPolicyOf, imageLabels } from './labels.js';
 

@@ -1,10 +1,15 @@
-import type { ReplicatedStore } from '../../manager/replicated-store/replicated-store.js';
-import { type Clock, timestamp } from '../../model/async/clock.js';
+import type {
+  DispatcherContext,
+  DispatcherFeature,
+  FeatureSession,
+} from '../../manager/dispatcher/dispatcher-feature.js';
+import { timestamp } from '../../model/async/clock.js';
 import { complete } from '../../model/encoding/codec.js';
 import { ShoalError } from '../../model/errors.js';
 import { nodeDisplayName } from '../../model/node/node-names.js';
 import { isDesiredUp, isFinal } from '../../model/task/task-states.js';
 import type {
+  FromNode,
   Lease,
   LeaseAnswerInit,
   LeaseRequest,
@@ -27,13 +32,18 @@ interface Decision {
 }
 
 /** Answers nodes that ask for leases, on any manager. A renewal waits for no write. */
-export class LeaseGrants {
+export class LeaseGrants implements DispatcherFeature {
   readonly #pending = new Map<string, number>();
 
-  constructor(
-    private readonly store: ReplicatedStore,
-    private readonly clock: Clock,
-  ) {}
+  constructor(private readonly context: Pick<DispatcherContext, 'proposer' | 'clock' | 'log'>) {}
+
+  receive(session: FeatureSession, { LeaseRequest }: FromNode): void {
+    if (!LeaseRequest) return;
+    this.answer(session.nodeID, LeaseRequest).then(
+      (LeaseAnswer) => session.send({ LeaseAnswer }),
+      (error) => this.context.log.debug('leases were not granted', { node: session.nodeID, error }), // it asks again
+    );
+  }
 
   /** Throws without a majority. A wish whose write has failed gets no verdict: the node asks again. */
   async answer(nodeID: string, { AskedAt, Wishes }: LeaseRequest): Promise<LeaseAnswerInit> {
@@ -42,7 +52,7 @@ export class LeaseGrants {
       throw new ShoalError('overloaded', `node ${nodeID} asks for too many leases at once`);
     this.#pending.set(nodeID, pending + 1);
     try {
-      const view = await this.store.read();
+      const view = await this.context.proposer.read();
       const results = await Promise.allSettled(Wishes.map((wish) => this.#carryOut(wish, decide(view, nodeID, wish))));
       return { AskedAt, Verdicts: results.flatMap((one) => (one.status === 'fulfilled' ? one.value : [])) };
     } finally {
@@ -54,8 +64,8 @@ export class LeaseGrants {
 
   async #carryOut({ TaskID, Action }: LeaseWish, { verdict, operations }: Decision): Promise<LeaseVerdictInit> {
     if (operations === undefined) return { TaskID, Action, ...verdict };
-    const Time = timestamp(this.clock);
-    const written = this.store.propose({ Operations: operations, Origin: 'dispatcher', Time });
+    const Time = timestamp(this.context.clock);
+    const written = this.context.proposer.propose({ Operations: operations, Origin: 'dispatcher', Time });
     if (Action === 'renew') {
       written.catch(() => {}); // the lease stays extended, which only makes successors wait; the next renewal tries again
       return { TaskID, Action, ...verdict };

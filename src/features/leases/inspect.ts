@@ -1,7 +1,7 @@
 import { section } from '../../cli/base/output/section.js';
 import type { Service } from '../../model/api-types.js';
+import { leaseByLabels_ms } from '../../model/service/lease-labels.js';
 import { formatDuration } from '../../model/units.js';
-import { leaseByLabels_ms } from './labels.js';
 
 export function describeLease({ Spec }: Service): string[] {
   const lease_ms = leaseByLabels_ms(Spec?.Labels ?? {});

@@ -2,18 +2,25 @@ import { pause, waitAtMost } from '../../model/async/pause.js';
 import { messageOf, ShoalError } from '../../model/errors.js';
 import type { Explanation } from '../../model/reasons/reasons.js';
 import { isFinal } from '../../model/task/task-states.js';
-import type { LeaseAnswer, Task, TaskStatus } from '../../model/types.js';
+import type { Task, TaskStatus, ToNode } from '../../model/types.js';
 import type { Container, MountConfig } from '../../worker/engine/container.js';
-import type { Engine } from '../../worker/engine/engine.js';
-import type { NodeFeature, NodeSurroundings } from '../../worker/tasks/node-feature.js';
+import type { NodeContext, NodeFeature, StartNodeFeature } from '../../worker/tasks/node-feature.js';
 import { TaskLease, unguarded } from './task-lease.js';
 import { type LeaseAction, leaseIDOf } from './terms.js';
+import { ProcessWatchdog } from './watchdog/process-watchdog.js';
+import type { Watchdog } from './watchdog/watchdog.js';
 
 /** What has not been granted is asked for again so often. */
 const round_ms = 500;
 /** An election may be under way when a daemon stops. */
 const extension_ms_max = 4_000;
 const wishesPerRequest_max = 500;
+
+export const startLeaseKeeper: StartNodeFeature = (node) => {
+  // Beside the node's directory: containers that it could not remove when it left must still be killed.
+  const directory = node.host?.tmpfsDirectory && `${node.host.tmpfsDirectory}.leases`;
+  return new LeaseKeeper(node, new ProcessWatchdog(directory, node.log));
+};
 
 /** Gets, renews and gives back the leases of this node's tasks. It has no timer while no task needs one. */
 export class LeaseKeeper implements NodeFeature {
@@ -24,14 +31,13 @@ export class LeaseKeeper implements NodeFeature {
   #isStopped = false;
 
   constructor(
-    _engine: Engine,
-    private readonly node: NodeSurroundings,
+    private readonly node: Pick<NodeContext, 'send' | 'clock' | 'log'>,
+    private readonly watchdog: Watchdog,
   ) {}
 
   add(task: Task): void {
-    const { leases, log } = this.node;
-    if (task.Spec?.LeaseMilliseconds === undefined || leases === undefined) return;
-    const lease = new TaskLease(task, leases.watchdog, log);
+    if (task.Spec?.LeaseMilliseconds === undefined) return;
+    const lease = new TaskLease(task, this.watchdog, this.node.log);
     this.#leases.set(task.ID, lease);
     if (lease.phase === 'held') this.#scheduleRound(0); // of the daemon before
   }
@@ -40,8 +46,7 @@ export class LeaseKeeper implements NodeFeature {
   mountsOf(task: Task): MountConfig[] {
     if (task.Spec?.LeaseMilliseconds === undefined) return [];
     try {
-      if (this.node.leases === undefined) throw new ShoalError('not-supported', 'it has no watchdog');
-      const Source = this.node.leases.watchdog.permit(task.ID);
+      const Source = this.watchdog.permit(task.ID);
       return [{ Type: 'bind', Source, Target: '/dev/shoal-lease', ReadOnly: true }];
     } catch (error) {
       const { text, reasons } = unguarded(messageOf(error));
@@ -86,8 +91,9 @@ export class LeaseKeeper implements NodeFeature {
     if (lease.phase === 'over') this.#leases.delete(taskID);
   }
 
-  receiveLeases({ AskedAt, Verdicts }: LeaseAnswer): void {
-    if (this.#isStopped) return;
+  receive({ LeaseAnswer }: ToNode): void {
+    if (!LeaseAnswer || this.#isStopped) return;
+    const { AskedAt, Verdicts } = LeaseAnswer;
     for (const verdict of Verdicts) {
       if (this.#onExtended !== undefined && verdict.Action === 'renew') continue; // it would undo the extension
       const lease = this.#leases.get(verdict.TaskID);
@@ -140,7 +146,7 @@ export class LeaseKeeper implements NodeFeature {
     const active = [...this.#leases.values()].filter(({ phase }) => phase !== 'idle' && phase !== 'over');
     if (active.length === 0) return;
     this.#scheduleRound(round_ms);
-    this.#attempt(() => this.node.leases?.watchdog.keepRunning());
+    this.#attempt(() => this.watchdog.keepRunning());
     for (const lease of active) this.#attempt(() => lease.check());
     // In requests of their own: a renewal must not wait for a write.
     const held = this.#inPhase('held');
@@ -151,12 +157,11 @@ export class LeaseKeeper implements NodeFeature {
   }
 
   #ask(Action: LeaseAction, some: readonly TaskLease[]): void {
-    const { watchdog, send } = this.node.leases!;
     for (let from = 0; from < some.length; from += wishesPerRequest_max) {
       const Wishes = some
         .slice(from, from + wishesPerRequest_max)
         .map(({ task, version }) => ({ LeaseID: leaseIDOf(task), TaskID: task.ID, Action, Version: version }));
-      send({ AskedAt: Math.floor(watchdog.now_ms()), Wishes });
+      this.node.send({ LeaseRequest: { AskedAt: Math.floor(this.watchdog.now_ms()), Wishes } });
     }
   }
 

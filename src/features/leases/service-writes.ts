@@ -1,6 +1,6 @@
 import type { ServiceRules } from '../../manager/services/service-rules.js';
+import { leaseByLabels_ms, leaseLabelOf } from '../../model/service/lease-labels.js';
 import type { Service, ServiceSpec } from '../../model/types.js';
-import { leaseByLabels_ms, leaseLabelOf } from './labels.js';
 
 export const leaseRules: ServiceRules = { specWarnings: orderWarnings, warnings: additionWarnings };
 

@@ -8,11 +8,11 @@ import {
 import { isNodeUp } from '../../manager/status/service-slots.js';
 import { nodeDisplayName } from '../../model/node/node-names.js';
 import { hasReason } from '../../model/reasons/reasons.js';
+import { leaseByLabels_ms, leaseLabelOf } from '../../model/service/lease-labels.js';
 import { discoveryTimeByLabels_ms } from '../../model/service/proxy-discovery.js';
 import { stopGracePeriod_ms } from '../../model/task/stop-grace-period.js';
 import { isFinal, isStopRequested } from '../../model/task/task-states.js';
 import type { Task } from '../../model/types.js';
-import { leaseByLabels_ms, leaseLabelOf } from './labels.js';
 import { stopMargin_ms } from './terms.js';
 
 export const leasesStatus: FeatureStatus = {

@@ -5,9 +5,9 @@ import { stopGracePeriod_ms } from '../../model/task/stop-grace-period.js';
 import { isFinal } from '../../model/task/task-states.js';
 import type { LeaseVerdict, Task } from '../../model/types.js';
 import type { Container } from '../../worker/engine/container.js';
-import type { Watchdog } from '../../worker/tasks/node-feature.js';
 import { interruption } from '../../worker/tasks/task-end.js';
 import { stopMargin_ms } from './terms.js';
+import type { Watchdog } from './watchdog/watchdog.js';
 
 declare module '../../model/reasons/codes.js' {
   interface ReasonFacts {

@@ -9,15 +9,17 @@ import { isNamedVolume, storageOf } from '../../model/volume/storage.js';
 import { labelNames } from '../../worker/container/labels.js';
 import type { ContainerSummary } from '../../worker/engine/container.js';
 import type { Engine } from '../../worker/engine/engine.js';
-import type { NodeFeature } from '../../worker/tasks/node-feature.js';
+import type { NodeFeature, StartNodeFeature } from '../../worker/tasks/node-feature.js';
 
 const pollRange_ms = { least: 100, most: 1_000 };
+
+export const startOverlapGuard: StartNodeFeature = (node) => new OverlapGuard(node.engine, node);
 
 /**
  * Holds a task back while one before it still runs on its volumes. It asks the engine, and so also sees what the leader does not plan with: tasks
  * of a removed service or replica, those that ran on while the node was down, and containers of a former membership or of Docker's Swarm mode.
  */
-export class OverlapGuard implements NodeFeature {
+class OverlapGuard implements NodeFeature {
   /** The assigned tasks. */
   readonly #tasks = new Map<string, Task>();
   /** Tasks that were let start, of which the engine may not show that yet. */

@@ -5,6 +5,7 @@ import { isEnabled } from '../../model/feature-level.js';
 import { reason } from '../../model/reasons/reasons.js';
 import { asBackgroundWrite } from '../../model/service/background-writes.js';
 import { isCronjob, isCronjobTool, timezoneOfTool } from '../../model/service/cronjob.js';
+import { type ServiceSchedule, scheduleOf } from '../../model/service/schedule.js';
 import type { OperationInit, Reason, Service } from '../../model/types.js';
 import type { Change, View } from '../../store/view.js';
 import {
@@ -16,7 +17,6 @@ import {
   withNextRun,
   withoutRun,
 } from './runs.js';
-import { type ServiceSchedule, scheduleOf } from './schedule.js';
 
 declare module '../../model/reasons/codes.js' {
   interface ReasonFacts {

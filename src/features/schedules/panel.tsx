@@ -7,7 +7,7 @@ import { DayAndTime } from '../../dashboard/components/time.js';
 import { useCluster } from '../../dashboard/data/live-connection.js';
 import type { FeaturePanels } from '../../dashboard/feature-panels.js';
 import { loadService, type ServiceObject } from '../../dashboard/service/api-objects.js';
-import { scheduleLabels } from './labels.js';
+import { scheduleLabels } from '../../model/service/schedule-labels.js';
 
 const runTones: Readonly<Record<string, Tone>> = {
   running: 'busy',

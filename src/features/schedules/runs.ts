@@ -6,12 +6,12 @@ import {
 } from '../../manager/reconcile/slots/observed-run.js';
 import { forceUpdateOf, withForceUpdate, withRestart } from '../../manager/reconcile/updates/own-changes.js';
 import { complete } from '../../model/encoding/codec.js';
+import { scheduleOf } from '../../model/service/schedule.js';
 import { isJob, totalCompletions } from '../../model/service/service-mode.js';
 import { hasTaskFailed } from '../../model/status/rollout.js';
 import { isDesiredUp } from '../../model/task/task-states.js';
 import type { ScheduledRun, ScheduleStatus, Service, Task } from '../../model/types.js';
 import type { View } from '../../store/view.js';
-import { scheduleOf } from './schedule.js';
 
 // A run of a scheduled service is the next iteration of its job. Which runs there were is part of the service, so that a planned time that one
 // leader has decided about is decided for all.

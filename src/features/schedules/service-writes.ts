@@ -8,14 +8,14 @@ import { complete } from '../../model/encoding/codec.js';
 import { comparableTaskSpec } from '../../model/service/comparable-spec.js';
 import { cronjobLabels, isCronjob, isEndingCronjob } from '../../model/service/cronjob.js';
 import { iterationStatus } from '../../model/service/job-iterations.js';
+import { cronjobWarnings, scheduleOf } from '../../model/service/schedule.js';
+import { isScheduledJob, scheduleLabels } from '../../model/service/schedule-labels.js';
 import { isJob } from '../../model/service/service-mode.js';
 import { networkAttachmentsOf } from '../../model/service/service-networks.js';
 import { isDesiredUp } from '../../model/task/task-states.js';
 import type { Service, ServiceSpec } from '../../model/types.js';
 import type { View } from '../../store/view.js';
-import { isScheduledJob, scheduleLabels } from './labels.js';
 import { newScheduleStatus, restartedStatus, withNextRun } from './runs.js';
-import { cronjobWarnings, scheduleOf } from './schedule.js';
 
 // A job runs again with every update (model/service/job-iterations.ts). One with a schedule runs when it is due, and by `--force`.
 

@@ -1,8 +1,8 @@
 import { messageOf } from '../../model/errors.js';
 import { parseSchedule } from '../../model/planned-times.js';
+import { scheduleLabels } from '../../model/service/schedule-labels.js';
 import type { ServiceSpec } from '../../model/types.js';
 import { checkLabel } from '../../model/validate/check.js';
-import { scheduleLabels } from './labels.js';
 
 /** Throws `invalid-argument` on a malformed cron expression. */
 export function validateSchedule(where: string, { Labels }: ServiceSpec): void {

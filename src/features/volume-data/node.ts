@@ -1,13 +1,32 @@
-import type { VolumeOrders, VolumeWork } from '../../model/types.js';
+import { serviceDefinition } from '../../model/encoding/rpc.js';
+import { runtimeOf } from '../../model/runtime.js';
+import type { ToNode, VolumeWork, VolumeWorkReport } from '../../model/types.js';
 import { volumeNamesOf } from '../../model/volume/copies.js';
-import type { Engine } from '../../worker/engine/engine.js';
-import type { NodeFeature, NodeSurroundings } from '../../worker/tasks/node-feature.js';
+import type { NodeContext, NodeFeature, StartNodeFeature } from '../../worker/tasks/node-feature.js';
+import { NodeVolumeMachine } from './machine/node-volume-machine.js';
+import type { VolumeMachine } from './machine/volume-machine.js';
 import { RunningWork } from './work/running-work.js';
 
 /** They pause the containers that mount their volumes. */
 const copyingActions = ['keep', 'backup'];
 /** None of them changes a volume under its own name. */
 const longActions = [...copyingActions, 'send', 'restore'];
+
+export const startVolumeWorker: StartNodeFeature = (node) => {
+  const { nodeID, host } = node;
+  if (host?.engineAccess === undefined) return undefined;
+  const machine = new NodeVolumeMachine({
+    nodeID,
+    engine: host.engineAccess,
+    diskReserve: host.diskReserve,
+    dialer: host.dialer,
+    identityOf: host.clusterPort.identityOf,
+    pauseRecords: host.tmpfsDirectory && `${host.tmpfsDirectory}.paused.`,
+    ...runtimeOf(host, 'volumes'),
+  });
+  host.clusterPort.addService(serviceDefinition('VolumeTransfer'), machine.handlers());
+  return new VolumeWorker(node, machine);
+};
 
 /** Does the work with volumes that managers order from this node. */
 export class VolumeWorker implements NodeFeature {
@@ -17,16 +36,17 @@ export class VolumeWorker implements NodeFeature {
   #isStopped = false;
 
   constructor(
-    private readonly engine: Engine,
-    private readonly node: NodeSurroundings,
+    private readonly node: NodeContext,
+    private readonly machine: VolumeMachine,
   ) {}
 
-  receiveVolumeOrders({ Orders }: VolumeOrders): void {
-    const { volumeData, clock } = this.node;
-    if (volumeData === undefined || this.#isStopped) return;
-    const { nodeID, machine, send } = volumeData;
+  receive({ VolumeOrders }: ToNode): void {
+    if (!VolumeOrders || this.#isStopped) return;
+    const { Orders } = VolumeOrders;
+    const { nodeID, engine, clock } = this.node;
+    const send = (VolumeWorkReport: VolumeWorkReport) => this.node.send({ VolumeWorkReport });
     const works = Orders.flatMap(({ Work }) => Work ?? []);
-    machine.accept(
+    this.machine.accept(
       works
         .filter(({ PeerNodeID }) => PeerNodeID === nodeID)
         .map((work) => ({
@@ -53,7 +73,7 @@ export class VolumeWorker implements NodeFeature {
       const { Work } = order;
       const isCopiedByOthers = () =>
         this.#sharingVolumes(Work).some(({ work }) => work.ID !== Work.ID && copyingActions.includes(work.Action));
-      const surroundings = { machine, send, clock, isCopiedByOthers, volumes: this.engine.volumes };
+      const surroundings = { machine: this.machine, send, clock, isCopiedByOthers, volumes: engine.volumes };
       const running = new RunningWork(order, surroundings, this.#earlierWork(order.Work));
       this.#ordered.set(keyOf(order.Work), running);
       this.#running.add(running);
@@ -64,6 +84,10 @@ export class VolumeWorker implements NodeFeature {
   stop(): void {
     this.#isStopped = true;
     for (const running of this.#ordered.values()) running.withdraw();
+  }
+
+  close(): Promise<void> {
+    return this.machine.close();
   }
 
   /** An installation that was withdrawn must have ended before its volumes are set aside, or its copy is removed. Long work that goes on is not waited for. */

@@ -1,11 +1,11 @@
-import { HttpPublisher, VolumeWorkExchange } from '../../features/dispatcher.js';
+import * as features from '../../features/dispatcher.js';
 import { startDeadline } from '../../model/async/stall-tolerant-clock.js';
 import { ShoalError } from '../../model/errors.js';
-import { isEnabled } from '../../model/feature-level.js';
 import { heartbeat_ms_default } from '../../model/node/heartbeats.js';
 import type { Cluster, DispatcherHandlers, FromNode, ManagerPeersHandlers, Node, Task } from '../../model/types.js';
 import { grpcStatusOf, unaryHandler } from '../../security/grpc-calls.js';
 import type { Commit } from '../../store/view.js';
+import type { DispatcherFeature, DispatcherFeatureClass } from './dispatcher-feature.js';
 import type { DispatcherOptions } from './dispatcher-options.js';
 import { AbsentNodes } from './draining/absent-nodes.js';
 import { connectedTasks } from './draining/connected-tasks.js';
@@ -58,10 +58,9 @@ export class Dispatcher {
   readonly raftLiveness: RaftLiveness;
   private readonly statusReports: StatusReports;
   private readonly volumeReports: VolumeReports;
-  private readonly volumeWork: VolumeWorkExchange;
+  private readonly features: readonly DispatcherFeature[];
   private readonly assignments: AssignmentPublisher;
   private readonly routes: RoutePublisher;
-  private readonly http: HttpPublisher;
   private readonly trust: TrustPublisher;
   /** Whether sessions are accepted: there is a leader, or was until a moment ago. */
   private hadLeader = false;
@@ -80,9 +79,10 @@ export class Dispatcher {
     this.notifications = new NotificationBatcher(options.clock, () => this.flush());
     this.statusReports = new StatusReports(options);
     this.volumeReports = new VolumeReports(options);
-    this.volumeWork = new VolumeWorkExchange(options);
+    const sessionOf = (nodeID: string) => this.nodeSessions.get(nodeID)?.session;
+    const context = { ...options, sessionOf };
+    this.features = Object.values<DispatcherFeatureClass>(features).map((Feature) => new Feature(context));
     this.routes = new RoutePublisher(store);
-    this.http = new HttpPublisher(store);
     this.trust = new TrustPublisher({ ...options, sessions: () => this.sessions() });
     const currentEpoch = (nodeID: string) => this.nodeSessions.get(nodeID)?.session.epoch;
     this.absentNodes = new AbsentNodes({ ...options, currentEpoch });
@@ -108,7 +108,7 @@ export class Dispatcher {
       ...options,
       heartbeat_ms,
       sessions: () => this.sessions(),
-      sessionOf: (nodeID) => this.nodeSessions.get(nodeID)?.session,
+      sessionOf,
       onSilent: (session) => this.endSession(session, new ShoalError('unavailable', 'no heartbeat')),
       onLost: (node) => this.statusReports.markNodeDown(node),
       areAllIdle: () => this.drains.areAllIdle,
@@ -234,20 +234,14 @@ export class Dispatcher {
     });
     this.trust.publishAllTo(session);
     session.send({ NodeRole: { Role: store.get('Node', nodeID)?.Spec?.Role ?? 'worker' } });
-    const Http = this.http.updateFor(session);
-    session.send({ Routes: { Full: true, Revision: store.index, ...this.routes.all(), ...(Http && { Http }) } });
+    const parts = this.features.map((feature) => feature.routesFor?.(session));
+    session.send({ Routes: Object.assign({ Full: true, Revision: store.index }, this.routes.all(), ...parts) });
     session.recordSentRoutes(store.index);
     this.drains.routesChanged(session);
     this.drains.recordOwnProgress(store.index); // until the node has applied these routes it may send traffic to tasks that are stopping
     session.send({ Assignments: ledger.full(store) }); // after the routes, which describe the networks that the tasks use
-    this.sendVolumeOrders(nodeID);
+    for (const feature of this.features) feature.sessionOpened?.(session);
     this.scheduleFlush();
-  }
-
-  private sendVolumeOrders(nodeID: string): void {
-    const session = this.nodeSessions.get(nodeID)?.session;
-    if (isEnabled('volume-data', this.options.store.cluster()))
-      session?.send({ VolumeOrders: this.volumeWork.ordersOf(nodeID) });
   }
 
   /** Ends a session, unless the node has closed it. An error is sent to the node. */
@@ -287,20 +281,13 @@ export class Dispatcher {
     if (RoutesRemoved) session.removesRoutes = true;
     if (NodeReport) this.statusReports.addNodeReport(session, NodeReport);
     if (VolumeReport) this.volumeReports.add(session.nodeID, VolumeReport);
-    if (message.VolumeWorkReport) void this.volumeWork.record(session.nodeID, message.VolumeWorkReport);
-    if (message.LeaseRequest) {
-      this.options.leases?.answer(session.nodeID, message.LeaseRequest).then(
-        (LeaseAnswer) => session.send({ LeaseAnswer }),
-        (error) => this.options.log.debug('leases were not granted', { node: session.nodeID, error }), // it asks again
-      );
-    }
+    for (const feature of this.features) feature.receive?.(session, message);
   }
 
   // ------------------------------------------------------------ changes of the store
 
   private handleCommit(commit: Commit): void {
     this.routes.recordCommit(commit);
-    this.http.recordCommit(commit);
     this.volumeReports.recordCommit(commit);
     let ends = false;
     for (const { kind, id, before, after } of commit.changes) {
@@ -313,7 +300,7 @@ export class Dispatcher {
         this.assignments.recordClusterChange(before as Cluster | undefined, after as Cluster | undefined);
       } else if (kind === 'Node') this.handleNodeChange(id, before as Node | undefined, after as Node | undefined);
     }
-    for (const nodeID of this.volumeWork.nodesConcerned(commit)) this.sendVolumeOrders(nodeID);
+    for (const feature of this.features) feature.recordCommit?.(commit);
     this.scheduleFlush(ends);
   }
 
@@ -354,12 +341,12 @@ export class Dispatcher {
   private flush(): number {
     const { store } = this.options;
     const changes = this.routes.takeChanges();
-    const hasHttpChanged = this.http.takeHasChanged();
+    const changed = this.features.filter((feature) => feature.takeRoutesChanged?.());
     let sent = changes === undefined ? 0 : weightOfTables(this.routes.size);
-    if (changes !== undefined || hasHttpChanged) {
+    if (changes !== undefined || changed.length > 0) {
       const messageWith = routeMessages(store.index, changes);
       for (const session of this.sessions()) {
-        const message = messageWith(hasHttpChanged ? this.http.updateFor(session) : undefined);
+        const message = messageWith(changed.map((feature) => feature.routesFor?.(session)));
         if (message === undefined) continue;
         session.send(message);
         session.recordSentRoutes(store.index);

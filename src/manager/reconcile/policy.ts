@@ -1,5 +1,6 @@
-import { isOwnImageUpdate, isScheduledJob } from '../../features/settings.js';
+import { isOwnImageUpdate } from '../../model/service/image-following.js';
 import { monitor_ms_default, restartDelay_ms_default } from '../../model/service/policy-defaults.js';
+import { isScheduledJob } from '../../model/service/schedule-labels.js';
 import type { Service, UpdateConfig, UpdateStatus } from '../../model/types.js';
 
 /** How a service restarts tasks that ended. */

@@ -1,4 +1,3 @@
-import { labelledHttpPorts } from '../../features/planning.js';
 import { getOrAdd } from '../../model/collections.js';
 import { newID } from '../../model/ids.js';
 import type { LabelledPorts } from '../../model/service/http-backends.js';
@@ -21,6 +20,7 @@ import {
   updatePolicyOf,
 } from './policy.js';
 import { restartsOfNewTask } from './restarts/restart-counts.js';
+import { routedPortsOf } from './routed-ports.js';
 import { groupBySlot, mayStillRun, Slot } from './slots/slot.js';
 import { isOlder } from './slots/task-state.js';
 import { canariesAwaitedBy } from './updates/canary-slots.js';
@@ -62,7 +62,7 @@ export class ServiceReconciler {
     this.context = context;
     this.service = service;
     this.taskTemplate = taskTemplateOf(service, cluster?.TaskDefaults?.LogDriver ?? null);
-    this.#httpPorts = labelledHttpPorts(service, context.view.cluster());
+    this.#httpPorts = routedPortsOf(service, context.view.cluster());
     const mode = service.Spec?.Mode;
     this.isGlobal = isGlobal(mode);
     this.jobIteration = isJob(mode) ? (jobIteration ?? service.JobStatus?.JobIteration?.Index ?? 0) : undefined;

@@ -1,9 +1,6 @@
-import type { Duplex } from 'node:stream';
-import { LeaseGrants } from '../../features/dispatcher.js';
-import type { NodeEndpoint } from '../../model/encoding/rpc.js';
 import { type RPCServices, type ServiceName, serviceDefinition } from '../../model/encoding/rpc.js';
-import { messageOf, ShoalError } from '../../model/errors.js';
-import { type Runtime, runtimeOf } from '../../model/runtime.js';
+import { messageOf } from '../../model/errors.js';
+import { runtimeOf } from '../../model/runtime.js';
 import type {
   Actor,
   IssuedCertificate,
@@ -14,8 +11,7 @@ import type {
 } from '../../model/types.js';
 import type { RaftNode, StateMachine } from '../../raft/node.js';
 import type { ClientIdentity } from '../../security/certificates/external-ca.js';
-import { callOnce } from '../../security/grpc-calls.js';
-import type { AnnouncingDialer, PeerAuthorizer, ServiceHost } from '../../security/identity.js';
+import type { PeerAuthorizer, ServiceHost } from '../../security/identity.js';
 import { Store } from '../../store/store.js';
 import type { Change, Commit, View } from '../../store/view.js';
 import { issueOwnCertificate } from '../ca/own-certificate.js';
@@ -25,7 +21,6 @@ import type { OutsideAccess } from '../controllers/controller.js';
 import { createControllers } from '../controllers/leader-controllers.js';
 import { ControllerRunner } from '../controllers/runner.js';
 import { Dispatcher, type ManagerAddress } from '../dispatcher/dispatcher.js';
-import { openEngineTunnel } from '../engine-tunnel/client.js';
 import { ImageDirectory } from '../images/image-directory.js';
 import { ImageOffers } from '../images/image-offers.js';
 import { LostLeader } from '../images/lost-leader.js';
@@ -39,11 +34,11 @@ import { waitForRaftStatus } from '../membership/wait-for-raft-status.js';
 import { RaftStore } from '../replicated-store/raft-store.js';
 import { StateCopy, stateCopyHandlers } from '../replicated-store/state-copy.js';
 import { LoadMonitor } from '../usage/load-monitor.js';
-import { type NodeLoadSource, type NodeUsageSource, openNodeUsage } from '../usage/node-usage-client.js';
-import { UsageMonitor, type UsageWatcher } from '../usage/usage-monitor.js';
+import type { NodeLoadSource } from '../usage/node-usage-client.js';
 import { ClusterClock } from './cluster-clock.js';
 import { applyClusterSettings } from './cluster-settings.js';
 import { dispatcherLeadership, type ManagerState, managerStates } from './manager-states.js';
+import { NodeConnections, type NodeConnectionsOptions } from './node-connections.js';
 import { countTasks } from './task-metrics.js';
 
 /** A state machine with the feature level of its state: src/model/feature-level.ts. */
@@ -65,15 +60,11 @@ export interface ClusterPort extends ServiceHost {
   closeUnauthorized(): void;
 }
 
-export interface ManagerOptions extends Runtime {
-  nodeID: string;
+export interface ManagerOptions extends NodeConnectionsOptions {
   /** This manager's membership of the Raft group, replicating the state machine. */
   openRaft: (stateMachine: LeveledStateMachine) => Promise<OpenedRaft>;
   /** The managers' services are mounted on it. */
   listener: ClusterPort;
-  dialer: AnnouncingDialer;
-  /** Where to connect for a node's cluster port, if not at its advertised address: a manager behind NAT may not reach its own. */
-  dialAddress?: (address: string) => string;
   /** What this manager authenticates with at an external CA. */
   clientCertificate: () => ClientIdentity;
   connectPeer: (manager: ManagerAddress) => ManagerPeersClient;
@@ -83,8 +74,6 @@ export interface ManagerOptions extends Runtime {
   isForcedNewCluster: boolean;
   /** The key that managers are locked with ('': none), as of this version of the cluster object. */
   onUnlockKey: (unlockKey: string, asOf: number) => void;
-  /** A byte stream to this node's own engine. */
-  connectEngine: () => Promise<Duplex>;
   /** For simulations; by default the node's cluster port is asked. */
   connectLoad?: (node: Node) => NodeLoadSource;
   /** See ControllerInputs. */
@@ -93,8 +82,6 @@ export interface ManagerOptions extends Runtime {
   outside?: OutsideAccess | undefined;
 }
 
-const tunnelTimeout_ms = 5_000;
-const announceTimeout_ms = 5_000;
 const revocationNotice_ms = 1_000;
 
 /** Whether a node was removed or demoted. */
@@ -104,16 +91,10 @@ function revokesAccess({ kind, before, after }: Change): boolean {
   return after === undefined || (isManager(before) && !isManager(after));
 }
 
-/** Where the node's cluster port is. Throws `unavailable` if that is not known. */
-function clusterAddressOf(node: Node): string {
-  const address = node.Status?.ClusterAddr || node.ManagerStatus?.Addr || '';
-  if (address === '') throw new ShoalError('unavailable', `node ${node.ID} has no known address`);
-  return address;
-}
-
 /** Everything that runs on managers only. */
 export class ManagerRuntime {
   readonly raft: RaftNode;
+  readonly nodes: NodeConnections;
   readonly images: ImageOffers;
   readonly #options: ManagerOptions;
   readonly #store: Store;
@@ -125,7 +106,6 @@ export class ManagerRuntime {
   #cancelRecheck = () => {};
   #dispatcher: Dispatcher | undefined;
   readonly #cleanups: (() => void | Promise<void>)[] = [];
-  #usage: UsageMonitor | undefined;
   #stateCopy: StateCopy | undefined;
 
   private constructor(options: ManagerOptions, store: Store, { node, close, supportsLevel }: OpenedRaft) {
@@ -136,7 +116,7 @@ export class ManagerRuntime {
     this.#closeRaft = close;
     this.#supportsLevel = supportsLevel;
     this.#replicated = new RaftStore(node, store, options.metrics);
-    const dialAddress = (address: string) => this.#dialAddress(address);
+    this.nodes = new NodeConnections(options, store);
     const reportedSilence_ms = (nodeID: string) => this.#dispatcher?.raftLiveness.reportedSilence_ms.get(nodeID);
     const lostLeader = new LostLeader(() => node.status(), reportedSilence_ms, options.clock);
     this.#cleanups.push(node.onStatus(() => lostLeader.statusChanged()));
@@ -144,7 +124,7 @@ export class ManagerRuntime {
       isGone: (nodeID) => lostLeader.isGone(nodeID),
       view: store,
       dialer: options.dialer,
-      dialAddress,
+      dialAddress: this.nodes.dialAddress,
       ...runtimeOf(options, 'images'),
     });
     this.#cleanups.push(() => this.images.close());
@@ -199,7 +179,6 @@ export class ManagerRuntime {
       proposer: store,
       leadership: () => dispatcherLeadership(raft.status()),
       identityOf,
-      leases: new LeaseGrants(store, clusterClock),
       connectPeer,
       onTime: (time_ms, nodeID) => {
         // What a former leader has sent into a cut arrives when that heals, and would set the time back.
@@ -218,7 +197,7 @@ export class ManagerRuntime {
     const { metrics } = this.#options;
     if (metrics !== undefined) this.#cleanups.push(countTasks(this.#store, raft, metrics));
 
-    const { connectLoad: connect = (node) => this.#openUsageOf(node) } = this.#options;
+    const { connectLoad: connect = this.nodes.connectUsage } = this.#options;
     const load = new LoadMonitor({ view: this.#store, connect, ...runtimeOf(this.#options, 'load') });
     this.#cleanups.push(() => load.stop());
 
@@ -244,14 +223,7 @@ export class ManagerRuntime {
     const announcer = new ManagerAnnouncer({
       store: this.#store,
       raftStatus: () => raft.status(),
-      announce: async (node, manager) => {
-        const credentials = dialer.announcementCredentials(node.nodeID, this.#options.clock);
-        const peer = { NodeID: manager.nodeID, Addr: manager.address, Preferred: false };
-        await callOnce('ManagerDiscovery', 'Announce', node.address, peer, {
-          credentials,
-          timeout_ms: announceTimeout_ms,
-        });
-      },
+      announce: (node, manager) => this.nodes.announce(node, manager),
       clock: this.#options.clock,
     });
     this.#cleanups.push(() => announcer.stop());
@@ -353,31 +325,6 @@ export class ManagerRuntime {
       message: 'the managers have not elected a leader yet',
     });
     await this.raft.readBarrier();
-  }
-
-  async connectEngineOf(node: Node): Promise<Duplex> {
-    const { nodeID, dialer, connectEngine } = this.#options;
-    if (node.ID === nodeID) return connectEngine();
-    return openEngineTunnel(dialer, { nodeID: node.ID, address: clusterAddressOf(node) }, tunnelTimeout_ms);
-  }
-
-  endpointOf(node: Node): NodeEndpoint {
-    const credentials = this.#options.dialer.credentials({ nodeID: node.ID });
-    return { address: this.#dialAddress(clusterAddressOf(node)), credentials };
-  }
-
-  watchUsage(watcher: UsageWatcher): () => void {
-    const connect = (node: Node) => this.#openUsageOf(node);
-    this.#usage ??= new UsageMonitor({ view: this.#store, connect, ...runtimeOf(this.#options, 'load') });
-    return this.#usage.watch(watcher);
-  }
-
-  #openUsageOf(node: Node): NodeUsageSource & NodeLoadSource {
-    return openNodeUsage(this.#options.dialer, node.ID, this.#dialAddress(clusterAddressOf(node)));
-  }
-
-  #dialAddress(address: string): string {
-    return this.#options.dialAddress?.(address) ?? address;
   }
 
   checkRoleChange(node: Node, role: string): void {

@@ -1,8 +1,7 @@
 import type { CallOptions, requestCallback } from '@grpc/grpc-js';
-import { serviceClient } from '../../model/encoding/rpc.js';
+import { type NodeEndpoint, serviceClient } from '../../model/encoding/rpc.js';
 import type { LoadReport, LoadRequest, NodeUsageReport, NodeUsageRequestInit } from '../../model/types.js';
 import { errorFromGRPC } from '../../security/grpc-calls.js';
-import type { Dialer } from '../../security/identity.js';
 
 /** Reads again and again how busy a node is, over one connection. */
 export interface NodeUsageSource {
@@ -19,9 +18,8 @@ export interface NodeLoadSource {
 
 const timeout_ms = 4_000;
 
-/** `address`: host:port of the node's cluster port. */
-export function openNodeUsage(dialer: Dialer, nodeID: string, address: string): NodeUsageSource & NodeLoadSource {
-  const client = serviceClient('NodeUsage', address, dialer.credentials({ nodeID }));
+export function openNodeUsage({ address, credentials }: NodeEndpoint): NodeUsageSource & NodeLoadSource {
+  const client = serviceClient('NodeUsage', address, credentials);
   const call = <Report>(start: (options: CallOptions, done: requestCallback<Report>) => void) =>
     new Promise<Report>((resolve, reject) => {
       start({ deadline: Date.now() + timeout_ms }, (failure, report) => {

@@ -1,9 +1,10 @@
-import { isScheduledJob, leaseByLabels_ms } from '../../features/settings.js';
 import { complete } from '../encoding/codec.js';
 import { stopGracePeriod_ms_default } from '../task/stop-grace-period.js';
 import type { ServiceMode, ServiceSpec, SwarmSpec, UpdateConfig } from '../types.js';
 import { containerOptionLabels } from './container-options/container-options.js';
+import { leaseByLabels_ms } from './lease-labels.js';
 import { monitor_ms_default, restartDelay_ms_default } from './policy-defaults.js';
+import { isScheduledJob } from './schedule-labels.js';
 import { isGlobal, isJob } from './service-mode.js';
 import { publishedAddresses } from './shoal-labels.js';
 

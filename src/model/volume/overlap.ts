@@ -1,7 +1,7 @@
-import { scheduleLabels } from '../../features/settings.js';
 import { labelRow } from '../labels/label-row.js';
 import { oneOf } from '../labels/label-values.js';
 import { type Explanation, explained, hasReason, reason } from '../reasons/reasons.js';
+import { scheduleLabels } from '../service/schedule-labels.js';
 import type { Task } from '../types.js';
 
 // Two tasks of one slot never run on a volume of their node that either writes to: a database would lose data. The leader plans for that

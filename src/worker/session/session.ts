@@ -10,9 +10,8 @@ import type {
   Assignments,
   AttachNetworkRequestInit,
   DispatcherClient,
+  FromNodeInit,
   HelloInit,
-  LeaseAnswer,
-  LeaseRequestInit,
   Managers,
   NodeReportInit,
   Routes,
@@ -20,9 +19,6 @@ import type {
   TaskStatus,
   ToNode,
   TrustRoots,
-  VolumeOrders,
-  VolumeReport,
-  VolumeWorkReport,
 } from '../../model/types.js';
 import { ConnectionAttempt, registrationTimeout_ms } from './connection-attempt.js';
 import { type ManagerCandidate, ManagerSelector } from './manager-selector.js';
@@ -31,8 +27,8 @@ import { type ManagerCandidate, ManagerSelector } from './manager-selector.js';
 export interface SessionHandlers {
   onAssignments(assignments: Assignments): void;
   onRoutes(routes: Routes): void;
-  onLeases?(answer: LeaseAnswer): void;
-  onVolumeOrders?(orders: VolumeOrders): void;
+  /** Every message, also those that have a handler of their own. */
+  onMessage?(message: ToNode): void;
   /** All managers of the cluster. The node stores them for its next start. */
   onManagers(managers: Managers): void;
   onTrust(roots: TrustRoots): void;
@@ -153,18 +149,8 @@ export class ManagerSession {
   }
 
   /** Dropped while disconnected. */
-  reportVolumes(VolumeReport: VolumeReport): void {
-    this.current?.send({ VolumeReport });
-  }
-
-  /** Dropped while there is no session. */
-  reportVolumeWork(VolumeWorkReport: VolumeWorkReport): void {
-    this.current?.send({ VolumeWorkReport });
-  }
-
-  /** Dropped while disconnected. */
-  askForLeases(LeaseRequest: LeaseRequestInit): void {
-    this.current?.send({ LeaseRequest });
+  send(message: FromNodeInit): void {
+    this.current?.send(message);
   }
 
   /** A manager announced itself, because it has no session with this node. Does nothing while there is one with another manager. */
@@ -291,12 +277,12 @@ export class ManagerSession {
     this.cancelRetry = clock.after(delay_ms, () => this.connect());
   }
 
-  private onMessage({ Assignments, Routes, NodeRole, Managers, TrustRoots, LeaseAnswer, VolumeOrders }: ToNode): void {
+  private onMessage(message: ToNode): void {
+    const { Assignments, Routes, NodeRole, Managers, TrustRoots } = message;
     const { handlers } = this.options;
     if (Assignments) handlers.onAssignments(Assignments);
     if (Routes) handlers.onRoutes(Routes);
-    if (LeaseAnswer) handlers.onLeases?.(LeaseAnswer);
-    if (VolumeOrders) handlers.onVolumeOrders?.(VolumeOrders);
+    handlers.onMessage?.(message);
     if (TrustRoots) handlers.onTrust(TrustRoots);
     if (NodeRole) handlers.onRole(NodeRole.Role);
     if (Managers) this.managersChanged(Managers);

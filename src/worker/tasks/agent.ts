@@ -1,5 +1,3 @@
-import * as features from '../../features/node.js';
-import type { NodeFeature, NodeFeatureClass, NodeSurroundings } from './node-feature.js';
 // Turns assigned tasks into containers. In: assignments, engine events. Out: engine calls, status reports.
 //
 //   agent.ts            routes assignments and events to one controller per task
@@ -8,6 +6,7 @@ import type { NodeFeature, NodeFeatureClass, NodeSurroundings } from './node-fea
 //   outside-changes.ts  tells what others did to a container from what its task did; task-end.ts says what that means for the task
 //   node-ports.ts       keeps the ports that lead to tasks out of the way of published ones
 
+import * as features from '../../features/node.js';
 import { Limiter } from '../../model/async/limiter.js';
 import { isNetworkAttachment } from '../../model/task/network-attachment.js';
 import { isFinal } from '../../model/task/task-states.js';
@@ -15,7 +14,7 @@ import type { Assignments, AttachNetworkRequestInit, NodeDescription, Task, Task
 import { labelNames } from '../container/labels.js';
 import { closeableEngine } from '../engine/closeable-engine.js';
 import type { ContainerEvent, ContainerSummary } from '../engine/container.js';
-import type { Engine, EngineInfo } from '../engine/engine.js';
+import type { EngineInfo } from '../engine/engine.js';
 import { EngineMonitor } from '../engine/engine-monitor.js';
 import type { ClusterImages } from '../images/node-images.js';
 import { AttachedContainers } from '../networks/attached-containers.js';
@@ -26,6 +25,7 @@ import { defaultFileAccess, TaskFiles } from '../secrets/task-files.js';
 import { AdaptiveConcurrency } from './adaptive-concurrency.js';
 import { ImagePulls } from './image-pulls.js';
 import { listeningPorts } from './listening-ports.js';
+import type { NodeContext, NodeFeature, StartNodeFeature } from './node-feature.js';
 import { NodePorts } from './node-ports.js';
 import { OrphanedContainers } from './orphaned-containers.js';
 import { StatusReportBatcher } from './status-report-batcher.js';
@@ -64,8 +64,9 @@ export interface Agent {
   stop(): Promise<void>;
 }
 
-export interface AgentOptions extends NodeSurroundings {
-  engine: Engine;
+export interface AgentOptions extends Omit<NodeContext, 'nodeID'> {
+  /** Replace the entries of these names in src/features/node.ts: for simulations. */
+  features?: Partial<Record<keyof typeof features, StartNodeFeature>> | undefined;
   /** `address`: where other nodes reach this one. Ingress ports of tasks are bound to it. */
   node: { hostname: string } & TaskContext['node'];
   /**
@@ -146,7 +147,9 @@ class NodeAgent implements Agent {
       files: new TaskFiles(options.tmpfsDirectory, log),
       networks: options.networks,
       volumes: options.volumes,
-      features: Object.values<NodeFeatureClass>(features).map((Feature) => new Feature(engine, options)),
+      features: Object.values({ ...features, ...options.features }).flatMap(
+        (start) => start({ ...options, nodeID: node.id, engine }) ?? [],
+      ),
       ports: this.ports,
       reportStatus: (taskID, status, isAwaited) => {
         for (const feature of this.features) feature.recordStatus?.(taskID, status);

@@ -1,49 +1,34 @@
+import type { DiskReserve } from '../../model/node/disks.js';
 import type { Explanation } from '../../model/reasons/reasons.js';
 import type { Runtime } from '../../model/runtime.js';
-import type {
-  LeaseAnswer,
-  LeaseRequestInit,
-  Task,
-  TaskStatus,
-  VolumeOrders,
-  VolumeWorkReport,
-} from '../../model/types.js';
+import type { FromNodeInit, Task, TaskStatus, ToNode } from '../../model/types.js';
+import type { Dialer, ServiceHost } from '../../security/identity.js';
 import type { Container, MountConfig } from '../engine/container.js';
 import type { Engine } from '../engine/engine.js';
-import type { VolumeMachine } from '../volumes/volume-machine.js';
+import type { EngineAccess } from '../engine/engine-requests.js';
 
-/** A feature's line in src/features/node.ts: the agent creates one when it starts. */
-export type NodeFeatureClass = new (engine: Engine, node: NodeSurroundings) => NodeFeature;
+/** A feature's line in src/features/node.ts, called when the worker starts. Undefined: it has nothing to do on this node. */
+export type StartNodeFeature = (node: NodeContext) => NodeFeature | undefined;
 
-export interface NodeSurroundings extends Runtime {
-  /** Undefined: tasks that need a lease are rejected. Requests are dropped while there is no session. */
-  leases?: { watchdog: Watchdog; send: (request: LeaseRequestInit) => void } | undefined;
-  /** Undefined: this node moves no volumes. */
-  volumeData?: { nodeID: string; machine: VolumeMachine; send: (report: VolumeWorkReport) => void } | undefined;
+export interface NodeContext extends Runtime {
+  nodeID: string;
+  engine: Engine;
+  /** To the `DispatcherFeature`s of the node's manager. Dropped while there is no session. */
+  send(message: FromNodeInit): void;
+  /** Undefined on a simulated node. */
+  host?: NodeHost | undefined;
 }
 
-/** A container, and when it is killed. */
-export interface Guard {
-  containerID: string;
-  deadline_ms: number;
-}
-
-/** Kills containers at their deadlines, whatever becomes of daemon and engine. What it is told lasts until the machine stops. */
-export interface Watchdog {
-  /** The clock of deadlines: it counts stalls and suspension, and is the same for the next daemon. */
-  now_ms(): number;
-  /** Creates a file that is removed at the task's deadline, and returns its path. Throws why this node cannot kill containers. */
-  permit(taskID: string): string;
-  /** Whether it would find the processes of this running container. */
-  reaches(container: Pick<Container, 'id' | 'pid'>): boolean;
-  /** Resolves once it is at work. */
-  start(): Promise<void>;
-  /** Starts it again if it has ended while there are guards. */
-  keepRunning(): void;
-  guard(taskID: string, guard: Guard): void;
-  guardOf(taskID: string): Guard | undefined;
-  /** Removes the permit and kills now. Returns whether no process was left; then the guard is gone too. */
-  end(taskID: string, containerID: string): boolean;
+/** The real machine of a node. */
+export interface NodeHost extends Runtime {
+  /** Removed when the node leaves, so features add a suffix for paths of their own. Undefined: there is no tmpfs. */
+  tmpfsDirectory: string | undefined;
+  /** For requests that `Engine` lacks. Undefined with a simulated engine. */
+  engineAccess?: EngineAccess | undefined;
+  diskReserve: DiskReserve;
+  /** Takes the RPC services of features. */
+  clusterPort: ServiceHost;
+  dialer: Dialer;
 }
 
 /** What a feature does on a node, around its tasks. */
@@ -62,9 +47,12 @@ export interface NodeFeature {
   /** The task is to end, whether or not the engine can be told. May be called again. */
   recordEnding?(taskID: string): void;
   recordStatus?(taskID: string, status: TaskStatus): void;
-  receiveLeases?(answer: LeaseAnswer): void;
-  receiveVolumeOrders?(orders: VolumeOrders): void;
+  /** Every message of the node's manager. */
+  receive?(message: ToNode): void;
   /** The daemon is about to stop, and another one is expected. The session is still open. */
   prepareRestart?(): Promise<void>;
+  /** Ends its timers and work. Calls to the engine are aborted next. */
   stop?(): void;
+  /** Cleans up on the host, once the rest of the worker has stopped. */
+  close?(): Promise<void>;
 }

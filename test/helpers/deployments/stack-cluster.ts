@@ -1,5 +1,4 @@
 import { createHash } from 'node:crypto';
-import { isScheduledJob } from '../../../src/features/schedules/labels.js';
 import { createControllers } from '../../../src/manager/controllers/leader-controllers.js';
 import { ControllerSchedule } from '../../../src/manager/controllers/schedule.js';
 import type { NamedImage } from '../../../src/manager/images/choose-image.js';
@@ -12,6 +11,7 @@ import { newID } from '../../../src/model/ids.js';
 import { type Random, seededRandom } from '../../../src/model/random.js';
 import { reason } from '../../../src/model/reasons/reasons.js';
 import { allowPrivilegedLabel } from '../../../src/model/service/container-options/node-requirements.js';
+import { isScheduledJob } from '../../../src/model/service/schedule-labels.js';
 import { isFinal, stateOrder } from '../../../src/model/task/task-states.js';
 import type { OperationInit, Service, Task } from '../../../src/model/types.js';
 import { requestedDriverOf } from '../../../src/model/volume/storage.js';

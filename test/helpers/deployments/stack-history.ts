@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
-import { isAutoscaled } from '../../../src/features/autoscaling/labels.js';
 import { replicasOf } from '../../../src/features/autoscaling/scale-policy.js';
 import { noLoad } from '../../../src/manager/usage/service-load.js';
 import { toJSON } from '../../../src/model/encoding/message-json.js';
 import type { Random } from '../../../src/model/random.js';
+import { isAutoscaled } from '../../../src/model/service/autoscaling.js';
 import type { Service } from '../../../src/model/types.js';
 import type { CheckedDeployer } from './checked-deployer.js';
 import { brokenImage, StackCluster } from './stack-cluster.js';

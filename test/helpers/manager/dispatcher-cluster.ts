@@ -83,7 +83,7 @@ export class TestManager {
     this.dispatcher = new Dispatcher({
       self: nodeID,
       store: member.store,
-      proposer: member.proposer,
+      proposer: { propose: (...args) => member.proposer.propose(...args), read: async () => member.store },
       leadership: () => ({
         hasLeader: this.hasLeader,
         leads: this.leads,

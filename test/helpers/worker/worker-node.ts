@@ -74,6 +74,7 @@ export class WorkerNode {
       log: silentLog,
       tmpfsDirectory: this.memoryDirectory,
       networks: this.networks,
+      send: () => {},
       attachNetwork: () => Promise.reject(new ShoalError('unavailable', 'there are no managers')),
       report: (reports) => {
         for (const { taskID, status } of reports) this.recordStatus(taskID, status);

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
-import type { CanaryPolicy } from '../../../src/features/canaries/canary-policy.js';
 import { CanaryObservation } from '../../../src/features/canaries/observation.js';
 import type { ServiceLoad } from '../../../src/manager/usage/service-load.js';
 import { complete } from '../../../src/model/encoding/codec.js';
+import type { CanaryPolicy } from '../../../src/model/service/canary-policy.js';
 
 describe('canaries that fail requests while no other task has had any', () => {
   it('are judged only once another task has had the time to be counted', () => {

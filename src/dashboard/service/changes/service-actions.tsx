@@ -1,5 +1,5 @@
 import type { ServiceRow } from '../../../api/dashboard/live-data.js';
-import { isAutoscaled } from '../../../features/settings.js';
+import { isAutoscaled } from '../../../model/service/autoscaling.js';
 import { useCluster } from '../../data/live-connection.js';
 import { setQuery, useRoute } from '../../data/route.js';
 import { mayAct } from '../../data/session.js';

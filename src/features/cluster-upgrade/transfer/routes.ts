@@ -4,9 +4,9 @@ import { sendJSON } from '../../../api/http/response.js';
 import type { Route } from '../../../api/http/router.js';
 import { ShoalError } from '../../../model/errors.js';
 import { levelOf, supportedLevelOf } from '../../../model/feature-level.js';
-// By the list: calls between nodes belong to the layer of the machine.
-import { UpgradePeer } from '../../machine.js';
 import { checkOfferedPackage } from './offer.js';
+// By the list: calls between nodes belong to the layer of the machine.
+import { UpgradePeer } from './upgrade-peer.js';
 
 export const upgradeTransferRoutes: readonly Route[] = [
   { method: 'GET', pattern: '/shoal/upgrade/nodes/{id}', access: 'admins', handle: describe },
@@ -51,5 +51,5 @@ function peerOf(api: Api, { params }: RequestContext): UpgradePeer {
   const manager = requireManager(api);
   const node = manager.view.get('Node', params.id!);
   if (node === undefined) throw new ShoalError('not-found', `node ${params.id} not found`);
-  return new UpgradePeer(manager.endpointOf(node), supportedLevelOf(node) >= levelOf('cluster-upgrades'));
+  return new UpgradePeer(manager.nodes.endpointOf(node), supportedLevelOf(node) >= levelOf('cluster-upgrades'));
 }

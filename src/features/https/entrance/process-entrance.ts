@@ -3,12 +3,10 @@ import { SerialQueue } from '../../../model/async/serial-queue.js';
 import { installedBuild } from '../../../model/build.js';
 import { messageOf } from '../../../model/errors.js';
 import { formerTasks, restartWindow_ms } from '../../../model/node/restart-window.js';
-import type { Runtime } from '../../../model/runtime.js';
 import type { HttpSettings, NodeHttp, Route } from '../../../model/types.js';
 import type { BlockedPort } from '../../../network/firewall/cluster-ports.js';
-import type { DesiredHttp, HttpEntrance } from '../../../network/http-entrance.js';
+import type { DesiredHttp, HostEntrance, HostEntranceOptions } from '../../../network/http-entrance.js';
 import type { RecentTraffic } from '../../../network/traffic/node-traffic.js';
-import type { LoopbackAccess } from '../../../network/user-space/validated-route.js';
 import { type ControlReport, type EntranceIdentity, portsOfIdentity } from '../process/control-messages.js';
 import type { HostTraffic, ProxyConfiguration } from '../proxy/configuration.js';
 import { EntranceProcesses } from './entrance-processes.js';
@@ -17,12 +15,7 @@ import { HostMetrics } from './host-metrics.js';
 import { ResolvedBackends } from './resolved-backends.js';
 import { UnreadTraffic } from './unread-traffic.js';
 
-export interface ProcessEntranceOptions extends Omit<Runtime, 'random'> {
-  /** For the sockets of the processes: on a tmpfs, undefined without one. It is created with the first need. */
-  directory: string | undefined;
-  /** '' is all of the node's addresses. */
-  publishAddress: string;
-  loopbackAccess: LoopbackAccess;
+export interface ProcessEntranceOptions extends HostEntranceOptions {
   /** A process of another build is replaced. By default the installed one. */
   build?: string;
   limits?: Partial<typeof defaultLimits>;
@@ -54,7 +47,7 @@ const turnedOff: DesiredHttp = {
 };
 
 /** The daemon's side of process/entrance-program.ts, which runs only while the cluster has a route. */
-export class ProcessEntrance implements HttpEntrance {
+export class ProcessEntrance implements HostEntrance {
   state: NodeHttp | null = null;
   onStateChange = () => {};
   /** Undefined until the managers have said: an adopted process serves on with what it has. */

@@ -1,7 +1,12 @@
 import { isDeepStrictEqual } from 'node:util';
-import type { HttpSettings, HttpUpdateInit } from '../../../model/types.js';
+import type {
+  DispatcherContext,
+  DispatcherFeature,
+  FeatureSession,
+} from '../../../manager/dispatcher/dispatcher-feature.js';
+import type { HttpSettings, HttpUpdateInit, RoutesInit } from '../../../model/types.js';
 import type { DesiredHttp } from '../../../network/http-entrance.js';
-import type { Commit, View } from '../../../store/view.js';
+import type { Commit } from '../../../store/view.js';
 import { affectsServedCertificates, servedCertificates } from '../certificates/served.js';
 import { affectsHttpRoutes, httpRoutesOf } from '../routes/http-routes.js';
 import { httpRoleOf } from '../routes/node-roles.js';
@@ -12,7 +17,7 @@ import { affectsHttpSettings, settingsByRole } from './settings.js';
 type Sent = DesiredHttp | undefined;
 
 /** Tells each node what its entrance needs in its role. Nodes that have the same share one update. */
-export class HttpPublisher {
+export class HttpPublisher implements DispatcherFeature {
   /** Undefined while the cluster has no route. Replaced, never changed: what was sent is compared by identity. */
   #desired: { proxy: DesiredHttp; forward: DesiredHttp } | undefined;
   readonly #isStale = { routes: true, certificates: true, settings: true };
@@ -21,11 +26,10 @@ export class HttpPublisher {
   readonly #nothing = new Map<string, never>();
   readonly #sent = new WeakMap<object, DesiredHttp>();
   /** To `#desired` of the role, by what was sent before. */
-  readonly #updates = { proxy: new Map<Sent, HttpUpdateInit>(), forward: new Map<Sent, HttpUpdateInit>() };
+  readonly #updates = { proxy: new Map<Sent, RoutesInit>(), forward: new Map<Sent, RoutesInit>() };
 
-  constructor(private readonly view: View) {}
+  constructor(private readonly context: DispatcherContext) {}
 
-  /** Must be called for every commit. */
   recordCommit(commit: Commit): void {
     const stale = this.#isStale;
     stale.routes ||= affectsHttpRoutes(commit);
@@ -34,31 +38,29 @@ export class HttpPublisher {
     stale.settings ||= affectsHttpSettings(commit);
   }
 
-  /** Whether `updateFor` may have something for a session since the last call. */
-  takeHasChanged(): boolean {
+  takeRoutesChanged(): boolean {
     this.#refresh();
     const result = this.#mayHaveChanged;
     this.#mayHaveChanged = false;
     return result;
   }
 
-  /** What has changed since the last call for this session, as of the present state. The caller must send it. */
-  updateFor(session: { readonly nodeID: string }): HttpUpdateInit | undefined {
+  routesFor(session: FeatureSession): RoutesInit | undefined {
     this.#refresh();
-    const node = this.#desired && this.view.get('Node', session.nodeID);
+    const node = this.#desired && this.context.store.get('Node', session.nodeID);
     const role = node ? httpRoleOf(node) : 'off';
     const before = this.#sent.get(session);
     if (this.#desired === undefined || role === 'off') return this.#sent.delete(session) ? switchedOff : undefined;
     const after = this.#desired[role];
     if (after === before) return undefined;
     this.#sent.set(session, after);
-    const update = this.#updates[role].get(before) ?? updateBetween(before, after);
+    const update = this.#updates[role].get(before) ?? { Http: updateBetween(before, after) };
     this.#updates[role].set(before, update);
     return update;
   }
 
   #refresh(): void {
-    const { view } = this;
+    const view = this.context.store;
     const stale = { ...this.#isStale };
     if (!stale.routes && !stale.certificates && !stale.settings) return;
     Object.assign(this.#isStale, { routes: false, certificates: false, settings: false });
@@ -88,7 +90,7 @@ export class HttpPublisher {
   }
 }
 
-const switchedOff: HttpUpdateInit = { Full: true, Settings: { Role: 'off' } };
+const switchedOff: RoutesInit = { Http: { Full: true, Settings: { Role: 'off' } } };
 
 /** `before` itself where nothing differs. */
 function desiredHttp(

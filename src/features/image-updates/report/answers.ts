@@ -10,6 +10,3 @@ export interface CheckedService {
   /** Its state is `off` if the service follows no image. */
   ImageUpdate: ApiType<ImageUpdate>;
 }
-
-/** What its request may suppose that services follow. */
-export const followModes = ['digest', 'patch', 'minor'] as const;

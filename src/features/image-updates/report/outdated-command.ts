@@ -3,8 +3,9 @@ import { booleanFlag, textFlag } from '../../../cli/base/command-line/flag.js';
 import { CliError } from '../../../cli/base/errors.js';
 import { type Column, formatList, type ListFormat, listFormatFlag } from '../../../cli/base/output/list-format.js';
 import { oneLine } from '../../../cli/base/output/table.js';
+import { followModes } from '../../../model/service/image-following.js';
 import { countOf, shortImage, shortTime } from '../../../model/wording.js';
-import { type CheckedService, followModes, imageCheckPath } from './answers.js';
+import { type CheckedService, imageCheckPath } from './answers.js';
 import { nameOfNewer } from './wording.js';
 
 type Update = CheckedService['ImageUpdate'];

@@ -2,7 +2,7 @@ import { chmodSync, mkdirSync, readdirSync, renameSync, rmSync, statSync, writeF
 import { uptime } from 'node:os';
 import { dirname, join } from 'node:path';
 import { tryReadFile } from '../../../model/optional-file.js';
-import type { Guard } from '../../../worker/tasks/node-feature.js';
+import type { Guard } from './watchdog.js';
 
 // Daemon and watchdog share a directory on a tmpfs, so that each can be replaced without the other, and a reboot empties it. They may be of different
 // versions.

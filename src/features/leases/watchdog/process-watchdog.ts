@@ -6,9 +6,9 @@ import type { Logger } from 'winston';
 import { messageOf, ShoalError } from '../../../model/errors.js';
 import { packageRoot } from '../../../model/package-root.js';
 import type { Container } from '../../../worker/engine/container.js';
-import type { Guard, Watchdog } from '../../../worker/tasks/node-feature.js';
 import { escapesKill, killContainers, killingProblem } from './container-processes.js';
 import { bootTime_ms, GuardFiles } from './guard-files.js';
+import type { Guard, Watchdog } from './watchdog.js';
 
 const start_ms_max = 15_000;
 const poll_ms = 20;

@@ -3,7 +3,7 @@ import { propose } from '../../../api/objects/propose.js';
 import { parseNetworkOptionLabel } from '../../../model/service/container-options/network-options.js';
 import { isPublishedInIngress, publishedPortKey } from '../../../model/service/published-ports.js';
 import type { Service, StackService } from '../../../model/types.js';
-import { httpAddressesOf } from '../../claims.js';
+import { httpAddressesOf } from '../../https/routes/claims.js';
 import type { Rehearsal } from './rehearsal.js';
 
 // A deployment may move a published port, a fixed address or a host to another service. Between single requests the leader frees a port; within a transaction nobody would.

@@ -1,8 +1,8 @@
+import { isScheduledJob } from '../../../model/service/schedule-labels.js';
 import { isJob } from '../../../model/service/service-mode.js';
 import { hasTaskFailed } from '../../../model/status/rollout.js';
 import type { PreviewChange, Service, ServiceSpec, Task } from '../../../model/types.js';
 import type { View } from '../../../store/view.js';
-import { isScheduledJob } from '../../settings.js';
 
 /**
  * Whether an unchanged object is a job that is to run again: each if the deployment changes anything, since a migration belongs to the new version of

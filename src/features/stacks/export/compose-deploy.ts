@@ -1,6 +1,6 @@
+import { isAutoscaled } from '../../../model/service/autoscaling.js';
 import { imageLabel, stackLabel } from '../../../model/service/stack-label.js';
 import type { ServiceSpec, TaskSpec, UpdateConfig } from '../../../model/types.js';
-import { isAutoscaled } from '../../settings.js';
 import { durationText, type Fields, pairs, size } from './compose-text.js';
 
 /** The section `deploy` of a service in a compose file. */

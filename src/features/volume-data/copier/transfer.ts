@@ -1,7 +1,7 @@
 import type { Duplex } from 'node:stream';
 import type { Clock } from '../../../model/async/clock.js';
 import { messageOf, ShoalError } from '../../../model/errors.js';
-import type { PassProgress, Transfer } from '../../../worker/volumes/volume-machine.js';
+import type { PassProgress, Transfer } from '../machine/volume-machine.js';
 import { type CopierCommand, CopierFrames, type CopierReport, longestSilence_ms } from './protocol.js';
 
 export interface CopierEnds {

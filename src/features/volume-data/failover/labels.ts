@@ -1,10 +1,10 @@
 import { labelRow } from '../../../model/labels/label-row.js';
 import { oneOf } from '../../../model/labels/label-values.js';
+import { leaseByLabels_ms } from '../../../model/service/lease-labels.js';
 import { serviceMode } from '../../../model/service/service-mode.js';
 import type { ServiceSpec } from '../../../model/types.js';
 import { formatDuration } from '../../../model/units.js';
 import { failoverLabelName } from '../../../model/volume/failover.js';
-import { leaseByLabels_ms } from '../../settings.js';
 import { durationBetween, volumeDataLabels } from '../labels.js';
 
 /** Besides the lease: until a node is taken for lost, and the leader's margin. */

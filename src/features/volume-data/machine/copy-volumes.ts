@@ -4,8 +4,8 @@ import type { VolumeDescription } from '../../../model/types.js';
 import { copierLabel, copierNamePrefix, copyLabel, copyVolumeName } from '../../../model/volume/copies.js';
 import { labelNames } from '../../../worker/container/labels.js';
 import { ignoreStatuses } from '../../../worker/engine/engine-requests.js';
-import type { VolumeUser } from '../../../worker/volumes/volume-machine.js';
 import type { EngineCalls } from './engine-calls.js';
+import type { VolumeUser } from './volume-machine.js';
 
 /** The engine deletes all files before it answers. */
 const removalTimeout_ms = 1_800_000;

@@ -5,14 +5,6 @@ import type { Runtime } from '../../../model/runtime.js';
 import type { VolumeDescription } from '../../../model/types.js';
 import type { Dialer, IdentityOf } from '../../../security/identity.js';
 import type { EngineAccess } from '../../../worker/engine/engine-requests.js';
-import type {
-  Freeze,
-  Transfer,
-  TransferPermit,
-  TransferRequest,
-  VolumeMachine,
-  VolumeUser,
-} from '../../../worker/volumes/volume-machine.js';
 import { finishCopy } from '../copier/finish-copy.js';
 import { startTransfer } from '../copier/transfer.js';
 import { ResticMachine } from '../restic/restic-machine.js';
@@ -23,6 +15,7 @@ import { Freezes } from './freeze/freezes.js';
 import type { PauseSurroundings } from './freeze/pause-records.js';
 import { IncomingTransfers } from './incoming-transfers.js';
 import { callReceiver, type FillCall } from './transfer-call.js';
+import type { Freeze, Transfer, TransferPermit, TransferRequest, VolumeMachine, VolumeUser } from './volume-machine.js';
 import { VolumeSwaps } from './volume-swaps.js';
 
 export interface VolumeMachineOptions extends Pick<Runtime, 'clock' | 'log'> {

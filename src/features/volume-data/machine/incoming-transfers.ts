@@ -8,9 +8,9 @@ import { ShoalError } from '../../../model/errors.js';
 import type { VolumeChunk } from '../../../model/types.js';
 import { widenWindow } from '../../../security/flow-window.js';
 import type { IdentityOf } from '../../../security/identity.js';
-import type { TransferPermit } from '../../../worker/volumes/volume-machine.js';
 import type { RunningCopier } from './copier-containers.js';
 import { channelOfCall, type FillCall } from './transfer-call.js';
+import type { TransferPermit } from './volume-machine.js';
 
 /** The leader tells both nodes at once, and the sender may hear it first. */
 const permitWait_ms = 10_000;

@@ -1,10 +1,10 @@
 import { messageOf, ShoalError } from '../../../model/errors.js';
 import type { VolumeDescription, VolumeTransferHandlers } from '../../../model/types.js';
 import { grpcStatusOf } from '../../../security/grpc-calls.js';
-import type { BackupMachine } from '../../../worker/volumes/backup-machine.js';
-import type { TransferPermit, TransferRequest, VolumeMachine } from '../../../worker/volumes/volume-machine.js';
+import type { BackupMachine } from './backup-machine.js';
 import type { EngineVolumeMachine, VolumeMachineOptions } from './engine-volume-machine.js';
 import { PauseRecords, type PauseSurroundings, resumeAbandoned } from './freeze/pause-records.js';
+import type { TransferPermit, TransferRequest, VolumeMachine } from './volume-machine.js';
 
 /** The VolumeMachine of a daemon. Most nodes never move a volume, so it loads the code for that with the first need. */
 export class NodeVolumeMachine implements VolumeMachine {

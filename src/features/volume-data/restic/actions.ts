@@ -1,7 +1,7 @@
 import { messageOf, ShoalError } from '../../../model/errors.js';
 import type { BackupRepository } from '../../../model/types.js';
 import { volumeNamesOf } from '../../../model/volume/copies.js';
-import type { RepositoryUse } from '../../../worker/volumes/backup-machine.js';
+import type { RepositoryUse } from '../machine/backup-machine.js';
 import { takeConsistentState } from '../work/consistent-state.js';
 import type { WorkContext } from '../work/work-context.js';
 

@@ -5,7 +5,7 @@ import { encodeLogFrame } from '../../../model/encoding/log-frames.js';
 import { ShoalError } from '../../../model/errors.js';
 import type { BackupSnapshot } from '../../../model/types.js';
 import { jsonLines } from '../../../worker/engine/json-lines.js';
-import type { RepositoryUse } from '../../../worker/volumes/backup-machine.js';
+import type { RepositoryUse } from '../machine/backup-machine.js';
 import { type Job, type JobReport, jobFrames } from './job.js';
 
 /** For restic to take its lock away. */

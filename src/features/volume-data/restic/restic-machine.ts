@@ -4,12 +4,7 @@ import { codeOf, messageOf, ShoalError } from '../../../model/errors.js';
 import type { Runtime } from '../../../model/runtime.js';
 import type { BackupSnapshot } from '../../../model/types.js';
 import { copyVolumeName } from '../../../model/volume/copies.js';
-import type {
-  BackupMachine,
-  RepositoryUse,
-  SaveRequest,
-  SnapshotRestore,
-} from '../../../worker/volumes/backup-machine.js';
+import type { BackupMachine, RepositoryUse, SaveRequest, SnapshotRestore } from '../machine/backup-machine.js';
 import type { CopierContainers } from '../machine/copier-containers.js';
 import { type CopyVolumes, copyVolumeNames } from '../machine/copy-volumes.js';
 import type { EngineCalls } from '../machine/engine-calls.js';

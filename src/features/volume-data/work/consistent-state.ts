@@ -1,7 +1,7 @@
 import { messageOf, ShoalError } from '../../../model/errors.js';
 import { volumeNamesOf } from '../../../model/volume/copies.js';
-import type { Transfer } from '../../../worker/volumes/volume-machine.js';
 import { volumeDataLabels } from '../labels.js';
+import type { Transfer } from '../machine/volume-machine.js';
 import { Passes } from './passes.js';
 import type { WorkContext } from './work-context.js';
 

@@ -1,7 +1,7 @@
 import { ShoalError } from '../../../model/errors.js';
 import type { VolumeWorkStatus } from '../../../model/types.js';
 import { volumeNamesOf } from '../../../model/volume/copies.js';
-import type { Transfer } from '../../../worker/volumes/volume-machine.js';
+import type { Transfer } from '../machine/volume-machine.js';
 import { SpoiledFreeze, takeConsistentState } from './consistent-state.js';
 import type { WorkContext } from './work-context.js';
 

@@ -1,10 +1,21 @@
 import { isDeepStrictEqual } from 'node:util';
-import type { DispatcherOptions } from '../../../manager/dispatcher/dispatcher-options.js';
+import type {
+  DispatcherContext,
+  DispatcherFeature,
+  FeatureSession,
+} from '../../../manager/dispatcher/dispatcher-feature.js';
 import { truncate } from '../../../manager/dispatcher/sessions/node-input.js';
 import { retryOnConflict, updateIfUnchanged } from '../../../manager/replicated-store/optimistic-updates.js';
 import { timestamp } from '../../../model/async/clock.js';
+import { isEnabled } from '../../../model/feature-level.js';
 import { nodeDisplayName } from '../../../model/node/node-names.js';
-import type { VolumeOrdersInit, VolumeWork, VolumeWorkReport, VolumeWorkStatus } from '../../../model/types.js';
+import type {
+  FromNode,
+  VolumeOrdersInit,
+  VolumeWork,
+  VolumeWorkReport,
+  VolumeWorkStatus,
+} from '../../../model/types.js';
 import type { Commit } from '../../../store/view.js';
 import { accessFor } from '../backups/access.js';
 import { hasWorkEnded } from './states.js';
@@ -20,11 +31,19 @@ function bounded(status: VolumeWorkStatus): VolumeWorkStatus {
 }
 
 /** Tells nodes their work with volumes, and stores what they report of it, on any manager. */
-export class VolumeWorkExchange {
+export class VolumeWorkExchange implements DispatcherFeature {
   /** By id of a work whose status is being written: the newest one. */
   readonly #newest = new Map<string, VolumeWorkStatus>();
 
-  constructor(private readonly options: Pick<DispatcherOptions, 'store' | 'proposer' | 'clock' | 'log'>) {}
+  constructor(private readonly options: DispatcherContext) {}
+
+  sessionOpened({ nodeID }: FeatureSession): void {
+    this.#sendOrders(nodeID);
+  }
+
+  receive({ nodeID }: FeatureSession, { VolumeWorkReport }: FromNode): void {
+    if (VolumeWorkReport) void this.#record(nodeID, VolumeWorkReport);
+  }
 
   ordersOf(nodeID: string): VolumeOrdersInit {
     const { store } = this.options;
@@ -40,16 +59,20 @@ export class VolumeWorkExchange {
     };
   }
 
-  /** The nodes whose orders are others after this commit. */
-  nodesConcerned({ changes }: Commit): ReadonlySet<string> {
+  recordCommit({ changes }: Commit): void {
     const works = changes
       .filter(({ kind }) => kind === 'VolumeWork')
       .map(({ before, after }) => (after ?? before) as VolumeWork);
-    return new Set(works.flatMap(({ NodeID, PeerNodeID }) => [NodeID, PeerNodeID]));
+    for (const id of new Set(works.flatMap(({ NodeID, PeerNodeID }) => [NodeID, PeerNodeID]))) this.#sendOrders(id);
+  }
+
+  #sendOrders(nodeID: string): void {
+    const { store, sessionOf } = this.options;
+    if (isEnabled('volume-data', store.cluster())) sessionOf(nodeID)?.send({ VolumeOrders: this.ordersOf(nodeID) });
   }
 
   /** What is not stored is reported again, as nodes see their statuses in their orders. */
-  async record(nodeID: string, { WorkID, Status }: VolumeWorkReport): Promise<void> {
+  async #record(nodeID: string, { WorkID, Status }: VolumeWorkReport): Promise<void> {
     if (Status === null || this.options.store.get('VolumeWork', WorkID)?.NodeID !== nodeID) return;
     const isWriting = this.#newest.has(WorkID);
     this.#newest.set(WorkID, bounded(Status));

@@ -1,4 +1,4 @@
-import type { PassProgress, Transfer } from '../../../worker/volumes/volume-machine.js';
+import type { PassProgress, Transfer } from '../machine/volume-machine.js';
 import type { WorkContext } from './work-context.js';
 
 /** A pause that another pass would not shorten noticeably. */

@@ -1,7 +1,7 @@
 import type { Clock } from '../../../model/async/clock.js';
 import type { VolumeOrder, VolumeWork, VolumeWorkStatus } from '../../../model/types.js';
 import type { EngineVolumes } from '../../../worker/engine/engine.js';
-import type { VolumeMachine } from '../../../worker/volumes/volume-machine.js';
+import type { VolumeMachine } from '../machine/volume-machine.js';
 
 /** What an action has to work with. */
 export interface WorkContext {

@@ -1,13 +1,16 @@
 import { getOrAdd } from '../../../model/collections.js';
 import { encodeOnce } from '../../../model/encoding/rpc.js';
-import type { HttpUpdateInit, RoutesInit, ToNodeInit } from '../../../model/types.js';
+import type { RoutesInit, ToNodeInit } from '../../../model/types.js';
 
-/** The message with the changes for all nodes and those for a node's entrance; undefined without either. Nodes with the same share one encoding. */
+/** The message with the changes for all nodes and the features' parts for one node; undefined without either. Nodes with the same share one encoding. */
 export function routeMessages(Revision: number, changes: RoutesInit | undefined) {
-  const messages = new Map<HttpUpdateInit | undefined, ToNodeInit>();
-  return (Http: HttpUpdateInit | undefined): ToNodeInit | undefined =>
-    (changes ?? Http) &&
-    getOrAdd(messages, Http, () =>
-      encodeOnce({ Routes: { Full: false, Revision, ...changes, ...(Http && { Http }) } }),
+  const messages = new Map<string, ToNodeInit>();
+  const partIDs = new Map<RoutesInit | undefined, number>();
+  return (parts: readonly (RoutesInit | undefined)[]): ToNodeInit | undefined => {
+    if (changes === undefined && !parts.some(Boolean)) return undefined;
+    const key = parts.map((part) => getOrAdd(partIDs, part, () => partIDs.size)).join();
+    return getOrAdd(messages, key, () =>
+      encodeOnce({ Routes: Object.assign({ Full: false, Revision }, changes, ...parts) }),
     );
+  };
 }

@@ -1,9 +1,9 @@
-import { labelledHttpPorts } from '../../../features/planning.js';
 import { isHttpBackend } from '../../../model/service/http-backends.js';
 import type { BackendUpdate, RoutesInit } from '../../../model/types.js';
 import { NetworkTable } from '../../../network/routes/network-table.js';
 import { RouteTable } from '../../../network/routes/route-table.js';
 import type { Commit, View } from '../../../store/view.js';
+import { routedPortsOf } from '../../reconcile/routed-ports.js';
 
 /** Collects changes of routes and networks for the nodes. */
 export class RoutePublisher {
@@ -17,7 +17,7 @@ export class RoutePublisher {
   private peersPublished: boolean;
 
   constructor(store: View) {
-    this.routes = new RouteTable(store, labelledHttpPorts);
+    this.routes = new RouteTable(store, routedPortsOf);
     this.networks = new NetworkTable(store);
     this.peersPublished = this.needsPeers;
   }

@@ -1,6 +1,6 @@
-import { scheduleOf } from '../../../features/planning.js';
-import { isScheduledJob } from '../../../features/settings.js';
 import { isEndingCronjob } from '../../../model/service/cronjob.js';
+import { scheduleOf } from '../../../model/service/schedule.js';
+import { isScheduledJob } from '../../../model/service/schedule-labels.js';
 import type { ScheduledRun, Service, Task } from '../../../model/types.js';
 import type { View } from '../../../store/view.js';
 import type { ServiceReconciler } from '../service-reconciler.js';

@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
-import { type CanaryPolicy, canaryPolicyOf } from '../../../features/planning.js';
 import { isEnabled } from '../../../model/feature-level.js';
 import { explained, reason, taskFailure } from '../../../model/reasons/reasons.js';
+import { type CanaryPolicy, canaryPolicyOf } from '../../../model/service/canary-policy.js';
 import {
   failedCanaries,
   type OpenCanaries,

@@ -1,5 +1,4 @@
-import { hasLostHttpHosts } from '../../../features/planning.js';
-import { followedImageAfterRollback } from '../../../features/settings.js';
+import * as features from '../../../features/planning.js';
 import { isEnabled } from '../../../model/feature-level.js';
 import { isSchedulable } from '../../../model/node/availability.js';
 import { type Explanation, explained, hasReason, reason, taskFailure } from '../../../model/reasons/reasons.js';
@@ -7,6 +6,7 @@ import { openCanariesOf } from '../../../model/service/canary-status.js';
 import { isEndingCronjob } from '../../../model/service/cronjob.js';
 import { lacksHttpPort } from '../../../model/service/http-backends.js';
 import type { Task, UpdateStatus } from '../../../model/types.js';
+import type { FeaturePlanning } from '../feature-planning.js';
 import { isPaused, isUpdating, type UpdatePolicy, updateInProgress } from '../policy.js';
 import { hasExited, shouldRestart } from '../restarts/restart-attempts.js';
 import type { ServiceReconciler } from '../service-reconciler.js';
@@ -269,12 +269,14 @@ function reportStopFirst(reconciler: ServiceReconciler): void {
   writeUpdateStatus(reconciler, { Message, Reasons: [...status.Reasons, ...note.reasons] });
 }
 
-/** Whether there is a previous spec, and no other service has taken its published ports or its hosts since. */
+const planning = Object.values<FeaturePlanning>(features);
+
+/** Whether there is a previous spec, no other service has taken its published ports since, and no feature objects. */
 function canRollBack({ service, context }: ServiceReconciler): boolean {
   if (service.UpdateStatus?.Restart) return true;
   const previous = service.PreviousSpec;
   if (previous === null || context.ports.conflict(service.ID, previous.EndpointSpec)) return false;
-  return !hasLostHttpHosts(context.view.cluster(), [...context.view.list('Service')], service, previous);
+  return !planning.some((one) => one.blocksRollback?.(context.view, service, previous));
 }
 
 /** Of a restart, only that is undone: the user's last update was not at fault. */
@@ -287,7 +289,7 @@ function rollBack(reconciler: ServiceReconciler, cause: Explanation): void {
         PreviousSpec: null,
         PreviousSpecVersion: 0,
         RegistryAuth: service.PreviousRegistryAuth,
-        FollowedImage: followedImageAfterRollback(service, service.PreviousSpec, now, cause.reasons),
+        ...(Object.assign({}, ...planning.map((one) => one.afterRollback?.(service, now, cause.reasons))) as object),
       };
   const UpdateStatus = {
     ...updateInProgress(new Date(now).toISOString()),

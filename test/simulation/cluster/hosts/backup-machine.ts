@@ -1,13 +1,13 @@
 import { createHash } from 'node:crypto';
-import { complete } from '../../../../src/model/encoding/codec.js';
-import { ShoalError } from '../../../../src/model/errors.js';
-import type { BackupSnapshot } from '../../../../src/model/types.js';
 import type {
   BackupMachine,
   RepositoryUse,
   SaveRequest,
   SnapshotRestore,
-} from '../../../../src/worker/volumes/backup-machine.js';
+} from '../../../../src/features/volume-data/machine/backup-machine.js';
+import { complete } from '../../../../src/model/encoding/codec.js';
+import { ShoalError } from '../../../../src/model/errors.js';
+import type { BackupSnapshot } from '../../../../src/model/types.js';
 import { taskOf } from './engine.js';
 import type { MachineSteps } from './machine-steps.js';
 import type { Repository } from './repository.js';

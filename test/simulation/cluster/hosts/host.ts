@@ -1,4 +1,6 @@
 import type { Logger } from 'winston';
+import { LeaseKeeper } from '../../../../src/features/leases/node.js';
+import { VolumeWorker } from '../../../../src/features/volume-data/node.js';
 import { type LeveledStateMachine, ManagerRuntime } from '../../../../src/manager/runtime/manager-runtime.js';
 import type { Clock } from '../../../../src/model/async/clock.js';
 import { ShoalError } from '../../../../src/model/errors.js';
@@ -254,8 +256,10 @@ export class Host {
       encryption: { unsupportedReason: 'there is no kernel' },
       acceptsTunnelTraffic: false,
       tmpfsDirectory: undefined,
-      watchdog: this.watchdog,
-      volumeMachine: new SimulatedVolumeMachine(ground, this, alive),
+      features: {
+        startLeaseKeeper: (node) => new LeaseKeeper(node, this.watchdog),
+        startVolumeWorker: (node) => new VolumeWorker(node, new SimulatedVolumeMachine(ground, this, alive)),
+      },
       onTLSChange: () => () => {},
       tlsInfo: () => ({ TrustRoot: '', CertIssuerSubject: '', CertIssuerPublicKey: '' }),
       events: {

@@ -1,6 +1,6 @@
+import type { TransferPermit } from '../../../../src/features/volume-data/machine/volume-machine.js';
 import type { VolumeDescription } from '../../../../src/model/types.js';
 import { copyLabel, copyVolumeName } from '../../../../src/model/volume/copies.js';
-import type { TransferPermit } from '../../../../src/worker/volumes/volume-machine.js';
 import type { SimulatedContainer } from '../../../helpers/worker/simulated-container.js';
 import type { WatchedEngine } from './engine.js';
 import type { Repository } from './repository.js';

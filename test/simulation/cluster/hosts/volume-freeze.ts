@@ -1,5 +1,5 @@
+import type { Freeze } from '../../../../src/features/volume-data/machine/volume-machine.js';
 import { ShoalError } from '../../../../src/model/errors.js';
-import type { Freeze } from '../../../../src/worker/volumes/volume-machine.js';
 import type { MachineSteps } from './machine-steps.js';
 
 /** `freeze` of the simulated machine. Only its limit ends a freeze whose daemon has died. */

@@ -1,5 +1,3 @@
-import { ShoalError } from '../../../../src/model/errors.js';
-import type { VolumeDescription } from '../../../../src/model/types.js';
 import type {
   Freeze,
   Transfer,
@@ -7,7 +5,9 @@ import type {
   TransferRequest,
   VolumeMachine,
   VolumeUser,
-} from '../../../../src/worker/volumes/volume-machine.js';
+} from '../../../../src/features/volume-data/machine/volume-machine.js';
+import { ShoalError } from '../../../../src/model/errors.js';
+import type { VolumeDescription } from '../../../../src/model/types.js';
 import { SimulatedBackupMachine } from './backup-machine.js';
 import { taskOf } from './engine.js';
 import type { Ground, Host } from './host.js';

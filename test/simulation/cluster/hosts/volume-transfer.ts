@@ -1,5 +1,9 @@
+import type {
+  PassProgress,
+  Transfer,
+  TransferRequest,
+} from '../../../../src/features/volume-data/machine/volume-machine.js';
 import { ShoalError } from '../../../../src/model/errors.js';
-import type { PassProgress, Transfer, TransferRequest } from '../../../../src/worker/volumes/volume-machine.js';
 import type { Host } from './host.js';
 import type { MachineSteps } from './machine-steps.js';
 import type { OpenTransfer, StoredCopy, VolumeDisk } from './volume-disk.js';

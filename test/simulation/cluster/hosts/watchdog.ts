@@ -1,4 +1,4 @@
-import type { Guard, Watchdog } from '../../../../src/worker/tasks/node-feature.js';
+import type { Guard, Watchdog } from '../../../../src/features/leases/watchdog/watchdog.js';
 import type { World } from '../../world.js';
 import type { WatchedEngine } from './engine.js';
 

@@ -59,8 +59,8 @@ export const leaseMutants: readonly Mutant[] = [
   {
     name: 'a grant without a majority',
     file: grants,
-    find: 'await this.store.read()',
-    replace: 'this.store.view',
+    find: 'await this.context.proposer.read()',
+    replace: 'this.context.proposer.view',
     unitTest,
   },
   { name: 'a late release that counts', file: grants, find: "'release' && isCurrent", replace: "'release'", unitTest },

@@ -8,13 +8,14 @@ import { createLogger } from 'winston';
 import { type Client, createClient } from '../../../../src/cli/base/client/client.js';
 import { type PackedInstallation, packInstallation } from '../../../../src/features/cluster-upgrade/package/pack.js';
 import type { InstallUnit } from '../../../../src/features/cluster-upgrade/receiver/install-unit.js';
+import { PackageReceiver } from '../../../../src/features/cluster-upgrade/receiver/package-receiver.js';
 import {
   describeInstallation,
   installPackage,
   sendPackage,
 } from '../../../../src/features/cluster-upgrade/transfer/client.js';
 import { package_bytes_max } from '../../../../src/features/cluster-upgrade/transfer/offer.js';
-import { PackageReceiver, UpgradePeer } from '../../../../src/features/machine.js';
+import { UpgradePeer } from '../../../../src/features/cluster-upgrade/transfer/upgrade-peer.js';
 import { tryRun } from '../../../../src/lab/run.js';
 import { systemClock } from '../../../../src/model/async/clock.js';
 import { serviceDefinition } from '../../../../src/model/encoding/rpc.js';

@@ -16,6 +16,7 @@ import { validateServiceLabels } from '../../../../src/model/validate/labels.js'
 import { Store } from '../../../../src/store/store.js';
 import { ReconcileHarness } from '../../../helpers/manager/reconcile-harness.js';
 import { ManualClock } from '../../../helpers/manual-clock.js';
+import { silentLog } from '../../../helpers/worker/worker-node.js';
 
 const Labels = { 'shoal.at-most-one': 'true' };
 const specOf = (more: ServiceSpecInit = {}) =>
@@ -68,7 +69,7 @@ describe('shoal.at-most-one', () => {
         return { index: world.store.index };
       },
     };
-    grants = new LeaseGrants(store, new ManualClock());
+    grants = new LeaseGrants({ proposer: store, clock: new ManualClock(), log: silentLog });
   });
 
   it('is refused for other modes and with a wrong lease, and leaves other services as they are', () => {

@@ -2,11 +2,9 @@ import assert from 'node:assert/strict';
 import { LeaseKeeper } from '../../../../src/features/leases/node.js';
 import { TaskLease } from '../../../../src/features/leases/task-lease.js';
 import type { LeaseAction } from '../../../../src/features/leases/terms.js';
+import type { Guard, Watchdog } from '../../../../src/features/leases/watchdog/watchdog.js';
 import { complete } from '../../../../src/model/encoding/codec.js';
-import { seededRandom } from '../../../../src/model/random.js';
 import type { Container } from '../../../../src/worker/engine/container.js';
-import type { Engine } from '../../../../src/worker/engine/engine.js';
-import type { Guard, Watchdog } from '../../../../src/worker/tasks/node-feature.js';
 import { ManualClock } from '../../../helpers/manual-clock.js';
 import { assignedTask, silentLog } from '../../../helpers/worker/worker-node.js';
 
@@ -107,10 +105,9 @@ describe('the lease of a task on its node', () => {
     async function admit(onRequest: () => void) {
       const send = () => {
         onRequest();
-        keeper.receiveLeases({ AskedAt: now_ms, Verdicts: [verdict('acquire')] });
+        keeper.receive(complete('ToNode', { LeaseAnswer: { AskedAt: now_ms, Verdicts: [verdict('acquire')] } }));
       };
-      const node = { clock: new ManualClock(), random: seededRandom(1), log: silentLog, leases: { watchdog, send } };
-      const keeper = new LeaseKeeper({} as Engine, node);
+      const keeper = new LeaseKeeper({ clock: new ManualClock(), log: silentLog, send }, watchdog);
       keeper.add(task);
       keeper.review(task, created);
       assert.equal(await keeper.admits(task, new AbortController().signal, () => {}), false);

@@ -3,7 +3,7 @@ import { closeSync, existsSync, openSync, readdirSync, readFileSync } from 'node
 import { join } from 'node:path';
 import { Duplex } from 'node:stream';
 import { finishCopy } from '../../../../src/features/volume-data/copier/finish-copy.js';
-import type { Transfer } from '../../../../src/worker/volumes/volume-machine.js';
+import type { Transfer } from '../../../../src/features/volume-data/machine/volume-machine.js';
 import { finishCopier } from '../../../helpers/copier.js';
 import {
   assertSameTree,

@@ -1,10 +1,9 @@
 import assert from 'node:assert/strict';
+import type { VolumeMachine } from '../../../../src/features/volume-data/machine/volume-machine.js';
 import { VolumeWorker } from '../../../../src/features/volume-data/node.js';
 import { complete } from '../../../../src/model/encoding/codec.js';
 import type { VolumeWorkInit, VolumeWorkReport, VolumeWorkStatus } from '../../../../src/model/types.js';
-import type { Engine } from '../../../../src/worker/engine/engine.js';
-import type { NodeSurroundings } from '../../../../src/worker/tasks/node-feature.js';
-import type { VolumeMachine } from '../../../../src/worker/volumes/volume-machine.js';
+import type { NodeContext } from '../../../../src/worker/tasks/node-feature.js';
 import { ManualClock } from '../../../helpers/manual-clock.js';
 
 const keep = (Round: number) => ({ ID: 'keep', Action: 'keep', CopyID: 'standby', Round, MaxPauseMilliseconds: 5_000 });
@@ -43,13 +42,13 @@ class NotingNode {
         close: () => call(`${workID} close`, 1_000),
       }),
     };
-    const send = (report: VolumeWorkReport) => {
-      this.reports.push(report);
+    const send = (message: { VolumeWorkReport: VolumeWorkReport }) => {
+      this.reports.push(message.VolumeWorkReport);
       queueMicrotask(() => this.order(...this.#works));
     };
     const engine = { volumes: { events: async () => ({ close() {} }) } };
-    const surroundings = { clock: this.clock, volumeData: { nodeID: 'a', machine, send } };
-    this.#worker = new VolumeWorker(engine as unknown as Engine, surroundings as unknown as NodeSurroundings);
+    const node = { nodeID: 'a', engine, clock: this.clock, send };
+    this.#worker = new VolumeWorker(node as unknown as NodeContext, machine as VolumeMachine);
   }
 
   order(...works: VolumeWorkInit[]): void {
@@ -57,7 +56,7 @@ class NotingNode {
     const Orders = works.map((work) => ({
       Work: { NodeID: 'a', PeerNodeID: 'b', Volumes: [{ Name: 'data' }], Status: this.statusOf(work.ID!), ...work },
     }));
-    this.#worker.receiveVolumeOrders(complete('VolumeOrders', { Orders }));
+    this.#worker.receive(complete('ToNode', { VolumeOrders: { Orders } }));
   }
 
   /** Resolves with the calls that follow from the orders. */

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
+import type { BackupMachine } from '../../../../src/features/volume-data/machine/backup-machine.js';
 import { listedSnapshots_max } from '../../../../src/features/volume-data/restic/actions.js';
 import { workActions } from '../../../../src/features/volume-data/work/actions.js';
 import type { WorkContext } from '../../../../src/features/volume-data/work/work-context.js';
 import { complete } from '../../../../src/model/encoding/codec.js';
 import type { VolumeWorkInit } from '../../../../src/model/types.js';
-import type { BackupMachine } from '../../../../src/worker/volumes/backup-machine.js';
 import { ManualClock } from '../../../helpers/manual-clock.js';
 
 async function statusAfter(init: VolumeWorkInit, backups: Partial<BackupMachine>) {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
-import { scheduleOf } from '../../../../src/features/schedules/schedule.js';
 import { complete } from '../../../../src/model/encoding/codec.js';
 import { parseSchedule } from '../../../../src/model/planned-times.js';
+import { scheduleOf } from '../../../../src/model/service/schedule.js';
 import { validateServiceLabels } from '../../../../src/model/validate/labels.js';
 
 const at = (text: string) => Date.parse(text);

@@ -41,7 +41,7 @@ describe('the reasons that a node reports', () => {
     const task = assignedTask(1, node.id, {});
     const id = node.assign({ ...task, Spec: { ...task.Spec!, LeaseMilliseconds: 15_000 } });
     await clock.advance(1_000);
-    const why = reason('lease-unguarded', { problem: 'it has no watchdog' });
+    const why = reason('lease-unguarded', { problem: 'it has no tmpfs for the watchdog' });
     assert.deepEqual([node.state(id), node.status(id).Reasons, engine.containers.size], ['rejected', [why], 0]);
   });
 

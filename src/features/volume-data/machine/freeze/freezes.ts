@@ -2,9 +2,9 @@ import { waitAtMost } from '../../../../model/async/pause.js';
 import { SerialQueue } from '../../../../model/async/serial-queue.js';
 import { ShoalError } from '../../../../model/errors.js';
 import type { EventStream } from '../../../../worker/engine/engine.js';
-import type { Freeze } from '../../../../worker/volumes/volume-machine.js';
 import type { CopyVolumes } from '../copy-volumes.js';
 import type { EngineCalls, EngineEvent } from '../engine-calls.js';
+import type { Freeze } from '../volume-machine.js';
 import { ContainerPause } from './container-pause.js';
 import type { PauseSurroundings } from './pause-records.js';
 

@@ -1,6 +1,6 @@
-import { labelGroup, labelRow } from '../../model/labels/label-row.js';
-import { durationFrom, oneOf, parseTimezone } from '../../model/labels/label-values.js';
-import { cronjobLabels } from '../../model/service/cronjob.js';
+import { labelGroup, labelRow } from '../labels/label-row.js';
+import { durationFrom, oneOf, parseTimezone } from '../labels/label-values.js';
+import { cronjobLabels } from './cronjob.js';
 
 const parseDeadline = durationFrom('1ns', 'a duration such as 10m, which must be more than 0');
 

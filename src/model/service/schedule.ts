@@ -1,10 +1,10 @@
-import { usesGroup } from '../../model/labels/label-row.js';
-import { type PlannedTimes, parseSchedule } from '../../model/planned-times.js';
-import { cronjobLabels } from '../../model/service/cronjob.js';
-import { isJob } from '../../model/service/service-mode.js';
-import type { Service, ServiceSpec } from '../../model/types.js';
-import { quotedValue } from '../../model/validate/check.js';
-import { isScheduledJob, type OverlapRule, scheduleLabels } from './labels.js';
+import { usesGroup } from '../labels/label-row.js';
+import { type PlannedTimes, parseSchedule } from '../planned-times.js';
+import type { Service, ServiceSpec } from '../types.js';
+import { quotedValue } from '../validate/check.js';
+import { cronjobLabels } from './cronjob.js';
+import { isScheduledJob, type OverlapRule, scheduleLabels } from './schedule-labels.js';
+import { isJob } from './service-mode.js';
 
 /** When a service runs, and how. */
 export interface ServiceSchedule {

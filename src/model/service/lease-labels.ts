@@ -1,8 +1,8 @@
-import { type LabelMap, labelGroup, labelRow } from '../../model/labels/label-row.js';
-import { expecting, parseTruth } from '../../model/labels/label-values.js';
-import { serviceMode } from '../../model/service/service-mode.js';
-import { parseDuration } from '../../model/units.js';
-import { failoverLabelName, failsOver } from '../../model/volume/failover.js';
+import { type LabelMap, labelGroup, labelRow } from '../labels/label-row.js';
+import { expecting, parseTruth } from '../labels/label-values.js';
+import { parseDuration } from '../units.js';
+import { failoverLabelName, failsOver } from '../volume/failover.js';
+import { serviceMode } from './service-mode.js';
 
 /** In milliseconds. A shorter lease would not outlast an election. */
 const leaseDuration = expecting('a duration from 5s to 1h', (text) => {

@@ -1,6 +1,6 @@
-import { countsTraffic, labelGroup, labelRow } from '../../model/labels/label-row.js';
-import { durationFrom, integerFrom, numberLike, oneOf } from '../../model/labels/label-values.js';
-import { serviceMode } from '../../model/service/service-mode.js';
+import { countsTraffic, labelGroup, labelRow } from '../labels/label-row.js';
+import { durationFrom, integerFrom, numberLike, oneOf } from '../labels/label-values.js';
+import { serviceMode } from './service-mode.js';
 
 const wholePercentage = numberLike(/^\d+%?$/, 0, 100, 'a whole percentage from 0% to 100%');
 const percentage = numberLike(/^\d*\.?\d+%$/, 0, 100, 'a percentage from 0% to 100%, such as 0.5%');

@@ -1,4 +1,4 @@
-import type { BackupAccess, BackupSnapshot } from '../../model/types.js';
+import type { BackupAccess, BackupSnapshot } from '../../../model/types.js';
 
 /**
  * What a node can do with repositories of backups. All calls throw ShoalError with a message for users that has neither password nor credentials,

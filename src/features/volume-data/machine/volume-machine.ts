@@ -1,4 +1,4 @@
-import type { VolumeDescription } from '../../model/types.js';
+import type { VolumeDescription } from '../../../model/types.js';
 import type { BackupMachine } from './backup-machine.js';
 
 /**

@@ -1,6 +1,6 @@
-import { usesGroup } from '../../model/labels/label-row.js';
-import type { ServiceSpec } from '../../model/types.js';
-import { canaryLabels } from './labels.js';
+import { usesGroup } from '../labels/label-row.js';
+import type { ServiceSpec } from '../types.js';
+import { canaryLabels } from './canary-labels.js';
 
 /** What the first tasks of an update have to prove. */
 export interface CanaryPolicy {

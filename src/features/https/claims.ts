@@ -1,0 +1,35 @@
+import { isEnabled } from '../../model/feature-level.js';
+import type { Service } from '../../model/types.js';
+import type { FeatureClaims } from '../../store/feature-claims.js';
+import { clusterOf } from '../../store/networks.js';
+import { reject } from '../../store/rejection.js';
+import type { StagedChanges } from '../../store/staged-changes.js';
+import { literalHttpAddressesOf, takenAddressText, takenHttpAddress } from './routes/claims.js';
+import { acmeSecretNameOf, httpSecretsOf } from './routes/route-secrets.js';
+
+export const httpClaims: FeatureClaims = {
+  checkService: checkHttpAddressesFree,
+  checkSecretUnused(staged, { Spec }) {
+    const cluster = clusterOf(staged);
+    if (isEnabled('http-routes', cluster) && acmeSecretNameOf(cluster) === Spec?.Name)
+      reject('invalid-argument', `secret '${Spec?.Name}' is in use by the swarm; see "swarm update --acme-secret"`);
+  },
+  usesSecret(staged, { Spec }, secret) {
+    if (!isEnabled('http-routes', clusterOf(staged))) return false;
+    const byName = (name: string) => [...staged.list('Secret')].find((one) => one.Spec?.Name === name);
+    return httpSecretsOf(Spec?.Labels ?? {}, byName).some(({ ID }) => ID === secret.ID);
+  },
+};
+
+/** A host and path belong to one service. Other services are looked at only when this one gains such. */
+function checkHttpAddressesFree(staged: StagedChanges, { ID, Spec }: Service): void {
+  const taken = takenHttpAddress(staged.list('Service'), staged.get('Service', ID), Spec, literalHttpAddressesOf);
+  if (taken === undefined || !isEnabled('http-routes', clusterOf(staged))) return;
+  const { address, owner } = taken;
+  const by = (whom: string) => takenAddressText(address, whom);
+  reject('invalid-argument', by(`the service ${owner.Spec?.Name}`), {
+    kind: 'Service',
+    ids: [owner.ID],
+    messageWithout: by('another stack'),
+  });
+}

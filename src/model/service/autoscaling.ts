@@ -1,0 +1,8 @@
+import type { LabelMap } from '../labels/label-row.js';
+
+export const scaleLabelNames = { min: 'shoal.scale.min', max: 'shoal.scale.max' } as const;
+
+export const isAutoscaled = (labels: LabelMap): boolean => labels[scaleLabelNames.max] !== undefined;
+
+/** Why a number of replicas that a user asks for has no effect. */
+export const replicasFollowLoad = `the number of replicas follows the load; to set it, change the labels ${scaleLabelNames.min} and ${scaleLabelNames.max}`;
