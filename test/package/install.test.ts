@@ -1,15 +1,13 @@
 import assert from 'node:assert/strict';
-import { mkdtempSync, readdirSync, rmSync, statSync } from 'node:fs';
+import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { run, tryRun } from '../../src/lab/run.js';
 import { packageRoot } from '../../src/model/package-root.js';
 import { eventually } from '../helpers/eventually.js';
+import { developmentPackages, expectedFiles } from './npm-files.js';
 
-/** The program has just under 1.7 MB. A package or a source map that gets into it by mistake would exceed this. */
-const size_bytes_max = 1_700_000;
-
-// Both need the package registry. Installing from a clone builds the program first, which takes minutes: .ci/run asks for it.
+// Both installations need the package registry. Installing from a clone builds the program first, which takes minutes: .ci/run asks for it.
 describe('shoal installed by npm on a machine with Node and Docker Engine alone', function () {
   this.timeout(1_200_000);
   const root = mkdtempSync(join(tmpdir(), 'shoal-install-'));
@@ -24,21 +22,32 @@ describe('shoal installed by npm on a machine with Node and Docker Engine alone'
     return join(prefix, 'bin', 'shoal');
   };
 
-  const packed = async (): Promise<string> => {
+  let tarball: string;
+  before(async () => {
     const output = await tryRun('npm', ['pack', '--pack-destination', root], { cwd: packageRoot() });
     assert.equal(output.code, 0, output.stderr);
-    return join(root, readdirSync(root).find((name) => name.endsWith('.tgz'))!);
-  };
+    tarball = join(root, readdirSync(root).find((name) => name.endsWith('.tgz'))!);
+  });
 
-  const sources: [string, () => Promise<string>][] = [
-    ['tarball', packed],
-    ['repository', async () => `git+file://${packageRoot()}`],
+  it('has the files of the program and no others', async () => {
+    const listed = (await run('tar', ['-tzf', tarball])).trim().split('\n');
+    assert.deepEqual(listed.map((path) => path.replace('package/', '')).sort(), expectedFiles().sort());
+  });
+
+  it('bundles no package that only tests and builds use', async () => {
+    const licences = await run('tar', ['-xzOf', tarball, 'package/dist/bundle/third-party-licences.txt']);
+    const isBundled = (name: string) => new RegExp(`^${name} \\d\\S+ \\(`, 'm').test(licences);
+    assert.ok(isBundled('commander'));
+    assert.deepEqual(developmentPackages.filter(isBundled), []);
+  });
+
+  const sources: [string, () => string][] = [
+    ['tarball', () => tarball],
+    ['repository', () => `git+file://${packageRoot()}`],
   ];
   for (const [name, source] of sources) {
     it(`does the main job: ${name}`, async () => {
-      const from = await source();
-      if (name === 'tarball') assert.ok(statSync(from).size < size_bytes_max, `${statSync(from).size} bytes`);
-      const command = await install(name, from);
+      const command = await install(name, source());
       const lab = `p${process.pid.toString(36)}`;
       const shoal = (...args: string[]) =>
         run(command, args, { env: { SHOAL_HOST: `unix://${tmpdir()}/shoal-lab-${lab}/node1/shoal.sock` } });
