@@ -13,6 +13,7 @@ const versions: ReadonlyMap<number, string> = new Map([
   [2, '0.1.0'],
   [3, '0.2.0'],
   [4, '0.3.0'],
+  [5, '0.4.0'],
 ]);
 export const oldestLevel = Math.min(...versions.keys());
 export const newestLevel = Math.max(...versions.keys());

@@ -5,25 +5,17 @@ import type { Host } from '../../src/lab/hosts/host.js';
 import { daemonVersion } from '../../src/lab/http.js';
 import { newestLevel, versionOfLevel } from '../../src/model/feature-level.js';
 import { packageRoot } from '../../src/model/package-root.js';
-import { shoalVersion } from '../../src/model/version.js';
 import { eventually } from '../helpers/eventually.js';
-import { api, docker, dockerOutput, useTestLab } from '../helpers/lab.js';
+import { docker, dockerOutput, useTestLab } from '../helpers/lab.js';
 import { converged, leaderOf, nodesOf, nodesReady } from '../helpers/service.js';
 import { changeNode, tryChangeNode } from '../helpers/upgrades/change-node.js';
 import { useInFull } from '../helpers/upgrades/cluster-in-use.js';
 import { managersAgree } from '../helpers/upgrades/managers-agree.js';
 import { type Release, releases, useRelease } from '../helpers/upgrades/releases.js';
 import { underLoad as changeUnderLoad } from '../helpers/upgrades/under-load.js';
+import { swarmOf, upgrade } from '../helpers/upgrades/upgrade-node.js';
 
 const port = 8080;
-
-interface SwarmInfo {
-  LocalNodeState: string;
-  ControlAvailable: boolean;
-  Error: string;
-  /** Of newer managers. */
-  FeatureLevel?: { Level: number; HeldBackBy: string[] };
-}
 
 for (const release of releases) {
   describe(`an upgrade from ${release.version}`, function () {
@@ -45,7 +37,6 @@ function upgradeFrom(this: Mocha.Suite, release: Release): void {
     const leading = await leader();
     return managers.filter((each) => each !== leading) as [Host, Host, ...Host[]];
   };
-  const swarmOf = async (target: Host) => (await api<{ Swarm: SwarmInfo }>(target, 'GET', '/info')).body.Swarm;
   const joinAs = async (target: Host, role: 'manager' | 'worker') => {
     const via = managers[0]!;
     const token = await dockerOutput(via, 'swarm', 'join-token', '-q', role);
@@ -73,12 +64,6 @@ function upgradeFrom(this: Mocha.Suite, release: Release): void {
       return node?.ManagerStatus?.Reachability === reachability ? undefined : `${target.name}: ${JSON.stringify(node)}`;
     });
 
-  const upgrade = async (target: Host) => {
-    await target.install(newer);
-    const { code, stderr } = await target.exec(['shoal', 'upgrade', '--quiet']);
-    assert.equal(code, 0, `${target.name}: ${stderr}`);
-    assert.equal(await daemonVersion(target.apiSocket), shoalVersion());
-  };
   /** Restarts the daemon without `shoal upgrade`, which 0.1.0 does not have. */
   const restart = async (target: Host, whileAway?: () => Promise<unknown>) => {
     const removesPortsWhenStopped = (await daemonVersion(target.apiSocket)) === '0.1.0';
@@ -151,7 +136,7 @@ function upgradeFrom(this: Mocha.Suite, release: Release): void {
     await upgrade(first);
     await upgrade(second);
     await dockerOutput(old, 'swarm', 'update', '--snapshot-interval', '20');
-    await useInFull(lab(), [old, first], host(4));
+    await useInFull(lab(), release, [old, first], host(4));
     await promote(host(4)); // gets a snapshot from an older leader
     await managersAgree(lab(), managers);
   });
@@ -162,7 +147,7 @@ function upgradeFrom(this: Mocha.Suite, release: Release): void {
     await restartLeader(old);
     assert.notEqual(await leader(), old);
     await joinAs(host(5), 'manager'); // gets a snapshot from a newer leader
-    await useInFull(lab(), [old, first], host(5));
+    await useInFull(lab(), release, [old, first], host(5));
     await managersAgree(lab(), managers);
 
     // With one newer manager left, an older one leads next.

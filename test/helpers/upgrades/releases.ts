@@ -15,6 +15,7 @@ export interface Release {
 export const releases: readonly [Release, ...Release[]] = [
   { version: '0.1.0', commit: '05822bd98f6ff51202a0dc4a1ffb48a7bd733ff5', featureLevel: 2 },
   { version: '0.2.0', commit: '50c4fc6545df8167a14508685cb9b4c54a89e4b2', featureLevel: 3 },
+  { version: '0.3.0', commit: '0df4d72a9f5c5525e1ea18cf0641f5f08c413707', featureLevel: 4 },
 ];
 
 /** Releases are built once for all tests of the machine. */
@@ -45,6 +46,7 @@ async function installRelease(release: Release): Promise<void> {
       'its packages cannot be installed; is the npm registry there?',
       'npm',
       'ci',
+      '--ignore-scripts', // `prepare` would build it a second time
       '--no-fund',
       '--no-audit',
     );

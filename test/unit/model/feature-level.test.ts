@@ -6,10 +6,15 @@ import {
   oldestLevel,
   versionOfLevel,
 } from '../../../src/model/feature-level.js';
+import { shoalVersion } from '../../../src/model/version.js';
 import { releases } from '../../helpers/upgrades/releases.js';
 
 describe('feature levels', () => {
   const released = { level: 2, newestLevel: 0, version: '' }; // what 0.1.0 sends
+
+  it('end with one that the version of this build has', () => {
+    assert.ok(shoalVersion().localeCompare(versionOfLevel(newestLevel), 'en', { numeric: true }) >= 0);
+  });
 
   it('are those of the releases', () => {
     assert.equal(releases[0].featureLevel, oldestLevel);

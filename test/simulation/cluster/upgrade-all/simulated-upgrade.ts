@@ -45,7 +45,7 @@ export class SimulatedUpgrade {
     return command;
   }
 
-  /** The driver knows that builds of the former level take no package. So it is shown each level as the next one. */
+  /** The driver knows that builds of 0.2.0 take no package. So it is shown each level as the next one. */
   private shifted(overview: UpgradeOverview): UpgradeOverview {
     const Nodes = overview.Nodes.map((node) => ({ ...node, FeatureLevel: node.FeatureLevel + 1 }));
     return { ...overview, Nodes, FeatureLevel: overview.FeatureLevel + 1 };

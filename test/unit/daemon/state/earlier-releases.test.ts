@@ -3,21 +3,22 @@ import { cpSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { featureLevelOf } from '../../../../src/model/feature-level.js';
 import { subnetsOf } from '../../../../src/model/network/subnets.js';
-import { packageRoot } from '../../../../src/model/package-root.js';
 import { Daemons } from '../../../helpers/daemons.js';
 import { eventually } from '../../../helpers/eventually.js';
-
-const stored = join(packageRoot(), 'test/data/stored-state');
+import { fixturesDirectory, loadStore } from '../../../helpers/upgrades/stored-state.js';
 
 describe('a state directory of an earlier release', () => {
   const daemons = new Daemons();
   afterEach(() => daemons.close());
 
-  for (const format of readdirSync(stored).filter((name) => /^(format|level)-/.test(name))) {
+  for (const format of readdirSync(fixturesDirectory).filter((name) => /^(format|level)-/.test(name))) {
     it(`opens whole: ${format}`, async () => {
+      const level = Number(format.split('-')[1]);
+      const stored = await loadStore(join(fixturesDirectory, format), 'snapshot and log');
+      assert.equal(featureLevelOf(stored.cluster()), level); // the manager will raise it
       const options = await daemons.options();
       const { stateDirectory, listenAddress } = options;
-      cpSync(join(stored, format), stateDirectory, { recursive: true });
+      cpSync(join(fixturesDirectory, format), stateDirectory, { recursive: true });
       // The cluster port of the machine that it was made on is not here.
       const file = join(stateDirectory, 'node.json');
       writeFileSync(file, readFileSync(file, 'utf8').replaceAll('10.99.0.11:2377', listenAddress), { mode: 0o600 });
@@ -29,7 +30,7 @@ describe('a state directory of an earlier release', () => {
         new Map([...objects].map((object) => [object.Spec!.Name, object]));
 
       const services = named(view.list('Service'));
-      assert.deepEqual([...services.keys()].sort(), ['each', 'job', 'web']);
+      assert.deepEqual([...services.keys()].sort(), [...named(stored.list('Service')).keys()].sort());
       const { Spec, Endpoint } = services.get('web')!;
       assert.deepEqual(Spec!.Labels, { 'shoal.lb.sticky': 'ip', n: '6' });
       assert.deepEqual(Spec!.TaskTemplate!.ContainerSpec!.Env, ['A=1', 'B=2']);
@@ -38,16 +39,18 @@ describe('a state directory of an earlier release', () => {
       const Resources = Spec!.TaskTemplate!.Resources;
       assert.deepEqual(
         [Resources?.SwapBytes, Resources?.MemorySwappiness],
-        format.startsWith('level-') ? [32 * 1024 * 1024, 30] : [undefined, undefined],
+        level >= 3 && format !== 'format-3' ? [32 * 1024 * 1024, 30] : [undefined, undefined],
       );
       const networks = named(view.list('Network'));
-      assert.deepEqual([...networks.keys()].sort(), format === 'level-4' ? ['back', 'lan', 'six'] : ['back', 'six']);
+      assert.deepEqual(
+        [...networks.keys()].sort(),
+        level >= 4 ? ['back', 'lan', 'shop_default', 'six'] : ['back', 'six'],
+      );
       assert.equal(subnetsOf(networks.get('six')!).length, 2);
       assert.equal(Buffer.from(named(view.list('Secret')).get('password')!.Spec!.Data).toString(), 'hunter2');
       assert.equal(Buffer.from(named(view.list('Config')).get('site')!.Spec!.Data).toString(), 'worker_processes 1;\n');
-      const [node] = [...view.list('Node')];
+      const node = view.get('Node', daemon.local().nodeID);
       assert.deepEqual(node!.Spec!.Labels, { disk: 'ssd' });
-      assert.equal(featureLevelOf(view.cluster()), Number(format.slice(-1)));
     });
   }
 });

@@ -1,0 +1,171 @@
+import assert from 'node:assert/strict';
+import { cpSync, existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { run } from '../../../src/lab/run.js';
+import type { Service } from '../../../src/model/types.js';
+import { shoalVersion } from '../../../src/model/version.js';
+import { eventually } from '../eventually.js';
+import { api, formCluster, startClient, useTestLab } from '../lab.js';
+import { loadImage } from '../real-programs/images.js';
+import { useRegistry } from '../registry.js';
+import { converged, nodesOf, nodesReady } from '../service.js';
+import { changeNode } from './change-node.js';
+import { type Release, releases, useRelease } from './releases.js';
+import { dumpObjects, fixtureOf, loadStore, missingKinds, objectsFileOf } from './stored-state.js';
+
+// Records the fixture of each release that has none: see test/data/stored-state/README.md. Mocha runs it, for the hooks that remove the lab.
+
+/** The lab's client, which runs the registry and the webhook server. */
+const client = '10.99.0.100';
+const webhookServer = `require('http').createServer((request, response) => response.end()).listen(9000)`;
+
+const stack = `services:
+  site:
+    image: ${client}:5000/site:1.0.0
+    environment: { DATABASE_HOST: db }
+    deploy:
+      labels:
+        shoal.http.host: shop.internal
+        shoal.http.port: "80"
+        shoal.image.follow: patch
+        shoal.image.action: report
+  db:
+    image: shoal/web:1
+    volumes: ["data:/etc"] # filled from the image
+    deploy:
+      labels:
+        shoal.at-most-one: "true"
+        shoal.at-most-one.lease: 1m
+        shoal.volume.copies: "1"
+        shoal.volume.backup: 0 3 * * *
+        shoal.volume.backup.repository: \${REPOSITORY}
+        shoal.volume.backup.password: password
+        shoal.volume.backup.keep: daily=7,weekly=4
+volumes:
+  data: {}
+`;
+
+for (const release of releases.filter((each) => !existsSync(fixtureOf(each)))) {
+  describe(`the stored state of ${release.version}`, function () {
+    this.timeout(900_000);
+    record(release);
+  });
+}
+
+function record(release: Release): void {
+  const directory = mkdtempSync(join(tmpdir(), 'shoal-record-'));
+  const file = (name: string, content: string) => {
+    writeFileSync(join(directory, name), content, { mode: 0o600 });
+    return join(directory, name);
+  };
+  /** A manager stores a report only while it has a problem. */
+  const failingBackups = [
+    `--backup-dir=${directory}/cluster`,
+    `--backup-passphrase-file=${file('passphrase', 'a passphrase of a cluster that is gone')}`,
+    '--backup-command=/bin/false',
+  ];
+  const installation = useRelease(release);
+  const lab = useTestLab(2, {
+    installation,
+    engineFlags: [`--insecure-registry=${client}:5000`],
+    daemonFlags: release.featureLevel >= 4 ? failingBackups : [],
+  });
+  const registry = useRegistry(lab);
+  let webhooks: ReturnType<typeof startClient> | undefined;
+  after(async () => {
+    await webhooks?.stop();
+    rmSync(directory, { recursive: true, force: true });
+  });
+
+  const manager = () => lab().host('1');
+  const stateDirectory = () => lab().layout.host(1).stateDirectory;
+  /** Runs the release's own client. */
+  const shoal = (line: string, ...more: string[]) =>
+    run(join(installation, 'bin/shoal'), ['-H', `unix://${manager().apiSocket}`, ...line.split(' '), ...more], {
+      env: { DOCKER_CONFIG: registry.at(''), REPOSITORY: join(directory, 'restic') },
+    });
+  const post = async (path: string, request: object) => {
+    const { status, body } = await api(manager(), 'POST', path, request);
+    assert.ok(status < 300, `POST ${path}: ${JSON.stringify(body)}`);
+  };
+  const awaitAllKinds = (source: 'log' | 'snapshot') =>
+    eventually(async () => {
+      const missing = missingKinds(await loadStore(stateDirectory(), source), release);
+      return missing.length === 0 ? undefined : `the ${source} has no ${missing.join(', ')}`;
+    });
+
+  async function useLevel2(): Promise<void> {
+    await changeNode(manager(), manager(), 'update', '--label-add', 'disk=ssd');
+    await shoal('network create -d overlay back');
+    await shoal('network create -d overlay --ipv6 six');
+    await shoal('secret create password', file('password', 'hunter2'));
+    await shoal('config create site', file('site', 'worker_processes 1;\n'));
+    await shoal(
+      'service create -d --name web --replicas 2 -p 8080:80 --network back --secret password --config site -e A=1 -e B=2 --label shoal.lb.sticky=ip shoal/web:1',
+    );
+    await shoal('service create -d --name each --mode global shoal/web:1');
+    await shoal('service create -d --name job --mode replicated-job shoal/web:1 true');
+    await converged(manager(), 'web', 2);
+  }
+
+  async function useLevel3(): Promise<void> {
+    // Fields of this level that no flag sets.
+    const { Spec, Version } = (await api<Service>(manager(), 'GET', '/services/web')).body;
+    const Resources = { Limits: { MemoryBytes: 64 * 2 ** 20 }, SwapBytes: 32 * 2 ** 20, MemorySwappiness: 30 };
+    await post(`/services/web/update?version=${Version!.Index}`, {
+      ...Spec,
+      TaskTemplate: { ...Spec!.TaskTemplate, Resources },
+    });
+    await shoal('token create --role operate --stack shop* --expires 30d ci');
+    await shoal('service create -d --name report --schedule', '0 4 * * *', 'shoal/web:1', 'true');
+    await shoal('service create -d --name files --mount source=uploads,target=/etc shoal/web:1');
+    await converged(manager(), 'files', 1);
+    // The location of a volume is stored once its last task is gone.
+    await shoal('service create -d --name former --mount source=archive,target=/etc shoal/web:1');
+    await converged(manager(), 'former', 1);
+    await shoal('service rm former');
+  }
+
+  async function useLevel4(): Promise<void> {
+    webhooks = startClient(lab(), [process.execPath, '-e', webhookServer]);
+    await shoal(`notify add pager --format webhook --url http://${client}:9000/shoal`);
+    await shoal('network create -d macvlan --scope swarm --config-from office lan');
+    // What `shoal upgrade --all` sends after a failure. The command itself needs packages and systemd.
+    const { ID: NodeID } = (await nodesOf(manager())).find(({ ManagerStatus }) => ManagerStatus)!;
+    const failure = { State: 'failed', Cause: 'no space left on device', NodeID, NodesDone: 0, Nodes: 2 };
+    await post('/shoal/upgrade/runs/first', { ToVersion: shoalVersion(), ...failure });
+
+    await registry.publish('site', '1.0.0');
+    await registry.publish('site', '1.0.1', 'ENV PATCH=1');
+    await loadImage(lab().hosts, 'restic/restic:0.18.1');
+    await shoal('stack deploy -d --with-registry-auth -c', file('stack.yaml', stack), 'shop');
+    await converged(manager(), 'shop_site', 1);
+    await converged(manager(), 'shop_db', 1);
+    await shoal('volume move uploads');
+    await shoal('volume backup shop_data');
+    await shoal('service outdated');
+    await shoal('notify test pager');
+  }
+
+  it('is recorded with every kind of object', async () => {
+    await formCluster(lab(), 1);
+    await nodesReady(manager(), 2);
+    await useLevel2();
+    if (release.featureLevel >= 3) await useLevel3();
+    if (release.featureLevel >= 4) await useLevel4();
+    await awaitAllKinds('log');
+    await shoal('swarm update --snapshot-interval 20');
+    await awaitAllKinds('snapshot');
+    await shoal('service update -d --label-add n=6 web'); // an entry after the snapshot
+    await manager().signalDaemon('SIGTERM');
+    assert.deepEqual(missingKinds(await loadStore(stateDirectory(), 'snapshot and log'), release), []);
+
+    const { Store } = await import(join(installation, 'dist/src/store/store.js'));
+    const objects = dumpObjects(await loadStore(stateDirectory(), 'snapshot and log', new Store()), release);
+    for (const name of ['node.json', 'certificates', 'raft']) {
+      cpSync(join(stateDirectory(), name), join(fixtureOf(release), name), { recursive: true });
+    }
+    writeFileSync(objectsFileOf(release), `${objects.join('\n')}\n`);
+  });
+}

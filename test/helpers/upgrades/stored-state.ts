@@ -1,0 +1,79 @@
+import assert from 'node:assert/strict';
+import { join } from 'node:path';
+import { StateDirectory } from '../../../src/daemon/state/state-directory.js';
+import { messageType } from '../../../src/model/encoding/codec.js';
+import { requiredLevelOf } from '../../../src/model/encoding/protobuf-encoder.js';
+import { packageRoot } from '../../../src/model/package-root.js';
+import type { Entry } from '../../../src/raft/core/types.js';
+import { inspectLog } from '../../../src/raft/log/inspect-log.js';
+import { readOnlyDisk } from '../../../src/raft/log/node-disk.js';
+import { recordTypes } from '../../../src/raft/log/record.js';
+import { snapshotChunks, snapshotName } from '../../../src/raft/log/snapshot-file.js';
+import { openSnapshotFile } from '../../../src/raft/log/storage.js';
+import { decodeEntry } from '../../../src/raft/wire/entry.js';
+import { KeyRing } from '../../../src/security/storage/key-ring.js';
+import { loadNodeKeyFile } from '../../../src/security/storage/node-key-file.js';
+import { type ObjectKind, objectKinds } from '../../../src/store/kinds.js';
+import { Store } from '../../../src/store/store.js';
+import type { Release } from './releases.js';
+
+export const fixturesDirectory = join(packageRoot(), 'test/data/stored-state');
+export const fixtureOf = ({ featureLevel }: Release) => join(fixturesDirectory, `level-${featureLevel}`);
+/** The fixture's objects as the release itself reads them: see `dumpObjects`. */
+export const objectsFileOf = (release: Release) => join(fixtureOf(release), 'objects.jsonl');
+
+function kindsOf({ featureLevel }: Release): ObjectKind[] {
+  const { fields } = messageType('SnapshotRecord');
+  return objectKinds.filter((kind) => requiredLevelOf(fields[kind]!) <= featureLevel);
+}
+
+/** The kinds that the release can store, and of which the store has no object. */
+export function missingKinds(store: Store, release: Release): ObjectKind[] {
+  return kindsOf(release).filter((kind) => store.count(kind) === 0);
+}
+
+/** Reads the state directory of a cluster's only manager into `store`, without a daemon, whose controllers would change it. */
+export async function loadStore(
+  directory: string,
+  source: 'snapshot' | 'log' | 'snapshot and log',
+  store = new Store(),
+): Promise<Store> {
+  const { raft, certificates } = new StateDirectory(directory);
+  const disk = readOnlyDisk(raft);
+  const sealer = new KeyRing((await loadNodeKeyFile(certificates)).dataKeys);
+  const entries: Entry[] = [];
+  const { snapshot, damage } = await inspectLog(disk, {
+    sealer,
+    seen({ type, payload }) {
+      if (type === recordTypes.entry) entries.push(decodeEntry(payload));
+    },
+  });
+  assert.equal(damage, undefined);
+
+  let restoredIndex = 0;
+  if (source !== 'log') {
+    assert.ok(snapshot, `${raft} has no snapshot`);
+    const open = async () => openSnapshotFile(await disk.open(snapshotName(snapshot.index, snapshot.term)), sealer);
+    await store.restore(snapshot.index, snapshotChunks(open, snapshot));
+    restoredIndex = snapshot.index;
+  }
+  if (source === 'snapshot') return store;
+  for (const { index, type, data } of entries) {
+    if (type === 'normal' && index > restoredIndex) store.apply(index, data);
+  }
+  return store;
+}
+
+/** One line of JSON for each object, `{"KIND": …}`, by kind and ID. Unlike the API's JSON, it has the internal fields too. */
+export function dumpObjects(store: Store, release: Release): string[] {
+  return kindsOf(release).flatMap((kind) =>
+    [...store.list(kind)]
+      .sort((left, right) => (left.ID < right.ID ? -1 : 1))
+      .map((object) => JSON.stringify({ [kind]: object }, bytesAsBase64)),
+  );
+}
+
+function bytesAsBase64(this: Record<string, unknown>, key: string, value: unknown): unknown {
+  const original = this[key]; // `value` has been through Buffer's toJSON
+  return original instanceof Uint8Array ? Buffer.from(original).toString('base64') : value;
+}
