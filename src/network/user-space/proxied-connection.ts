@@ -3,12 +3,11 @@ import type { PortMetrics } from '../traffic/port-metrics.js';
 import { RequestMeter } from '../traffic/request-meter.js';
 import type { BalancedEndpoint, EndpointSelector, EndpointSession } from './endpoint-selector.js';
 import { HttpConnectionClose } from './http-connection-close.js';
-import { closedStream, type TcpStream, type TcpStreamEvents, type TcpTransport } from './transport/tcp-transport.js';
+import { closedStream, TcpStream, type TcpStreamEvents } from './tcp-stream.js';
 
 /** What a connection needs from the port that accepted it. */
 export interface ProxiedConnectionHost {
   readonly clock: Clock;
-  readonly transport: TcpTransport;
   readonly selector: EndpointSelector;
   readonly metrics: PortMetrics;
   /** A removed endpoint's connection counts as idle if the server sent last, and nothing was sent for this long. */
@@ -135,11 +134,10 @@ export class ProxiedConnection implements EndpointSession {
       this.handleConnectFailure('EHOSTUNREACH');
       return;
     }
-    const wire = this.host.transport.connect(host, target.address.port, (code) => {
+    this.server.stream = TcpStream.connect(host, target.address.port, (code) => {
       if (code === undefined) this.startProxying();
       else this.handleConnectFailure(code);
     });
-    this.server.stream = wire;
     target.attach(this);
   }
 

@@ -4,14 +4,15 @@ import type { Metrics } from '../../model/metrics/metrics.js';
 import type { Random } from '../../model/random.js';
 import type { DescriptorBudget } from './connection-limit.js';
 import type { BalancedEndpoint, EndpointSelector } from './endpoint-selector.js';
-import type { TcpTransport } from './transport/tcp-transport.js';
+
+/** In place of an address to listen at: all addresses of IPv4 and, if the machine has it, of IPv6, with one socket. */
+export const bothFamilies = '*';
 
 /** Settings that all published ports of the data plane share. */
 export interface PortSettings {
   readonly clock: Clock;
   readonly metrics: Metrics | undefined;
   readonly random: Random;
-  readonly transport: TcpTransport;
   readonly budget: DescriptorBudget;
   /** As of a moment ago. */
   machineAddresses(): readonly string[];

@@ -2,9 +2,8 @@ import { isIPv4 } from 'node:net';
 import { messageOf } from '../../model/errors.js';
 import type { Route } from '../../model/types.js';
 import type { EndpointSelector } from './endpoint-selector.js';
-import { isUnsupportedFamily, type PortSettings, type PublishedPort } from './published-port.js';
+import { bothFamilies, isUnsupportedFamily, type PortSettings, type PublishedPort } from './published-port.js';
 import { TcpPort } from './tcp-port.js';
-import { bothFamilies } from './transport/tcp-transport.js';
 import { UdpPort } from './udp-port.js';
 import type { ValidatedRoute } from './validated-route.js';
 

@@ -1,16 +1,20 @@
+import { once } from 'node:events';
+import { createServer, type Server } from 'node:net';
 import type { Clock } from '../../model/async/clock.js';
 import { PortMetrics } from '../traffic/port-metrics.js';
 import type { BalancedEndpoint, EndpointSelector } from './endpoint-selector.js';
 import { ProxiedConnection, type ProxiedConnectionHost } from './proxied-connection.js';
-import { listenOnAll, type PortSettings, type PublishedPort } from './published-port.js';
-import type { TcpListener, TcpStream, TcpTransport } from './transport/tcp-transport.js';
+import { bothFamilies, listenOnAll, type PortSettings, type PublishedPort } from './published-port.js';
+import { TcpStream, tcpOptions } from './tcp-stream.js';
+
+/** Connections that wait to be accepted; the kernel's own limit (net.core.somaxconn) is 4096 too. */
+const backlog = 4096;
 
 /** A published TCP port. */
 export class TcpPort implements PublishedPort, ProxiedConnectionHost {
   readonly clock: Clock;
-  readonly transport: TcpTransport;
   readonly idle_ms: number;
-  private readonly listeners: TcpListener[] = [];
+  private readonly listeners: Server[] = [];
   private readonly connections = new Set<ProxiedConnection>();
   private readonly watched = new Set<ProxiedConnection>();
   readonly metrics: PortMetrics;
@@ -19,14 +23,20 @@ export class TcpPort implements PublishedPort, ProxiedConnectionHost {
     readonly selector: EndpointSelector,
     private readonly settings: PortSettings,
   ) {
-    ({ clock: this.clock, transport: this.transport, idle_ms: this.idle_ms } = settings);
+    ({ clock: this.clock, idle_ms: this.idle_ms } = settings);
     this.metrics = new PortMetrics('tcp', settings.metrics);
   }
 
   listen(addresses: readonly string[], port: number): Promise<void> {
     this.metrics.setPort(port);
     return listenOnAll(this, addresses, async (address) => {
-      this.listeners.push(await this.transport.listen(address, port, (wire) => this.accept(wire)));
+      const server = createServer({ ...tcpOptions, pauseOnConnect: true });
+      server.on('connection', (socket) => this.accept(new TcpStream(socket)));
+      server.on('error', () => {}); // a failed accept affects only that connection
+      // IPv6 addresses accept IPv6 alone, so that 0.0.0.0 and :: can both be bound.
+      const at = address === bothFamilies ? {} : { host: address, ipv6Only: true };
+      await once(server.listen({ ...at, port, backlog, exclusive: true }), 'listening');
+      this.listeners.push(server);
     });
   }
 
@@ -42,7 +52,8 @@ export class TcpPort implements PublishedPort, ProxiedConnectionHost {
   }
 
   async stop(): Promise<void> {
-    await Promise.all(this.listeners.splice(0).map((listener) => listener.close()));
+    // The port is free at once; the callback of `close` would wait for all connections.
+    for (const listener of this.listeners.splice(0)) listener.close();
   }
 
   resetAll(): void {

@@ -2,8 +2,7 @@ import { createSocket, type RemoteInfo, type Socket } from 'node:dgram';
 import { isIPv6 } from 'node:net';
 import { isLoopback, unmappedIPv4 } from '../../model/network/ip.js';
 import { replyTo } from '../udp-reply.js';
-import { isUnsupportedFamily, type PortSettings } from './published-port.js';
-import { bothFamilies } from './transport/tcp-transport.js';
+import { bothFamilies, isUnsupportedFamily, type PortSettings } from './published-port.js';
 
 /** `to`: the address that the datagram was sent to, as far as that is known; answers go out from it. */
 export type DatagramHandler = (datagram: Buffer, from: RemoteInfo, to: string) => void;

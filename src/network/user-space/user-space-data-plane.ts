@@ -16,10 +16,6 @@ import { EndpointSelector } from './endpoint-selector.js';
 import { PortLog } from './port-log.js';
 import type { PortSettings, PublishedPort } from './published-port.js';
 import { PublishedRoute, type PublishedRouteHost } from './published-route.js';
-import { libuvHandles } from './transport/libuv-handles.js';
-import { LibuvTransport } from './transport/libuv-transport.js';
-import { SocketTransport } from './transport/socket-transport.js';
-import type { TcpTransport } from './transport/tcp-transport.js';
 import { type LoopbackAccess, type ValidatedRoute, validateRoute } from './validated-route.js';
 
 export interface UserSpaceDataPlaneOptions {
@@ -39,8 +35,6 @@ export interface UserSpaceDataPlaneOptions {
   descriptors?: number;
   /** A removed endpoint's connection is idle if its server sent last, and nothing was sent for this long. */
   idle_ms?: number;
-  /** By default the fastest one that this version of Node supports. */
-  transport?: TcpTransport;
 }
 
 /** How often timeouts are checked, so they are at most this late. */
@@ -91,7 +85,6 @@ export class UserSpaceDataPlane implements DataPlane {
       clock: this.clock,
       random: this.random,
       metrics: options.metrics,
-      transport: options.transport ?? fastestTransport(),
       budget,
       machineAddresses: () => this.machineAddresses(),
       idle_ms: options.idle_ms ?? 1000,
@@ -314,9 +307,4 @@ async function inBatches<T>(items: readonly T[], work: (item: T) => Promise<void
     if (at > 0) await setImmediate();
     await Promise.all(items.slice(at, at + batch_max).map(work));
   }
-}
-
-function fastestTransport(): TcpTransport {
-  const handles = libuvHandles();
-  return handles === undefined ? new SocketTransport() : new LibuvTransport(handles);
 }

@@ -4,10 +4,6 @@ import type { AddressInfo, Socket } from 'node:net';
 import fc from 'fast-check';
 import { createLogger } from 'winston';
 import { systemClock } from '../../../../src/model/async/clock.js';
-import { libuvHandles } from '../../../../src/network/user-space/transport/libuv-handles.js';
-import { LibuvTransport } from '../../../../src/network/user-space/transport/libuv-transport.js';
-import { SocketTransport } from '../../../../src/network/user-space/transport/socket-transport.js';
-import type { TcpTransport } from '../../../../src/network/user-space/transport/tcp-transport.js';
 import { UserSpaceDataPlane } from '../../../../src/network/user-space/user-space-data-plane.js';
 import { eventually } from '../../../helpers/eventually.js';
 import { freePort, TestClient, TestServer } from '../../../helpers/net.js';
@@ -17,11 +13,6 @@ const request = 'GET / HTTP/1.1\r\nHost: web\r\n\r\n';
 const closing = 'GET / HTTP/1.1\r\nConnection: close\r\nHost: web\r\n\r\n';
 
 describe('a connection to an endpoint that left rotation', () => {
-  describe("on Node's handles", () => both(() => new LibuvTransport(libuvHandles()!)));
-  describe('on sockets', () => both(() => new SocketTransport()));
-});
-
-function both(wires: () => TcpTransport): void {
   let plane: UserSpaceDataPlane;
   let published: number;
   const cleanUp: (() => void)[] = [];
@@ -72,7 +63,6 @@ function both(wires: () => TcpTransport): void {
       log: createLogger({ silent: true }),
       clock: systemClock,
       idle_ms,
-      transport: wires(),
     });
     published = await freePort();
   });
@@ -202,7 +192,7 @@ function both(wires: () => TcpTransport): void {
     assert.equal(all.toString('latin1', 0, changed.length), changed);
     assert.ok(all.subarray(changed.length).equals(body));
   });
-}
+});
 
 function total(chunks: readonly Buffer[]): number {
   return chunks.reduce((sum, chunk) => sum + chunk.length, 0);

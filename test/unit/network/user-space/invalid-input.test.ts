@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
 import { createSocket, type RemoteInfo, type Socket } from 'node:dgram';
+import { once } from 'node:events';
+import { Worker } from 'node:worker_threads';
 import fc from 'fast-check';
 import winston from 'winston';
 import { systemClock } from '../../../../src/model/async/clock.js';
 import type { Route } from '../../../../src/model/types.js';
 import { descriptorLimit, limitsFor } from '../../../../src/network/user-space/connection-limit.js';
-import { SocketTransport } from '../../../../src/network/user-space/transport/socket-transport.js';
-import { closedStream } from '../../../../src/network/user-space/transport/tcp-transport.js';
 import {
   UserSpaceDataPlane,
   type UserSpaceDataPlaneOptions,
@@ -24,6 +24,22 @@ async function udpSocket(receive: (socket: Socket, datagram: Buffer, from: Remot
   socket.on('message', (datagram, from) => receive(socket, datagram, from));
   await new Promise<void>((resolve) => socket.bind(0, '127.0.0.1', resolve));
   return socket;
+}
+
+/** A port that drops every SYN: its thread accepts nothing, and two clients fill its backlog. */
+async function withSilentPort(use: (port: number) => Promise<void>): Promise<void> {
+  const program = `const server = require('node:net').createServer().listen(0, '127.0.0.1', 1, () => {
+    require('node:worker_threads').parentPort.postMessage(server.address().port);
+    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0);
+  });`;
+  const thread = new Worker(program, { eval: true });
+  try {
+    const [port] = await once(thread, 'message');
+    await Promise.all([1, 2].map(() => once(new TestClient(port).socket, 'connect')));
+    await use(port);
+  } finally {
+    await thread.terminate();
+  }
 }
 
 describe('the user-space data plane with invalid input or overload', () => {
@@ -222,24 +238,21 @@ describe('the user-space data plane with invalid input or overload', () => {
 
   it('moves on from an endpoint that never answers', async () => {
     const clock = new ManualClock();
-    const wires = new SocketTransport();
-    start({
-      clock,
-      random: { below: () => 0 },
-      transport: {
-        listen: (host, port, accepted) => wires.listen(host, port, accepted),
-        connect: (host, port, done) => (host === '192.0.2.1' ? closedStream : wires.connect(host, port, done)),
-      },
+    start({ clock, random: { below: () => 0 } });
+    await withSilentPort(async (port) => {
+      await plane.apply([
+        route(published, [
+          { task: 'a', port },
+          { task: 'b', port: server.port },
+        ]),
+      ]);
+      const client = new TestClient(published);
+      await eventually(() => plane.openCount === 1);
+      await clock.advance(1250);
+      assert.equal(server.accepted, 0);
+      await clock.advance(500);
+      assert.equal(await client.rest(), 'fine');
     });
-    const deaf = { TaskID: 'deaf', NodeID: 'n', Host: '192.0.2.1', Port: 9, ContainerAddress: '', LocalOnly: false };
-    await plane.apply([{ ...good(), Endpoints: [deaf, ...good().Endpoints] }]);
-    const client = new TestClient(published);
-    await eventually(() => plane.openCount === 1);
-    for (let passed = 0; passed < 1750 && client.text === ''; passed += 250) {
-      await clock.advance(250);
-      await new Promise((resolve) => setTimeout(resolve, 10));
-    }
-    assert.equal(await client.rest(), 'fine');
   });
 
   it('retries a port that it could not bind', async () => {

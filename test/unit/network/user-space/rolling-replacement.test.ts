@@ -7,10 +7,6 @@ import { fileURLToPath } from 'node:url';
 import winston from 'winston';
 import { systemClock } from '../../../../src/model/async/clock.js';
 import { seededRandom } from '../../../../src/model/random.js';
-import { libuvHandles } from '../../../../src/network/user-space/transport/libuv-handles.js';
-import { LibuvTransport } from '../../../../src/network/user-space/transport/libuv-transport.js';
-import { SocketTransport } from '../../../../src/network/user-space/transport/socket-transport.js';
-import type { TcpTransport } from '../../../../src/network/user-space/transport/tcp-transport.js';
 import { UserSpaceDataPlane } from '../../../../src/network/user-space/user-space-data-plane.js';
 import { eventually } from '../../../helpers/eventually.js';
 import { freePort } from '../../../helpers/net.js';
@@ -96,9 +92,9 @@ describe('a rolling replacement under steady HTTP load', () => {
   };
   const total = () => [...answered.values()].reduce((sum, count) => sum + count, 0);
 
-  const begin = async (idle_ms: number, wires?: TcpTransport) => {
+  const begin = async (idle_ms: number) => {
     const log = winston.createLogger({ silent: true });
-    plane = new UserSpaceDataPlane({ log, clock: systemClock, idle_ms, transport: wires });
+    plane = new UserSpaceDataPlane({ log, clock: systemClock, idle_ms });
     published = await freePort();
     running = await Promise.all([startTask(), startTask(), startTask()]);
     await publish(running);
@@ -156,27 +152,21 @@ describe('a rolling replacement under steady HTTP load', () => {
     assert.equal(answered.size, 9, `answers of ${[...answered.keys()]}`);
   });
 
-  const wires = {
-    "on Node's handles": () => new LibuvTransport(libuvHandles()!),
-    'on sockets': () => new SocketTransport(),
-  };
-  for (const [which, make] of Object.entries(wires)) {
-    it(`loses none either on kept connections that never pause, and no task waits for them, ${which}`, async () => {
-      await begin(Number.POSITIVE_INFINITY, make()); // nothing counts as idle: what ends a connection is an answer
-      const bodies = [0, 1, 1000, 100_000].map((size) => randomBytes(size));
-      const steadily = (agent: Agent) => async (random: { below(limit: number): number }) => {
-        await ask(agent, random.below(5), bodies[random.below(bodies.length * 2)]);
-        await new Promise((resolve) => setTimeout(resolve, random.below(21)));
-      };
-      for (let client = 0; client < 3; client++) clients(1, steadily(keeping()));
-      // in turn, so that none of the sockets is left lying
-      const shared = new Agent({ keepAlive: true, maxSockets: 3, scheduling: 'fifo' });
-      agents.push(shared);
-      clients(6, steadily(shared));
-      for (let replaced = 0; replaced < 4; replaced++) await replaceOldest('stop');
-      loadIsOn = false;
-      await Promise.all(load);
-      assert.deepEqual(failures, []);
-    });
-  }
+  it('loses none either on kept connections that never pause, and no task waits for them', async () => {
+    await begin(Number.POSITIVE_INFINITY); // nothing counts as idle: what ends a connection is an answer
+    const bodies = [0, 1, 1000, 100_000].map((size) => randomBytes(size));
+    const steadily = (agent: Agent) => async (random: { below(limit: number): number }) => {
+      await ask(agent, random.below(5), bodies[random.below(bodies.length * 2)]);
+      await new Promise((resolve) => setTimeout(resolve, random.below(21)));
+    };
+    for (let client = 0; client < 3; client++) clients(1, steadily(keeping()));
+    // in turn, so that none of the sockets is left lying
+    const shared = new Agent({ keepAlive: true, maxSockets: 3, scheduling: 'fifo' });
+    agents.push(shared);
+    clients(6, steadily(shared));
+    for (let replaced = 0; replaced < 4; replaced++) await replaceOldest('stop');
+    loadIsOn = false;
+    await Promise.all(load);
+    assert.deepEqual(failures, []);
+  });
 });

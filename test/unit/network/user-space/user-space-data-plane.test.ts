@@ -1,8 +1,5 @@
 import { createLogger } from 'winston';
 import { type Clock, systemClock } from '../../../../src/model/async/clock.js';
-import { libuvHandles } from '../../../../src/network/user-space/transport/libuv-handles.js';
-import { LibuvTransport } from '../../../../src/network/user-space/transport/libuv-transport.js';
-import { SocketTransport } from '../../../../src/network/user-space/transport/socket-transport.js';
 import { UserSpaceDataPlane } from '../../../../src/network/user-space/user-space-data-plane.js';
 import { dataPlaneContract } from '../../../helpers/network/data-plane-contract.js';
 import { requestMetricsContract } from '../../../helpers/network/request-metrics-contract.js';
@@ -27,22 +24,7 @@ function clockOfTimers(): Clock {
 }
 
 describe('the user-space plane', () => {
-  describe("on Node's handles", () => {
-    dataPlaneContract(
-      () =>
-        new UserSpaceDataPlane({
-          log,
-          clock: clockOfTimers(),
-          idle_ms: 300,
-          transport: new LibuvTransport(libuvHandles()!),
-        }),
-    );
-  });
-  describe('on sockets', () => {
-    dataPlaneContract(
-      () => new UserSpaceDataPlane({ log, clock: clockOfTimers(), idle_ms: 300, transport: new SocketTransport() }),
-    );
-  });
+  dataPlaneContract(() => new UserSpaceDataPlane({ log, clock: clockOfTimers(), idle_ms: 300 }));
 });
 
 describe('traffic in user space', () => {
