@@ -6,7 +6,7 @@ import { ShoalError } from '../../model/errors.js';
 import { newestLevel } from '../../model/feature-level.js';
 import { newID } from '../../model/ids.js';
 import { withSwarmDefaults } from '../../model/service/spec-defaults.js';
-import { createSigningRequest } from '../../security/certificates/authority.js';
+import { createSigningRequest, verifyRequest } from '../../security/certificates/authority.js';
 import { checkAddresses } from '../addresses/check-addresses.js';
 import { requestedAddresses } from '../addresses/requested-addresses.js';
 import type { DaemonDependencies } from '../dependencies.js';
@@ -41,7 +41,7 @@ export async function initCluster(
   const root = await createInitialRoot(spec.CAConfig!, now_ms);
   const { requestPEM, keyPEM } = await createSigningRequest();
   const ca = { RootCA: root, Spec: spec };
-  const certificatePEM = await issueCertificate(ca, requestPEM, identity, { now_ms, expiry_ms });
+  const certificatePEM = await issueCertificate(ca, await verifyRequest(requestPEM), identity, { now_ms, expiry_ms });
   const { nodeID, clusterID } = identity;
   const state = firstManagerState({ nodeID, clusterID, raftID: firstRaftID, featureLevel: newestLevel }, addresses);
 

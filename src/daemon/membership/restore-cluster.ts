@@ -6,7 +6,7 @@ import { ShoalError } from '../../model/errors.js';
 import { featureLevelOf } from '../../model/feature-level.js';
 import { newID } from '../../model/ids.js';
 import { isDiskFull } from '../../raft/log/write-ahead-log.js';
-import { createSigningRequest } from '../../security/certificates/authority.js';
+import { createSigningRequest, verifyRequest } from '../../security/certificates/authority.js';
 import { checkAddresses } from '../addresses/check-addresses.js';
 import { requestedAddresses } from '../addresses/requested-addresses.js';
 import type { DaemonDependencies } from '../dependencies.js';
@@ -45,7 +45,10 @@ export async function restoreCluster(
   const index = replaceManagers(backup, { nodeID, raftID, address, certificateExpiry }, clock);
   const identity = { nodeID, role: 'manager' as const, clusterID: cluster.ID, validAtIndex: index };
   const { requestPEM, keyPEM } = await createSigningRequest();
-  const certificatePEM = await issueCertificate(cluster, requestPEM, identity, { now_ms, expiry_ms });
+  const certificatePEM = await issueCertificate(cluster, await verifyRequest(requestPEM), identity, {
+    now_ms,
+    expiry_ms,
+  });
   const kept = { nodeID, clusterID: cluster.ID, raftID, featureLevel: featureLevelOf(cluster) };
   const state = firstManagerState(kept, addresses);
 

@@ -1,6 +1,7 @@
 import type { Clock } from '../../model/async/clock.js';
 import { messageOf, ShoalError } from '../../model/errors.js';
 import type { IssuedCertificate } from '../../model/types.js';
+import { verifyRequest } from '../../security/certificates/authority.js';
 import type { ClientIdentity } from '../../security/certificates/external-ca.js';
 import type { View } from '../../store/view.js';
 import { issueCertificate, nodeCertificateLifetime_ms } from './signer.js';
@@ -39,7 +40,13 @@ export async function issueOwnCertificate(
       NodeID: nodeID,
       Role: identity.role,
       ClusterID: cluster.ID,
-      CertificatePEM: await issueCertificate(cluster, requestPEM, identity, validity, clientCertificate()),
+      CertificatePEM: await issueCertificate(
+        cluster,
+        await verifyRequest(requestPEM),
+        identity,
+        validity,
+        clientCertificate(),
+      ),
       RootCertificatePEM: trust.rootsPEM,
     };
   } catch (error) {

@@ -91,7 +91,7 @@ export function certificateAuthorityHandlers(options: CertificateAuthorityOption
   /** A certificate for what the node is as of entry `validAtIndex`. */
   async function issue(
     cluster: InitialisedCluster,
-    request: string | VerifiedRequest,
+    request: VerifiedRequest,
     subject: Omit<Identity, 'clusterID'>,
     validity: Validity,
   ) {
@@ -223,7 +223,8 @@ export function certificateAuthorityHandlers(options: CertificateAuthorityOption
         `node ${nodeID} is being demoted and is still a member of the Raft group`,
       );
     }
-    const issued = await issue(cluster, requestPEM, { nodeID, role, validAtIndex: asOf }, validity);
+    const verified = await verifyRequest(requestPEM);
+    const issued = await issue(cluster, verified, { nodeID, role, validAtIndex: asOf }, validity);
     const renewed: Node = { ...node, CertificateRole: role, CertificateExpiry: expiryOfCertificate(issued) };
     await store.propose({
       Origin: 'ca',

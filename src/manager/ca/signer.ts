@@ -5,7 +5,6 @@ import {
   createServerCertificate,
   signNodeCertificate,
   type VerifiedRequest,
-  verifyRequest,
 } from '../../security/certificates/authority.js';
 import { findIssuer, isSamePEM, joinPEM, parseCertificates, publicKeyOf } from '../../security/certificates/chain.js';
 import { type ClientIdentity, signRequestFor, signWithExternalCA } from '../../security/certificates/external-ca.js';
@@ -73,18 +72,17 @@ function checkIssued(
 /**
  * Issues a node's certificate, with the intermediate that links it to the root that all nodes trust. An external CA signs it if the cluster has one,
  * otherwise this manager. `client` authenticates this manager at an external CA; the first manager has no certificate for that yet. Throws
- * `invalid-argument` on a bad request, `unavailable` when nobody can sign.
+ * `unavailable` when nobody can sign.
  */
 export async function issueCertificate(
   cluster: Pick<InitialisedCluster, 'RootCA' | 'Spec'>,
-  request: string | VerifiedRequest,
+  verified: VerifiedRequest,
   identity: Identity,
   validity: Validity,
   client?: ClientIdentity,
 ): Promise<string> {
   const { signer, intermediatePEM, rootsPEM } = trustOf(cluster.RootCA);
   checkRootValidity(signer, validity.now_ms);
-  const verified = await verifyRequest(request);
   const urls = externalURLs(cluster.Spec?.CAConfig, signer);
   if (urls.length > 0) {
     const body = signRequestFor(verified.requestPEM, identity);

@@ -70,9 +70,8 @@ export interface VerifiedRequest {
   publicKey: x509.PublicKey;
 }
 
-/** Verifies a request in PEM; one that is verified is returned as it is. Throws `invalid-argument` if it is invalid or not signed by its own key. */
-export async function verifyRequest(requestPEM: string | VerifiedRequest): Promise<VerifiedRequest> {
-  if (typeof requestPEM !== 'string') return requestPEM;
+/** Throws `invalid-argument` if the request is invalid or not signed by its own key. */
+export async function verifyRequest(requestPEM: string): Promise<VerifiedRequest> {
   try {
     if (requestPEM.length > requestLength_max) throw new Error(`it is longer than ${requestLength_max} characters`);
     const request = new x509.Pkcs10CertificateRequest(requestPEM);
@@ -133,17 +132,13 @@ async function sign(authority: Authority, content: CertificateContent, now_ms: n
 
 let nodeExtensions: x509.Extension[] | undefined;
 
-/**
- * Signs a node's request. Only the key is taken from the request, all else from `identity`. The certificate expires no later than the root.
- * Throws `invalid-argument` if the request is invalid or not signed by its own key.
- */
+/** Signs a node's request. Only the key is taken from the request, all else from `identity`. The certificate expires no later than the root. */
 export async function signNodeCertificate(
   authority: Authority,
-  request: string | VerifiedRequest,
+  { publicKey }: VerifiedRequest,
   identity: Identity,
   validity: { now_ms: number; expiry_ms: number },
 ): Promise<string> {
-  const { publicKey } = await verifyRequest(request);
   const subject: x509.JsonName = [
     { O: [identity.clusterID] },
     { OU: [certificateRole(identity.role)] },

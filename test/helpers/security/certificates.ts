@@ -4,6 +4,7 @@ import {
   type Authority,
   createSigningRequest,
   signNodeCertificate,
+  verifyRequest,
 } from '../../../src/security/certificates/authority.js';
 import { Credentials, type NodeKeyPair } from '../../../src/security/credentials.js';
 import type { NodeRole } from '../../../src/security/identity.js';
@@ -36,6 +37,9 @@ export async function issueKeyPair(
 ): Promise<NodeKeyPair> {
   const { requestPEM, keyPEM } = await createSigningRequest();
   const identity = { nodeID: id, role, clusterID: cluster, validAtIndex };
-  const certificatePEM = await signNodeCertificate(authority, requestPEM, identity, { now_ms, expiry_ms });
+  const certificatePEM = await signNodeCertificate(authority, await verifyRequest(requestPEM), identity, {
+    now_ms,
+    expiry_ms,
+  });
   return { keyPEM, certificatePEM, rootPEM: authority.certificatePEM };
 }

@@ -3,7 +3,7 @@ import { createServer, type Server } from 'node:https';
 import type { AddressInfo } from 'node:net';
 import type { TLSSocket } from 'node:tls';
 import * as x509 from '@peculiar/x509';
-import { type Authority, signNodeCertificate } from '../../../src/security/certificates/authority.js';
+import { type Authority, signNodeCertificate, verifyRequest } from '../../../src/security/certificates/authority.js';
 import { defaultAlgorithm, exportKey, generateKeyPair, signingKey } from '../../../src/security/certificates/keys.js';
 import { identityFrom } from '../../../src/security/identity.js';
 
@@ -92,7 +92,12 @@ export class SimulatedExternalCA {
     const altNames = hosts.map((host) => `DNS:${host}`).join(', ');
     const identity = identityFrom({ CN: subject.CN, O, OU }, altNames);
     const validity = { now_ms: Date.now(), expiry_ms: 3600_000 };
-    const certificate = await signNodeCertificate(this.signer, certificate_request, identity, validity);
+    const certificate = await signNodeCertificate(
+      this.signer,
+      await verifyRequest(certificate_request),
+      identity,
+      validity,
+    );
     this.signed.push(identity.nodeID);
     return { success: true, result: { certificate }, errors: [], messages: [] };
   }

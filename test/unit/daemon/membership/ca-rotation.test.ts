@@ -8,6 +8,7 @@ import {
   createAuthority,
   createSigningRequest,
   signNodeCertificate,
+  verifyRequest,
 } from '../../../../src/security/certificates/authority.js';
 import { joinPEM, parseCertificates } from '../../../../src/security/certificates/chain.js';
 import { Credentials } from '../../../../src/security/credentials.js';
@@ -119,7 +120,10 @@ describe("the cluster's root", function () {
       validAtIndex: 10 ** 9,
     };
     const old = { certificatePEM: before.RootCA!.CertificatePEM, keyPEM: before.RootCA!.KeyPEM };
-    const forged = await signNodeCertificate(old, requestPEM, identity, { now_ms: Date.now(), expiry_ms: 3600_000 });
+    const forged = await signNodeCertificate(old, await verifyRequest(requestPEM), identity, {
+      now_ms: Date.now(),
+      expiry_ms: 3600_000,
+    });
     const thief = new Credentials({ keyPEM, certificatePEM: forged, rootPEM: joinPEM(old.certificatePEM, next) });
     const { callOnce } = await import('../../../../src/security/grpc-calls.js');
     const call = callOnce(

@@ -7,6 +7,7 @@ import {
   createAuthority,
   createSigningRequest,
   signNodeCertificate,
+  verifyRequest,
 } from '../../../../src/security/certificates/authority.js';
 import { Credentials, type NodeKeyPair, subjectOf } from '../../../../src/security/credentials.js';
 import { identityFrom } from '../../../../src/security/identity.js';
@@ -23,7 +24,10 @@ describe('node certificates', () => {
     const authority = await createAuthority(now_ms);
     const request = await createSigningRequest();
     const identity = { nodeID: nodeID(1), role: 'manager' as const, clusterID, validAtIndex: 17 };
-    const pem = await signNodeCertificate(authority, request.requestPEM, identity, { now_ms, expiry_ms: 90 * day_ms });
+    const pem = await signNodeCertificate(authority, await verifyRequest(request.requestPEM), identity, {
+      now_ms,
+      expiry_ms: 90 * day_ms,
+    });
     const certificate = new X509Certificate(pem);
     assert.deepEqual(identityFrom(subjectOf(certificate), certificate.subjectAltName), identity);
     assert.equal(certificate.subjectAltName, `DNS:swarm-manager, DNS:${nodeID(1)}, DNS:entry-17`);
@@ -38,7 +42,7 @@ describe('node certificates', () => {
     const authority = await createAuthority(long_ago_ms);
     const { requestPEM } = await createSigningRequest();
     const identity = { nodeID: nodeID(1), role: 'worker' as const, clusterID, validAtIndex: 0 };
-    const pem = await signNodeCertificate(authority, requestPEM, identity, {
+    const pem = await signNodeCertificate(authority, await verifyRequest(requestPEM), identity, {
       now_ms: Date.now(),
       expiry_ms: 90 * day_ms,
     });
@@ -48,16 +52,11 @@ describe('node certificates', () => {
   it('are not issued for invalid requests', async () => {
     const authority = await createAuthority(Date.now());
     const { requestPEM } = await createSigningRequest();
-    const identity = { nodeID: nodeID(1), role: 'worker' as const, clusterID, validAtIndex: 0 };
     const lines = requestPEM.split('\n');
     const flipped = [...lines];
     flipped[5] = flipped[5]!.startsWith('AAAA') ? `BBBB${flipped[5]!.slice(4)}` : `AAAA${flipped[5]!.slice(4)}`;
     for (const bad of ['', 'x', lines.slice(0, 3).join('\n'), flipped.join('\n'), authority.certificatePEM]) {
-      await assert.rejects(
-        signNodeCertificate(authority, bad, identity, { now_ms: Date.now(), expiry_ms: day_ms }),
-        { code: 'invalid-argument' },
-        JSON.stringify(bad),
-      );
+      await assert.rejects(verifyRequest(bad), { code: 'invalid-argument' }, JSON.stringify(bad));
     }
   });
 });
