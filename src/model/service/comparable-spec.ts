@@ -1,7 +1,7 @@
 import type protobuf from 'protobufjs';
 import { complete, messageType } from '../encoding/codec.js';
 import { exactFieldValue } from '../encoding/int64.js';
-import type { TaskSpec } from '../types.js';
+import type { ServiceSpec, TaskSpec } from '../types.js';
 import { normaliseImageName } from './image-name.js';
 import { withEffectiveDefaults } from './spec-defaults.js';
 
@@ -17,12 +17,21 @@ const unordered: ReadonlySet<string> = new Set(['Secrets', 'Configs']);
  * full or in short.
  */
 export function comparableTaskSpec(spec: TaskSpec): Record<string, unknown> {
-  const template = withEffectiveDefaults(complete('ServiceSpec', { TaskTemplate: spec })).TaskTemplate!;
-  template.RestartPolicy!.MaxAttempts ??= 0;
-  template.RestartPolicy!.Window ??= 0;
-  if (template.ContainerSpec) template.ContainerSpec.Image = normaliseImageName(template.ContainerSpec.Image);
-  return withoutEmpty(messageType('TaskSpec'), template);
+  const { TaskTemplate } = normaliseServiceSpec(complete('ServiceSpec', { TaskTemplate: spec }));
+  return withoutEmpty(messageType('TaskSpec'), TaskTemplate!);
 }
+
+/** A copy with all defaults, and with one spelling of the image's name. */
+export function normaliseServiceSpec(spec: ServiceSpec): ServiceSpec {
+  const normalised = withEffectiveDefaults(spec);
+  const { ContainerSpec: container, RestartPolicy: restart } = normalised.TaskTemplate!;
+  restart!.MaxAttempts ??= 0;
+  restart!.Window ??= 0;
+  if (container) container.Image = normaliseImageName(container.Image);
+  return normalised;
+}
+
+export const compareAsJSON = (a: unknown, b: unknown) => (JSON.stringify(a) < JSON.stringify(b) ? -1 : 1);
 
 /** The fields of a message that are not empty. */
 function withoutEmpty(type: protobuf.Type, message: object): Record<string, unknown> {
@@ -34,7 +43,7 @@ function withoutEmpty(type: protobuf.Type, message: object): Record<string, unkn
     if (map) return [name, hasKeys(value) ? value : undefined];
     if (repeated) {
       const items = (value as unknown[]).map(part);
-      if (unordered.has(name)) items.sort((a, b) => (JSON.stringify(a) < JSON.stringify(b) ? -1 : 1));
+      if (unordered.has(name)) items.sort(compareAsJSON);
       return [name, hasKeys(items) ? items : undefined];
     }
     if (typeof value === 'object') {

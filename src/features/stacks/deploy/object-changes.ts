@@ -1,9 +1,8 @@
 import { specChanges } from '../../../api/objects/dry-run.js';
 import { imagePinChanges } from '../../../api/services/image-pins.js';
 import { complete } from '../../../model/encoding/codec.js';
-import { normaliseImageName } from '../../../model/service/image-name.js';
+import { compareAsJSON, normaliseServiceSpec } from '../../../model/service/comparable-spec.js';
 import { networkAttachmentsOf } from '../../../model/service/service-networks.js';
-import { withEffectiveDefaults } from '../../../model/service/spec-defaults.js';
 import type { Config, NetworkAttachmentConfig, PreviewChange, Secret, Service } from '../../../model/types.js';
 import type { View } from '../../../store/view.js';
 
@@ -53,26 +52,19 @@ function marksExternalVolume({ Field, After }: PreviewChange): boolean {
 
 /** With defaults, in one order and spelling, and with names for IDs: those of objects that a dry run creates mean nothing. */
 function shownSpec(view: View, { Spec }: Service) {
-  const spec = withEffectiveDefaults(Spec!);
-  const { ContainerSpec: container, RestartPolicy: restart } = spec.TaskTemplate!;
-  restart!.MaxAttempts ??= 0;
-  restart!.Window ??= 0;
+  const spec = normaliseServiceSpec(Spec!);
+  const container = spec.TaskTemplate!.ContainerSpec;
   for (const attachment of networkAttachmentsOf(spec) as NetworkAttachmentConfig[]) {
     attachment.Target = view.get('Network', attachment.Target)?.Spec?.Name ?? attachment.Target;
   }
   if (!container) return spec;
-  container.Image = normaliseImageName(container.Image);
   for (const { VolumeOptions: options } of container.Mounts) {
     const driver = options?.DriverConfig;
     if (options && driver?.Name === '' && Object.keys(driver.Options).length === 0) options.DriverConfig = null;
   }
-  container.Secrets = sorted(container.Secrets.map((one) => ({ ...one, SecretID: '' })));
-  container.Configs = sorted(container.Configs.map((one) => ({ ...one, ConfigID: '' })));
+  container.Secrets = container.Secrets.map((one) => ({ ...one, SecretID: '' })).sort(compareAsJSON);
+  container.Configs = container.Configs.map((one) => ({ ...one, ConfigID: '' })).sort(compareAsJSON);
   return spec;
-}
-
-function sorted<T>(items: T[]): T[] {
-  return items.sort((a, b) => (JSON.stringify(a) < JSON.stringify(b) ? -1 : 1));
 }
 
 /** By the field that names the secret or config. */
