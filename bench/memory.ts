@@ -24,6 +24,9 @@ export async function run(args: string[]): Promise<void> {
       every: { type: 'string', default: '10' },
     },
   });
+  // The lab outlives this process, so a signal must lead to the clean-up below.
+  const interruption = new AbortController();
+  for (const signal of ['SIGTERM', 'SIGINT']) process.on(signal, () => interruption.abort());
   const folder = mkdtempSync(join(tmpdir(), 'shoal-bench-memory-'));
   const lab = await Lab.up({
     name: 'bmem',
@@ -44,6 +47,7 @@ export async function run(args: string[]): Promise<void> {
       const until = minutes() + Number(values.every);
       let highest = daemons.map(() => 0);
       while (minutes() < until) {
+        interruption.signal.throwIfAborted();
         await takeTurn(lab.hosts[turns % managers] as Host, folder, ++turns);
         highest = daemons.map((pid, at) => Math.max(highest[at]!, proportionalSet_bytes(pid)));
       }
