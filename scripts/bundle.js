@@ -16,8 +16,10 @@ const { metafile, outputFiles } = await build({
     'http-client': 'dist/src/lab/http-client.js', // a program of its own, in the client's network namespace
     'http-entrance': 'dist/src/features/https/process/entrance-program.js', // serves HTTP routes
     'interim-dns': 'dist/src/network/dns/interim-program.js', // answers names while a daemon restarts
+    'lab-delay': 'dist/src/lab/delay-program.js', // delays the frames of a lab's host
     'lease-watchdog': 'dist/src/features/leases/watchdog/watchdog-program.js', // kills tasks whose leases have run out
     'read-compose': 'dist/src/features/stacks/pasted/reader-program.js', // reads pasted text for a daemon
+    'remount-socket': 'dist/src/daemon/sockets/remount-program.js', // mounts a new API socket in a running container
     'volume-copier': 'dist/src/features/volume-data/copier/copier-program.js', // both ends of a move of volumes
     'volume-restic': 'dist/src/features/volume-data/restic/program/restic-program.js', // runs restic in its container
     'volume-pause': 'dist/src/features/volume-data/machine/freeze/pause-program.js', // pauses the users of volumes
@@ -80,7 +82,7 @@ for (const { path, text } of outputFiles) {
 for (const name of ['shoal', 'http-client', 'interim-dns', 'lease-watchdog', 'read-compose', 'volume-copier'])
   write(`${name}.js`, `import './${name}.cjs';\n`);
 
-// The copier's system calls. A new file, since a running copier has the old one mapped.
+// For src/model/libc.ts. A new file, since a running program has the old one mapped.
 const koffi = `node_modules/@koromix/koffi-linux-${process.arch}/linux_${process.arch}/koffi.node`;
 rmSync(join(folder, 'koffi.node'), { force: true });
 write('koffi.node', readFileSync(koffi));

@@ -28,7 +28,7 @@ export function fetchRuntime({ package: name, integrity }, folder) {
   return { node, licence };
 }
 
-/** The same for the binary of koffi, through which the copier of volumes makes system calls: that of package-lock.json. Returns its path. */
+/** The same for the binary of koffi, through which helper programs make system calls: that of package-lock.json. Returns its path. */
 export function fetchKoffi({ processor }, folder) {
   const name = `@koromix/koffi-linux-${processor}`;
   const locked = JSON.parse(readFileSync('package-lock.json', 'utf8')).packages[`node_modules/${name}`];

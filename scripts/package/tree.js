@@ -40,7 +40,7 @@ export function layOut(prefix, { architecture, runtime, koffi, version, time_s }
   const launcher = readFileSync('deploy/package/shoal', 'utf8')
     .replaceAll('@LOADER@', architecture.loader)
     .replaceAll('@ARCHITECTURE@', architecture.name);
-  addFile('bin/remount-socket.pl', join(home, 'bin/remount-socket.pl'));
+  mkdirSync(join(home, 'bin'));
   writeFileSync(join(home, 'bin/shoal'), launcher, { mode: 0o755 });
   mkdirSync(join(prefix, 'bin'));
   symlinkSync('../lib/shoal/bin/shoal', join(prefix, 'bin/shoal'));

@@ -1,5 +1,10 @@
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { text } from 'node:stream/consumers';
 import { messageOf, ShoalError } from '../model/errors.js';
+import { packageRoot } from '../model/package-root.js';
 import type { HostLayout } from './layout.js';
 import { run, tryRun } from './run.js';
 
@@ -8,36 +13,6 @@ import { run, tryRun } from './run.js';
 //   host - portN - farN (bridge) - fromN (TAP) - relay - toN (TAP) - br0
 
 export const delay_ms_max = 10_000;
-
-/**
- * `perl -e relay SECONDS FROM TO` makes two TAP devices, and goes into the background until one is deleted. In Perl, because Node.js has no ioctl.
- * The numbers are TUNSETIFF, and IFF_TAP | IFF_NO_PI.
- */
-const relay = `
-use strict;
-use Time::HiRes qw(clock_gettime CLOCK_MONOTONIC);
-my ($delay, @names) = @ARGV;
-my ($from, $to) = map {
-  open(my $tap, '+<:raw', '/dev/net/tun') or die "/dev/net/tun: $!\\n";
-  ioctl($tap, 0x400454ca, my $request = pack('Z16 s x22', $_, 0x1002)) or die "$_: $!\\n";
-  $tap;
-} @names;
-exit if fork // die "fork: $!\\n";
-require POSIX;
-POSIX::setsid();
-close $_ for *STDIN, *STDOUT, *STDERR;
-my ($both, @waiting) = ('');
-vec($both, fileno $_, 1) = 1 for $from, $to;
-for (;;) {
-  my $now = clock_gettime(CLOCK_MONOTONIC);
-  syswrite($to, shift(@waiting)->[1]) while @waiting && $waiting[0][0] <= $now;
-  select(my $ready = $both, undef, undef, @waiting ? $waiting[0][0] - $now : undef) > 0 or next;
-  for my $tap (grep { vec($ready, fileno $_, 1) } $from, $to) {
-    sysread($tap, my $frame, 65600) or exit;
-    if ($tap == $to) { syswrite($from, $frame) }
-    else { push @waiting, [clock_gettime(CLOCK_MONOTONIC) + $delay, "$frame"] }
-  }
-}`;
 
 const devicesOf = ({ index }: HostLayout) => ({ bridge: `far${index}`, from: `from${index}`, to: `to${index}` });
 
@@ -62,8 +37,7 @@ export async function setHostDelay(host: HostLayout, delay_ms: number): Promise<
     if (delay_ms > 0) await createRelay(host, delay_ms);
   } catch (error) {
     await removeRelay(host);
-    const reason = messageOf(error).replace(relay, '…');
-    throw new ShoalError('failed-precondition', `a delay requires /dev/net/tun and Perl (package perl): ${reason}`);
+    throw new ShoalError('failed-precondition', `a delay requires /dev/net/tun: ${messageOf(error)}`);
   } finally {
     const move = ['link', 'set', host.bridgePort, 'master', bridgeOfHost(host)];
     if (existsSync(host.namespaceFile)) await run('ip', ['-n', host.lab.bridgeNamespace, ...move]);
@@ -74,12 +48,25 @@ async function createRelay(host: HostLayout, delay_ms: number): Promise<void> {
   const { bridge, from, to } = devicesOf(host);
   const { bridgeNamespace } = host.lab;
   const link = (...args: string[]) => run('ip', ['-n', bridgeNamespace, 'link', ...args]);
-  await run('ip', ['netns', 'exec', bridgeNamespace, 'perl', '-e', relay, String(delay_ms / 1000), from, to]);
+  await startRelayProcess(bridgeNamespace, [String(delay_ms), from, to]);
   await link('add', bridge, 'up', 'type', 'bridge');
   const anyFrame = ['mtu', '65521'];
   await link('set', from, ...anyFrame, 'master', bridge, 'up');
   await link('set', to, ...anyFrame, 'master', 'br0', 'up');
   writeFileSync(host.delayFile, String(delay_ms));
+}
+
+/** Resolves once its interfaces exist. It outlives this process. */
+async function startRelayProcess(namespace: string, args: string[]): Promise<void> {
+  const program = join(packageRoot(), 'dist', 'bundle', 'lab-delay.cjs');
+  const options = { detached: true, env: { PATH: process.env.PATH } };
+  const relay = spawn('ip', ['netns', 'exec', namespace, process.execPath, program, ...args], options);
+  const failure = Promise.all([text(relay.stderr), once(relay, 'exit')]).then(([problem]) => {
+    throw new Error(problem.trim() || 'the relay exited');
+  });
+  await Promise.race([once(relay.stdout, 'data'), failure]);
+  for (const pipe of relay.stdio) pipe?.destroy();
+  relay.unref();
 }
 
 async function removeRelay(host: HostLayout): Promise<void> {

@@ -1,4 +1,5 @@
 import { existsSync } from 'node:fs';
+import { createRequire } from 'node:module';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
@@ -11,4 +12,10 @@ export function packageRoot(): string {
     folder = parent;
   }
   return folder;
+}
+
+/** Koffi's binary in the bundle. An installation by npm is for all architectures, and has it in a separate package: then that package's main file. */
+export function koffiModulePath(): string {
+  const bundled = join(packageRoot(), 'dist/bundle/koffi.node');
+  return existsSync(bundled) ? bundled : createRequire(bundled).resolve(`@koromix/koffi-linux-${process.arch}`);
 }

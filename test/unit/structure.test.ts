@@ -314,6 +314,8 @@ describe('the structure of the sources', () => {
       'cli/reference/write',
       'lab/load-generator',
       'lab/http-client',
+      'lab/delay-program',
+      'daemon/sockets/remount-program',
       'features/stacks/pasted/reader-program',
       'features/https/process/entrance-program',
       'features/leases/watchdog/watchdog-program',

@@ -47,10 +47,10 @@ export interface Remount {
   problem: string | undefined;
 }
 
-/** Mounts the socket in place of its predecessors, in all running containers that this process may look into. Needs root, Perl and Linux 5.2. */
+/** Mounts the socket in place of its predecessors, in all running containers that this process may look into. Needs root and Linux 5.2. */
 export async function remountSocket(socket: string): Promise<Remount[]> {
   const findStale = staleMountFinder(socket);
-  const program = join(packageRoot(), 'bin', 'remount-socket.pl');
+  const program = join(packageRoot(), 'dist', 'bundle', 'remount-socket.cjs');
   const namespaces = new Set<string>();
   const remounts: Remount[] = [];
   for (const pid of (await readdir('/proc')).filter((name) => /^\d+$/.test(name))) {
@@ -60,8 +60,8 @@ export async function remountSocket(socket: string): Promise<Remount[]> {
     if (mountinfo === undefined) continue; // it has ended
     namespaces.add(namespace);
     for (const { target, isReadOnly } of findStale(mountinfo)) {
-      const args = [program, process.arch, socket, pid, target, isReadOnly ? 'ro' : 'rw'];
-      const problem = await promisify(execFile)('perl', args, { env: { PATH: process.env.PATH } }).then(
+      const args = ['--', program, socket, pid, target, isReadOnly ? 'ro' : 'rw'];
+      const problem = await promisify(execFile)(process.execPath, args, { env: {} }).then(
         () => undefined,
         (error: { stderr?: string }) => error.stderr?.trim() || messageOf(error),
       );

@@ -2,9 +2,9 @@
 import { chmodSync, constants, fchmodSync } from 'node:fs';
 import { constants as system } from 'node:os';
 import { messageOf } from '../../../model/errors.js';
+import { checkedCall } from '../../../model/libc.js';
 import type { RecordFields, RecordWriter } from './records.js';
 import {
-  checkedCall,
   cString,
   errnoCodeOf,
   type FileStatus,

@@ -1,13 +1,9 @@
 // The system calls that Node.js lacks. All take a descriptor and at most one name, so no path is resolved that a container could bend.
 // Names, link targets and attributes are strings with one character for each byte (latin1): they need not be UTF-8.
 import { closeSync, constants, openSync } from 'node:fs';
-import { createRequire } from 'node:module';
 import { constants as system } from 'node:os';
-import { getSystemErrorMap } from 'node:util';
-import type Koffi from 'koffi';
+import { checkedCall, koffi, libc } from '../../../model/libc.js';
 
-const koffi: typeof Koffi = createRequire(import.meta.url)('./koffi.node'); // beside the bundled program
-const libc = koffi.load('libc.so.6');
 const c = {
   openat: libc.func('int openat(int, void *, int, int)'),
   statx: libc.func('int statx(int, void *, int, unsigned int, void *)'),
@@ -44,15 +40,6 @@ export const libcFunction = (declaration: string) => libc.func(declaration);
 export const nodeFunction = (declaration: string) => koffi.load(null).func(declaration);
 export const lastErrno = () => koffi.errno();
 export const errnoCodeOf = (error: unknown) => (error as NodeJS.ErrnoException | undefined)?.code;
-
-/** The result of a call; if that says that it failed, an error like those of node:fs. */
-export function checkedCall(call: string, result: number): number {
-  if (result >= 0) return result;
-  const errno = koffi.errno();
-  const unknown = errno === system.errno.EDQUOT ? ['EDQUOT', 'disk quota exceeded'] : [`error ${errno}`, 'failed'];
-  const [code, text] = getSystemErrorMap().get(-errno) ?? unknown;
-  throw Object.assign(new Error(`${code}: ${text}, ${call}`), { code });
-}
 
 const succeeds = (call: string, result: number, unless: number) =>
   result >= 0 || (koffi.errno() !== unless && checkedCall(call, result) >= 0);

@@ -1,7 +1,6 @@
 import { execFile } from 'node:child_process';
-import { createReadStream, existsSync } from 'node:fs';
+import { createReadStream } from 'node:fs';
 import { readFile, stat } from 'node:fs/promises';
-import { createRequire } from 'node:module';
 import { dirname, join } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import { promisify } from 'node:util';
@@ -9,7 +8,7 @@ import tar from 'tar-stream';
 import type { Logger } from 'winston';
 import { installedBuild } from '../../../model/build.js';
 import { messageOf, ShoalError } from '../../../model/errors.js';
-import { packageRoot } from '../../../model/package-root.js';
+import { koffiModulePath, packageRoot } from '../../../model/package-root.js';
 import { ignoreStatuses } from '../../../worker/engine/engine-requests.js';
 import type { EngineCalls } from './engine-calls.js';
 
@@ -110,18 +109,15 @@ export async function imageFiles(libraries: readonly string[]): Promise<Map<stri
   const own = ['package.json', ...[...bundled].map((name) => `dist/bundle/${name}`)];
   return new Map([
     [`${home}/node`, process.execPath],
-    [`${home}/dist/bundle/koffi.node`, koffiBinary(root)],
+    [`${home}/dist/bundle/koffi.node`, koffiBinary()],
     ...own.map((path) => [`${home}/${path}`, join(root, path)] as const),
     ...libraries.map((path) => [path, path] as const),
   ]);
 }
 
-/** An installation by npm, which is for all processors, has it in a package of its own. */
-function koffiBinary(root: string): string {
-  const bundled = join(root, 'dist/bundle/koffi.node');
-  if (existsSync(bundled)) return bundled;
-  const main = createRequire(join(root, 'package.json')).resolve(`@koromix/koffi-linux-${process.arch}`);
-  return join(dirname(main), `linux_${process.arch}`, 'koffi.node');
+function koffiBinary(): string {
+  const path = koffiModulePath();
+  return path.endsWith('.node') ? path : join(dirname(path), `linux_${process.arch}`, 'koffi.node');
 }
 
 export async function pack(files: ReadonlyMap<string, string>, archive: tar.Pack): Promise<void> {
