@@ -17,10 +17,21 @@ import { restartMutants } from './cluster/restarts/mutants.js';
 import { backupMutants, copyMutants, failoverMutants } from './cluster/volume-copies/mutants.js';
 import { neighbourMutants, volumeMoveMutants } from './cluster/volume-moves/mutants.js';
 import { volumeMutants } from './cluster/volume-mutants.js';
+import type { Mutant } from './mutants.js';
 import { raftMutants } from './raft/mutants.js';
+import type { ScenarioName } from './scenarios.js';
+
+interface Hunt {
+  mutants: readonly Mutant[];
+  /** The directory that their files are in. */
+  source: string;
+  /** The seeds from 1 to this one are tried. */
+  seeds: number;
+  scenario: ScenarioName;
+}
 
 /** The deliberate bugs by kind, with the scenario that has to find them. */
-export const hunts = {
+export const hunts: Record<string, Hunt> = {
   raft: { mutants: raftMutants, source: 'src/raft', seeds: 1000, scenario: 'raft' },
   services: { mutants: servicesMutants, source: 'src', seeds: 60, scenario: 'clocks' }, // the one that asks for most
   autoscaling: { mutants: autoscalingMutants, source: 'src', seeds: 20, scenario: 'autoscaling' },
@@ -43,3 +54,9 @@ export const hunts = {
   idle: { mutants: idleMutants, source: 'src', seeds: 30, scenario: 'idle' },
   schedules: { mutants: schedulesMutants, source: 'src', seeds: 5, scenario: 'schedules' },
 };
+
+export const allMutants = Object.entries(hunts).flatMap(([kind, { mutants, source, ...hunt }]) =>
+  mutants.map((mutant) => ({ kind, ...hunt, ...mutant, file: `${source}/${mutant.file}` })),
+);
+
+export type HuntedMutant = (typeof allMutants)[number];

@@ -7,7 +7,7 @@ import { deployStack } from '../../src/features/stacks/deploy/deploy-stack.js';
 import { rollBackStack } from '../../src/features/stacks/history/roll-back.js';
 import { updateIfUnchanged } from '../../src/manager/replicated-store/optimistic-updates.js';
 import { complete } from '../../src/model/encoding/codec.js';
-import { codeOf, ShoalError } from '../../src/model/errors.js';
+import { codeOf, messageOf, ShoalError } from '../../src/model/errors.js';
 import { newestLevel } from '../../src/model/feature-level.js';
 import { seededRandom } from '../../src/model/random.js';
 import { stackLabel } from '../../src/model/service/stack-label.js';
@@ -15,12 +15,11 @@ import type { DeployRequest, DeployResult } from '../../src/model/types.js';
 import type { View } from '../../src/store/view.js';
 import { Cluster } from './cluster/cluster.js';
 import type { Host } from './cluster/hosts/host.js';
+import { scaledSeeds } from './run-seeds.js';
 import { processClock, World } from './world.js';
 
 // Deployments on three managers with real Raft. Each of them loses the leader one event of the simulation later than the one before.
 
-/** `STACK_SEEDS=50` runs more of them. */
-const seeds = Number(process.env.STACK_SEEDS ?? 1);
 const Labels = { [stackLabel]: 'shop' };
 
 /** Each version has its own content of the secret, its own images, and a service that the next one prunes. */
@@ -169,35 +168,41 @@ class Scenario {
   }
 }
 
+async function deployWithLostLeaders(seed: number, level: number, atLeader: boolean): Promise<void> {
+  const scenario = new Scenario(seed, level);
+  await scenario.cluster.found();
+  const expected: number[] = [];
+  let repeated = 0;
+  for (let events = 0, finished = 0; finished < 3; events++) {
+    const isRollback = level === newestLevel && events % 3 === 2;
+    const version = isRollback ? expected.at(-2)! : events + 1;
+    const rollback = complete('RollbackRequest', { RequestID: `back${events}` });
+    const { result, attempts, wasUnderWay } = await scenario.withLostLeader(events, atLeader, (api, context) =>
+      isRollback ? rollBackStack(api, context, 'shop', rollback) : deployStack(api, context, 'shop', stackOf(version)),
+    );
+    expected.push(version);
+    assert.deepEqual([...scenario.versions.values()], expected);
+    assert.equal(result?.Number, level === newestLevel ? expected.length : 0);
+    if (attempts > 1) repeated++;
+    if (!wasUnderWay) finished++;
+  }
+  if (seed !== 1) return; // another may lack these by chance
+  assert.ok(scenario.conflicts > 0, 'no other writer ever came first');
+  assert.ok(repeated > 0 || !atLeader, 'no request was ever sent again');
+}
+
 describe('a stack beside other writers, with the leader killed at each step of a deployment', () => {
-  for (let seed = 1; seed <= seeds; seed++) {
+  for (const seed of new Set([1, ...scaledSeeds(0.5)])) {
     for (const [level, atLeader] of [
       [newestLevel, true],
       [newestLevel, false],
       [3, true],
     ] as const) {
       it(`is deployed whole and once: level ${level}, at ${atLeader ? 'the leader' : 'a follower'}, seed ${seed}`, async () => {
-        const scenario = new Scenario(seed, level);
-        await scenario.cluster.found();
-        const expected: number[] = [];
-        let repeated = 0;
-        for (let events = 0, finished = 0; finished < 3; events++) {
-          const isRollback = level === newestLevel && events % 3 === 2;
-          const version = isRollback ? expected.at(-2)! : events + 1;
-          const rollback = complete('RollbackRequest', { RequestID: `back${events}` });
-          const { result, attempts, wasUnderWay } = await scenario.withLostLeader(events, atLeader, (api, context) =>
-            isRollback
-              ? rollBackStack(api, context, 'shop', rollback)
-              : deployStack(api, context, 'shop', stackOf(version)),
-          );
-          expected.push(version);
-          assert.deepEqual([...scenario.versions.values()], expected);
-          assert.equal(result?.Number, level === newestLevel ? expected.length : 0);
-          if (attempts > 1) repeated++;
-          if (!wasUnderWay) finished++;
-        }
-        assert.ok(scenario.conflicts > 0, 'no other writer ever came first');
-        assert.ok(repeated > 0 || !atLeader, 'no request was ever sent again');
+        await deployWithLostLeaders(seed, level, atLeader).catch((thrown) => {
+          const replay = `TEST_SEED=${seed} npx mocha dist/test/simulation/stack-transactions.test.js -g 'seed ${seed}$'`;
+          throw new Error(`replay it: ${replay}\n${messageOf(thrown)}`, { cause: thrown });
+        });
       });
     }
   }

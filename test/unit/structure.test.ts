@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { basename, join, relative, resolve } from 'node:path';
 import { packageRoot } from '../../src/model/package-root.js';
-import { hunts } from '../simulation/hunts.js';
+import { allMutants, type HuntedMutant } from '../simulation/hunts.js';
 
 // What can be checked of the sources' structure is checked here (docs/internals/architecture.md, "Layout").
 
@@ -289,16 +289,13 @@ describe('the structure of the sources', () => {
   });
 
   it('has one place for each deliberate bug that is to be found, and the unit test that it names', () => {
-    const all = Object.values(hunts).flatMap(({ mutants, source }) =>
-      mutants.map((one) => ({ ...one, file: join(source, one.file) })),
-    );
-    const places = ({ file, find }: (typeof all)[number]) =>
+    const places = ({ file, find }: HuntedMutant) =>
       readFileSync(join(root, 'dist', file), 'utf8').split(find).length - 1;
     assert.deepEqual(
-      all.filter((mutant) => places(mutant) !== 1).map(({ name }) => name),
+      allMutants.filter((mutant) => places(mutant) !== 1).map(({ name }) => name),
       [],
     );
-    const unitTests = all.flatMap(({ unitTest }) => unitTest ?? []);
+    const unitTests = allMutants.flatMap(({ unitTest }) => unitTest ?? []);
     assert.deepEqual(
       unitTests.filter((path) => !existsSync(join(root, 'dist/test/unit', path))),
       [],

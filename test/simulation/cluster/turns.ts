@@ -36,7 +36,10 @@ export async function runSeed<T>(scenario: string, seed: number, run: (turns: Tu
     return await run(turns);
   } catch (error) {
     const reason = error instanceof Error ? error.message : String(error);
-    throw new Error(`seed ${seed}: ${reason}\nreplay it: npm run simulate -- ${scenario} --seed ${seed}`, {
+    // Reports cut long messages short, so the command comes before the details.
+    const [summary, ...details] = reason.split('\n');
+    const replay = `replay it: npm run simulate -- ${scenario} --seed ${seed}`;
+    throw new Error(`seed ${seed}: ${summary}\n${[replay, ...details].join('\n')}`, {
       cause: error,
     });
   } finally {

@@ -125,6 +125,7 @@ class FailoverScenario extends CopyingScenario {
     await this.pass(this.world.between(0, interval_ms));
     await this.cutPower();
     assert.ok(this.home === first, 'the second failover has not led back');
+    assert.ok(this.rules.counts.failovers >= 2, 'the database has changed its node without a failover');
   }
 
   private async cutPower(): Promise<void> {

@@ -4,7 +4,7 @@ import { World } from '../../world.js';
 import { runSeed } from '../turns.js';
 import { MovingScenario, phases } from './moving-scenario.js';
 
-export const movesPerSeed = 20;
+const movesPerSeed = 20;
 const hour_ms = 3_600_000;
 
 /** A database is moved again and again, and each move meets a fault. Consecutive seeds go through all pairs of a phase and a fault. */
@@ -18,6 +18,7 @@ class FaultsScenario extends MovingScenario {
     for (let count = 0; count < movesPerSeed; count++) await this.moveWithFault(seed * movesPerSeed + count);
     await this.plainDrain();
     await this.passDay();
+    assert.equal(this.counts.done + this.counts.failed, movesPerSeed, 'not every move has ended');
     return { trace: this.cluster.trace.digest(), ...this.counts, starts: this.databases.starts };
   }
 

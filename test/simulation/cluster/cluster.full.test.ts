@@ -1,0 +1,27 @@
+import assert from 'node:assert/strict';
+import { seedRange, simulateEach } from '../run-seeds.js';
+
+describe('a simulated cluster', function () {
+  this.timeout(3_600_000);
+
+  it('keeps its guarantees with seeds of "cluster" that once failed', () =>
+    simulateEach('cluster', [13, 21, 151, 170, 188]));
+
+  it('keeps its guarantees with seeds of "services" that once failed', () => simulateEach('services', [287]));
+
+  it('keeps its guarantees with seeds of "placement" that once failed', () =>
+    simulateEach('placement', [16, 91, 158, 193]));
+
+  it('keeps its guarantees with seeds of "rebalancing" that once failed', () => simulateEach('rebalancing', [3]));
+
+  it('keeps its guarantees with seeds of "schedules" that once failed', () => simulateEach('schedules', [44]));
+
+  // Fixed seeds: any bound on a rate is exceeded by chance with some.
+  it('seldom notices a lost node late after it was idle', async () => {
+    const sums = await simulateEach('idle', seedRange(1, 20));
+    assert.ok(
+      sums.get('late')! <= 1 + sums.get('losses')! / 20,
+      'too many losses were noticed late, after split votes\nreplay it: npm run simulate -- idle --seeds 20',
+    );
+  });
+});

@@ -1,0 +1,12 @@
+import { assertRepeatable, simulateSeeds } from '../../run-seeds.js';
+import { features } from './features.js';
+import { operations } from './operations.js';
+
+describe('services with random combinations of all features', function () {
+  this.timeout(3_600_000);
+
+  it('meet every feature and operation', () =>
+    simulateSeeds('features', 0, [...Object.keys({ ...features, ...operations }), 'notifications', 'repeated']));
+
+  it('repeat a run exactly from the same seed', () => assertRepeatable('features'));
+});

@@ -1,0 +1,11 @@
+import { simulateEach } from '../../run-seeds.js';
+
+describe('copies and backups of volumes in a simulated cluster', function () {
+  this.timeout(3_600_000);
+
+  it('stay whole with seeds that once failed', () => simulateEach('volume-copies', [19, 21, 81, 99, 183, 273]));
+
+  it('fail over with seeds that once failed', () => simulateEach('volume-failover', [20, 125]));
+
+  it('are restored with seeds that once failed', () => simulateEach('volume-backups', [53]));
+});

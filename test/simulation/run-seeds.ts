@@ -1,0 +1,72 @@
+import assert from 'node:assert/strict';
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import { messageOf } from '../../src/model/errors.js';
+import { firstSeed, scaled } from '../helpers/seeds.js';
+import { type ScenarioName, scenarios } from './scenarios.js';
+
+/** What scenarios have counted, by name. */
+type Sums = Map<string, number>;
+
+export const seedRange = (first: number, count: number): number[] =>
+  Array.from({ length: count }, (_, at) => first + at);
+
+/** `scaled(count)` seeds from `firstSeed` on. A count below 1 is for costly ones: it is rounded up after scaling. */
+export const scaledSeeds = (count: number): number[] => seedRange(firstSeed, Math.ceil(scaled(count)));
+
+export function addCounts(sums: Sums, result: object): void {
+  for (const [what, value] of Object.entries(result)) {
+    if (what !== 'seed' && typeof value === 'number') sums.set(what, (sums.get(what) ?? 0) + value);
+  }
+}
+
+/** Runs one seed, which an unhandled rejection fails too. Stack traces are off by default: they cost more than the rest of an error. */
+export async function simulateSeed(scenario: ScenarioName, seed: number, { hasStacks = false } = {}): Promise<object> {
+  const rejections: unknown[] = [];
+  const record = (reason: unknown) => rejections.push(reason);
+  const { stackTraceLimit } = Error;
+  Error.stackTraceLimit = hasStacks ? 30 : 0;
+  process.on('unhandledRejection', record);
+  try {
+    // Rejections and signals are reported between two turns of the event loop, and a simulation may take none.
+    const result = await scenarios[scenario](seed).finally(nextTurn);
+    if (rejections.length === 0) return result;
+    const [cause] = rejections;
+    const replay = `replay it: npm run simulate -- ${scenario} --seed ${seed}`;
+    throw new Error(`seed ${seed}: unhandled rejection: ${messageOf(cause)}\n${replay}`, { cause });
+  } finally {
+    process.off('unhandledRejection', record);
+    Error.stackTraceLimit = stackTraceLimit;
+  }
+}
+
+/** Runs exactly these seeds. */
+export async function simulateEach(scenario: ScenarioName, seeds: readonly number[]): Promise<Sums> {
+  const sums: Sums = new Map();
+  for (const seed of seeds) addCounts(sums, await simulateSeed(scenario, seed));
+  return sums;
+}
+
+/** Whatever a test expects to happen does so in the seeds from 1 to this one. */
+const coveringSeeds = 24;
+
+/**
+ * Runs `scaledSeeds(count)`, and asserts that each of `expected` was counted. These seeds may lack one by chance, so
+ * fixed seeds follow until none is missing: the assertion fails only if the scenario has stopped producing it.
+ */
+export async function simulateSeeds(scenario: ScenarioName, count: number, expected: readonly string[]): Promise<void> {
+  const seeds = scaledSeeds(count);
+  const sums = await simulateEach(scenario, seeds);
+  const missing = () => expected.filter((what) => !sums.get(what));
+  for (let seed = 1; seed <= coveringSeeds && missing().length > 0; seed++) {
+    if (!seeds.includes(seed)) addCounts(sums, await simulateSeed(scenario, seed));
+  }
+  const replay = `npm run simulate -- ${scenario} --seeds ${coveringSeeds}`;
+  assert.ok(missing().length === 0, `no seed has had ${missing().join(', ')}\nreplay it: ${replay}`);
+}
+
+/** Two runs of `firstSeed` have the same trace and the same counts. */
+export async function assertRepeatable(scenario: ScenarioName): Promise<void> {
+  const replay = `SIMULATION_TRACE=1 npm run simulate -- ${scenario} --seed ${firstSeed}`;
+  const run = () => simulateSeed(scenario, firstSeed);
+  assert.deepEqual(await run(), await run(), `two runs of seed ${firstSeed} differ\nreplay it: ${replay}`);
+}
