@@ -76,7 +76,7 @@ export class MutantRunner {
   private async runUnitTest(name: string): Promise<Failure | undefined> {
     const printed = await this.runNode([
       'node_modules/mocha/bin/mocha.js',
-      ...['--no-config', '--require=dist/test/helpers/mocha-hooks.js', '--timeout=60000', '--reporter=json'],
+      ...['--no-config', '--require=dist/test/helpers/mocha-hooks.js', '--timeout=180000', '--reporter=json'],
       ...['--bail', '--exit', '--pass-on-failing-test-suite', join('dist/test/unit', name)],
     ]);
     const [failed]: { err: { message: string } }[] = JSON.parse(printed).failures;

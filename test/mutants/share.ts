@@ -4,7 +4,7 @@ import { allMutants } from '../simulation/hunts.js';
 import { MutantRunner } from './runner.js';
 
 /** So many that one takes about four minutes of CPU time. */
-const shares = 12;
+const shares = 8;
 /** Neighbours stay together: the same seed often finds them, and then runs only once without a mutant. */
 const neighbours = 5;
 

@@ -23,6 +23,7 @@ export const servicesMutants: readonly Mutant[] = [
   },
   {
     name: 'a stop of the engine that counts as the end of its tasks',
+    seed: 3,
     file: 'worker/tasks/task-end.js',
     find: "if (cause === 'engine')",
     replace: 'if (false)',
@@ -182,6 +183,7 @@ export const servicesMutants: readonly Mutant[] = [
   },
   {
     name: 'a limit of replicas on a node without effect',
+    seed: 3,
     file: 'scheduler/filters.js',
     find: 'present < limit',
     replace: 'true',
@@ -414,6 +416,7 @@ export const rebalancingMutants: readonly Mutant[] = [
 export const idleMutants: readonly Mutant[] = [
   {
     name: 'a leader that stays idle while a manager is late',
+    seed: 4,
     file: 'manager/dispatcher/sessions/failure-detector.js',
     find: 'options.onManagerLate();',
     replace: ';',

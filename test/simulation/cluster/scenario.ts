@@ -90,6 +90,7 @@ class Scenario {
     await world.run(world.now_ms + (this.asksForAll ? faultsOfServices_ms : faults_ms));
     await this.settle();
     if (this.setsClocks && this.wishes !== undefined) await this.calm.run(this.wishes);
+    if (this.kind === 'placement') await this.calm.preempt();
     await this.rest();
     if (this.upgrades)
       assert.equal(this.cluster.leader?.view?.cluster()?.FeatureLevel, newestLevel, 'the feature level');

@@ -23,6 +23,7 @@ export class Group {
     private readonly invariants: Invariants,
   ) {
     this.network = new Network(world);
+    this.network.onSend = (message) => invariants.noteSent(message);
     this.profile = drawProfile(world);
     this.network.stragglerRate = this.profile.stragglerRate;
   }

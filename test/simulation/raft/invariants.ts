@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import type { RaftCore } from '../../../src/raft/core/core.js';
+import type { Message } from '../../../src/raft/core/types.js';
 
 /** Who has the state that Raft's rules are about, while it runs. */
 export interface Observed {
@@ -30,6 +31,12 @@ export class Invariants {
   private readonly termsBefore = new Map<number, number>();
   /** By member: after every step only what is new has to be looked at. */
   private readonly seen: (Seen | undefined)[] = [];
+  /** By member: the last vote that it has granted. */
+  private readonly votes = new Map<number, Message>();
+
+  noteSent(message: Message): void {
+    if (message.type === 'vote-response' && !message.reject) this.votes.set(message.from, message);
+  }
 
   check(processes: readonly Observed[]): void {
     for (const { id, core } of processes) {
@@ -38,12 +45,20 @@ export class Invariants {
       if (seen?.core !== core) {
         seen = { core, committed: 0, ledTerm: 0, terms: [], lastIndex: 0 };
         this.seen[id] = seen;
+        this.checkVoteKept(id, core);
       }
       const { lastIndex } = core;
       if (lastIndex !== seen.lastIndex || core.termAt(lastIndex) !== seen.terms[lastIndex]) this.checkLog(id, seen);
       if (core.committed !== seen.committed) this.checkCommitted(id, seen);
       if (core.role === 'leader' && core.term !== seen.ledTerm) this.checkLeader(id, seen);
     }
+  }
+
+  /** A member that has restarted remembers its vote, or it could grant a second one in that term. */
+  private checkVoteKept(id: number, { hardState: { term, vote } }: RaftCore): void {
+    const granted = this.votes.get(id);
+    if (granted === undefined || term > granted.term) return;
+    assert.ok(term === granted.term && vote === granted.to, `${id} has forgotten its vote in term ${granted.term}`);
   }
 
   /**

@@ -10,6 +10,7 @@ export const raftMutants: readonly Mutant[] = [
   },
   {
     name: 'a vote for everyone who asks',
+    seed: 40,
     file: 'core/election.js',
     find: 'const free = ',
     replace: 'const free = true || ',
@@ -29,12 +30,14 @@ export const raftMutants: readonly Mutant[] = [
   },
   {
     name: 'a read without a quorum',
+    seed: 163,
     file: 'core/leader/leader.js',
     find: 'this.reads.takeConfirmed(this.replication.tracker.readQuorum())',
     replace: 'this.reads.takeConfirmed(Number.POSITIVE_INFINITY)',
   },
   {
     name: 'a read before the leader knows what is committed',
+    seed: 415,
     file: 'core/leader/leader.js',
     find: 'this.reads.add(read, this.hasCommittedInTerm ? this.context.log.committed : undefined);',
     replace: 'this.reads.add(read, this.context.log.committed);',
@@ -47,6 +50,7 @@ export const raftMutants: readonly Mutant[] = [
   },
   {
     name: 'an acknowledgement before the sync',
+    seed: 162,
     file: 'core/follower.js',
     find: "state.sendAfterSync({ type: 'append-response', to, index, reject: false",
     replace: "state.send({ type: 'append-response', to, index, reject: false",
@@ -84,6 +88,7 @@ export const raftMutants: readonly Mutant[] = [
   },
   {
     name: 'two changes of members at once',
+    seed: 119,
     file: 'core/leader/leader.js',
     find: 'return !this.hasCommittedInTerm || configurations.latestIndex > log.committed || this.transfer !== undefined;',
     replace: 'return this.transfer !== undefined;',
@@ -135,6 +140,7 @@ export const raftMutants: readonly Mutant[] = [
   },
   {
     name: 'a log that is not reset when a snapshot is installed',
+    seed: 55,
     file: 'driver/persister.js',
     find: '{ reset, entries, hardState }',
     replace: '{ entries, hardState }',
@@ -153,6 +159,7 @@ export const raftMutants: readonly Mutant[] = [
   },
   {
     name: 'a torn write that is read as whole',
+    seed: 619,
     file: 'log/record.js',
     find: 'if (crc32(bytes.subarray(at + 4, next), seed(fileNumber, offset)) !== bytes.readUInt32LE(at))\n        return undefined;',
     replace: '',

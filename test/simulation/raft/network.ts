@@ -22,6 +22,8 @@ export class Network {
   private readonly lastArrival_ms = new Map<number, number>();
   /** How many messages each member got. */
   readonly delivered = new Map<number, number>();
+  /** Told of each message that a member sends, whether it arrives or not. */
+  onSend: (message: Message) => void = () => {};
 
   constructor(private readonly world: World) {}
 
@@ -74,6 +76,7 @@ export class Network {
 
   private send(from: number, messages: readonly Message[], sender: TransportReceiver): void {
     for (const message of messages) {
+      this.onSend(message);
       const lost = this.isCut(from, message.to) || this.world.random.below(1000) < this.dropRate;
       if (lost) {
         if (this.world.oneIn(4))

@@ -31,6 +31,7 @@ export const autoscalingMutants: readonly Mutant[] = [
   { name: 'a service that starts without a client', file: assess, find: 'load.isAwaited ? 1 : 0', replace: '1' },
   {
     name: 'a service that stops with open connections',
+    seed: 4,
     file: assess,
     find: 'load.openConnections !== 0',
     replace: 'false',

@@ -41,6 +41,8 @@ export class CanaryInvariants {
     );
     const slots = new Set(unproven.map(({ Slot }) => Slot));
     assert.ok(slots.size <= this.canaries, `slots ${[...slots]} have a version that is not promoted`);
+    const isUnproven = !this.approved.includes(version);
+    assert.ok(!isUnproven || service.UpdateStatus?.State !== 'completed', `${version} completes without a promotion`);
     const { TaskIDs = [], Percent } = publishedRoutes(view)[0]?.Canaries ?? {};
     for (const { ID, Name, Spec, Status } of unproven) {
       if (Status?.State === 'running' && !this.firstRun.has(versionOf(Spec)))

@@ -28,6 +28,7 @@ export const canaryMutants: readonly Mutant[] = [
   },
   {
     name: 'a further version that inherits the verdict',
+    seed: 5,
     file: 'manager/reconcile/updates/canaries.js',
     find: 'hasChanged && (current.length === 0 || isSuperseded)',
     replace: 'false',

@@ -25,12 +25,14 @@ export const featureMutants: Mutant[] = [
   },
   {
     name: 'a change of the count that ends the state of the update',
+    seed: 3,
     file: 'features/autoscaling/scale-service.js',
     find: 'PreviousSpec: PreviousSpec && scaledTo(PreviousSpec, To),',
     replace: 'PreviousSpec: PreviousSpec && scaledTo(PreviousSpec, To), UpdateStatus: null,',
   },
   {
     name: 'an update that resets autoscaled replicas',
+    seed: 6,
     file: 'features/autoscaling/service-writes.js',
     find: 'initial ?? replicasOf(before.Spec)',
     replace: 'replicasOf(after.Spec)',
@@ -43,12 +45,14 @@ export const featureMutants: Mutant[] = [
   },
   {
     name: 'a version that is not tried when it wakes a service',
+    seed: 3,
     file: 'manager/reconcile/updates/rolling-update.js',
     find: 'reconciler.isTrial = true;',
     replace: '',
   },
   {
     name: 'a deployment that loses the rollback of a paused update',
+    seed: 4,
     file: 'features/stacks/deploy/service-steps.js',
     find: 'hasSameSpec && !isSame',
     replace: 'false',
@@ -67,6 +71,7 @@ export const featureMutants: Mutant[] = [
   },
   {
     name: 'moves of a service that fills nodes',
+    seed: 6,
     file: 'features/rebalancing/choose-moves.js',
     find: 'if (isBinpacked({ Spec }))',
     replace: 'if (false)',

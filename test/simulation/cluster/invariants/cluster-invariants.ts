@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { isEnabled } from '../../../../src/model/feature-level.js';
+import { featureLevelOf, isEnabled } from '../../../../src/model/feature-level.js';
 import { stopGracePeriod_ms } from '../../../../src/model/task/stop-grace-period.js';
 import { isFinal, isLaterState } from '../../../../src/model/task/task-states.js';
 import type { Task } from '../../../../src/model/types.js';
@@ -135,12 +135,20 @@ export class ClusterInvariants {
     return this.hosts.find((one) => one.nodeID === nodeID)?.name ?? '';
   }
 
+  /** A manager below the cluster's feature level would apply entries in another way than the others. */
+  private checkFeatureLevel(view: View, index: number): void {
+    const level = featureLevelOf(view.cluster());
+    const older = this.hosts.find(({ raftID, installed }) => raftID > 0 && installed < level);
+    assert.ok(older === undefined, `entry ${index}: ${older?.name} does not support feature level ${level}`);
+  }
+
   /** To be told every commit of every manager. */
   committed(commit: Commit, view: View): void {
     const { index, changes } = commit;
     checkPlacement(view, commit);
     this.firstStarts.check(view, commit);
     checkScaling(view, commit);
+    this.checkFeatureLevel(view, index);
     this.isUpgraded ||= !isEnabled('reasons', view.cluster());
     if (!this.isUpgraded) checkReasons(commit);
     this.rollouts.check(view, commit);

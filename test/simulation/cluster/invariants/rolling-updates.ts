@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { isFinal, isLaterState } from '../../../../src/model/task/task-states.js';
-import type { Node, Service, Task, UpdateConfig } from '../../../../src/model/types.js';
+import type { Node, Service, Task } from '../../../../src/model/types.js';
 import type { Commit, View } from '../../../../src/store/view.js';
 import { exceededCapacity, satisfiesConstraints } from './placement.js';
 
@@ -72,6 +72,10 @@ export class RollingUpdateInvariants {
     if (service === undefined) return;
     if (service.UpdateStatus?.Message.startsWith('update rolled back')) {
       this.wentBackTo.set(service.ID, service.Spec?.Labels.change);
+    }
+    // A new update or rollback with nothing under way owes nothing to the parallelism of the last one.
+    if (service.SpecVersion === index && ![...this.underWay.values()].includes(service.ID)) {
+      this.mostAllowed.set(service.ID, parallelismOf(service));
     }
     const allows = [service.Spec?.UpdateConfig, service.Spec?.RollbackConfig].some(
       (config) => config?.Order === 'start-first',
@@ -190,8 +194,7 @@ export class RollingUpdateInvariants {
       if (waits) continue;
       this.underWay.delete(id);
     }
-    const rollsBack = service.UpdateStatus?.State.startsWith('rollback') === true;
-    const most = parallelismOf((rollsBack ? service.Spec?.RollbackConfig : service.Spec?.UpdateConfig) ?? null);
+    const most = parallelismOf(service);
     const before = this.mostAllowed.get(service.ID) ?? 0;
     this.mostAllowed.set(service.ID, slots > most ? Math.max(before, most) : most);
     assert.ok(
@@ -258,7 +261,8 @@ function graceOf(task: Task): number {
   return grace === undefined ? stopGrace_ms : grace / 1e6;
 }
 
-function parallelismOf(config: UpdateConfig | null): number {
+function parallelismOf({ Spec, UpdateStatus }: Service): number {
+  const config = (UpdateStatus?.State.startsWith('rollback') ? Spec?.RollbackConfig : Spec?.UpdateConfig) ?? null;
   if (config === null) return 1;
   return config.Parallelism === 0 ? Number.POSITIVE_INFINITY : config.Parallelism;
 }

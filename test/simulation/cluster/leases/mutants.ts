@@ -18,6 +18,7 @@ export const leaseMutants: readonly Mutant[] = [
   { name: 'a wait without a margin', file: terms, find: 'lease_ms * 1.05 + 3_000', replace: 'lease_ms', unitTest },
   {
     name: 'a wait by the time of day',
+    seed: 4,
     file: controller,
     find: 'const at_ms = this.monotonic_ms();',
     replace: 'const at_ms = now;',
@@ -116,6 +117,7 @@ export const leaseMutants: readonly Mutant[] = [
   },
   {
     name: 'a container from before a reboot that is not made again',
+    seed: 4,
     file: 'worker/tasks/outside-changes.js',
     find: ' || this.isInherited',
     replace: '',

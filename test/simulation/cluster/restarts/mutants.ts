@@ -16,6 +16,7 @@ export const restartMutants: readonly Mutant[] = [
   },
   {
     name: 'a node without tasks that is not waited for once it is down',
+    seed: 5,
     file: 'manager/dispatcher/draining/absent-nodes.js',
     find: ' || this.mayStillRoute(node)',
     replace: '',

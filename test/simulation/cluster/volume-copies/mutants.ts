@@ -31,6 +31,7 @@ export const copyMutants: readonly Mutant[] = [
   { name: 'outdated data that expires', file: endings, find: "replacesData(change) ? '' :", replace: "false ? '' :" },
   {
     name: 'a promotion that does not wait for the lease',
+    seed: 6,
     file: fileOf('changes/group'),
     find: 'lease.NodeID === nodeID &&',
     replace: 'false &&',
@@ -44,6 +45,7 @@ export const failoverMutants: readonly Mutant[] = [
     file: lost,
     find: 'limits.length === 0 ? undefined',
     replace: 'limits.length === 0 ? 1e9',
+    unitTest: 'features/volume-data/replacing-data.test.js', // a second guard stops it wherever a service writes
   },
   { name: 'a failover that loses too much', file: lost, find: 'Math.min(...limits)', replace: '1e9' },
   {
@@ -64,6 +66,7 @@ export const backupMutants: readonly Mutant[] = [
   },
   {
     name: 'a restore in place that is given up with its node',
+    seed: 9,
     file: fileOf('changes/replace-data'),
     find: "change.Phase === 'installing'",
     replace: "change.Phase === 'installing' && !change.IsCancelled && isUp(to)",

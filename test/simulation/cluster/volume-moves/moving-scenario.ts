@@ -5,7 +5,7 @@ import { complete } from '../../../../src/model/encoding/codec.js';
 import { newID } from '../../../../src/model/ids.js';
 import { withStoredDefaults } from '../../../../src/model/service/spec-defaults.js';
 import type { OperationInit, ServiceSpecInit, VolumeChange } from '../../../../src/model/types.js';
-import type { Commit } from '../../../../src/store/view.js';
+import type { Commit, View } from '../../../../src/store/view.js';
 import type { Host } from '../hosts/host.js';
 import type { Content } from '../hosts/volume-disk.js';
 import { DataScenario } from './data-scenario.js';
@@ -51,11 +51,11 @@ export abstract class MovingScenario extends DataScenario {
   }
 
   protected async found(): Promise<void> {
-    this.cluster.onCommit = (commit) => this.committed(commit);
+    this.cluster.onCommit = (commit, view) => this.committed(commit, view);
     await this.cluster.found();
   }
 
-  private committed({ changes }: Commit): void {
+  private committed({ changes }: Commit, view: View): void {
     for (const { kind, id, after } of changes) {
       if (kind !== 'VolumeChange' || after === undefined) continue;
       const [was, is] = [this.changes.get(id), after as VolumeChange];
@@ -65,6 +65,11 @@ export abstract class MovingScenario extends DataScenario {
       assert.ok(was?.Phase !== 'done' && was?.Phase !== 'failed', `a move is ${is.Phase} after it was ${was?.Phase}`);
       if (is.Phase === 'failed') assert.notEqual(is.Error, '', 'a move has failed without a reason');
       if (is.Phase !== 'done') continue;
+      for (const { ID, ServiceName, Slot, Volume, NodeID } of view.list('VolumeLocation')) {
+        const use = is.Uses.find((one) => one.ServiceName === ServiceName && one.Slot === Slot);
+        if (use?.Sources.includes(Volume))
+          assert.equal(NodeID, is.ToNodeID, `${ID} has moved, but is recorded on ${NodeID}`);
+      }
       const { volumes } = this.hostOf(is.FromNodeID);
       this.leftBehind.set(id, new Map(is.Volumes.map(({ Name }) => [Name, volumes.read(Name)])));
     }

@@ -66,6 +66,7 @@ export class FaultFreeUpdates {
     });
     await this.declare(globalJob('sweep', 'node.labels.tier==a')); // for nodes that come to qualify
     await this.relabel(() => ({ tier: 'a' }));
+    await this.drain('turned');
   }
 
   /** Engines start again where they then have another number of CPUs: one or, as at first, two. */
@@ -94,14 +95,31 @@ export class FaultFreeUpdates {
   /** A new service that has no task on the last node, though that takes tasks afterwards. */
   async createUneven(name: string): Promise<void> {
     const { hosts } = this.cluster;
-    const setLast = (Availability: string) =>
-      this.once(`a node is not made ${Availability}`, async (leader, view) => {
-        const node = view.get('Node', hosts.at(-1)!.nodeID)!;
-        return this.propose(leader, { Action: 'update', Node: { ...node, Spec: { ...node.Spec, Availability } } });
-      });
-    await setLast('pause');
+    await this.setAvailability(hosts.at(-1)!.nodeID, 'pause');
     await this.create(name, 2 * hosts.length);
-    await setLast('active');
+    await this.setAvailability(hosts.at(-1)!.nodeID, 'active');
+  }
+
+  /** A service fills all nodes. A more important one needs half of the room of most nodes, and all room of one. */
+  async preempt(): Promise<void> {
+    const nodes = this.cluster.hosts.length;
+    await this.declare({ ...specOf('filler', 2 * nodes, 0.9), Labels: { 'shoal.priority': '10' } });
+    await this.declare({ ...specOf('urgent', nodes + 1, 0.9), Labels: { 'shoal.priority': '20' } });
+  }
+
+  /** Drains a node that has a task of the service, and makes it active again. */
+  private async drain(service: string): Promise<void> {
+    const hasTask = ({ engine }: Host) => engine.running().some(({ name }) => name.startsWith(`${service}.`));
+    const { nodeID } = this.cluster.hosts.find(hasTask)!;
+    await this.setAvailability(nodeID, 'drain');
+    await this.setAvailability(nodeID, 'active');
+  }
+
+  private setAvailability(nodeID: string, Availability: string): Promise<void> {
+    return this.once(`a node is not made ${Availability}`, async (leader, view) => {
+      const node = view.get('Node', nodeID)!;
+      return this.propose(leader, { Action: 'update', Node: { ...node, Spec: { ...node.Spec, Availability } } });
+    });
   }
 
   private declare(Spec: ServiceSpec): Promise<void> {

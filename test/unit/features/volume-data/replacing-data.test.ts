@@ -111,6 +111,17 @@ describe('a promotion', () => {
     assert.equal(cluster.problem.Command, 'shoal volume promote --from node1 data');
   });
 
+  it('is not made without the label for a service that only reads', () => {
+    const cluster = new DataCluster();
+    cluster.addNode('node1');
+    cluster.deploy('reader', {}, { ...volumeMount('data'), ReadOnly: true });
+    cluster.addNode('node2');
+    cluster.addStandby('node2', 40);
+    cluster.setState('node1', 'down');
+    assert.equal(cluster.change, undefined);
+    assert.equal(cluster.problem.Command, 'shoal volume promote --from node1 data');
+  });
+
   it('is offered for a volume that has disappeared too', () => {
     const cluster = DataCluster.with();
     const copy = cluster.addStandby('node2', 40);

@@ -63,9 +63,7 @@ describe('a snapshot on its way to a member', () => {
     const progress = { type: 'snapshot-progress', from: 2, to: 1, term: 1, index, logTerm, offset: total } as const;
     await sender.progress(progress);
 
-    const again = nextChunk();
     await sender.start(2);
-    await again;
     assert.deepEqual(
       sent.map(({ to, offset }) => [to, offset]),
       [

@@ -39,6 +39,7 @@ export const notificationOperations: Readonly<Record<string, Operation>> = {
 export const notificationMutants: Mutant[] = [
   {
     name: 'a problem that is over as soon as it is away',
+    seed: 3,
     file: 'features/notifications/delivery/tracking.js',
     find: 'away_ms >= quiet_ms(one.Returns)',
     replace: 'away_ms > 0',
@@ -51,6 +52,7 @@ export const notificationMutants: Mutant[] = [
   },
   {
     name: 'a message that takes the place of one that is pending',
+    seed: 7,
     file: 'features/notifications/delivery/courier.js',
     find: ' || delivery.Pending)',
     replace: ')',
