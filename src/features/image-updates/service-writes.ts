@@ -84,6 +84,10 @@ function isOutdatedFile(before: Service, given: ServiceSpec): boolean {
 function wasReplacedByLeader(before: Service, restored: ServiceSpec): boolean {
   const [asked, { Replaced }] = [imageOfSpec(restored), followedImageOf(before)];
   if (!asked || Replaced.length === 0 || restored.Labels[imageLabel] !== before.Spec?.Labels[imageLabel]) return false;
+  // The leader leaves neither a repository nor a major version: a user has named such an image.
+  const present = imageOfSpec(before.Spec);
+  if (asked.repository !== present?.repository) return false;
+  if (asked.tag !== present.tag && !isLaterVersion(present.tag, asked.tag, 'minor')) return false;
   return asked.digest === '' || Replaced.includes(endOfDigest(asked.digest));
 }
 

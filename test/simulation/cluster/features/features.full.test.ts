@@ -1,4 +1,4 @@
-import { assertRepeatable, simulateSeeds } from '../../run-seeds.js';
+import { assertRepeatable, simulateEach, simulateSeeds } from '../../run-seeds.js';
 import { features } from './features.js';
 import { operations } from './operations.js';
 
@@ -7,6 +7,8 @@ describe('services with random combinations of all features', function () {
 
   it('meet every feature and operation', () =>
     simulateSeeds('features', 0, [...Object.keys({ ...features, ...operations }), 'notifications', 'repeated']));
+
+  it("keep the guide's promises with a seed that once failed", () => simulateEach('features', [555000004]));
 
   it('repeat a run exactly from the same seed', () => assertRepeatable('features'));
 });

@@ -46,6 +46,17 @@ describe('shoal stack deploy of a service that follows its image', () => {
     });
   }
 
+  it('loses an image that a user has named in a stack rollback, though the leader has updated it since', async () => {
+    const cluster = clusterOfTest();
+    await cluster.run(`stack deploy -d --resolve-image never -c ${cluster.compose(`${app}:1.0.0`, 'patch')} shop`);
+    cluster.push('2.0.0', 'named');
+    await cluster.run(`service update -d --image ${app}:2.0.0 shop_web`);
+    cluster.release('2.0.1', 'newer');
+    assert.equal(cluster.build, 'newer');
+    await cluster.run('stack rollback -d --to 1 shop');
+    assert.equal(cluster.service.Spec?.TaskTemplate?.ContainerSpec?.Image, `${app}:1.0.0`);
+  });
+
   it('does not get the pin of an earlier image from a stack rollback', async () => {
     const cluster = clusterOfTest();
     const deploy = (more = '') =>
