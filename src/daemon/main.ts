@@ -27,6 +27,7 @@ import { connectEngineSocket } from './host/engine-socket.js';
 import { acquireKernelTools, detectEncryptionSupport, selectKernelPlane } from './host/kernel-features.js';
 import { isReadOnlyDisk } from './host/read-only-disk.js';
 import { dashboardAddress, metricsAddress } from './listen-addresses.js';
+import { readElectionTimeout_ms } from './membership/election-timeout.js';
 import { removeNodeResources, startLocalWorker } from './membership/local-worker.js';
 import { openRaft, prepareRaft } from './membership/raft.js';
 import { type DaemonOptions, defaultDaemonOptions } from './options.js';
@@ -111,6 +112,7 @@ export async function runDaemon(given: Partial<DaemonOptions>): Promise<void> {
   const options: DaemonOptions = { ...defaultDaemonOptions, ...given };
   validateDaemonOptions(options);
   const log = createLog(options.logLevel);
+  const electionTimeout_ms = readElectionTimeout_ms(process.env.SHOAL_ELECTION_TIMEOUT);
   const passed = passedSockets();
   const hosts = apiAddresses({ ...options, apiHosts: withPassedSockets(options.apiHosts, passed) }, log);
   const monitoringAddress = metricsAddress(options);
@@ -148,7 +150,7 @@ export async function runDaemon(given: Partial<DaemonOptions>): Promise<void> {
     connectEngineBuffered: () => connectBufferedEngineSocket(engineSocket(), clock),
     outside: Object.assign({ askWeb }, ...startedFeatures.map(({ outside }) => outside)),
     prepareRaft,
-    openRaft: (place) => openRaft(place, runtimeOf(runtime, 'raft')),
+    openRaft: (place) => openRaft(place, runtimeOf(runtime, 'raft'), electionTimeout_ms),
     startWorker: (place) =>
       startLocalWorker(place, {
         engine,

@@ -25,8 +25,8 @@ export interface RaftOptions extends Runtime {
   forceNewCluster?: boolean;
   /** Length of a tick in milliseconds; the heartbeat goes out every tick. 100 when absent. */
   tick_ms?: number;
-  /** An election starts after this many silent ticks, randomly up to twice as many. 10 when absent. */
-  electionTicks?: number;
+  /** A follower starts an election after one to two times this without a leader. Default: 10 ticks. */
+  electionTimeout_ms?: number;
   /** A snapshot is taken after this many applied entries. 10,000 when absent (Docker's SnapshotInterval). */
   snapshotEveryEntries?: number;
   /** ... or after this many bytes of them. When absent, 8 to 64 MiB, by the size of the last snapshot. */

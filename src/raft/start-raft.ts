@@ -75,14 +75,15 @@ async function startMember(
   if (start.snapshot !== undefined) {
     await stateMachine.restore(start.snapshot.index, storage.chunks(start.snapshot));
   }
-  const electionTicks = options.electionTicks ?? defaultLimits.electionTicks;
-  // Five heartbeats within an election timeout. More would cost each idle member a few percent of a processor.
-  const heartbeatTicks = Math.max(1, Math.floor(electionTicks / 5));
-  const idleHeartbeatTicks = Math.max(1, Math.floor(electionTicks / 2));
+  const { tick_ms = 100, electionTimeout_ms = defaultLimits.electionTicks * tick_ms } = options;
+  const electionTicks = Math.ceil(electionTimeout_ms / tick_ms);
+  // Five heartbeats within the default election timeout. More would cost each idle member a few percent of a processor.
+  const heartbeatTicks = defaultLimits.electionTicks / 5;
+  const idleHeartbeatTicks = defaultLimits.electionTicks / 2;
   const timing = { electionTicks, heartbeatTicks, idleHeartbeatTicks };
   const core = new RaftCore({ ...defaultLimits, ...options.limits, ...timing, id: self.id, random }, start);
   const member = new RaftMember(options, core, storage, {
-    tick_ms: options.tick_ms ?? 100,
+    tick_ms,
     requestTimeout_ms: options.requestTimeout_ms ?? 5_000,
     session: drawSession(random, clock.now()),
   });

@@ -29,6 +29,7 @@ export async function prepareRestoredRaft(
 export async function openRaft(
   { self, directory, sealer, isFirst, forceNewCluster, stateMachine, listener, dialer, onFatal }: RaftMemberOptions,
   { clock, random, log, metrics }: Runtime,
+  electionTimeout_ms?: number,
 ): Promise<OpenedRaft> {
   const version = shoalVersion();
   const transport = new GrpcTransport({
@@ -52,6 +53,7 @@ export async function openRaft(
       log,
       metrics,
       ...(isFirst && { bootstrap: [self] }),
+      electionTimeout_ms,
       defer: setImmediate,
       isRestart: !isFirst,
       forceNewCluster,
