@@ -5,7 +5,6 @@ import type { Route } from '../../../api/http/router.js';
 import { ShoalError } from '../../../model/errors.js';
 import { levelOf, supportedLevelOf } from '../../../model/feature-level.js';
 import { checkOfferedPackage } from './offer.js';
-// By the list: calls between nodes belong to the layer of the machine.
 import { UpgradePeer } from './upgrade-peer.js';
 
 export const upgradeTransferRoutes: readonly Route[] = [
