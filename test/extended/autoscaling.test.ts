@@ -15,6 +15,7 @@ import {
   shoalOutput,
   startClient,
 } from '../helpers/lab.js';
+import { itInFull } from '../helpers/seeds.js';
 import { converged, nodesReady } from '../helpers/service.js';
 import { useSharedLab } from '../helpers/shared-lab.js';
 
@@ -106,7 +107,7 @@ describe('autoscaling on real engines', function () {
     for (const host of [manager(), worker()]) await eventually(() => networkDifferences(host));
   });
 
-  it('adds a replica for open connections, and one for processor time', async () => {
+  itInFull('adds a replica for open connections, and one for processor time', async () => {
     await succeeds('service', 'update', '-d', ...labels('--label-add', 'max=2', 'connections=2'), 'app_inner');
     const untilDone = 'sh -c "until [ -e /tmp/done ]; do sleep 1; done"';
     await inTask(`for n in 1 2 3; do nc inner 81 -e ${untilDone} & done; wait`, '-d');
@@ -129,7 +130,7 @@ describe('autoscaling on real engines', function () {
     await succeeds('service', 'rm', 'busy');
   });
 
-  it('removes replicas without load, and stops services without clients', async () => {
+  itInFull('removes replicas without load, and stops services without clients', async () => {
     writeFileSync(file, stack.replaceAll('down-delay: 1h', 'down-delay: 5s'));
     await succeeds(...deploy);
     await scalesTo('app_web', 1, /requests a second/);

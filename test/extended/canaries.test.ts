@@ -6,6 +6,7 @@ import { TestBrowser } from '../helpers/dashboard/browser.js';
 import { SocketProxy } from '../helpers/dashboard/socket-proxy.js';
 import { eventually } from '../helpers/eventually.js';
 import { api, dockerOutput, formCluster, networkDifferences, shoal, shoalOutput } from '../helpers/lab.js';
+import { itInFull } from '../helpers/seeds.js';
 import { converged, nodesReady } from '../helpers/service.js';
 import { useSharedLab } from '../helpers/shared-lab.js';
 import { runInTask } from '../helpers/task-shell.js';
@@ -100,7 +101,7 @@ describe('canaries on real engines', function () {
     assert.match((await shoal(manager(), 'service', 'promote', 'web')).stderr, /nothing to promote/);
   });
 
-  it('that answer with errors pause the update, and get no more requests', async () => {
+  itInFull('that answer with errors pause the update, and get no more requests', async () => {
     await dockerOutput(
       manager(),
       'service',
@@ -124,7 +125,7 @@ describe('canaries on real engines', function () {
     assert.match((await shoal(manager(), 'service', 'promote', 'web')).stderr, /have failed .* --force/);
   });
 
-  it('of the next version go on by themselves, and a rollback leads past the bad one', async () => {
+  itInFull('of the next version go on by themselves, and a rollback leads past the bad one', async () => {
     await must('service', 'update', '--env-add', 'VERSION=three', '--canary-promote', 'auto', 'web');
     await isUpdate('completed');
     await allAnswer('three');
@@ -133,7 +134,7 @@ describe('canaries on real engines', function () {
     await allAnswer('two');
   });
 
-  it('are promoted by a command', async () => {
+  itInFull('are promoted by a command', async () => {
     await must('service', 'update', '--env-add', 'VERSION=four', '--update-order', 'start-first', 'web');
     await must('service', 'promote', 'web');
     await allAnswer('four');

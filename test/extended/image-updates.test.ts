@@ -11,6 +11,7 @@ import { SocketProxy } from '../helpers/dashboard/socket-proxy.js';
 import { eventually } from '../helpers/eventually.js';
 import { api, formCluster, getFromClient, networkDifferences, startClient } from '../helpers/lab.js';
 import { useRegistry } from '../helpers/registry.js';
+import { itInFull } from '../helpers/seeds.js';
 import { converged, nodesReady, runningOf, tasksOf } from '../helpers/service.js';
 import { useSharedLab } from '../helpers/shared-lab.js';
 
@@ -119,7 +120,7 @@ describe('image updates from Debian’s docker-registry, which wants a login', f
     });
 
     for (const client of ['shoal', 'docker'] as const) {
-      it(`stay when ${client} deploys the unchanged file`, async () => {
+      itInFull(`stay when ${client} deploys the unchanged file`, async () => {
         const [image, tasks] = [await imageOfWeb(), await taskIDs()];
         await deploy(client);
         assert.equal(await imageOfWeb(), image);
@@ -133,7 +134,7 @@ describe('image updates from Debian’s docker-registry, which wants a login', f
       });
     }
 
-    it('are shown in the dashboard, which also learns that the registry is down', async () => {
+    itInFull('are shown in the dashboard, which also learns that the registry is down', async () => {
       const proxy = new SocketProxy(manager().apiSocket);
       const browser = await TestBrowser.start();
       try {
@@ -148,7 +149,7 @@ describe('image updates from Debian’s docker-registry, which wants a login', f
       }
     });
 
-    it('change nothing while the registry is down, and go on with the next good image', async () => {
+    itInFull('change nothing while the registry is down, and go on with the next good image', async () => {
       const [image, tasks] = [await imageOfWeb(), await taskIDs()];
       await assert.rejects(registry.shoal('service', 'outdated'), /the check has failed for shop_web/);
       assert.deepEqual([await imageOfWeb(), await taskIDs()], [image, tasks]);
@@ -158,7 +159,7 @@ describe('image updates from Debian’s docker-registry, which wants a login', f
       assert.deepEqual(await problems(), []);
     });
 
-    it('yield to another image in the file', async () => {
+    itInFull('yield to another image in the file', async () => {
       writeFile('1.1.0');
       await deploy('docker');
       assert.match(await imageOfWeb(), /\/web:1\.1\.0/);
@@ -201,7 +202,7 @@ describe('image updates from Debian’s docker-registry, which wants a login', f
       );
     }
 
-    it('cost one request a check, and download nothing', async () => {
+    itInFull('cost one request a check, and download nothing', async () => {
       firstDigest = await registry.publish('common', 'latest', 'ENV VERSION=first');
       await deployAll('1h');
       await allAre('up-to-date');
@@ -223,7 +224,7 @@ describe('image updates from Debian’s docker-registry, which wants a login', f
       await allAre('up-to-date'); // a dry run stores nothing
     });
 
-    it('are all reported in one problem, and none is changed', async () => {
+    itInFull('are all reported in one problem, and none is changed', async () => {
       await deployAll('1s');
       const taskSpecs = async () =>
         (await api<Service[]>(manager(), 'GET', '/services')).body.map(({ Spec }) => Spec?.TaskTemplate);

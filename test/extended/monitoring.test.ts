@@ -7,6 +7,7 @@ import { tryRun } from '../../src/lab/run.js';
 import { packageRoot } from '../../src/model/package-root.js';
 import { eventually } from '../helpers/eventually.js';
 import { dockerOutput, formCluster, startClient, useTestLab } from '../helpers/lab.js';
+import { itInFull } from '../helpers/seeds.js';
 import { converged, nodesReady } from '../helpers/service.js';
 
 /** Of Prometheus, on the loopback address of the lab's client. */
@@ -119,7 +120,7 @@ describe('a Prometheus beside the cluster, with the files in deploy/', function 
     assert.deepEqual(await query('ALERTS{alertstate="firing"}'), []);
   });
 
-  it('has data for every query of the Grafana board', async () => {
+  itInFull('has data for every query of the Grafana board', async () => {
     const service = (name: string, ...options: string[]) =>
       dockerOutput(host(0), 'service', 'create', '-d', '--name', name, '--no-resolve-image', ...options);
     await dockerOutput(host(0), 'network', 'create', '-d', 'overlay', 'back');

@@ -8,7 +8,8 @@ import { shoalCommand } from '../../src/lab/hosts/daemon-command.js';
 import type { Host } from '../../src/lab/hosts/host.js';
 import { run } from '../../src/lab/run.js';
 import { eventually } from '../helpers/eventually.js';
-import { api, dockerOutput, getFromClient, useTestLab } from '../helpers/lab.js';
+import { api, dockerOutput, getFromClient, relaxedHeartbeat, useTestLab } from '../helpers/lab.js';
+import { itInFull } from '../helpers/seeds.js';
 
 describe('a swarm whose only manager is destroyed', function () {
   this.timeout(180_000);
@@ -40,7 +41,7 @@ describe('a swarm whose only manager is destroyed', function () {
 
   it('is restored on another machine: the worker comes back with its containers, and everything runs again', async () => {
     const [lost, worker, heir] = [host(0), host(1), host(2)];
-    await shoal(lost, 'swarm', 'init');
+    await shoal(lost, 'swarm', 'init', relaxedHeartbeat);
     const token = (await shoal(lost, 'swarm', 'join-token', '-q', 'worker')).trim();
     await shoal(worker, 'swarm', 'join', '--token', token, `${lost.address}:2377`);
     await dockerOutput(
@@ -80,26 +81,30 @@ describe('a swarm whose only manager is destroyed', function () {
     });
   });
 
-  it("is restored at yet another address after the worker's certificate has expired: it comes back by itself", async () => {
-    const [worker, heir] = [host(1), host(2)];
-    const errorOf = async (on: Host) => (await api<{ Swarm: { Error: string } }>(on, 'GET', '/info')).body.Swarm.Error;
-    await shoal(heir, 'swarm', 'leave', '--force');
-    for (const each of [heir, worker]) each.setClock('+400d');
-    await eventually(async () => (/expired at/.test(await errorOf(worker)) ? undefined : 'it has not expired yet'));
-    // Each daemon reads its new time at a moment of its own.
-    await eventually(async () => {
-      const [answer] = await once(get({ socketPath: heir.apiSocket, path: '/_ping' }), 'response');
-      const { date } = answer.resume().headers;
-      return Date.parse(date) - Date.now() > 399 * 86_400_000 ? undefined : `${heir.name} has the date ${date}`;
-    });
+  itInFull(
+    "is restored at yet another address after the worker's certificate has expired: it comes back by itself",
+    async () => {
+      const [worker, heir] = [host(1), host(2)];
+      const errorOf = async (on: Host) =>
+        (await api<{ Swarm: { Error: string } }>(on, 'GET', '/info')).body.Swarm.Error;
+      await shoal(heir, 'swarm', 'leave', '--force');
+      for (const each of [heir, worker]) each.setClock('+400d');
+      await eventually(async () => (/expired at/.test(await errorOf(worker)) ? undefined : 'it has not expired yet'));
+      // Each daemon reads its new time at a moment of its own.
+      await eventually(async () => {
+        const [answer] = await once(get({ socketPath: heir.apiSocket, path: '/_ping' }), 'response');
+        const { date } = answer.resume().headers;
+        return Date.parse(date) - Date.now() > 399 * 86_400_000 ? undefined : `${heir.name} has the date ${date}`;
+      });
 
-    const [file, passphrase] = [join(folder, 'swarm.backup'), join(folder, 'passphrase')];
-    await shoal(heir, 'swarm', 'restore', '--listen-addr', '0.0.0.0:2378', '--passphrase-file', passphrase, file);
-    await eventually(async () => {
-      const { body } = await api<{ Swarm: { RemoteManagers: { Addr: string }[] } }>(worker, 'GET', '/info');
-      const known = body.Swarm.RemoteManagers.map(({ Addr }) => Addr).join();
-      return known === `${heir.address}:2378` ? (await errorOf(worker)) || undefined : known;
-    });
-    await assertAdopted(worker);
-  });
+      const [file, passphrase] = [join(folder, 'swarm.backup'), join(folder, 'passphrase')];
+      await shoal(heir, 'swarm', 'restore', '--listen-addr', '0.0.0.0:2378', '--passphrase-file', passphrase, file);
+      await eventually(async () => {
+        const { body } = await api<{ Swarm: { RemoteManagers: { Addr: string }[] } }>(worker, 'GET', '/info');
+        const known = body.Swarm.RemoteManagers.map(({ Addr }) => Addr).join();
+        return known === `${heir.address}:2378` ? (await errorOf(worker)) || undefined : known;
+      });
+      await assertAdopted(worker);
+    },
+  );
 });

@@ -3,7 +3,7 @@ import { heartbeat_ms_default, missedHeartbeats_max } from '../../src/model/node
 import { smallSpec } from './api-fixture.js';
 import { knownDifferences, untried } from './beside-swarm/known.js';
 
-// What docs/reference/compatibility.md is generated from (`npm run docs`). test/unit/api/compatibility.test.ts sends the requests that are refused.
+// What docs/reference/compatibility.md is generated from (`npm run docs`). test/system/api/compatibility.test.ts sends the requests that are refused.
 
 /** Something that Docker accepts and Shoal refuses, with a request that shows it. */
 export interface Refusal {
@@ -135,7 +135,7 @@ ${differences.map(([what, how]) => `| ${what} | ${how} |`).join('\n')}
 
 ## Side-by-side tests
 
-\`test/extended/beside-swarm.test.ts\` runs every command and flag of \`docker\` that concerns a cluster on both Shoal and Docker Swarm, except ${Object.keys(
+\`test/extended/beside-swarm.full.test.ts\` runs every command and flag of \`docker\` that concerns a cluster on both Shoal and Docker Swarm, except ${Object.keys(
     untried,
   )
     .map((flag) => `\`${flag}\``)

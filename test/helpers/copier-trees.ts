@@ -52,8 +52,7 @@ export function nodeThatDies(steps: number, marker: string): string[] {
 export function useCopierFolders() {
   let base = '';
   const running: { close(): Promise<void> }[] = [];
-  beforeEach(function () {
-    if (process.getuid?.() !== 0) this.skip(); // owners and devices
+  beforeEach(() => {
     base = mkdtempSync(join(tmpdir(), 'shoal-copier-'));
   });
   afterEach(async () => {

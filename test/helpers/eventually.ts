@@ -25,8 +25,8 @@ export async function eventually(
       if (what !== undefined) throw error;
       return error?.message ?? String(error);
     });
-    if (result === true || result === undefined) return;
-    const problem = result === false ? `waiting for: ${what ?? check}` : result;
+    if (result === true || (result === undefined && what === undefined)) return;
+    const problem = result || `waiting for: ${what ?? check}`;
     const now = performance.now();
     if (now > start + limit_ms) throw new Error(`still after ${limit_ms} ms: ${problem}${before}`);
     before = `; the check before: ${problem}`;

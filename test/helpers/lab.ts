@@ -6,6 +6,19 @@ import { Lab, type LabOptions } from '../../src/lab/lab.js';
 import { tryRun } from '../../src/lab/run.js';
 
 let labs = 0;
+let isRelaxed = false;
+
+/**
+ * Chooses the timeouts of the daemons and clusters that a test file starts. Those in test/failure-detection/ have the product's, and the machine
+ * to themselves. The others share it, and get three times as long, so that a stalled daemon causes no election and is not marked as down.
+ */
+export function chooseTimeouts(hook: Mocha.Context): void {
+  isRelaxed = !hook.test?.file?.includes('/test/failure-detection/');
+  process.env.SHOAL_ELECTION_TIMEOUT = isRelaxed ? '3s' : '';
+}
+
+/** What a test that runs `swarm init` by itself adds, outside test/failure-detection/. */
+export const relaxedHeartbeat = '--dispatcher-heartbeat=3s';
 
 /**
  * Creates a test cluster before the tests of a `describe` and removes it after them. Starts daemons unless
@@ -15,6 +28,7 @@ export function useTestLab(hosts: number, options: Partial<LabOptions> = {}): ()
   let lab: Lab | undefined;
   before(async function () {
     this.timeout(180_000);
+    chooseTimeouts(this);
     labs += 1;
     // unique among test processes: the process ID in base 36 and a counter
     const name = `t${process.pid.toString(36)}${labs.toString(36)}`;
@@ -86,7 +100,8 @@ export async function formCluster({ hosts }: Lab, managers: number): Promise<voi
   };
   const ListenAddr = '0.0.0.0:2377';
   // Most tests look at where tasks are after a node is back, so those stay unless a test asks for more.
-  await must(first, 'POST', '/swarm/init', { ListenAddr, Spec: { Labels: { 'shoal.rebalance': 'off' } } });
+  const Spec = { Labels: { 'shoal.rebalance': 'off' }, ...(isRelaxed && { Dispatcher: { HeartbeatPeriod: 3e9 } }) };
+  await must(first, 'POST', '/swarm/init', { ListenAddr, Spec });
   const { JoinTokens } = await must<{ JoinTokens: { Manager: string; Worker: string } }>(first, 'GET', '/swarm');
   const join = (host: Host, JoinToken: string) =>
     must(host, 'POST', '/swarm/join', { ListenAddr, RemoteAddrs: [`${first.address}:2377`], JoinToken });

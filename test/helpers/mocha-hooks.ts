@@ -1,9 +1,12 @@
-import { appendFileSync, readdirSync } from 'node:fs';
+import { readdirSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { inspect } from 'node:util';
 import fc from 'fast-check';
+import { recordResult } from '../runner/results.js';
+import { testName } from './engine-results.js';
+import { firstSeed, scaled } from './seeds.js';
 
-fc.configureGlobal({ seed: Number(process.env.PROPERTY_SEED ?? 1) });
+fc.configureGlobal({ seed: firstSeed, numRuns: scaled(100) });
 
 // No daemon that a test starts asks a public authority for certificates.
 process.env.SHOAL_ACME_DIRECTORY = 'off';
@@ -31,16 +34,29 @@ const rejections = new Map<Promise<unknown>, unknown>();
 const recordRejection = (reason: unknown, promise: Promise<unknown>) => rejections.set(promise, reason);
 process.on('rejectionHandled', (promise) => rejections.delete(promise));
 process.on('uncaughtExceptionMonitor', (error) => {
-  const { SHOAL_TEST_FAILURES: failures } = process.env;
-  if (failures === undefined || process.listenerCount('uncaughtException') > 0) return;
-  appendFileSync(failures, `failed between two test files: ${inspect(error)}\n`);
+  if (process.listenerCount('uncaughtException') > 0) return;
+  recordResult({ state: 'failed', text: `between two test files: ${inspect(error)}` });
 });
+
+let timed = { file: '', until_ms: 0 };
+
+/** Adds the time since the last call, with that of hooks, to a file. */
+function recordTime(file: string): void {
+  recordResult({ state: 'timed', file, duration_ms: performance.now() - timed.until_ms });
+  timed = { file, until_ms: performance.now() };
+}
 
 export const mochaHooks = {
   beforeAll() {
+    timed = { file: '', until_ms: performance.now() };
     process.on('unhandledRejection', recordRejection);
   },
+  afterEach(this: Mocha.Context) {
+    recordTime(testName(this.currentTest?.file ?? ''));
+  },
   afterAll() {
+    recordTime(timed.file);
+    delete process.env.SHOAL_ELECTION_TIMEOUT; // a lab's, which the next file must not inherit
     process.off('unhandledRejection', recordRejection);
     const reasons = [...rejections.values()];
     rejections.clear();

@@ -1,10 +1,11 @@
 import { once } from 'node:events';
 import { type AddressInfo, connect, createServer, type Server, type Socket } from 'node:net';
+import { jobs } from '../runner/directories.js';
 import { eventually } from './eventually.js';
 
 /** Processes of mocha that run at once have ports of their own: another one could take a port between the look and its use. */
-const firstPort = process.env.MOCHA_WORKER_ID === '1' ? 20_000 : 10_000;
-const ports = 10_000;
+const ports = Math.floor(20_000 / jobs);
+const firstPort = 10_000 + (Number(process.env.MOCHA_WORKER_ID ?? 0) % jobs) * ports;
 let lastPort = firstPort + ((process.pid * 20) % ports);
 
 /** A TCP port that nobody has, below those that the system gives to outgoing connections. */

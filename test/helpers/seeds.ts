@@ -13,3 +13,9 @@ const scale = positiveInteger('TEST_SCALE');
 
 /** How many seeds, rounds or generated cases a test runs: `count` times TEST_SCALE. */
 export const scaled = (count: number): number => count * scale;
+
+/** Whether the rare and slow cases of a file run too, as in `npm run test:full`. */
+export const hasAllCases = scale > 1;
+
+/** `it` for such cases. */
+export const itInFull = (title: string, test: Mocha.AsyncFunc) => hasAllCases && it(title, test);

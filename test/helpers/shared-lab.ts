@@ -2,7 +2,7 @@ import Docker from 'dockerode';
 import type { Host } from '../../src/lab/hosts/host.js';
 import { Lab } from '../../src/lab/lab.js';
 import { eventually } from './eventually.js';
-import { api } from './lab.js';
+import { api, chooseTimeouts } from './lab.js';
 import { sharedLabName } from './mocha-hooks.js';
 
 /**
@@ -23,6 +23,7 @@ export function useSharedLab(hosts = hosts_max): () => Lab {
   let hasFailed = false;
   before(async function () {
     this.timeout(180_000);
+    chooseTimeouts(this);
     lab ??= await Lab.up({
       name: sharedLabName(),
       hosts: hosts_max,

@@ -6,7 +6,7 @@ import type { Lab } from '../../src/lab/lab.js';
 import type { LoadReport } from '../../src/lab/load-generator.js';
 import { packageRoot } from '../../src/model/package-root.js';
 import { eventually } from './eventually.js';
-import { docker, dockerOutput, shoal, startClient } from './lab.js';
+import { docker, dockerOutput, relaxedHeartbeat, shoal, startClient } from './lab.js';
 
 // A Docker Swarm with stacks on the engines of a lab, and an empty cluster of Shoal beside it. Traffic uses host ports and dnsrr, which need no IPVS.
 
@@ -23,7 +23,7 @@ export async function formBothClusters({ hosts }: Lab, managers: number): Promis
   const listen = '--listen-addr=0.0.0.0:2378';
   // On a busy machine the default of 5 s has nodes declared down.
   await engineOutput(first, 'swarm', 'init', `--advertise-addr=${first.address}`, '--dispatcher-heartbeat=15s');
-  const { code, stderr } = await shoal(first, 'swarm', 'init', listen, '--data-path-port=4799');
+  const { code, stderr } = await shoal(first, 'swarm', 'init', listen, relaxedHeartbeat, '--data-path-port=4799');
   assert.equal(code, 0, stderr);
   for (const [at, host] of others.entries()) {
     const token = ['swarm', 'join-token', '--quiet', at + 1 < managers ? 'manager' : 'worker'];

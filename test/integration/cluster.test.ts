@@ -4,7 +4,7 @@ import type { Host } from '../../src/lab/hosts/host.js';
 import type { LoadReport } from '../../src/lab/load-generator.js';
 import { packageRoot } from '../../src/model/package-root.js';
 import { eventually } from '../helpers/eventually.js';
-import { docker, getFromClient, shoal, shoalOutput, startClient } from '../helpers/lab.js';
+import { docker, getFromClient, relaxedHeartbeat, shoal, shoalOutput, startClient } from '../helpers/lab.js';
 import { converged, nodesOf, nodesReady, runningOf, tasksOf } from '../helpers/service.js';
 import { useSharedLab } from '../helpers/shared-lab.js';
 
@@ -22,7 +22,7 @@ describe('three managers on three real engines', function () {
     (await docker(on, 'engine', 'ps', '-a', '-q', '--filter', filter)).stdout.split('\n').filter(Boolean);
 
   it('make a cluster with swarm init and swarm join', async () => {
-    await shoalOutput(host(0), 'swarm', 'init');
+    await shoalOutput(host(0), 'swarm', 'init', relaxedHeartbeat);
     const token = (await shoalOutput(host(0), 'swarm', 'join-token', '-q', 'manager')).trim();
     for (const at of [1, 2]) await shoalOutput(host(at), 'swarm', 'join', '--token', token, `${host(0).address}:2377`);
     await nodesReady(host(0), 3);

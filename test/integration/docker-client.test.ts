@@ -6,13 +6,14 @@ import type { Host } from '../../src/lab/hosts/host.js';
 import { tryRun } from '../../src/lab/run.js';
 import { eventually } from '../helpers/eventually.js';
 import { docker as dockerAt, formCluster } from '../helpers/lab.js';
+import { hasAllCases } from '../helpers/seeds.js';
 import { converged, nodesReady } from '../helpers/service.js';
 import { useSharedLab } from '../helpers/shared-lab.js';
 
-/** Clients of users: Debian's own, and a newer one where it is. The extended tests try both, the others the newest. */
+/** Clients of users: Debian's own, and a newer one where it is. An engine of API 1.44 and up refuses the older one. */
 const clients = ['/usr/bin/docker', '/usr/local/bin/docker']
   .filter(existsSync)
-  .slice(process.env.EXTENDED_TESTS === undefined ? -1 : 0);
+  .slice(hasAllCases && !process.env.SHOAL_LAB_ENGINE ? 0 : -1);
 
 describe('an unmodified docker command', function () {
   this.timeout(180_000);

@@ -7,6 +7,7 @@ import { tryRun } from '../../src/lab/run.js';
 import { packageRoot } from '../../src/model/package-root.js';
 import { eventually } from '../helpers/eventually.js';
 import { api, docker, formCluster, shoal, shoalOutput, startClient } from '../helpers/lab.js';
+import { hasAllCases } from '../helpers/seeds.js';
 import { converged, nodesOf, nodesReady, runningOf, tasksOf, webSpec } from '../helpers/service.js';
 import { useSharedLab } from '../helpers/shared-lab.js';
 
@@ -98,6 +99,8 @@ describe('all that a service can ask for', function () {
     await must('swarm', 'update', '--rebalance', 'off');
     await must('service', 'rm', 'even');
   });
+
+  if (!hasAllCases) return;
 
   describe('looked at before it is done', () => {
     /** All that is declared, and what follows from it. */

@@ -15,7 +15,7 @@ describe('the runner of mutants', () => {
 
   for (const [check, unitTest] of [
     ['seed', undefined],
-    ['unit test', 'raft/dissertation-log.test.js'],
+    ['unit test', 'unit/raft/dissertation-log.test.js'],
   ]) {
     const find = (code: string) => runner.find({ ...inserting(code), unitTest });
 

@@ -77,7 +77,7 @@ export class MutantRunner {
     const printed = await this.runNode([
       'node_modules/mocha/bin/mocha.js',
       ...['--no-config', '--require=dist/test/helpers/mocha-hooks.js', '--timeout=180000', '--reporter=json'],
-      ...['--bail', '--exit', '--pass-on-failing-test-suite', join('dist/test/unit', name)],
+      ...['--bail', '--exit', '--pass-on-failing-test-suite', join('dist/test', name)],
     ]);
     const [failed]: { err: { message: string } }[] = JSON.parse(printed).failures;
     return failed && { by: name, message: failed.err.message, repeat: () => this.runUnitTest(name) };

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { shoalVersion } from '../../src/model/version.js';
 import { eventually } from '../helpers/eventually.js';
 import { getFromClient } from '../helpers/lab.js';
+import { hasAllCases } from '../helpers/seeds.js';
 import { startRequests } from '../helpers/upgrades/request-load.js';
 import type { Machine } from './machines/machine.js';
 import { allEnded, copyTo, installCommand, MachineCluster } from './machines/machine-cluster.js';
@@ -10,8 +11,6 @@ import { buildPackage } from './machines/package-files.js';
 const old = shoalVersion();
 const next = '99.0.0';
 const last = '99.1.0';
-/** `UPGRADE_CASES=all` adds two managers, a held package, and a cluster that is installed from the tarball. */
-const hasAllCases = process.env.UPGRADE_CASES === 'all';
 const kinds = hasAllCases ? (['deb', 'tar'] as const) : (['deb'] as const);
 
 for (const kind of kinds) {

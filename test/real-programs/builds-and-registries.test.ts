@@ -41,7 +41,7 @@ async function withHealthySessions<T>(build: () => Promise<T>): Promise<T> {
   return build().finally(() => Object.assign(grpc.Server.prototype, { createConnectionInjector }));
 }
 
-// Also runs on every version of the engine (scripts/test), so it starts few containers.
+// Also runs on every version of the engine (test/runner/shards.ts), so it starts few containers.
 describe('builds, and a registry that wants a login (Debian’s docker-registry)', () => {
   // First, so that it runs while the hosts exist.
   after(async () => {

@@ -14,10 +14,10 @@ import {
   schemaExamples,
 } from '../helpers/compose-judge/schema-examples.js';
 import { useProgram } from '../helpers/real-programs/programs.js';
+import { firstSeed, itInFull, scaled } from '../helpers/seeds.js';
 
-/** `COMPOSE_PROJECTS=5000 PROPERTY_SEED=7` tries more, and others. */
-const projects = Number(process.env.COMPOSE_PROJECTS ?? 200);
-const firstSeed = Number(process.env.PROPERTY_SEED ?? 1) * 1_000_000;
+const projects = scaled(100);
+const firstProject = firstSeed * 1_000_000;
 /** A folder of people's projects, which are not a part of this one. */
 const corpus = process.env.COMPOSE_CORPUS ?? join(packageRoot(), '..', 'shared', 'compose-corpus', 'files');
 
@@ -38,7 +38,7 @@ describe('compose files, beside Docker Compose', function () {
   it('are read alike when they are generated from the whole grammar', async () => {
     const wrong: string[] = [];
     let alike = 0;
-    for (let seed = firstSeed; seed < firstSeed + projects; seed++) {
+    for (let seed = firstProject; seed < firstProject + projects; seed++) {
       const { files, ...reading } = generateProject(seed);
       const verdict = await withFiles(files, (directory) => judge(compose, { ...reading, directory }));
       if (verdict.kind === 'alike') alike++;
@@ -48,7 +48,7 @@ describe('compose files, beside Docker Compose', function () {
     assert.ok(alike > projects * 0.7, `only ${alike} of ${projects} projects are valid`);
   });
 
-  it('are read alike for each key and type of its schema', async () => {
+  itInFull('are read alike for each key and type of its schema', async () => {
     const wrong: string[] = [];
     const examples = schemaExamples(compose);
     const untried = new Set(examples.map(({ path }) => path));

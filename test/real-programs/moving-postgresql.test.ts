@@ -7,20 +7,15 @@ import { loadImage } from '../helpers/real-programs/images.js';
 import { dataFolder, lockingServer, NumberedRows } from '../helpers/real-programs/numbered-rows.js';
 import { Pgbench } from '../helpers/real-programs/pgbench.js';
 import { useProgram } from '../helpers/real-programs/programs.js';
+import { hasAllCases } from '../helpers/seeds.js';
 import { converged, leaderOf, nodesReady } from '../helpers/service.js';
 import { useSharedLab } from '../helpers/shared-lab.js';
 import { locateTask } from '../helpers/task-shell.js';
 
 const phases = ['waiting', 'filling', 'preparing', 'stopping', 'finishing', 'installing', 'done'];
 const victims = ['source', 'target', 'leader'];
-/** MOVE_FAULTS=all: each victim in each phase, which takes several minutes. */
-const faults =
-  process.env.MOVE_FAULTS === 'all'
-    ? phases.slice(1).flatMap((phase) => victims.map((victim) => [victim, phase]))
-    : [
-        ['leader', 'stopping'],
-        ['target', 'finishing'],
-      ];
+/** All cases: each victim in each phase, which takes several minutes. */
+const faults = hasAllCases ? phases.slice(1).flatMap((phase) => victims.map((victim) => [victim, phase])) : [];
 
 describe('PostgreSQL under pgbench, whose volume moves', function () {
   this.timeout(300_000);

@@ -13,7 +13,7 @@ export interface Mutant {
   replace: string;
   /** A seed that has found it. It is tried first, which only saves time. */
   seed?: number;
-  /** It takes a chain of events so long that chance does not find it in reasonable time: this test below test/unit must. */
+  /** It takes a chain of events so long that chance does not find it in reasonable time: this test below test/ must. */
   unitTest?: string;
 }
 

@@ -74,7 +74,7 @@ function missingSources(page: string, sources: ReadonlySet<string>): string[] {
 
 /** Tests of the table of attacks, named without folder and ending, of which there is none. */
 function missingTests(page: string): string[] {
-  const names = inlineCode(read(page)).filter((code) => /^[a-z0-9-]+(?:\/[a-z0-9-]+)+$/.test(code));
+  const names = inlineCode(read(page)).filter((code) => /^[a-z0-9-]+(?:\/[a-z0-9-]+)+(?:\.full)?$/.test(code));
   return names.filter(
     (name) => !['test/unit/', ''].some((folder) => existsSync(join(root, `${folder}${name}.test.ts`))),
   );

@@ -297,7 +297,7 @@ describe('the structure of the sources', () => {
     );
     const unitTests = allMutants.flatMap(({ unitTest }) => unitTest ?? []);
     assert.deepEqual(
-      unitTests.filter((path) => !existsSync(join(root, 'dist/test/unit', path))),
+      unitTests.filter((path) => !existsSync(join(root, 'dist/test', path))),
       [],
     );
   });

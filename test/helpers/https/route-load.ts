@@ -1,5 +1,6 @@
 import type { Lab } from '../../../src/lab/lab.js';
 import { startClient } from '../lab.js';
+import { scaled } from '../seeds.js';
 
 /** POST with a body, which neither the proxy nor a client may repeat. One request at a time for each address and way. */
 const program = `const https = require('https'), http2 = require('http2');
@@ -57,7 +58,7 @@ export async function underRouteLoad(
   target: { name: string; ca: string; addresses: readonly string[] },
   change: () => Promise<unknown>,
 ): Promise<RouteLoadReport> {
-  const requests_min = Number(process.env.HTTPS_REQUESTS ?? 100);
+  const requests_min = scaled(100);
   const settings = { ...target, requests_min, pause_ms: requests_min > 100 ? 1 : 20 };
   const client = startClient(lab, [process.execPath, '-e', program, JSON.stringify(settings)]);
   try {

@@ -1,4 +1,4 @@
-// Two nodes with a container each on an encrypted network, as namespaces of a kernel that can encrypt: test/extended/encryption.test.ts
+// Two nodes with a container each on an encrypted network, as namespaces of a kernel that can encrypt: test/extended/encryption.full.test.ts
 // boots one for it. The second node is behind one-to-one NAT. What is seen is written as JSON to the file that is named.
 import { writeFileSync } from 'node:fs';
 import { setTimeout as wait } from 'node:timers/promises';

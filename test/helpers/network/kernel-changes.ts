@@ -1,4 +1,5 @@
-// What happens to the networks of a cluster, by chance, on a kernel in a namespace of its own: test/integration/kernel-changes.test.ts runs it there.
+// What happens to the networks of a cluster, by chance, on a kernel in a namespace of its own: test/integration/kernel-changes.full.test.ts runs it there.
+
 import assert from 'node:assert/strict';
 import { createLogger } from 'winston';
 import { tryRun } from '../../../src/lab/run.js';
@@ -12,10 +13,10 @@ import { KernelNetworks } from '../../../src/network/kernel/kernel-networks.js';
 import type { NetworkTopology } from '../../../src/network/routes/network-table.js';
 import { systemTools } from '../../../src/network/tools/kernel-tools.js';
 import { MortalTools } from '../mortal-tools.js';
+import { firstSeed, scaled } from '../seeds.js';
 
-/** `NETWORK_CHANGES=1000 NETWORK_SEED=7` goes on for longer, another way. */
-const changes = Number(process.env.NETWORK_CHANGES ?? 300);
-const seed = Number(process.env.NETWORK_SEED ?? 1);
+const changes = scaled(150);
+const seed = firstSeed;
 
 const random = seededRandom(seed);
 const log = createLogger({ silent: true });

@@ -1,4 +1,4 @@
-// The data planes' contract on the kernel's, in a network namespace of its own: test/integration/kernel-plane.test.ts runs it there.
+// The data planes' contract on the kernel's, in a network namespace of its own: test/integration/kernel-plane.full.test.ts runs it there.
 import assert from 'node:assert/strict';
 import { createLogger } from 'winston';
 import { systemClock } from '../../../src/model/async/clock.js';

@@ -1,5 +1,5 @@
 // Connects to each `address:port` of its arguments again and again until SIGINT, and prints how often, and which of them ever answered.
-// test/extended/firewalls.test.ts runs it where no connection may succeed, not even for a moment.
+// test/extended/firewalls.full.test.ts runs it where no connection may succeed, not even for a moment.
 import { connect } from 'node:net';
 
 const interval_ms = 25;

@@ -1,4 +1,4 @@
-import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
+import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { connect } from 'node:net';
@@ -18,9 +18,6 @@ const config = {
     },
   },
 };
-
-/** `npm test` installs it, `npm run test:unit` works without. */
-export const hasCfssl = spawnSync('cfssl', ['version']).status === 0;
 
 /** Debian's cfssl as a server for one root. With `clients` it requires client certificates of that root. */
 export class CfsslServer {

@@ -39,7 +39,7 @@ printf '%s\\n' ${hosts.map(quoteShellWord).join(' ')} >etc/hosts
 rm -f etc/resolv.conf
 echo nameserver ${host.lab.gatewayAddress} >etc/resolv.conf
 mkdir -p etc/systemd/system.conf.d
-printf '[Manager]\\nDefaultEnvironment=SHOAL_ACME_DIRECTORY=off\\n' >etc/systemd/system.conf.d/no-public-authority.conf
+printf '[Manager]\\nDefaultEnvironment=SHOAL_ACME_DIRECTORY=off SHOAL_ELECTION_TIMEOUT=3s\\n' >etc/systemd/system.conf.d/tests.conf
 
 mount -t proc proc proc
 mount --bind proc/sys proc/sys

@@ -7,6 +7,7 @@ import { buildImageArchive, importImage } from '../../../src/lab/image.js';
 import { labImages } from '../../../src/lab/lab.js';
 import { LabLayout } from '../../../src/lab/layout.js';
 import { waitFor } from '../../../src/lab/run.js';
+import { relaxedHeartbeat } from '../../helpers/lab.js';
 import { installDebian, withEngine } from './debian-tree.js';
 import { Machine } from './machine.js';
 
@@ -42,7 +43,7 @@ export class MachineCluster {
       }),
     );
     const [first, ...others] = this.machines as [Machine, ...Machine[]];
-    await first.run('shoal', 'swarm', 'init');
+    await first.run('shoal', 'swarm', 'init', relaxedHeartbeat);
     for (const [at, machine] of others.entries()) {
       const token = await first.run('shoal', 'swarm', 'join-token', '-q', at + 1 < managers ? 'manager' : 'worker');
       await machine.run('shoal', 'swarm', 'join', '--token', token.trim(), first.address);

@@ -13,7 +13,7 @@ export const servicesMutants: readonly Mutant[] = [
     file: 'manager/controllers/services/reconcile-queue.js',
     find: 'if (names.has(name))',
     replace: 'if (false)',
-    unitTest: 'manager/reconcile/placement/dependencies.test.js',
+    unitTest: 'unit/manager/reconcile/placement/dependencies.test.js',
   },
   {
     name: 'a job that completes once too often',
@@ -33,7 +33,7 @@ export const servicesMutants: readonly Mutant[] = [
     file: 'manager/reconcile/restarts/restart-counts.js',
     find: 'if (isRestart)',
     replace: 'if (isRestart && restarts.length === 0)',
-    unitTest: 'manager/reconcile/restarts/restart-counts.test.js',
+    unitTest: 'unit/manager/reconcile/restarts/restart-counts.test.js',
   },
   {
     name: 'a job that exceeds its concurrent tasks',
@@ -124,7 +124,7 @@ export const servicesMutants: readonly Mutant[] = [
     file: 'manager/reconcile/slots/replicated.js',
     find: 'slot.live.length > 0 || slot.hasCompleted',
     replace: 'slot.live.length > 0',
-    unitTest: 'manager/reconcile/slots/job.test.js',
+    unitTest: 'unit/manager/reconcile/slots/job.test.js',
   },
   {
     name: 'an update that exceeds its parallelism',
@@ -179,7 +179,7 @@ export const servicesMutants: readonly Mutant[] = [
     file: 'manager/reconcile/restarts/release-tasks.js',
     find: 'if (!isInTheFuture(requestedAt, now))',
     replace: 'if (isInTheFuture(requestedAt, now)) return 0; if (true)',
-    unitTest: 'manager/reconcile/restarts/restarts.test.js',
+    unitTest: 'unit/manager/reconcile/restarts/restarts.test.js',
   },
   {
     name: 'a limit of replicas on a node without effect',
@@ -217,7 +217,7 @@ export const servicesMutants: readonly Mutant[] = [
     file: 'manager/volumes/overlap.js',
     find: "common === undefined ? ''",
     replace: "true ? ''",
-    unitTest: 'manager/reconcile/updates/volume-overlap.test.js',
+    unitTest: 'unit/manager/reconcile/updates/volume-overlap.test.js',
   },
   {
     name: 'replicas that share a slot',
@@ -258,14 +258,14 @@ export const upgradesMutants: readonly Mutant[] = [
     file: 'manager/controllers/feature-level.js',
     find: 'Math.min(newestLevel, ...below.map(supportedLevelOf))',
     replace: 'newestLevel',
-    unitTest: 'manager/controllers/feature-level.test.js',
+    unitTest: 'unit/manager/controllers/feature-level.test.js',
   },
   {
     name: 'a feature level that rises while a manager is away',
     file: 'manager/controllers/runner.js',
     find: '!supportsLevel(plan.featureLevel)',
     replace: 'false',
-    unitTest: 'manager/controllers/runner.test.js',
+    unitTest: 'unit/manager/controllers/runner.test.js',
   },
 ];
 
@@ -333,7 +333,7 @@ export const schedulesMutants: readonly Mutant[] = [
   },
 ];
 
-const rebalancing = 'manager/controllers/rebalancing.test.js';
+const rebalancing = 'unit/manager/controllers/rebalancing.test.js';
 
 // `npm run simulate:mutants -- rebalancing`: of what moves tasks to nodes with fewer.
 export const rebalancingMutants: readonly Mutant[] = [
@@ -432,21 +432,21 @@ export const idleMutants: readonly Mutant[] = [
     file: 'manager/dispatcher/dispatcher.js',
     find: 'recordLeaderLost(lostLeaderSilence_ms)',
     replace: 'recordLeaderLost(0)',
-    unitTest: 'manager/dispatcher/sessions/heartbeats.test.js',
+    unitTest: 'system/manager/dispatcher/sessions/heartbeats.test.js',
   },
   {
     name: 'a shorter period that counts before the node has answered',
     file: 'manager/dispatcher/sessions/session.js',
     find: 'Math.max(heartbeat_ms, this.followedHeartbeat_ms)',
     replace: 'Math.max(heartbeat_ms, this.announcedHeartbeat_ms)',
-    unitTest: 'manager/dispatcher/sessions/heartbeats.test.js',
+    unitTest: 'system/manager/dispatcher/sessions/heartbeats.test.js',
   },
   {
     name: 'paused heartbeats that are asked for only with the next round',
     file: 'manager/dispatcher/dispatcher.js',
     find: 'this.heartbeats.resume();',
     replace: '',
-    unitTest: 'manager/dispatcher/sessions/heartbeats.test.js',
+    unitTest: 'system/manager/dispatcher/sessions/heartbeats.test.js',
   },
   {
     name: 'a node that trusts Raft although its heartbeats get no answer',
@@ -459,7 +459,7 @@ export const idleMutants: readonly Mutant[] = [
     file: 'worker/session/heartbeats.js',
     find: 'this.wasEverAsked ?',
     replace: 'true ?',
-    unitTest: 'manager/dispatcher/sessions/heartbeats.test.js',
+    unitTest: 'system/manager/dispatcher/sessions/heartbeats.test.js',
   },
   {
     name: 'heartbeats that never pause',

@@ -1,7 +1,7 @@
 import type { Mutant } from '../mutants.js';
 
-const binpack = 'manager/reconcile/placement/binpack.test.js';
-const priorities = 'manager/reconcile/placement/priorities.test.js';
+const binpack = 'unit/manager/reconcile/placement/binpack.test.js';
+const priorities = 'unit/manager/reconcile/placement/priorities.test.js';
 
 // `npm run simulate:mutants -- placement`: of priorities and binpack.
 export const placementMutants: readonly Mutant[] = [

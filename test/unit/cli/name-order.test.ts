@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import fc from 'fast-check';
 import { compareNames } from '../../../src/cli/base/output/name-order.js';
+import { scaled } from '../../helpers/seeds.js';
 
 describe('the order of names', () => {
   it('is that of the collator, whatever they consist of', () => {
@@ -10,7 +11,7 @@ describe('the order of names', () => {
     for (const names of [name, plain]) {
       fc.assert(
         fc.property(names, names, (a, b) => assert.equal(Math.sign(compareNames(a, b)), Math.sign(compare(a, b)))),
-        { numRuns: 5_000 },
+        { numRuns: scaled(5_000) },
       );
     }
   });

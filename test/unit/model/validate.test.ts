@@ -7,6 +7,7 @@ import { validateNodeSpec } from '../../../src/model/validate/node.js';
 import { validateConfigSpec, validateSecretSpec } from '../../../src/model/validate/secrets-and-configs.js';
 import { validateServiceSpec } from '../../../src/model/validate/service.js';
 import { validateSwarmSpec } from '../../../src/model/validate/swarm.js';
+import { scaled } from '../../helpers/seeds.js';
 
 type Part = Record<string, unknown>;
 const service = (parts: { container?: Part; task?: Part; spec?: Part } = {}) => ({
@@ -448,7 +449,7 @@ describe('validation of services', () => {
           }
         },
       ),
-      { numRuns: 300 },
+      { numRuns: scaled(300) },
     );
   });
 });

@@ -6,6 +6,7 @@ import type { NodeInit, PlacementInit, TaskInit, TaskSpecInit } from '../../../s
 import { computePlacement } from '../../../src/scheduler/compute-placement.js';
 import { NodePool } from '../../../src/scheduler/nodes.js';
 import type { PlacementGroup, PlacementRequest } from '../../../src/scheduler/placement.js';
+import { scaled } from '../../helpers/seeds.js';
 
 function node(id: string, init: NodeInit = {}) {
   return complete('Node', {
@@ -483,7 +484,7 @@ describe('placement of tasks, compared with every possible placement of small ca
         assert.deepEqual({ placed: found.placed.size, squares }, optimum(one));
         assert.equal(found.placed.size + found.unplaced.size, one.tasks);
       }),
-      { numRuns: 500 },
+      { numRuns: scaled(500) },
     );
   });
 
@@ -499,7 +500,7 @@ describe('placement of tasks, compared with every possible placement of small ca
         const totals = nodes(24).map(({ ID }) => counts(found)[ID] ?? 0);
         assert.ok(Math.max(...totals) - Math.min(...totals) <= 1, 'nodes are filled evenly');
       }),
-      { numRuns: 200 },
+      { numRuns: scaled(200) },
     );
   });
 
@@ -578,7 +579,7 @@ describe('placement of tasks, compared with every possible placement of small ca
           isOptimal(all, [({ zone }) => zone, ({ rack }) => rack, ({ at }) => at]);
         },
       ),
-      { numRuns: 500 },
+      { numRuns: scaled(500) },
     );
   });
 
@@ -598,7 +599,7 @@ describe('placement of tasks, compared with every possible placement of small ca
         );
         assert.ok(Math.max(...totals) - Math.min(...totals) <= 2, totals.join(' '));
       }),
-      { numRuns: 100 },
+      { numRuns: scaled(100) },
     );
   });
 
@@ -650,7 +651,7 @@ describe('placement of tasks, compared with every possible placement of small ca
           }
         },
       ),
-      { numRuns: 300 },
+      { numRuns: scaled(300) },
     );
   });
 });

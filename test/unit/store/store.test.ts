@@ -8,6 +8,7 @@ import { objectKinds } from '../../../src/store/kinds.js';
 import { Store } from '../../../src/store/store.js';
 import type { Commit, View } from '../../../src/store/view.js';
 import { LocalProposer } from '../../helpers/local-proposer.js';
+import { scaled } from '../../helpers/seeds.js';
 
 const service = (id: string, over: ServiceInit = {}): ServiceInit => ({
   ID: id,
@@ -480,7 +481,7 @@ describe('any two stores', () => {
         applyAll(two, later);
         assert.deepEqual(all(two), all(untouched));
       }),
-      { numRuns: 50 },
+      { numRuns: scaled(50) },
     );
   });
 
@@ -510,7 +511,7 @@ describe('any two stores', () => {
         assert.deepEqual(mirror, objects(ahead));
         assert.deepEqual(all(behind), all(ahead));
       }),
-      { numRuns: 50 },
+      { numRuns: scaled(50) },
     );
   });
 

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import fc from 'fast-check';
 import { dockerFunctions, Template, TemplateError } from '../../../src/template/index.js';
+import { scaled } from '../../helpers/seeds.js';
 
 const run = (text: string, data: unknown = {}) => new Template(text, dockerFunctions).run(data);
 
@@ -211,7 +212,7 @@ describe('a Go template', () => {
           assert.ok(thrown instanceof TemplateError, String(thrown));
         }
       }),
-      { numRuns: 1000 },
+      { numRuns: scaled(1000) },
     );
   });
 

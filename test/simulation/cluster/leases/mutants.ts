@@ -3,8 +3,8 @@ import type { Mutant } from '../../mutants.js';
 const [grants, controller, lease, terms] = ['grants', 'controller', 'task-lease', 'terms'].map(
   (name) => `features/leases/${name}.js`,
 ) as [string, string, string, string];
-const unitTest = 'features/leases/leases.test.js';
-const ofNode = 'features/leases/task-lease.test.js';
+const unitTest = 'unit/features/leases/leases.test.js';
+const ofNode = 'unit/features/leases/task-lease.test.js';
 
 // `npm run simulate:mutants -- leases`
 export const leaseMutants: readonly Mutant[] = [

@@ -19,7 +19,7 @@ export const outageMutants: readonly Mutant[] = [
     file: 'manager/reconcile/slots/replicated.js',
     find: '|| slot.awaitsAdoption',
     replace: '',
-    unitTest: 'manager/reconcile/restarts/adoption.test.js',
+    unitTest: 'unit/manager/reconcile/restarts/adoption.test.js',
   },
   {
     name: 'tasks that are adopted before their node has looked at them',

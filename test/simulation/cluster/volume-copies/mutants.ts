@@ -45,7 +45,7 @@ export const failoverMutants: readonly Mutant[] = [
     file: lost,
     find: 'limits.length === 0 ? undefined',
     replace: 'limits.length === 0 ? 1e9',
-    unitTest: 'features/volume-data/replacing-data.test.js', // a second guard stops it wherever a service writes
+    unitTest: 'unit/features/volume-data/replacing-data.test.js', // a second guard stops it wherever a service writes
   },
   { name: 'a failover that loses too much', file: lost, find: 'Math.min(...limits)', replace: '1e9' },
   {

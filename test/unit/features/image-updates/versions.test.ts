@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import fc from 'fast-check';
 import { newerVersions, versionSeriesOf, whyNoVersions } from '../../../../src/features/image-updates/versions.js';
+import { scaled } from '../../../helpers/seeds.js';
 
 const steps = fc.constantFrom('patch' as const, 'minor' as const);
 const versions = fc.record({
@@ -44,7 +45,7 @@ describe('newer versions of a tag', () => {
         assert.deepEqual(newerVersions(tagOf(own), step, all.map(tagOf)), [...expected]);
       },
     );
-    fc.assert(property, { numRuns: 150 });
+    fc.assert(property, { numRuns: scaled(150) });
   });
 
   it('never lead back, whatever the tags', () => {

@@ -9,6 +9,7 @@ import type { Cluster, Node } from '../../../../src/model/types.js';
 import type { Member, RaftStatus } from '../../../../src/raft/node.js';
 import type { View } from '../../../../src/store/view.js';
 import { clusterID, nodeID } from '../../../helpers/security/certificates.js';
+import { scaled } from '../../../helpers/seeds.js';
 
 /** What the group and the store are, as far as membership goes; steps change it as the real parts would. */
 class World {
@@ -124,7 +125,7 @@ describe('the membership controller', () => {
           assert.ok(up.length > voters.length / 2, 'the quorum is gone');
         }
       }),
-      { numRuns: 2_000 },
+      { numRuns: scaled(2_000) },
     );
   });
 
@@ -155,7 +156,7 @@ describe('the membership controller', () => {
         );
         for (const node of world.nodes.values()) if (node.Spec?.Role === 'worker') assert.equal(node.RaftID, 0);
       }),
-      { numRuns: 2_000 },
+      { numRuns: scaled(2_000) },
     );
   });
 

@@ -4,6 +4,7 @@ import { previewChange } from '../../../../src/manager/dry-run/preview.js';
 import { complete } from '../../../../src/model/encoding/codec.js';
 import type { OperationInit, ServiceSpecInit } from '../../../../src/model/types.js';
 import { ReconcileHarness } from '../../../helpers/manager/reconcile-harness.js';
+import { scaled } from '../../../helpers/seeds.js';
 
 describe('a dry run', () => {
   let world: ReconcileHarness;
@@ -218,7 +219,7 @@ describe('a dry run', () => {
     const once = { kind: 'image' as const, parallelism: 0, startFirst: false }; // failed (seed -1286005531)
     const beside = { kind: 'job' as const }; // failed (seed -2137570529): another service's task waits
     await fc.assert(property, {
-      numRuns: 60,
+      numRuns: scaled(60),
       examples: [
         [7, 3, 0, once],
         [0, 5, 3, beside],

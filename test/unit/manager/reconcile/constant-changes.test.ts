@@ -3,6 +3,7 @@ import fc from 'fast-check';
 import { isFinal } from '../../../../src/model/task/task-states.js';
 import type { ServiceModeInit } from '../../../../src/model/types.js';
 import { ReconcileHarness } from '../../../helpers/manager/reconcile-harness.js';
+import { scaled } from '../../../helpers/seeds.js';
 
 const nodeIDs = ['n1', 'n2', 'n3', 'n4'];
 
@@ -99,7 +100,7 @@ describe('a service that is changed constantly, with random failures', () => {
         assert.deepEqual([...new Set(world.images(running))], [`web:${last.image}`]);
         assert.equal(world.desiredUp('web').length, running.length);
       }),
-      { numRuns: 300 },
+      { numRuns: scaled(150) },
     );
   });
 
@@ -135,7 +136,7 @@ describe('a service that is changed constantly, with random failures', () => {
         assert.deepEqual(world.images(running), Array(5).fill(`web:${last.image}`));
         assert.equal(world.desiredUp('web').length, 5);
       }),
-      { numRuns: 300, examples: [waitsBeside] },
+      { numRuns: scaled(150), examples: [waitsBeside] },
     );
   });
 });

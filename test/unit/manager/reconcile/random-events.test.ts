@@ -3,6 +3,7 @@ import fc from 'fast-check';
 import { isFinal } from '../../../../src/model/task/task-states.js';
 import type { Task, UpdateConfigInit } from '../../../../src/model/types.js';
 import { ReconcileHarness } from '../../../helpers/manager/reconcile-harness.js';
+import { scaled } from '../../../helpers/seeds.js';
 
 // Whatever happens, in whatever order: what reconcile makes of it is checked after every single plan.
 
@@ -292,7 +293,7 @@ describe('reconcile with random events', () => {
         world.advanceClock(24 * 3_600_000);
         assert.deepEqual(world.reconcile().transactions, [], 'nor when time passes');
       }),
-      { numRuns: 400, examples: [[updateAfterNodeReturned, 0]] },
+      { numRuns: scaled(200), examples: [[updateAfterNodeReturned, 0]] },
     );
   });
 
@@ -313,7 +314,7 @@ describe('reconcile with random events', () => {
           assert.ok(slots.size <= (found.Spec?.Mode?.Replicated?.Replicas ?? 0));
         }
       }),
-      { numRuns: 300 },
+      { numRuns: scaled(150) },
     );
   });
 
@@ -334,7 +335,7 @@ describe('reconcile with random events', () => {
           assert.ok(Math.max(...counts) - Math.min(...counts) <= 1, `${counts}`);
         }
       }),
-      { numRuns: 200 },
+      { numRuns: scaled(100) },
     );
   });
 
@@ -366,7 +367,7 @@ describe('reconcile with random events', () => {
         assert.equal(world.service('web').UpdateStatus?.State, 'completed');
         assert.deepEqual(world.images(world.running('web')), Array(one.replicas).fill('web:2'));
       }),
-      { numRuns: 150 },
+      { numRuns: scaled(75) },
     );
   });
 });

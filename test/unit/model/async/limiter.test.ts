@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import fc from 'fast-check';
 import { Limiter } from '../../../../src/model/async/limiter.js';
 import { settled } from '../../../helpers/manual-clock.js';
+import { scaled } from '../../../helpers/seeds.js';
 
 describe('a limiter', () => {
   it('runs every job once, in order, never more than its limit, whatever the limit becomes', async () => {
@@ -47,7 +48,7 @@ describe('a limiter', () => {
           assert.equal(begun.length, jobs);
         },
       ),
-      { numRuns: 200 },
+      { numRuns: scaled(200) },
     );
   });
 

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import fc from 'fast-check';
 import { StallTolerantClock, startDeadline } from '../../../../src/model/async/stall-tolerant-clock.js';
 import { ManualClock } from '../../../helpers/manual-clock.js';
+import { scaled } from '../../../helpers/seeds.js';
 
 describe('the stall-tolerant clock', () => {
   it('keeps real time while the process runs, whether it is read or not', async () => {
@@ -33,7 +34,7 @@ describe('the stall-tolerant clock', () => {
           assert.ok(before_ms <= ran_ms + 650 * life.length, `${before_ms} of ${ran_ms}`);
         },
       ),
-      { numRuns: 50 },
+      { numRuns: scaled(50) },
     );
   });
 

@@ -4,6 +4,7 @@ import { complete, decode, encode } from '../../../../src/model/encoding/codec.j
 import { parseJSON, stringifyJSON } from '../../../../src/model/encoding/exact-json.js';
 import { withExactIntegers } from '../../../../src/model/encoding/int64.js';
 import { fromJSON, toJSON } from '../../../../src/model/encoding/message-json.js';
+import { scaled } from '../../../helpers/seeds.js';
 
 const largest = 2n ** 63n - 1n;
 const specWith = (hard: bigint | string) =>
@@ -23,7 +24,7 @@ describe('64-bit integers', () => {
         assert.equal(hardIn(stringifyJSON(withExactIntegers([{ ...limit }]))), String(hard));
         assert.equal(typeof limit?.Hard, 'number', 'everything else can count with it');
       }),
-      { numRuns: 300 },
+      { numRuns: scaled(300) },
     );
   });
 

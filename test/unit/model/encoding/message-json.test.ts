@@ -3,6 +3,7 @@ import fc from 'fast-check';
 import { complete } from '../../../../src/model/encoding/codec.js';
 import { bodyFields, fromJSON, toJSON } from '../../../../src/model/encoding/message-json.js';
 import { ShoalError } from '../../../../src/model/errors.js';
+import { scaled } from '../../../helpers/seeds.js';
 
 const refused = (words: string) => (thrown: unknown) => {
   assert.ok(thrown instanceof ShoalError);
@@ -145,7 +146,7 @@ describe('REST bodies of the model', () => {
         const shown = toJSON('ServiceSpec', fromJSON('ServiceSpec', given));
         assert.deepEqual(toJSON('ServiceSpec', fromJSON('ServiceSpec', shown)), shown);
       }),
-      { numRuns: 200 },
+      { numRuns: scaled(200) },
     );
   });
 });

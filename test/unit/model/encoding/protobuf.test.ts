@@ -4,6 +4,7 @@ import type protobuf from 'protobufjs';
 import { protobufRoot } from '../../../../src/model/encoding/codec.js';
 import { decodeMessage } from '../../../../src/model/encoding/protobuf-decoder.js';
 import { encodeMessage } from '../../../../src/model/encoding/protobuf-encoder.js';
+import { scaled } from '../../../helpers/seeds.js';
 
 const options: protobuf.IConversionOptions = {
   longs: Number,
@@ -80,7 +81,7 @@ describe('encoded messages', () => {
           assert.deepEqual(plain, expected, type.name);
           assert.equal(JSON.stringify(plain), JSON.stringify(expected), type.name);
         }),
-        { numRuns: 12 },
+        { numRuns: scaled(6) },
       );
     }
   });
@@ -106,7 +107,7 @@ describe('encoded messages', () => {
           const read = readBy(() => decodeMessage(type, bytes));
           assert.deepEqual(read && withoutExact(read), expected && withoutExact(expected));
         }),
-        { numRuns: 120 },
+        { numRuns: scaled(60) },
       );
     }
   });

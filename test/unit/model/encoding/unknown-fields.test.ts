@@ -4,6 +4,7 @@ import protobuf from 'protobufjs';
 import { complete, decode, encode } from '../../../../src/model/encoding/codec.js';
 import { toJSON } from '../../../../src/model/encoding/message-json.js';
 import { copyUnknownFields } from '../../../../src/model/encoding/unknown-fields.js';
+import { scaled } from '../../../helpers/seeds.js';
 
 /** What a later version of the model might have: the same fields and more. */
 const { root } = protobuf.parse(
@@ -37,7 +38,7 @@ describe('fields that this build does not know', () => {
         assert.deepEqual(read(encode('Node', changed)), { ...node, Spec: { ...node.Spec, Name } });
         assert.deepEqual(read(encode('Node', complete('Node', changed))), { ...node, Spec: { ...node.Spec, Name } });
       }),
-      { seed: 1, numRuns: 200 },
+      { numRuns: scaled(200) },
     );
   });
 

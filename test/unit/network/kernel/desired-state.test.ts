@@ -22,6 +22,7 @@ import { diffCommands } from '../../../../src/network/overlay/ip-commands.js';
 import { sysctlsFor } from '../../../../src/network/overlay/sysctls.js';
 import type { NetworkTopology } from '../../../../src/network/routes/network-table.js';
 import { type Ruleset, renderChange, renderRuleset } from '../../../../src/network/tools/nft-ruleset.js';
+import { scaled } from '../../../helpers/seeds.js';
 
 const end = (number: number) => ({ Number: number, TunnelSubnets: [] });
 const tunnelAddress = (number: number) => tunnelAddressOf(end(number));
@@ -431,7 +432,7 @@ describe('the commands that apply the desired state', () => {
           assert.equal(after.routes.get(address), gateway);
         assert.deepEqual(after.portsWithoutHairpin, []);
       }),
-      { numRuns: 500 },
+      { numRuns: scaled(500) },
     );
   });
 });

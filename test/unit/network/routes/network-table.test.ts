@@ -9,6 +9,7 @@ import { DesiredRoutes } from '../../../../src/network/routes/desired-routes.js'
 import { NetworkTable } from '../../../../src/network/routes/network-table.js';
 import type { View } from '../../../../src/store/view.js';
 import { ReconcileHarness } from '../../../helpers/manager/reconcile-harness.js';
+import { scaled } from '../../../helpers/seeds.js';
 
 describe('peers in the network table', () => {
   it('have their data path address, or else the node’s own', () => {
@@ -219,7 +220,7 @@ describe('DNS names', () => {
           world.plan();
         }
       }),
-      { numRuns: 100 },
+      { numRuns: scaled(100) },
     );
   });
 });

@@ -7,6 +7,7 @@ import { inspectLiveLog, inspectLog } from '../../../../src/raft/log/inspect-log
 import { headerBytes, recordHeader, wasDurableBeyond } from '../../../../src/raft/log/record.js';
 import { RaftStorage } from '../../../../src/raft/log/storage.js';
 import { SimulatedDisk } from '../../../helpers/raft/simulated-disk.js';
+import { scaled } from '../../../helpers/seeds.js';
 
 const segmentBytes = 500;
 const membership = { voters: [{ id: 1, nodeID: 'n', address: 'h' }], learners: [] };
@@ -114,7 +115,7 @@ describe('the files of a log', () => {
         }
         await inspectedAsStarted(copy);
       }),
-      { numRuns: 400 },
+      { numRuns: scaled(400) },
     );
   });
 
@@ -137,7 +138,7 @@ describe('the files of a log', () => {
         }
         await inspectedAsStarted(copy);
       }),
-      { numRuns: 300 },
+      { numRuns: scaled(300) },
     );
   });
 
@@ -157,7 +158,7 @@ describe('the files of a log', () => {
           await inspectedAsStarted(copy);
         },
       ),
-      { numRuns: 400 },
+      { numRuns: scaled(400) },
     );
   });
 

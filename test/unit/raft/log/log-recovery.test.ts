@@ -5,6 +5,7 @@ import type { Entry, HardState, SnapshotMeta } from '../../../../src/raft/core/t
 import { snapshotName } from '../../../../src/raft/log/snapshot-file.js';
 import { RaftStorage } from '../../../../src/raft/log/storage.js';
 import { SimulatedDisk } from '../../../helpers/raft/simulated-disk.js';
+import { scaled } from '../../../helpers/seeds.js';
 
 const segmentBytes = 400;
 const entry = (index: number, term: number, text = `entry ${index} of ${term}`): Entry => ({
@@ -156,7 +157,7 @@ describe('the log on disk', () => {
           device.crash(random);
         }
       }),
-      { numRuns: 60 },
+      { numRuns: scaled(60) },
     );
   });
 

@@ -4,6 +4,7 @@ import { ShoalError } from '../../../../src/model/errors.js';
 import { isFinal, isLaterState } from '../../../../src/model/task/task-states.js';
 import { labelNames } from '../../../../src/worker/container/labels.js';
 import { ManualClock } from '../../../helpers/manual-clock.js';
+import { scaled } from '../../../helpers/seeds.js';
 import { type EngineCall, SimulatedEngine } from '../../../helpers/worker/simulated-engine.js';
 import { assignedTask, taskID, WorkerNode } from '../../../helpers/worker/worker-node.js';
 
@@ -248,7 +249,7 @@ describe('agent under random faults', () => {
           await world.node.stop();
         }
       }),
-      { numRuns: Number(process.env.SHOAL_PROPERTY_RUNS ?? 300) },
+      { numRuns: scaled(150) },
     );
   });
 });

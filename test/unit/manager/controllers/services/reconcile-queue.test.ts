@@ -4,6 +4,7 @@ import { ReconcileQueue } from '../../../../../src/manager/controllers/services/
 import { reconcile } from '../../../../../src/manager/reconcile/reconcile.js';
 import type { GenericResourceInit } from '../../../../../src/model/types.js';
 import { ReconcileHarness } from '../../../../helpers/manager/reconcile-harness.js';
+import { scaled } from '../../../../helpers/seeds.js';
 
 /** A new one that follows what changes. */
 function queueFor(world: ReconcileHarness): ReconcileQueue {
@@ -159,7 +160,7 @@ describe('the queue of services to plan', () => {
         }
       }),
       {
-        numRuns: 300,
+        numRuns: scaled(300),
         examples: [
           // A global service's reasons out of date: the plan that would mend them checks the service too.
           [

@@ -14,6 +14,7 @@ import type {
 } from '../../../../../src/model/types.js';
 import type { View } from '../../../../../src/store/view.js';
 import { ReconcileHarness } from '../../../../helpers/manager/reconcile-harness.js';
+import { scaled } from '../../../../helpers/seeds.js';
 
 const addNetwork = (world: ReconcileHarness, ID: string, Subnet: string, more: object = {}) =>
   addSubnets(world, ID, [{ Subnet, Gateway: Subnet.replace(/0\/\d+$/, '1'), ...more }]);
@@ -277,7 +278,7 @@ describe('addresses on overlay networks', () => {
         at.settle();
         assert.equal(at.running('all').length, 28); // 32, less both ends, the gateway and the virtual IP
       }),
-      { numRuns: 60 },
+      { numRuns: scaled(60) },
     );
   });
 });
@@ -361,7 +362,7 @@ describe('overlay networks in the store', () => {
         }
         assert.equal(allocateSubnets(complete('NetworkSpec', {}), world.store), 4);
       }),
-      { numRuns: 200 },
+      { numRuns: scaled(200) },
     );
   });
 

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import fc from 'fast-check';
 import type { ReplicatedJobInit, RestartPolicyInit } from '../../../../../src/model/types.js';
 import { ReconcileHarness } from '../../../../helpers/manager/reconcile-harness.js';
+import { scaled } from '../../../../helpers/seeds.js';
 
 describe('a job', () => {
   let world: ReconcileHarness;
@@ -181,7 +182,7 @@ describe('a job', () => {
         },
       ),
       {
-        numRuns: 150,
+        numRuns: scaled(150),
         // once failed: three runs of one slot made within one millisecond, taken for each other's elders
         examples: [
           [

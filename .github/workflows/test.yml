@@ -1,0 +1,45 @@
+name: Test
+
+on:
+  push:
+    branches: [main]
+  pull_request:
+  schedule:
+    - cron: '17 3 * * *'
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+jobs:
+  check:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 15
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 20
+      - run: npm run check
+
+  # The gate for each change; all tests at night and on demand.
+  engines:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 150
+    container:
+      image: node:20-bookworm # the tests install Debian 12's packages
+      # Labs create namespaces and cgroups, and their engines cannot keep images on the container's own overlay file system.
+      options: --privileged --init --cgroupns=host --volume /tmp --volume /var/cache/shoal --volume /lib/modules:/lib/modules:ro --shm-size=1g
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          fetch-depth: 0 # the upgrade tests build releases from the history
+      - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          micromamba-binary-path: /usr/local/bin/micromamba
+          init-shell: none
+      - if: github.event_name == 'push' || github.event_name == 'pull_request'
+        run: bash .ci/run
+      - if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
+        run: npm run test:full

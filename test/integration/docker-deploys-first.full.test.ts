@@ -1,0 +1,58 @@
+import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
+import { run } from '../../src/lab/run.js';
+import { seededRandom } from '../../src/model/random.js';
+import { CheckedDeployer } from '../helpers/deployments/checked-deployer.js';
+import { allKinds, commonFeatures, droppedFeatures, labelFeatures } from '../helpers/deployments/features.js';
+import { GeneratedStack } from '../helpers/deployments/generated-stack.js';
+import { StackCluster } from '../helpers/deployments/stack-cluster.js';
+import { firstSeed, scaled } from '../helpers/seeds.js';
+
+/** All features are dealt out among this many seeds. */
+const round = 6;
+const seeds = scaled(round);
+/** Stacks have jobs since version 23. */
+const knowsJobs = Number(/\d+/.exec(execFileSync('docker', ['--version'], { encoding: 'utf8' }))) >= 23;
+/** Docker's client drops `network_mode`, and has no key for the IPv6 of a network. */
+const kinds = allKinds.filter((kind) => kind !== 'sidecar' && (knowsJobs || !/job/i.test(kind)));
+const features = Object.fromEntries(
+  Object.entries({ ...labelFeatures, ...commonFeatures }).filter(([name]) => !/network-mode|ipv6/.test(name)),
+);
+
+describe('a generated stack that Docker’s client has deployed', () => {
+  let deployer: CheckedDeployer;
+  afterEach(() => deployer.cluster.api.stop());
+
+  async function deployWithDocker(seed: number, stack: GeneratedStack, resolve: string): Promise<void> {
+    const cluster = await new StackCluster(seed).start();
+    deployer = new CheckedDeployer(cluster);
+    deployer.write(stack.files());
+    const options = ['--config', cluster.api.folder, '-H', cluster.host];
+    await run('docker', [...options, 'stack', 'deploy', `--resolve-image=${resolve}`, '-c', deployer.file, 'shop']);
+    cluster.settle();
+  }
+
+  for (let seed = firstSeed; seed < firstSeed + seeds; seed++) {
+    it(`is not changed by a deployment of the same file, and as announced by the next version: seed ${seed}`, async () => {
+      const dealt = Object.keys(features).filter((_, at) => at % round === seed % round);
+      const stack = new GeneratedStack(seededRandom(seed), features, dealt, kinds);
+      const resolve = seed % 3 === 0 ? 'never' : 'always';
+      await deployWithDocker(seed, stack, resolve);
+      for (const mode of [resolve, 'changed', 'never']) await deployer.deployUnchanged(`--resolve-image=${mode}`);
+      stack.change(seed);
+      deployer.write(stack.files());
+      await deployer.deploy(`--resolve-image=${resolve}`);
+    });
+  }
+
+  for (const name of Object.keys(droppedFeatures)) {
+    it(`gets what that client has dropped, as announced: ${name}`, async () => {
+      const plain = { image: commonFeatures.image!, 'shoal.rebalance': labelFeatures['shoal.rebalance']! };
+      const stack = new GeneratedStack(seededRandom(1), { ...plain, [name]: droppedFeatures[name]! }, [name], ['web']);
+      await deployWithDocker(1, stack, 'always');
+      const { objects } = await deployer.deploy();
+      assert.ok(objects.includes('update service shop_s1'), objects.join());
+      await deployer.deployUnchanged();
+    });
+  }
+});

@@ -1,0 +1,288 @@
+import assert from 'node:assert/strict';
+import { existsSync, mkdirSync, readdirSync, statSync } from 'node:fs';
+import { join } from 'node:path';
+import winston from 'winston';
+import type { RepositoryUse, SaveRequest } from '../../src/features/volume-data/machine/backup-machine.js';
+import { CopierContainers } from '../../src/features/volume-data/machine/copier-containers.js';
+import { CopyVolumes } from '../../src/features/volume-data/machine/copy-volumes.js';
+import { EngineCalls } from '../../src/features/volume-data/machine/engine-calls.js';
+import { readCommandOutput } from '../../src/features/volume-data/restic/command-output.js';
+import { ResticMachine } from '../../src/features/volume-data/restic/restic-machine.js';
+import { type Clock, systemClock as clock } from '../../src/model/async/clock.js';
+import { newID } from '../../src/model/ids.js';
+import { defaultDiskReserve, parseDiskReserve } from '../../src/model/node/disks.js';
+import { systemRandom } from '../../src/model/random.js';
+import { copyVolumeName } from '../../src/model/volume/copies.js';
+import { labelNames } from '../../src/worker/container/labels.js';
+import { DockerEngine } from '../../src/worker/engine/docker-engine.js';
+import { assertSameTree, bashIn } from '../helpers/copier-trees.js';
+import { eventually } from '../helpers/eventually.js';
+import { docker } from '../helpers/lab.js';
+import { useBackupServers } from '../helpers/real-programs/backup-servers.js';
+import { loadImage } from '../helpers/real-programs/images.js';
+import { hasAllCases } from '../helpers/seeds.js';
+import { useSharedLab } from '../helpers/shared-lab.js';
+
+const image = 'restic/restic:0.18.1';
+const password = 'a $(long) "password"';
+const id = () => newID(systemRandom);
+
+const fileKinds = `mkdir -p deep/er empty; head -c 3000000 /dev/urandom >deep/er/random; printf one >same; touch -d @1000000000.123456789 same
+  truncate -s 200M holes; printf end >>holes; ln same deep/hard; ln -s /nowhere link; mkfifo pipe; mknod null c 1 3; printf x >$'odd \\xff\\n'
+  chown -h 70:71 . deep link same; chmod 4750 same; chmod 2700 .; chmod 0 deep/er; setfattr -n user.note -v kept . same`;
+
+describe('restic in a container of the engine', function () {
+  this.timeout(300_000);
+  const servers = useBackupServers(() => lab());
+  const lab = useSharedLab(1);
+  let engine: DockerEngine;
+  let volumes: CopyVolumes;
+  let backups: ResticMachine;
+
+  async function run(...args: string[]): Promise<string> {
+    const { code, stdout, stderr } = await docker(lab().hosts[0]!, 'engine', ...args);
+    assert.equal(code, 0, stderr);
+    return stdout.trim();
+  }
+
+  function machineOf(nodeID: string, diskReserve = defaultDiskReserve): ResticMachine {
+    const [calls, log] = [new EngineCalls(engine.access), winston.createLogger({ silent: true })];
+    const containers = new CopierContainers(calls, nodeID, log, diskReserve);
+    return new ResticMachine({ nodeID, engine: calls, volumes, containers, clock, log, alone: (_, work) => work() });
+  }
+
+  function useOf(location: string, { credentials = '', Password = password, Image = image } = {}): RepositoryUse {
+    const access = {
+      Image,
+      Password: Buffer.from(Password),
+      Credentials: Buffer.from(credentials),
+      UsesHostNetwork: false,
+    };
+    const { signal } = new AbortController();
+    return { workID: id(), location, access, rate: 0, signal, onProgress() {}, onLockedOut() {} };
+  }
+
+  const folderOf = async (copyID: string, name?: string) =>
+    (await volumes.find(copyVolumeName(copyID, name)))!.Mountpoint;
+
+  /** A complete copy of the volumes `data` and `empty`. */
+  async function staged(script: string) {
+    const copyID = id();
+    await volumes.createCopy(copyID, ['data', 'empty']);
+    bashIn(await folderOf(copyID), 'touch complete');
+    bashIn(await folderOf(copyID, 'empty'), 'chown 5:6 .');
+    bashIn(await folderOf(copyID, 'data'), script);
+    return { copyID };
+  }
+
+  const save = (use: RepositoryUse, source: SaveRequest['source'], series = 'db') =>
+    backups.save(use, { series, stack: 'shop', time_ms: Date.now(), volumes: ['data', 'empty'], source });
+
+  async function restored(use: RepositoryUse, snapshotID: string, sources = ['data', 'empty']): Promise<string> {
+    const copyID = id();
+    await backups.restore(use, {
+      snapshotID,
+      copyID,
+      volumes: sources.map((source) => ({ name: `new-${source}`, source })),
+    });
+    assert.ok(existsSync(join(await folderOf(copyID), 'complete')));
+    return copyID;
+  }
+
+  const containers = () => run('ps', '--all', '--quiet', '--filter=name=shoal-copier-restic');
+  const filesIn = (part: string) => readdirSync(join(servers.at('folder'), part));
+  const folder = () => useOf(servers.at('folder'));
+  const dump = (script: string) => ({ taskID: 'task', command: ['sh', '-c', script] });
+
+  before(async () => {
+    await loadImage(lab().hosts, image);
+    engine = new DockerEngine(lab().hosts[0]!.engineSocket, clock);
+    volumes = new CopyVolumes(new EngineCalls(engine.access));
+    backups = machineOf('one');
+    await run(
+      'run',
+      '-d',
+      '--name=task',
+      '--network=none',
+      `--label=${labelNames.taskID}=task`,
+      '--entrypoint=sleep',
+      image,
+      '9999',
+    );
+    await backups.prepare(folder(), { series: 'db', mayCreate: true });
+  });
+  afterEach(() => eventually(async () => (await containers()) || undefined));
+  after(() => engine?.reset());
+
+  it('restores all kinds of files as they were, and so does restic alone', async () => {
+    const source = await staged(fileKinds);
+    const first = await save(folder(), source);
+    // Only its content tells.
+    bashIn(await folderOf(source.copyID, 'data'), 'printf two >same; touch -d @1000000000.123456789 same');
+    const second = await save(folder(), source);
+    assert.deepEqual(await backups.list(folder()), [first, second]);
+    assert.deepEqual([second.Volumes, second.Stack, second.IsDump], [['data', 'empty'], 'shop', false]);
+
+    const copyID = await restored(folder(), second.ID);
+    for (const name of ['data', 'empty'])
+      assertSameTree(await folderOf(copyID, `new-${name}`), await folderOf(source.copyID, name));
+    assert.ok(statSync(join(await folderOf(copyID, 'new-data'), 'holes')).blocks * 512 < 10_000_000);
+    await servers.restic(
+      servers.at('folder'),
+      password,
+      'restore',
+      'latest',
+      '--sparse',
+      '--target',
+      servers.at('plain'),
+    );
+    assertSameTree(servers.at('plain/volumes/data'), await folderOf(source.copyID, 'data'));
+  });
+
+  it('makes no snapshot of a command that fails, prints nothing or is cancelled', async () => {
+    const before = filesIn('snapshots');
+    await assert.rejects(
+      save(folder(), dump('echo half; echo no such table >&2; exit 3')),
+      /exit code 3: no such table/,
+    );
+    await assert.rejects(save(folder(), dump('true')), /printed nothing/);
+    await assert.rejects(save(folder(), { taskID: 'task', command: ['pg_dunp'] }), /exit code 12.: .*pg_dunp/);
+    const cancel = new AbortController();
+    const use = { ...folder(), signal: cancel.signal, onProgress: () => cancel.abort() };
+    await assert.rejects(save(use, dump('head -c 9000000 /dev/zero; sleep 999')), /cancelled/);
+    assert.deepEqual(filesIn('snapshots'), before);
+  });
+
+  it('runs a command once its container is no longer paused', async () => {
+    await run('pause', 'task');
+    const calls = new EngineCalls(engine.access);
+    const output: Buffer[] = [];
+    let waits = 0;
+    const after: Clock['after'] = (delay_ms, call) => {
+      if (waits++ === 0) void run('unpause', 'task');
+      return clock.after(delay_ms, call);
+    };
+    const write = (data: Buffer) => void output.push(data);
+    await readCommandOutput(calls, { ...clock, after }, { ...dump('echo all'), signal: folder().signal, write });
+    assert.equal(output.join(''), 'all\n');
+  });
+
+  it('makes no snapshot that lacks a file', async () => {
+    const before = filesIn('snapshots');
+    // restic cannot read below the longest path that the kernel takes.
+    const source = await staged(
+      'name=$(printf %0250d 0); for _ in {1..17}; do mkdir $name; cd $name; done; touch file',
+    );
+    await assert.rejects(save(folder(), source), /could not save all files/);
+    assert.deepEqual(filesIn('snapshots'), before);
+  });
+
+  it('says what is missing or wrong, and creates no repository where one should be', async () => {
+    const prepare = (use: RepositoryUse, mayCreate: boolean) => backups.prepare(use, { series: 'db', mayCreate });
+    await assert.rejects(prepare(useOf(servers.at('folder'), { Password: 'other' }), true), /password is wrong/);
+    await assert.rejects(prepare(useOf(servers.at('no/parent')), true), /folder .*\/no does not exist/);
+    mkdirSync(servers.at('unmounted'));
+    await assert.rejects(prepare(useOf(servers.at('unmounted')), false), /had backups before/);
+    await assert.rejects(prepare(useOf(servers.at('unmounted/below')), false), /had backups before/);
+    assert.deepEqual(readdirSync(servers.at('unmounted')), []);
+    const Image = '127.0.0.1:9/restic:1'; // on the lab's host
+    await assert.rejects(prepare(useOf(servers.at('folder'), { Image }), true), /cannot pull it \(.*refused/);
+  });
+
+  it('uses SFTP, but only with the known key of the server, and says which key is wrong', async () => {
+    const { location, credentials, otherHostKey, otherUserKey } = await servers.sftp();
+    const use = useOf(location, { credentials });
+    const options = { series: 'db', mayCreate: true };
+    await assert.rejects(
+      backups.prepare(useOf(location, { credentials: otherHostKey }), options),
+      /Host key verification failed/,
+    );
+    await assert.rejects(backups.prepare(useOf(location, { credentials: otherUserKey }), options), /Permission denied/);
+    await backups.prepare(use, options);
+    let inspected: Promise<string> | undefined;
+    const inspect = async () =>
+      run('inspect', await containers()).finally(() => run('exec', 'task', 'sh', '-c', ': >/inspected'));
+    const onProgress = () => (inspected ??= inspect());
+    const { ID, IsDump } = await save(
+      { ...use, onProgress },
+      dump('seq 2000000; until [ -e /inspected ]; do sleep 0.1; done'),
+    );
+    assert.match((await inspected)!, /"NetworkMode": "bridge"/);
+    assert.ok(IsDump);
+    for (const secret of ['(long)', credentials.split('\n')[2]!]) assert.ok(!(await inspected)!.includes(secret));
+    const root = await folderOf(await restored(use, ID, ['empty']), 'new-empty');
+    assert.deepEqual(readdirSync(root), ['dump']);
+    assert.equal(bashIn(root, 'md5sum <dump'), bashIn(root, 'seq 2000000 | md5sum'));
+  });
+
+  if (!hasAllCases) return;
+
+  it('gives up a server that refuses, or does not know the keys', async () => {
+    const { location, credentials, secretKey } = await servers.s3();
+    const prepare = (use: RepositoryUse) => backups.prepare(use, { series: 'db', mayCreate: true });
+    await prepare(useOf(location, { credentials }));
+    await Promise.all([
+      assert.rejects(prepare(useOf(location.replace('3943', '3944'), { credentials })), /cannot reach/),
+      assert.rejects(
+        prepare(useOf(`${location}/1`, { credentials: credentials.replace(secretKey, 'mistyped') })),
+        /denied|signature/i,
+      ),
+      assert.rejects(
+        prepare(useOf(`${location}/2`, { credentials: credentials.split('-----')[0]! })),
+        /unknown authority/,
+      ),
+    ]);
+  });
+
+  it("waits for another node's lock, and removes that of its own killed container", async () => {
+    const source = await staged('head -c 30000000 /dev/urandom >random');
+    const saving = save({ ...folder(), rate: 100_000 }, source);
+    saving.catch(() => {});
+    await eventually(async () => (filesIn('locks').length > 0 ? undefined : 'no lock'));
+    const [name, locks] = [await containers(), filesIn('locks')];
+    const cancel = new AbortController();
+    let waits = 0;
+    const waiting = { ...folder(), signal: cancel.signal, onLockedOut: (is: boolean) => (waits += Number(is)) };
+    const forgetting = machineOf('two').forget(waiting, 'db', { last: 1 });
+    await eventually(async () => (waits > 0 ? undefined : 'it does not wait'));
+    cancel.abort();
+    await assert.rejects(forgetting, /cancelled/);
+    assert.deepEqual(filesIn('locks'), locks);
+    await run('kill', name);
+    await assert.rejects(saving, /stopped/);
+    const other = await save(folder(), dump('echo other'), 'other');
+    const newest = await save(folder(), source);
+    await backups.forget(folder(), 'db', { last: 1 });
+    assert.deepEqual(await backups.list(folder()), [other, newest]);
+    assert.deepEqual(filesIn('locks'), []);
+  });
+
+  it('forgets nothing while a snapshot from a wrong clock would be kept in the place of the newest', async () => {
+    const request = { series: 'early', stack: '', volumes: ['data'], source: dump('echo one') };
+    await backups.save(folder(), { ...request, time_ms: Date.now() + 86_400_000 });
+    await backups.save(folder(), { ...request, time_ms: Date.now() });
+    const before = filesIn('snapshots');
+    await assert.rejects(backups.forget(folder(), 'early', { last: 1 }), /has not come yet/);
+    assert.deepEqual(filesIn('snapshots'), before);
+  });
+
+  it('completes no copy from a damaged repository, of a volume that is not in the snapshot, or without room', async () => {
+    const use = useOf(servers.at('damaged'));
+    await backups.prepare(use, { series: 'db', mayCreate: true });
+    const { ID } = await save(use, await staged('head -c 30000000 /dev/urandom >random'));
+    await assert.rejects(restored(use, ID, ['other']), /has no volume other/);
+    const request = { snapshotID: ID, copyID: id(), volumes: [{ name: 'data', source: 'data' }] };
+    const reserving = machineOf(id(), parseDiskReserve('1p'));
+    await assert.rejects(reserving.restore(use, { ...request, copyID: id() }), /must stay free \(--min-free-disk\)/);
+    const Options = { type: 'tmpfs', device: 'tmpfs', o: 'size=20m' };
+    await volumes.create({ Name: copyVolumeName(request.copyID, 'data'), Driver: 'local', Options, Labels: {} });
+    await assert.rejects(backups.restore(use, request), /too little room .* 29 MiB are needed/);
+    bashIn(
+      servers.at('damaged'),
+      'printf damaged | dd of="$(ls -S data/*/* | head -1)" bs=1 seek=5000 conv=notrunc status=none',
+    );
+    request.copyID = id();
+    await assert.rejects(backups.restore(use, request), /could not restore all files|cannot restore/);
+    for (const name of [undefined, 'data']) assert.deepEqual(readdirSync(await folderOf(request.copyID, name)), []);
+  });
+});

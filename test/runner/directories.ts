@@ -1,0 +1,46 @@
+import { availableParallelism } from 'node:os';
+
+/** Test files that run at once. Each gets a range of ports, which sets the limit. */
+export const jobs = Math.min(16, availableParallelism());
+/** Linux's default limits on neighbour tables and inotify fit about 32 hosts. */
+const labJobs = Math.min(4, jobs);
+
+export interface Needs {
+  jobs: number;
+  /** Root, the Debian packages of labs, and these, as `command:package` or `/path:package`. */
+  packages?: readonly string[];
+  /** It installs programs from conda-forge. */
+  micromamba?: true;
+}
+
+const mainPackages = ['curl:curl', 'python3:python3', 'chromium:chromium', 'certutil:libnss3-tools'];
+const allPackages = [
+  ...mainPackages,
+  ...'docker-registry faketime firewalld fish mandoc mmdebstrap pebble prometheus redis-server rsync tcpdump tmux ufw wrk zsh'
+    .split(' ')
+    .map((name) => `${name}:${name}`),
+  'cfssl:golang-cfssl',
+  'getfattr:attr',
+  'h2load:nghttp2-client',
+  'linux.uml:user-mode-linux',
+  'man:man-db',
+  'setcap:libcap2-bin',
+  'setfacl:acl',
+  '/usr/lib/python3/dist-packages/docker:python3-docker',
+  '/usr/share/bash-completion/bash_completion:bash-completion',
+];
+
+/** The directories of test/, and what their tests need. */
+export const directories = {
+  unit: { jobs },
+  system: { jobs },
+  simulation: { jobs },
+  mutants: { jobs },
+  integration: { jobs: labJobs, packages: mainPackages },
+  extended: { jobs: labJobs, packages: allPackages },
+  'real-programs': { jobs: labJobs, packages: allPackages, micromamba: true },
+  'failure-detection': { jobs: 1, packages: allPackages, micromamba: true },
+  package: { jobs: labJobs, packages: allPackages },
+} satisfies Record<string, Needs>;
+
+export type Directory = keyof typeof directories;

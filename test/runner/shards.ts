@@ -1,0 +1,122 @@
+import { readdirSync } from 'node:fs';
+import { join } from 'node:path';
+import { packageRoot } from '../../src/model/package-root.js';
+import { type Directory, directories, type Needs } from './directories.js';
+
+/** One run of mocha. */
+export interface Shard {
+  name: string;
+  /** Below test/, without `.test.ts`: `unit/docs`. */
+  files: readonly string[];
+  env?: Readonly<Record<string, string>>;
+  /** On the Node.js that the packages ship. Otherwise on the machine's. */
+  usesShippedNode?: boolean;
+}
+
+export const testFiles = (): string[] =>
+  readdirSync(join(packageRoot(), 'test'), { recursive: true, encoding: 'utf8' })
+    .filter((path) => path.endsWith('.test.ts'))
+    .map((path) => path.slice(0, -'.test.ts'.length))
+    .sort();
+
+export const directoryOf = (file: string) => file.split('/')[0] as Directory;
+
+/** These start first, the slowest in front, so that jobs and shards end at about the same time. */
+const slowFiles: readonly string[] = [
+  'package/upgrade-all',
+  'system/daemon/membership/cluster',
+  'system/cli/hostile.full',
+  'integration/services',
+  'integration/kernel-plane.full',
+  'integration/networks',
+  'integration/cluster',
+  'extended/upgrade.full',
+  'extended/beside-swarm.full',
+  'extended/takeover.full',
+  'extended/upgrade-with-engines.full',
+  'extended/port-ranges.full',
+  'extended/volume-machine.full',
+  'real-programs/production-stack.full',
+  'real-programs/postgresql.full',
+  'real-programs/moving-postgresql',
+  'real-programs/proxies.full',
+  'real-programs/backups-postgresql.full',
+  'real-programs/restic.full',
+  'failure-detection/standby-postgresql',
+  'failure-detection/faults',
+  'failure-detection/daemon-restarts.full',
+];
+
+const ordered = [...new Set([...slowFiles, ...testFiles()])];
+const filesIn = (...names: Directory[]) => ordered.filter((file) => names.includes(directoryOf(file)));
+
+function shortShard(...names: Directory[]): Shard {
+  return { name: names.join(', '), files: filesIn(...names).filter((file) => !file.endsWith('.full')) };
+}
+
+/** Into how many shards `test:full` splits a directory to keep each below ten minutes on two cores. */
+const shardCounts: Partial<Record<Directory, number>> = {
+  integration: 2,
+  extended: 4,
+  'real-programs': 3,
+  'failure-detection': 3,
+};
+
+function fullShards(directory: Directory): Shard[] {
+  const count = shardCounts[directory] ?? 1;
+  return Array.from({ length: count }, (_, index) => ({
+    name: count === 1 ? directory : `${directory}-${index + 1}`,
+    files: filesIn(directory).filter((_, at) => at % count === index),
+    env: { TEST_SCALE: process.env.TEST_SCALE || (directory === 'simulation' ? '10' : '2') },
+    usesShippedNode: directory !== 'package', // which installs by npm
+  }));
+}
+
+/** What depends most on the engine. The other shards use the machine's own, 20.10 on Debian 12: that is repeated only for the reference page. */
+function engineShards(): Shard[] {
+  const isRecorded = Boolean(process.env.SHOAL_ENGINE_RESULTS);
+  const files = [
+    'integration/networks',
+    'integration/worker.full',
+    'integration/docker-client',
+    'real-programs/builds-and-registries',
+    'integration/docker-engine',
+    ...(isRecorded ? ['integration/mesh'] : []),
+  ];
+  return [...(isRecorded ? ['20.10'] : []), '26.1', '28.5', '29'].map((engine) => ({
+    name: `engine-${engine}`,
+    files,
+    env: { SHOAL_LAB_ENGINE: engine },
+  }));
+}
+
+const test = [shortShard('unit', 'system', 'simulation'), shortShard('integration')];
+const features = [shortShard('extended', 'real-programs', 'package'), shortShard('failure-detection')];
+
+export const suites = {
+  check: [shortShard('unit', 'system')],
+  test,
+  gate: [...test, ...features].map((shard) => ({ ...shard, usesShippedNode: true })),
+  full: [...(Object.keys(directories) as Directory[]).flatMap(fullShards), ...engineShards()],
+} satisfies Record<string, Shard[]>;
+
+/** The shards of `test:full` with these names; `extended` stands for `extended-1`, `extended-2` and so on. */
+export function shardsNamed(names: readonly string[]): Shard[] {
+  const shards = names.flatMap((wanted) => {
+    const found = suites.full.filter(({ name }) => name === wanted || name.replace(/-[\d.]+$/, '') === wanted);
+    if (found.length > 0) return found;
+    throw new Error(`there is no shard "${wanted}"; the shards are ${suites.full.map(({ name }) => name).join(', ')}`);
+  });
+  return [...new Set(shards)];
+}
+
+/** What the directories of the files need together. */
+export function needsOf(files: readonly string[]) {
+  const needs = files.map((file): Needs => directories[directoryOf(file)]);
+  return {
+    jobs: Math.min(...needs.map(({ jobs }) => jobs)),
+    root: needs.some(({ packages }) => packages !== undefined),
+    packages: [...new Set(needs.flatMap(({ packages }) => packages ?? []))],
+    micromamba: needs.some(({ micromamba }) => micromamba),
+  };
+}
