@@ -60,9 +60,9 @@ export class Lab {
 
   /** Creates and starts the hosts; removes everything when one fails to start. */
   static async up(options: LabOptions): Promise<Lab> {
+    const layout = new LabLayout(options.name, options.directory);
     checkOptions(options);
     await checkSharedEngine(options.sharedEngine);
-    const layout = new LabLayout(options.name, options.directory);
     if (existsSync(layout.stateFile)) {
       throw new ShoalError(
         'failed-precondition',

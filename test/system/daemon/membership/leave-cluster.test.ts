@@ -31,7 +31,7 @@ describe('a node that leaves and cannot ask anybody', function () {
     const spec = complete('SwarmSpec', { EncryptionConfig: { AutoLockManagers: autolock } });
     const nodeID = await daemon.init(initRequest({ spec }));
     const Secret = { ID: 's', Spec: { Name: 's', Labels: {}, Data: Buffer.from('x') } };
-    const File = { Name: 's', UID: '0', GID: '0', Mode: 0o400 };
+    const File = { Name: 's', UID: String(process.getuid!()), GID: String(process.getgid!()), Mode: 0o400 };
     const ContainerSpec = { Image: 'web', Secrets: [{ SecretID: 's', SecretName: 's', File }] };
     const Spec = complete('ServiceSpec', {
       Name: 'web',
