@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { existsSync } from 'node:fs';
-import { rm } from 'node:fs/promises';
+import { mkdtemp, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Daemon } from '../../../../src/daemon/daemon.js';
 import { tmpfsLocations } from '../../../../src/daemon/host/tmpfs-directory.js';
@@ -17,6 +17,19 @@ describe('a node that leaves and cannot ask anybody', function () {
     daemons = new Daemons();
   });
   afterEach(() => daemons.close());
+
+  // /dev/shm/shoal belongs to the first user who ran a daemon.
+  const { XDG_RUNTIME_DIR: former } = process.env;
+  let runtimeDirectory: string;
+  before(async () => {
+    runtimeDirectory = await mkdtemp('/dev/shm/shoal-leave-');
+    process.env.XDG_RUNTIME_DIR = runtimeDirectory;
+  });
+  after(async () => {
+    if (former === undefined) delete process.env.XDG_RUNTIME_DIR;
+    else process.env.XDG_RUNTIME_DIR = former;
+    await rm(runtimeDirectory, { recursive: true });
+  });
 
   const inMemory = (nodeID: string) =>
     tmpfsLocations(process.env)
