@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import type { Host } from '../../src/lab/hosts/host.js';
 import { eventually } from '../helpers/eventually.js';
-import { formCluster, getFromClient, networkDifferences, shoal, useTestLab } from '../helpers/lab.js';
+import { formCluster, getFromClient, networkDifferences, shoal, shoalOutput, useTestLab } from '../helpers/lab.js';
 import { converged, leaderOf, nodesOf, runningOf } from '../helpers/service.js';
 
 const port = 8080;
@@ -97,7 +97,7 @@ describe('machines that get new addresses', function () {
     await Promise.all(others.map(join));
     await isWhole(first, 1);
     assert.deepEqual(await containers(), before);
-    for (const { name } of managers().slice(1)) assert.equal((await shoal(first, 'node', 'promote', name)).code, 0);
+    for (const { name } of managers().slice(1)) await shoalOutput(first, 'node', 'promote', name);
     await isWhole(first, 3);
   });
 });

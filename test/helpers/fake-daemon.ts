@@ -21,6 +21,7 @@ export class ErrorResponse {
   constructor(
     readonly status: number,
     readonly message: string,
+    readonly code?: string,
   ) {}
 }
 
@@ -85,5 +86,7 @@ function respond(answer: unknown, response: ServerResponse): void {
   response.statusCode = refused ? answer.status : 200;
   response.setHeader('Content-Type', 'application/json');
   response.setHeader('Api-Version', '1.47');
-  response.end(answer === undefined ? '' : JSON.stringify(refused ? { message: answer.message } : answer));
+  response.end(
+    answer === undefined ? '' : JSON.stringify(refused ? { message: answer.message, code: answer.code } : answer),
+  );
 }

@@ -1,8 +1,9 @@
+import { isDeepStrictEqual } from 'node:util';
 import type { Node, Preview } from '../../model/api-types.js';
 import { hasReason, waitsForData } from '../../model/reasons/reasons.js';
 import { objectPath } from '../base/client/client.js';
 import type { CommandContext } from '../base/context.js';
-import { CliError, forEachReference } from '../base/errors.js';
+import { CliError, DaemonError, forEachReference } from '../base/errors.js';
 import { dryRunQuery, printPreview } from '../base/output/dry-run.js';
 import { oneLine } from '../base/output/table.js';
 import { printWarnings } from '../base/output/warnings.js';
@@ -37,22 +38,29 @@ export async function updateNodes(
     const node = await getNode(context, reference);
     const spec = change(node);
     if (spec === undefined) return;
-    const path = objectPath('nodes', node.ID ?? reference, 'update');
-    const preview = () => {
-      const query = { version: node.Version?.Index, ...dryRunQuery };
-      return context.client.post<Preview>(path, { query, body: spec });
-    };
+    const preview = () => postNodeSpec<Preview>(context, node, spec, dryRunQuery);
     if (dryRunFormat !== undefined) return printPreview(context, await preview(), dryRunFormat);
     const isDrain = spec.Availability === 'drain' && node.Spec?.Availability !== 'drain';
     // With all warnings. After an error the update itself says what is wrong.
     if (isDrain) printCostOfDrain(context, await preview().catch((): Preview => ({})));
-    const answer = await context.client.post<{ Warnings?: string[] } | undefined>(path, {
-      query: { version: node.Version?.Index },
-      body: spec,
-    });
+    const answer = await postNodeSpec<{ Warnings?: string[] } | undefined>(context, node, spec);
     if (!isDrain) printWarnings(context, answer);
     context.out.write(`${successMessage(reference)}\n`);
   });
+}
+
+/** A node's own reports change its version too, for example after a promotion or an election. Only a changed spec is a conflict for the user. */
+async function postNodeSpec<T>(context: CommandContext, node: Node, body: Node['Spec'], query = {}): Promise<T> {
+  const { ID = '', Version, Spec } = node;
+  try {
+    const path = objectPath('nodes', ID, 'update');
+    return await context.client.post<T>(path, { query: { version: Version?.Index, ...query }, body });
+  } catch (thrown) {
+    if (!(thrown instanceof DaemonError && thrown.code === 'out-of-sequence')) throw thrown;
+    const current = await getNode(context, ID);
+    if (current.Version?.Index === Version?.Index || !isDeepStrictEqual(current.Spec, Spec)) throw thrown;
+    return postNodeSpec(context, current, body, query);
+  }
 }
 
 /** Says which tasks will not run while the node is drained, as other nodes lack their volumes, and which lose data. */
