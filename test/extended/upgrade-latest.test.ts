@@ -12,7 +12,7 @@ import { swarmOf, upgrade } from '../helpers/upgrades/upgrade-node.js';
 const release = releases.at(-1)!;
 const port = 8080;
 
-// The path of the upgrade guide. Downgrades, crashes, role changes and the older releases are in upgrade.test.ts.
+// The path of the upgrade guide. Downgrades, crashes, role changes and the older releases are in upgrade-suite.ts.
 describe(`an upgrade from the latest release, ${release.version}, under load`, function () {
   this.timeout(300_000);
   const lab = useTestLab(4, { installation: useRelease(release) });

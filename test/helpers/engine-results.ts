@@ -1,6 +1,6 @@
 import { execFileSync } from 'node:child_process';
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
-import { join, relative } from 'node:path';
+import { join } from 'node:path';
 import { engineFolder } from '../../src/lab/engines/install.js';
 import { engineVersions } from '../../src/lab/engines/releases.js';
 import { packageRoot } from '../../src/model/package-root.js';
@@ -24,10 +24,6 @@ const resultsFile = join(packageRoot(), 'test', 'data', 'engine-results.json');
 
 const readResults = (): EngineResults[] =>
   existsSync(resultsFile) ? JSON.parse(readFileSync(resultsFile, 'utf8')) : [];
-
-/** `integration/worker` for the built file of that test. */
-export const testName = (file: string): string =>
-  relative(join(packageRoot(), 'dist', 'test'), file).replace(/\.test\.js$/, '');
 
 /** Replaces the results of the files that ran; those of others stay. */
 export function recordEngineResults(engine: string, counts: ReadonlyMap<string, TestCounts>): void {

@@ -6,6 +6,8 @@ import { Lab, type LabOptions } from '../../src/lab/lab.js';
 import { tryRun } from '../../src/lab/run.js';
 
 let labs = 0;
+
+export const relaxedTimeout_s = 3;
 let isRelaxed = false;
 
 /**
@@ -14,11 +16,11 @@ let isRelaxed = false;
  */
 export function chooseTimeouts(hook: Mocha.Context): void {
   isRelaxed = !hook.test?.file?.includes('/test/failure-detection/');
-  process.env.SHOAL_ELECTION_TIMEOUT = isRelaxed ? '3s' : '';
+  process.env.SHOAL_ELECTION_TIMEOUT = isRelaxed ? `${relaxedTimeout_s}s` : '';
 }
 
 /** What a test that runs `swarm init` by itself adds, outside test/failure-detection/. */
-export const relaxedHeartbeat = '--dispatcher-heartbeat=3s';
+export const relaxedHeartbeat = `--dispatcher-heartbeat=${relaxedTimeout_s}s`;
 
 /**
  * Creates a test cluster before the tests of a `describe` and removes it after them. Starts daemons unless
@@ -100,7 +102,10 @@ export async function formCluster({ hosts }: Lab, managers: number): Promise<voi
   };
   const ListenAddr = '0.0.0.0:2377';
   // Most tests look at where tasks are after a node is back, so those stay unless a test asks for more.
-  const Spec = { Labels: { 'shoal.rebalance': 'off' }, ...(isRelaxed && { Dispatcher: { HeartbeatPeriod: 3e9 } }) };
+  const Spec = {
+    Labels: { 'shoal.rebalance': 'off' },
+    ...(isRelaxed && { Dispatcher: { HeartbeatPeriod: relaxedTimeout_s * 1e9 } }),
+  };
   await must(first, 'POST', '/swarm/init', { ListenAddr, Spec });
   const { JoinTokens } = await must<{ JoinTokens: { Manager: string; Worker: string } }>(first, 'GET', '/swarm');
   const join = (host: Host, JoinToken: string) =>

@@ -2,8 +2,7 @@ import { readdirSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { inspect } from 'node:util';
 import fc from 'fast-check';
-import { recordResult } from '../runner/results.js';
-import { testName } from './engine-results.js';
+import { recordResult, testName } from '../runner/results.js';
 import { firstSeed, scaled } from './seeds.js';
 
 fc.configureGlobal({ seed: firstSeed, numRuns: scaled(100) });

@@ -1,6 +1,6 @@
 import mocha from 'mocha';
-import { recordResult, type TestResult } from '../runner/results.js';
-import { recordEngineResults, type TestCounts, testName } from './engine-results.js';
+import { recordResult, type TestResult, testName } from '../runner/results.js';
+import { recordEngineResults, type TestCounts } from './engine-results.js';
 
 /** Enough for a comparison to get to what differs. */
 const messageLines_max = 40;

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
-import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
+import { cpSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { run, tryRun } from '../../src/lab/run.js';
 import { packageRoot } from '../../src/model/package-root.js';
 import { eventually } from '../helpers/eventually.js';
@@ -24,7 +24,11 @@ describe('shoal installed by npm on a machine with Node and Docker Engine alone'
 
   let tarball: string;
   before(async () => {
-    const output = await tryRun('npm', ['pack', '--pack-destination', root], { cwd: packageRoot() });
+    // In the checkout, npm would rebuild dist/ while other tests use it. A copy without node_modules/ is packed as it is.
+    const copy = join(root, 'checkout');
+    const filter = (path: string) => !['.git', 'node_modules'].includes(basename(path));
+    cpSync(packageRoot(), copy, { recursive: true, filter });
+    const output = await tryRun('npm', ['pack', '--pack-destination', root], { cwd: copy });
     assert.equal(output.code, 0, output.stderr);
     tarball = join(root, readdirSync(root).find((name) => name.endsWith('.tgz'))!);
   });

@@ -41,7 +41,8 @@ function provideFor(shards: readonly Shard[]): void {
 function runAll(shards: readonly Shard[], notes: readonly string[], repeatCommand?: string): void {
   const all: TestResult[] = [];
   const summary: string[] = [];
-  if (!succeeds('npm', 'run', '--silent', 'lint'))
+  const hasUnitTests = shards.some(({ files }) => files.some((file) => directoryOf(file) === 'unit'));
+  if (hasUnitTests && !succeeds('npm', 'run', '--silent', 'lint'))
     all.push({ state: 'failed', text: 'lint: `npm run lint` shows why, and `npm run format` fixes most' });
   for (const shard of shards) {
     console.log(`\n== ${shard.name}`);

@@ -1,4 +1,6 @@
 import { appendFileSync } from 'node:fs';
+import { join, relative } from 'node:path';
+import { packageRoot } from '../../src/model/package-root.js';
 
 export interface TestResult {
   /** `timed` only adds to the time of its file. */
@@ -8,6 +10,10 @@ export interface TestResult {
   file?: string;
   duration_ms?: number;
 }
+
+/** `integration/worker` for the built file of that test. */
+export const testName = (file: string): string =>
+  relative(join(packageRoot(), 'dist', 'test'), file).replace(/\.test\.js$/, '');
 
 /** Passes a result from one of mocha's processes to the runner, if there is one. */
 export function recordResult(result: TestResult): void {

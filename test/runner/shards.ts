@@ -1,4 +1,4 @@
-import { readdirSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { packageRoot } from '../../src/model/package-root.js';
 import { type Directory, directories, type Needs } from './directories.js';
@@ -21,52 +21,34 @@ export const testFiles = (): string[] =>
 
 export const directoryOf = (file: string) => file.split('/')[0] as Directory;
 
-/** These start first, the slowest in front, so that jobs and shards end at about the same time. */
-const slowFiles: readonly string[] = [
-  'package/upgrade-all',
-  'system/daemon/membership/cluster',
-  'system/cli/hostile.full',
-  'integration/services',
-  'integration/kernel-plane.full',
-  'integration/networks',
-  'integration/cluster',
-  'extended/upgrade.full',
-  'extended/beside-swarm.full',
-  'extended/takeover.full',
-  'extended/upgrade-with-engines.full',
-  'extended/port-ranges.full',
-  'extended/volume-machine.full',
-  'real-programs/production-stack.full',
-  'real-programs/postgresql.full',
-  'real-programs/moving-postgresql',
-  'real-programs/proxies.full',
-  'real-programs/backups-postgresql.full',
-  'real-programs/restic.full',
-  'failure-detection/standby-postgresql',
-  'failure-detection/faults',
-  'failure-detection/daemon-restarts.full',
-];
+/** The seconds that slow files take in `test:full` on two cores, as it prints them. They only order and distribute the files. */
+export const durations_s: Readonly<Record<string, number>> = JSON.parse(
+  readFileSync(join(packageRoot(), 'test/runner/durations.json'), 'utf8'),
+);
+const duration_s = (file: string) => durations_s[file] ?? (needsOf([file]).root ? 10 : 1);
+const total_s = (files: readonly string[]) => files.reduce((sum, file) => sum + duration_s(file), 0);
 
-const ordered = [...new Set([...slowFiles, ...testFiles()])];
+/** The slowest first, so that jobs and shards end at about the same time. */
+const ordered = testFiles().sort((a, b) => duration_s(b) - duration_s(a));
 const filesIn = (...names: Directory[]) => ordered.filter((file) => names.includes(directoryOf(file)));
 
 function shortShard(...names: Directory[]): Shard {
   return { name: names.join(', '), files: filesIn(...names).filter((file) => !file.endsWith('.full')) };
 }
 
-/** Into how many shards `test:full` splits a directory to keep each below ten minutes on two cores. */
-const shardCounts: Partial<Record<Directory, number>> = {
-  integration: 2,
-  extended: 4,
-  'real-programs': 3,
-  'failure-detection': 3,
-};
+/** Leaves a fifth of a shard's ten minutes for noise. */
+const shard_s_max = 480;
 
+/** The same shards on every machine, so that a name repeats the same files. */
 function fullShards(directory: Directory): Shard[] {
-  const count = shardCounts[directory] ?? 1;
-  return Array.from({ length: count }, (_, index) => ({
+  const all = filesIn(directory);
+  const jobsOnTwoCores = directory === 'failure-detection' ? 1 : 2;
+  const count = Math.ceil(total_s(all) / jobsOnTwoCores / shard_s_max);
+  const parts = Array.from({ length: count }, (): string[] => []);
+  for (const file of all) parts.reduce((a, b) => (total_s(b) < total_s(a) ? b : a)).push(file);
+  return parts.map((files, index) => ({
     name: count === 1 ? directory : `${directory}-${index + 1}`,
-    files: filesIn(directory).filter((_, at) => at % count === index),
+    files,
     env: { TEST_SCALE: process.env.TEST_SCALE || (directory === 'simulation' ? '10' : '2') },
     usesShippedNode: directory !== 'package', // which installs by npm
   }));

@@ -2,7 +2,8 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { packageRoot } from '../../src/model/package-root.js';
-import { directoryOf, needsOf, type Shard, shardsNamed, suites, testFiles } from '../runner/shards.js';
+import { releases } from '../helpers/upgrades/releases.js';
+import { directoryOf, durations_s, needsOf, type Shard, shardsNamed, suites, testFiles } from '../runner/shards.js';
 
 const filesOf = (shards: readonly Shard[]) => shards.flatMap(({ files }) => files).sort();
 const filesWith = (text: RegExp, files: readonly string[]) =>
@@ -21,6 +22,22 @@ describe('the test commands', () => {
       filesOf(suites.gate),
       testFiles().filter((file) => !/^mutants\/|\.full$/.test(file)),
     );
+  });
+
+  it('have durations only of files that exist', () => {
+    const files = testFiles();
+    assert.deepEqual(
+      Object.keys(durations_s).filter((file) => !files.includes(file)),
+      [],
+    );
+  });
+
+  it('upgrade from every release', () => {
+    for (const { version } of releases)
+      assert.equal(
+        filesWith(new RegExp(`describeUpgradeFrom\\('${version}'`), [`extended/upgrade-from-${version}.full`]).length,
+        1,
+      );
   });
 
   it('start no lab and no browser without root', () => {

@@ -1,5 +1,6 @@
 import type { HostLayout } from '../../../src/lab/layout.js';
 import { quoteShellWord } from '../../../src/model/shell-words.js';
+import { relaxedTimeout_s } from '../../helpers/lab.js';
 
 const cgroupOf = (host: HostLayout) => `cgroup/${host.cgroupParent}`;
 
@@ -39,7 +40,7 @@ printf '%s\\n' ${hosts.map(quoteShellWord).join(' ')} >etc/hosts
 rm -f etc/resolv.conf
 echo nameserver ${host.lab.gatewayAddress} >etc/resolv.conf
 mkdir -p etc/systemd/system.conf.d
-printf '[Manager]\\nDefaultEnvironment=SHOAL_ACME_DIRECTORY=off SHOAL_ELECTION_TIMEOUT=3s\\n' >etc/systemd/system.conf.d/tests.conf
+printf '[Manager]\\nDefaultEnvironment=SHOAL_ACME_DIRECTORY=off SHOAL_ELECTION_TIMEOUT=${relaxedTimeout_s}s\\n' >etc/systemd/system.conf.d/tests.conf
 
 mount -t proc proc proc
 mount --bind proc/sys proc/sys

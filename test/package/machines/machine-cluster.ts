@@ -6,7 +6,7 @@ import { daemonVersion } from '../../../src/lab/http.js';
 import { buildImageArchive, importImage } from '../../../src/lab/image.js';
 import { labImages } from '../../../src/lab/lab.js';
 import { LabLayout } from '../../../src/lab/layout.js';
-import { waitFor } from '../../../src/lab/run.js';
+import { eventually } from '../../helpers/eventually.js';
 import { relaxedHeartbeat } from '../../helpers/lab.js';
 import { installDebian, withEngine } from './debian-tree.js';
 import { Machine } from './machine.js';
@@ -56,18 +56,24 @@ export class MachineCluster {
     return Promise.all(this.machines.map((machine) => daemonVersion(machine.path('/run/shoal.sock'))));
   }
 
+  /** The IDs of the containers that run on each machine. */
+  containers(): Promise<string[]> {
+    return Promise.all(this.machines.map((machine) => machine.shell('docker ps -q --no-trunc | sort')));
+  }
+
   async leader(): Promise<Machine> {
-    const found = await waitFor(async () => {
+    let found: Machine | undefined;
+    await eventually(async () => {
       const { stdout } = await this.machines[0]!.tryRun(
         'shoal',
         'node',
         'ls',
         '--format={{.Hostname}} {{.ManagerStatus}}',
       );
-      return this.machines.find(({ name }) => stdout.includes(`${name} Leader`));
+      found = this.machines.find(({ name }) => stdout.includes(`${name} Leader`));
+      return found ? undefined : 'the managers have no leader';
     }, leader_ms_max);
-    if (found === undefined) throw new Error('the managers have no leader');
-    return found;
+    return found!;
   }
 
   async remove(): Promise<void> {

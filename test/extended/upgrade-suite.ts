@@ -17,7 +17,9 @@ import { swarmOf, upgrade } from '../helpers/upgrades/upgrade-node.js';
 
 const port = 8080;
 
-for (const release of releases) {
+/** Each release has a test file that calls this, since one takes most of a shard's time. */
+export function describeUpgradeFrom(version: string): void {
+  const release = releases.find((each) => each.version === version)!;
   describe(`an upgrade from ${release.version}`, function () {
     upgradeFrom.call(this, release);
   });

@@ -1,0 +1,3 @@
+import { describeUpgradeAll } from './upgrade-all-suite.js';
+
+describeUpgradeAll('tar');
