@@ -107,7 +107,7 @@ const sets = (key: string) => (written: unknown) =>
     ? written.some((line) => `${line}=`.startsWith(`${key}=`))
     : Object.hasOwn(Object(written), key);
 
-/** The labels of `label_file`, and those of `labels`, which win. The only variables in these files are their own labels. */
+/** The labels of `label_file`, and those of `labels`, which win. The only variables in these files are their own labels; those of an earlier file come first. */
 async function resolveLabels(
   context: EnvFileContext,
   folders: Folders,
@@ -116,7 +116,9 @@ async function resolveLabels(
   if (service.label_file === undefined) return service.labels;
   let labels = new Map<string, string>();
   for (const path of service.label_file)
-    labels = await readDotenv(context, resolveProjectPath(path, folders), {}, { earlier: labels });
+    labels = await readDotenv(context, resolveProjectPath(path, folders), Object.fromEntries(labels), {
+      earlier: labels,
+    });
   return new Map([...labels, ...(service.labels ?? [])]);
 }
 

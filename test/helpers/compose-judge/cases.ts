@@ -98,6 +98,12 @@ const variables = [
     { labels: { a: '' } },
     { files: { 'e.env': 'a=$SET\n' } },
   ),
+  reads(
+    'a variable in a label file has the value from an earlier file, even if this one sets it again',
+    ['label_file: [e.env, f.env]'],
+    { labels: { a: '2', b: '1' } },
+    { files: { 'e.env': 'a=1\n', 'f.env': 'a=2\nb=$a\n' } },
+  ),
   reads('a folder named .env is ignored', ['user: a'], { user: 'a' }, { files: { '.env/pyvenv.cfg': '' } }),
   reads(
     'an empty variable stays empty',
