@@ -240,6 +240,9 @@ describe('restic in a container of the engine', function () {
     saving.catch(() => {});
     await eventually(async () => (filesIn('locks').length > 0 ? undefined : 'no lock'));
     const [name, locks] = [await containers(), filesIn('locks')];
+    const ids = await run('exec', name, 'sh', '-c', 'pidof restic; ls /proc/1/task');
+    const [owner = 0, ...threads] = ids.split(/\s+/).map(Number);
+    assert.ok(owner > Math.max(...threads) + 3, `a later container may give the lock's PID to a thread: ${ids}`);
     const cancel = new AbortController();
     let waits = 0;
     const waiting = { ...folder(), signal: cancel.signal, onLockedOut: (is: boolean) => (waits += Number(is)) };

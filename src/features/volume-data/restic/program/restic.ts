@@ -130,6 +130,8 @@ export class Restic {
       if ((message as ResticMessage).message_type !== 'exit_error') tell(false);
       options.onMessage?.(message);
     };
+    // Uses up the PIDs that follow those of Node's threads, which vary between containers. A lock with the PID of a thread would never count as stale.
+    await this.run(['version']);
     // The second `unlock` comes at once too: the first may take a process of this container for the dead owner of a lock, by its number.
     for (let round = 0; ; round++) {
       const outcome = await this.run([...args, `--retry-lock=${round < 2 ? 0 : 15}s`], { ...options, onMessage });
