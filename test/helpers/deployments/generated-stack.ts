@@ -120,9 +120,12 @@ export class GeneratedStack {
 
   #serviceOf({ number, kind, features }: GeneratedService): Part {
     const variants = [...features].map(([name, variant]) => this.features[name]!.variants[variant]!);
-    return [kindParts[kind], ...variants]
+    const service: Part = [kindParts[kind], ...variants]
       .map((variant) => (typeof variant === 'function' ? variant(number) : variant))
       .reduce(merged, { image: 'app:1' });
+    // `pre_start` is refused with an anonymous volume, which its steps could not share.
+    if (!service.pre_start || !Array.isArray(service.volumes)) return service;
+    return { ...service, volumes: service.volumes.filter((mount) => mount !== '/anonymous') };
   }
 
   /** By name. */
