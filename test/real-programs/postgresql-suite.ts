@@ -15,15 +15,12 @@ import {
 import { loadImage } from '../helpers/real-programs/images.js';
 import { NumberedRows } from '../helpers/real-programs/numbered-rows.js';
 import { useProgram } from '../helpers/real-programs/programs.js';
-import { hasAllCases } from '../helpers/seeds.js';
 import { converged, nodesReady, tasksOf } from '../helpers/service.js';
 import { useSharedLab } from '../helpers/shared-lab.js';
 import { locateTask } from '../helpers/task-shell.js';
 
-const orders = hasAllCases ? ['stop-first', 'start-first'] : ['start-first'];
-const operations = { ...mainOperations, ...(hasAllCases && otherOperations) };
-
-describe('PostgreSQL with a client that writes numbered rows', function () {
+/** The body of a `describe`. Each order has a test file, since both together fill a shard. */
+export function databaseSuite(this: Mocha.Suite, order: 'stop-first' | 'start-first'): void {
   this.timeout(300_000);
   const programs = useProgram('postgresql');
   const lab = useSharedLab();
@@ -36,14 +33,14 @@ describe('PostgreSQL with a client that writes numbered rows', function () {
     await Promise.all([formCluster(lab(), 1), loadImage(lab().hosts.slice(1), 'postgres:18')]);
     await nodesReady(manager(), 3);
     rows = new NumberedRows(lab(), programs, manager().address);
-    await deploy(orders[0]!);
+    await deploy();
     rows.start();
     await atRest();
     home = (await locateTask(lab(), (await converged(manager(), database, 1))[0]!)).host;
   });
   after(() => rows?.stop());
 
-  async function deploy(order: string, environment?: Record<string, string>): Promise<string> {
+  async function deploy(environment?: Record<string, string>): Promise<string> {
     const folder = mkdtempSync(join(tmpdir(), 'shoal-postgresql-'));
     try {
       writeFileSync(join(folder, 'stack.yml'), JSON.stringify(databaseStack(order, environment)));
@@ -70,32 +67,24 @@ describe('PostgreSQL with a client that writes numbered rows', function () {
     await atRest();
   }
 
-  for (const order of orders) {
-    describe(`and the order ${order} keeps its rows, and has one server at a time, through`, () => {
-      before(async () => {
-        await deploy(order);
+  describe(`and the order ${order} keeps its rows, and has one server at a time, through`, () => {
+    for (const [name, operate] of Object.entries({ ...mainOperations, ...otherOperations })) {
+      it(name, async () => {
+        await operate({ lab: lab(), manager: manager(), home, order, run, deploy, replacing });
         await atRest();
+        assert.deepEqual(await rows!.lostRows(), []);
+        assert.deepEqual([...new Set(await rows!.starts())], ['only']);
       });
-
-      for (const [name, operate] of Object.entries(operations)) {
-        it(name, async () => {
-          const deployAgain = (environment?: Record<string, string>) => deploy(order, environment);
-          await operate({ lab: lab(), manager: manager(), home, order, run, deploy: deployAgain, replacing });
-          await atRest();
-          assert.deepEqual(await rows!.lostRows(), []);
-          assert.deepEqual([...new Set(await rows!.starts())], ['only']);
-        });
-      }
-    });
-  }
+    }
+  });
 
   // After the others, for which it shows that the lock tells of a second server.
   describe('and the label that allows the overlap', () => {
     it('gets a second container beside the first', async () => {
       const { length } = await rows!.starts();
-      if (hasAllCases) console.log(`      ${rows!.confirmed.length} rows confirmed by ${length} servers`);
+      console.log(`      ${rows!.confirmed.length} rows confirmed by ${length} servers`);
       await run(`service update -d --force --update-order start-first --volume-overlap allow ${database}`);
       await eventually(async () => ((await rows!.starts())[length] === 'second' ? undefined : 'no second container'));
     });
   });
-});
+}
