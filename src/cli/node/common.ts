@@ -49,17 +49,23 @@ export async function updateNodes(
   });
 }
 
+const attempts_max = 5;
+
 /** A node's own reports change its version too, for example after a promotion or an election. Only a changed spec is a conflict for the user. */
 async function postNodeSpec<T>(context: CommandContext, node: Node, body: Node['Spec'], query = {}): Promise<T> {
-  const { ID = '', Version, Spec } = node;
-  try {
-    const path = objectPath('nodes', ID, 'update');
-    return await context.client.post<T>(path, { query: { version: Version?.Index, ...query }, body });
-  } catch (thrown) {
-    if (!(thrown instanceof DaemonError && thrown.code === 'out-of-sequence')) throw thrown;
-    const current = await getNode(context, ID);
-    if (current.Version?.Index === Version?.Index || !isDeepStrictEqual(current.Spec, Spec)) throw thrown;
-    return postNodeSpec(context, current, body, query);
+  for (let attempt = 1, version = node.Version?.Index; ; attempt++) {
+    try {
+      return await context.client.post<T>(objectPath('nodes', node.ID!, 'update'), {
+        query: { version, ...query },
+        body,
+      });
+    } catch (thrown) {
+      if (!(thrown instanceof DaemonError) || thrown.code !== 'out-of-sequence' || attempt === attempts_max)
+        throw thrown;
+      const current = await getNode(context, node.ID!);
+      if (!isDeepStrictEqual(current.Spec, node.Spec)) throw thrown;
+      version = current.Version?.Index;
+    }
   }
 }
 

@@ -34,7 +34,8 @@ describe('a node that changes between the read and the write of a command', () =
     assert.deepEqual(await run('promote', change), conflict);
   });
 
-  it('is not written again while the daemon shows the refused version', async () => {
+  it('is given up after five conflicts', async () => {
     assert.deepEqual(await run('promote', {}), conflict);
+    assert.equal(daemon.requests.filter(({ method }) => method === 'POST').length, 5);
   });
 });
