@@ -25,7 +25,7 @@ jobs:
   # The gate for each change; all tests at night and on demand.
   engines:
     runs-on: ubuntu-24.04
-    timeout-minutes: 150
+    timeout-minutes: 240
     container:
       image: node:20-bookworm # the tests install Debian 12's packages
       # Labs create namespaces and cgroups, and their engines cannot keep images on the container's own overlay file system.

@@ -1,4 +1,4 @@
-// A task of an HTTP service, as a process of its own (see rolling-replacement.test.ts): says its port to its parent, answers with
+// A task of an HTTP service, as a process of its own (see rolling-replacement.full.test.ts): says its port to its parent, answers with
 // the name it was given and, as `x-got`, the digest of the body it was sent. Told `exit` it is gone at once, whatever it was doing;
 // told `stop` it goes as most servers do: accepts no more, ends connections between two requests, and is gone.
 import { createHash } from 'node:crypto';

@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
-import { cpSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
+import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { basename, join } from 'node:path';
+import { join } from 'node:path';
 import { run, tryRun } from '../../src/lab/run.js';
 import { packageRoot } from '../../src/model/package-root.js';
 import { eventually } from '../helpers/eventually.js';
-import { developmentPackages, expectedFiles } from './npm-files.js';
+import { packInto } from './npm-files.js';
 
 // Both installations need the package registry. Installing from a clone builds the program first, which takes minutes.
 describe('shoal installed by npm on a machine with Node and Docker Engine alone', function () {
@@ -24,25 +24,7 @@ describe('shoal installed by npm on a machine with Node and Docker Engine alone'
 
   let tarball: string;
   before(async () => {
-    // In the checkout, npm would rebuild dist/ while other tests use it. A copy without node_modules/ is packed as it is.
-    const copy = join(root, 'checkout');
-    const filter = (path: string) => !['.git', 'node_modules'].includes(basename(path));
-    cpSync(packageRoot(), copy, { recursive: true, filter });
-    const output = await tryRun('npm', ['pack', '--pack-destination', root], { cwd: copy });
-    assert.equal(output.code, 0, output.stderr);
-    tarball = join(root, readdirSync(root).find((name) => name.endsWith('.tgz'))!);
-  });
-
-  it('has the files of the program and no others', async () => {
-    const listed = (await run('tar', ['-tzf', tarball])).trim().split('\n');
-    assert.deepEqual(listed.map((path) => path.replace('package/', '')).sort(), expectedFiles().sort());
-  });
-
-  it('bundles no package that only tests and builds use', async () => {
-    const licences = await run('tar', ['-xzOf', tarball, 'package/dist/bundle/third-party-licences.txt']);
-    const isBundled = (name: string) => new RegExp(`^${name} \\d\\S+ \\(`, 'm').test(licences);
-    assert.ok(isBundled('commander'));
-    assert.deepEqual(developmentPackages.filter(isBundled), []);
+    tarball = await packInto(root);
   });
 
   const sources: [string, () => string][] = [

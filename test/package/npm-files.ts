@@ -1,5 +1,6 @@
-import { readdirSync } from 'node:fs';
-import { join } from 'node:path';
+import { cpSync, readdirSync } from 'node:fs';
+import { basename, join } from 'node:path';
+import { run } from '../../src/lab/run.js';
 import { packageRoot } from '../../src/model/package-root.js';
 
 /** All packages are `devDependencies`, since the program is bundled. These must stay out of it. */
@@ -36,4 +37,14 @@ function filesIn(directory: string, pattern: RegExp): string[] {
   return readdirSync(join(packageRoot(), directory))
     .filter((name) => pattern.test(name))
     .map((name) => `${directory}/${name}`);
+}
+
+/** Runs `npm pack`, and returns the tarball's path. */
+export async function packInto(root: string): Promise<string> {
+  // In the checkout, npm would rebuild dist/ while other tests use it. A copy without node_modules/ is packed as it is.
+  const copy = join(root, 'checkout');
+  const filter = (path: string) => !['.git', 'node_modules'].includes(basename(path));
+  cpSync(packageRoot(), copy, { recursive: true, filter });
+  await run('npm', ['pack', '--pack-destination', root, copy]);
+  return join(root, readdirSync(root).find((name) => name.endsWith('.tgz'))!);
 }

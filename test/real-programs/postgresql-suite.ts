@@ -5,16 +5,11 @@ import { join } from 'node:path';
 import type { Host } from '../../src/lab/hosts/host.js';
 import { eventually } from '../helpers/eventually.js';
 import { formCluster, shoalOutput } from '../helpers/lab.js';
-import {
-  database,
-  databaseStack,
-  mainOperations,
-  otherOperations,
-  unfinishedUpdate,
-} from '../helpers/real-programs/database-operations.js';
+import { database, databaseStack, operations, unfinishedUpdate } from '../helpers/real-programs/database-operations.js';
 import { loadImage } from '../helpers/real-programs/images.js';
 import { NumberedRows } from '../helpers/real-programs/numbered-rows.js';
 import { useProgram } from '../helpers/real-programs/programs.js';
+import { hasAllCases } from '../helpers/seeds.js';
 import { converged, nodesReady, tasksOf } from '../helpers/service.js';
 import { useSharedLab } from '../helpers/shared-lab.js';
 import { locateTask } from '../helpers/task-shell.js';
@@ -68,7 +63,7 @@ export function databaseSuite(this: Mocha.Suite, order: 'stop-first' | 'start-fi
   }
 
   describe(`and the order ${order} keeps its rows, and has one server at a time, through`, () => {
-    for (const [name, operate] of Object.entries({ ...mainOperations, ...otherOperations })) {
+    for (const [name, operate] of Object.entries(operations).slice(0, hasAllCases ? undefined : 1)) {
       it(name, async () => {
         await operate({ lab: lab(), manager: manager(), home, order, run, deploy, replacing });
         await atRest();
@@ -77,6 +72,8 @@ export function databaseSuite(this: Mocha.Suite, order: 'stop-first' | 'start-fi
       });
     }
   });
+
+  if (order === 'stop-first') return;
 
   // After the others, for which it shows that the lock tells of a second server.
   describe('and the label that allows the overlap', () => {

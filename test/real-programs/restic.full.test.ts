@@ -20,7 +20,6 @@ import { eventually } from '../helpers/eventually.js';
 import { docker } from '../helpers/lab.js';
 import { useBackupServers } from '../helpers/real-programs/backup-servers.js';
 import { loadImage } from '../helpers/real-programs/images.js';
-import { hasAllCases } from '../helpers/seeds.js';
 import { useSharedLab } from '../helpers/shared-lab.js';
 
 const image = 'restic/restic:0.18.1';
@@ -215,8 +214,6 @@ describe('restic in a container of the engine', function () {
     assert.equal(bashIn(root, 'md5sum <dump'), bashIn(root, 'seq 2000000 | md5sum'));
   });
 
-  if (!hasAllCases) return;
-
   it('gives up a server that refuses, or does not know the keys', async () => {
     const { location, credentials, secretKey } = await servers.s3();
     const prepare = (use: RepositoryUse) => backups.prepare(use, { series: 'db', mayCreate: true });
@@ -242,6 +239,7 @@ describe('restic in a container of the engine', function () {
     const [name, locks] = [await containers(), filesIn('locks')];
     const ids = await run('exec', name, 'sh', '-c', 'pidof restic; ls /proc/1/task');
     const [owner = 0, ...threads] = ids.split(/\s+/).map(Number);
+    // The IDs of Node's threads follow those of runc's, of which there can be a few more.
     assert.ok(owner > Math.max(...threads) + 3, `a later container may give the lock's PID to a thread: ${ids}`);
     const cancel = new AbortController();
     let waits = 0;

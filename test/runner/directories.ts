@@ -3,10 +3,11 @@ import { availableParallelism } from 'node:os';
 /** Test files that run at once. Each gets a range of ports, which sets the limit. */
 export const jobs = Math.min(16, availableParallelism());
 /** Linux's default limits on neighbour tables and inotify fit about 32 hosts. */
-const labJobs = Math.min(4, jobs);
+export const labJobs = Math.min(4, jobs);
 
 export interface Needs {
-  jobs: number;
+  /** No other file runs at the same time. */
+  alone?: true;
   /** Root, the Debian packages of labs, and these, as `command:package` or `/path:package`. */
   packages?: readonly string[];
   /** It installs programs from conda-forge. */
@@ -32,15 +33,16 @@ const allPackages = [
 
 /** The directories of test/, and what their tests need. */
 export const directories = {
-  unit: { jobs },
-  system: { jobs },
-  simulation: { jobs },
-  mutants: { jobs },
-  integration: { jobs: labJobs, packages: mainPackages },
-  extended: { jobs: labJobs, packages: allPackages },
-  'real-programs': { jobs: labJobs, packages: allPackages, micromamba: true },
-  'failure-detection': { jobs: 1, packages: allPackages, micromamba: true },
-  package: { jobs: labJobs, packages: allPackages },
+  unit: {},
+  system: {},
+  simulation: {},
+  mutants: {},
+  integration: { packages: mainPackages },
+  extended: { packages: allPackages },
+  'real-programs': { packages: allPackages, micromamba: true },
+  'failure-detection': { alone: true, packages: allPackages, micromamba: true },
+  'heavy-load': { alone: true, packages: allPackages },
+  package: { packages: allPackages },
 } satisfies Record<string, Needs>;
 
 export type Directory = keyof typeof directories;

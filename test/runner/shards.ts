@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { packageRoot } from '../../src/model/package-root.js';
-import { type Directory, directories, type Needs } from './directories.js';
+import { type Directory, directories, jobs, labJobs, type Needs } from './directories.js';
 
 /** One run of mocha. */
 export interface Shard {
@@ -42,7 +42,7 @@ const shard_s_max = 480;
 /** The same shards on every machine, so that a name repeats the same files. */
 function fullShards(directory: Directory): Shard[] {
   const all = filesIn(directory);
-  const jobsOnTwoCores = directory === 'failure-detection' ? 1 : 2;
+  const jobsOnTwoCores = needsOf(all).alone ? 1 : 2;
   const count = Math.ceil(total_s(all) / jobsOnTwoCores / shard_s_max);
   const parts = Array.from({ length: count }, (): string[] => []);
   for (const file of all) parts.reduce((a, b) => (total_s(b) < total_s(a) ? b : a)).push(file);
@@ -73,7 +73,7 @@ function engineShards(): Shard[] {
 }
 
 const test = [shortShard('unit', 'system', 'simulation'), shortShard('integration')];
-const features = [shortShard('extended', 'real-programs', 'package'), shortShard('failure-detection')];
+const features = [shortShard('extended', 'real-programs', 'package'), shortShard('failure-detection', 'heavy-load')];
 
 export const suites = {
   check: [shortShard('unit', 'system')],
@@ -95,9 +95,12 @@ export function shardsNamed(names: readonly string[]): Shard[] {
 /** What the directories of the files need together. */
 export function needsOf(files: readonly string[]) {
   const needs = files.map((file): Needs => directories[directoryOf(file)]);
+  const alone = needs.some((one) => one.alone);
+  const root = needs.some(({ packages }) => packages !== undefined);
   return {
-    jobs: Math.min(...needs.map(({ jobs }) => jobs)),
-    root: needs.some(({ packages }) => packages !== undefined),
+    alone,
+    root,
+    jobs: alone ? 1 : root ? labJobs : jobs,
     packages: [...new Set(needs.flatMap(({ packages }) => packages ?? []))],
     micromamba: needs.some(({ micromamba }) => micromamba),
   };

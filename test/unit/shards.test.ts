@@ -52,7 +52,7 @@ describe('the test commands', () => {
 
   it('have no servers, child processes or polling in test/unit/', () => {
     const files = testFiles().filter((file) => directoryOf(file) === 'unit');
-    assert.deepEqual(filesWith(/createServer|node:child_process|\/(eventually|api-fixture)\.js/, files), []);
+    assert.deepEqual(filesWith(/createServer|node:(child_process|dgram)|\/(eventually|api-fixture)\.js/, files), []);
   });
 
   it('find shards by name or directory, and list them for an unknown name', () => {

@@ -161,8 +161,8 @@ async function loseLeader(cluster: DatabaseCluster): Promise<void> {
   );
 }
 
-/** Those that each rely on another safeguard. */
-export const mainOperations: Record<string, Operation> = {
+/** Each leaves the stack deployed, on three nodes that are ready. The gate runs only the first. */
+export const operations: Record<string, Operation> = {
   'service update --force': async ({ manager, order, replacing }) => {
     await replacing(async () => {
       const { code, stderr } = await docker(manager, 'cluster', ...force.split(' '));
@@ -172,10 +172,6 @@ export const mainOperations: Record<string, Operation> = {
   },
   'service scale to 0 and back': replacingBy(`service scale -d ${database}=0`, `service scale -d ${database}=1`),
   'service rm and create': recreating(() => []),
-};
-
-/** Each leaves the stack deployed, on three nodes that are ready. */
-export const otherOperations: Record<string, Operation> = {
   'service update': replacingBy(`service update --env-add A=1 ${database}`),
   'service rollback': async (cluster) => {
     await replacingBy(`service update --env-add B=1 ${database}`)(cluster);

@@ -9,7 +9,8 @@ import {
   type ProcessIdentity,
   signalProcess,
 } from '../../../src/lab/processes.js';
-import { type CommandOutput, run, startDetached, tryRun, waitFor } from '../../../src/lab/run.js';
+import { type CommandOutput, run, startDetached, tryRun } from '../../../src/lab/run.js';
+import { eventually } from '../../helpers/eventually.js';
 import { cgroupCleanupScript, switchRootScript, unshareScript } from './boot-scripts.js';
 
 const boot_ms_max = 120_000;
@@ -44,13 +45,15 @@ export class Machine {
     const namespaces = ['--mount', '--pid', '--uts', '--ipc', '--fork', '--kill-child', '--mount-proc'];
     const command = [`--net=${namespaceFile}`, 'unshare', ...namespaces, '/bin/sh', first];
     this.process = identifyProcess(startDetached('nsenter', command, this.log));
-    const state = await waitFor(async () => {
-      if (!isProcessAlive(this.process)) return 'ended';
-      if (this.init === undefined) return undefined;
-      // `degraded`: a service has failed.
-      const { stdout } = await this.tryRun('systemctl', 'is-system-running');
-      return /^(?:running|degraded)$/.exec(stdout.trim())?.[0];
-    }, boot_ms_max);
+    let state = 'starting';
+    const hasBooted = async () => {
+      if (!isProcessAlive(this.process)) state = 'ended';
+      else if (this.init !== undefined) state = (await this.tryRun('systemctl', 'is-system-running')).stdout.trim();
+      return ['ended', 'running', 'degraded'].includes(state); // `degraded`: a service has failed
+    };
+    await eventually(hasBooted, 'the boot', boot_ms_max).catch((error) => {
+      state += `; ${error.message}`;
+    });
     if (state === 'running') return;
     const { stdout } = await this.tryRun('systemctl', '--no-pager', '--failed', 'list-jobs');
     throw new Error(
@@ -61,8 +64,7 @@ export class Machine {
   /** Shuts the machine down as its operator does, and starts it again. */
   async restart(): Promise<void> {
     await this.tryRun('systemctl', 'reboot');
-    const ended = await waitFor(() => !isProcessAlive(this.process) || undefined, shutdown_ms_max);
-    if (!ended) throw new Error(`${this.name} does not shut down`);
+    await eventually(() => !isProcessAlive(this.process), `the shutdown of ${this.name}`, shutdown_ms_max);
     await this.start();
   }
 
@@ -71,13 +73,13 @@ export class Machine {
     const init = identifyProcess(this.init ?? -1);
     signalProcess(init, 'SIGKILL');
     signalProcess(this.process, 'SIGKILL');
-    const ended = await waitFor(
-      () => (!isProcessAlive(init) && !isProcessAlive(this.process)) || undefined,
-      end_ms_max,
-    );
-    await removeHostNetwork(this.layout);
-    await tryRun('unshare', ['--mount', '/bin/sh', '-c', cgroupCleanupScript(this.layout)]);
-    if (!ended) throw new Error(`${this.name} (process ${init?.pid}) does not end`);
+    try {
+      const hasEnded = () => !isProcessAlive(init) && !isProcessAlive(this.process);
+      await eventually(hasEnded, `the end of ${this.name} (process ${init?.pid})`, end_ms_max);
+    } finally {
+      await removeHostNetwork(this.layout);
+      await tryRun('unshare', ['--mount', '/bin/sh', '-c', cgroupCleanupScript(this.layout)]);
+    }
     rmSync(this.layout.directory, { recursive: true, force: true });
   }
 

@@ -10,7 +10,6 @@ import { askCommand, serveIn } from '../helpers/network/port-clients.js';
 import { converged, type ListedTask, nodesOf, nodesReady, removeService, runningOf } from '../helpers/service.js';
 import { useSharedLab } from '../helpers/shared-lab.js';
 
-// In this directory to run alone: with 10,000 ports, nft takes all CPU time from another lab.
 describe('ports of the nodes', function () {
   this.timeout(240_000);
   const lab = useSharedLab();
