@@ -16,7 +16,12 @@ const usage = `npm run demo -- [--keep] [--shared-engine]
 const options = flagsGiven();
 if (options === undefined) process.exitCode = 1;
 else if (options.help) console.log(usage);
-else process.exitCode = await demo(options);
+else if (process.getuid?.() !== 0 && !options['shared-engine']) {
+  console.error(`demo: its hosts are network namespaces, which only root can create.
+Run it as root:                     sudo npm run demo
+or share one Docker Engine instead: npm run demo -- --shared-engine`);
+  process.exitCode = 1;
+} else process.exitCode = await demo(options);
 
 /** Undefined, and the user told, when there is one that we do not know. */
 function flagsGiven() {
