@@ -26,6 +26,7 @@ declare module '../../model/reasons/codes.js' {
 const renewalsPerLease = 5;
 /** A first answer takes less, unless there is no leader. */
 const answer_ms_max = 3_000;
+const killedExitCode = 137;
 
 export const unguarded = (problem: string): Explanation =>
   explained(`the node cannot keep shoal.at-most-one: ${problem}`, reason('lease-unguarded', { problem }));
@@ -67,7 +68,9 @@ export class TaskLease {
     this.#container = container;
     if (this.#objection !== undefined || this.phase === 'over') return this.#objection;
     const isRunning = container.phase === 'running';
-    if (this.#hasRunOut || (isRunning && this.phase !== 'held')) this.#objection = interruption('lease');
+    // The daemon before has ended the lease and removed its guard, but could not report that, as without a quorum.
+    const wasKilled = this.phase === 'idle' && container.exitCode === killedExitCode;
+    if (this.#hasRunOut || wasKilled || (isRunning && this.phase !== 'held')) this.#objection = interruption('lease');
     else if (isRunning && !this.#isReached) {
       this.#isReached = this.watchdog.reaches(container);
       if (!this.#isReached) this.#objection = unguarded('the container has no control group of its own');

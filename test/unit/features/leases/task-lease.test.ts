@@ -57,6 +57,13 @@ describe('the lease of a task on its node', () => {
     }
   }
 
+  it('explains a kill that the daemon before could not report, but no other exit', async () => {
+    const exited = (exitCode: number) => ({ ...running, phase: 'exited', exitCode }) as Container;
+    assert.match(new TaskLease(task, watchdog, silentLog).review(exited(137))?.text ?? '', /lease/);
+    assert.equal(new TaskLease(task, watchdog, silentLog).review(exited(1)), undefined);
+    assert.equal((await stopping()).review(exited(137)), undefined);
+  });
+
   it('counts from when the node asked, and never goes on once it has run out', async () => {
     const lease = await wanted();
     now_ms = 9_000;
