@@ -72,6 +72,8 @@ const features = {
   'image-updates': 4,
   /** The store has the upgrade of all nodes that is under way. */
   'cluster-upgrades': 4,
+  /** Backups cover the whole cluster and are verified, and tasks wait for data that can be recovered. */
+  'volume-recovery': 5,
 } as const;
 
 /** The level of the cluster's state. A new cluster starts with the newest one. */

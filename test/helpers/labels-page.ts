@@ -1,5 +1,6 @@
 import { posix } from 'node:path';
 import { versionOfLevel } from '../../src/model/feature-level.js';
+import { helpOf } from '../../src/model/labels/cluster-setting.js';
 import type { LabelPlace, LabelRow } from '../../src/model/labels/label-row.js';
 import { labelTable, rowsOn } from '../../src/model/labels/label-table.js';
 import { containerOptionOf } from '../../src/model/service/container-options/container-options.js';
@@ -12,14 +13,15 @@ export function examplesOf({ parse, example, default: usual }: LabelRow): readon
 
 const code = (text: string) => `\`${text}\``;
 
-function valuesOf({ parse, example, default: usual }: LabelRow): string {
+function valuesOf({ parse, example, default: former, inNewClusters: usual = former }: LabelRow): string {
   if (parse.words) return parse.words.map((word) => (word === usual ? `**${code(word)}**` : code(word))).join(', ');
   const shown = usual === undefined ? !parse.expected && example && `such as ${code(example)}` : `**${code(usual)}**`;
   return [shown, parse.expected].filter(Boolean).join('; ');
 }
 
 function line(row: LabelRow): string {
-  const { name, flag, help, guide, level, role, guardedChange } = row;
+  const { name, flag, guide, level, role, guardedChange } = row;
+  const help = helpOf(row);
   const needs = [
     level && versionOfLevel(level),
     role && `${code(role)}${guardedChange ? ' for some values' : ''}`,

@@ -52,6 +52,7 @@ export function bootstrapTransaction(options: BootstrapOptions, clock: Clock): T
           RootCA: root,
           NextRaftID: firstRaftID + 1,
           FeatureLevel: newestLevel,
+          InitialFeatureLevel: newestLevel,
           RebalancesByDefault: true,
           UnlockKey: options.spec.EncryptionConfig?.AutoLockManagers ? newUnlockKey() : '',
         },

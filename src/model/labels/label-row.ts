@@ -41,6 +41,8 @@ export interface LabelDescription<T> {
   /** Default: services. */
   on?: LabelPlace;
   default?: string;
+  /** Replaces `default` in clusters that were created at `level` or later. Read such a label with `clusterSetting`. */
+  inNewClusters?: string;
   /** A valid value, for the reference page and for generated test stacks. Not needed where the parser has words, or with a default. */
   example?: string;
   /** Shoal sets it, not users. */

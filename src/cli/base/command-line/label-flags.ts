@@ -1,3 +1,4 @@
+import { helpOf } from '../../../model/labels/cluster-setting.js';
 import type { LabelMap, LabelPlace, LabelRow } from '../../../model/labels/label-row.js';
 import { rowsOn } from '../../../model/labels/label-table.js';
 import { booleanFlag, type Flag, type FlagValues, parseBoolean, valueFlag } from './flag.js';
@@ -11,7 +12,9 @@ export function labelFlagsOn(place: LabelPlace): LabelFlags {
   return new Map(rows.map((row) => [row, { ...flagOf(row), isShoalOnly: true }]));
 }
 
-function flagOf({ flag = '', kind, help, parse, isJoined, unset, default: shown = unset }: LabelRow): Flag<string> {
+function flagOf(row: LabelRow): Flag<string> {
+  const { flag = '', kind, parse, isJoined, unset } = row;
+  const [help, shown] = [helpOf(row), row.inNewClusters ?? row.default ?? unset];
   if (kind === '') return { ...booleanFlag(flag, help), parse: (text) => (parseBoolean(text) ? 'true' : '') };
   const read = (text: string, before: string | undefined) => {
     if (text === '' || text === unset) return '';

@@ -1,0 +1,16 @@
+import { versionOfLevel } from '../feature-level.js';
+import type { Cluster } from '../types.js';
+import type { LabelRow } from './label-row.js';
+
+/** The value of a cluster label whose default depends on the version that created the cluster. */
+export function clusterSetting<T>(row: LabelRow<T, never>, cluster: Cluster | undefined): T {
+  const { name, inNewClusters, level = 0 } = row;
+  const isNew = inNewClusters !== undefined && (cluster?.InitialFeatureLevel ?? 0) >= level;
+  return row.read({ ...(isNew && { [name]: inNewClusters }), ...cluster?.Spec?.Labels });
+}
+
+/** A label's help, with the default of older clusters if that differs. */
+export function helpOf({ help, inNewClusters, level, default: former }: LabelRow): string {
+  if (inNewClusters === undefined) return help;
+  return `${help}; clusters created before ${versionOfLevel(level!)} default to "${former}"`;
+}
