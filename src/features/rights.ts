@@ -1,4 +1,4 @@
-// What features refuse callers who are limited to stacks when those write a service.
+// What features refuse callers other than admins when those write a service.
 
 export { authorizeHttpLabels } from './https/rights.js';
 export { authorizeBackupLabels } from './volume-data/backups/label-rights.js';

@@ -23,7 +23,6 @@ export function authorizeChange(caller: Caller, view: View, operations: readonly
   if (caller.role === 'admin') return;
   requireRole(caller, 'operate', 'changing the swarm');
   for (const operation of operations) if (operation.Action !== 'check') authorizeOperation(caller, view, operation);
-  if (caller.stack === '') return;
   for (const { Service: given } of operations) {
     const { ID, Spec } = complete('Service', given ?? {});
     const before = view.get('Service', ID)?.Spec;

@@ -1,7 +1,7 @@
 import { updateIfUnchanged } from '../../../manager/replicated-store/optimistic-updates.js';
 import type { BackupRun, OperationInit, Service, VolumeBackup } from '../../../model/types.js';
 import type { View } from '../../../store/view.js';
-import { hasBackups } from './labels.js';
+import { backupLabelsOf, isCoveredImplicitly } from './settings.js';
 
 export interface AwaitedBackups {
   /** They begin the runs that are due. */
@@ -21,7 +21,7 @@ export function backupsBeforeChange(
   { from_ms, now_ms, retry_ms }: { from_ms: number; now_ms: number; retry_ms: number },
 ): AwaitedBackups | undefined {
   const mounts = Spec?.TaskTemplate?.ContainerSpec?.Mounts ?? [];
-  if (!hasBackups(Spec?.Labels) || !mounts.some(({ Type, Source }) => Type === 'volume' && Source)) return undefined;
+  if (!backupLabelsOf(view, Spec) || !mounts.some(({ Type, Source }) => Type === 'volume' && Source)) return undefined;
   const records = [...view.list('VolumeBackup')].filter((one) => one.ServiceName === Spec?.Name && one.Location !== '');
   const isRecent = (run: BackupRun | null) => Date.parse(run?.RequestedAt ?? '') >= from_ms;
   const isAtWork = ({ Run, NextAt }: VolumeBackup) => Run !== null || Date.parse(NextAt) <= now_ms;
@@ -36,6 +36,6 @@ export function backupsBeforeChange(
     return retryAt_ms > now_ms ? { operations: [], failure, retryAt_ms } : { operations: records.map(begin), failure };
   }
   const missing = records.filter(({ LastGood }) => !isRecent(LastGood));
-  if (records.length > 0 && missing.length === 0 && !isAnyAtWork) return undefined;
+  if ((records.length > 0 || isCoveredImplicitly(Spec)) && missing.length === 0 && !isAnyAtWork) return undefined;
   return { operations: missing.filter((record) => !isAtWork(record)).map(begin) };
 }

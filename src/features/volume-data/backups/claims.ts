@@ -1,9 +1,16 @@
 import { isEnabled } from '../../../model/feature-level.js';
 import type { FeatureClaims } from '../../../store/feature-claims.js';
 import { clusterOf } from '../../../store/networks.js';
+import { reject } from '../../../store/rejection.js';
+import { clusterSecretNames } from './cluster-labels.js';
 import { backupSecretNames } from './labels.js';
 
 export const backupClaims: FeatureClaims = {
+  checkSecretUnused(staged, { Spec }) {
+    const cluster = clusterOf(staged);
+    if (isEnabled('volume-recovery', cluster) && clusterSecretNames(cluster?.Spec?.Labels).includes(Spec?.Name ?? ''))
+      reject('invalid-argument', `secret '${Spec?.Name}' is in use by the cluster's backups`);
+  },
   usesSecret(staged, { Spec }, secret) {
     const exists = (name: string) => [...staged.list('Secret')].some((one) => one.Spec?.Name === name);
     const names = backupSecretNames(Spec?.Labels ?? {}, exists);

@@ -11,10 +11,9 @@ import type { Node, OperationInit, Service, Task, VolumeBackup, VolumeWork } fro
 import type { Change, View } from '../../../store/view.js';
 import { removeWork } from '../changes/progress.js';
 import { hasWorkEnded } from '../work/states.js';
-import { hasBackups } from './labels.js';
 import { nextAfter, withLabels } from './planned-runs.js';
 import { endRun, type RunStep, startRun, watchRun } from './runs.js';
-import { settingsOf } from './settings.js';
+import { backupLabelsOf, settingsOf } from './settings.js';
 import { type BackupSubject, Subjects } from './subjects.js';
 
 /** For which a manager waits for a list of snapshots; the node may have to pull the image. */
@@ -30,14 +29,16 @@ export const backupController: Controller = { name: 'volume backups', isPeriodic
 
 function concerns({ kind, before, after }: Change, view: View): boolean {
   if (kind === 'VolumeBackup' || kind === 'Cluster') return true;
-  if (kind === 'Service') return [before, after].some((one) => hasBackups((one as Service | undefined)?.Spec?.Labels));
+  if (kind === 'Service')
+    return [before, after].some((one) => backupLabelsOf(view, (one as Service | undefined)?.Spec));
   if (kind === 'VolumeWork') {
     const { Action, Status } = (after ?? before) as VolumeWork;
     const isFurther = hasWorkEnded(Status) || Status?.Step !== (before as VolumeWork | undefined)?.Status?.Step;
     return (Action === 'backup' || Action === 'snapshots') && (!before || !after || isFurther);
   }
   if (view.count('VolumeBackup') === 0) return false;
-  if (kind === 'Task') return hasBackups(view.get('Service', ((after ?? before) as Task).ServiceID)?.Spec?.Labels);
+  if (kind === 'Task')
+    return backupLabelsOf(view, view.get('Service', ((after ?? before) as Task).ServiceID)?.Spec) !== undefined;
   if (kind === 'Node')
     return (before as Node | undefined)?.Status?.State !== (after as Node | undefined)?.Status?.State;
   return ['Volume', 'VolumeLocation', 'VolumeChange', 'VolumeCopy'].includes(kind);
@@ -97,11 +98,11 @@ function wantedRecords(view: View, now: number): Wanted[] {
   const subjects = new Subjects(view);
   const wanted = new Map<string, Wanted>();
   const add = (subject: BackupSubject, service?: Service) => {
-    const record = withLabels(recordOf(view, subject), service?.Spec?.Labels, now);
+    const record = withLabels(recordOf(view, subject), backupLabelsOf(view, service?.Spec), now);
     wanted.set(subject.ID, { record, ...(service && { service }) });
   };
   for (const service of view.list('Service'))
-    if (hasBackups(service.Spec?.Labels)) for (const subject of subjects.ofService(service)) add(subject, service);
+    if (backupLabelsOf(view, service.Spec)) for (const subject of subjects.ofService(service)) add(subject, service);
   for (const record of view.list('VolumeBackup')) if (!wanted.has(record.ID)) add(subjects.followed(record));
   const requestedAt = ({ record }: Wanted) => record.Run?.RequestedAt ?? '';
   return [...wanted.values()].sort((a, b) => compareCodeUnits(requestedAt(a), requestedAt(b)));

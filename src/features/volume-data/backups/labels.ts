@@ -12,6 +12,11 @@ const main = 'shoal.volume.backup';
 /** In place of a schedule: the labels only say where runs by hand go. */
 export const manual = 'manual';
 
+/** In place of a schedule: no backups, whatever the cluster's settings say. */
+export const optedOut = 'off';
+/** In place of a schedule: the cluster's repository, schedule and retention, with further labels of the service. */
+export const inherited = 'cluster';
+
 export const isFolder = (location: string): boolean => location.startsWith('/');
 
 // Neither a user nor a host may begin with "-": ssh would take it for an option.
@@ -55,7 +60,7 @@ export const backupLabels = {
   // validation.ts checks the expression, as that needs a package.
   times: labelRow(main, String, {
     flag: 'volume-backup',
-    help: `Back up its volumes at these times, such as "0 3 * * *"; or "${manual}"`,
+    help: `Back up its volumes at these times, such as "0 3 * * *"; or "${manual}", "${inherited}" (use the cluster's settings) or "${optedOut}"`,
     example: '0 3 * * *',
     guide: 'data.md',
     level: 4,
@@ -126,23 +131,27 @@ function refusalOfName(name: string): string | undefined {
 }
 
 function whyNoBackups({ Labels, Mode }: ServiceSpec): string | undefined {
-  const { repository, password, credentials } = backupLabels;
+  const { repository, password, credentials, keep, timezone } = backupLabels;
+  if (Labels[main] === optedOut) return undefined;
+  const own = [repository, password, credentials, keep, timezone].find(({ name }) => name in Labels);
+  if (Labels[main] === inherited && own) return `is "${inherited}", which cannot be combined with the label ${own}`;
   const needed: LabelRow[] = [
     repository,
     password,
     ...(repository.read(Labels)?.startsWith('sftp:') ? [credentials] : []),
   ];
   const missing = needed.find(({ name }) => Labels[name] === undefined);
-  if (missing !== undefined) return `needs the label ${missing}`;
+  if (missing !== undefined && Labels[main] !== inherited) return `needs the label ${missing}`;
   if (!isGlobal(Mode) && volumePlacementOf(Labels) !== 'ignore') return undefined;
   return `is not for global services or those with ${volumePlacementLabel}=ignore, as Shoal does not follow their data`;
 }
 
-export const hasBackups = (labels: LabelMap | undefined): boolean => labels?.[main] !== undefined;
+/** Whether a service's own labels ask for backups. `backupLabelsOf` also knows the cluster's. */
+export const hasBackups = (labels: LabelMap | undefined): boolean => (labels?.[main] ?? optedOut) !== optedOut;
 
 /** The secrets that the backups of a service with these labels need, by name. */
 export function backupSecretNames(labels: LabelMap, exists: (name: string) => boolean): string[] {
-  if (!hasBackups(labels)) return [];
+  if (labels[main] === undefined) return [];
   return [backupLabels.password, backupLabels.credentials]
     .flatMap((row) => row.read(labels) ?? [])
     .flatMap((name) => secretNamesFor(labels, name).find(exists) ?? []);

@@ -11,7 +11,7 @@ import { recordOf } from './controller.js';
 import { backupLabels } from './labels.js';
 import { withLabels } from './planned-runs.js';
 import { obstacleTo } from './runs.js';
-import { type RunSettings, settingsOf } from './settings.js';
+import { backupLabelsOf, type RunSettings, settingsOf } from './settings.js';
 import { Subjects } from './subjects.js';
 
 /** What is undefined comes from the labels of the volume's service. */
@@ -35,7 +35,7 @@ export function requestBackup(
 ): { record: VolumeBackup; operations: OperationInit[] } {
   const name = nameOfVolume(request.volume);
   const { subject, labelled } = new Subjects(view).ofVolume(request.volume);
-  const labels = labelled?.service.Spec?.Labels;
+  const labels = backupLabelsOf(view, labelled?.service.Spec);
   const Repository = request.repository ?? (labelled && settingsOf(view, labelled.service).Repository);
   if (Repository === undefined) throw noRepositoryError(name);
   const usualCommand = backupLabels.command.read(labels) ?? [];

@@ -6,9 +6,8 @@ import { joinedNames } from '../../../model/text.js';
 import type { VolumeBackup } from '../../../model/types.js';
 import { shortTime } from '../../../model/wording.js';
 import type { View } from '../../../store/view.js';
-import { hasBackups } from './labels.js';
 import { isOverdue } from './planned-runs.js';
-import { settingsOf } from './settings.js';
+import { backupLabelsOf, settingsOf } from './settings.js';
 
 /** No later run may come that would end the problem of one by hand. */
 const failureShown_ms = 3_600_000;
@@ -28,7 +27,7 @@ export const backupsStatus: FeatureStatus = {
     shoal_volume_backup_age_seconds: {
       help: "Age of the last good backup of a service's volumes, the oldest among its replicas; until the first one, the time since it got its schedule",
       read({ Spec }, _, { view, now_ms }) {
-        if (!hasBackups(Spec?.Labels)) return undefined;
+        if (!backupLabelsOf(view, Spec)) return undefined;
         const [oldest] = labelledOf(view)
           .filter(({ ServiceName }) => ServiceName === Spec?.Name)
           .flatMap(({ LastGood, ScheduledAt }) => LastGood?.StartedAt || ScheduledAt || [])
@@ -43,7 +42,7 @@ export const backupsStatus: FeatureStatus = {
 function whyUnusable(view: View, { ServiceName, Location }: VolumeBackup): string | undefined {
   const service = view.byName('Service', ServiceName);
   try {
-    if (Location !== '' && hasBackups(service?.Spec?.Labels)) settingsOf(view.all ?? view, service!);
+    if (Location !== '' && backupLabelsOf(view, service?.Spec)) settingsOf(view.all ?? view, service!);
     return undefined;
   } catch (thrown) {
     return messageOf(thrown);

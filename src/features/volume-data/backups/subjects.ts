@@ -7,7 +7,7 @@ import type { Service, Volume, VolumeBackup } from '../../../model/types.js';
 import { nameOfVolume } from '../../../model/volume/storage.js';
 import type { View } from '../../../store/view.js';
 import { groupsOn, type MovingGroup, replicaName } from '../changes/group.js';
-import { hasBackups } from './labels.js';
+import { backupLabelsOf, isCoveredImplicitly } from './settings.js';
 
 /** Volumes that are backed up together, where they are now. */
 export type BackupSubject = Pick<VolumeBackup, 'ID' | 'Stack' | 'ServiceName' | 'Slot' | 'Volumes' | 'NodeID'>;
@@ -40,7 +40,7 @@ export class Subjects {
         one.Slot === replica.slot || (one.NodeID === nodeID && one.Volumes[0] === volumes[0]);
       if (volumes.length > 0 && !found.some(isKnown)) found.push(subject(replica.slot, nodeID, volumes));
     }
-    return found.length > 0 ? found : [subject(1, '', [])];
+    return found.length > 0 || isCoveredImplicitly(service.Spec) ? found : [subject(1, '', [])];
   }
 
   /** For a run by hand. `labelled`: the subject that a service's labels back up, if there is one; those that mount the volume come first. */
@@ -53,7 +53,8 @@ export class Subjects {
     );
     const services = uses.flatMap((use) => this.view.byName('Service', use.ServiceName) ?? []);
     const [labelled] = services
-      .filter(({ Spec }) => hasBackups(Spec?.Labels))
+      .filter(({ Spec }) => backupLabelsOf(this.view, Spec))
+      .sort((a, b) => Number(isCoveredImplicitly(a.Spec)) - Number(isCoveredImplicitly(b.Spec)))
       .flatMap((service) => this.ofService(service).map((subject) => ({ service, subject })))
       .filter(({ subject }) => subject.NodeID === NodeID && subject.Volumes.includes(name));
     const { ServiceName = '', Slot = 0 } = labelled?.subject ?? uses.find((use) => mountsIt(use.ServiceName)) ?? {};

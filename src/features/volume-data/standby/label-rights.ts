@@ -16,5 +16,5 @@ export function authorizeCopyLabels(
   after: ServiceSpec,
 ): void {
   const isSet = ({ name }: { name: string }) => name in after.Labels && after.Labels[name] !== before?.Labels[name];
-  if (rows.some(isSet)) authorizeMounts(caller, view, undefined, after);
+  if (caller.stack !== '' && rows.some(isSet)) authorizeMounts(caller, view, undefined, after);
 }

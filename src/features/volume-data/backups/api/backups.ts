@@ -1,3 +1,4 @@
+import { requireRole } from '../../../../api/access/permissions.js';
 import { wholeView } from '../../../../api/access/visible-view.js';
 import { limitedError } from '../../../../api/access/volume-rules.js';
 import { JSONBody, readJSON } from '../../../../api/http/request-body.js';
@@ -12,6 +13,7 @@ import type { VolumeBackup } from '../../../../model/types.js';
 import { copyLabel } from '../../../../model/volume/copies.js';
 import { nameOfVolume } from '../../../../model/volume/storage.js';
 import type { View } from '../../../../store/view.js';
+import { clusterBackupSettings } from '../cluster-labels.js';
 import { backupLabels } from '../labels.js';
 import { requestBackup } from '../request.js';
 import { Subjects } from '../subjects.js';
@@ -53,6 +55,8 @@ export async function startBackup(api: Api, context: RequestContext): Promise<vo
       api.clock.now(),
       api.random,
     );
+    if (keep && record.Run?.Repository?.Location === clusterBackupSettings(all.cluster()?.Spec?.Labels).repository)
+      requireRole(caller, 'admin', "removing snapshots from the cluster's repository");
     if (operations.length > 0) await propose(api, manager, operations);
     sendBackup(api, context, view, record, operations.length > 0 ? 201 : 200);
   });

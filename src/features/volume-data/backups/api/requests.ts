@@ -16,9 +16,10 @@ import { stackOf } from '../../../../model/service/stack-label.js';
 import type { BackupRepository, Node, Volume } from '../../../../model/types.js';
 import { volumeNamesOf } from '../../../../model/volume/copies.js';
 import type { View } from '../../../../store/view.js';
-import { backupLabels, hasBackups, isFolder } from '../labels.js';
+import { clusterSecretNames } from '../cluster-labels.js';
+import { backupLabels, isFolder } from '../labels.js';
 import { noRepositoryError } from '../request.js';
-import { settingsOf, usableSecretID } from '../settings.js';
+import { backupLabelsOf, clusterRepository, settingsOf, usableSecretID } from '../settings.js';
 import { Subjects } from '../subjects.js';
 
 // What requests about backups have in common. Views are the caller's.
@@ -61,6 +62,9 @@ export function givenRepository(caller: Caller, view: View, body: JSONBody): Ope
   if (isFolder(Location)) requireRole(caller, 'admin', 'a repository in a folder, which reaches the disk of a node,');
   const secret = resolveReference(view, 'Secret', password);
   const CredentialsSecretID = credentials && usableSecretID(resolveReference(view, 'Secret', credentials));
+  const reserved = clusterSecretNames(view.cluster()?.Spec?.Labels);
+  if ([secret, view.get('Secret', CredentialsSecretID)].some((one) => reserved.includes(one?.Spec?.Name ?? '')))
+    requireRole(caller, 'admin', "using a secret of the cluster's backups");
   return {
     repository: { Location, PasswordSecretID: usableSecretID(secret), CredentialsSecretID },
     stack: stackOf(secret),
@@ -72,10 +76,12 @@ export function labelledRepository(view: View, name: string, volume: Volume | un
   const all = wholeView(view);
   const own = volume && new Subjects(all).ofVolume(volume).labelled?.service;
   const services = [...view.list('Service')].filter(({ ID, Spec }) => {
-    if (own !== undefined || !hasBackups(Spec?.Labels)) return ID === own?.ID;
+    if (own !== undefined || !backupLabelsOf(view, Spec)) return ID === own?.ID;
     return name === '' || mountedNamesOf(all, Spec).some((names) => names.includes(name));
   });
-  const locations = new Set(services.map(({ Spec }) => backupLabels.repository.read(Spec?.Labels)));
+  const locations = new Set(services.map(({ Spec }) => backupLabels.repository.read(backupLabelsOf(view, Spec))));
+  if (services[0] === undefined && !view.stackLimit && clusterSecretNames(view.cluster()?.Spec?.Labels).length > 0)
+    return { repository: clusterRepository(all), stack: '' };
   if (services[0] === undefined) throw noRepositoryError(name);
   if (locations.size === 1) return { repository: settingsOf(all, services[0]).Repository, stack: stackOf(services[0]) };
   const choices = `${name === '' ? 'a volume, or ' : ''}--repository and --password-secret`;

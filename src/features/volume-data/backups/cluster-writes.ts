@@ -1,0 +1,47 @@
+import { isDeepStrictEqual } from 'node:util';
+import type { ClusterEffects } from '../../../api/objects/cluster-effects.js';
+import { messageOf } from '../../../model/errors.js';
+import { parseSchedule } from '../../../model/planned-times.js';
+import type { SwarmSpec } from '../../../model/types.js';
+import { checkLabel } from '../../../model/validate/check.js';
+import type { View } from '../../../store/view.js';
+import { clusterBackupLabels, clusterBackupSettings, clusterSecretNames } from './cluster-labels.js';
+import { isFolder, manual } from './labels.js';
+import { clusterRepository, clusterSecretID } from './settings.js';
+
+/** Throws if changed settings cannot make backups. */
+export function backupEffects(view: View, { Labels }: SwarmSpec): ClusterEffects {
+  const settings = clusterBackupSettings(Labels);
+  const { times, timezone = 'UTC', passphrase } = settings;
+  if (isDeepStrictEqual(settings, clusterBackupSettings(view.cluster()?.Spec?.Labels)))
+    return { changes: [], warnings: [] };
+  if (times === undefined)
+    return {
+      changes: [],
+      warnings: ['this ends the backups of the cluster state, and of all services without a repository of their own'],
+    };
+  try {
+    if (times !== manual) parseSchedule(times, timezone);
+  } catch (thrown) {
+    checkLabel('Spec', clusterBackupLabels.times.name, messageOf(thrown));
+  }
+  const { Location } = clusterRepository(view, Labels);
+  const secretIDs = clusterSecretNames(Labels).map((name) => clusterSecretID(view, name));
+  const warnings = [...view.list('Service')]
+    .filter(({ Spec }) =>
+      Spec?.TaskTemplate?.ContainerSpec?.Secrets.some(({ SecretID }) => secretIDs.includes(SecretID)),
+    )
+    .map(
+      ({ Spec }) =>
+        `${Spec?.Name} mounts a secret of the cluster's backups: whoever may update that service can read it`,
+    );
+  if (isFolder(Location))
+    warnings.push(
+      `${Location} must be the same network mount on every node, or the backups are lost with the machines`,
+    );
+  if (passphrase === undefined)
+    warnings.push(
+      "without --backup-passphrase, every node that backs up a volume can decrypt the cluster's secrets and keys",
+    );
+  return { changes: [], warnings };
+}

@@ -1,0 +1,75 @@
+import assert from 'node:assert/strict';
+import { BackupCluster, backupLabelsOf, bucket } from '../../../helpers/backup-cluster.js';
+
+describe("the cluster's backup setting", () => {
+  let api: BackupCluster;
+  let passwordID: string;
+  const setting = `swarm update --backup @daily --backup-keep daily=7 --backup-repository ${bucket}/all --backup-password word --backup-credentials keys`;
+  beforeEach(async () => {
+    api = await new BackupCluster().start();
+    passwordID = await api.addSecret('word');
+    await api.addSecret('keys');
+    const { code, err } = await api.shoal(setting);
+    assert.equal(code, 0, err);
+    api.lead();
+  });
+  afterEach(() => api.stop());
+
+  const covered = () =>
+    api.records.flatMap(({ ServiceName, Location }) => (ServiceName && Location ? `${ServiceName} ${Location}` : []));
+
+  it('covers services with data, unless they opt out or have a repository of their own', async () => {
+    await api.deploy({ Name: 'web', TaskTemplate: { ContainerSpec: { Image: 'web' } } });
+    api.lead();
+    assert.deepEqual(covered(), [`shop_db ${bucket}/all`]);
+    await api.label({ 'shoal.volume.backup': 'off' });
+    assert.deepEqual(covered(), []);
+    await api.label();
+    assert.deepEqual(covered(), [`shop_db ${bucket}`]);
+    await api.label({ 'shoal.volume.backup': 'cluster', 'shoal.volume.backup.command': 'dump' });
+    api.leadAtNextTime();
+    const { Repository, Command, Keep } = api.records.find(({ ServiceName }) => ServiceName)!.Run!;
+    assert.deepEqual([Repository?.PasswordSecretID, Command, { ...Keep }], [passwordID, ['dump'], { daily: 7 }]);
+  });
+
+  it('is refused if it cannot work, and keeps its secrets from being removed', async () => {
+    const refusals = {
+      'swarm update --backup soon': /shoal\.backup/,
+      'swarm update --backup-password shop_key': /no secret shop_key outside of stacks/,
+      'swarm update --backup-passphrase none': /no secret none/,
+      'swarm update --backup-credentials=': /need .*--backup-credentials/,
+      'secret rm word': /in use by the cluster's backups/,
+    };
+    for (const [line, expected] of Object.entries(refusals)) {
+      const { code, err } = await api.shoal(line);
+      assert.deepEqual([code, expected.test(err)], [1, true], err);
+    }
+    assert.match((await api.shoal('swarm update --backup=')).err, /ends the backups/);
+  });
+
+  it("lets no operator mount or redirect its secrets or set retention, and shows a stack's token only its own snapshots", async () => {
+    const tokens = [await api.tokenOf('ci', 'operate', 'shop'), await api.tokenOf('all', 'operate')];
+    const { Spec } = (await api.call('GET', '/services/shop_db')).body;
+    Spec.TaskTemplate.ContainerSpec.Secrets = [
+      { SecretID: passwordID, SecretName: 'word', File: { Name: 'word', UID: '0', GID: '0' } },
+    ];
+    for (const token of tokens) {
+      const label = async (settings: Record<string, string | undefined>) =>
+        (await api.label(backupLabelsOf(settings), 'shop_db', token)).status;
+      const backUp = async (body: object) =>
+        (await api.call('POST', '/shoal/volumes/shop_data/backup', body, token)).text;
+      assert.match((await api.deploy(Spec, token)).text, /not found|admin/);
+      assert.deepEqual([await label({ password: 'word' }), await label({ credentials: 'keys' })], [403, 403]);
+      assert.equal(await label({ '': 'cluster', password: undefined }), 400);
+      assert.match(await backUp({ Repository: bucket, PasswordSecret: 'word' }), /not found|admin/);
+      assert.match(await backUp({ Keep: 'last=1' }), /admin/);
+    }
+    assert.equal((await api.deploy(Spec)).status, 200);
+    api.setSnapshots({}, { Stack: 'blog' }, { Stack: '' });
+    assert.equal((await api.call('POST', '/shoal/volume-snapshots', {}, tokens[0])).body.Snapshots.length, 1);
+    assert.equal(
+      (await api.call('POST', '/shoal/volumes/shop_data/restore', { Snapshot: '22', As: 'shop_x' }, tokens[0])).status,
+      404,
+    );
+  });
+});
