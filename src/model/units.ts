@@ -46,6 +46,18 @@ export function parseBytes(text: string): number {
   return bytes;
 }
 
+/** Formats bytes with four significant digits: `512MiB`, `1.5GiB`. */
+export function formatBytes(bytes: number): string {
+  const units = ['B', 'KiB', 'MiB', 'GiB', 'TiB', 'PiB'];
+  let unit = 0;
+  let value = bytes;
+  while (value >= 1024 && unit < units.length - 1) {
+    value /= 1024;
+    unit++;
+  }
+  return `${Number(value.toPrecision(4))}${units[unit]}`;
+}
+
 /** Formats a duration like Go: `1h0m0s`, `1m30s`, `500ms`, `0s`. */
 export function formatDuration(duration_ns: number): string {
   if (duration_ns === 0) return '0s';

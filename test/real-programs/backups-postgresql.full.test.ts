@@ -49,6 +49,7 @@ describe('backups of PostgreSQL under pgbench', function () {
       loadImage([home()], 'restic/restic:0.18.1'),
     ]);
     await Promise.all([nodesReady(manager(), 2), createSecrets(manager())]);
+    await run('swarm update --volume-backup-keep-within 0s');
     const labels = { '': 'manual', '.repository': servers.at('folder'), '.password': 'password' };
     await run(
       'service create -d --no-resolve-image --name db -p 5432:5432 --constraint node.hostname==node2',

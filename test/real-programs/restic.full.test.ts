@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { existsSync, mkdirSync, readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import winston from 'winston';
+import { expiredSnapshots } from '../../src/features/volume-data/backups/retention.js';
 import type { RepositoryUse, SaveRequest } from '../../src/features/volume-data/machine/backup-machine.js';
 import { CopierContainers } from '../../src/features/volume-data/machine/copier-containers.js';
 import { CopyVolumes } from '../../src/features/volume-data/machine/copy-volumes.js';
@@ -12,6 +13,7 @@ import { type Clock, systemClock as clock } from '../../src/model/async/clock.js
 import { newID } from '../../src/model/ids.js';
 import { defaultDiskReserve, parseDiskReserve } from '../../src/model/node/disks.js';
 import { systemRandom } from '../../src/model/random.js';
+import type { BackupSnapshot } from '../../src/model/types.js';
 import { copyVolumeName } from '../../src/model/volume/copies.js';
 import { labelNames } from '../../src/worker/container/labels.js';
 import { DockerEngine } from '../../src/worker/engine/docker-engine.js';
@@ -232,6 +234,7 @@ describe('restic in a container of the engine', function () {
   });
 
   it("waits for another node's lock, and removes that of its own killed container", async () => {
+    const older = filesIn('snapshots');
     const source = await staged('head -c 30000000 /dev/urandom >random');
     const saving = save({ ...folder(), rate: 100_000 }, source);
     saving.catch(() => {});
@@ -244,7 +247,7 @@ describe('restic in a container of the engine', function () {
     const cancel = new AbortController();
     let waits = 0;
     const waiting = { ...folder(), signal: cancel.signal, onLockedOut: (is: boolean) => (waits += Number(is)) };
-    const forgetting = machineOf('two').forget(waiting, 'db', { last: 1 });
+    const forgetting = machineOf('two').forget(waiting, 'db', older);
     await eventually(async () => (waits > 0 ? undefined : 'it does not wait'));
     cancel.abort();
     await assert.rejects(forgetting, /cancelled/);
@@ -253,18 +256,105 @@ describe('restic in a container of the engine', function () {
     await assert.rejects(saving, /stopped/);
     const other = await save(folder(), dump('echo other'), 'other');
     const newest = await save(folder(), source);
-    await backups.forget(folder(), 'db', { last: 1 });
+    await backups.forget(folder(), 'db', older);
     assert.deepEqual(await backups.list(folder()), [other, newest]);
     assert.deepEqual(filesIn('locks'), []);
   });
 
-  it('forgets nothing while a snapshot from a wrong clock would be kept in the place of the newest', async () => {
-    const request = { series: 'early', stack: '', volumes: ['data'], source: dump('echo one') };
-    await backups.save(folder(), { ...request, time_ms: Date.now() + 86_400_000 });
-    await backups.save(folder(), { ...request, time_ms: Date.now() });
-    const before = filesIn('snapshots');
-    await assert.rejects(backups.forget(folder(), 'early', { last: 1 }), /has not come yet/);
-    assert.deepEqual(filesIn('snapshots'), before);
+  /** A new repository in a directory. */
+  async function created(name: string): Promise<RepositoryUse> {
+    const use = useOf(servers.at(name));
+    await backups.prepare(use, { series: 'db', mayCreate: true });
+    return use;
+  }
+
+  it('tags a snapshot that is much smaller, or whose command has printed errors', async () => {
+    const use = await created('judged');
+    const request = { series: 'db', stack: '', volumes: ['data'], histories: { data: '2020-01-01T00:00:00.000Z' } };
+    const saved: BackupSnapshot[] = [];
+    for (const source of [
+      await staged('seq 1000 >rows'),
+      await staged('seq 10 >rows'),
+      dump('echo ERR wrong number, of arguments'),
+      dump('printf "dump: err" >&2; seq 1000; echo or: no table >&2; seq 1000 >&2'),
+      dump('echo writing app.error to archive >&2; echo error; seq 1000'),
+    ])
+      saved.push(
+        await backups.save(use, {
+          ...request,
+          source,
+          time_ms: Date.now(),
+          baseline: { snapshots: saved.slice(0, 1) },
+        }),
+      );
+    assert.deepEqual(await backups.prepare(use, { series: 'db', mayCreate: false }), saved);
+    assert.deepEqual(saved[0]!.Histories, request.histories);
+    assert.deepEqual(
+      saved.map(({ Suspicion }) => Suspicion),
+      [
+        '',
+        'data shrank from 3.802KiB to 21B',
+        'the backup command printed errors: ERR wrong number, of arguments',
+        'the backup command printed errors: dump: error: no table',
+        '',
+      ],
+    );
+  });
+
+  it('reads no index from the repository for a backup of unchanged data', async () => {
+    const [use, source] = [await created('cached'), await staged('seq 1000 >rows')];
+    const { ID } = await save(use, source);
+    bashIn(use.location, 'for file in index/*; do printf damaged | dd of=$file conv=notrunc status=none; done');
+    await save(use, source);
+    await assert.rejects(restored(use, ID), /cannot restore/);
+  });
+
+  it('would keep the same snapshots for a retention policy as Shoal does', async () => {
+    const use = await created('policies');
+    const restic = (...args: string[]) => servers.restic(use.location, password, ...args);
+    for (const time of [
+      '2019-11-30 12:00',
+      '2019-12-29 23:30',
+      '2019-12-30 00:10',
+      '2020-01-01 03:00',
+      '2020-01-05 03:00',
+      '2020-01-05 03:30',
+      '2020-01-06 00:00',
+    ])
+      await restic('backup', '--tag=shoal', `--time=${time}:00`, join(use.location, 'config'));
+    const snapshots = await backups.list(use);
+    for (const keep of [
+      { last: 2, yearly: 3 },
+      { yearly: 2 },
+      { hourly: 3 },
+      { weekly: 3 },
+      { daily: 3, monthly: 2 },
+    ]) {
+      const rules = Object.entries(keep).map(([rule, count]) => `--keep-${rule}=${count}`);
+      const [{ remove }] = JSON.parse(await restic('forget', '--dry-run', '--json', ...rules));
+      const expired = expiredSnapshots(snapshots, {
+        keep: keep as Record<string, number>,
+        within_ms: 0,
+        now_ms: Date.now(),
+      });
+      assert.deepEqual(
+        expired.map(({ ID }) => ID).reverse(),
+        remove.map((one: { id: string }) => one.id),
+        rules.join(),
+      );
+    }
+  });
+
+  it('fails, and keeps the data, if a snapshot cannot be removed', async () => {
+    const use = await created('append-only');
+    const { ID } = await save(use, await staged('seq 1000 >rows'));
+    bashIn(use.location, 'chattr +a snapshots');
+    try {
+      await assert.rejects(backups.forget(use, 'db', [ID]), /cannot remove the snapshot/);
+    } finally {
+      bashIn(use.location, 'chattr -a snapshots');
+    }
+    await restored(use, ID);
   });
 
   it('completes no copy from a damaged repository, of a volume that is not in the snapshot, or without room', async () => {

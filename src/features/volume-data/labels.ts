@@ -59,6 +59,7 @@ export const volumeDataLabels = {
     level: 4,
   }),
   copy: ownLabel(copyLabel, 'volume', 'The copy that it is part of: data on its way, or left behind by a move'),
+  cache: ownLabel('shoal.cache', 'volume', 'The program whose cache it holds; it is safe to remove'),
   copier: ownLabel(
     copierLabel,
     'container',

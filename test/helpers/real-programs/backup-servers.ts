@@ -57,7 +57,9 @@ export function useBackupServers(lab: () => Lab) {
 
     /** Runs restic on this machine, without Shoal. */
     restic: (location: string, password: string, ...args: string[]) =>
-      run(join(restic!, 'restic'), ['--no-cache', '--repo', location, ...args], { env: { RESTIC_PASSWORD: password } }),
+      run(join(restic!, 'restic'), ['--no-cache', '--repo', location, ...args], {
+        env: { RESTIC_PASSWORD: password, TZ: 'UTC' },
+      }),
 
     async sftp(): Promise<ServedRepository & { otherHostKey: string; otherUserKey: string }> {
       const { clientAddress } = lab().layout;
@@ -111,11 +113,7 @@ export function useBackupServers(lab: () => Lab) {
       await ask('layout apply --version 1');
       await ask(`key import --yes ${keyID} ${secretKey}`);
       await ask(`key allow --create-bucket ${keyID}`);
-      const lines = [
-        `AWS_ACCESS_KEY_ID=${keyID}`,
-        `export AWS_SECRET_ACCESS_KEY="${secretKey}"`,
-        'AWS_DEFAULT_REGION=garage',
-      ];
+      const lines = [`AWS_ACCESS_KEY_ID=${keyID}`, `export AWS_SECRET_ACCESS_KEY="${secretKey}"`, 'AWS_REGION=garage'];
       const credentials = `${lines.join('\r\n')}\r\n${readFileSync(at('tls.crt'))}`;
       return { location: `s3:https://${clientAddress}:3943/backups/shoal`, credentials, secretKey };
     },

@@ -1,18 +1,6 @@
 /** Parses and formats durations, times, sizes and CPUs like Docker's command line. */
 
-export { formatCpus, formatDuration, parseBytes, parseCpus, parseDuration } from '../../../model/units.js';
-
-/** Formats bytes with four significant digits: `512MiB`, `1.5GiB`. */
-export function formatBytes(bytes: number): string {
-  const units = ['B', 'KiB', 'MiB', 'GiB', 'TiB', 'PiB'];
-  let unit = 0;
-  let value = bytes;
-  while (value >= 1024 && unit < units.length - 1) {
-    value /= 1024;
-    unit++;
-  }
-  return `${Number(value.toPrecision(4))}${units[unit]}`;
-}
+export { formatBytes, formatCpus, formatDuration, parseBytes, parseCpus, parseDuration } from '../../../model/units.js';
 
 /** Parses a decimal integer from `min` to `max`. */
 export function parseInteger(text: string, min: number, max: number = Number.MAX_SAFE_INTEGER): number {

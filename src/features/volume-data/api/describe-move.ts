@@ -7,6 +7,7 @@ import { joinedNames } from '../../../model/text.js';
 import type { StartingReplica, Task, VolumeChange, VolumeMove, VolumeUse } from '../../../model/types.js';
 import { volumeNamesOf } from '../../../model/volume/copies.js';
 import type { View } from '../../../store/view.js';
+import { repositoryWarnings } from '../backups/move-warnings.js';
 import { formerCopyID, oldCopyID } from '../changes/endings.js';
 import { replicaName } from '../changes/group.js';
 import { progressOf } from '../changes/progress.js';
@@ -52,7 +53,8 @@ export function describeMove(view: View, change: VolumeChange): VolumeMove {
     LossMilliseconds,
     IsLossOpen: change.IsLossOpen,
     IsAutomatic: change.MaxLossMilliseconds > 0,
-    Warnings: Phase === 'failed' ? [] : secondTaskWarnings(view, change, uses),
+    Warnings:
+      Phase === 'failed' ? [] : [...secondTaskWarnings(view, change, uses), ...repositoryWarnings(view, change)],
   });
 }
 

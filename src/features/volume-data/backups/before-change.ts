@@ -25,17 +25,19 @@ export function backupsBeforeChange(
   const records = [...view.list('VolumeBackup')].filter((one) => one.ServiceName === Spec?.Name && one.Location !== '');
   const isRecent = (run: BackupRun | null) => Date.parse(run?.RequestedAt ?? '') >= from_ms;
   const isAtWork = ({ Run, NextAt }: VolumeBackup) => Run !== null || Date.parse(NextAt) <= now_ms;
-  const failed = records.find(({ Last }) => isRecent(Last) && Last?.SnapshotID === '')?.Last;
+  // Suspect files are still what the volumes have. A suspect dump may not be.
+  const hasData = (run: BackupRun | null) => Boolean(run?.SnapshotID) && !(run!.Suspicion && run!.Command.length > 0);
+  const failed = records.find(({ Last }) => isRecent(Last) && !hasData(Last))?.Last;
   const isAnyAtWork = records.some(isAtWork);
   // Its controller makes a run by the labels of whatever is due, and then finds the next planned time.
   const begin = (record: VolumeBackup) =>
     updateIfUnchanged('VolumeBackup', { ...record, NextAt: new Date(now_ms).toISOString() });
   if (failed) {
-    const [failure, retryAt_ms] = [failed.Error, Date.parse(failed.EndedAt) + retry_ms];
+    const [failure, retryAt_ms] = [failed.Error || failed.Suspicion, Date.parse(failed.EndedAt) + retry_ms];
     if (isAnyAtWork) return { operations: [], failure };
     return retryAt_ms > now_ms ? { operations: [], failure, retryAt_ms } : { operations: records.map(begin), failure };
   }
-  const missing = records.filter(({ LastGood }) => !isRecent(LastGood));
+  const missing = records.filter(({ Last, LastGood }) => !isRecent(Last) && !isRecent(LastGood));
   if ((records.length > 0 || isCoveredImplicitly(Spec)) && missing.length === 0 && !isAnyAtWork) return undefined;
   return { operations: missing.filter((record) => !isAtWork(record)).map(begin) };
 }

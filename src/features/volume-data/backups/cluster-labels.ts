@@ -1,4 +1,4 @@
-import { type LabelMap, labelGroup, labelRow } from '../../../model/labels/label-row.js';
+import { type LabelMap, labelRow } from '../../../model/labels/label-row.js';
 import { backupLabels } from './labels.js';
 
 /** The cluster's counterpart of a service's label. */

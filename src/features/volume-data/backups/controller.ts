@@ -11,7 +11,8 @@ import type { Node, OperationInit, Service, Task, VolumeBackup, VolumeWork } fro
 import type { Change, View } from '../../../store/view.js';
 import { removeWork } from '../changes/progress.js';
 import { hasWorkEnded } from '../work/states.js';
-import { nextAfter, withLabels } from './planned-runs.js';
+import { planDeferredRetention } from './deferred-retention.js';
+import { nextAfter, retryTime, withLabels } from './planned-runs.js';
 import { endRun, type RunStep, startRun, watchRun } from './runs.js';
 import { backupLabelsOf, settingsOf } from './settings.js';
 import { type BackupSubject, Subjects } from './subjects.js';
@@ -32,9 +33,9 @@ function concerns({ kind, before, after }: Change, view: View): boolean {
   if (kind === 'Service')
     return [before, after].some((one) => backupLabelsOf(view, (one as Service | undefined)?.Spec));
   if (kind === 'VolumeWork') {
-    const { Action, Status } = (after ?? before) as VolumeWork;
+    const { Repository, Restore, Status } = (after ?? before) as VolumeWork;
     const isFurther = hasWorkEnded(Status) || Status?.Step !== (before as VolumeWork | undefined)?.Status?.Step;
-    return (Action === 'backup' || Action === 'snapshots') && (!before || !after || isFurther);
+    return Boolean(Repository ?? Restore) && (!before || !after || isFurther);
   }
   if (view.count('VolumeBackup') === 0) return false;
   if (kind === 'Task')
@@ -89,6 +90,7 @@ function plan(view: View, now: number, random: Random): ControllerPlan {
     Operations.push(...creationOf(work));
   }
   Operations.push(...leftovers(planning, named));
+  if (Operations.length === 0) Operations.push(...planDeferredRetention(view, isDue, random));
   if (Operations.length === 0) return { transactions: [], wakeAt };
   return { transactions: [{ Origin: 'reconcile', Time: new Date(now).toISOString(), Operations }], wakeAt: now };
 }
@@ -118,11 +120,14 @@ export function recordOf(view: View, subject: BackupSubject): VolumeBackup {
 
 function advance({ view, now, random, isDue, works }: Planning, { record, service }: Wanted): RunStep {
   const { Run: run } = record;
-  if (run?.WorkID) return { record: watchRun(view, record, run, now) };
-  if (run) return startRun(view, record, run, { now, others: works, newID: () => newID(random) });
-  if (service === undefined || !isDue(Date.parse(record.NextAt))) return { record };
-  const decided = { ...record, NextAt: nextAfter(record, now) };
-  const planned = complete('BackupRun', { ID: newID(random), RequestedAt: new Date(now).toISOString() });
+  if (run?.WorkID) return { record: watchRun(view, record, run, now, isDue) };
+  if (run) return startRun(view, record, run, { now, isDue, others: works, newID: () => newID(random) });
+  if (service === undefined) return { record };
+  const isPlanned = isDue(Date.parse(record.NextAt));
+  if (!isPlanned && !isDue(Date.parse(retryTime(record)))) return { record };
+  const Attempt = isPlanned ? 1 : record.Last!.Attempt + 1;
+  const decided = isPlanned ? { ...record, NextAt: nextAfter(record, now) } : record;
+  const planned = complete('BackupRun', { ID: newID(random), RequestedAt: new Date(now).toISOString(), Attempt });
   try {
     return { record: { ...decided, Run: { ...planned, ...settingsOf(view, service) } } };
   } catch (thrown) {

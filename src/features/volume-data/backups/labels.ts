@@ -6,6 +6,7 @@ import { isGlobal } from '../../../model/service/service-mode.js';
 import { secretNamesFor } from '../../../model/service/stack-label.js';
 import { splitWords } from '../../../model/shell-words.js';
 import type { ServiceSpec } from '../../../model/types.js';
+import { durationBetween } from '../labels.js';
 
 const main = 'shoal.volume.backup';
 
@@ -48,9 +49,16 @@ const parseKeep = expecting(`numbers from 1 for some of ${periods.join(', ')}, s
   return isValid ? Object.fromEntries(pairs.map(([key, count]) => [key, Number(count)])) : undefined;
 });
 
+/** Within a word, as in a password or a URL, most of these characters are meant literally. */
+const shellSyntax = /&&|\|\||\s(?:[|<]|[\d&]?>)|[|;]\s|^\s*\w+=/;
+const quotedText = /\\.|'[^']*'|"(?:\\.|[^"\\])*"/gs;
+/** Any command that fails must fail the backup. Not every shell has pipefail. */
+const strictShell = 'set -e; (set -o pipefail) 2>/dev/null && set -o pipefail; ';
+
 const parseCommand = expecting('a command with its arguments, quoted as for a shell', (text) => {
   const words = splitWords(text);
-  return words[0] ? words : undefined;
+  if (!words[0]) return undefined;
+  return shellSyntax.test(text.replace(quotedText, '.')) ? ['sh', '-c', strictShell + text] : words;
 });
 
 const secretName = matching(/^[A-Za-z0-9][\w.-]{0,63}$/, 'the name of a secret');
@@ -89,7 +97,7 @@ export const backupLabels = {
   }),
   keep: labelRow(`${main}.keep`, parseKeep, {
     flag: 'volume-backup-keep',
-    help: 'Keep only these snapshots, such as "daily=7,weekly=4"',
+    help: 'Retention policy for snapshots that are no longer recent, such as "daily=7,weekly=4"',
     example: 'daily=7,weekly=4',
     main,
   }),
@@ -104,6 +112,31 @@ export const backupLabels = {
     help: 'Time zone of the times of backups, such as "Europe/Berlin"',
     default: 'UTC',
     main,
+  }),
+  timeout: labelRow(`${main}.timeout`, durationBetween('0s', '720h'), {
+    flag: 'volume-backup-timeout',
+    help: "Time limit of each backup run, in place of the cluster's; 0s for no limit",
+    example: '2h',
+    guide: 'data.md',
+    level: 5,
+  }),
+  defaultTimeout: labelRow(`${main}.default-timeout`, durationBetween('0s', '720h'), {
+    on: 'cluster',
+    flag: 'volume-backup-timeout',
+    help: 'Time limit of backup runs whose service sets none; 0s for no limit',
+    default: '0s',
+    inNewClusters: '12h',
+    guide: 'data.md',
+    level: 5,
+  }),
+  keepWithin: labelRow(`${main}.keep-within`, durationBetween('0s', '8760h'), {
+    on: 'cluster',
+    flag: 'volume-backup-keep-within',
+    help: 'Retention keeps all snapshots of this recent period, and the last one before it',
+    default: '0s',
+    inNewClusters: '48h',
+    guide: 'data.md',
+    level: 5,
   }),
   image: labelRow(`${main}.image`, matching(/^\w[\w.:/@-]*$/, 'the name of an image'), {
     on: 'cluster',

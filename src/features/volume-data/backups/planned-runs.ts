@@ -7,6 +7,8 @@ import { backupLabels, manual } from './labels.js';
 const clockError_ms_max = 24 * 3_600_000;
 /** For the run of the second planned time. */
 const grace_ms = 10 * 60_000;
+/** They end, because each attempt may pause the tasks. */
+const retryDelays_min = [1, 5, 15, 60, 240];
 
 const timeText = (time_ms: number | undefined) => (time_ms === undefined ? '' : new Date(time_ms).toISOString());
 
@@ -36,6 +38,13 @@ function isTooFarAhead(record: VolumeBackup, now: number): boolean {
 
 /** After a pause of the cluster, or a long run, several times may have passed: one run stands for all. */
 export const nextAfter = (record: VolumeBackup, now: number): string => timeText(timesOf(record)?.next(now));
+
+/** When a scheduled run that has failed is tried again; '' if not before the next planned time. */
+export function retryTime({ Run, Last, NextAt }: VolumeBackup): string {
+  if (Run || !Last || Last.SnapshotID !== '' || Last.IsCancelled) return '';
+  const retry_ms = Date.parse(Last.EndedAt) + (retryDelays_min[Last.Attempt - 1] ?? Infinity) * 60_000;
+  return retry_ms < Date.parse(NextAt) ? timeText(retry_ms) : '';
+}
 
 /** When two planned times have passed. */
 export function overdueAfter(record: VolumeBackup, now: number): string {

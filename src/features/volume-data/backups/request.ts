@@ -2,6 +2,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { updateIfUnchanged } from '../../../manager/replicated-store/optimistic-updates.js';
 import { complete } from '../../../model/encoding/codec.js';
 import { ShoalError } from '../../../model/errors.js';
+import { isEnabled, levelOf, supportedLevelOf } from '../../../model/feature-level.js';
 import { newID } from '../../../model/ids.js';
 import type { Random } from '../../../model/random.js';
 import type { BackupRepository, BackupRun, OperationInit, Volume, VolumeBackup } from '../../../model/types.js';
@@ -14,6 +15,9 @@ import { obstacleTo } from './runs.js';
 import { backupLabelsOf, type RunSettings, settingsOf } from './settings.js';
 import { Subjects } from './subjects.js';
 
+/** A manual backup often follows a mistake. Unless it is given a policy, it spares recent snapshots whatever the cluster's setting. */
+const manualKeepWithin_ms = 48 * 3_600_000;
+
 /** What is undefined comes from the labels of the volume's service. */
 export interface BackupRequest {
   volume: Volume;
@@ -21,6 +25,7 @@ export interface BackupRequest {
   /** Empty: the files. */
   command?: string[] | undefined;
   keep?: Record<string, number> | undefined;
+  isAccepted?: boolean;
 }
 
 /**
@@ -44,15 +49,20 @@ export function requestBackup(
     labelled !== undefined && request.repository === undefined && isDeepStrictEqual(Command, usualCommand);
   const settings = { Repository, Command, Keep: request.keep ?? (isUsual ? backupLabels.keep.read(labels) : {}) ?? {} };
   const known = isUsual ? withLabels(recordOf(view, labelled.subject), labels, now_ms) : recordOf(view, subject);
-  if (known.Run && isSame(known.Run, settings)) return { record: known, operations: [] };
+  const IsAccepted = request.isAccepted ?? false;
+  if (known.Run?.IsAccepted === IsAccepted && isSame(known.Run, settings)) return { record: known, operations: [] };
   if (known.Run) {
     const cancel = `shoal volume backup --cancel ${name}`;
     throw new ShoalError('conflict', `another backup of ${name} is under way: wait for that, or end it by "${cancel}"`);
   }
   const obstacle = obstacleTo(view, known);
   if (obstacle !== undefined) throw new ShoalError('failed-precondition', `cannot back up ${name}: ${obstacle}`);
+  const isSupported = supportedLevelOf(view.get('Node', known.NodeID)!) >= levelOf('volume-recovery');
+  if (IsAccepted && !(isSupported && isEnabled('volume-recovery', view.cluster())))
+    throw new ShoalError('not-supported', "--accept needs shoal 0.4.0 or newer on all managers and the volume's node");
   const Run = complete('BackupRun', { ID: newID(random), RequestedAt: new Date(now_ms).toISOString(), ...settings });
-  const record = { ...known, Run };
+  const KeepWithinMilliseconds = request.keep ? 0 : manualKeepWithin_ms;
+  const record = { ...known, Run: { ...Run, IsAccepted, KeepWithinMilliseconds } };
   const operations: OperationInit[] = record.Version
     ? [updateIfUnchanged('VolumeBackup', record)]
     : [

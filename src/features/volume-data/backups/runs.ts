@@ -2,19 +2,30 @@ import { closedVolumes, holdsTasks, isUnderWay } from '../../../manager/volumes/
 import { hasRun } from '../../../manager/volumes/replica-data.js';
 import { namedVolumesOf } from '../../../manager/volumes/task-volumes.js';
 import { complete } from '../../../model/encoding/codec.js';
+import { clusterSetting } from '../../../model/labels/cluster-setting.js';
 import { nodeNameByID } from '../../../model/node/node-names.js';
 import { isDesiredUp } from '../../../model/task/task-states.js';
 import type { BackupRun, Volume, VolumeBackup, VolumeChange, VolumeWork } from '../../../model/types.js';
+import { formatSpan } from '../../../model/units.js';
 import { volumeNamesOf } from '../../../model/volume/copies.js';
 import type { View } from '../../../store/view.js';
 import { replicaName, tasksOfGroup } from '../changes/group.js';
 import { nodeObstacle } from '../changes/obstacles.js';
 import { volumeDataLabels } from '../labels.js';
+import { pendingRemovals } from './deferred-retention.js';
+import { historiesOf } from './history.js';
+import { backupLabels, isFolder } from './labels.js';
 import { overdueAfter } from './planned-runs.js';
 import { seriesOf } from './series.js';
 import type { BackupSubject } from './subjects.js';
 
 // A run waits, then has work on the node of its volumes, then ends. The controller removes the work and the staged copy once no run names them.
+
+/** Whether that time has come; if not, the controller wakes for it. */
+type IsDue = (at_ms: number) => boolean;
+
+/** How long one run has its node to itself. Longer for files, as each staged copy needs disk space. */
+const headStart_ms = { dump: 20_000, files: 300_000 };
 
 export interface RunStep {
   record: VolumeBackup;
@@ -23,10 +34,11 @@ export interface RunStep {
 }
 
 /** The next step of a run that has work. `record`: with the node that the work was ordered from. */
-export function watchRun(view: View, record: VolumeBackup, run: BackupRun, now: number): VolumeBackup {
+export function watchRun(view: View, record: VolumeBackup, run: BackupRun, now: number, isDue: IsDue): VolumeBackup {
   const work = view.get('VolumeWork', run.WorkID);
   const { State, Err = '', Warning = '', Snapshots: [snapshot] = [], PauseMilliseconds = 0 } = work?.Status ?? {};
-  const saved = { SnapshotID: snapshot?.ID ?? '', Size: snapshot?.Size ?? 0, PauseMilliseconds };
+  const { ID: SnapshotID = '', Size = 0, Suspicion = '' } = snapshot ?? {};
+  const saved = { SnapshotID, Size, Suspicion, PauseMilliseconds, Expired: work?.Status?.Expired ?? [] };
   if (State === 'done' && snapshot !== undefined) return endRun(record, run, now, { ...saved, Error: Warning });
   // A snapshot that is saved is good, whatever happens afterwards.
   const fail = (why: string) =>
@@ -37,6 +49,9 @@ export function watchRun(view: View, record: VolumeBackup, run: BackupRun, now: 
     return snapshot ? fail(`a ${holding.Kind} has begun`) : { ...record, Run: { ...run, WorkID: '', StartedAt: '' } };
   if (State === 'done' || State === 'failed') return fail(Err || 'its node has reported no snapshot');
   if (work === undefined) return fail('it was interrupted by a restore of the cluster');
+  const limit_ms = timeLimit_ms(view, record);
+  if (limit_ms > 0 && isDue(Date.parse(run.StartedAt) + limit_ms))
+    return fail(`it exceeded its time limit of ${formatSpan(limit_ms)} (--volume-backup-timeout)`);
   const obstacle = obstacleTo(view, record);
   if (obstacle !== undefined) return fail(obstacle);
   const isDiscarded = work.CopyID !== '' && view.get('VolumeCopy', work.CopyID)?.IsDiscarded !== false;
@@ -48,7 +63,7 @@ export function startRun(
   view: View,
   record: VolumeBackup,
   run: BackupRun,
-  { now, others, newID }: { now: number; others: readonly VolumeWork[]; newID(): string },
+  { now, isDue, others, newID }: { now: number; isDue: IsDue; others: readonly VolumeWork[]; newID(): string },
 ): RunStep {
   const fail = (why: string) => ({ record: endRun(record, run, now, { Error: why }) });
   const awaiting = (Awaits: string) => ({ record: { ...record, Run: { ...run, Awaits } } });
@@ -58,27 +73,52 @@ export function startRun(
   const obstacle = obstacleTo(view, record);
   if (obstacle !== undefined) return fail(obstacle);
   const { NodeID, Stack } = record;
-  if (others.some((work) => work.NodeID === NodeID)) return awaiting(`another backup on ${nodeNameByID(view, NodeID)}`);
-  const { Repository, Command, Keep } = run;
-  const ExpectsRepository = hasHadBackups(record, Repository?.Location ?? '');
+  const { Repository, Command, Keep, IsAccepted } = run;
+  const isDump = Command.length > 0;
+  const Series = seriesOf(view, record, isDump);
+  const onNode = others.filter((work) => work.NodeID === NodeID);
+  // Runs of one series would take each other's container.
+  if (onNode.some(({ Backup }) => Backup?.Series === Series) || !isDue(nextTurn_ms(onNode, now)))
+    return awaiting(`another backup on ${nodeNameByID(view, NodeID)}`);
+  const hasHadOne = hasHadBackups(record, Repository?.Location ?? '');
+  const hasMovedAway = hasHadOne && isFolder(record.Location) && record.LastGood!.NodeID !== NodeID;
+  const ExpectsRepository = hasHadOne && !hasMovedAway;
   // Two that create one repository at once would damage it: restic has no lock for that.
   const mayCreateIt = (work: VolumeWork) =>
     work.Repository?.Location === Repository?.Location && !work.Backup?.ExpectsRepository && !work.Status?.Step;
   if (!ExpectsRepository && others.some(mayCreateIt)) return awaiting('another backup to open the repository');
-  const isDump = Command.length > 0;
   const TaskID = isDump ? runningTaskID(view, record) : '';
   if (TaskID === undefined)
     return fail(`no task of ${record.ServiceName || 'a service'} runs, in which to run the command`);
   const ID = newID();
   const Volumes = record.Volumes.map((name) => ({ ...view.volumeOn(NodeID, name)!.Description, Mountpoint: '' }));
+  const keepWithin_ms = clusterSetting(backupLabels.keepWithin, view.cluster());
   const work = complete('VolumeWork', {
     ...{ ID, Action: 'backup', NodeID, Stack, Volumes, CopyID: isDump ? '' : ID, Repository },
-    Backup: { Series: seriesOf(view, record, isDump), Command, TaskID, Keep, ExpectsRepository },
+    Backup: {
+      ...{ Series, Command, TaskID, Keep, ExpectsRepository, IsAccepted },
+      Histories: historiesOf(view, NodeID, record.Volumes),
+      KeepWithinMilliseconds: Math.max(run.KeepWithinMilliseconds, keepWithin_ms),
+      FormerNode: hasMovedAway ? nodeNameByID(view, record.LastGood!.NodeID) : '',
+    },
     Rate: volumeDataLabels.rate.read(view.cluster()?.Spec?.Labels),
     MaxPauseMilliseconds: maxPause_ms(view, record),
   });
   const StartedAt = new Date(now).toISOString();
   return { record: { ...record, Run: { ...run, Awaits: '', WorkID: ID, NodeID, StartedAt } }, work };
+}
+
+/** When a node with these backups begins another. None that hangs blocks it, and the wait grows so that slow ones do not pile up. */
+function nextTurn_ms(works: readonly VolumeWork[], now: number): number {
+  const endOfHeadStart = ({ CreatedAt, CopyID }: VolumeWork) =>
+    (Date.parse(CreatedAt) || now) + headStart_ms[CopyID === '' ? 'dump' : 'files'] * works.length ** 2;
+  return Math.max(0, ...works.map(endOfHeadStart));
+}
+
+/** 0: none. */
+function timeLimit_ms(view: View, { ServiceName }: BackupSubject): number {
+  const own = backupLabels.timeout.read(view.byName('Service', ServiceName)?.Spec?.Labels);
+  return own ?? clusterSetting(backupLabels.defaultTimeout, view.cluster());
 }
 
 /** Then a missing repository, such as on a disk that is not mounted, is not created anew. A run by hand with `--repository` does that. */
@@ -88,8 +128,11 @@ function hasHadBackups({ Location, LastGood }: VolumeBackup, location: string): 
 
 export function endRun(record: VolumeBackup, run: BackupRun, now: number, fields: Partial<BackupRun>): VolumeBackup {
   const Last = { ...run, Awaits: '', WorkID: '', EndedAt: new Date(now).toISOString(), ...fields };
-  const ended = { ...record, Run: null, Last };
-  return Last.SnapshotID === '' ? ended : { ...ended, LastGood: Last, OverdueAt: overdueAfter(record, now) };
+  const RetentionDeferredAt = pendingRemovals(Last).length > 0 ? record.RetentionDeferredAt || Last.EndedAt : '';
+  const ended = { ...record, Run: null, Last, RetentionDeferredAt };
+  if (Last.SnapshotID === '') return ended;
+  const verdict = Last.Suspicion === '' ? { LastGood: Last, Suspect: null } : { Suspect: Last };
+  return { ...ended, ...verdict, OverdueAt: overdueAfter(record, now) };
 }
 
 function changesOf(view: View, { NodeID, Volumes }: BackupSubject): VolumeChange[] {

@@ -6,7 +6,8 @@ import { joinedNames } from '../../../model/text.js';
 import type { VolumeBackup } from '../../../model/types.js';
 import { shortTime } from '../../../model/wording.js';
 import type { View } from '../../../store/view.js';
-import { isOverdue } from './planned-runs.js';
+import { isOverdue, retryTime } from './planned-runs.js';
+import { obstacleTo } from './runs.js';
 import { backupLabelsOf, settingsOf } from './settings.js';
 
 /** No later run may come that would end the problem of one by hand. */
@@ -54,11 +55,14 @@ function problemsOf(view: View, record: VolumeBackup, now_ms: number): Problem[]
   const isRecent = record.Schedule !== '' || now_ms - Date.parse(Last?.EndedAt ?? '') < failureShown_ms;
   const failure = Last?.Error && isRecent && !(Last.IsCancelled && Last.SnapshotID === '') ? Last : undefined;
   const unusable = failure ? undefined : whyUnusable(view, record);
-  if (failure === undefined && unusable === undefined && !isOverdue(record, now_ms)) return [];
+  const suspect = record.Location === '' ? null : record.Suspect;
+  if (!suspect && failure === undefined && unusable === undefined && !isOverdue(record, now_ms)) return [];
   const [subject, node] = [subjectOf(record), record.NodeID && nodeNameByID(view, record.NodeID)];
   const Facts = { volumes: Volumes.join(','), ...(service && { service }), ...(node && { node }) };
   const command = (flags: string) =>
-    Volumes.length > 0 ? `shoal volume backup ${flags}--node ${node} ${Volumes[0]}` : '';
+    obstacleTo(view.all ?? view, record) === undefined
+      ? `shoal volume backup ${flags}--node ${node} ${Volumes[0]}`
+      : '';
   const Command = record.Location === '' ? '' : command('');
   const good = LastGood ? `The last good one is from ${shortTime(LastGood.StartedAt)}.` : 'There is no good one yet.';
   const problems: Problem[] = [];
@@ -69,14 +73,27 @@ function problemsOf(view: View, record: VolumeBackup, now_ms: number): Problem[]
       newProblem('volume-backup-failed', ID, { Severity: 'warning', Message, Details: unusable, Remedy, Facts }),
     );
   }
+  if (suspect) {
+    problems.push(
+      newProblem('volume-backup-suspect', ID, {
+        Severity: LastGood ? 'error' : 'warning',
+        Message: `The last backup of ${subject} looks wrong, so retention is stopped`,
+        Details: suspect.Suspicion,
+        Remedy: `${good} Look at the data, and restore it if some is lost. Accept it only if it is as it should be.`,
+        Command: command('--accept '),
+        Facts,
+      }),
+    );
+  }
   if (failure !== undefined) {
+    const retry = retryTime(record) && ` It is retried at ${shortTime(retryTime(record))}.`;
     const isMade = failure.SnapshotID !== '';
     problems.push(
       newProblem(isMade ? 'volume-retention-failed' : 'volume-backup-failed', ID, {
         Severity: 'warning',
         Message: isMade ? `Old backups of ${subject} were not removed` : `The last backup of ${subject} has failed`,
         Details: failure.Error,
-        Remedy: `${isMade ? 'The new one is good.' : good} Mend the cause, and back up again.`,
+        Remedy: `${isMade ? 'The new one is good.' : good} Mend the cause, and back up again.${retry}`,
         Command,
         Facts,
       }),

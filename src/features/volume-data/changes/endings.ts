@@ -6,6 +6,7 @@ import { standbysOf } from '../../../manager/volumes/standby.js';
 import type { OperationInit, VolumeChange, VolumeCopy, VolumeCopyInit } from '../../../model/types.js';
 import { volumeNamesOf } from '../../../model/volume/copies.js';
 import type { View } from '../../../store/view.js';
+import { historiesOf } from '../backups/history.js';
 import { changeActions, progressOf, removeWork, workOf } from './progress.js';
 
 /** For the old copies of moves, and for changes that have ended. */
@@ -41,18 +42,29 @@ export function completeChange(view: View, change: VolumeChange, now: number): O
       operations.push(writeLocation(view, { replica, source, nodeID: ToNodeID, isLocal: true, index }));
     }
   }
+  const histories = arrivingHistories(view, change);
   for (const name of volumeNamesOf(change)) {
     const [old, moved] = [view.volumeOn(FromNodeID, name), view.volumeOn(ToNodeID, name)];
     const Owner = old?.Owner ?? { Stack: change.Stack };
-    if (moved) operations.push(updateIfUnchanged('Volume', { ...moved, Owner, IsUnwritten: false, IsGivenUp: false }));
+    const arrived = { Owner, HistoryStartedAt: histories[name] ?? new Date(now).toISOString() };
+    if (moved)
+      operations.push(updateIfUnchanged('Volume', { ...moved, ...arrived, IsUnwritten: false, IsGivenUp: false }));
   }
   const StateAt = new Date(now).toISOString();
   const kind = replacesData(change) ? { Purpose: 'outdated' } : { Purpose: 'moved', Size: sent?.TotalBytes ?? 0 };
   const old = { ID: oldCopyID(change), StateAt, HeirNodeID: ToNodeID, ...kind };
   if (FromNodeID !== '' && FromNodeID !== ToNodeID)
     operations.push(...leaveInPlace(view, change, now, old, FromNodeID));
-  if (workOf(view, change, 'install')?.Status?.HadData) operations.push(keepFormer(change, now));
+  if (workOf(view, change, 'install')?.Status?.HadData) operations.push(keepFormer(view, change, now));
   return operations;
+}
+
+/** A copy of 0.3.0 names none; as a standby it has those of its source. */
+function arrivingHistories(view: View, change: VolumeChange): Record<string, string> {
+  const copy = view.get('VolumeCopy', change.CopyID);
+  const isOfSource = change.Kind === 'move' || copy?.Purpose === 'standby';
+  const ofSource = isOfSource ? historiesOf(view, change.FromNodeID, volumeNamesOf(change)) : {};
+  return { ...ofSource, ...(change.Restore ?? copy)?.Histories };
 }
 
 /**
@@ -86,7 +98,7 @@ export function failChange(view: View, change: VolumeChange, now: number, why: s
     const left = { ID: `${change.ID}-left`, Purpose: 'replaced', StateAt: change.StateAt, ...expiry };
     operations.push(...leaveInPlace(view, change, now, left, change.ToNodeID));
   }
-  if (mayBeInstalled) operations.push(keepFormer(change, now));
+  if (mayBeInstalled) operations.push(keepFormer(view, change, now));
   return operations;
 }
 
@@ -103,9 +115,14 @@ function changeCopy(view: View, { CopyID }: VolumeChange, fields: Partial<Volume
   return copy ? [updateIfUnchanged('VolumeCopy', { ...copy, ...fields })] : [];
 }
 
-function keepFormer(change: VolumeChange, now: number): OperationInit {
+function keepFormer(view: View, change: VolumeChange, now: number): OperationInit {
   const StateAt = change.FromNodeID === change.ToNodeID ? new Date(now).toISOString() : '';
-  return keepCopy(change, now, { ID: formerCopyID(change), Purpose: 'replaced', NodeID: change.ToNodeID, StateAt });
+  return keepCopy(view, change, now, {
+    ID: formerCopyID(change),
+    Purpose: 'replaced',
+    NodeID: change.ToNodeID,
+    StateAt,
+  });
 }
 
 /** The volumes are marked too, so that no replica is drawn to them, also if their machine joins again as another node. */
@@ -118,13 +135,15 @@ function leaveInPlace(
 ): OperationInit[] {
   const volumes = volumeNamesOf(change).flatMap((name) => view.volumeOn(NodeID, name) ?? []);
   return [
-    keepCopy(change, now, { ...copy, NodeID, IsInPlace: true }),
+    keepCopy(view, change, now, { ...copy, NodeID, IsInPlace: true }),
     ...volumes.map((volume) => updateIfUnchanged('Volume', { ...volume, IsGivenUp: true })),
   ];
 }
 
 /** Only the old copy of a move expires: the volumes have all of its data. */
-function keepCopy(change: VolumeChange, now: number, copy: VolumeCopyInit): OperationInit {
+function keepCopy(view: View, change: VolumeChange, now: number, copy: VolumeCopyInit): OperationInit {
   const ExpiresAt = replacesData(change) ? '' : new Date(now + keep_ms).toISOString();
-  return { Action: 'create', VolumeCopy: { Stack: change.Stack, Volumes: change.Volumes, ExpiresAt, ...copy } };
+  const { Stack, Volumes } = change;
+  const Histories = historiesOf(view, copy.NodeID ?? '', volumeNamesOf(change));
+  return { Action: 'create', VolumeCopy: { Stack, Volumes, Histories, ExpiresAt, ...copy } };
 }

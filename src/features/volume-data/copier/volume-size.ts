@@ -10,11 +10,14 @@ export class VolumeSize {
   /** What a copy takes on a disk, roughly. */
   room_bytes = 0;
   files = 0;
+  /** The lengths of the files, which do not depend on the file system. */
+  length_bytes = 0;
 
   add(status: FileStatus): void {
     const share = status.type === constants.S_IFDIR ? 1 : 1 / Math.max(1, status.links);
     const bytes = Math.min(status.size, status.allocated);
     if (status.type === constants.S_IFREG) this.data_bytes += bytes * share;
+    if (status.type === constants.S_IFREG) this.length_bytes += status.size;
     this.room_bytes += Math.ceil(bytes / page_bytes) * page_bytes * share;
     this.files += share;
   }

@@ -1,18 +1,19 @@
 import type { BackupAccess, BackupSnapshot } from '../../../model/types.js';
+import type { Baseline } from '../backups/suspect-snapshots.js';
 
 /**
  * What a node can do with repositories of backups. All calls throw ShoalError with a message for users that has neither password nor credentials,
  * end within a bounded time once their signal is aborted, and may be repeated after a crash at any point.
  */
 export interface BackupMachine {
-  /** Throws unless backups can be saved in it. `mayCreate`: one that does not exist is created; two nodes must not do that at once. */
-  prepare(use: RepositoryUse, options: { series: string; mayCreate: boolean }): Promise<void>;
+  /** Throws unless backups can be saved in it. `mayCreate`: one that does not exist is created; two nodes must not do that at once. Resolves as `list` does. */
+  prepare(use: RepositoryUse, options: { series: string; mayCreate: boolean }): Promise<BackupSnapshot[]>;
 
   /** Makes one snapshot. If it throws, there is none, or one that has all the data. */
   save(use: RepositoryUse, request: SaveRequest): Promise<BackupSnapshot>;
 
-  /** Removes the snapshots of a series that no rule of `keep` (as in BackupOrder; at least one) keeps, and their data. */
-  forget(use: RepositoryUse, series: string, keep: Readonly<Record<string, number>>): Promise<void>;
+  /** Removes these snapshots and their data, and throws if one is left. It locks the repository exclusively. */
+  forget(use: RepositoryUse, series: string, snapshotIDs: readonly string[]): Promise<void>;
 
   /** All snapshots that Shoal has made, the oldest first. */
   list(use: RepositoryUse): Promise<BackupSnapshot[]>;
@@ -41,6 +42,10 @@ export interface SaveRequest {
   /** That of the snapshot: the data has every write before it. */
   time_ms: number;
   volumes: readonly string[];
+  /** As in BackupOrder. */
+  histories?: Readonly<Record<string, string>>;
+  /** Without one, the snapshot is good. */
+  baseline?: Baseline | undefined;
   /** A complete copy of the volumes on this node, or the standard output of a command that succeeds in a running task, and prints something. */
   source: { copyID: string } | { taskID: string; command: readonly string[] };
 }

@@ -1,6 +1,9 @@
 import { messageOf, ShoalError } from '../../../model/errors.js';
-import type { BackupRepository } from '../../../model/types.js';
+import type { BackupRepository, BackupSnapshot } from '../../../model/types.js';
 import { volumeNamesOf } from '../../../model/volume/copies.js';
+import { sharesHistory } from '../backups/history.js';
+import { expiredSnapshots } from '../backups/retention.js';
+import { isAlternative, isGood } from '../backups/suspect-snapshots.js';
 import type { RepositoryUse } from '../machine/backup-machine.js';
 import { takeConsistentState } from '../work/consistent-state.js';
 import type { WorkContext } from '../work/work-context.js';
@@ -11,27 +14,57 @@ export const listedSnapshots_max = 300;
 /** Saves a consistent state of the volumes, or the output of a command, and then forgets the snapshots that are no longer to be kept. */
 export async function backUp(context: WorkContext): Promise<void> {
   const { work, report } = context;
-  const { Series, Command, TaskID, Keep, ExpectsRepository } = given(work.Backup, 'what to back up');
+  const order = given(work.Backup, 'what to back up');
+  const { Series, Command, TaskID, ExpectsRepository } = order;
   const { backups, use } = open(context, work.Repository);
   // First, so that no task stands still for a backup that cannot be saved.
-  await backups.prepare(use, { series: Series, mayCreate: !ExpectsRepository });
+  const earlier = await backups.prepare(use, { series: Series, mayCreate: !ExpectsRepository });
   const isDump = Command.length > 0;
   const time_ms = isDump ? context.clock.now() : await stage(context);
   report({ Step: 'saving', DoneBytes: 0 });
   const source = isDump ? { taskID: TaskID, command: Command } : { copyID: work.CopyID };
+  const subject = { Series, Volumes: volumeNamesOf(work), IsDump: isDump };
+  const good = earlier.filter((one) => isGood(one) && isAlternative(one, subject)).slice(-listedSnapshots_max);
   const snapshot = await backups.save(use, {
     series: Series,
     stack: work.Stack,
     time_ms,
     volumes: volumeNamesOf(work),
     source,
+    histories: order.Histories,
+    baseline: order.IsAccepted ? undefined : { snapshots: good, formerNode: order.FormerNode },
   });
   report({ Snapshots: [snapshot], DoneBytes: snapshot.Size, TotalBytes: snapshot.Size });
-  if (!Object.values(Keep).some((count) => count > 0)) return;
-  report({ Step: 'forgetting' });
-  await backups.forget(use, Series, Keep).catch((error) => {
+  if (!isGood(snapshot) || !Object.values(order.Keep).some((count) => count > 0)) return;
+  await applyRetention(context, [...earlier.filter((one) => sharesHistory(one, snapshot)), snapshot]).catch((error) => {
     report({ Warning: `older backups were not removed: ${messageOf(error)}` });
   });
+}
+
+async function applyRetention(context: WorkContext, history: readonly BackupSnapshot[]): Promise<void> {
+  const { Keep: keep, KeepWithinMilliseconds: within_ms, DefersRetention } = context.work.Backup!;
+  const expired = expiredSnapshots(history, { keep, within_ms, now_ms: context.clock.now() });
+  const Expired = expired.slice(0, listedSnapshots_max).map(({ ID, Time }) => ({ ID, Time, IsRemoved: false }));
+  context.report({ Expired });
+  if (Expired.length > 0 && !DefersRetention) await forgetSnapshots(context, Expired);
+}
+
+/** Reports which are gone, also if it fails halfway. */
+export async function forgetSnapshots(
+  context: WorkContext,
+  expired = context.work.Backup!.ExpiredIDs.map((ID) => ({ ID, Time: '' })),
+): Promise<void> {
+  const { work, report } = context;
+  const { backups, use } = open(context, work.Repository);
+  const reportLeft = (left: readonly { ID: string }[]) =>
+    report({ Expired: expired.map((one) => ({ ...one, IsRemoved: !left.some(({ ID }) => ID === one.ID) })) });
+  const ids = expired.map(({ ID }) => ID);
+  report({ Step: 'forgetting' });
+  await backups.forget(use, work.Backup!.Series, ids).catch(async (error) => {
+    reportLeft(await backups.list(use).catch(() => expired));
+    throw error;
+  });
+  reportLeft([]);
 }
 
 export async function reportSnapshots(context: WorkContext): Promise<void> {
@@ -46,7 +79,9 @@ export async function reportSnapshots(context: WorkContext): Promise<void> {
       (Stacks.length === 0 || Stacks.includes(snapshot.Stack)) &&
       (names.length === 0 || snapshot.Volumes.some((name) => names.includes(name))),
   );
-  const Snapshots = found.slice(-listedSnapshots_max);
+  // However many follow them, a restore needs the newest and the newest good one of each series.
+  const needed = new Set(new Map(found.map((one) => [`${one.Series} ${isGood(one)}`, one])).values());
+  const Snapshots = found.filter((one, at) => at >= found.length - listedSnapshots_max || needed.has(one));
   report({ Snapshots, OlderSnapshots: found.length - Snapshots.length });
 }
 

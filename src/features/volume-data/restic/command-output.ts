@@ -10,7 +10,12 @@ import type { EngineCalls } from '../machine/engine-calls.js';
 
 const frame_bytes_max = 16 * 1024 * 1024;
 const complaint_bytes_max = 500;
+const errorLines_max = 10;
 const pausedRetry_ms = 100;
+/** Not within names, such as that of a table in a progress message. */
+const errorWords =
+  /(?<![\w./"`-])(?:err|error|fatal|panic|failed|denied|refused|noauth|wrongpass|not found|no such|cannot|can't|could not|unable to)(?![\w/"`-]|\.\w)/i;
+const errorLines = (text: string) => text.split('\n').filter((line) => errorWords.test(line));
 
 /**
  * Two seconds after a command's end the engine drops what it could not pass on, and still reports success. That can only happen when its buffer
@@ -26,8 +31,8 @@ export interface CommandRun {
   write(data: Buffer): Promise<void> | undefined;
 }
 
-/** Runs a command in a task's container. Resolves only if it has succeeded, and printed something, and all of that was written. */
-export async function readCommandOutput(engine: EngineCalls, clock: Clock, run: CommandRun): Promise<void> {
+/** Runs a command in a task's container. Resolves only if it has succeeded, and printed something, and all of that was written; with its error messages. */
+export async function readCommandOutput(engine: EngineCalls, clock: Clock, run: CommandRun): Promise<string> {
   const filters = JSON.stringify({ label: [`${labelNames.taskID}=${run.taskID}`] });
   const [container] = await engine.request<{ Id: string }[]>('a list', 'GET', '/containers/json', {
     query: { filters },
@@ -46,6 +51,9 @@ export async function readCommandOutput(engine: EngineCalls, clock: Clock, run: 
   if (ExitCode !== 0) throw failure(`ended with exit code ${ExitCode}`, unstarted);
   if (output.bytes === 0) throw failure('printed nothing; it must write the data to its standard output');
   if (output.mayBeCut) throw failure('ended while this node stalled, so the end of its output may be lost', '');
+  // Some programs, such as redis-cli, print an error in the place of the data, and succeed.
+  const inOutput = output.bytes <= complaint_bytes_max ? errorLines(output.beginning) : [];
+  return [...output.errors, ...inOutput].join('; ').slice(0, complaint_bytes_max);
 }
 
 /** Waits while the container is paused, as it is for a moment in each round of a standby copy. */
@@ -69,6 +77,7 @@ async function copyOutput(socket: Socket, clock: Clock, { signal, write }: Comma
   const malformed = () => new ShoalError('unavailable', 'the engine sent the output of a command in an unknown format');
   const decoder = new LogFrameDecoder(frame_bytes_max, malformed);
   let [bytes, beginning, complaint] = [0, '', Buffer.alloc(0)];
+  let [errors, openLine] = [[] as string[], ''];
   /** How much had arrived before each. */
   const stalls: number[] = [];
   // Not the monotonic time, which leaves out the stalls of a daemon.
@@ -88,6 +97,10 @@ async function copyOutput(socket: Socket, clock: Clock, { signal, write }: Comma
       for (const { stream, payload } of decoder.push(chunk)) {
         if (stream !== stdoutStream) {
           complaint = Buffer.concat([complaint, payload]).subarray(-complaint_bytes_max);
+          const text = openLine + payload.toString();
+          const end = text.lastIndexOf('\n') + 1;
+          errors = [...errors, ...errorLines(text.slice(0, end))].slice(0, errorLines_max);
+          openLine = text.slice(end, end + complaint_bytes_max);
           continue;
         }
         if (bytes === 0) beginning = payload.toString('utf8', 0, complaint_bytes_max);
@@ -102,5 +115,6 @@ async function copyOutput(socket: Socket, clock: Clock, { signal, write }: Comma
   }
   const { min, max } = stall.followedBy_bytes;
   const mayBeCut = stalls.some((before) => bytes - before >= min && bytes - before <= max);
-  return { bytes, beginning, complaint: complaint.toString().trim(), mayBeCut };
+  errors.push(...errorLines(openLine));
+  return { bytes, beginning, errors, complaint: complaint.toString().trim(), mayBeCut };
 }

@@ -1,4 +1,5 @@
 // Reads the secret with a repository's credentials. No message quotes it.
+import { getOrAdd } from '../../../model/collections.js';
 import { ShoalError } from '../../../model/errors.js';
 import type { RepositoryCredentials } from './job.js';
 
@@ -14,6 +15,10 @@ const s3Variables = [
     (name) => `RESTIC_AWS_ASSUME_ROLE_${name}`,
   ),
 ];
+
+/** AWS's own files spell the names otherwise: `aws_access_key_id`, `AccessKeyId`, `Access key ID`, `region`. */
+const plainName = (name: string) => name.toLowerCase().replace(/^aws_(default_)?|[_ ]/g, '');
+const s3VariableOf = (name: string) => s3Variables.find((one) => plainName(one) === plainName(name));
 
 const certificate = /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g;
 const privateKey = /-----BEGIN [A-Z ]*PRIVATE KEY-----[\s\S]+?-----END [A-Z ]*PRIVATE KEY-----/;
@@ -40,13 +45,11 @@ export function readCredentials(kind: RepositoryKind, secret: Uint8Array): Repos
 
 function readS3(text: string): RepositoryCredentials {
   const environment: Record<string, string> = {};
-  for (const [line, number] of linesBeside(certificate, text)) {
-    const [, name = '', value = ''] = /^(?:export\s+)?(\w+)\s*=\s*([^\0]*)$/.exec(line) ?? [];
-    if (!s3Variables.includes(name))
-      throw refusal(
-        `line ${number} of the credentials is neither part of a certificate nor KEY=value with one of ${s3Variables.join(', ')}`,
-      );
-    environment[name] = /^(["'])(.*)\1(\s+#.*)?$/.exec(value)?.[2] ?? value.replace(/\s+#.*/, '');
+  const settings = readS3Settings(linesBeside(certificate, text));
+  // As in AWS's tools, AWS_REGION overrides AWS_DEFAULT_REGION.
+  for (const [name, value] of [...settings, ...settings.filter(([name]) => name === 'AWS_REGION')]) {
+    const variable = s3VariableOf(name);
+    if (variable !== undefined) environment[variable] = value;
   }
   // Without keys, restic would ask the network for those of the machine.
   const missing = requiredVariables.filter((name) => !environment[name]);
@@ -55,6 +58,43 @@ function readS3(text: string): RepositoryCredentials {
   const certificates = text.match(certificate)?.join('\n');
   return { environment, ...(certificates && { certificates }) };
 }
+
+/** From an environment file, `~/.aws/credentials`, the CSV file of AWS's console, or the JSON of its CLI. */
+function readS3Settings(lines: [string, number][]): [name: string, value: string][] {
+  const [first = '', ...rest] = lines.map(([line]) => line).filter((line) => !line.startsWith(';'));
+  if (first.startsWith('{'))
+    return [...[first, ...rest].join('').matchAll(/"(\w+)"\s*:\s*"([^"\0]*)"/g)].map(([, name, value]) => [
+      name!,
+      value!.replaceAll('\\/', '/'),
+    ]);
+  if (/access key id/i.test(first) && !first.includes('=')) {
+    const [names = [], values = [], ...others] = [first, ...rest]
+      .filter((row) => /\w/.test(row))
+      .map((row) => row.split(/[,;\t]/).map(unquoted));
+    if (others.length > 0 || names.length !== values.length)
+      throw refusal('credentials in CSV must have a header, and one row with as many fields');
+    return names.map((name, at) => [name, values[at]!]);
+  }
+  const profiles = new Map<string, [string, string][]>();
+  let profile: string | undefined;
+  for (const [line, number] of lines) {
+    profile = /^\[\s*(?:profile\s+)?(.*?)\s*\]/.exec(line)?.[1] ?? profile;
+    if (/^[[;]/.test(line)) continue;
+    const [, name = '', value = ''] = /^(?:export\s+|set\s+|\$env:)?(\w+)\s*=\s*([^\0]*)$/i.exec(line) ?? [];
+    // A profile also has settings for other tools.
+    if (s3VariableOf(name) === undefined && (profile === undefined || name === ''))
+      throw refusal(
+        `line ${number} of the credentials is neither part of a certificate nor KEY=value with one of ${s3Variables.join(', ')}`,
+      );
+    getOrAdd(profiles, profile ?? 'default', () => []).push([name, unquoted(value)]);
+  }
+  if (profiles.size > 1 && !profiles.has('default'))
+    throw refusal('the credentials have several profiles, and no [default]; leave only one');
+  return profiles.get('default') ?? [...profiles.values()].flat();
+}
+
+const unquoted = (value: string) =>
+  /^\s*(["'])(.*)\1\s*(\s#.*)?$/.exec(value)?.[2] ?? value.replace(/\s+#.*/, '').trim();
 
 function readSSH(text: string): RepositoryCredentials {
   const wanted = "a private key without a passphrase, and the server's lines of known_hosts (`ssh-keyscan HOST`)";

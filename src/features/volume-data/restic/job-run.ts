@@ -13,8 +13,8 @@ const farewell_ms = 15_000;
 /** So much of a dump waits in memory before its command has to. */
 const buffered_bytes_max = 16 * 1024 * 1024;
 
-/** Resolves once all of a dump is written, and only if it is good. */
-export type DumpSource = (write: (data: Buffer) => Promise<void> | undefined, signal: AbortSignal) => Promise<void>;
+/** Resolves once all of a dump is written, and only if its command has succeeded, with the error messages that it printed. */
+export type DumpSource = (write: (data: Buffer) => Promise<void> | undefined, signal: AbortSignal) => Promise<string>;
 
 type Listener = Pick<RepositoryUse, 'signal' | 'onProgress' | 'onLockedOut'>;
 
@@ -52,7 +52,7 @@ export async function runJob(
       else if (report.is === 'lock') use.onLockedOut(report.isLockedOut);
       else
         dump?.((data) => send(jobFrames.data, data), ending.signal)
-          .then(() => send(jobFrames.whole, Buffer.alloc(0)))
+          .then((errors) => send(jobFrames.whole, Buffer.from(errors)))
           .catch(end);
     }
     throw new ShoalError('unavailable', 'the container of restic was stopped');

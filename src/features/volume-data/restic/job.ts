@@ -1,14 +1,16 @@
 // What the daemon and the program in restic's container say to each other. The program's standard input has frames (log-frames.ts), and its
 // output a JobReport in each line. Secrets take this way alone: the engine stores neither stream.
+
 import type { ErrorCode } from '../../../model/errors.js';
 import type { BackupSnapshot } from '../../../model/types.js';
+import type { SaveRequest } from '../machine/backup-machine.js';
 
 export const jobFrames = {
   /** The first: a Job as JSON. */
   job: 0,
   /** A part of a dump. */
   data: 1,
-  /** The dump's command has succeeded, and all of its output was sent. */
+  /** The dump's command has succeeded, and all of its output was sent. It has the error messages that the command printed. */
   whole: 2,
 } as const;
 
@@ -37,10 +39,13 @@ export interface RepositoryCredentials {
 
 export type JobTask =
   | { is: 'prepare'; mayCreate: boolean }
-  | { is: 'save'; series: string; stack: string; time_ms: number; volumes: readonly string[]; isDump: boolean }
-  | { is: 'forget'; series: string; keep: Readonly<Record<string, number>> }
+  | ({ is: 'save'; isDump: boolean } & Omit<SaveRequest, 'source'>)
+  | { is: 'forget'; snapshotIDs: readonly string[] }
   | { is: 'list' }
   | { is: 'restore'; snapshotID: string; sources: readonly string[] };
+
+/** Jobs that read snapshots use none: a cache would hide damage to the repository. */
+export const usesPersistentCache = ({ is }: JobTask): boolean => ['prepare', 'save', 'forget'].includes(is);
 
 export type TaskOf<Kind> = Extract<JobTask, { is: Kind }>;
 
@@ -59,6 +64,8 @@ export const places = {
   secrets: '/shoal-secrets',
   /** For restic's cache and temporary files, which are encrypted. */
   scratch: '/shoal-scratch',
+  /** The caches that outlast a job. */
+  caches: '/shoal-caches',
   repository: '/shoal-repository',
   /** Of the copy that is read or filled. */
   state: '/shoal-state',

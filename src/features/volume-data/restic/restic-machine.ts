@@ -4,13 +4,14 @@ import { codeOf, messageOf, ShoalError } from '../../../model/errors.js';
 import type { Runtime } from '../../../model/runtime.js';
 import type { BackupSnapshot } from '../../../model/types.js';
 import { copyVolumeName } from '../../../model/volume/copies.js';
+import { volumeDataLabels } from '../labels.js';
 import type { BackupMachine, RepositoryUse, SaveRequest, SnapshotRestore } from '../machine/backup-machine.js';
 import type { CopierContainers } from '../machine/copier-containers.js';
 import { type CopyVolumes, copyVolumeNames } from '../machine/copy-volumes.js';
 import type { EngineCalls } from '../machine/engine-calls.js';
 import { readCommandOutput } from './command-output.js';
 import { kindOf, readCredentials } from './credentials.js';
-import { folderInSnapshot, type JobTask, places } from './job.js';
+import { folderInSnapshot, type JobTask, places, usesPersistentCache } from './job.js';
 import { type DumpSource, runJob } from './job-run.js';
 import { ResticImages } from './restic-images.js';
 
@@ -35,6 +36,12 @@ interface JobContainer {
 /** To make files of all kinds, owners and modes, and to give programs their capabilities. */
 const restoreCapabilities = ['DAC_OVERRIDE', 'FOWNER', 'CHOWN', 'FSETID', 'MKNOD', 'SETFCAP'];
 
+/** Named like an anonymous volume, so that nodes do not report it as somebody's data. */
+const cacheMount = {
+  ...volumeMount(createHash('sha256').update('shoal restic cache').digest('hex'), places.caches),
+  VolumeOptions: { NoCopy: true, Labels: { [volumeDataLabels.cache.name]: 'restic' } },
+};
+
 /** Works on repositories with the real restic, in a container for each call. */
 export class ResticMachine implements BackupMachine {
   readonly #images: ResticImages;
@@ -43,8 +50,8 @@ export class ResticMachine implements BackupMachine {
     this.#images = new ResticImages(parts.engine, parts.nodeID, parts.log);
   }
 
-  async prepare(use: RepositoryUse, { series, mayCreate }: { series: string; mayCreate: boolean }): Promise<void> {
-    await this.#run(use, { task: { is: 'prepare', mayCreate }, subject: series });
+  prepare(use: RepositoryUse, { series, mayCreate }: { series: string; mayCreate: boolean }) {
+    return this.#run(use, { task: { is: 'prepare', mayCreate }, subject: series });
   }
 
   async save(use: RepositoryUse, { source, ...request }: SaveRequest): Promise<BackupSnapshot> {
@@ -62,8 +69,8 @@ export class ResticMachine implements BackupMachine {
     return snapshot!;
   }
 
-  async forget(use: RepositoryUse, series: string, keep: Readonly<Record<string, number>>): Promise<void> {
-    await this.#run(use, { task: { is: 'forget', series, keep }, subject: series });
+  async forget(use: RepositoryUse, series: string, snapshotIDs: readonly string[]): Promise<void> {
+    await this.#run(use, { task: { is: 'forget', snapshotIDs }, subject: series });
   }
 
   list(use: RepositoryUse): Promise<BackupSnapshot[]> {
@@ -147,6 +154,7 @@ export class ResticMachine implements BackupMachine {
       mounts: [
         { Type: 'tmpfs', Target: places.secrets, TmpfsOptions: { Mode: 0o700 } },
         { Type: 'volume', Target: places.scratch },
+        ...(usesPersistentCache(task) ? [cacheMount] : []),
         ...(isLocal ? [{ Type: 'bind', Source: folder, Target: places.repository, ReadOnly: task.is === 'list' }] : []),
         ...mounts,
       ],

@@ -1,6 +1,7 @@
 import { updateIfUnchanged } from '../../../manager/replicated-store/optimistic-updates.js';
 import { newID } from '../../../model/ids.js';
 import type { Node, OperationInit, VolumeCopy, VolumeWork } from '../../../model/types.js';
+import { historiesOf } from '../backups/history.js';
 import { removeWork, workIDOf } from '../changes/progress.js';
 import { misfitOf, nodeForCopy, outage_ms } from './copy-nodes.js';
 import type { KeptGroup, Planning } from './planning.js';
@@ -80,8 +81,9 @@ function order(planning: Planning, group: KeptGroup, node: Node, Failures: numbe
     RoundAt: new Date(planning.now).toISOString(),
     Failures,
   };
+  const source = { SourceNodeID, Origin, Histories: historiesOf(planning.view, SourceNodeID, group.names) };
   return [
-    { Action: 'create', VolumeCopy: { ID, Purpose: 'standby', Stack, Volumes, NodeID: node.ID, SourceNodeID, Origin } },
+    { Action: 'create', VolumeCopy: { ID, Purpose: 'standby', Stack, Volumes, NodeID: node.ID, ...source } },
     { Action: 'create', VolumeWork },
   ];
 }

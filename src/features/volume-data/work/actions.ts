@@ -1,6 +1,6 @@
 import { codeOf } from '../../../model/errors.js';
 import { volumeNamesOf } from '../../../model/volume/copies.js';
-import { backUp, reportSnapshots, restoreSnapshot } from '../restic/actions.js';
+import { backUp, forgetSnapshots, reportSnapshots, restoreSnapshot } from '../restic/actions.js';
 import { keepCopy } from './keep.js';
 import { sendVolumes } from './send.js';
 import type { WorkContext } from './work-context.js';
@@ -22,6 +22,7 @@ export const workActions: Readonly<Record<string, (context: WorkContext) => Prom
   },
   remove: ({ machine, work }) => machine.remove(work.CopyID),
   backup: backUp,
+  forget: forgetSnapshots,
   snapshots: reportSnapshots,
   restore: restoreSnapshot,
 };

@@ -27,7 +27,8 @@ const snapshots_max = 1_000;
 function bounded(status: VolumeWorkStatus): VolumeWorkStatus {
   const { State, Err, Step, Warning, Snapshots } = status;
   const texts = { State: truncate(State), Err: truncate(Err), Step: truncate(Step), Warning: truncate(Warning) };
-  return { ...status, ...texts, Snapshots: Snapshots.slice(-snapshots_max) };
+  const Expired = status.Expired.slice(0, snapshots_max);
+  return { ...status, ...texts, Snapshots: Snapshots.slice(-snapshots_max), Expired };
 }
 
 /** Tells nodes their work with volumes, and stores what they report of it, on any manager. */

@@ -1,4 +1,5 @@
 import { createHash } from 'node:crypto';
+import { findSuspicion } from '../../../../src/features/volume-data/backups/suspect-snapshots.js';
 import type {
   BackupMachine,
   RepositoryUse,
@@ -14,12 +15,12 @@ import type { Repository } from './repository.js';
 import type { StoredCopy } from './volume-disk.js';
 import { volume_bytes } from './volume-transfer.js';
 
-/** What a simulated daemon does with its host's repository. Of the rules of retention it knows `last`. */
+/** What a simulated daemon does with its host's repository. */
 export class SimulatedBackupMachine implements BackupMachine {
   constructor(private readonly steps: MachineSteps) {}
 
-  prepare(use: RepositoryUse, { mayCreate }: { mayCreate: boolean }): Promise<void> {
-    return this.inRepository(use, () => {}, mayCreate);
+  prepare(use: RepositoryUse, { mayCreate }: { mayCreate: boolean }): Promise<BackupSnapshot[]> {
+    return this.inRepository(use, ({ snapshots }) => snapshots.map(({ description }) => description), mayCreate);
   }
 
   async save(use: RepositoryUse, request: SaveRequest): Promise<BackupSnapshot> {
@@ -38,7 +39,9 @@ export class SimulatedBackupMachine implements BackupMachine {
       if ('copyID' in source && disk.copies.get(source.copyID)?.contents !== contents) contents.clear();
       const ID = createHash('sha256').update(String(repository.made.length)).digest('hex');
       const fields = { ID, Time, Series, Stack, Size, Volumes: [...volumes], IsDump: 'taskID' in source };
-      const snapshot = { description: complete('BackupSnapshot', fields), contents };
+      const unjudged = complete('BackupSnapshot', { ...fields, Histories: { ...request.histories } });
+      const Suspicion = request.baseline ? findSuspicion(unjudged, request.baseline) : '';
+      const snapshot = { description: { ...unjudged, Suspicion }, contents };
       repository.snapshots.push(snapshot);
       repository.made.push(snapshot);
       repository.onSave(snapshot, this.steps.host);
@@ -47,11 +50,9 @@ export class SimulatedBackupMachine implements BackupMachine {
     });
   }
 
-  forget(use: RepositoryUse, series: string, keep: Readonly<Record<string, number>>): Promise<void> {
+  forget(use: RepositoryUse, _series: string, snapshotIDs: readonly string[]): Promise<void> {
     return this.inRepository(use, (repository) => {
-      const ofSeries = repository.snapshots.filter(({ description }) => description.Series === series);
-      const dropped = ofSeries.slice(0, -(keep.last ?? ofSeries.length));
-      repository.snapshots = repository.snapshots.filter((one) => !dropped.includes(one));
+      repository.snapshots = repository.snapshots.filter(({ description }) => !snapshotIDs.includes(description.ID));
     });
   }
 

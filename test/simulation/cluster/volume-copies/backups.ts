@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { updateIfUnchanged } from '../../../../src/manager/replicated-store/optimistic-updates.js';
 import { newID } from '../../../../src/model/ids.js';
 import { seededRandom } from '../../../../src/model/random.js';
 import { volumeNamesOf } from '../../../../src/model/volume/copies.js';
@@ -53,7 +54,14 @@ class BackupsScenario extends CopyingScenario {
     for (const host of this.cluster.hosts) host.volumes.repository = repository;
     this.rules.watch(repository);
     const Secret = { ID: newID(world.random), Spec: { Name: 'restic', Data: Buffer.from(repository.password) } };
-    await this.propose(() => [{ Action: 'create', Secret }]);
+    await this.propose(() => {
+      const cluster = this.view.cluster()!;
+      const Labels = { ...cluster.Spec?.Labels, 'shoal.volume.backup.keep-within': '20s' };
+      return [
+        { Action: 'create', Secret },
+        updateIfUnchanged('Cluster', { ...cluster, Spec: { ...cluster.Spec, Labels } }),
+      ];
+    });
     const copies = this.oneOf([0, 0, 1]);
     await this.deploy(
       setup,

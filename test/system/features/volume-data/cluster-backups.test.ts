@@ -19,7 +19,8 @@ describe("the cluster's backup setting", () => {
     api.records.flatMap(({ ServiceName, Location }) => (ServiceName && Location ? `${ServiceName} ${Location}` : []));
 
   it('covers services with data, unless they opt out or have a repository of their own', async () => {
-    await api.deploy({ Name: 'web', TaskTemplate: { ContainerSpec: { Image: 'web' } } });
+    const web = { Name: 'web', TaskTemplate: { ContainerSpec: { Image: 'web' } } };
+    await api.deploy(web);
     api.lead();
     assert.deepEqual(covered(), [`shop_db ${bucket}/all`]);
     await api.label({ 'shoal.volume.backup': 'off' });

@@ -17,18 +17,28 @@ async function statusAfter(init: VolumeWorkInit, backups: Partial<BackupMachine>
 }
 
 const snapshots = Array.from({ length: 1000 }, (_, at) =>
-  complete('BackupSnapshot', { ID: `${at}f`, Volumes: [at === 0 ? 'rare' : 'db'], Stack: at === 1 ? 'blog' : 'shop' }),
+  complete('BackupSnapshot', {
+    ID: `${at}f`,
+    Time: new Date(0).toISOString(),
+    Volumes: [at === 0 ? 'rare' : 'db'],
+    Stack: at === 1 ? 'blog' : 'shop',
+  }),
 );
 
 describe('work with backups on a node', () => {
   const listed = (init: VolumeWorkInit) =>
     statusAfter({ Action: 'snapshots', ...init }, { list: async () => snapshots });
   const dump = { Action: 'backup', Backup: { Series: 'db', Command: ['dump'], Keep: { last: 1 } } };
-  const prepare = async () => {};
+  const prepare = async () => snapshots.slice(2, 4);
 
   it('lists the newest snapshots, and counts the others', async () => {
     const { Snapshots, OlderSnapshots } = await listed({});
     assert.deepEqual([Snapshots, OlderSnapshots], [snapshots.slice(-listedSnapshots_max), 1000 - listedSnapshots_max]);
+  });
+
+  it('lists the last good snapshot, however many suspect ones follow it', async () => {
+    const list = async () => snapshots.map((one, at) => ({ ...one, Suspicion: at > 5 ? 'it is empty' : '' }));
+    assert.equal((await statusAfter({ Action: 'snapshots' }, { list })).Snapshots[0]!.ID, '5f');
   });
 
   it('finds older ones by volume, stack or id', async () => {
@@ -42,7 +52,12 @@ describe('work with backups on a node', () => {
 
   it('leaves a backup good, with a warning, if older ones cannot be removed', async () => {
     const forget = () => Promise.reject(new Error('append only'));
-    const { Snapshots, Warning } = await statusAfter(dump, { prepare, save: async () => snapshots[0]!, forget });
+    const [save, list] = [async () => snapshots[0]!, async () => [snapshots[3]!]];
+    const { Snapshots, Warning, Expired } = await statusAfter(dump, { prepare, save, forget, list });
+    assert.deepEqual(
+      Expired.map(({ ID, IsRemoved }) => `${ID} ${IsRemoved}`),
+      ['2f true', '3f false'],
+    );
     assert.deepEqual([Snapshots, Warning], [[snapshots[0]], 'older backups were not removed: append only']);
   });
 

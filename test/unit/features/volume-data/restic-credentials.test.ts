@@ -16,6 +16,24 @@ describe('the credentials of a repository', () => {
     assert.deepEqual(readCredentials('s3', Buffer.from(text, 'utf16le')), { environment });
   });
 
+  it("are read in AWS's own formats", () => {
+    const profile = 'aws_access_key_id = id\naws_secret_access_key = se/cr+et=\noutput = json\n';
+    const json = { AccessKey: { UserName: 'me', AccessKeyId: 'id', SecretAccessKey: 'se/cr+et=' } };
+    for (const text of [
+      `; mine\n[backup]\n${profile}`,
+      `[default]\n${profile}[other]\naws_access_key_id = wrong\naws_session_token = wrong`,
+      '\ufeffAccess key ID,Secret access key\r\nid,se/cr+et=\r\n',
+      'User name;Password;Access key ID;Secret access key\nme;;"id";"se/cr+et="\n;;;',
+      JSON.stringify(json, undefined, 4),
+      '$Env:AWS_ACCESS_KEY_ID="id"\nSET AWS_SECRET_ACCESS_KEY=se/cr+et=',
+    ])
+      assert.deepEqual(read('s3', text), { environment }, text);
+    for (const text of [`${keys}AWS_REGION=eu\nAWS_DEFAULT_REGION=us`, `[a]\n${profile}[profile a]\nregion=eu\nPATH=x`])
+      assert.deepEqual(read('s3', text), { environment: { ...environment, AWS_DEFAULT_REGION: 'eu' } });
+    assert.throws(() => read('s3', `[a]\n${profile}[b]\n${profile}`), /several profiles/);
+    assert.throws(() => read('s3', 'Access key ID,Secret access key\na,b\nc,d'), /one row/);
+  });
+
   it('may have the certificates of private authorities', () => {
     const one = block('CERTIFICATE');
     assert.deepEqual(read('s3', `${one}\n${keys}${one}`), { environment, certificates: `${one}\n${one}` });

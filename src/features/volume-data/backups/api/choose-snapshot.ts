@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util';
 import { groupBy } from '../../../../model/collections.js';
 import { ShoalError } from '../../../../model/errors.js';
 import type { BackupSnapshot } from '../../../../model/types.js';
@@ -6,11 +7,12 @@ import type { View } from '../../../../store/view.js';
 import { shortSnapshotID } from '../labels.js';
 import { isOfCluster, ownerInSeries, seriesOf } from '../series.js';
 import type { BackupSubject } from '../subjects.js';
+import { preferredSnapshots } from '../suspect-snapshots.js';
 
 export interface Choice {
   /** Of the volume in the snapshots. */
   name: string;
-  /** The beginning of an ID; '' for the newest. */
+  /** The beginning of an ID; '' for the newest good one. */
   id: string;
   /** What the volume is part of, if it exists. */
   subject: BackupSubject | undefined;
@@ -23,8 +25,10 @@ export function chooseSnapshot(
   { name, id, subject }: Choice,
 ): BackupSnapshot {
   const found =
-    id === '' ? newestOfEachSeries(likely(view, snapshots, subject)) : snapshots.filter(({ ID }) => ID.startsWith(id));
-  if (found.length === 1) return found[0]!;
+    id === ''
+      ? newestOfEachSeries(likely(view, preferredSnapshots(snapshots), subject))
+      : snapshots.filter(({ ID }) => ID.startsWith(id));
+  if (found.length === 1 && (id !== '' || !isOfOtherSlot(view, found[0]!, subject))) return found[0]!;
   if (found.length === 0)
     throw new ShoalError('not-found', `the repository has no snapshot ${id && `${id} `}of the volume ${name}`);
   const lines = found.map(
@@ -32,7 +36,9 @@ export function chooseSnapshot(
   );
   const several = id
     ? `several snapshots begin with ${id}`
-    : `${name} is in several series, of which these are the newest snapshots`;
+    : found.length === 1
+      ? `only another replica has snapshots of ${name}`
+      : `${name} is in several series, of which these are the newest snapshots`;
   throw new ShoalError('invalid-argument', `${several}; choose one with --snapshot:${lines.join('')}`);
 }
 
@@ -40,7 +46,7 @@ const newestOfEachSeries = (snapshots: readonly BackupSnapshot[]) =>
   [...groupBy(snapshots, ({ Series }) => Series).values()].map((series) => series.at(-1)!);
 
 /**
- * Without those of other replicas, and those from when the group had other volumes. Those of other clusters stay: a new cluster may have backed up an empty
+ * Without those of other replicas, and older ones from when the group had other volumes. Those of other clusters stay: a new cluster may have backed up an empty
  * database before its owner restores the real one.
  */
 function likely(
@@ -49,9 +55,21 @@ function likely(
   subject: BackupSubject | undefined,
 ): readonly BackupSnapshot[] {
   if (subject === undefined) return snapshots;
-  const own = [seriesOf(view, subject, false), seriesOf(view, subject, true)];
-  const ofReplica = snapshots.filter(({ Series }) => ownerInSeries(Series) === ownerInSeries(own[0]!));
+  const owner = ownerInSeries(seriesOf(view, subject, false));
+  const ofReplica = snapshots.filter(({ Series }) => ownerInSeries(Series) === owner);
   if (ofReplica.length === 0) return snapshots;
-  const isCurrent = own.includes(ofReplica.findLast(({ Series }) => isOfCluster(view, Series))?.Series ?? '');
-  return ofReplica.filter(({ Series }) => !isCurrent || own.includes(Series) || !isOfCluster(view, Series));
+  const newest = ofReplica.findLast(({ Series }) => isOfCluster(view, Series));
+  return ofReplica.filter(
+    ({ Series, Volumes }) => !isOfCluster(view, Series) || isDeepStrictEqual(Volumes, newest?.Volumes),
+  );
+}
+
+function isOfOtherSlot(view: View, { Series }: BackupSnapshot, subject: BackupSubject | undefined): boolean {
+  const [, service, slot] = /^(.+)\.(\d+)$/.exec(ownerInSeries(Series)) ?? [];
+  return (
+    subject !== undefined &&
+    isOfCluster(view, Series) &&
+    service === subject.ServiceName &&
+    Number(slot) !== subject.Slot
+  );
 }

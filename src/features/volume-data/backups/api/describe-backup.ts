@@ -3,7 +3,7 @@ import { nodeNameByID } from '../../../../model/node/node-names.js';
 import type { BackupRun, BackupRunInfo, VolumeBackup, VolumeBackupInfo } from '../../../../model/types.js';
 import type { View } from '../../../../store/view.js';
 import { percentOf } from '../../move-words.js';
-import { isOverdue } from '../planned-runs.js';
+import { isOverdue, retryTime } from '../planned-runs.js';
 
 export function describeBackups(view: View, now_ms: number): VolumeBackupInfo[] {
   return [...view.list('VolumeBackup')].map((record) => describeBackup(view, record, now_ms));
@@ -18,6 +18,7 @@ export function describeBackup(view: View, record: VolumeBackup, now_ms: number)
     Node: NodeID && nodeNameByID(view, NodeID),
     Repository: record.Location || ((Run ?? Last)?.Repository?.Location ?? ''),
     IsOverdue: isOverdue(record, now_ms),
+    RetryAt: retryTime(record),
     Run: Run && describeRun(view, Run),
     Last: Last && describeRun(view, Last),
     LastGood: LastGood && describeRun(view, LastGood),
@@ -30,6 +31,8 @@ function describeRun(view: View, run: BackupRun): BackupRunInfo {
   return complete('BackupRunInfo', {
     ...{ ID, State, Message, StartedAt, EndedAt, SnapshotID, Size, PauseMilliseconds, IsCancelled },
     Error: run.Error,
+    Suspicion: run.Suspicion,
+    Expired: run.Expired,
     IsDump: run.Command.length > 0,
   });
 }

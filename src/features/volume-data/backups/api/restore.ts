@@ -24,9 +24,11 @@ import { describeMove } from '../../api/describe-move.js';
 import { planReplacementWithinStacks } from '../../api/move-rights.js';
 import { planRestore } from '../../changes/plan-replacement.js';
 import { creationOfChange } from '../../changes/steps.js';
+import { historiesOfSnapshot } from '../history.js';
 import { isFolder, shortSnapshotID } from '../labels.js';
 import { isUnwritten } from '../runs.js';
 import { Subjects } from '../subjects.js';
+import { snapshotWarnings } from '../suspect-snapshots.js';
 import { chooseSnapshot } from './choose-snapshot.js';
 import {
   currentVolume,
@@ -42,6 +44,7 @@ import { readerOf, readSnapshots } from './snapshots.js';
 interface Restore {
   repository: BackupRepository;
   snapshot: BackupSnapshot;
+  warnings: string[];
   /** Of the volume that was asked for, in the snapshot. */
   name: string;
   /** '': all volumes of the snapshot, under their own names. */
@@ -67,7 +70,12 @@ export async function startRestore(api: Api, context: RequestContext): Promise<v
         );
       await propose(api, manager, creationOfChange(view, change));
     }
-    const answer = { Move: describeMove(view, change), Snapshot: restore.snapshot, Replaces };
+    const answer = {
+      Move: describeMove(view, change),
+      Snapshot: restore.snapshot,
+      Replaces,
+      SnapshotWarnings: restore.warnings,
+    };
     sendJSON(context, isDryRun(context) ? 200 : 201, toJSON('VolumeRestore', answer));
   });
 }
@@ -93,7 +101,8 @@ async function findRestore(api: Api, context: RequestContext, view: View, body: 
   const candidates = as === '' && id === '' && files.length > 0 ? files : Snapshots;
   const snapshot = chooseSnapshot(all, candidates, { name, id, subject: labelled?.subject ?? subject });
   const { repository } = opened;
-  return { repository, snapshot, name, as, from, to: isFolder(repository.Location) ? reader : to };
+  const warnings = snapshotWarnings(candidates, snapshot);
+  return { repository, snapshot, warnings, name, as, from, to: isFolder(repository.Location) ? reader : to };
 }
 
 function checkVolumeName(name: string): void {
@@ -133,7 +142,8 @@ function planned(api: Api, caller: Caller, view: View, restore: Restore): { chan
       all.volumeOn(from?.ID ?? '', Name)?.Description ??
       complete('VolumeDescription', { Name, Driver: 'local', Labels }),
   );
-  const order = { Repository: restore.repository, SnapshotID: snapshot.ID, Sources };
+  const Histories = historiesOfSnapshot(snapshot);
+  const order = { Repository: restore.repository, SnapshotID: snapshot.ID, Sources, Histories };
   const request = { volumes, stack, from, to, restore: order, stateAt: snapshot.Time };
   const plan = (whole: View) => planRestore(whole, request, api.clock.now(), api.random);
   return { change: planReplacementWithinStacks(caller, view, { Volumes: volumes }, plan, 'restore'), replaced };

@@ -10,15 +10,18 @@ import { formatBytes } from '../../../../cli/base/output/units.js';
 import { printWarnings } from '../../../../cli/base/output/warnings.js';
 import { getNode } from '../../../../cli/node/common.js';
 import type { ApiType } from '../../../../model/encoding/api-type.js';
+import { quoteShellWord } from '../../../../model/shell-words.js';
 import { joinedNames } from '../../../../model/text.js';
 import type { VolumeBackupInfo } from '../../../../model/types.js';
 import { explainOldDaemon, patiently } from '../../cli/move-client.js';
 import { formatSeconds } from '../../move-words.js';
 import { shortSnapshotID } from '../labels.js';
+import { snapshotName } from '../suspect-snapshots.js';
 import { repositoryFields, repositoryFlags } from './repository-flags.js';
 
 type Backup = ApiType<VolumeBackupInfo>;
 
+const acceptFlag = booleanFlag('accept', 'Count this backup as good even if it looks wrong, and resume retention');
 const cancelFlag = booleanFlag('cancel', 'Cancel the backup that is under way');
 const commandFlag = textFlag(
   'command',
@@ -26,7 +29,7 @@ const commandFlag = textFlag(
 );
 const detachFlag = booleanFlag('detach', 'Exit immediately instead of waiting for the backup to end', { short: 'd' });
 const filesFlag = booleanFlag('files', 'Save the files, although the labels name a command');
-const keepFlag = textFlag('keep', 'Then keep only these snapshots, such as "daily=7,weekly=4"');
+const keepFlag = textFlag('keep', 'Retention policy to apply afterwards, such as "daily=7,weekly=4"');
 const nodeFlag = textFlag('node', 'The node that has the volume, if several have one of its name', { values: 'node' });
 const quietFlag = booleanFlag('quiet', "Only display the snapshot's ID", { short: 'q' });
 
@@ -35,13 +38,23 @@ const interruptedExitCode = 130;
 
 export const volumeBackup: CommandSpec = {
   usage: '[OPTIONS] VOLUME',
-  flags: [cancelFlag, commandFlag, detachFlag, filesFlag, keepFlag, nodeFlag, quietFlag, ...repositoryFlags],
+  flags: [
+    acceptFlag,
+    cancelFlag,
+    commandFlag,
+    detachFlag,
+    filesFlag,
+    keepFlag,
+    nodeFlag,
+    quietFlag,
+    ...repositoryFlags,
+  ],
   async run(context, values, [volume = '']) {
     const lines = values.get(quietFlag) ? silentLines : createProgressLines(context.out);
     const node = values.get(nodeFlag);
     if (values.get(cancelFlag)) return cancelAll(context, volume, node, lines);
     const [Command, Files, Keep] = [values.get(commandFlag), values.get(filesFlag), values.get(keepFlag)];
-    const body = { ...repositoryFields(values), Command, Files, Keep };
+    const body = { ...repositoryFields(values), Command, Files, Keep, Accept: values.get(acceptFlag) };
     const start = () =>
       context.client
         .post<Backup>(objectPath('shoal/volumes', volume, 'backup'), { query: { node }, body })
@@ -49,12 +62,19 @@ export const volumeBackup: CommandSpec = {
     if (values.get(detachFlag)) return void context.out.write(`${(await start()).ID}\n`);
     const followed = await interruptible(context, async (signal) => follow(context, await start(), lines, signal));
     const backup = followed.Run ? await cancel(context, followed, lines) : followed;
-    const { State, SnapshotID = '', Error: error } = backup.Last ?? {};
+    const { State, SnapshotID = '', Error: error, Suspicion } = backup.Last ?? {};
     if (State !== 'done')
       throw new CliError(failureText(backup), followed.Run ? { exitCode: interruptedExitCode } : {});
     printWarnings(context, { Warnings: error ? [oneLine(error)] : [] });
     if (values.get(quietFlag)) context.out.write(`${shortSnapshotID(SnapshotID)}\n`);
     lines.message(successText(backup));
+    if (!Suspicion) return;
+    const options = [...repositoryFlags, nodeFlag, commandFlag, keepFlag].flatMap((flag) =>
+      values.get(flag) ? `--${flag.name} ${quoteShellWord(values.get(flag)!)}` : [],
+    );
+    const accept = ['shoal volume backup --accept', ...options, ...(Files ? ['--files'] : []), volume].join(' ');
+    printWarnings(context, { Warnings: [`the snapshot looks wrong: ${oneLine(Suspicion)}`] });
+    context.err.write(`Retention is stopped. If the data is as it should be, accept it: ${accept}\n`);
   },
 };
 
@@ -114,9 +134,15 @@ function failureText(backup: Backup): string {
 }
 
 function successText(backup: Backup): string {
-  const { SnapshotID = '', Size = 0, PauseMilliseconds, IsDump } = backup.Last ?? {};
+  const { SnapshotID = '', Size = 0, PauseMilliseconds, IsDump, Suspicion, Expired = [] } = backup.Last ?? {};
   const [service] = backup.Services ?? [];
   const pause = PauseMilliseconds && service ? `; ${service} paused for ${formatSeconds(PauseMilliseconds)}` : '';
   const size = `${IsDump ? 'a dump of ' : ''}${formatBytes(Size)}`;
-  return `Backed up ${volumesOf(backup)}: snapshot ${shortSnapshotID(SnapshotID)}, ${size}${pause}.`;
+  const outcome = Size === 0 ? 'Found no data in' : Suspicion ? 'Saved a suspect backup of' : 'Backed up';
+  const removals = Expired.map((one) =>
+    one.IsRemoved
+      ? `\nRemoved snapshot ${snapshotName(one)}.`
+      : `\nSnapshot ${snapshotName(one)} will be removed later.`,
+  );
+  return `${outcome} ${volumesOf(backup)}: snapshot ${shortSnapshotID(SnapshotID)}, ${size}${pause}.${removals.join('')}`;
 }

@@ -7,6 +7,7 @@ import { CliError } from '../../../../cli/base/errors.js';
 import { dryRunFlag, dryRunQuery } from '../../../../cli/base/output/dry-run.js';
 import { createProgressLines, silentLines } from '../../../../cli/base/output/progress-lines.js';
 import { formatBytes } from '../../../../cli/base/output/units.js';
+import { printWarnings } from '../../../../cli/base/output/warnings.js';
 import type { ApiType } from '../../../../model/encoding/api-type.js';
 import { joinedNames } from '../../../../model/text.js';
 import type { VolumeRestore } from '../../../../model/types.js';
@@ -29,7 +30,7 @@ const nodeFlag = textFlag('node', 'The node that is to have the volume (default:
   values: 'node',
 });
 const quietFlag = booleanFlag('quiet', 'Suppress progress output', { short: 'q' });
-const snapshotFlag = textFlag('snapshot', 'The ID of the snapshot (default: the newest one)');
+const snapshotFlag = textFlag('snapshot', 'The ID of the snapshot (default: the newest good one)');
 const planFlag = { ...dryRunFlag, usage: 'Show what would be restored, and where (--dry-run=json for JSON)' };
 
 export const volumeRestore: CommandSpec = {
@@ -63,12 +64,14 @@ export const volumeRestore: CommandSpec = {
         .catch((thrown) => explainOldDaemon(context, thrown));
     const plan = dryRun !== undefined || !values.get(forceFlag) ? await send({}, dryRunQuery) : undefined;
     if (dryRun === 'json') return void context.out.write(`${JSON.stringify(plan, undefined, 4)}\n`);
+    printWarnings(context, { Warnings: plan?.SnapshotWarnings ?? [] });
     if (dryRun) return void context.out.write(`Dry run: nothing was changed.\n${planText(context, plan!, true)}\n`);
     const isAsked = Boolean(plan?.Replaces?.length);
     if (isAsked) await confirm(context, plan!);
     const start = async () => {
       // The snapshot that was shown, even if a newer one has come since.
       const restore = await send({ Replace: isAsked || !plan, ...(plan && { Snapshot: plan.Snapshot?.ID }) });
+      if (!plan) printWarnings(context, { Warnings: restore.SnapshotWarnings ?? [] });
       if (!isAsked && !values.get(detachFlag)) lines.message(planText(context, restore, false));
       return restore.Move!;
     };

@@ -18,7 +18,7 @@ async function open(restic: Restic): Promise<boolean> {
 
 export async function prepare(restic: Restic, { mayCreate }: TaskOf<'prepare'>): Promise<void> {
   await requireVersion(restic);
-  if (await open(restic)) return;
+  if (await open(restic)) return reportSnapshots(restic);
   if (!mayCreate)
     throw new ShoalError(
       'not-found',
@@ -40,25 +40,29 @@ async function requireVersion(restic: Restic): Promise<void> {
   throw new ShoalError('failed-precondition', `backups need restic 0.18 or newer; that of their image is ${version}`);
 }
 
-export async function forget(restic: Restic, { series, keep }: TaskOf<'forget'>): Promise<void> {
-  const ofSeries = [`--host=${series}`, `--tag=${ownTag}`];
-  const all = await askForSnapshots(restic, ofSeries, { signal: AbortSignal.timeout(listing_ms_max) });
-  const early = all.find(({ time }) => Date.parse(time) > Date.now());
-  // It would be kept in the place of the backup that was just made.
-  if (early !== undefined)
-    throw new ShoalError(
-      'failed-precondition',
-      `the time of the snapshot ${early.id.slice(0, 8)} has not come yet on this node; set its clock, or use \`restic forget\``,
-    );
-  const rules = Object.entries(keep).flatMap(([period, count]) => (count > 0 ? `--keep-${period}=${count}` : []));
-  const args = ['forget', '--prune', ...ofSeries, '--group-by=host', ...rules];
-  restic.check(await restic.runWithLock(args, forgettingWait_ms), 'clean up');
+export async function forget(restic: Restic, { snapshotIDs }: TaskOf<'forget'>): Promise<void> {
+  await removeSnapshots(restic, snapshotIDs, forgettingWait_ms);
+  // Not `forget --prune`, which in restic 0.18 also deletes the data of snapshots that it has failed to remove.
+  restic.check(await restic.runWithLock(['prune'], forgettingWait_ms), 'clean up');
+}
+
+/** Looks whether they are gone, as restic 0.18 exits with 0 either way. */
+export async function removeSnapshots(restic: Restic, ids: readonly string[], lockWait_ms: number): Promise<void> {
+  if (!ids.every((id) => /^[\da-f]{64}$/.test(id))) throw new ShoalError('invalid-argument', 'invalid snapshot ID');
+  const { code, complaint } = await restic.runWithLock(['forget', ...ids], lockWait_ms);
+  const all = await askForSnapshots(restic, [], { signal: AbortSignal.timeout(listing_ms_max) });
+  const left = all.find(({ id }) => ids.includes(id));
+  if (left) restic.check({ code: code || 1, complaint }, `remove the snapshot ${left.id.slice(0, 8)} from`);
 }
 
 export async function list(restic: Restic): Promise<void> {
   // A long list takes its time, which a server that does not answer should not get.
   if (!restic.name.startsWith('/') && !(await open(restic)))
     throw new ShoalError('not-found', `there is no repository at ${restic.name}`);
+  await reportSnapshots(restic);
+}
+
+async function reportSnapshots(restic: Restic): Promise<void> {
   const found = await askForSnapshots(restic, [`--tag=${ownTag}`], { signal: AbortSignal.timeout(listing_ms_max) });
   const snapshots = found.map(describeSnapshot).sort((one, other) => Date.parse(one.Time) - Date.parse(other.Time));
   for (const snapshot of snapshots) restic.report({ is: 'snapshot', snapshot });

@@ -1,12 +1,14 @@
 // volume-restic: does one job (../job.ts) with restic, as the first process of its container. It ends when its standard input does, and so with
 // the daemon, and the kernel then ends restic.
+
 import { LogFrameDecoder } from '../../../../model/encoding/log-frames.js';
 import { codeOf, messageOf } from '../../../../model/errors.js';
-import { type Job, type JobReport, jobFrames } from '../job.js';
+import { type Job, type JobReport, jobFrames, places, usesPersistentCache } from '../job.js';
+import { cacheDirectoryOf, trimCaches } from './cache.js';
 import { forget, list, prepare } from './repository-jobs.js';
 import { Restic } from './restic.js';
 import { restore } from './restore-job.js';
-import { save } from './save-job.js';
+import { type DumpInput, save } from './save-job.js';
 
 const frame_bytes_max = 32 * 1024 * 1024;
 /** For restic to take its lock away. */
@@ -19,7 +21,7 @@ async function* readFrames() {
   for await (const chunk of process.stdin) yield* decoder.push(chunk);
 }
 
-async function work(restic: Restic, { task }: Job, onDump: (take: (data?: Buffer) => void) => void): Promise<void> {
+async function work(restic: Restic, { task }: Job, onDump: DumpInput): Promise<void> {
   if (task.is === 'prepare') await prepare(restic, task);
   else if (task.is === 'save') await save(restic, task, onDump);
   else if (task.is === 'forget') await forget(restic, task);
@@ -30,7 +32,7 @@ async function work(restic: Restic, { task }: Job, onDump: (take: (data?: Buffer
 async function main(): Promise<void> {
   const stopping = new AbortController();
   let working: Promise<void> | undefined;
-  let takeDump: (data?: Buffer) => void = () => {};
+  let takeDump: (data: Buffer | string) => void = () => {};
   const stop = async () => {
     stopping.abort(new Error('the container of restic was stopped'));
     setTimeout(() => process.exit(1), farewell_ms);
@@ -40,11 +42,13 @@ async function main(): Promise<void> {
   process.on('SIGTERM', stop);
   process.stdout.on('error', stop);
   const begin = async (job: Job) => {
-    const restic = new Restic(job.repository, report, stopping.signal);
-    await work(restic, job, (take) => (takeDump = take));
+    const restic = new Restic(job.repository, report, stopping.signal, cacheDirectoryOf(job));
+    await work(restic, job, (take) => (takeDump = take)).finally(() => {
+      if (usesPersistentCache(job.task)) trimCaches(places.caches);
+    });
   };
   for await (const { stream, payload } of readFrames()) {
-    if (stream !== jobFrames.job) takeDump(stream === jobFrames.data ? payload : undefined);
+    if (stream !== jobFrames.job) takeDump(stream === jobFrames.data ? payload : payload.toString());
     else
       working = begin(JSON.parse(payload.toString())).then(
         () => report({ is: 'done' }),

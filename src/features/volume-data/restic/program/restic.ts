@@ -1,5 +1,4 @@
 import { spawn } from 'node:child_process';
-import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { ShoalError } from '../../../../model/errors.js';
 import { type JobReport, places, type RepositoryAccess } from '../job.js';
@@ -12,6 +11,10 @@ export const resticCodes = { incomplete: 3, missing: 10, locked: 11, wrongPasswo
 const opening = { ms_max: 60_000, retries_max: 3 };
 const interruption_ms_max = 8_000;
 const complaint_max = 600;
+/** restic 0.18 calls chmod before it deletes a file, even its own lock. Some mounts of SMB and WebDAV lack that. */
+const chmodFailure = /^Remove\(.*chmod .*(?:not supported|not implemented)$/;
+const chmodAdvice =
+  'its file system has no chmod, which restic 0.18 needs to delete files; run "shoal swarm update --volume-backup-image restic/restic:0.19.0"';
 
 export interface ResticRunOptions {
   /** Gets each line of JSON. */
@@ -40,6 +43,7 @@ export class Restic {
     access: RepositoryAccess,
     readonly report: (report: JobReport) => void,
     readonly stopping: AbortSignal,
+    cacheDirectory: string,
   ) {
     const { name, location, environment = {}, certificates, ssh, rate } = access;
     const password = Buffer.from(access.password, 'base64');
@@ -52,7 +56,7 @@ export class Restic {
       HOME: places.secrets,
       TZ: 'UTC',
       TMPDIR: places.scratch,
-      RESTIC_CACHE_DIR: join(places.scratch, 'cache'),
+      RESTIC_CACHE_DIR: cacheDirectory,
       RESTIC_REPOSITORY: location,
       RESTIC_PASSWORD_FILE: secretFile('password', password),
       RESTIC_PROGRESS_FPS: '2',
@@ -160,6 +164,7 @@ export class Restic {
     const safe = this.#secrets.reduce((rest, secret) => rest.replaceAll(secret, '***'), text);
     return safe
       .replace(/^Fatal: /, '')
+      .replace(chmodFailure, chmodAdvice)
       .replace(/[\s\p{Cc}]+/gu, ' ')
       .trim()
       .slice(0, complaint_max);

@@ -1,13 +1,14 @@
 import { closeSync, existsSync, mkdirSync, openSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { ShoalError } from '../../../../model/errors.js';
+import { findSuspicion } from '../../backups/suspect-snapshots.js';
 import { closing, openRootFolder, startWriteBack } from '../../copier/system-calls.js';
 import { measureVolume } from '../../copier/volume-size.js';
 import { folderInSnapshot, places, type TaskOf } from '../job.js';
 import { requireRoom } from './disk-room.js';
-import { askForSnapshots } from './repository-jobs.js';
+import { askForSnapshots, removeSnapshots } from './repository-jobs.js';
 import { type Restic, type ResticMessage, resticCodes } from './restic.js';
-import { describeSnapshot, tagsOf } from './snapshot-tags.js';
+import { describeSnapshot, tagsOf, textTag } from './snapshot-tags.js';
 
 /** restic takes a lock as stale after 30 minutes, so that of a dead node is outlasted. */
 const lockWait_ms = 35 * 60_000;
@@ -15,19 +16,21 @@ const lockWait_ms = 35 * 60_000;
 const standstill_ms_max = 45 * 60_000;
 const checkEvery_bytes = 4 * 1024 ** 2;
 
-/** Is given the function that takes the parts of a dump, and then nothing if it is whole. */
-type DumpInput = (take: (data?: Buffer) => void) => void;
+/** Is given the function that takes the parts of a dump, and then, if it is whole, its command's error messages. */
+export type DumpInput = (take: (data: Buffer | string) => void) => void;
 
 export async function save(restic: Restic, task: TaskOf<'save'>, dumpInput: DumpInput): Promise<void> {
-  const { series, stack, volumes, isDump } = task;
+  const { series, volumes, isDump, baseline } = task;
   const paths = (isDump ? volumes.slice(0, 1) : volumes).map(folderInSnapshot);
-  if (isDump) await receiveDump(restic, paths[0]!, dumpInput);
-  else if (!existsSync(join(places.state, 'complete')))
+  const errors = isDump ? await receiveDump(restic, paths[0]!, dumpInput) : '';
+  if (!isDump && !existsSync(join(places.state, 'complete')))
     throw new ShoalError('failed-precondition', `the copy of ${volumes.join(', ')} on this node is incomplete`);
-  const roomOf = (path: string) => closing(openRootFolder(path), (root) => measureVolume(root, () => {}).room_bytes);
-  const rooms = new Map(volumes.map((volume) => [volume, roomOf(isDump ? paths[0]! : folderInSnapshot(volume))]));
-  const tags = tagsOf(stack, isDump, rooms);
+  const sizes = paths.map((path) => closing(openRootFolder(path), (root) => measureVolume(root, () => {})));
+  const tags = tagsOf(task, sizes, errors);
   const time = new Date(task.time_ms).toISOString();
+  const planned = { id: '', time, hostname: series, paths, tags };
+  const Size = sizes.reduce((sum, { length_bytes }) => sum + length_bytes, 0);
+  tags.push(...textTag('suspect', baseline ? findSuspicion({ ...describeSnapshot(planned), Size }, baseline) : ''));
   const labels = [
     `--host=${series}`,
     `--time=${time.replace('T', ' ').slice(0, -1)}`,
@@ -35,7 +38,7 @@ export async function save(restic: Restic, task: TaskOf<'save'>, dumpInput: Dump
   ];
   // --force: in a copy, neither inode nor time of change says whether a file is that of the snapshot before.
   const summary = await backUp(restic, task, ['--force', ...labels, ...paths]);
-  const saved = { id: summary.snapshot_id!, time, hostname: series, paths, tags, summary };
+  const saved = { ...planned, id: summary.snapshot_id!, summary };
   restic.report({ is: 'snapshot', snapshot: describeSnapshot(saved) });
 }
 
@@ -76,21 +79,20 @@ async function backUp(restic: Restic, task: TaskOf<'save'>, args: string[]): Pro
 /** By its time: a restic that is interrupted may have saved it without saying so. */
 async function removeIncomplete(restic: Restic, { series, time_ms }: TaskOf<'save'>): Promise<void> {
   for (const { id, time } of await askForSnapshots(restic, [`--host=${series}`], {})) {
-    if (Date.parse(time) !== time_ms) continue;
-    restic.check(await restic.runWithLock(['forget', id], lockWait_ms), `remove the incomplete snapshot ${id} from`);
+    if (Date.parse(time) === time_ms) await removeSnapshots(restic, [id], lockWait_ms);
   }
 }
 
 /** restic starts only when all of it is in a file. From a pipe it would take any end for that of the data, and a slow server would hold up the command. */
-function receiveDump(restic: Restic, folder: string, dumpInput: DumpInput): Promise<void> {
+function receiveDump(restic: Restic, folder: string, dumpInput: DumpInput): Promise<string> {
   mkdirSync(folder);
   const file = openSync(join(folder, 'dump'), 'wx');
   let [done_bytes, checked_bytes] = [0, 0];
-  return new Promise<void>((resolve, reject) => {
+  return new Promise<string>((resolve, reject) => {
     restic.stopping.addEventListener('abort', () => reject(restic.stopping.reason));
     dumpInput((data) => {
       try {
-        if (data === undefined) return resolve();
+        if (typeof data === 'string') return resolve(data);
         writeFileSync(file, data);
         done_bytes += data.length;
         if (done_bytes - checked_bytes < checkEvery_bytes) return;

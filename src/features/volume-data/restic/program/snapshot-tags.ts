@@ -1,6 +1,10 @@
-// What Shoal notes in the tags of a snapshot: `shoal`, `dump`, `stack=NAME`, and for each volume `volume=NAME` and `room=NAME:BYTES`.
+// What Shoal notes in the tags of a snapshot: `shoal`, `dump`, `stack=NAME`, `suspect=REASON`, `errors=MESSAGES`, and for each volume `volume=NAME`,
+// `room=NAME:BYTES`, `size=NAME:BYTES` and `history=NAME:TIME`.
+
 import { unescape as decode } from 'node:querystring';
 import type { BackupSnapshot } from '../../../../model/types.js';
+import type { VolumeSize } from '../../copier/volume-size.js';
+import type { TaskOf } from '../job.js';
 
 export const ownTag = 'shoal';
 /** A list of them goes into Raft's log, whoever has written the repository. */
@@ -16,15 +20,23 @@ export interface ResticSnapshot {
   summary?: { total_bytes_processed?: number };
 }
 
-/** `rooms`: by volume, the bytes that it takes on a disk. restic knows only the lengths of files, which include their holes. */
-export function tagsOf(stack: string, isDump: boolean, rooms: ReadonlyMap<string, number>): string[] {
+/** `sizes`: of each volume, or of the dump. `room` is what it takes on a disk: restic knows only the lengths of files, which include their holes. */
+export function tagsOf(task: TaskOf<'save'>, sizes: readonly VolumeSize[], errors: string): string[] {
+  const { stack, isDump, volumes, histories = {} } = task;
+  const roomAt = (at: number) => Math.ceil(sizes[isDump ? 0 : at]!.room_bytes);
   return [
     ownTag,
-    ...(isDump ? ['dump'] : []),
-    ...(stack === '' ? [] : [`stack=${encodeURIComponent(stack)}`]),
-    ...[...rooms].flatMap(([volume, bytes]) => [`volume=${volume}`, `room=${volume}:${Math.ceil(bytes)}`]),
+    ...(isDump ? ['dump'] : volumes.map((volume, at) => `size=${volume}:${sizes[at]!.length_bytes}`)),
+    ...textTag('stack', stack),
+    ...textTag('errors', errors),
+    ...volumes.flatMap((volume, at) => [`volume=${volume}`, `room=${volume}:${roomAt(at)}`]),
+    ...Object.entries(histories).map(([volume, history]) => `history=${volume}:${history}`),
   ];
 }
+
+/** The buffer replaces half a surrogate pair, which a cut may have left. */
+export const textTag = (name: string, text: string): string[] =>
+  text === '' ? [] : [`${name}=${encodeURIComponent(Buffer.from(text).toString())}`];
 
 const valuesOf = ({ tags = [] }: ResticSnapshot, prefix: string) =>
   tags.filter((tag) => tag.startsWith(prefix)).map((tag) => tag.slice(prefix.length, text_max));
@@ -33,13 +45,25 @@ export const roomOf = (snapshot: ResticSnapshot, volume: string): number =>
   Number(valuesOf(snapshot, `room=${volume}:`)[0]) || 0;
 
 export function describeSnapshot(snapshot: ResticSnapshot): BackupSnapshot {
+  const textOf = (name: string) => decode(valuesOf(snapshot, `${name}=`)[0] ?? '').replace(/\p{Cc}+/gu, ' ');
+  const Volumes = valuesOf(snapshot, 'volume=').slice(0, volumes_max);
+  const byVolume = <Value>(name: string, parse: (text: string) => Value): Record<string, Value> =>
+    Object.fromEntries(
+      Volumes.flatMap((one) => valuesOf(snapshot, `${name}=${one}:`).map((text) => [one, parse(text)])),
+    );
+  // Those of 0.3.0 have no sizes, and were not judged.
+  const isUnjudgedEmpty = snapshot.summary?.total_bytes_processed === 0 && textOf('size') === '';
   return {
     ID: snapshot.id,
     Time: new Date(snapshot.time).toISOString(),
     Series: (snapshot.hostname ?? '').slice(0, text_max),
-    Volumes: valuesOf(snapshot, 'volume=').slice(0, volumes_max),
+    Volumes,
     Size: snapshot.summary?.total_bytes_processed ?? 0,
     IsDump: snapshot.tags?.includes('dump') ?? false,
-    Stack: decode(valuesOf(snapshot, 'stack=')[0] ?? ''),
+    Stack: textOf('stack'),
+    Histories: byVolume('history', String),
+    Sizes: byVolume('size', (text) => (/^\d{1,15}$/.test(text) ? Number(text) : 0)),
+    Suspicion: isUnjudgedEmpty ? 'it is empty' : textOf('suspect'),
+    DumpErrors: textOf('errors'),
   };
 }

@@ -1,0 +1,72 @@
+// A snapshot is judged once, when it is saved, and its tags have the verdict: after a disaster only the repository is left. Lists have the oldest first.
+import type { BackupSnapshot } from '../../../model/types.js';
+import { formatBytes } from '../../../model/units.js';
+import { shortTime } from '../../../model/wording.js';
+import { isInHistory, sharesHistory } from './history.js';
+
+/** What a new snapshot is compared with. */
+export interface Baseline {
+  /** The good ones among its alternatives. */
+  snapshots: readonly BackupSnapshot[];
+  /** As in BackupOrder. */
+  formerNode?: string;
+}
+
+type Subject = Pick<BackupSnapshot, 'Series' | 'Volumes' | 'IsDump'>;
+
+export const isGood = ({ Suspicion }: BackupSnapshot): boolean => Suspicion === '';
+
+export const snapshotName = ({ ID = '', Time }: { ID?: string; Time?: string }): string =>
+  `${ID.slice(0, 8)} (${shortTime(Time)})`;
+
+/** Whether both have data of one replica in one cluster, also if it has gained or lost a volume in between. */
+export function isAlternative(one: Subject, other: Subject): boolean {
+  if (one.Series === other.Series) return true;
+  const [owner, otherOwner] = [one, other].map(({ Series }) => Series.replace(/:.*@/, '@'));
+  return (
+    owner === otherOwner && one.IsDump === other.IsDump && one.Volumes.some((name) => other.Volumes.includes(name))
+  );
+}
+
+/** Why the snapshot looks wrong; '' if it does not. */
+export function findSuspicion(snapshot: BackupSnapshot, { snapshots, formerNode }: Baseline): string {
+  const previous = snapshots.findLast((one) => sharesHistory(one, snapshot));
+  // Messages that were accepted come again with other times and counts.
+  const [errors, accepted] = [snapshot, previous].map((one) => one?.DumpErrors.replace(/\d+/g, ''));
+  if (errors && errors !== accepted) return `the backup command printed errors: ${snapshot.DumpErrors}`;
+  if (snapshot.Size === 0 && previous?.Size !== 0) return 'it is empty';
+  if (formerNode && snapshots.length === 0)
+    return `the repository directory on this node lacks the backups made on ${formerNode}; if it is a network share, mount it`;
+  for (const name of snapshot.Volumes) {
+    const earlier = snapshots.filter(({ Volumes }) => Volumes.includes(name));
+    const last = earlier.findLast((one) => isInHistory(one, name, snapshot.Histories[name]));
+    if (earlier.length > 0 && last === undefined)
+      return `the volume ${name} was created anew, without the data of snapshot ${snapshotName(earlier.at(-1)!)}`;
+    const shrinkage = describeShrinkage(name, last?.Sizes[name], snapshot.Sizes[name]);
+    if (shrinkage) return shrinkage;
+  }
+  return describeShrinkage('it', previous?.Size, snapshot.Size);
+}
+
+function describeShrinkage(what: string, before_bytes = 0, bytes = before_bytes): string {
+  return bytes < before_bytes / 2 ? `${what} shrank from ${formatBytes(before_bytes)} to ${formatBytes(bytes)}` : '';
+}
+
+/** Without the suspect snapshots that have a good alternative. */
+export function preferredSnapshots(snapshots: readonly BackupSnapshot[]): BackupSnapshot[] {
+  const good = snapshots.filter(isGood);
+  return snapshots.filter((one) => isGood(one) || !good.some((other) => isAlternative(one, other)));
+}
+
+/** What the owner must know before `chosen` is restored. */
+export function snapshotWarnings(snapshots: readonly BackupSnapshot[], chosen: BackupSnapshot): string[] {
+  const alternatives = snapshots.filter((one) => isAlternative(one, chosen));
+  const newest = alternatives.at(-1) ?? chosen;
+  if (!isGood(chosen)) return [`snapshot ${snapshotName(chosen)} looks wrong: ${chosen.Suspicion}`];
+  if (!isGood(newest))
+    return [`skipped the newer snapshot ${snapshotName(newest)}, which looks wrong: ${newest.Suspicion}`];
+  // Those of 0.3.0 were never judged.
+  const unjudged = alternatives.filter(({ Histories }) => Object.keys(Histories).length === 0);
+  const larger = unjudged.includes(chosen) && unjudged.findLast(({ Size }) => describeShrinkage('', Size, chosen.Size));
+  return larger ? [`snapshot ${snapshotName(chosen)} has less than half the size of ${snapshotName(larger)}`] : [];
+}
