@@ -1,3 +1,4 @@
 // What features contribute to the planning of tasks: a `FeaturePlanning` each.
 export { httpPlanning } from './https/planning.js';
 export { imageUpdatePlanning } from './image-updates/planning.js';
+export { lostVolumesPlanning } from './volume-data/lost/planning.js';

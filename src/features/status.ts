@@ -8,6 +8,6 @@ export { leasesStatus } from './leases/status.js';
 export { notificationsStatus } from './notifications/status.js';
 export { schedulesStatus } from './schedules/status.js';
 export { backupsStatus } from './volume-data/backups/status.js';
-export { failoverStatus } from './volume-data/failover/status.js';
+export { lostVolumesStatus } from './volume-data/lost/status.js';
 export { standbyStatus } from './volume-data/standby/status.js';
 export { volumeDataStatus } from './volume-data/status.js';

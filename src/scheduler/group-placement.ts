@@ -131,7 +131,8 @@ export class GroupPlacement implements GroupState {
     const [only, ...others] = restriction.candidates;
     const exclusion = this.#group.exclusions?.find(({ nodeIDs }) => nodeIDs.has(only?.node.ID ?? ''));
     if (exclusion !== undefined && others.length === 0) {
-      const text = [`waits, because ${exclusion.why.text}`, restriction.wayOut(only!.node.ID) ?? []].flat().join('; ');
+      const wayOut = restriction.wayOut(only!.node.ID);
+      const text = `waits, because ${wayOut ? `${exclusion.cause ?? exclusion.why.text}; ${wayOut}` : exclusion.why.text}`;
       return explained(text, volumeNodeReason(restriction), ...exclusion.why.reasons);
     }
     return explainRestriction(restriction, (candidate) =>

@@ -25,6 +25,8 @@ export interface PlacementGroup {
 }
 
 export interface NodeExclusion {
+  /** The text of `why` without its advice, for when there is better advice. */
+  cause?: string;
   nodeIDs: ReadonlySet<string>;
   /** It names the nodes. */
   why: Explanation;

@@ -1,6 +1,6 @@
 import { getOrAdd } from '../model/collections.js';
 import { nodeDisplayName } from '../model/node/node-names.js';
-import { type Explanation, explained, reason } from '../model/reasons/reasons.js';
+import { type Explanation, explained, hasReason, reason } from '../model/reasons/reasons.js';
 import { joinedNames } from '../model/text.js';
 import type { Node, Reason } from '../model/types.js';
 import type { Candidate, NodePool } from './nodes.js';
@@ -13,7 +13,7 @@ export interface VolumeRequirements {
   sharesVolumes: boolean;
   /** Ids of the nodes that have a volume which the replica would get, whoever wrote to it. */
   nodesWithCopy?(volume: string, slot: number): readonly string[];
-  /** How the replica could go on without the volume on that node, other than with an empty one. */
+  /** How the replica could go on if that node has lost the volume, or is lost itself. */
   wayOut?(volume: string, slot: number, nodeID: string): string | undefined;
 }
 
@@ -30,6 +30,8 @@ export interface VolumeData {
   index: number;
   /** Whether a task runs with it now. */
   isInUse: boolean;
+  /** In place of a node that was removed, if tasks are to wait for its data. It is in no pool, and so gets no task. */
+  removedNode?: Candidate | undefined;
 }
 
 /** A replica's copy of a volume. */
@@ -53,7 +55,7 @@ export interface VolumeRestriction {
   wayOut(nodeID: string): string | undefined;
 }
 
-/** Where the data of local volumes lies. A node that has left the cluster took its data with it. */
+/** Where the data of local volumes lies. A node that has left the cluster took its data with it, unless it is a `removedNode`. */
 export class VolumeLocations {
   /** By volume, service and slot. */
   readonly #copies = new Map<string, Map<string, Map<number, VolumeCopy>>>();
@@ -152,7 +154,7 @@ export class VolumeLocations {
 }
 
 function nodeOf({ data, placedOn }: VolumeCopy, nodePool: NodePool): Candidate | undefined {
-  return nodePool.get(data?.nodeID ?? '') ?? nodePool.get(placedOn);
+  return nodePool.get(data?.nodeID ?? '') ?? data?.removedNode ?? nodePool.get(placedOn);
 }
 
 /** Why a task waits for its volumes, and the command to start it without them. `explain`: why a node that takes tasks does not take this one. */
@@ -191,6 +193,7 @@ export function volumeNodeReason({ byVolume, candidates }: VolumeRestriction): R
 
 /** Why a node takes no tasks at all; undefined if it does. */
 function unavailability(node: Node): Explanation | undefined {
+  if (hasReason(node.Status, 'node-removed')) return explained('removed', reason('node-unavailable', {}, [node]));
   const text =
     node.Status?.State === 'ready' ? { drain: 'drained', pause: 'paused' }[node.Spec?.Availability ?? ''] : 'down';
   return text === undefined ? undefined : explained(text, reason('node-unavailable', {}, [node]));

@@ -333,7 +333,7 @@ describe('restic in a container of the engine', function () {
       const rules = Object.entries(keep).map(([rule, count]) => `--keep-${rule}=${count}`);
       const [{ remove }] = JSON.parse(await restic('forget', '--dry-run', '--json', ...rules));
       const expired = expiredSnapshots(snapshots, {
-        keep: keep as Record<string, number>,
+        keep: keep as object as Record<string, number>,
         within_ms: 0,
         now_ms: Date.now(),
       });

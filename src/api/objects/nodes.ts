@@ -1,5 +1,7 @@
 import { anonymousDataOfNode } from '../../manager/volumes/anonymous-data.js';
-import { dataOnlyOn } from '../../manager/volumes/rejoined-nodes.js';
+import { waitsOnLoss } from '../../manager/volumes/lost-data.js';
+import { dataOnlyOn, outlastsNode } from '../../manager/volumes/rejoined-nodes.js';
+import { currentData } from '../../manager/volumes/replica-data.js';
 import { stayingDataOfNode } from '../../manager/volumes/staying-data.js';
 import { complete } from '../../model/encoding/codec.js';
 import { fromJSON, toJSON } from '../../model/encoding/message-json.js';
@@ -112,13 +114,16 @@ async function remove(api: Api, context: RequestContext): Promise<void> {
   const view = await manager.read();
   const node = resolveReference(view, 'Node', context.params.id!);
   const name = node.Description?.Hostname || node.ID;
-  const Warnings = [...dataOnlyOn(view, node.ID)].map(
-    ([volume, services]) =>
-      `the volume ${volume} of ${services.join(', ')} stays behind on ${name}: other nodes start with an empty one, or with an older one that they have`,
-  );
+  const awaited = [...currentData(view).values()].filter((data) => data.nodeID === node.ID && outlastsNode(view, data));
+  const Warnings = [...dataOnlyOn(view, node.ID)].map(([volume, services]) => {
+    const effect = awaited.some(({ source }) => source === volume)
+      ? 'tasks wait until you recover it from a copy or a backup, as shoal status shows'
+      : 'other nodes start with an empty one, or with an older one that they have';
+    return `the volume ${volume} of ${services.join(', ')} stays behind on ${name}: ${effect}`;
+  });
   Warnings.push(...copyWarningsOfRemoval(view, node));
   const isForced = booleanParameter(context, 'force');
-  if (!isForced && node.Status?.State !== 'ready') requireNoStandbyToPromote(view, node);
+  if (!isForced && node.Status?.State !== 'ready' && !waitsOnLoss(view)) requireNoStandbyToPromote(view, node);
   await manager.removeNode(node, isForced);
   sendWarnings(context, Warnings);
 }

@@ -83,7 +83,7 @@ export class VolumesOfNode {
       CreatedAt,
       NodeID,
       Owner,
-      Node: node === undefined ? NodeID : nodeDisplayName(node),
+      Node: node === undefined ? (volume.RemovedNodeName ?? NodeID) : nodeDisplayName(node),
       Storage: storageOf(actual.Description!),
       State: this.#stateOf(volume, tasks.length + services.length + containers.length > 0),
       Size: this.usage.sizes?.get(name) ?? -1,

@@ -1,3 +1,4 @@
+import { removedNodes } from '../../manager/volumes/removed-nodes.js';
 import { reportsVolumes } from '../../manager/volumes/task-volumes.js';
 import { Limiter } from '../../model/async/limiter.js';
 import { toJSON } from '../../model/encoding/message-json.js';
@@ -43,7 +44,10 @@ async function list(api: Api, context: RequestContext): Promise<void> {
   const nodes = filters.has('node')
     ? new Set(filters.get('node').map((reference) => resolveReference(view, 'Node', reference)))
     : new Set(view.list('Node'));
-  const found = [...nodes].flatMap(({ ID }) => listedVolumesOf(view, ID)).filter((one) => matches(filters, one));
+  const removed = filters.has('node') ? [] : removedNodes(view.list('Volume'));
+  const found = [...nodes, ...removed]
+    .flatMap(({ ID }) => listedVolumesOf(view, ID))
+    .filter((one) => matches(filters, one));
   const { Volumes, Warnings } = await describe(api, context, view, found);
   const silent = [...nodes].filter((node) => !node.SuccessorID && !reportsVolumes(view, node));
   if (silent.length > 0)

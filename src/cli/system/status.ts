@@ -56,10 +56,10 @@ function describeBackups(
 const describeUpgrade = ({ ToVersion, NodesDone, Nodes, Node }: NonNullable<ClusterSummary['Upgrade']>) =>
   oneLine(`to ${ToVersion}; ${NodesDone} of ${Nodes} nodes are done${Node && `, now at ${Node}`}`);
 
-function describeProblem({ Severity, Message, Details, Remedy, Command, Facts }: Problem): string {
+function describeProblem({ Severity, Message, Details, Remedy, Command, Alternatives = [], Facts }: Problem): string {
   const commands = [Command, Facts.task ? `shoal service logs --tail 10 ${Facts.task}` : ''];
   const lines = [`${Severity}: ${Message}`, Details, Remedy, ...commands.map((command) => command && `$ ${command}`)];
-  return lines
+  return [...lines, ...Alternatives.flatMap((one) => [one.Remedy, one.Command && `$ ${one.Command}`])]
     .filter((line) => line !== '')
     .map(oneLine)
     .join('\n  ');

@@ -51,6 +51,7 @@ const badStates: ReadonlySet<string> = new Set([
   'paused',
   'rollback_started',
   'rollback_paused',
+  'failed',
 ]);
 
 function eventEntry(cluster: ClusterState, event: ClusterEvent): TimelineEntry {
@@ -64,6 +65,11 @@ function eventEntry(cluster: ClusterState, event: ClusterEvent): TimelineEntry {
     const previous = Attributes[`${name}.old`] ?? '';
     return [{ next, text: previous === '' ? `${word} ${shown(next)}` : `${word} ${shown(previous)} → ${shown(next)}` }];
   });
+  if (event.Type === 'volume') {
+    const { state = '', 'node.id': nodeID = '' } = Attributes;
+    const node = cluster.get('nodes', nodeID)?.name ?? nodeID;
+    changes.push({ next: state, text: `${event.Action === 'promote' ? 'promotion' : 'restore'} ${state} on ${node}` });
+  }
   const address = addressOf(cluster, event.Type, ID);
   const { 'actor.kind': Kind, 'actor.name': Name = '' } = Attributes;
   return {

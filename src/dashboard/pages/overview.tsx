@@ -59,7 +59,7 @@ export function OverviewPage() {
 }
 
 function ProblemItem({ problem, isFirst }: { problem: Problem; isFirst: boolean }) {
-  const { Severity, Message, Details, Remedy, Command, Facts } = problem;
+  const { Severity, Message, Details, Alternatives = [], Facts } = problem;
   const tone = Severity === 'error' ? 'bad' : 'warning';
   const address = addressOf(problem);
   const failedTask = Facts.task;
@@ -70,11 +70,13 @@ function ProblemItem({ problem, isFirst }: { problem: Problem; isFirst: boolean 
         <Status tone={tone}>{address === undefined ? Message : <a href={address}>{Message}</a>}</Status>
       </h3>
       {Details && <p>{Details}</p>}
-      {Remedy !== '' && (
-        <p class="muted">
-          {Remedy} {Command && <code>{Command}</code>}
-        </p>
-      )}
+      {[problem, ...Alternatives]
+        .filter(({ Remedy }) => Remedy !== '')
+        .map(({ Remedy, Command }) => (
+          <p key={Remedy} class="muted">
+            {Remedy} {Command && <code>{Command}</code>}
+          </p>
+        ))}
       {failedTask !== undefined && showsLog && <LastLines task={failedTask} />}
       {failedTask !== undefined && !showsLog && (
         <button type="button" class="plain" onClick={() => setShowsLog(true)}>

@@ -1,6 +1,6 @@
 import { type FeatureStatus, newProblem } from '../../manager/status/judgement.js';
 import { shownText } from '../../manager/volumes/shown-text.js';
-import { nodeNameByID } from '../../model/node/node-names.js';
+import { nodeNameByID, nodeReference } from '../../model/node/node-names.js';
 import type { Problem } from '../../model/status/report.js';
 import { joinedNames } from '../../model/text.js';
 import type { VolumeChange, VolumeCopy } from '../../model/types.js';
@@ -10,6 +10,7 @@ import { shortTime } from '../../model/wording.js';
 import type { View } from '../../store/view.js';
 import { oldCopyID } from './changes/endings.js';
 import { mayRun, replicaName } from './changes/group.js';
+import { mayBeTheLast } from './changes/old-copies.js';
 import { wordsOf } from './move-words.js';
 
 /** A failed change has changed nothing, and nobody can dismiss it: it is only there for those who did not wait for its end. */
@@ -151,8 +152,24 @@ function outdatedProblem(view: View, copy: VolumeCopy): Problem | undefined {
     Severity: 'warning',
     Message: `${Facts.node} has an outdated copy of ${joinedNames(names, 'and')}`,
     Details: `${origin} ${files}`,
-    Remedy: `Take from it what you need, or go back to it with "shoal volume promote --copy ${copy.ID} ${names[0]}". Otherwise remove it:`,
-    Command: `shoal volume discard ${copy.ID}`,
+    ...outdatedAdvice(view, copy),
     Facts,
   });
+}
+
+/** Removal is advised only for data that the owner has replaced by a promotion or a restore, and only while the result is at hand. */
+function outdatedAdvice(view: View, copy: VolumeCopy): Pick<Problem, 'Remedy' | 'Command'> {
+  const name = volumeNamesOf(copy)[0]!;
+  if (mayBeTheLast(view, copy))
+    return { Remedy: `Keep it: no node that is up has the current data of ${name}.`, Command: '' };
+  const [current, ...others] = [...view.volumesNamed(name)].filter(({ IsGivenUp }) => !IsGivenUp);
+  const holder = others.length === 0 && current?.NodeID !== copy.HeirNodeID && view.get('Node', current?.NodeID ?? '');
+  const promote = `shoal volume promote --copy ${copy.ID} ${holder ? `--from ${nodeReference(view, holder)} ` : ''}${name}`;
+  const advice = `Take from it what you need${copy.IsInPlace ? '' : `, or go back to it with "${promote}"`}.`;
+  if (copy.HeirNodeID !== '' && copy.SourceNodeID === '')
+    return { Remedy: `${advice} Otherwise remove it:`, Command: `shoal volume discard ${copy.ID}` };
+  return {
+    Remedy: `${advice} The current data does not continue from it, so discard it only if you are sure.`,
+    Command: '',
+  };
 }

@@ -47,7 +47,7 @@ function forget(view: View, now: number): { operations: OperationInit[]; wakeAt:
       operations.push({ Action: 'remove', Kind: 'VolumeLocation', ID: location.ID });
   }
   for (const volume of view.list('Volume')) {
-    const isOrphaned = view.get('Node', volume.NodeID) === undefined;
+    const isOrphaned = view.get('Node', volume.NodeID) === undefined && !volume.RemovedNodeName;
     if (isOrphaned || (volume.IsMissing && hasExpired(volume, volume.Owner?.ServiceName ?? '')))
       operations.push(removeVolume(volume));
   }

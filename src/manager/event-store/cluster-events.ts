@@ -2,11 +2,12 @@ import { stackLabel } from '../../model/service/stack-label.js';
 import type { Service } from '../../model/types.js';
 import type { ObjectKind, ObjectTypes } from '../../store/kinds.js';
 import type { Change, Commit } from '../../store/view.js';
+import { isUnderWay, replacesData } from '../volumes/changes.js';
 
 /** A swarm-scope event in the shape of the Engine API's `GET /events`. */
 export interface ClusterEvent {
-  Type: 'service' | 'node' | 'secret' | 'config' | 'network';
-  Action: 'create' | 'update' | 'remove';
+  Type: 'service' | 'node' | 'secret' | 'config' | 'network' | 'volume';
+  Action: 'create' | 'update' | 'remove' | 'promote' | 'restore';
   Actor: { ID: string; Attributes: Record<string, string> };
   scope: 'swarm';
   /** Seconds since 1970, and the same in nanoseconds. */
@@ -31,28 +32,53 @@ const types: Partial<Record<ObjectKind, ClusterEvent['Type']>> = {
 export function eventsOfCommit(commit: Commit, now_ms: number): ClusterEvent[] {
   const committed_ms = Date.parse(commit.time);
   const at_ms = Number.isNaN(committed_ms) ? now_ms : committed_ms; // an entry that is applied again after a restart keeps its time
-  return commit.changes.flatMap((change) => {
-    const Type = types[change.kind];
-    if (Type === undefined) return [];
-    const Action = change.before === undefined ? 'create' : change.after === undefined ? 'remove' : 'update';
-    const Attributes = attributesOf(change);
-    if (Action === 'update' && !isReported(change, Attributes)) return [];
-    if (commit.actor !== undefined) {
-      Attributes['actor.kind'] = commit.actor.Kind;
-      Attributes['actor.name'] = commit.actor.Name;
-    }
-    return [
-      {
-        Type,
-        Action,
-        Actor: { ID: change.id, Attributes },
-        ...(change.kind !== 'Node' && { stack: stackOfChange(change) }),
-        scope: 'swarm',
-        time: Math.floor(at_ms / 1000),
-        timeNano: at_ms * 1e6,
-      },
-    ];
-  });
+  const actor = commit.actor && { 'actor.kind': commit.actor.Kind, 'actor.name': commit.actor.Name };
+  return commit.changes
+    .flatMap((change) => (is(change, 'VolumeChange') ? recoveryEvents(change) : objectEvents(change)))
+    .map((event) => ({
+      ...event,
+      Actor: { ...event.Actor, Attributes: { ...event.Actor.Attributes, ...actor } },
+      scope: 'swarm',
+      time: Math.floor(at_ms / 1000),
+      timeNano: at_ms * 1e6,
+    }));
+}
+
+type EventContent = Pick<ClusterEvent, 'Type' | 'Action' | 'Actor' | 'stack'>;
+
+function objectEvents(change: Change): EventContent[] {
+  const Type = types[change.kind];
+  if (Type === undefined) return [];
+  const Action = change.before === undefined ? 'create' : change.after === undefined ? 'remove' : 'update';
+  const Attributes = attributesOf(change);
+  if (Action === 'update' && !isReported(change, Attributes)) return [];
+  return [
+    {
+      Type,
+      Action,
+      Actor: { ID: change.id, Attributes },
+      ...(change.kind !== 'Node' && { stack: stackOfChange(change) }),
+    },
+  ];
+}
+
+/** The start and the end of a promotion or a restore, for each volume. Without the error, which may name objects of other stacks. */
+function recoveryEvents({ before, after }: Change<'VolumeChange'>): EventContent[] {
+  const [was, state] = [before, after].map((one) => one && (isUnderWay(one) ? 'started' : one.Phase));
+  if (after === undefined || !replacesData(after) || state === was) return [];
+  const attributes = {
+    state: state!,
+    'node.id': after.ToNodeID,
+    'data.time': after.StateAt,
+    ...(after.Restore ? { snapshot: after.Restore.SnapshotID } : { copy: after.CopyID }),
+  };
+  const Action = after.Kind === 'restore' ? 'restore' : 'promote';
+  return after.Volumes.map(({ Name: name }) => ({
+    Type: 'volume',
+    Action,
+    Actor: { ID: name, Attributes: { name, ...attributes } },
+    stack: after.Stack,
+  }));
 }
 
 /** Whether an update is an event: a desired field changed, or an observed one that Docker reports (a node's state). */

@@ -3,7 +3,7 @@ import { timestamp } from '../../model/async/clock.js';
 import { ShoalError } from '../../model/errors.js';
 import { reason } from '../../model/reasons/reasons.js';
 import { isFinal } from '../../model/task/task-states.js';
-import type { Actor, OperationInit, RemovedNode } from '../../model/types.js';
+import type { Actor, Node, OperationInit, RemovedNode } from '../../model/types.js';
 import type { View } from '../../store/view.js';
 import { retryOnConflict, updateIfUnchanged } from '../replicated-store/optimistic-updates.js';
 import type { ReplicatedStore } from '../replicated-store/replicated-store.js';
@@ -49,6 +49,18 @@ function markTasksOrphaned(view: View, nodeID: string, now: string): OperationIn
     }));
 }
 
+/** The operations that remove a node. */
+export function nodeRemoval(view: View, { ID, CertificateExpiry, Version }: Node, now: string): OperationInit[] {
+  const cluster = view.cluster()!;
+  const RemovedNodes = recordRemovedNode(cluster.RemovedNodes, { ID, CertificateExpiry }, now);
+  return [
+    updateIfUnchanged('Cluster', { ...cluster, RemovedNodes }),
+    { Action: 'remove', Kind: 'Node', ID, ExpectedVersion: Version?.Index ?? 0 },
+    ...markTasksOrphaned(view, ID, now),
+    ...releaseDataOfNode(view, ID),
+  ];
+}
+
 /** Removes a node for good and records its removal. Throws as `checkRemoval` does. */
 export async function removeNode(
   store: ReplicatedStore,
@@ -59,22 +71,15 @@ export async function removeNode(
 ): Promise<void> {
   await retryOnConflict(async () => {
     const view = await store.read();
-    const [node, cluster] = [view.get('Node', nodeID), view.cluster()];
-    if (node === undefined || cluster === undefined) throw new ShoalError('not-found', `node ${nodeID} not found`);
+    const node = view.get('Node', nodeID);
+    if (node === undefined) throw new ShoalError('not-found', `node ${nodeID} not found`);
     checkRemoval(node, force);
     const now = timestamp(clock);
-    const entry = { ID: nodeID, CertificateExpiry: node.CertificateExpiry };
-    const RemovedNodes = recordRemovedNode(cluster.RemovedNodes, entry, now);
     await store.propose({
       Origin: 'membership',
       Actor: actor ?? null,
       Time: now,
-      Operations: [
-        updateIfUnchanged('Cluster', { ...cluster, RemovedNodes }),
-        { Action: 'remove', Kind: 'Node', ID: nodeID, ExpectedVersion: node.Version?.Index ?? 0 },
-        ...markTasksOrphaned(view, nodeID, now),
-        ...releaseDataOfNode(view, nodeID),
-      ],
+      Operations: nodeRemoval(view, node, now),
     });
   });
 }

@@ -1,5 +1,6 @@
 import { ShoalError } from '../../model/errors.js';
 import { isEnabled } from '../../model/feature-level.js';
+import { isSchedulable } from '../../model/node/availability.js';
 import { waitsForData } from '../../model/reasons/reasons.js';
 import { isDesiredUp } from '../../model/task/task-states.js';
 import type { OperationInit, Service, Volume } from '../../model/types.js';
@@ -25,7 +26,12 @@ export function giveUpVolumes(view: View, service: Service, now_ms: number): Ope
   const copies = new Set<Volume>();
   for (const { Slot: slot, Spec, TargetNodeID } of waiting) {
     const replica = { serviceName, slot };
-    for (const { Source: source } of [...namedMountsOf(Spec), ...companions]) {
+    const sources = [...namedMountsOf(Spec), ...companions].map(({ Source }) => Source);
+    // Where only some volumes have disappeared from a node that takes tasks, the task keeps the others.
+    const disappeared = sources.filter((source) =>
+      hasDisappeared(view, current.get(volumeLocationID(source, replica))),
+    );
+    for (const source of disappeared.length > 0 ? disappeared : sources) {
       for (const volume of volumesFor(view, source, replica)) if (volume.IsMissing) copies.add(volume);
       if (TargetNodeID !== '') continue; // a global service waits for nothing else
       for (const volume of copiesFor(view, source, replica, Spec)) copies.add(volume);
@@ -60,6 +66,11 @@ export function giveUpVolumes(view: View, service: Service, now_ms: number): Ope
       one.IsMissing ? removeVolume(one) : updateIfUnchanged('Volume', { ...one, IsGivenUp: true }),
     ),
   ];
+}
+
+function hasDisappeared(view: View, data: ReplicaData | undefined): boolean {
+  const node = data && view.get('Node', data.nodeID);
+  return node !== undefined && isSchedulable(node) && volumeOfData(view, data!)?.IsMissing === true;
 }
 
 function isInUse(view: View, { task, nodeID }: ReplicaData): boolean {

@@ -5,6 +5,7 @@ import type { OperationInit, Task, Volume, VolumeDescription, VolumeOwner, Volum
 import { nameOfVolume, storageOf } from '../../model/volume/storage.js';
 import type { View } from '../../store/view.js';
 import { updateIfUnchanged } from '../replicated-store/optimistic-updates.js';
+import { mustNotStartEmpty } from './lost-data.js';
 import { currentData, hasRun, volumeOfData, writeLocation } from './replica-data.js';
 import { namedVolumesOf, volumeNamesByNode } from './task-volumes.js';
 import { removeVolume } from './volume-operations.js';
@@ -36,10 +37,10 @@ export function applyVolumeReport(
   return operations;
 }
 
-/** A volume that somebody removed frees its replicas to start anywhere. One with data that has disappeared otherwise is kept, as missing. */
+/** A volume that somebody removed frees its replicas to start anywhere, unless it can be recovered. One with data that has disappeared otherwise is kept, as missing. */
 function operationsOnAbsent(view: View, nodeID: string, report: VolumeReport): OperationInit[] {
   const present = new Set(report.Volumes.map(({ Name }) => Name));
-  const removedNames = new Set(report.Removed);
+  const removedNames = new Set(report.Removed.filter((name) => !mustNotStartEmpty(view, view.volumeOn(nodeID, name))));
   const removed = new Set<Volume | undefined>();
   const operations: OperationInit[] = [];
   for (const volume of view.volumesOfNode(nodeID)) {

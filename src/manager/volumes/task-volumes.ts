@@ -7,6 +7,7 @@ import { isNamedVolume, requestedStorageOf, type Storage, storageOf } from '../.
 import type { Replica } from '../../scheduler/volume-locations.js';
 import type { View } from '../../store/view.js';
 import { expandTaskMount } from '../../template/task-templates.js';
+import { nodeOrRemoved } from './removed-nodes.js';
 
 /** Whether the store has the node's volumes. Of a node with an older build nothing is known but what its tasks ask for. */
 export function reportsVolumes(view: View, node: Node): boolean {
@@ -84,7 +85,7 @@ export function mountsByNode(view: View, mount: Mount, { serviceName, slot }: Re
   const expanded = { ...expandedMount(view, task, marked), Target: mount.Target };
   if (marked.Source === mount.Source) return () => expanded;
   return (nodeID) => {
-    const hostname = view.get('Node', nodeID)?.Description?.Hostname ?? '';
+    const hostname = nodeOrRemoved(view, nodeID)?.Description?.Hostname ?? '';
     const Source = expanded.Source.replace(/<(ID|Hostname)>/g, (_, field) => (field === 'ID' ? nodeID : hostname));
     return { ...expanded, Source };
   };

@@ -10,10 +10,13 @@ import type { View } from '../../store/view.js';
 import { hasRun, type ReplicaData } from './replica-data.js';
 import { isTemplatedMount, mountsByNode, namedVolumesOf, reportsVolumes } from './task-volumes.js';
 
+const disappearance = (name: string, nodes: string) =>
+  `the volume ${name} has disappeared from ${nodes}: bring it back`;
+
 /** Why a task must not run on a node: the engine would give it another volume than the one that it asks for, without a word. */
 const sentences = {
   missing: (name: string, nodes: string, service: string) =>
-    `the volume ${name} has disappeared from ${nodes}: bring it back, or to start with an empty one: shoal service update --start-empty ${service}`,
+    `${disappearance(name, nodes)}, or to start with an empty one: shoal service update --start-empty ${service}`,
   external: (name: string, nodes: string) =>
     `the external volume ${name} does not exist on ${nodes}: create it there with docker volume create`,
   unshared: (name: string, nodes: string) =>
@@ -60,6 +63,7 @@ export function unfitNodes(view: View, request: VolumeRequest): NodeExclusion[] 
   }
   return [...unfit].map(([why, { name, nodes }]) => ({
     nodeIDs: new Set(nodes.map(({ ID }) => ID)),
+    ...(why === 'missing' && { cause: disappearance(name, abbreviatedNodeList(nodes)) }),
     why: explained(
       sentences[why](name, abbreviatedNodeList(nodes), serviceName),
       reason(`volume-${why}`, { volume: name }, nodes),

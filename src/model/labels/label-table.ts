@@ -5,7 +5,7 @@ import { networkOptionLabels } from '../service/container-options/network-option
 import { allowPrivilegedLabel } from '../service/container-options/node-requirements.js';
 import { dependsOnLabel } from '../service/depends-on.js';
 import { externalLinksLabel } from '../service/external-links.js';
-import { volumePlacementLabel } from '../service/local-volumes.js';
+import { volumeLossLabel, volumePlacementLabel } from '../service/local-volumes.js';
 import { priorityLabel, strategyLabel } from '../service/placement-labels.js';
 import { discoveryLabel } from '../service/proxy-discovery.js';
 import { balancerLabels, portLabels } from '../service/shoal-labels.js';
@@ -25,6 +25,7 @@ export const labelTable: readonly LabelRow[] = [
   priorityLabel,
   volumePlacementLabel,
   volumeOverlapLabel,
+  volumeLossLabel,
   ...Object.values(featureLabels).flatMap((rows) => Object.values<LabelRow>(rows)),
   ...containerOptions,
   ...networkOptionLabels,

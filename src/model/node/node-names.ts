@@ -14,6 +14,13 @@ export function withoutFormerEntries(named: readonly Node[]): readonly Node[] {
   return current.length > 0 ? current : named;
 }
 
+/** The node in a suggested command: its ID if the name would not select it. */
+export function nodeReference(view: { list(kind: 'Node'): Iterable<Node> }, node: Node): string {
+  const name = nodeDisplayName(node);
+  const named = [...view.list('Node')].filter((one) => nodeDisplayName(one) === name || one.Spec?.Name === name);
+  return named.length === 1 && named[0]!.ID === node.ID && /^\w[\w.-]*$/.test(name) ? name : node.ID;
+}
+
 const shown_max = 3;
 
 /** The first few names, and how many more there are: `a, b, c and 2 more`. */

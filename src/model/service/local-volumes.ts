@@ -17,6 +17,16 @@ export const volumePlacementLabel = labelRow('shoal.volume.placement', oneOf('ke
 
 export const volumePlacementOf = volumePlacementLabel.read;
 
+export const volumeLossLabel = labelRow('shoal.volume.on-loss', oneOf('wait', 'start-empty'), {
+  on: 'cluster',
+  flag: 'volume-on-loss',
+  help: 'What tasks do when a volume with backups or copies, or its node, is removed: "wait" or "start-empty"',
+  default: 'start-empty',
+  inNewClusters: 'wait',
+  guide: 'data.md',
+  level: 5,
+});
+
 const none: readonly string[] = [];
 /** Specs are immutable and shared by the tasks of a service. */
 const knownVolumes = memoized(({ ContainerSpec }: TaskSpec) =>

@@ -12,6 +12,8 @@ export interface Problem {
   /** What to do, as a sentence, and the command for it. */
   Remedy: string;
   Command: string;
+  /** What to do if that is not possible, the safest first. */
+  Alternatives?: readonly Pick<Problem, 'Remedy' | 'Command'>[];
   /** Such as `service`, `serviceID`, `node`, `nodeID`, and `task`: one whose last lines may say why. A list is joined by commas. */
   Facts: Readonly<Record<string, string>>;
 }

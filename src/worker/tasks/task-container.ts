@@ -106,7 +106,8 @@ export class TaskContainer {
     if (ofFeatures.length > 0) config.HostConfig.Mounts = [...(config.HostConfig.Mounts ?? []), ...ofFeatures];
     const create = (Image: string, labels?: Record<string, string>) =>
       this.context.changeLimiter.run(async () => {
-        if (this.task.ExpectedVolumes.length > 0) await this.context.volumes?.require(this.task.ExpectedVolumes);
+        if (this.task.ExpectedVolumes.length > 0)
+          await this.context.volumes?.require(this.task.ExpectedVolumes, this.task.MustNotStartEmpty);
         if (signal.aborted) return undefined;
         const container = await this.createOrAdopt({ ...config, Image, Labels: { ...config.Labels, ...labels } });
         for (const endpoint of attached.slice(1)) {

@@ -40,9 +40,9 @@ export class NodeVolumes {
   }
 
   /** Throws `failed-precondition` if one of the volumes has disappeared: the engine would create it again, empty. */
-  async require(names: readonly string[]): Promise<void> {
+  async require(names: readonly string[], mustNotStartEmpty = false): Promise<void> {
     for (const name of names) {
-      if ((await this.options.engine.has(name)) || this.#removed.has(name)) continue;
+      if ((await this.options.engine.has(name)) || (!mustNotStartEmpty && this.#removed.has(name))) continue;
       this.#markStale();
       throw new ShoalError('failed-precondition', `the volume ${name} has disappeared from this node`, {
         reason: reason('volume-missing', { volume: name }),

@@ -11,6 +11,7 @@ import { repositoryWarnings } from '../backups/move-warnings.js';
 import { formerCopyID, oldCopyID } from '../changes/endings.js';
 import { replicaName } from '../changes/group.js';
 import { progressOf } from '../changes/progress.js';
+import { isSourceGone } from '../lost/lost-source.js';
 import { formatSeconds, isBeyondCancelling, percentOf, wordsOf } from '../move-words.js';
 
 /** A change of any kind as the API shows it. `view`: as the caller sees it, who must see the change. */
@@ -30,7 +31,7 @@ export function describeMove(view: View, change: VolumeChange): VolumeMove {
     Services: servicesOf(uses),
     FromNodeID,
     FromNode: nodeNameByID(view, FromNodeID),
-    IsFromNodeRemoved: FromNodeID !== '' && view.get('Node', FromNodeID) === undefined,
+    IsFromNodeRemoved: FromNodeID !== '' && (view.get('Node', FromNodeID) === undefined || isSourceGone(view, change)),
     ToNodeID,
     ToNode: nodeNameByID(view, ToNodeID),
     Phase,
@@ -54,7 +55,13 @@ export function describeMove(view: View, change: VolumeChange): VolumeMove {
     IsLossOpen: change.IsLossOpen,
     IsAutomatic: change.MaxLossMilliseconds > 0,
     Warnings:
-      Phase === 'failed' ? [] : [...secondTaskWarnings(view, change, uses), ...repositoryWarnings(view, change)],
+      Phase === 'failed'
+        ? []
+        : [
+            ...emptyVolumeWarnings(change),
+            ...secondTaskWarnings(view, change, uses),
+            ...repositoryWarnings(view, change),
+          ],
   });
 }
 
@@ -84,6 +91,11 @@ export function messageOfChange(view: View, change: VolumeChange): string {
   const awaits = shownText(view, change.Awaits, change);
   return `${doing[Phase] ?? Phase}${awaits === '' ? '' : ` (${awaits})`}${pause}`;
 }
+
+const emptyVolumeWarnings = ({ Kind, EmptyVolumes }: VolumeChange) =>
+  EmptyVolumes.map(
+    (name) => `the volume ${name} is not in this ${Kind === 'restore' ? 'backup' : 'copy'}, and starts empty`,
+  );
 
 /** Only a lease ends a task on a node that the managers do not reach. */
 function secondTaskWarnings(view: View, { Kind, FromNodeID }: VolumeChange, uses: readonly VolumeUse[]): string[] {

@@ -3,7 +3,6 @@ import { type Api, type RequestContext, requireManager } from '../../../api/http
 import { sendJSON } from '../../../api/http/response.js';
 import { isDryRun } from '../../../api/objects/dry-run.js';
 import { propose } from '../../../api/objects/propose.js';
-import { resolveReference } from '../../../api/objects/resolve-reference.js';
 import { resolveVolume } from '../../../api/volumes/volumes.js';
 import { retryOnConflict, updateIfUnchanged } from '../../../manager/replicated-store/optimistic-updates.js';
 import { isUnderWay } from '../../../manager/volumes/changes.js';
@@ -20,6 +19,7 @@ import { isBeyondCancelling, wordsOf } from '../move-words.js';
 import { describeMove } from './describe-move.js';
 import { rateOfRequest, requireMoves, withSizes } from './move-requests.js';
 import { authorizeCancellation, planWithinStacks } from './move-rights.js';
+import { resolveSource, resolveTarget } from './resolve-nodes.js';
 
 /** Answers 201 with a new move, and 200 with one that is under way already: so a request whose answer was lost can be sent again. */
 export async function startMove(api: Api, context: RequestContext): Promise<void> {
@@ -29,8 +29,10 @@ export async function startMove(api: Api, context: RequestContext): Promise<void
   await retryOnConflict(async () => {
     const view = await manager.read();
     requireMoves(view);
-    const nodeOf = (reference: string | null) => (reference ? resolveReference(view, 'Node', reference) : undefined);
-    const [from, to] = [nodeOf(context.query.get('node')), nodeOf(target)];
+    const [from, to] = [
+      resolveSource(view, context.query.get('node'), context.params.id!),
+      resolveTarget(view, target),
+    ];
     const volume = volumeToMove(view, context.params.id!, from);
     if (volume.Description?.Labels[copyLabel] !== undefined)
       throw new ShoalError('failed-precondition', `${nameOfVolume(volume)} is part of a copy, which does not move`);

@@ -4,10 +4,10 @@ import { type Api, type RequestContext, requireManager } from '../../../api/http
 import { sendJSON } from '../../../api/http/response.js';
 import { isDryRun } from '../../../api/objects/dry-run.js';
 import { propose } from '../../../api/objects/propose.js';
-import { resolveReference } from '../../../api/objects/resolve-reference.js';
 import { hasLostSource } from '../../../api/volumes/volume-copies.js';
 import { retryOnConflict } from '../../../manager/replicated-store/optimistic-updates.js';
 import { isUnderWay } from '../../../manager/volumes/changes.js';
+import { nodeOrRemoved } from '../../../manager/volumes/removed-nodes.js';
 import { copiesToContinueFrom, isPromotable } from '../../../manager/volumes/standby.js';
 import { toJSON } from '../../../model/encoding/message-json.js';
 import { ShoalError } from '../../../model/errors.js';
@@ -21,6 +21,7 @@ import { creationOfChange } from '../changes/steps.js';
 import { describeMove } from './describe-move.js';
 import { requireMoves } from './move-requests.js';
 import { planReplacementWithinStacks } from './move-rights.js';
+import { resolveSource } from './resolve-nodes.js';
 
 interface Wanted {
   name: string;
@@ -42,7 +43,7 @@ export async function startPromotion(api: Api, context: RequestContext): Promise
     if (running !== undefined) return sendJSON(context, 200, toJSON('VolumeMove', describeMove(view, running)));
     const copy = copyID === '' ? newestStandby(view, wanted) : namedCopy(view, wanted);
     const stored = wholeView(view).get('VolumeCopy', copy.ID)!;
-    const from = copyID === '' ? undefined : view.get('Node', wanted.fromID ?? '');
+    const from = copyID === '' ? undefined : nodeOrRemoved(view, wanted.fromID ?? '');
     const change = planReplacementWithinStacks(context.caller, view, copy, (all) =>
       planPromotion(all, { copy: stored, from }, api.clock.now(), api.random),
     );
@@ -65,11 +66,11 @@ function requireNoCurrentData(view: View, change: VolumeChange): void {
 }
 
 /** A node that was removed is known by its ID alone. */
-function sourceOfRequest(view: View, { query }: RequestContext): string | undefined {
+function sourceOfRequest(view: View, { query, params }: RequestContext): string | undefined {
   const reference = query.get('node');
   if (!reference) return undefined;
   const isSource = [...view.list('VolumeCopy')].some(({ SourceNodeID }) => SourceNodeID === reference);
-  return isSource ? reference : resolveReference(view, 'Node', reference).ID;
+  return isSource ? reference : resolveSource(view, reference, params.id!)?.ID;
 }
 
 function promotionUnderWay(view: View, { name, fromID, copyID }: Wanted): VolumeChange | undefined {

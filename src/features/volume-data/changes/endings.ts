@@ -7,6 +7,7 @@ import type { OperationInit, VolumeChange, VolumeCopy, VolumeCopyInit } from '..
 import { volumeNamesOf } from '../../../model/volume/copies.js';
 import type { View } from '../../../store/view.js';
 import { historiesOf } from '../backups/history.js';
+import { isSourceGone, releaseLostVolumes } from '../lost/lost-source.js';
 import { changeActions, progressOf, removeWork, workOf } from './progress.js';
 
 /** For the old copies of moves, and for changes that have ended. */
@@ -53,7 +54,8 @@ export function completeChange(view: View, change: VolumeChange, now: number): O
   const StateAt = new Date(now).toISOString();
   const kind = replacesData(change) ? { Purpose: 'outdated' } : { Purpose: 'moved', Size: sent?.TotalBytes ?? 0 };
   const old = { ID: oldCopyID(change), StateAt, HeirNodeID: ToNodeID, ...kind };
-  if (FromNodeID !== '' && FromNodeID !== ToNodeID)
+  operations.push(...releaseLostVolumes(view, change));
+  if (FromNodeID !== ToNodeID && !isSourceGone(view, change))
     operations.push(...leaveInPlace(view, change, now, old, FromNodeID));
   if (workOf(view, change, 'install')?.Status?.HadData) operations.push(keepFormer(view, change, now));
   return operations;

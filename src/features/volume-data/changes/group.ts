@@ -1,3 +1,4 @@
+import { isStillMounted } from '../../../manager/volumes/lost-data.js';
 import { currentData, dataOfTask, type ReplicaData } from '../../../manager/volumes/replica-data.js';
 import { namedVolumesOf, volumeNamesByNode } from '../../../manager/volumes/task-volumes.js';
 import { namespaceService } from '../../../model/service/container-options/shared-namespaces.js';
@@ -26,6 +27,7 @@ function dataOn(view: View, nodeID: string): (ReplicaData & { name: string })[] 
   return [...current, ...placed]
     .filter(({ isLocal }) => isLocal)
     .map((data) => ({ ...data, name: volumeNamesByNode(view, data.source, data.replica)(nodeID) }))
+    .filter((data) => !view.volumeOn(nodeID, data.name)?.IsMissing || isStillMounted(view, data))
     .filter(({ name, task }) => view.volumeOn(nodeID, name) !== undefined || (task !== undefined && mayRun(task)));
 }
 

@@ -1,6 +1,8 @@
+import { nodeOrRemoved } from '../../../manager/volumes/removed-nodes.js';
 import { isPromotable } from '../../../manager/volumes/standby.js';
 import { complete } from '../../../model/encoding/codec.js';
 import { ShoalError } from '../../../model/errors.js';
+import { isEnabled } from '../../../model/feature-level.js';
 import { newID } from '../../../model/ids.js';
 import { nodeNameByID } from '../../../model/node/node-names.js';
 import type { Random } from '../../../model/random.js';
@@ -66,7 +68,7 @@ function nodeReplacedBy(view: View, copy: VolumeCopy): Node | string | undefined
   const volumes = volumeNamesOf(copy).flatMap((name) => [...view.volumesNamed(name)]);
   const ids = new Set(volumes.filter(({ IsGivenUp }) => !IsGivenUp).map(({ NodeID }) => NodeID));
   const own = [copy.HeirNodeID, copy.SourceNodeID, copy.NodeID].find((id) => ids.has(id));
-  if (own !== undefined || ids.size === 0) return view.get('Node', own ?? '');
+  if (own !== undefined || ids.size === 0) return nodeOrRemoved(view, own ?? '');
   const nodes = joinedNames(
     [...ids].map((id) => nodeNameByID(view, id)),
     'and',
@@ -95,13 +97,16 @@ function replacementOf(
 ): VolumeChange | string {
   const names = volumeNamesOf(fields);
   const group = groupOfVolumes(view, from?.ID ?? '', names);
+  const EmptyVolumes = group.names.filter(
+    (name) => !names.includes(name) && mayStartEmpty(view, from, name, fields.Stack),
+  );
   const to = firstFit(
     candidates,
     group,
     (node) =>
       nodeObstacle(node) ??
       rivalObstacle(view, from, node, group) ??
-      replacementObstacle(view, from, node, names, group) ??
+      replacementObstacle(view, from, node, [...names, ...EmptyVolumes], group) ??
       (node.ID === from?.ID ? undefined : placementObstacle(view, node, group, now_ms, random)),
   );
   if (typeof to === 'string') return to;
@@ -109,12 +114,20 @@ function replacementOf(
     ...fields,
     ID: newID(random),
     Uses: group.uses,
+    EmptyVolumes,
     FromNodeID: from?.ID ?? '',
     ToNodeID: to.ID,
     Phase: 'waiting',
     PhaseAt: new Date(now_ms).toISOString(),
     IsSourceLost: from !== undefined && from.Status?.State !== 'ready',
   });
+}
+
+/** A lost volume that a service has gained since the copy or backup must not block the recovery of the others. That of another stack has its own backups. */
+function mayStartEmpty(view: View, from: Node | undefined, name: string, stack = ''): boolean {
+  const volume = view.volumeOn(from?.ID ?? '', name);
+  const isLost = from?.Status?.State !== 'ready' || volume?.IsMissing === true;
+  return isLost && (volume?.Owner?.Stack ?? stack) === stack && isEnabled('volume-recovery', view.cluster());
 }
 
 const listOf = (owner: Pick<VolumeCopy, 'Volumes'>) => joinedNames(volumeNamesOf(owner), 'and');

@@ -1,10 +1,11 @@
 import { isDeepStrictEqual } from 'node:util';
 import { holdsTasks } from '../../../manager/volumes/changes.js';
-import { rejoinedNodes } from '../../../manager/volumes/rejoined-nodes.js';
+import { nodeOrRemoved } from '../../../manager/volumes/removed-nodes.js';
 import { nodeDisplayName } from '../../../model/node/node-names.js';
 import { isDesiredUp } from '../../../model/task/task-states.js';
 import type { Node, OperationInit, Task } from '../../../model/types.js';
 import { volumeNamesOf } from '../../../model/volume/copies.js';
+import { hasRejoinedWithData } from '../lost/lost-source.js';
 import { completeChange, formerCopyID } from './endings.js';
 import { groupOfChange, leaseOfGroup, type MovingGroup, replicaName, tasksOfGroup } from './group.js';
 import { nodeObstacle, replacementObstacle } from './obstacles.js';
@@ -45,15 +46,15 @@ const isUp = (node: Node | undefined) => node?.Status?.State === 'ready';
 
 export function stepOfReplacement(stage: Stage): Step {
   const { view, change } = stage;
-  const [from, to] = [view.get('Node', change.FromNodeID), view.get('Node', change.ToNodeID)];
+  const [from, to] = [nodeOrRemoved(view, change.FromNodeID), view.get('Node', change.ToNodeID)];
   if (to !== undefined && change.Phase === 'installing') return installing(stage, to);
   if (change.IsCancelled) return 'it was cancelled';
   if (to === undefined || (from === undefined && change.FromNodeID !== '')) return 'one of its nodes was removed';
-  if ((change.IsSourceLost && isUp(from)) || rejoinedNodes(view).has(change.FromNodeID))
+  if ((change.IsSourceLost && isUp(from)) || hasRejoinedWithData(view, change))
     return `${nodeDisplayName(from!)} is back, with newer data`;
   const group = groupOfChange(view, change);
-  const obstacle =
-    nodeObstacle(to) ?? failedWork(stage) ?? replacementObstacle(view, from, to, volumeNamesOf(change), group);
+  const names = [...volumeNamesOf(change), ...change.EmptyVolumes];
+  const obstacle = nodeObstacle(to) ?? failedWork(stage) ?? replacementObstacle(view, from, to, names, group);
   if (obstacle !== undefined) return obstacle;
   // Replicas that join are held too. Those that leave while they are held keep their place in it, as their tasks are stopped for it.
   const known = new Set(change.Uses.map(replicaName));

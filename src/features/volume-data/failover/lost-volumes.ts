@@ -88,8 +88,9 @@ export function automaticPromotion(
   for (const copy of standbys) {
     const change =
       copyObstacle(view, copy, maxLoss_ms, now_ms) ?? promotionOf(view, { copy, from: node }, now_ms, random);
-    if (typeof change !== 'string') return { ...change, MaxLossMilliseconds: maxLoss_ms };
-    reasons.push(change);
+    if (typeof change === 'string') reasons.push(change);
+    else if (change.EmptyVolumes.length > 0) reasons.push(`the copy lacks the volume ${change.EmptyVolumes[0]}`);
+    else return { ...change, MaxLossMilliseconds: maxLoss_ms };
   }
   return [...new Set(reasons)].join('; ');
 }

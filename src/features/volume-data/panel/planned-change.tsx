@@ -4,14 +4,14 @@ import { requestJSON } from '../../../dashboard/data/api.js';
 import type { ShownMove } from './volume-state.js';
 
 /** The dry run of a request, which is made again when that changes; and `begin`, which sends one for real. `title`: such as "The move of db". */
-export function usePlannedChange(path: string, body: object, title: string, onBegun: () => void) {
-  const [plan, setPlan] = useState<ShownMove>();
+export function usePlannedChange<Plan = ShownMove>(path: string, body: object, title: string, onBegun: () => void) {
+  const [plan, setPlan] = useState<Plan>();
   const [problem, setProblem] = useState('');
   const [isSending, setSending] = useState(false);
   useEffect(() => {
     const outdated = new AbortController();
     const { signal } = outdated;
-    requestJSON<ShownMove>('POST', `${path}${path.includes('?') ? '&' : '?'}dryRun=true`, { body, signal }).then(
+    requestJSON<Plan>('POST', `${path}${path.includes('?') ? '&' : '?'}dryRun=true`, { body, signal }).then(
       (found) => signal.aborted || setPlan(found),
       (error: Error) => signal.aborted || setProblem(error.message),
     );

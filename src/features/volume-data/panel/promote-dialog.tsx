@@ -39,25 +39,26 @@ export function PromoteDialog(props: { promotion: Promotion; onBegun: () => void
             {problem}
           </p>
         )}
-        {plan !== undefined && <PromotionPlan plan={plan} />}
+        {plan !== undefined && <ReplacementPlan plan={plan} />}
         {plan === undefined && problem === '' && <p class="muted">Trying what it would do …</p>}
       </div>
     </Dialog>
   );
 }
 
-function PromotionPlan({ plan }: { plan: ShownMove }) {
+/** Of a promotion or a restore. */
+export function ReplacementPlan({ plan }: { plan: ShownMove }) {
   const { Volumes = [], Services = [], FromNode, ToNode, StateAt = '', Warnings = [] } = plan;
   return (
     <>
       <p>
-        {`${joinedNames(Volumes, 'and')} will continue on ${ToNode} from the copy of `}
+        {`${joinedNames(Volumes, 'and')} will continue on ${ToNode} from the ${plan.Kind === 'restore' ? 'backup' : 'copy'} of `}
         {StateAt ? <DayAndTime time={StateAt} /> : 'a time that is not known'}
         {StateAt ? `, ${formatSpan(Date.now() - Date.parse(StateAt))} old. ` : '. '}
         <b>What was written since will be missing.</b>
       </p>
       {Services.length > 0 && <p>{`The tasks of ${joinedNames(Services, 'and')} start anew on ${ToNode}.`}</p>}
-      {FromNode && <p>{`The former data is kept on ${FromNode} until you discard it.`}</p>}
+      {FromNode && !plan.IsFromNodeRemoved && <p>{`The former data is kept on ${FromNode} until you discard it.`}</p>}
       {Warnings.map((warning) => (
         <p key={warning} class="change-warning">
           {warning}

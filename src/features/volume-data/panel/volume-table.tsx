@@ -22,6 +22,8 @@ export function VolumeTable(props: {
   volumes: readonly ShownVolume[];
   backups: readonly ShownBackup[];
   onMove: (volume: ShownVolume) => void;
+  onBackUp: (volume: ShownVolume) => void;
+  onRestore: (volume: ShownVolume) => void;
   onPromote: (promotion: Promotion) => void;
 }) {
   const cluster = useCluster();
@@ -31,22 +33,26 @@ export function VolumeTable(props: {
     if (Move) return ['busy', `${wordsOf(Move).doing} ${Move.ToNode}`];
     return down.has(NodeID) && State !== 'given-up' ? ['bad', 'node is down'] : (states[State] ?? ['idle', State]);
   };
-  const actionOf = (volume: ShownVolume) => {
+  const backupOf = ({ Name = '', NodeID }: ShownVolume) =>
+    props.backups.find((one) => one.NodeID === NodeID && one.Volumes?.includes(Name));
+  const actionsOf = (volume: ShownVolume) => {
     const { Name = '', Node, NodeID = '', Storage, State = '', Move, Standbys = [] } = volume;
     if (Move || Storage !== 'local') return null;
-    if (Standbys.some(({ IsPromotable, IsSourceLost }) => IsPromotable && IsSourceLost)) {
-      const promote = () => props.onPromote({ name: Name, nodeID: NodeID });
-      return (
-        <button type="button" aria-label={`Promote a standby of ${Name} of ${Node}`} onClick={promote}>
-          Promote
-        </button>
-      );
-    }
-    if (down.has(NodeID) || ['missing', 'given-up'].includes(State)) return null;
-    return (
-      <button type="button" aria-label={`Move ${Name} from ${Node}`} onClick={() => props.onMove(volume)}>
-        Move
+    const [backup, isAtHand] = [backupOf(volume), !down.has(NodeID) && !['missing', 'given-up'].includes(State)];
+    const mayPromote = Standbys.some(({ IsPromotable, IsSourceLost }) => IsPromotable && IsSourceLost);
+    const promote = () => props.onPromote({ name: Name, nodeID: NodeID });
+    const button = (text: string, object: string, act: (volume: ShownVolume) => void) => (
+      <button type="button" aria-label={`${text} ${object}`} onClick={() => act(volume)}>
+        {text}
       </button>
+    );
+    return (
+      <>
+        {mayPromote && button('Promote', `a standby of ${Name} of ${Node}`, promote)}
+        {isAtHand && !mayPromote && button('Move', `${Name} from ${Node}`, props.onMove)}{' '}
+        {isAtHand && backup && !backup.Run && button('Back up', `${Name} on ${Node}`, props.onBackUp)}{' '}
+        {backup && State !== 'given-up' && button('Restore', `${Name} of ${Node}`, props.onRestore)}
+      </>
     );
   };
   return (
@@ -68,8 +74,8 @@ export function VolumeTable(props: {
         {
           title: 'Last backup',
           isSecondary: true,
-          render({ Name = '', NodeID }) {
-            const backup = props.backups.find((one) => one.NodeID === NodeID && one.Volumes?.includes(Name));
+          render(volume) {
+            const backup = backupOf(volume);
             return backup ? <LastGoodBackup backup={backup} /> : <Nothing />;
           },
         },
@@ -82,7 +88,7 @@ export function VolumeTable(props: {
             <Links page="services" to={Services.flatMap((name) => services.get(name) ?? [])} none="no service" />
           ),
         },
-        { title: 'Action', isHidden: !mayAct('operate'), render: actionOf },
+        { title: 'Action', isHidden: !mayAct('operate'), render: actionsOf },
       ]}
     />
   );

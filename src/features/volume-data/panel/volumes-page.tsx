@@ -8,6 +8,7 @@ import { CopyTable } from './copy-table.js';
 import { MoveDialog } from './move-dialog.js';
 import { MoveTable } from './move-table.js';
 import { PromoteDialog, type Promotion } from './promote-dialog.js';
+import { RestoreDialog } from './restore-dialog.js';
 import { nameOf } from './volume-columns.js';
 import { type ShownMove, type ShownVolume, useUsage, useVolumes } from './volume-state.js';
 import { VolumeTable } from './volume-table.js';
@@ -16,6 +17,7 @@ export function VolumesPage() {
   const [revision, setRevision] = useState(0);
   const [chosen, setChosen] = useState<ShownVolume>();
   const [promotion, setPromotion] = useState<Promotion>();
+  const [restored, setRestored] = useState<ShownVolume>();
   const [problem, setProblem] = useState('');
   const { volumes, moves, backups, failure } = useVolumes(revision);
   // Anonymous volumes come and go with tasks, and cannot move.
@@ -29,14 +31,16 @@ export function VolumesPage() {
     .sort((a, b) => compareTexts(nameOf(a), nameOf(b)));
   const copies = rows.filter(({ Copy }) => Copy);
   const shownBackups = backups.filter(({ Volumes = [], Node, Stack }) => matches(...Volumes, Node, Stack));
-  const cancel = async ({ ID = '' }: ShownMove) => {
+  const post = async (path: string) => {
     setProblem('');
-    await request('POST', `/shoal/volume-moves/${encodeURIComponent(ID)}/cancel`).catch((error: Error) =>
-      setProblem(error.message),
-    );
+    await request('POST', path).catch((error: Error) => setProblem(error.message));
     setRevision((last) => last + 1);
   };
+  const cancel = ({ ID = '' }: ShownMove) => post(`/shoal/volume-moves/${encodeURIComponent(ID)}/cancel`);
+  const backUp = ({ Name = '', NodeID }: ShownVolume) =>
+    post(`/shoal/volumes/${encodeURIComponent(Name)}/backup?node=${NodeID}`);
   const begun = () => {
+    setRestored(undefined);
     setChosen(undefined);
     setPromotion(undefined);
     setRevision((last) => last + 1);
@@ -61,6 +65,8 @@ export function VolumesPage() {
             volumes={rows.filter(({ Copy }) => !Copy)}
             backups={backups}
             onMove={setChosen}
+            onBackUp={backUp}
+            onRestore={setRestored}
             onPromote={setPromotion}
           />
         )}
@@ -81,6 +87,7 @@ export function VolumesPage() {
         </Section>
       )}
       {promotion && <PromoteDialog promotion={promotion} onBegun={begun} onClose={() => setPromotion(undefined)} />}
+      {restored && <RestoreDialog volume={restored} onBegun={begun} onClose={() => setRestored(undefined)} />}
       {chosen && <MoveDialog volume={chosen} onBegun={begun} onClose={() => setChosen(undefined)} />}
     </Page>
   );

@@ -16,6 +16,7 @@ import {
   type PlacementGroup,
   type PlacementRequest,
 } from '../../../scheduler/placement.js';
+import { mustNotStartEmpty } from '../../volumes/lost-data.js';
 import { overlapReason } from '../../volumes/overlap.js';
 import type { ReconcileContext } from '../context.js';
 import { allocateAttachments } from '../networking/network-attachments.js';
@@ -83,6 +84,7 @@ export function placeTasks(context: ReconcileContext, reconcilers: readonly Serv
         : overlapReason(context.view, { ...task, NodeID: place.nodeID }, runningTask) || (place.stopFirst?.text ?? '');
     const status = assignedStatus(context, unplacedTask.reconciler.updatePolicy.startFirst ? stopFirstReason : '');
     const ExpectedVolumes = volumes.expectedVolumes(unplacedTask.reconciler, unplacedTask.task, place.nodeID);
+    const isRecoverable = (name: string) => mustNotStartEmpty(context.view, context.view.volumeOn(place.nodeID, name));
     // Such a move is given up: see moveTask.
     const movesNowhere = runningTask?.NodeID === place.nodeID && isBeingMoved(runningTask);
     const placement = {
@@ -90,6 +92,7 @@ export function placeTasks(context: ReconcileContext, reconcilers: readonly Serv
       AssignedGenericResources: place.generic,
       NetworksAttachments: attachments,
       ...(ExpectedVolumes.length > 0 && { ExpectedVolumes }),
+      ...(ExpectedVolumes.some(isRecoverable) && { MustNotStartEmpty: true }),
       ...(movesNowhere && { DesiredState: 'ready' }),
       ...(stopFirstReason !== '' && { StopFirstReason: stopFirstReason, DesiredState: 'ready' }),
       ...(unplacedTask.namespaceTask && { NamespaceContainer: containerName(unplacedTask.namespaceTask) }),

@@ -1,19 +1,22 @@
+import * as features from '../../../features/planning.js';
 import { groupBy } from '../../../model/collections.js';
 import { isEnabled } from '../../../model/feature-level.js';
 import { volumePlacementOf } from '../../../model/service/local-volumes.js';
 import type { Mount, Task, TaskSpec, Volume } from '../../../model/types.js';
 import { isSameDriver } from '../../../model/volume/requests.js';
 import { requestedDriverOf, requestedStorageOf } from '../../../model/volume/storage.js';
+import { Candidate } from '../../../scheduler/nodes.js';
 import type { NodeExclusion, PlacementGroup, PlacementRequest } from '../../../scheduler/placement.js';
 import { VolumeLocations, type VolumeRequirements } from '../../../scheduler/volume-locations.js';
 import { mountsOfCompanions } from '../../volumes/companions.js';
 import { nodeOfData, rejoinedNodes } from '../../volumes/rejoined-nodes.js';
+import { removedNodes } from '../../volumes/removed-nodes.js';
 import { currentData, dataOfTask, hasRun, type ReplicaData, volumeOfData } from '../../volumes/replica-data.js';
-import { promotionOffer } from '../../volumes/standby.js';
 import { isTemplatedMount, namedMountsOf, namedVolumesOf } from '../../volumes/task-volumes.js';
 import { isSharedByHand, unfitNodes } from '../../volumes/unfit-nodes.js';
 import { copiesFor } from '../../volumes/unused-copies.js';
 import type { ReconcileContext } from '../context.js';
+import type { FeaturePlanning, RecoveryAdviser } from '../feature-planning.js';
 import type { ServiceReconciler } from '../service-reconciler.js';
 import { mayStillRun } from '../slots/slot.js';
 import { isTaskRunning } from '../slots/task-state.js';
@@ -22,6 +25,7 @@ export type VolumeGroup = Pick<PlacementGroup, 'requests' | 'volumes' | 'exclusi
 
 /** What volumes mean for the tasks that one plan places. Nothing is looked up before it is needed: most plans place no task with a volume. */
 export class VolumePlacement {
+  #advisers: RecoveryAdviser[] | undefined;
   #companions: ReadonlyMap<string, readonly Mount[]> | undefined;
   #data: readonly ReplicaData[] | undefined;
   #dataByUse: Map<string, ReplicaData[]> | undefined;
@@ -78,10 +82,13 @@ export class VolumePlacement {
   locations(): VolumeLocations {
     const { view, plan, nodes } = this.context;
     const locations = new VolumeLocations();
+    const removed = new Map(removedNodes(view.list('Volume')).map((node) => [node.ID, new Candidate(node, -1)]));
     for (const { replica, source, nodeID, isLocal, index, task } of this.#currentData()) {
       const isInUse =
         task !== undefined && isTaskRunning(task) && plan.willBeDesiredUp(task) && nodes.isReachable(nodeID);
-      if (isLocal) locations.recordData(replica, source, { nodeID, index, isInUse });
+      const isAwaited = removed.has(nodeID) && volumeOfData(view, { replica, source, nodeID })?.RemovedNodeName;
+      const removedNode = isAwaited ? removed.get(nodeID) : undefined;
+      if (isLocal) locations.recordData(replica, source, { nodeID, index, isInUse, removedNode });
     }
     for (const task of view.list('Task')) {
       if (hasRun(task) || !mayStillRun(task, nodes)) continue;
@@ -138,7 +145,10 @@ export class VolumePlacement {
       volumes: volumes.sort(),
       sharesVolumes: volumePlacementOf(Labels) === 'shared',
       nodesWithCopy: (source, slot) => finders.get(source)?.(slot) ?? [],
-      wayOut: (source, slot, nodeID) => promotionOffer(view, { serviceName, slot }, source, nodeID),
+      wayOut: (source, slot, nodeID) => {
+        this.#advisers ??= Object.values<FeaturePlanning>(features).flatMap((one) => one.recoveryAdviser?.(view) ?? []);
+        return this.#advisers.flatMap((advise) => advise({ serviceName, slot }, source, nodeID) ?? [])[0];
+      },
     };
   }
 }

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { failoverStatus } from '../../../../src/features/volume-data/failover/status.js';
+import { lostVolumesStatus } from '../../../../src/features/volume-data/lost/status.js';
 import { removeNode } from '../../../../src/manager/membership/removal.js';
 import { seededRandom } from '../../../../src/model/random.js';
 import { isDesiredUp } from '../../../../src/model/task/task-states.js';
@@ -148,7 +148,7 @@ class FailoverScenario extends CopyingScenario {
     await this.pass(45_000);
     assert.ok(this.home === home, 'a copy that is too old was promoted');
     assert.match(this.waitsFor(), /shoal volume promote/);
-    assert.match(failoverStatus.problems!(this.view, this.now())[0]?.Details ?? '', /max-loss/);
+    assert.match(lostVolumesStatus.problems!(this.view, this.now())[0]?.Details ?? '', /max-loss/);
     if (this.world.oneIn(2)) await this.promoteFirstDatabase();
   }
 

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { planPromotion, planRestore } from '../../../../src/features/volume-data/changes/plan-replacement.js';
 import { createVolumeDataController } from '../../../../src/features/volume-data/controller.js';
 import { createFailoverController } from '../../../../src/features/volume-data/failover/controller.js';
-import { failoverStatus } from '../../../../src/features/volume-data/failover/status.js';
+import { lostVolumesStatus } from '../../../../src/features/volume-data/lost/status.js';
 import { complete } from '../../../../src/model/encoding/codec.js';
 import { withStoredDefaults } from '../../../../src/model/service/spec-defaults.js';
 import type { ServiceSpecInit, VolumeWorkStatusInit } from '../../../../src/model/types.js';
@@ -85,7 +85,7 @@ class DataCluster extends VolumeHarness {
   }
 
   get problem() {
-    return failoverStatus.problems!(this.store, this.now)[0]!;
+    return lostVolumesStatus.problems!(this.store, this.now)[0]!;
   }
 }
 
@@ -105,10 +105,10 @@ describe('a promotion', () => {
     cluster.addStandby('node2', 40);
     cluster.setState('node1', 'down');
     assert.deepEqual(cluster.reasonsOf('db'), [
-      'waits for node1, which has the volume data (down); node2 has a copy from 2029-12-31T23:59:20Z, 40 s before its task was lost; to continue from it: shoal volume promote data',
+      'waits for node1, which has the volume data (down); node2 has a copy from 2029-12-31T23:59:20Z, 40 s before its task was lost; to continue from the copy: shoal volume promote data; to start with an empty volume elsewhere: shoal service update --start-empty db',
     ]);
     assert.equal(cluster.change, undefined);
-    assert.equal(cluster.problem.Command, 'shoal volume promote --from node1 data');
+    assert.equal(cluster.problem.Command, 'shoal volume promote data');
   });
 
   it('is not made without the label for a service that only reads', () => {
@@ -119,7 +119,7 @@ describe('a promotion', () => {
     cluster.addStandby('node2', 40);
     cluster.setState('node1', 'down');
     assert.equal(cluster.change, undefined);
-    assert.equal(cluster.problem.Command, 'shoal volume promote --from node1 data');
+    assert.equal(cluster.problem.Command, 'shoal volume promote data');
   });
 
   it('is offered for a volume that has disappeared too', () => {
@@ -131,7 +131,10 @@ describe('a promotion', () => {
     cluster.commit([{ Action: 'update', VolumeCopy: { ...copy, Purpose: 'outdated' } }]);
     cluster.scale('db', 1);
     cluster.settleNow();
-    assert.match(cluster.reasonsOf('db')[0]!, /has disappeared.*node2 has a copy from .* shoal volume promote data$/);
+    assert.match(
+      cluster.reasonsOf('db')[0]!,
+      /has disappeared.*node2 has a copy from .* shoal volume promote data; .* --start-empty db$/,
+    );
   });
 
   it('starts the task after the installation, and never again on the data of the node that returns', () => {

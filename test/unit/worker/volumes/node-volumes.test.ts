@@ -50,6 +50,12 @@ describe("the report of a node's volumes", () => {
     assert.deepEqual([names(), volumes.report?.Removed], [['data'], []]);
   });
 
+  it('lets no task that must not start empty create a removed volume again', async () => {
+    engine.volumes.remove('data');
+    await clock.advance(1_000);
+    await assert.rejects(volumes.require(['data'], true), /has disappeared/);
+  });
+
   it('says so also if the event was lost', async () => {
     engine.volumes.all.delete('data');
     await clock.advance(400_000);

@@ -7,6 +7,7 @@ import { resolveReference } from '../../../../api/objects/resolve-reference.js';
 import { mountedNamesOf } from '../../../../api/volumes/mounted-names.js';
 import { stackOfVolume } from '../../../../api/volumes/volume-stacks.js';
 import { isUnderWay } from '../../../../manager/volumes/changes.js';
+import { nodeOrRemoved } from '../../../../manager/volumes/removed-nodes.js';
 import { matchesStack } from '../../../../model/access/roles.js';
 import { ShoalError } from '../../../../model/errors.js';
 import { isEnabled, levelOf, versionOfLevel } from '../../../../model/feature-level.js';
@@ -16,6 +17,7 @@ import { stackOf } from '../../../../model/service/stack-label.js';
 import type { BackupRepository, Node, Volume } from '../../../../model/types.js';
 import { volumeNamesOf } from '../../../../model/volume/copies.js';
 import type { View } from '../../../../store/view.js';
+import { resolveTarget } from '../../api/resolve-nodes.js';
 import { clusterSecretNames } from '../cluster-labels.js';
 import { backupLabels, isFolder } from '../labels.js';
 import { noRepositoryError } from '../request.js';
@@ -36,8 +38,7 @@ export function requireBackups(view: View): void {
   throw new ShoalError('not-supported', `backups of volumes need shoal ${version} or newer on all managers`);
 }
 
-export const nodeOf = (view: View, reference: string | null): Node | undefined =>
-  reference ? resolveReference(view, 'Node', reference) : undefined;
+export const nodeOf = resolveTarget;
 
 /** A field that is written as a label is; undefined if it is empty. */
 export function fieldLike<T>(row: LabelRow<T>, body: JSONBody, name: string): T | undefined {
@@ -95,7 +96,7 @@ export function labelledRepository(view: View, name: string, volume: Volume | un
 export function currentVolume(view: View, name: string, node: Node | undefined, flag: string): Volume | undefined {
   const found = currentVolumes(view, name).filter(({ NodeID }) => node === undefined || NodeID === node.ID);
   if (found.length <= 1) return found[0];
-  const nodes = abbreviatedNodeList(found.flatMap(({ NodeID }) => view.get('Node', NodeID) ?? []));
+  const nodes = abbreviatedNodeList(found.flatMap(({ NodeID }) => nodeOrRemoved(view, NodeID) ?? []));
   throw new ShoalError('invalid-argument', `several nodes have a volume ${name} (${nodes}): choose one with ${flag}`);
 }
 

@@ -9,6 +9,7 @@ import { propose } from '../../../../api/objects/propose.js';
 import { mountedNamesOf } from '../../../../api/volumes/mounted-names.js';
 import { hasPrefixOf, longerStacks } from '../../../../api/volumes/volume-stacks.js';
 import { retryOnConflict } from '../../../../manager/replicated-store/optimistic-updates.js';
+import { nodeOrRemoved } from '../../../../manager/volumes/removed-nodes.js';
 import { matchesStack } from '../../../../model/access/roles.js';
 import { complete } from '../../../../model/encoding/codec.js';
 import { toJSON } from '../../../../model/encoding/message-json.js';
@@ -22,6 +23,7 @@ import { nameOfVolume } from '../../../../model/volume/storage.js';
 import type { View } from '../../../../store/view.js';
 import { describeMove } from '../../api/describe-move.js';
 import { planReplacementWithinStacks } from '../../api/move-rights.js';
+import { resolveSource } from '../../api/resolve-nodes.js';
 import { planRestore } from '../../changes/plan-replacement.js';
 import { creationOfChange } from '../../changes/steps.js';
 import { historiesOfSnapshot } from '../history.js';
@@ -89,7 +91,7 @@ async function findRestore(api: Api, context: RequestContext, view: View, body: 
       'invalid-argument',
       `${quotedValue(id)} is no ID of a snapshot; "shoal volume backups ${name}" lists them`,
     );
-  const [from, to] = [nodeOf(view, context.query.get('node')), nodeOf(view, body.string('Node'))];
+  const [from, to] = [resolveSource(view, context.query.get('node'), name), nodeOf(view, body.string('Node'))];
   const sources = currentVolumes(view, name).filter(({ NodeID }) => from === undefined || NodeID === from.ID);
   const source = as === '' ? currentVolume(view, name, from, '--from') : sources.length === 1 ? sources[0] : undefined;
   const opened = givenRepository(context.caller, view, body) ?? labelledRepository(view, name, source);
@@ -123,7 +125,7 @@ function planned(api: Api, caller: Caller, view: View, restore: Restore): { chan
   // A copy beside the volume replaces nothing: --from has only said whose snapshots are meant.
   const wanted = as !== '' && currentVolumes(view, as).length === 0 ? undefined : restore.from;
   const [first] = [as || name, ...names].flatMap((one) => currentVolume(view, one, wanted, '--from') ?? []).slice(0, 1);
-  const from = all.get('Node', first?.NodeID ?? '');
+  const from = nodeOrRemoved(all, first?.NodeID ?? '');
   const replaced = names.flatMap((one) => all.volumeOn(from?.ID ?? '', one) ?? []);
   if (snapshot.IsDump && (as === '' || first !== undefined))
     throw new ShoalError(

@@ -1,0 +1,168 @@
+import { backupsOfVolume, copiesOfVolume } from '../../../manager/volumes/lost-data.js';
+import { copiesToContinueFrom } from '../../../manager/volumes/standby.js';
+import { isSchedulable } from '../../../model/node/availability.js';
+import { parseConstraints, satisfies } from '../../../model/node/constraints.js';
+import { nodeDisplayName, nodeReference } from '../../../model/node/node-names.js';
+import { stackOf } from '../../../model/service/stack-label.js';
+import { quoteShellWord } from '../../../model/shell-words.js';
+import { compareCodeUnits } from '../../../model/text.js';
+import type { BackupRepository, Node, Service, VolumeBackup, VolumeCopy } from '../../../model/types.js';
+import { copyVolumeName, volumeNamesOf } from '../../../model/volume/copies.js';
+import { shortTime } from '../../../model/wording.js';
+import type { View } from '../../../store/view.js';
+import { backupLabels, isFolder } from '../backups/labels.js';
+import type { LostGroup } from './lost-groups.js';
+
+/** A way to go on without lost volumes. `action` completes "to …", and does not change with the time. */
+export interface RecoveryOption {
+  action: string;
+  command: string;
+  /** That it promotes. */
+  copy?: VolumeCopy;
+}
+
+/** Finds the commands that recover a lost group. Each runs as it is: it first removes the placement constraints that its target fails. */
+export class RecoveryOptions {
+  /** The newest that is on a node which takes tasks. */
+  readonly copy: VolumeCopy | undefined;
+  readonly #services: Service[];
+  /** The nodes that could take the volumes, the best first. */
+  readonly #targets: Node[];
+
+  /** `isVisible`: whether the reader may learn the names of a stack's objects. */
+  constructor(
+    private readonly view: View,
+    private readonly lost: LostGroup,
+    private readonly isVisible = (_stack: string) => true,
+  ) {
+    const { node, group, names, cause } = lost;
+    this.#services = [...new Set(group.uses.flatMap((use) => view.byName('Service', use.ServiceName) ?? []))];
+    const isFree = ({ ID }: Node) =>
+      ID === node.ID || group.names.every((name) => view.volumeOn(ID, name)?.IsGivenUp !== false);
+    const rank = (one: Node) =>
+      this.#services.flatMap((service) => constraintFlags(service, one)).length +
+      Number(nodeDisplayName(one) !== nodeDisplayName(node));
+    const others = [...view.list('Node')].filter((one) => isSchedulable(one) && isFree(one));
+    this.#targets = [...(cause === 'missing' ? [node] : []), ...others.sort((a, b) => rank(a) - rank(b))];
+    // Old copies stay on record when their machine is reinstalled.
+    const isOnDisk = (copy: VolumeCopy) =>
+      isStandby(copy) || view.volumeOn(copy.NodeID, copyVolumeName(copy.ID, copy.Volumes[0]!.Name));
+    const copies = names.flatMap((name) => copiesOfVolume(view, node.ID, name)).filter(isOnDisk);
+    this.copy = [...copies.filter(isStandby), ...copies].find(
+      ({ NodeID, Stack }) => isVisible(Stack) && this.#targets.some(({ ID }) => ID === NodeID),
+    );
+  }
+
+  /** Promote, then restore; but an old copy, whose data the owner may have rejected, comes after the backup. */
+  withData(): RecoveryOption[] {
+    const { view, lost, copy } = this;
+    const records = lost.names
+      .flatMap((name) => backupsOfVolume(view, lost.node.ID, name))
+      .filter(({ Stack }) => this.isVisible(Stack));
+    const record = records.find(({ LastGood }) => LastGood?.Command.length === 0) ?? records[0];
+    const options = [copy && this.#promote(copy), record && this.#restore(record)].filter((one) => one !== undefined);
+    return copy && !isStandby(copy) ? options.reverse() : options;
+  }
+
+  startEmpty(service: Service): RecoveryOption {
+    const flags = [...constraintFlags(service, this.#targets[0]), '--start-empty'];
+    const action = `start with an empty volume${this.lost.cause === 'missing' ? '' : ' elsewhere'}`;
+    return { action, command: shoal('service update', ...flags, service.Spec!.Name) };
+  }
+
+  #promote(copy: VolumeCopy): RecoveryOption {
+    const { view, lost } = this;
+    const [name, target] = [
+      lost.names.find((one) => volumeNamesOf(copy).includes(one))!,
+      view.get('Node', copy.NodeID)!,
+    ];
+    // Without --copy the command refuses once the volume is back.
+    const flags = copiesToContinueFrom(view, lost.node.ID, name)[0]?.ID === copy.ID ? [] : ['--copy', copy.ID];
+    return {
+      ...this.#onto(
+        target,
+        'continue from the copy',
+        shoal('volume promote', ...flags, ...this.#volumeArguments(name)),
+      ),
+      copy,
+    };
+  }
+
+  #restore(record: VolumeBackup): RecoveryOption | undefined {
+    const { LastGood: run, Location, Volumes, ServiceName } = record;
+    const repository = run?.Repository?.Location ?? Location;
+    const flags = repository === Location ? [] : this.#repositoryFlags(run!.Repository!);
+    if (flags === undefined) return undefined;
+    const [target] = this.#targets;
+    const name = this.#oldest(this.lost.names.filter((one) => Volumes.includes(one)));
+    let source = run
+      ? `the newest backup (last recorded: ${shortTime(run.StartedAt)})`
+      : 'a backup, if the repository has one (none is recorded)';
+    if (target === undefined) source += ', once a node has joined that can take it';
+    else if (isFolder(repository) && target.ID !== this.lost.node.ID) {
+      flags.push('--node', nodeReference(this.view, target));
+      source += `, once ${nodeDisplayName(target)} has the directory ${repository}`;
+    }
+    const command = (...mode: string[]) => shoal('volume restore', ...mode, ...flags, ...this.#volumeArguments(name));
+    const dump = run?.Command ?? backupLabels.command.read(this.view.byName('Service', ServiceName)?.Spec?.Labels);
+    if (!dump?.length) return this.#onto(target, `restore ${source}`, command('--force'));
+    return {
+      action: `get the dump that you load after starting empty, from ${source}`,
+      command: command('--as', `${name}-dump`),
+    };
+  }
+
+  /** A service may have gained the others since its last backup. */
+  #oldest(names: string[]): string {
+    const createdAt = (name: string) => this.view.volumeOn(this.lost.node.ID, name)?.CreatedAt ?? '';
+    return names.sort((a, b) => compareCodeUnits(createdAt(a), createdAt(b)))[0]!;
+  }
+
+  /** Undefined if a secret is gone, or is not the reader's. */
+  #repositoryFlags({ Location, PasswordSecretID, CredentialsSecretID }: BackupRepository): string[] | undefined {
+    const [password, credentials] = [PasswordSecretID, CredentialsSecretID]
+      .map((id) => this.view.get('Secret', id))
+      .map((secret) => secret && this.isVisible(stackOf(secret)) && secret.Spec?.Name);
+    if (!password || (CredentialsSecretID && !credentials)) return undefined;
+    return [
+      '--repository',
+      Location,
+      '--password-secret',
+      password,
+      ...(credentials ? ['--credentials-secret', credentials] : []),
+    ];
+  }
+
+  #volumeArguments(name: string): string[] {
+    return [...this.view.volumesNamed(name)].length > 1
+      ? ['--from', nodeReference(this.view, this.lost.node), name]
+      : [name];
+  }
+
+  #onto(target: Node | undefined, action: string, command: string): RecoveryOption {
+    const updates = this.#services.flatMap((service) => {
+      const flags = this.isVisible(stackOf(service)) ? constraintFlags(service, target) : [];
+      return flags.length === 0 ? [] : shoal('service update --detach', ...flags, service.Spec!.Name);
+    });
+    const isPartial = this.lost.names.length < this.lost.group.names.length;
+    return {
+      action: `${action}${isPartial ? ", which also rolls back the task's other volumes" : ''}`,
+      command: [...updates, command].join(' && '),
+    };
+  }
+}
+
+/** Also one that has become `outdated` by the loss of its source. */
+const isStandby = ({ SourceNodeID, HeirNodeID }: VolumeCopy) => SourceNodeID !== '' && HeirNodeID === '';
+
+function constraintFlags({ Spec }: Service, target: Node | undefined): string[] {
+  return (Spec?.TaskTemplate?.Placement?.Constraints ?? [])
+    .filter((constraint) => target !== undefined && !satisfies(target, parseConstraints([constraint])))
+    .flatMap((constraint) => ['--constraint-rm', constraint]);
+}
+
+function shoal(subcommand: string, ...words: string[]): string {
+  return ['shoal', subcommand, ...words.map((word) => (/^[\w./:@=-]+$/.test(word) ? word : quoteShellWord(word)))].join(
+    ' ',
+  );
+}

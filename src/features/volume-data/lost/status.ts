@@ -1,0 +1,78 @@
+import { type FeatureStatus, newProblem } from '../../../manager/status/judgement.js';
+import { nodeDisplayName, nodeNameByID } from '../../../model/node/node-names.js';
+import { seededRandom } from '../../../model/random.js';
+import type { Problem } from '../../../model/status/report.js';
+import { isDesiredUp } from '../../../model/task/task-states.js';
+import { joinedNames } from '../../../model/text.js';
+import { formatSpan } from '../../../model/units.js';
+import type { View } from '../../../store/view.js';
+import { tasksOfUse } from '../api/describe-move.js';
+import { automaticPromotion, type LostVolumes, lostVolumes } from '../failover/lost-volumes.js';
+import { type LostGroup, lostGroups } from './lost-groups.js';
+import { RecoveryOptions } from './recovery-options.js';
+
+export const lostVolumesStatus: FeatureStatus = {
+  problems(view, now_ms) {
+    const failovers = lostVolumes(view);
+    return lostGroups(view).flatMap((lost) => {
+      const failover = failovers.find(
+        ({ node, group }) => node.ID === lost.node.ID && group.names[0] === lost.group.names[0],
+      );
+      return lostProblem(view, lost, failover, now_ms) ?? [];
+    });
+  },
+};
+
+/** By cause: what has happened to the volumes, and how to get them back without a loss. */
+const wording: Readonly<Record<LostGroup['cause'], readonly [string, string]>> = {
+  down: ['is down with', 'If the node can come back, wait for it'],
+  reinstalled: ['has joined again without', 'If its former disk still exists, mount it and wait'],
+  removed: ['was removed with', 'If the machine still has the data, join it again under that name and wait'],
+  missing: ['no longer has', 'If a disk is not mounted, mount it, restart the engine and wait'],
+};
+
+function lostProblem(
+  view: View,
+  lost: LostGroup,
+  failover: LostVolumes | undefined,
+  now_ms: number,
+): Problem | undefined {
+  const { group, names, cause } = lost;
+  const tasks = group.uses.flatMap((use) => tasksOfUse(view, use)).filter(isDesiredUp);
+  // Without a task, nothing could end the problem of data that is gone for good.
+  const isUsed =
+    cause === 'down' ? group.uses.some((use) => view.byName('Service', use.ServiceName)) : tasks.length > 0;
+  if (!isUsed) return undefined;
+  const options = new RecoveryOptions(view, lost);
+  const [node, { copy }, [event, wait]] = [nodeDisplayName(lost.node), options, wording[cause]];
+  const age =
+    copy?.StateAt &&
+    `; ${nodeNameByID(view, copy.NodeID)} has a copy that is ${formatSpan(now_ms - Date.parse(copy.StateAt))} old`;
+  const problem = newProblem('volume-lost', `${lost.node.ID}/${group.names[0]}`, {
+    Severity: 'error',
+    Message: `${node} ${event} ${joinedNames(names, 'and')}${age ?? ''}`,
+    Remedy: 'The leader promotes it once the lease of the old task has ended.',
+    Facts: { node, nodeID: lost.node.ID, volumes: names.join(','), cause, ...(copy && { stateAt: copy.StateAt }) },
+  });
+  const random = seededRandom(2 ** 31); // for ids that are never stored
+  const maxLoss_ms = failover?.maxLoss_ms;
+  const refusal =
+    maxLoss_ms === undefined ? '' : automaticPromotion(view, { ...failover!, maxLoss_ms }, now_ms, random);
+  if (typeof refusal !== 'string') return problem;
+  const [first, ...others] = options
+    .withData()
+    .map(({ action, command }) => ({ Remedy: `Or ${action}; later writes are lost:`, Command: command }));
+  // Services that share the volumes follow the first.
+  const waiting = view.get('Service', tasks.find(({ NodeID }) => NodeID === '')?.ServiceID ?? '');
+  if (waiting !== undefined) {
+    const Remedy = `As a last resort, give up the data, and start all waiting tasks of ${waiting.Spec?.Name} empty:`;
+    others.push({ Remedy, Command: options.startEmpty(waiting).command });
+  }
+  return {
+    ...problem,
+    Details: refusal && `The leader does not promote it itself: ${refusal}.`,
+    Remedy: `${wait}: that loses nothing. ${first?.Remedy ?? 'No copy or backup is known that can be used now.'}`,
+    Command: first?.Command ?? '',
+    Alternatives: others,
+  };
+}

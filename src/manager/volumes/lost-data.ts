@@ -1,0 +1,46 @@
+import { clusterSetting } from '../../model/labels/cluster-setting.js';
+import { volumeLossLabel } from '../../model/service/local-volumes.js';
+import { compareCodeUnits } from '../../model/text.js';
+import type { Volume, VolumeBackup, VolumeCopy } from '../../model/types.js';
+import { volumeNamesOf } from '../../model/volume/copies.js';
+import { nameOfVolume } from '../../model/volume/storage.js';
+import type { View } from '../../store/view.js';
+import { mountsOfCompanions } from './companions.js';
+import type { ReplicaData } from './replica-data.js';
+import { isPromotable } from './standby.js';
+import { namedMountsOf } from './task-volumes.js';
+
+export const waitsOnLoss = (view: View): boolean => clusterSetting(volumeLossLabel, view.cluster()) === 'wait';
+
+/** Whether tasks wait for a promotion, a restore or `--start-empty` once the volume is removed; or its node, with the copies there. */
+export function mustNotStartEmpty(view: View, volume: Volume | undefined, { isNodeRemoved = false } = {}): boolean {
+  if (volume === undefined || volume.IsGivenUp || !waitsOnLoss(view)) return false;
+  const [{ NodeID }, name] = [volume, nameOfVolume(volume)];
+  const hasCopy = copiesOfVolume(view, NodeID, name).some((copy) => !isNodeRemoved || copy.NodeID !== NodeID);
+  return hasCopy || backupsOfVolume(view, NodeID, name).length > 0;
+}
+
+/** Its standby copies, and what moves, promotions and restores have kept of it; the newest first. */
+export function copiesOfVolume(view: View, nodeID: string, name: string): VolumeCopy[] {
+  return [...view.list('VolumeCopy')]
+    .filter((copy) => (copy.HeirNodeID || copy.SourceNodeID || copy.NodeID) === nodeID)
+    .filter((copy) => isPromotable(copy) && volumeNamesOf(copy).includes(name))
+    .sort((a, b) => compareCodeUnits(b.StateAt, a.StateAt));
+}
+
+/** The newest first. A repository counts without a recorded backup: restored managers do not know of those that were made later. */
+export function backupsOfVolume(view: View, nodeID: string, name: string): VolumeBackup[] {
+  return [...view.list('VolumeBackup')]
+    .filter(
+      ({ NodeID, Volumes, LastGood, Location }) =>
+        NodeID === nodeID && Volumes.includes(name) && (LastGood || Location),
+    )
+    .sort((a, b) => compareCodeUnits(b.LastGood?.StartedAt ?? '', a.LastGood?.StartedAt ?? ''));
+}
+
+/** False once its service has dropped the mount. A service that was removed may be deployed again. */
+export function isStillMounted(view: View, { replica, source }: ReplicaData): boolean {
+  const spec = view.byName('Service', replica.serviceName)?.Spec;
+  const mounts = [...namedMountsOf(spec?.TaskTemplate), ...(mountsOfCompanions(view).get(replica.serviceName) ?? [])];
+  return !spec || mounts.some(({ Source }) => Source === source);
+}

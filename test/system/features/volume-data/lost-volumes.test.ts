@@ -1,0 +1,199 @@
+import assert from 'node:assert/strict';
+import { bucket } from '../../../helpers/backup-cluster.js';
+import { RecoveringCluster } from '../../../helpers/recovering-cluster.js';
+
+const backups = (repository = bucket) =>
+  `--volume-backup manual --volume-backup-repository ${repository} --volume-backup-password key`;
+
+describe('a lost volume', () => {
+  let cluster: RecoveringCluster;
+  beforeEach(async () => {
+    cluster = await new RecoveringCluster().start();
+  });
+  afterEach(() => cluster.stop());
+
+  async function deployWithBackup(flags = backups()): Promise<void> {
+    await cluster.deploy(flags);
+    await cluster.run('shoal volume backup data');
+  }
+
+  const followAdvice = async (at = 0) => cluster.run((await cluster.advice()).at(at)!);
+  const remove = () => cluster.run('shoal node rm --force node1');
+  const losses: Record<string, () => unknown> = {
+    'is down with': () => cluster.crash(),
+    'has joined again without': () => cluster.reinstall(),
+    'was removed with': remove,
+    'no longer has': () => cluster.prune(),
+  };
+
+  for (const [event, lose] of Object.entries(losses)) {
+    for (const [at, content] of ['standby', 'backup 1', 'empty'].entries()) {
+      it(`is an error if its node ${event} it, and printed command ${at + 1} starts the task with: ${content}`, async () => {
+        await deployWithBackup(`${backups()} --constraint 'node.hostname == node1'`);
+        cluster.addStandby('node2');
+        await lose();
+        assert.deepEqual(cluster.served(), []);
+        assert.match(
+          (await cluster.try('shoal status')).out,
+          new RegExp(`^error: node1 ${event} data.*\n.*wait.*loses nothing`, 'm'),
+        );
+        const commands = await cluster.advice();
+        assert.equal(commands.length, 3);
+        const listed = await cluster.run('shoal service ps --no-trunc --format {{.Error}} db');
+        assert.deepEqual(listed.match(/shoal [^;"\n]*/g), commands);
+        await cluster.run(commands[at]!);
+        assert.deepEqual([cluster.served(), await cluster.problems('volume-lost')], [[content], []]);
+        await cluster.run('shoal service update -d --force db');
+        assert.deepEqual(cluster.served(), [content]);
+      });
+    }
+  }
+
+  it('is waited for after the former node of a reinstalled machine is removed', async () => {
+    await deployWithBackup();
+    cluster.reinstall();
+    assert.match(await cluster.run('shoal node rm node1'), /tasks wait until you recover it/);
+    assert.deepEqual(cluster.served(), []);
+    assert.match(await cluster.run('shoal volume ls --no-size'), /data.*node1.*Missing/);
+    await cluster.run('shoal volume restore --node new data');
+    assert.deepEqual([cluster.served(), cluster.nodes.store.count('Volume')], [['backup 1'], 1]);
+  });
+
+  it('is found when the machine of a removed node joins again with its disk', async () => {
+    await deployWithBackup();
+    await remove();
+    cluster.nodes.rejoin('node1', 'again');
+    cluster.settle();
+    assert.deepEqual([cluster.served(), await cluster.advice()], [['current'], []]);
+  });
+
+  it('is waited for if the managers know a repository, but no backup in it', async () => {
+    await deployWithBackup();
+    const [record] = cluster.nodes.store.list('VolumeBackup');
+    cluster.nodes.commit([{ Action: 'update', VolumeBackup: { ...record, Last: null, LastGood: null } }]);
+    await remove();
+    await followAdvice();
+    assert.deepEqual(cluster.served(), ['backup 1']);
+  });
+
+  it('is waited for if it has only a copy, and by a service that is created again', async () => {
+    await cluster.deploy('');
+    cluster.addStandby('node2');
+    await cluster.run('shoal service rm db');
+    await remove();
+    await cluster.deploy('', []);
+    assert.deepEqual(cluster.served(), []);
+    await followAdvice();
+    assert.deepEqual(cluster.served(), ['standby']);
+  });
+
+  it('without a backup or a copy is an error too, and is given up with its node', async () => {
+    await cluster.deploy('');
+    cluster.crash();
+    assert.deepEqual(await cluster.advice(), ['shoal service update --start-empty db']);
+    await remove();
+    assert.deepEqual(cluster.served(), ['empty']);
+  });
+
+  it('is given up with its node in a cluster that 0.3.0 has created', async () => {
+    await cluster.stop();
+    cluster = await new RecoveringCluster().start(0);
+    await deployWithBackup();
+    await remove();
+    assert.deepEqual(cluster.served(), ['empty']);
+  });
+
+  it('is restored from the repository of a manual backup, on a node that has its directory', async () => {
+    await cluster.deploy('');
+    await cluster.run("shoal volume backup --repository '/mnt/my backups' --password-secret key data");
+    cluster.reinstall();
+    assert.match((await cluster.problems('volume-lost'))[0]!.Remedy, /once node1 has the directory \/mnt\/my backups/);
+    await followAdvice();
+    assert.deepEqual([cluster.served(), cluster.nodes.nodesOf('db')], [['backup 1'], ['new']]);
+  });
+
+  it('is restored although its service has gained a volume since, which starts empty', async () => {
+    await deployWithBackup();
+    await cluster.run('shoal service update -d --mount-add source=cache,target=/cache db');
+    await remove();
+    assert.match(await followAdvice(), /the volume cache is not in this backup, and starts empty/);
+    assert.deepEqual([cluster.served(), cluster.served('cache')], [['backup 1'], ['empty']]);
+  });
+
+  it('of each replica gets its own backup, even on the reinstalled machine of another', async () => {
+    cluster.nodes.addNode('node2');
+    await cluster.deploy(`${backups()} --replicas 2`, ['node3']);
+    const [first, second] = cluster.nodes.nodesOf('db');
+    for (const node of [first, second]) await cluster.run(`shoal volume backup --node ${node} data`);
+    cluster.crash(first);
+    cluster.reinstall(second);
+    await cluster.run(`shoal volume restore --force --from ${first} --node new data`);
+    assert.deepEqual(cluster.served(), ['backup 1']);
+    await followAdvice();
+    assert.deepEqual(cluster.served(), ['backup 1', 'backup 2']);
+  });
+
+  it('with dumps gets the dump in a volume of its own', async () => {
+    await deployWithBackup(`${backups()} --volume-backup-command pg_dump`);
+    cluster.crash();
+    for (const command of await cluster.advice()) await cluster.run(command);
+    assert.deepEqual([cluster.served(), [...cluster.nodes.store.volumesNamed('data-dump')].length], [['empty'], 1]);
+  });
+
+  it('is given up without the volumes that its node still has', async () => {
+    await deployWithBackup(`${backups()} --mount source=cache,target=/cache`);
+    await cluster.prune('cache');
+    assert.match((await cluster.problems('volume-lost'))[0]!.Remedy, /also rolls back the task's other volumes/);
+    const { Version } = cluster.nodes.store.volumeOn('node1', 'data')!;
+    await followAdvice(-1);
+    assert.deepEqual(
+      [cluster.served(), cluster.nodes.store.volumeOn('node1', 'data')!.Version],
+      [['current'], Version],
+    );
+  });
+
+  it('that its service no longer mounts holds up neither the task nor its backups', async () => {
+    await deployWithBackup(`${backups()} --mount source=cache,target=/cache`);
+    await cluster.run('shoal service update -d --mount-rm /cache db');
+    await cluster.prune('cache');
+    await cluster.run('shoal volume backup data');
+    assert.deepEqual([cluster.served(), await cluster.advice()], [['current'], []]);
+  });
+
+  it('keeps its copy after an empty start: status prints the way back, and no discard', async () => {
+    await cluster.deploy('');
+    cluster.addStandby('node3');
+    await remove();
+    await followAdvice(-1);
+    assert.deepEqual([cluster.served(), await cluster.advice()], [['empty'], []]);
+    await cluster.run((await cluster.problems('volume-copy-outdated'))[0]!.Remedy.split('"')[1]!);
+    assert.deepEqual(cluster.served(), ['standby']);
+  });
+
+  it('is not advised a backup, however overdue that is', async () => {
+    await deployWithBackup(backups().replace('manual', "'* * * * *'"));
+    cluster.crash();
+    cluster.nodes.advanceClock(3_600_000);
+    cluster.settle();
+    assert.doesNotMatch((await cluster.advice()).join('\n'), /volume backup/);
+  });
+
+  it('has events for the start and the end of its promotion and its restore', async () => {
+    await deployWithBackup();
+    cluster.addStandby('node2');
+    cluster.crash();
+    await cluster.run('shoal volume promote data && shoal volume restore --force data');
+    const events = cluster.events.filter(({ Type }) => Type === 'volume');
+    assert.deepEqual(
+      events.map(
+        ({ Action, Actor: { ID, Attributes } }) => `${Action} ${ID} ${Attributes['node.id']} ${Attributes.state}`,
+      ),
+      [
+        'promote data node2 started',
+        'promote data node2 done',
+        'restore data node2 started',
+        'restore data node2 done',
+      ],
+    );
+  });
+});
