@@ -16,4 +16,5 @@ export { createStackHistoryController } from './stacks/controller.js';
 export { createBackupController } from './volume-data/backups/controller.js';
 export { createVolumeDataController } from './volume-data/controller.js';
 export { createFailoverController } from './volume-data/failover/controller.js';
+export { createMountController } from './volume-data/mounts/controller.js';
 export { createStandbyController } from './volume-data/standby/controller.js';

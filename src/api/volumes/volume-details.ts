@@ -4,6 +4,7 @@ import { nodeDisplayName } from '../../model/node/node-names.js';
 import { containerName } from '../../model/task/task-names.js';
 import { isFinal } from '../../model/task/task-states.js';
 import type { Task, Volume, VolumeDetails } from '../../model/types.js';
+import { isImplicitName, slotTemplate } from '../../model/volume/aliases.js';
 import { differsFromRequest } from '../../model/volume/requests.js';
 import { nameOfVolume, storageOf } from '../../model/volume/storage.js';
 import type { View } from '../../store/view.js';
@@ -34,6 +35,8 @@ export class VolumesOfNode {
   readonly #containers = new Map<string, Set<string>>();
   /** By source of a mount: the services whose tasks had it here, and have left the store. */
   readonly #recorded = new Map<string, Set<string>>();
+  /** By name of an anonymous volume or a directory: the services that have their data in it. */
+  readonly #implicit = new Map<string, Set<string>>();
 
   constructor(
     private readonly view: View,
@@ -49,8 +52,12 @@ export class VolumesOfNode {
       const task = this.#all.get('Task', Description?.Anonymous?.TaskID ?? '');
       if (task !== undefined) add(this.#tasks, Description!.Name, task);
     }
-    for (const { NodeID, Volume, ServiceName } of this.#all.list('VolumeLocation'))
-      if (NodeID === nodeID) add(this.#recorded, Volume, ServiceName);
+    for (const { NodeID, Volume, ServiceName, Slot } of this.#all.list('VolumeLocation')) {
+      if (NodeID !== nodeID) continue;
+      add(this.#recorded, Volume, ServiceName);
+      if (isImplicitName(Volume) && this.#all.byName('Service', ServiceName))
+        add(this.#implicit, Volume.replace(slotTemplate, String(Slot)), ServiceName);
+    }
     for (const { name, taskID, volumes } of usage.containers ?? []) {
       const task = this.#all.get('Task', taskID);
       for (const volume of volumes) {
@@ -68,7 +75,7 @@ export class VolumesOfNode {
     const node = this.#all.get('Node', this.nodeID);
     const tasks = [...(this.#tasks.get(name) ?? [])].filter(({ Status }) => !isFinal(Status?.State ?? ''));
     const mounts = this.mounts.of(name);
-    const services = this.#servicesOf(volume, tasks, mounts);
+    const services = [...this.#servicesOf(volume, tasks, mounts), ...(this.#implicit.get(name) ?? [])];
     const containers = [...(this.#containers.get(name) ?? [])].sort();
     const visible = (names: readonly string[]) =>
       [...new Set(names)].filter((service) => this.view.byName('Service', service) !== undefined).sort();
@@ -86,7 +93,7 @@ export class VolumesOfNode {
       Node: node === undefined ? (volume.RemovedNodeName ?? NodeID) : nodeDisplayName(node),
       Storage: storageOf(actual.Description!),
       State: this.#stateOf(volume, tasks.length + services.length + containers.length > 0),
-      Size: this.usage.sizes?.get(name) ?? -1,
+      Size: this.usage.sizes?.get(Description?.Alias?.Volume || name) ?? -1,
       Services: visible(services),
       Tasks: tasks.flatMap((task) => (this.view.get('Task', task.ID) ? containerName(task) : [])).sort(),
       Containers: this.caller.stack === '' ? containers : [],

@@ -94,7 +94,9 @@ function taskOf({ labels }: Pick<ContainerSummary, 'labels'>): string {
   return labels[labelNames.taskID] ?? '';
 }
 
-function mayShareVolumes({ Spec }: Task): boolean {
+function mayShareVolumes({ Spec, KeptVolumes }: Task): boolean {
   const container = Spec?.ContainerSpec;
-  return Boolean(container?.Mounts.some(isNamedVolume) || container?.OptionLabels[optionLabel('volumes_from')]);
+  return Boolean(
+    KeptVolumes || container?.Mounts.some(isNamedVolume) || container?.OptionLabels[optionLabel('volumes_from')],
+  );
 }

@@ -1,10 +1,11 @@
 import { labelRow, ownLabel } from '../../model/labels/label-row.js';
-import { expecting, integerFrom } from '../../model/labels/label-values.js';
+import { expecting, integerFrom, oneOf } from '../../model/labels/label-values.js';
 import { volumePlacementLabel, volumePlacementOf } from '../../model/service/local-volumes.js';
 import { isGlobal, serviceMode } from '../../model/service/service-mode.js';
 import type { ServiceSpec } from '../../model/types.js';
 import { parseBytes, parseDuration } from '../../model/units.js';
 import { copierLabel, copyLabel } from '../../model/volume/copies.js';
+import { volumeDirectoriesLabel } from '../../model/volume/directories.js';
 
 const bytesPerSecond = expecting('a size such as 50M, at least 64K; or 0 for no limit', (text) => {
   const rate = parseBytes(text.replace(/\/s$/, ''));
@@ -57,6 +58,16 @@ export const volumeDataLabels = {
     default: '30s',
     guide: 'data.md',
     level: 4,
+  }),
+  directories: volumeDirectoriesLabel,
+  anonymous: labelRow('shoal.volume.anonymous', oneOf('keep', 'discard'), {
+    on: 'cluster',
+    flag: 'volume-anonymous',
+    help: 'Whether a service with backup or copy labels keeps its anonymous volumes when a task is replaced ("keep", "discard")',
+    default: 'discard',
+    inNewClusters: 'keep',
+    guide: 'volumes.md#anonymous-volumes',
+    level: 5,
   }),
   copy: ownLabel(copyLabel, 'volume', 'The copy that it is part of: data on its way, or left behind by a move'),
   cache: ownLabel('shoal.cache', 'volume', 'The program whose cache it holds; it is safe to remove'),

@@ -46,6 +46,7 @@ export class VolumeWorker implements NodeFeature {
     const { nodeID, engine, clock } = this.node;
     const send = (VolumeWorkReport: VolumeWorkReport) => this.node.send({ VolumeWorkReport });
     const works = Orders.flatMap(({ Work }) => Work ?? []);
+    this.machine.setAliases?.(works.filter(({ NodeID }) => NodeID === nodeID).flatMap(({ Volumes }) => Volumes));
     this.machine.accept(
       works
         .filter(({ PeerNodeID }) => PeerNodeID === nodeID)

@@ -13,6 +13,7 @@ import type {
   VolumeChangeInit,
   VolumeCopyInit,
   VolumeInit,
+  VolumeLocationInit,
   VolumeWorkInit,
 } from '../../model/types.js';
 
@@ -29,6 +30,7 @@ interface Updatable {
   VolumeBackup: VolumeBackupInit;
   VolumeChange: VolumeChangeInit;
   VolumeCopy: VolumeCopyInit;
+  VolumeLocation: VolumeLocationInit;
   VolumeWork: VolumeWorkInit;
 }
 

@@ -114,6 +114,7 @@ export function writeLocation(view: View, { replica, source, nodeID, index }: Re
     Slot: replica.slot,
     NodeID: nodeID,
     TaskIndex: index,
+    ...(before?.IsKept && nodeID !== '' && { IsKept: true }),
   };
   if (before === undefined) return { Action: 'create', VolumeLocation };
   return { Action: 'update', ExpectedVersion: before.Version?.Index ?? 0, VolumeLocation };

@@ -22,6 +22,7 @@ export function applyVolumeReport(
   const users = usersOn(view, NodeID);
   for (const Description of report.Volumes) {
     const known = view.volumeOn(NodeID, Description.Name);
+    if (Description.Alias || known?.Description?.Alias) continue; // aliases are the leader's
     const task = view.get('Task', Description.Anonymous?.TaskID ?? '');
     const user = task?.NodeID === NodeID ? userOf(task) : users.get(Description.Name);
     const Owner = ownerOf(Description, known?.Owner, user?.owner);
@@ -45,7 +46,7 @@ function operationsOnAbsent(view: View, nodeID: string, report: VolumeReport): O
   const operations: OperationInit[] = [];
   for (const volume of view.volumesOfNode(nodeID)) {
     const name = nameOfVolume(volume);
-    if (present.has(name)) continue;
+    if (present.has(name) || volume.Description?.Alias) continue;
     if (removedNames.has(name)) removed.add(volume);
     if (removed.has(volume) || !hadData(volume)) operations.push(removeVolume(volume));
     else if (!volume.IsMissing && !report.IsIncomplete)

@@ -42,7 +42,7 @@ export function namedVolumesOf(view: View, task: Task): NamedVolume[] {
 
 /** Whether the task has, or may have, a volume that its successor on another node would not have. */
 export function hasVolumeOfNode(view: View, task: Task): boolean {
-  if (namedVolumesOf(view, task).some(({ storage }) => storage !== 'shared')) return true;
+  if (task.KeptVolumes || namedVolumesOf(view, task).some(({ storage }) => storage !== 'shared')) return true;
   if (task.Spec?.ContainerSpec?.Mounts.some(({ Type, Source }) => Type === 'volume' && Source === '')) return true;
   // Only the node knows the volumes of the image.
   const node = view.get('Node', task.NodeID);

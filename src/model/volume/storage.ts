@@ -21,7 +21,7 @@ export function storageOf({ Driver, Options }: VolumeDriver): Storage {
   return /^(?:nfs|cifs|smb|ceph|gluster)/.test(type) ? 'shared' : 'folder';
 }
 
-function isBind(mountOptions: string): boolean {
+export function isBind(mountOptions: string): boolean {
   return mountOptions.split(',').some((option) => option === 'bind' || option === 'rbind');
 }
 

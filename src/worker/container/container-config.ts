@@ -25,7 +25,7 @@ import type { FileMounts } from '../secrets/task-files.js';
 import { type NodeSockets, redirectDockerSocket } from './docker-socket.js';
 import { endpointOptions, engineOptions } from './engine-options.js';
 import { containerLabels } from './labels.js';
-import { bindString, mountConfig } from './mounts.js';
+import { bindString, mountConfig, withKeptVolumes } from './mounts.js';
 import { type NodeReachability, portBindings, usesHostNetwork } from './ports.js';
 import { securityOptions } from './security-options.js';
 
@@ -58,7 +58,7 @@ export function containerConfig(
   const major = engineMajor({ Description: node.description });
   const { network, endpoint } = firstNetwork(task, primaryNetwork, options, major);
   const relabelled = relabelledMounts(spec.ContainerSpec.OptionLabels);
-  const mounts = redirectDockerSocket(task, container.Mounts, node.sockets).filter(
+  const mounts = redirectDockerSocket(task, withKeptVolumes(task, container.Mounts), node.sockets).filter(
     ({ Target }) => options.HostConfig?.Tmpfs?.[posix.resolve('/', Target)] === undefined,
   );
   const bindOf = (mount: Mount) => bindString(mount, major, relabelled.get(mount.Target));

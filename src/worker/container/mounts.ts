@@ -1,5 +1,6 @@
 import { ShoalError } from '../../model/errors.js';
-import type { Mount } from '../../model/types.js';
+import type { Mount, Task } from '../../model/types.js';
+import { cleanPath } from '../../model/volume/directories.js';
 import type { MountConfig } from '../engine/container.js';
 
 /** The first engine whose mounts can create their source (API 1.42). */
@@ -24,6 +25,14 @@ export function bindString(mount: Mount, engineMajor: number, selinux?: 'z' | 'Z
   }
   const options = [mount.ReadOnly ? 'ro' : 'rw', bind?.Propagation, selinux].filter(Boolean);
   return `${Source}:${Target}:${options.join(',')}`;
+}
+
+/** A kept volume becomes the source of the anonymous mount at its target, or takes the place of the image's VOLUME. */
+export function withKeptVolumes({ KeptVolumes }: Task, mounts: readonly Mount[]): Mount[] {
+  const all = new Map(mounts.map((mount) => [cleanPath(mount.Target), mount]));
+  for (const kept of KeptVolumes?.Mounts ?? [])
+    all.set(kept.Target, { ...(all.get(kept.Target) ?? kept), Source: kept.Source });
+  return KeptVolumes ? [...all.values()] : [...mounts];
 }
 
 /** Converts a task's mount to the engine's format. Unset options are omitted, so that the engine's defaults apply. */

@@ -12,6 +12,7 @@ import { formerCopyID, oldCopyID } from '../changes/endings.js';
 import { replicaName } from '../changes/group.js';
 import { progressOf } from '../changes/progress.js';
 import { isSourceGone } from '../lost/lost-source.js';
+import { leftOutWarnings } from '../mounts/left-out.js';
 import { formatSeconds, isBeyondCancelling, percentOf, wordsOf } from '../move-words.js';
 
 /** A change of any kind as the API shows it. `view`: as the caller sees it, who must see the change. */
@@ -61,6 +62,7 @@ export function describeMove(view: View, change: VolumeChange): VolumeMove {
             ...emptyVolumeWarnings(change),
             ...secondTaskWarnings(view, change, uses),
             ...repositoryWarnings(view, change),
+            ...leftOutWarnings(view, `the ${Kind}`, uses, volumeNamesOf(change)),
           ],
   });
 }

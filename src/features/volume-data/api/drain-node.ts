@@ -18,6 +18,7 @@ import type { View } from '../../../store/view.js';
 import { replicaName } from '../changes/group.js';
 import { planDrain } from '../changes/plan-move.js';
 import { creationOfChange } from '../changes/steps.js';
+import { leftOutOfDrain } from '../mounts/left-out.js';
 import { wordsOf } from '../move-words.js';
 import { describeMove } from './describe-move.js';
 import { rateOfRequest, requireMoves, withSizes } from './move-requests.js';
@@ -50,7 +51,11 @@ export async function drainWithVolumes(api: Api, context: RequestContext): Promi
   };
   let planned = await plan();
   const { view, node, Spec, drain, operations } = planned;
-  const Warnings = [...anonymousDataOfNode(view, node.ID), ...copyWarningsOfDrain(view, node)];
+  const Warnings = [
+    ...anonymousDataOfNode(view, node.ID, planned.changes.flatMap(volumeNamesOf)),
+    ...(keepsData ? [] : leftOutOfDrain(view, node.ID)),
+    ...copyWarningsOfDrain(view, node),
+  ];
   // Without the moves: no node of the simulation would do their work.
   const found = await previewChange(view, [drain, ...(keepsData ? operations : [])], api.clock.now(), api.random);
   if (!isDryRun(context)) {

@@ -33,10 +33,11 @@ export async function withSizes(
   const node = view.get('Node', moves[0]?.FromNodeID ?? '');
   if (node === undefined) return [...moves];
   const { sizes, failure = 'its engine does not measure it' } = (await usagesOf(api, context, [node])).get(node.ID)!;
+  const sizeOf = (name: string) => sizes?.get(view.volumeOn(node.ID, name)?.Description?.Alias?.Volume || name);
   return moves.map((move) => {
-    const unknown = move.Volumes.filter((name) => !sizes?.has(name));
+    const unknown = move.Volumes.filter((name) => sizeOf(name) === undefined);
     const Warnings = unknown.map((name) => `the size of ${name} on ${move.FromNode} is not known: ${failure}`);
-    const TotalBytes = unknown.length > 0 ? -1 : move.Volumes.reduce((sum, name) => sum + sizes!.get(name)!, 0);
-    return { ...move, TotalBytes, Warnings };
+    const TotalBytes = unknown.length > 0 ? -1 : move.Volumes.reduce((sum, name) => sum + sizeOf(name)!, 0);
+    return { ...move, TotalBytes, Warnings: [...move.Warnings, ...Warnings] };
   });
 }

@@ -15,6 +15,7 @@ import { nameOfVolume } from '../../../model/volume/storage.js';
 import type { View } from '../../../store/view.js';
 import { planMove } from '../changes/plan-move.js';
 import { creationOfChange } from '../changes/steps.js';
+import { volumeNameFor } from '../mounts/resolve-names.js';
 import { isBeyondCancelling, wordsOf } from '../move-words.js';
 import { describeMove } from './describe-move.js';
 import { rateOfRequest, requireMoves, withSizes } from './move-requests.js';
@@ -33,7 +34,7 @@ export async function startMove(api: Api, context: RequestContext): Promise<void
       resolveSource(view, context.query.get('node'), context.params.id!),
       resolveTarget(view, target),
     ];
-    const volume = volumeToMove(view, context.params.id!, from);
+    const volume = volumeToMove(view, volumeNameFor(view, context.params.id!), from);
     if (volume.Description?.Labels[copyLabel] !== undefined)
       throw new ShoalError('failed-precondition', `${nameOfVolume(volume)} is part of a copy, which does not move`);
     const running = moveUnderWay(view, volume, to);

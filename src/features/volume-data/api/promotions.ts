@@ -18,6 +18,7 @@ import { shortTime } from '../../../model/wording.js';
 import type { View } from '../../../store/view.js';
 import { planPromotion } from '../changes/plan-replacement.js';
 import { creationOfChange } from '../changes/steps.js';
+import { volumeNameFor } from '../mounts/resolve-names.js';
 import { describeMove } from './describe-move.js';
 import { requireMoves } from './move-requests.js';
 import { planReplacementWithinStacks } from './move-rights.js';
@@ -38,7 +39,7 @@ export async function startPromotion(api: Api, context: RequestContext): Promise
   await retryOnConflict(async () => {
     const view = await manager.read();
     requireMoves(view);
-    const wanted = { name: context.params.id!, fromID: sourceOfRequest(view, context), copyID };
+    const wanted = { name: volumeNameFor(view, context.params.id!), fromID: sourceOfRequest(view, context), copyID };
     const running = promotionUnderWay(view, wanted);
     if (running !== undefined) return sendJSON(context, 200, toJSON('VolumeMove', describeMove(view, running)));
     const copy = copyID === '' ? newestStandby(view, wanted) : namedCopy(view, wanted);

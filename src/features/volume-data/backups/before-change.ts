@@ -1,5 +1,6 @@
 import { updateIfUnchanged } from '../../../manager/replicated-store/optimistic-updates.js';
 import type { BackupRun, OperationInit, Service, VolumeBackup } from '../../../model/types.js';
+import { isNamedVolume } from '../../../model/volume/storage.js';
 import type { View } from '../../../store/view.js';
 import { backupLabelsOf, isCoveredImplicitly } from './settings.js';
 
@@ -21,8 +22,9 @@ export function backupsBeforeChange(
   { from_ms, now_ms, retry_ms }: { from_ms: number; now_ms: number; retry_ms: number },
 ): AwaitedBackups | undefined {
   const mounts = Spec?.TaskTemplate?.ContainerSpec?.Mounts ?? [];
-  if (!backupLabelsOf(view, Spec) || !mounts.some(({ Type, Source }) => Type === 'volume' && Source)) return undefined;
+  if (!backupLabelsOf(view, Spec)) return undefined;
   const records = [...view.list('VolumeBackup')].filter((one) => one.ServiceName === Spec?.Name && one.Location !== '');
+  if (!mounts.some(isNamedVolume) && records.every(({ Volumes }) => Volumes.length === 0)) return undefined;
   const isRecent = (run: BackupRun | null) => Date.parse(run?.RequestedAt ?? '') >= from_ms;
   const isAtWork = ({ Run, NextAt }: VolumeBackup) => Run !== null || Date.parse(NextAt) <= now_ms;
   // Suspect files are still what the volumes have. A suspect dump may not be.

@@ -6,6 +6,7 @@ import { isEnabled, levelOf, supportedLevelOf } from '../../../model/feature-lev
 import { newID } from '../../../model/ids.js';
 import type { Random } from '../../../model/random.js';
 import type { BackupRepository, BackupRun, OperationInit, Volume, VolumeBackup } from '../../../model/types.js';
+import { volumeDirectoriesLabel } from '../../../model/volume/directories.js';
 import { nameOfVolume } from '../../../model/volume/storage.js';
 import type { View } from '../../../store/view.js';
 import { recordOf } from './controller.js';
@@ -13,7 +14,7 @@ import { backupLabels } from './labels.js';
 import { withLabels } from './planned-runs.js';
 import { obstacleTo } from './runs.js';
 import { backupLabelsOf, type RunSettings, settingsOf } from './settings.js';
-import { Subjects } from './subjects.js';
+import { isDumpOnly, Subjects } from './subjects.js';
 
 /** A manual backup often follows a mistake. Unless it is given a policy, it spares recent snapshots whatever the cluster's setting. */
 const manualKeepWithin_ms = 48 * 3_600_000;
@@ -45,6 +46,11 @@ export function requestBackup(
   if (Repository === undefined) throw noRepositoryError(name);
   const usualCommand = backupLabels.command.read(labels) ?? [];
   const Command = request.command ?? usualCommand;
+  if (Command.length === 0 && isDumpOnly(view, subject))
+    throw new ShoalError(
+      'failed-precondition',
+      `${subject.ServiceName} has no volume to back up: give --command, or list its host directories in the label ${volumeDirectoriesLabel}`,
+    );
   const isUsual =
     labelled !== undefined && request.repository === undefined && isDeepStrictEqual(Command, usualCommand);
   const settings = { Repository, Command, Keep: request.keep ?? (isUsual ? backupLabels.keep.read(labels) : {}) ?? {} };

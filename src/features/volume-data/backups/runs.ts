@@ -17,7 +17,7 @@ import { historiesOf } from './history.js';
 import { backupLabels, isFolder } from './labels.js';
 import { overdueAfter } from './planned-runs.js';
 import { seriesOf } from './series.js';
-import type { BackupSubject } from './subjects.js';
+import { type BackupSubject, isDumpOnly } from './subjects.js';
 
 // A run waits, then has work on the node of its volumes, then ends. The controller removes the work and the staged copy once no run names them.
 
@@ -91,7 +91,11 @@ export function startRun(
   if (TaskID === undefined)
     return fail(`no task of ${record.ServiceName || 'a service'} runs, in which to run the command`);
   const ID = newID();
-  const Volumes = record.Volumes.map((name) => ({ ...view.volumeOn(NodeID, name)!.Description, Mountpoint: '' }));
+  const Volumes = record.Volumes.map((name) => ({
+    ...view.volumeOn(NodeID, name)?.Description,
+    Name: name,
+    Mountpoint: '',
+  }));
   const keepWithin_ms = clusterSetting(backupLabels.keepWithin, view.cluster());
   const work = complete('VolumeWork', {
     ...{ ID, Action: 'backup', NodeID, Stack, Volumes, CopyID: isDump ? '' : ID, Repository },
@@ -148,6 +152,7 @@ function changesOf(view: View, { NodeID, Volumes }: BackupSubject): VolumeChange
 export function obstacleTo(view: View, subject: BackupSubject): string | undefined {
   if (subject.Volumes.length === 0) return `${subject.ServiceName} has no data in a named local volume of its own`;
   const node = view.get('Node', subject.NodeID);
+  if (isDumpOnly(view, subject)) return node ? nodeObstacle(node) : `no task of ${subject.ServiceName} runs`;
   if (node === undefined) return 'its node was removed';
   const where = nodeNameByID(view, node.ID);
   const closed =
@@ -172,7 +177,10 @@ export function isUnwritten(view: View, volume: Volume): boolean {
 }
 
 function runningTaskID(view: View, subject: BackupSubject): string | undefined {
-  const tasks = tasksOfGroup(view, subject.NodeID, { names: subject.Volumes, uses: [] }).filter(
+  const tasks = tasksOfGroup(view, subject.NodeID, {
+    names: subject.Volumes,
+    uses: [{ ...subject, Sources: [] }],
+  }).filter(
     (task) => task.ServiceName === subject.ServiceName && task.Status?.State === 'running' && isDesiredUp(task),
   );
   return (tasks.find((task) => replicaName(task) === replicaName(subject)) ?? tasks[0])?.ID;

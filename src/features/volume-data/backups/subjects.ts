@@ -1,16 +1,35 @@
 import { currentData, type ReplicaData } from '../../../manager/volumes/replica-data.js';
 import { namedMountsOf, volumeNamesByNode } from '../../../manager/volumes/task-volumes.js';
 import { getOrAdd, groupBy } from '../../../model/collections.js';
+import { complete } from '../../../model/encoding/codec.js';
 import { stackOf } from '../../../model/service/stack-label.js';
 import { isDesiredUp } from '../../../model/task/task-states.js';
 import type { Service, Volume, VolumeBackup } from '../../../model/types.js';
+import { dumpName, isImplicitName } from '../../../model/volume/aliases.js';
 import { nameOfVolume } from '../../../model/volume/storage.js';
 import type { View } from '../../../store/view.js';
 import { groupsOn, type MovingGroup, replicaName } from '../changes/group.js';
+import { latestTasksOf } from '../mounts/writable-mounts.js';
+import { backupLabels } from './labels.js';
 import { backupLabelsOf, isCoveredImplicitly } from './settings.js';
 
 /** Volumes that are backed up together, where they are now. */
 export type BackupSubject = Pick<VolumeBackup, 'ID' | 'Stack' | 'ServiceName' | 'Slot' | 'Volumes' | 'NodeID'>;
+
+/** Whether it has no volumes, and so nothing to save but the output of a command. */
+export const isDumpOnly = (view: View, { ServiceName, Volumes: [name], NodeID }: BackupSubject): boolean =>
+  name === dumpName(ServiceName) && view.volumeOn(NodeID, name) === undefined;
+
+/** For a name from `dumpName`: a stand-in without an ID, of the service's first replica that is to run, on that node if one is given. */
+export function dumpVolume(view: View, Name: string, nodeID?: string): Volume | undefined {
+  const service = [...view.list('Service')].find(({ Spec }) => dumpName(Spec?.Name ?? '') === Name);
+  if (service === undefined) return undefined;
+  const tasks = [...latestTasksOf(view, service).values()].sort((a, b) => a.Slot - b.Slot);
+  const { NodeID = '', Slot = 1 } =
+    tasks.find((task) => isDesiredUp(task) && task.NodeID === (nodeID ?? task.NodeID)) ?? {};
+  const Owner = { Stack: stackOf(service), ServiceName: service.Spec?.Name, Slot };
+  return complete('Volume', { NodeID, Description: { Name }, Owner });
+}
 
 /** Finds subjects in one state of the cluster. The first question looks at all tasks. */
 export class Subjects {
@@ -34,11 +53,16 @@ export class Subjects {
     const found: BackupSubject[] = [];
     for (const data of this.#dataOf(ServiceName)) {
       const { nodeID, replica } = data;
-      if (!sources.includes(data.source) || (slots.size > 0 && !slots.has(replica.slot))) continue;
+      const isMounted = sources.includes(data.source) || isImplicitName(data.source);
+      if (!isMounted || (slots.size > 0 && !slots.has(replica.slot))) continue;
       const volumes = this.#volumesWith(nodeID, this.#nameOf(data), Stack);
       const isKnown = (one: BackupSubject) =>
         one.Slot === replica.slot || (one.NodeID === nodeID && one.Volumes[0] === volumes[0]);
       if (volumes.length > 0 && !found.some(isKnown)) found.push(subject(replica.slot, nodeID, volumes));
+    }
+    if (found.length === 0 && backupLabels.command.read(service.Spec?.Labels)) {
+      const tasks = [...latestTasksOf(this.view, service).values()].filter(({ Slot }) => slots.has(Slot));
+      found.push(...tasks.map(({ Slot, NodeID }) => subject(Slot, NodeID, [dumpName(ServiceName)])));
     }
     return found.length > 0 || isCoveredImplicitly(service.Spec) ? found : [subject(1, '', [])];
   }
@@ -46,6 +70,7 @@ export class Subjects {
   /** For a run by hand. `labelled`: the subject that a service's labels back up, if there is one; those that mount the volume come first. */
   ofVolume(volume: Volume): { subject: BackupSubject; labelled?: { service: Service; subject: BackupSubject } } {
     const [name, { NodeID }, Stack] = [nameOfVolume(volume), volume, volume.Owner?.Stack ?? ''];
+    if (volume.ID === '') return this.#ofDump(volume);
     const mountsIt = (serviceName: string) =>
       this.#dataOf(serviceName).some((data) => data.nodeID === NodeID && this.#nameOf(data) === name);
     const uses = this.groupWith(NodeID, name).uses.toSorted(
@@ -61,6 +86,15 @@ export class Subjects {
     const Volumes = this.#volumesWith(NodeID, name, Stack);
     const ID = `${ServiceName === '' ? NodeID : replicaName({ ServiceName, Slot })}.${Volumes[0]}`;
     return { subject: { ID, Stack, ServiceName, Slot, NodeID, Volumes }, ...(labelled && { labelled }) };
+  }
+
+  /** For a `dumpVolume`. */
+  #ofDump({ NodeID, Owner }: Volume): ReturnType<Subjects['ofVolume']> {
+    const { ServiceName, Slot, Stack } = Owner!;
+    const service = this.view.byName('Service', ServiceName)!;
+    const own = { ID: replicaName(Owner!), Stack, ServiceName, Slot, NodeID, Volumes: [dumpName(ServiceName)] };
+    const subject = { ...own, ID: `${own.ID}.${own.Volumes[0]}` };
+    return { subject, ...(backupLabelsOf(this.view, service.Spec) && { labelled: { service, subject: own } }) };
   }
 
   /** Where the volumes of a record are now that no labels lead to. */

@@ -48,8 +48,14 @@ export function completeChange(view: View, change: VolumeChange, now: number): O
     const [old, moved] = [view.volumeOn(FromNodeID, name), view.volumeOn(ToNodeID, name)];
     const Owner = old?.Owner ?? { Stack: change.Stack };
     const arrived = { Owner, HistoryStartedAt: histories[name] ?? new Date(now).toISOString() };
+    // The installation has put the data of an anonymous volume into a real one.
+    const Description = moved?.Description?.Alias?.Volume
+      ? { ...moved.Description, Alias: undefined }
+      : moved?.Description;
     if (moved)
-      operations.push(updateIfUnchanged('Volume', { ...moved, ...arrived, IsUnwritten: false, IsGivenUp: false }));
+      operations.push(
+        updateIfUnchanged('Volume', { ...moved, Description, ...arrived, IsUnwritten: false, IsGivenUp: false }),
+      );
   }
   const StateAt = new Date(now).toISOString();
   const kind = replacesData(change) ? { Purpose: 'outdated' } : { Purpose: 'moved', Size: sent?.TotalBytes ?? 0 };

@@ -8,9 +8,11 @@ import { nodeDisplayName, nodeNameByID } from '../../../model/node/node-names.js
 import type { Random } from '../../../model/random.js';
 import { volumePlacementLabel } from '../../../model/service/local-volumes.js';
 import type { Node, VolumeDescription } from '../../../model/types.js';
+import { isImplicitName } from '../../../model/volume/aliases.js';
 import { volumeNamesOf } from '../../../model/volume/copies.js';
 import type { View } from '../../../store/view.js';
-import { type MovingGroup, replicaName, tasksOfGroup } from './group.js';
+import { supportsAliases, writableMountsOf } from '../mounts/writable-mounts.js';
+import { groupsOn, type MovingGroup, replicaName, tasksOfGroup } from './group.js';
 
 // Why a change cannot be made: each function returns a sentence for users, or undefined.
 
@@ -27,6 +29,24 @@ export function labelObstacle(view: View, { uses }: MovingGroup): string | undef
   const { name } = volumePlacementLabel;
   const kept = uses.find(({ ServiceName }) => view.byName('Service', ServiceName)?.Spec?.Labels[name] === 'keep');
   return kept && `${kept.ServiceName} has the label ${name}=keep`;
+}
+
+/** An older node deletes the anonymous volumes of the tasks that have left it. */
+export function anonymousObstacle(view: View, from: Node, group: MovingGroup): string | undefined {
+  if (supportsAliases(from)) return undefined;
+  for (const task of tasksOfGroup(view, from.ID, group)) {
+    const mount = writableMountsOf(view, task).find(({ kind }) => kind === 'anonymous');
+    if (mount) return `${task.ServiceName} has an anonymous volume at ${mount.target}, ${aliasNeed(from)}`;
+  }
+  return undefined;
+}
+
+const aliasNeed = (node: Node) =>
+  `for which ${nodeDisplayName(node)} needs shoal ${versionOfLevel(levelOf('volume-recovery'))} or newer`;
+
+function aliasObstacle(node: Node, names: readonly string[]): string | undefined {
+  const name = supportsAliases(node) ? undefined : names.find(isImplicitName);
+  return name && `${name} is an anonymous volume or a host directory, ${aliasNeed(node)}`;
 }
 
 export function sourceObstacle(view: View, from: Node, group: MovingGroup): string | undefined {
@@ -57,7 +77,7 @@ function strangerObstacle(view: View, from: Node, group: MovingGroup): string | 
 /** What has to do with names. A volume that the node is setting aside is none: the move waits for that. */
 export function targetObstacle(view: View, from: Node, to: Node, group: MovingGroup): string | undefined {
   const copied = [...view.list('VolumeCopy')].filter(({ NodeID }) => NodeID === to.ID).flatMap(volumeNamesOf);
-  return nameObstacle(view, from, to, group, copied);
+  return aliasObstacle(to, group.names) ?? nameObstacle(view, from, to, group, copied);
 }
 
 /** `replaceable`: the names under which the target may have data that was given up. */
@@ -78,6 +98,8 @@ function nameObstacle(
   }
   for (const name of group.names) {
     const volume = view.volumeOn(to.ID, name);
+    if (volume?.Description?.Alias?.Directory && !groupsOn(view, to.ID).some(({ names }) => names.includes(name)))
+      continue;
     if (volume !== undefined && !volume.IsUnwritten && !(volume.IsGivenUp && replaceable.includes(name)))
       return `${node} has a volume ${name} already; if nothing needs it, remove it there with docker volume rm`;
   }
@@ -95,7 +117,7 @@ export function replacementObstacle(
 ): string | undefined {
   for (const name of names) {
     const there = view.volumeOn(to.ID, name)?.Description;
-    const obstacle = there ? kindObstacle(there) : undefined;
+    const obstacle = aliasObstacle(to, [name]) ?? (there ? kindObstacle(there) : undefined);
     if (obstacle !== undefined) return obstacle;
     const other = from ? undefined : [...view.volumesNamed(name)].find(({ IsGivenUp }) => !IsGivenUp);
     if (other !== undefined) return `${nodeNameByID(view, other.NodeID)} has a volume ${name}`;

@@ -1,15 +1,18 @@
-import { isUnderWay } from '../../../manager/volumes/changes.js';
+import { isUnderWay, replicaOf } from '../../../manager/volumes/changes.js';
+import { volumeLocationID } from '../../../manager/volumes/replica-data.js';
 import { complete } from '../../../model/encoding/codec.js';
 import { ShoalError } from '../../../model/errors.js';
 import { newID } from '../../../model/ids.js';
 import { nodeDisplayName } from '../../../model/node/node-names.js';
 import type { Random } from '../../../model/random.js';
 import type { Node, Volume, VolumeChange } from '../../../model/types.js';
+import { parseAnonymousName } from '../../../model/volume/aliases.js';
 import { volumeNamesOf } from '../../../model/volume/copies.js';
 import { nameOfVolume } from '../../../model/volume/storage.js';
 import type { View } from '../../../store/view.js';
 import { groupOfVolume, groupsOn, type MovingGroup } from './group.js';
 import {
+  anonymousObstacle,
   labelObstacle,
   nodeObstacle,
   placementObstacle,
@@ -67,11 +70,22 @@ export function planDrain(
   for (const group of groupsOn(view, from.ID)) {
     if (moving.flatMap(volumeNamesOf).some((name) => group.names.includes(name))) continue;
     if (!group.uses.some(({ ServiceName }) => view.byName('Service', ServiceName))) continue;
+    if (hasOnlyDiscardedData(view, group)) continue;
     const move = moveOf({ view, from, rate, now_ms, random, planned: plan.moves, avoided }, group, undefined);
     if (typeof move !== 'string') plan.moves.push(move);
     else plan.refused.push({ volumes: group.names, reason: move });
   }
   return plan;
+}
+
+/** Anonymous volumes that the next task would not get anyway. To move them would bind a stateless service to a node. */
+function hasOnlyDiscardedData(view: View, { uses }: MovingGroup): boolean {
+  return uses.every((use) =>
+    use.Sources.every(
+      (source) =>
+        parseAnonymousName(source) && !view.get('VolumeLocation', volumeLocationID(source, replicaOf(use)))?.IsKept,
+    ),
+  );
 }
 
 /** Or why there is none. */
@@ -82,7 +96,8 @@ function moveOf(planning: Planning, group: MovingGroup, wanted: Node | undefined
     labelObstacle(view, group) ??
     nodeObstacle(from) ??
     rivalObstacle(view, from, undefined, group) ??
-    sourceObstacle(view, from, group);
+    sourceObstacle(view, from, group) ??
+    anonymousObstacle(view, from, group);
   if (obstacle !== undefined) return obstacle;
   const candidates = wanted ? [wanted] : candidateNodes(view, [from.ID, ...(planning.avoided ?? [])], planning.planned);
   const to = firstFit(

@@ -17,6 +17,7 @@ import type {
 } from '../../../model/types.js';
 import { volumeNamesOf } from '../../../model/volume/copies.js';
 import type { View } from '../../../store/view.js';
+import { withDirectory } from '../mounts/aliased-volumes.js';
 import { groupOfVolumes } from './group.js';
 import { nodeObstacle, placementObstacle, replacementObstacle, rivalObstacle } from './obstacles.js';
 import { candidateNodes, firstFit } from './targets.js';
@@ -80,7 +81,7 @@ function nodeReplacedBy(view: View, copy: VolumeCopy): Node | string | undefined
 export function planRestore(view: View, request: VolumeRestoreRequest, now_ms: number, random: Random): VolumeChange {
   const { from, stack: Stack, restore: Restore, stateAt: StateAt } = request;
   const wanted = request.to ?? (from?.Status?.State === 'ready' ? from : undefined);
-  const Volumes = request.volumes.map((volume) => ({ ...volume, Mountpoint: '' }));
+  const Volumes = request.volumes.map((volume) => ({ ...withDirectory(view, volume), Mountpoint: '' }));
   const fields = { Kind: 'restore', Stack, Volumes, CopyID: newID(random), StateAt, Restore };
   const change = replacementOf(view, fields, from, wanted ? [wanted] : candidateNodes(view, []), now_ms, random);
   if (typeof change !== 'string') return change;

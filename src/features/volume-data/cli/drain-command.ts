@@ -115,15 +115,13 @@ async function drain(
   }
   for (const { Volumes = [], Reason = '' } of Kept)
     context.err.write(`Warning: ${joinedNames(Volumes, 'and')} cannot leave ${reference}: ${oneLine(Reason)}\n`);
+  for (const move of Moves) printWarnings(context, move);
   if (dryRun === undefined) {
     printCostOfDrain(context, Preview);
     context.out.write(`${reference}\n`);
     return answer;
   }
   printPreview(context, Preview, dryRun);
-  for (const move of Moves) {
-    printWarnings(context, move);
-    context.out.write(`${planText(move, context.clock.now())}\n`);
-  }
+  for (const move of Moves) context.out.write(`${planText(move, context.clock.now())}\n`);
   return answer;
 }

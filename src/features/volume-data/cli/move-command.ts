@@ -4,6 +4,7 @@ import { booleanFlag, textFlag } from '../../../cli/base/command-line/flag.js';
 import { CliError, DaemonError } from '../../../cli/base/errors.js';
 import { dryRunFlag, dryRunQuery } from '../../../cli/base/output/dry-run.js';
 import { createProgressLines, silentLines } from '../../../cli/base/output/progress-lines.js';
+import { printWarnings } from '../../../cli/base/output/warnings.js';
 import { cancelChange, followToEnd, printPlan } from './follow-moves.js';
 import { explainOldDaemon, type Move, patiently, rateFlag } from './move-client.js';
 
@@ -34,7 +35,12 @@ export const volumeMove: CommandSpec = {
         return explainOldDaemon(context, thrown);
       });
     if (dryRun !== undefined) return printPlan(context, await start(), dryRun);
-    if (values.get(detachFlag)) return void context.out.write(`${(await start()).ID}\n`);
-    await followToEnd(context, start, lines);
+    const begin = async () => {
+      const move = await start();
+      printWarnings(context, move);
+      return move;
+    };
+    if (values.get(detachFlag)) return void context.out.write(`${(await begin()).ID}\n`);
+    await followToEnd(context, begin, lines);
   },
 };

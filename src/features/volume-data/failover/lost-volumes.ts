@@ -1,7 +1,6 @@
 import { deferredNodeOf, isUnderWay, replicaOf } from '../../../manager/volumes/changes.js';
 import { rejoinedNodes } from '../../../manager/volumes/rejoined-nodes.js';
 import { standbysOf } from '../../../manager/volumes/standby.js';
-import { namedVolumesOf } from '../../../manager/volumes/task-volumes.js';
 import { nodeDisplayName, nodeNameByID } from '../../../model/node/node-names.js';
 import type { Random } from '../../../model/random.js';
 import { isDesiredUp } from '../../../model/task/task-states.js';
@@ -12,6 +11,8 @@ import { failoverLabelName, failsOver } from '../../../model/volume/failover.js'
 import type { View } from '../../../store/view.js';
 import { groupsOn, leaseOfGroup, liveTasksOf, type MovingGroup, tasksOfGroup } from '../changes/group.js';
 import { promotionOf } from '../changes/plan-replacement.js';
+import { leftOutMounts } from '../mounts/left-out.js';
+import { writableMountsOf } from '../mounts/writable-mounts.js';
 import { failoverLabels } from './labels.js';
 
 // Why the old task confirms no write after the new one's first: every task that can write to the volumes has a lease, and the promotion is created only
@@ -96,7 +97,8 @@ export function automaticPromotion(
 }
 
 function mayWrite(view: View, task: Task, { ID: NodeID }: Node, { names }: MovingGroup): boolean {
-  return namedVolumesOf(view, { ...task, NodeID }).some(({ mount }) => names.includes(mount.Source) && !mount.ReadOnly);
+  const there = { ...task, NodeID };
+  return leftOutMounts(view, there, names).length < writableMountsOf(view, there).length;
 }
 
 function copyObstacle(view: View, copy: VolumeCopy, maxLoss_ms: number, now_ms: number): string | undefined {

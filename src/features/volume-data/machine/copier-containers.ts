@@ -14,6 +14,11 @@ import { OutputPieces } from './output-pieces.js';
 
 const complaint_max = 1_000;
 
+/** To read the files of all owners. Not DAC_READ_SEARCH, which opens files outside a container by their handles. */
+export const senderCapabilities = ['DAC_OVERRIDE', 'FOWNER'];
+/** To make files of all kinds, owners and modes, and to give programs their capabilities. */
+export const receiverCapabilities = [...senderCapabilities, 'CHOWN', 'FSETID', 'MKNOD', 'SETFCAP'];
+
 export interface CopierContainer {
   /** What it does, and to which copy. One that has the same name is removed first, so two never do the same at once. */
   name: string;
@@ -23,6 +28,8 @@ export interface CopierContainer {
   mounts: readonly object[];
   /** It works on the engine's own folders, which neither a remapped root nor a container with a SELinux label may change. */
   actsAsHost?: boolean;
+  /** It mounts host directories, whose SELinux labels may be those of another container. */
+  mountsHostPaths?: boolean;
   /** For one of another image: fields of the engine's request that replace the usual ones. */
   overrides?: { config: object; hostConfig: object };
 }
@@ -113,7 +120,7 @@ export class CopierContainers {
         ReadonlyRootfs: true,
         CapDrop: ['ALL'],
         CapAdd: capabilities,
-        SecurityOpt: ['no-new-privileges', ...(actsAsHost ? ['label=disable'] : [])],
+        SecurityOpt: ['no-new-privileges', ...(actsAsHost || container.mountsHostPaths ? ['label=disable'] : [])],
         UsernsMode: actsAsHost ? 'host' : '',
         LogConfig: { Type: 'none' },
         Mounts: mounts.map((mount) => (isScratch(mount) ? { ...mount, VolumeOptions: { Labels } } : mount)),

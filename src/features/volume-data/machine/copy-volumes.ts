@@ -1,7 +1,8 @@
 import type Docker from 'dockerode';
 import { ShoalError } from '../../../model/errors.js';
-import type { VolumeDescription } from '../../../model/types.js';
+import type { VolumeAlias, VolumeDescription } from '../../../model/types.js';
 import { copierLabel, copierNamePrefix, copyLabel, copyVolumeName } from '../../../model/volume/copies.js';
+import { boundDirectoryOf, isWithin } from '../../../model/volume/directories.js';
 import { labelNames } from '../../../worker/container/labels.js';
 import { ignoreStatuses } from '../../../worker/engine/engine-requests.js';
 import type { EngineCalls } from './engine-calls.js';
@@ -11,7 +12,14 @@ import type { VolumeUser } from './volume-machine.js';
 const removalTimeout_ms = 1_800_000;
 
 export type EngineVolume = Pick<Docker.VolumeInspectInfo, 'Name' | 'Driver' | 'Options' | 'Mountpoint'>;
+type VolumeList = { Volumes: EngineVolume[] | null };
 type NewVolume = Pick<VolumeDescription, 'Name' | 'Driver' | 'Options' | 'Labels'>;
+
+export interface HostDirectory {
+  /** Of its volume. */
+  name: string;
+  path: string;
+}
 
 /** All volumes of a copy, that of its state first. */
 export function copyVolumeNames(copyID: string, volumes: readonly string[]): string[] {
@@ -29,7 +37,25 @@ export function requirePlainVolume({ Name, Driver, Options }: Omit<EngineVolume,
 
 /** The engine's volumes, and those that make up copies. */
 export class CopyVolumes {
-  constructor(private readonly engine: EngineCalls) {}
+  constructor(
+    private readonly engine: EngineCalls,
+    private readonly aliases: ReadonlyMap<string, VolumeAlias> = new Map(),
+  ) {}
+
+  engineName(name: string): string {
+    return this.aliases.get(name)?.Volume || name;
+  }
+
+  /** Of those that are no directories. */
+  engineNames(names: readonly string[]): string[] {
+    return names.filter((name) => !this.aliases.get(name)?.Directory).map((name) => this.engineName(name));
+  }
+
+  directories(names: readonly string[]): HostDirectory[] {
+    return names
+      .map((name) => ({ name, path: this.aliases.get(name)?.Directory ?? '' }))
+      .filter(({ path }) => path !== '');
+  }
 
   find(name: string): Promise<EngineVolume | undefined> {
     return this.engine.request<EngineVolume>('a volume', 'GET', pathOf(name)).catch(ignoreStatuses(404));
@@ -63,8 +89,7 @@ export class CopyVolumes {
   /** The volumes that are left of a copy, that of its state first. */
   async namesOfCopy(copyID: string): Promise<string[]> {
     const query = { filters: JSON.stringify({ label: [`${copyLabel}=${copyID}`] }) };
-    type List = { Volumes: EngineVolume[] | null };
-    const { Volumes } = await this.engine.request<List>('a list of volumes', 'GET', '/volumes', { query });
+    const { Volumes } = await this.engine.request<VolumeList>('a list of volumes', 'GET', '/volumes', { query });
     const names = (Volumes ?? []).map(({ Name }) => Name);
     return names.filter((name) => name.startsWith(copyVolumeName(copyID))).sort();
   }
@@ -82,9 +107,7 @@ export class CopyVolumes {
 
   async users(volumes: readonly string[]): Promise<(VolumeUser & { id: string; isPaused: boolean })[]> {
     if (volumes.length === 0) return [];
-    const query = { all: true, filters: JSON.stringify({ volume: volumes }) };
-    const found = await this.engine.request<Docker.ContainerInfo[]>('a list', 'GET', '/containers/json', { query });
-    return found
+    return (await this.#containersWith(volumes))
       .filter((container) => !isCopier(container))
       .map(({ Id, Names, Labels, State }) => ({
         id: Id,
@@ -95,12 +118,24 @@ export class CopyVolumes {
       }));
   }
 
+  /** Those that mount one of the volumes, or may write inside one of the directories. */
+  async #containersWith(names: readonly string[]): Promise<Docker.ContainerInfo[]> {
+    const [volume, directories] = [this.engineNames(names), this.directories(names)];
+    const query = { all: true, filters: JSON.stringify(directories.length === 0 ? { volume } : {}) };
+    const found = await this.engine.request<Docker.ContainerInfo[]>('a list', 'GET', '/containers/json', { query });
+    if (directories.length === 0) return found;
+    const { Volumes } = await this.engine.request<VolumeList>('a list of volumes', 'GET', '/volumes');
+    const bound = new Map(Volumes?.map((one) => [one.Name, boundDirectoryOf({ ...one, Options: one.Options ?? {} })]));
+    const isUse = ({ Name = '', Source, RW }: Docker.ContainerInfo['Mounts'][number]) =>
+      volume.includes(Name) || (RW && directories.some(({ path }) => isWithin(bound.get(Name) ?? Source, path)));
+    return found.filter(({ Mounts }) => Mounts?.some(isUse));
+  }
+
+  /** Their anonymous volumes stay: one that has not moved may have the only copy of some data. */
   async removeStoppedTasks(volumes: readonly string[]): Promise<void> {
     for (const { id, isTask, isRunning } of await this.users(volumes)) {
       if (!isTask || isRunning) continue;
-      await this.engine
-        .request('a removal', 'DELETE', `/containers/${id}`, { query: { v: true } })
-        .catch(ignoreStatuses(404, 409));
+      await this.engine.request('a removal', 'DELETE', `/containers/${id}`).catch(ignoreStatuses(404, 409));
     }
   }
 }

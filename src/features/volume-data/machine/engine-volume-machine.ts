@@ -2,13 +2,13 @@ import { SerialQueue } from '../../../model/async/serial-queue.js';
 import { ShoalError } from '../../../model/errors.js';
 import type { DiskReserve } from '../../../model/node/disks.js';
 import type { Runtime } from '../../../model/runtime.js';
-import type { VolumeDescription } from '../../../model/types.js';
+import type { VolumeAlias, VolumeDescription } from '../../../model/types.js';
 import type { Dialer, IdentityOf } from '../../../security/identity.js';
 import type { EngineAccess } from '../../../worker/engine/engine-requests.js';
 import { finishCopy } from '../copier/finish-copy.js';
 import { startTransfer } from '../copier/transfer.js';
 import { ResticMachine } from '../restic/restic-machine.js';
-import { CopierContainers, type RunningCopier } from './copier-containers.js';
+import { CopierContainers, type RunningCopier, receiverCapabilities, senderCapabilities } from './copier-containers.js';
 import { CopyVolumes, copyVolumeNames, requirePlainVolume } from './copy-volumes.js';
 import { EngineCalls } from './engine-calls.js';
 import { Freezes } from './freeze/freezes.js';
@@ -28,11 +28,6 @@ export interface VolumeMachineOptions extends Pick<Runtime, 'clock' | 'log'> {
   pauseRecords: string | undefined;
 }
 
-/** To read the files of all owners. Not DAC_READ_SEARCH, which opens files outside a container by their handles. */
-const senderCapabilities = ['DAC_OVERRIDE', 'FOWNER'];
-/** To make files of all kinds, owners and modes, and to give programs their capabilities. */
-const receiverCapabilities = [...senderCapabilities, 'CHOWN', 'FSETID', 'MKNOD', 'SETFCAP'];
-
 /** Works on the volumes of a Docker Engine through containers: the daemon may neither see their files nor make all kinds of them. */
 export class EngineVolumeMachine implements VolumeMachine {
   readonly backups: ResticMachine;
@@ -51,9 +46,10 @@ export class EngineVolumeMachine implements VolumeMachine {
     private readonly options: VolumeMachineOptions,
     pauses: PauseSurroundings,
     inherited: Promise<void>,
+    aliases?: ReadonlyMap<string, VolumeAlias>,
   ) {
     const engine = new EngineCalls(options.engine);
-    this.#volumes = new CopyVolumes(engine);
+    this.#volumes = new CopyVolumes(engine, aliases);
     this.#containers = new CopierContainers(engine, options.nodeID, options.log, options.diskReserve);
     this.#swaps = new VolumeSwaps(this.#volumes, this.#containers, options.clock);
     this.#freezes = new Freezes(engine, this.#volumes, pauses, inherited);
@@ -168,7 +164,7 @@ export class EngineVolumeMachine implements VolumeMachine {
   }
 
   async #requireVolumes(names: readonly string[]): Promise<void> {
-    for (const name of names) {
+    for (const name of this.#volumes.engineNames(names)) {
       const volume = await this.#volumes.find(name);
       if (volume === undefined) throw new ShoalError('not-found', `the volume ${name} does not exist on this node`);
       requirePlainVolume(volume);
@@ -178,12 +174,19 @@ export class EngineVolumeMachine implements VolumeMachine {
   async #startSender({ copyID, volumes }: TransferRequest): Promise<RunningCopier> {
     await this.#containers.image.provide();
     await this.#requireVolumes(volumes); // that took a while, and the engine creates what a container lacks
-    const roots = volumes.map((name, at) => ({ ...volumeMount(name, `/data/${at}`), ReadOnly: true }));
+    const roots = volumes.map((name, at) => {
+      const [[directory], Target] = [this.#volumes.directories([name]), `/data/${at}`];
+      const mount = directory
+        ? { Type: 'bind', Source: directory.path, Target }
+        : volumeMount(this.#volumes.engineName(name), Target);
+      return { ...mount, ReadOnly: true };
+    });
     return this.#containers.start({
       name: `send-${copyID}`,
       program: 'volume-copier',
       args: ['send', '/scratch', ...roots.map(({ Target }) => Target)],
       capabilities: senderCapabilities,
+      mountsHostPaths: roots.some(({ Type }) => Type === 'bind'),
       mounts: [{ Type: 'volume', Target: '/scratch' }, ...roots], // a volume without a name goes with its container
     });
   }

@@ -1,5 +1,5 @@
 import { messageOf, ShoalError } from '../../../model/errors.js';
-import type { VolumeDescription, VolumeTransferHandlers } from '../../../model/types.js';
+import type { VolumeAlias, VolumeDescription, VolumeTransferHandlers } from '../../../model/types.js';
 import { grpcStatusOf } from '../../../security/grpc-calls.js';
 import type { BackupMachine } from './backup-machine.js';
 import type { EngineVolumeMachine, VolumeMachineOptions } from './engine-volume-machine.js';
@@ -17,6 +17,7 @@ export class NodeVolumeMachine implements VolumeMachine {
   };
   #machine: EngineVolumeMachine | undefined;
   #permits: readonly TransferPermit[] = [];
+  readonly #aliases = new Map<string, VolumeAlias>();
   #isClosed = false;
   readonly #pauses: PauseSurroundings;
   readonly #inherited: Promise<void>;
@@ -37,6 +38,12 @@ export class NodeVolumeMachine implements VolumeMachine {
           .catch((error) => call.emit('error', grpcStatusOf(error)));
       },
     };
+  }
+
+  /** Other names keep theirs: work that was withdrawn may still run. */
+  setAliases(volumes: readonly VolumeDescription[]): void {
+    for (const { Name } of volumes) this.#aliases.delete(Name);
+    for (const { Name, Alias } of volumes) if (Alias) this.#aliases.set(Name, Alias);
   }
 
   async create(volumes: readonly VolumeDescription[]) {
@@ -84,7 +91,7 @@ export class NodeVolumeMachine implements VolumeMachine {
     });
     if (this.#isClosed) throw new ShoalError('unavailable', 'the daemon of this node is stopping');
     if (this.#machine === undefined) {
-      this.#machine = new EngineVolumeMachine(this.options, this.#pauses, this.#inherited);
+      this.#machine = new EngineVolumeMachine(this.options, this.#pauses, this.#inherited, this.#aliases);
       this.#machine.accept(this.#permits);
     }
     return this.#machine;

@@ -71,6 +71,6 @@ export class SwapContainer {
   }
 }
 
-function undecided(cause: unknown): never {
+export function undecided(cause: unknown): never {
   throw new ShoalError('unavailable', messageOf(cause), { cause });
 }

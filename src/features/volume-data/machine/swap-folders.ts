@@ -23,15 +23,20 @@ export interface Swap {
   aside: { state: string; volumes: readonly string[] };
   /** The volumes of that copy may not exist. They are needed only if there is something to set aside. */
   lacksAside?: boolean;
+  /** If host directories take part, which the caller copies: whether it has `saved` them to the copy `aside`, and then `filled` them. */
+  directories?: 'untouched' | 'saved' | 'filled' | undefined;
   /** Why nothing may move now. It does not count if all has moved. */
   obstacle?: string | undefined;
 }
 
 /**
  * After a refusal nothing has changed, unless it `isHalfDone`: by an earlier run. `needs`: the request is to be repeated once the copy `aside`
- * exists, or once the copy has applied its `journal`.
+ * exists, once the copy has applied its `journal`, or after the `save` or the `fill` of the directories.
  */
-type Outcome = { hadData: boolean } | { refusal: string; isHalfDone?: true } | { needs: 'aside' | 'journal' };
+type Outcome =
+  | { hadData: boolean }
+  | { refusal: string; isHalfDone?: true }
+  | { needs: 'aside' | 'journal' | 'save' | 'fill' };
 export type SwapAnswer = Outcome & { empty: string[] };
 
 type Move = Swap['moves'][number] & { inode: string };
@@ -46,11 +51,21 @@ export function swapFolders(root: string, { swap, look }: SwapRequest): SwapAnsw
   const folders = new DataFolders(root);
   const empty = () => look.filter((volume) => folders.isEmpty(volume));
   try {
-    return { ...(swap === undefined ? { hadData: false } : swapOnce(folders, swap)), empty: empty() };
+    return { ...(swap === undefined ? { hadData: false } : swapWithDirectories(folders, swap)), empty: empty() };
   } catch (error) {
     if (error instanceof Refusal) return { refusal: error.message, empty: empty() };
     throw error;
   }
+}
+
+/** Directories are saved before the plan is recorded, and filled after it is done. So one that is half filled is never saved over what it had. */
+function swapWithDirectories(folders: DataFolders, swap: Swap): Outcome {
+  const { kind, state, directories, obstacle } = swap;
+  const outcome = swapOnce(folders, swap);
+  if (kind !== 'install' || directories === undefined || !('hadData' in outcome)) return outcome;
+  if (directories === 'filled') folders.write(state, 'filled', '');
+  if (folders.read(state, 'filled') !== undefined) return outcome;
+  return obstacle === undefined ? { needs: 'fill' } : { refusal: obstacle, isHalfDone: true };
 }
 
 function swapOnce(folders: DataFolders, swap: Swap): Outcome {
@@ -68,7 +83,8 @@ function swapOnce(folders: DataFolders, swap: Swap): Outcome {
       if (folders.read(state, 'applying') !== undefined) return { needs: 'journal' };
       throw new Refusal('the copy on this node is incomplete');
     }
-    if (obstacle !== undefined && swap.moves.length > 0) throw new Refusal(obstacle);
+    if (obstacle !== undefined && (swap.moves.length > 0 || swap.directories)) throw new Refusal(obstacle);
+    if (swap.directories === 'untouched') return { needs: 'save' };
     if (swap.lacksAside && swap.moves.some((move) => isAside(move) && !folders.isEmpty(move.from)))
       return { needs: 'aside' };
   }
@@ -83,7 +99,7 @@ function swapOnce(folders: DataFolders, swap: Swap): Outcome {
   if (lost !== undefined)
     return { refusal: `the data for the volume ${lost.to} has disappeared from this node`, isHalfDone: true };
   if (left.length > 0 && obstacle !== undefined) return { refusal: obstacle, isHalfDone: true };
-  if (swap.lacksAside && moves.some(isAside)) return { needs: 'aside' };
+  if (swap.lacksAside && (moves.some(isAside) || swap.directories)) return { needs: 'aside' };
   const record = (more: Partial<Plan>) =>
     folders.write(state, `${kind}.json`, JSON.stringify({ moves, aside: aside.state, ...more }));
   if (begun === undefined) record({});

@@ -1,12 +1,19 @@
 // volume-swap FOLDER: answers each SwapRequest, a line of JSON, with one. It runs in a container that has the engine's folder of volumes.
+// volume-swap inspect DIRECTORY [REPLACEMENT]: prints a DirectoryState.
 import { createInterface } from 'node:readline';
 import { messageOf } from '../../../model/errors.js';
+import { inspectDirectory } from './inspect-directory.js';
 import { swapFolders } from './swap-folders.js';
 
-createInterface({ input: process.stdin }).on('line', (line) => {
+function respond(compute: () => unknown): void {
   try {
-    process.stdout.write(`${JSON.stringify(swapFolders(process.argv[2]!, JSON.parse(line)))}\n`);
+    process.stdout.write(`${JSON.stringify(compute())}\n`);
   } catch (error) {
     process.stderr.write(messageOf(error), () => process.exit(1));
   }
-});
+}
+
+const [first = '', directory = '', replacement] = process.argv.slice(2);
+if (first === 'inspect') respond(() => inspectDirectory(directory, replacement));
+else
+  createInterface({ input: process.stdin }).on('line', (line) => respond(() => swapFolders(first, JSON.parse(line))));

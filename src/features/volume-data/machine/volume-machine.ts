@@ -9,6 +9,12 @@ import type { BackupMachine } from './backup-machine.js';
 export interface VolumeMachine {
   readonly backups: BackupMachine;
 
+  /**
+   * Says which of these names stand for an anonymous volume or a host directory in later calls. `install` moves the data of the former to a real volume
+   * of its name. `setAside` copies a directory, and leaves it as it is: other machines may share it.
+   */
+  setAliases?(volumes: readonly VolumeDescription[]): void;
+
   /** Creates empty volumes with these names, options and labels. Throws if one exists and has data. */
   create(volumes: readonly VolumeDescription[]): Promise<void>;
 

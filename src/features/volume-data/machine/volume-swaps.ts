@@ -1,25 +1,33 @@
 import { dirname, join } from 'node:path';
 import type { Clock } from '../../../model/async/clock.js';
-import { ShoalError } from '../../../model/errors.js';
+import { messageOf, ShoalError } from '../../../model/errors.js';
 import type { VolumeDescription } from '../../../model/types.js';
 import { copyVolumeName } from '../../../model/volume/copies.js';
 import type { CopierContainers } from './copier-containers.js';
+import type { HostDirectory } from './copy-volumes.js';
 import { type CopyVolumes, copyVolumeNames, type EngineVolume, requirePlainVolume } from './copy-volumes.js';
-import { SwapContainer } from './swap-container.js';
+import { HostDirectories } from './host-directories.js';
+import { SwapContainer, undecided } from './swap-container.js';
 import type { Swap, SwapAnswer, SwapRequest } from './swap-folders.js';
 
 /** The calls of VolumeMachine that change which data has a volume's name. The caller makes one at a time for a copy. */
 export class VolumeSwaps {
   /** By the id of a copy. */
   readonly #prepared = new Map<string, SwapContainer>();
+  readonly #directories: HostDirectories;
 
   constructor(
     private readonly volumes: CopyVolumes,
     private readonly containers: CopierContainers,
     private readonly clock: Clock,
-  ) {}
+  ) {
+    this.#directories = new HostDirectories(containers, clock);
+  }
 
-  async create(wanted: readonly VolumeDescription[]): Promise<void> {
+  async create(all: readonly VolumeDescription[]): Promise<void> {
+    for (const directory of this.volumes.directories(all.map(({ Name }) => Name)))
+      await this.#directories.create(directory);
+    const wanted = all.filter(({ Alias }) => !Alias?.Directory);
     const existing = await this.volumes.findAll(wanted.map(({ Name }) => Name));
     if (existing.length > 0) {
       const look = existing.map(({ Name }) => Name);
@@ -50,14 +58,15 @@ export class VolumeSwaps {
   /** `applyJournal`: completes a commit that was interrupted. */
   async install(
     copyID: string,
-    wanted: readonly VolumeDescription[],
+    all: readonly VolumeDescription[],
     formerID: string,
     applyJournal: () => Promise<void>,
   ): Promise<{ hadData: boolean }> {
-    const names = wanted.map(({ Name }) => Name);
+    const names = all.map(({ Name }) => Name);
+    const [wanted, directories] = [all.filter(({ Alias }) => !Alias?.Directory), this.volumes.directories(names)];
     const [copy, existing] = await Promise.all([
       this.volumes.findAll(copyVolumeNames(copyID, names)),
-      this.volumes.findAll(names),
+      this.volumes.findAll(wanted.flatMap(({ Name, Alias }) => (Alias ? [Name, Alias.Volume] : Name))),
     ]);
     if (copy.length <= names.length)
       throw new ShoalError('not-found', `the copy of ${names.join(', ')} is missing on this node`);
@@ -65,16 +74,17 @@ export class VolumeSwaps {
     const absent = wanted.filter(({ Name }) => !existing.some((volume) => volume.Name === Name));
     const created = await Promise.all(absent.map((volume) => this.volumes.create(volume)));
     const aside = asideOf(formerID, names);
-    const moves = names.flatMap((name) => [
-      { from: name, to: copyVolumeName(formerID, name) },
+    const moves = wanted.flatMap(({ Name: name, Alias }) => [
+      { from: existing.find(({ Name }) => Name === Alias?.Volume)?.Name ?? name, to: copyVolumeName(formerID, name) },
       { from: copyVolumeName(copyID, name), to: name },
     ]);
     const fresh = this.#container(`swap-${copyID}`, [...copy, ...existing, ...created]);
     const container = this.#prepared.get(copyID) ?? fresh;
     this.#prepared.delete(copyID);
-    const ask = async (lacksAside: boolean) => {
+    const ask = async (lacksAside: boolean, progress: Swap['directories'] = 'untouched') => {
       const obstacle = await this.#obstacle(names);
       const swap: Swap = { kind: 'install', state: copyVolumeName(copyID), moves, aside, lacksAside, obstacle };
+      if (directories.length > 0) swap.directories = progress;
       return container.ask({ swap, look: [...aside.volumes, ...names] });
     };
     // A task could start on an empty volume that a failure leaves.
@@ -89,6 +99,18 @@ export class VolumeSwaps {
       }
       if ('needs' in answer && answer.needs === 'aside')
         answer = await this.volumes.createCopy(formerID, names).then(() => ask(false));
+      if ('needs' in answer && answer.needs === 'save') {
+        const { empty } = answer;
+        answer = await this.#saveBeforeInstall(directories, names, copyID, formerID).then(
+          () => ask(false, 'saved'),
+          (error) => ({ refusal: messageOf(error), empty }),
+        );
+        if ('refusal' in answer && !answer.isHalfDone) await this.#removeSaved(aside);
+      }
+      if ('needs' in answer && answer.needs === 'fill') {
+        for (const directory of directories) await this.#directories.fill(directory, copyID).catch(undecided);
+        answer = await ask(false, 'filled');
+      }
     } finally {
       container.close();
     }
@@ -99,28 +121,55 @@ export class VolumeSwaps {
     return { hadData: accepted(answer).hadData };
   }
 
+  async #saveBeforeInstall(
+    directories: HostDirectory[],
+    names: string[],
+    copyID: string,
+    formerID: string,
+  ): Promise<void> {
+    await this.volumes.createCopy(formerID, names);
+    for (const directory of directories) {
+      await this.#directories.requireReplaceable(directory, copyID);
+      await this.#directories.save(directory, formerID);
+    }
+  }
+
+  /** After a refusal the copy has nothing but duplicates of directories. */
+  async #removeSaved({ state, volumes }: Swap['aside']): Promise<void> {
+    await this.containers.removeAll(volumes);
+    await this.volumes.removeUnused([state, ...volumes]);
+  }
+
   async setAside(copyID: string, names: readonly string[]): Promise<{ hadData: boolean }> {
     const aside = asideOf(copyID, names);
+    const [engineNames, directories] = [this.volumes.engineNames(names), this.volumes.directories(names)];
+    const stableNames = new Map(names.map((name) => [this.volumes.engineName(name), name]));
     const [existing, state, obstacle] = await Promise.all([
-      this.volumes.findAll(names),
+      this.volumes.findAll(engineNames),
       this.volumes.find(aside.state),
       this.#obstacle(names),
     ]);
-    if (existing.length === 0 && state === undefined) return { hadData: false };
+    if (existing.length + directories.length === 0 && state === undefined) return { hadData: false };
     for (const volume of existing) requirePlainVolume(volume);
     const copy = await this.volumes.createCopy(copyID, names);
-    const moves = existing.map(({ Name }) => ({ from: Name, to: copyVolumeName(copyID, Name) }));
+    const moves = existing.map(({ Name }) => ({ from: Name, to: copyVolumeName(copyID, stableNames.get(Name)) }));
     const swap: Swap = { kind: 'set-aside', state: aside.state, moves, aside, obstacle };
-    const answer = await this.#run(`swap-${copyID}`, [...copy, ...existing], {
-      swap,
-      look: [...aside.volumes, ...names],
-    });
+    const ask = (directories: Swap['directories']) =>
+      this.#run(`swap-${copyID}`, [...copy, ...existing], {
+        swap: { ...swap, directories },
+        look: [...aside.volumes, ...engineNames],
+      });
+    let answer = await ask(directories.length > 0 ? 'untouched' : undefined);
+    if ('needs' in answer && answer.needs === 'save') {
+      for (const directory of directories) await this.#directories.save(directory, copyID);
+      answer = await ask('saved');
+    }
     const isUnneeded = 'refusal' in answer ? state === undefined : !accepted(answer).hadData;
     if (isUnneeded && aside.volumes.every((name) => answer.empty.includes(name)))
       await this.volumes.removeUnused([aside.state, ...aside.volumes]);
     const { hadData, empty } = accepted(answer);
     // When the call is repeated, a name may have new data.
-    const emptied = names.filter((name) => empty.includes(name));
+    const emptied = engineNames.filter((name) => empty.includes(name));
     if (emptied.length > 0) {
       await Promise.all([this.containers.removeAll(emptied), this.volumes.removeStoppedTasks(emptied)]);
       await this.volumes.removeUnused(emptied);

@@ -2,20 +2,27 @@ import type { ServiceRules } from '../../../manager/services/service-rules.js';
 import { localVolumesOf } from '../../../model/service/local-volumes.js';
 import type { ServiceSpec } from '../../../model/types.js';
 import { formatDuration } from '../../../model/units.js';
+import { managedDirectoriesOf } from '../../../model/volume/directories.js';
 import { volumeDataLabels } from '../labels.js';
+import { leftOutOfSpec } from '../mounts/left-out.js';
 
 const { copies, interval } = volumeDataLabels;
 /** The engine's default. */
 const healthInterval_ns = 30e9;
 
 export const standbyRules: ServiceRules = {
-  specWarnings(spec) {
+  specWarnings(spec, view) {
     const { Name, Labels, TaskTemplate } = spec;
     if (Labels[copies.name] === undefined)
       return Labels[interval.name] === undefined ? [] : [`${interval} has no effect on ${Name} without ${copies}`];
     if (copies.read(Labels) === 0) return [];
-    if (localVolumesOf(TaskTemplate).length > 0) return healthWarnings(spec);
-    return [`${copies} has no effect: ${Name} mounts no named local volume, and only those are copied`];
+    const leftOut = leftOutOfSpec(view, 'a standby copy', spec);
+    if (localVolumesOf(TaskTemplate).length + managedDirectoriesOf(Labels).length > 0)
+      return [...healthWarnings(spec), ...leftOut];
+    return [
+      `${copies} has no effect unless ${Name} has anonymous volumes: it mounts no named local volume`,
+      ...leftOut,
+    ];
   },
 };
 

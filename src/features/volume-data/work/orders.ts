@@ -18,6 +18,7 @@ import type {
 } from '../../../model/types.js';
 import type { Commit } from '../../../store/view.js';
 import { accessFor } from '../backups/access.js';
+import { withCurrentAliases } from '../mounts/aliased-volumes.js';
 import { hasWorkEnded } from './states.js';
 
 /** More than a node sends. */
@@ -55,7 +56,12 @@ export class VolumeWorkExchange implements DispatcherFeature {
       Orders: own.map((Work) => {
         const peer = store.get('Node', Work.PeerNodeID);
         const Access = Work.NodeID === nodeID ? accessFor(store, Work) : null;
-        return { Work, PeerAddr: peer?.Status?.ClusterAddr ?? '', PeerName: peer ? nodeDisplayName(peer) : '', Access };
+        return {
+          Work: withCurrentAliases(store, Work),
+          PeerAddr: peer?.Status?.ClusterAddr ?? '',
+          PeerName: peer ? nodeDisplayName(peer) : '',
+          Access,
+        };
       }),
     };
   }

@@ -85,6 +85,7 @@ export function placeTasks(context: ReconcileContext, reconcilers: readonly Serv
     const status = assignedStatus(context, unplacedTask.reconciler.updatePolicy.startFirst ? stopFirstReason : '');
     const ExpectedVolumes = volumes.expectedVolumes(unplacedTask.reconciler, unplacedTask.task, place.nodeID);
     const isRecoverable = (name: string) => mustNotStartEmpty(context.view, context.view.volumeOn(place.nodeID, name));
+    const kept = volumes.keptVolumes(unplacedTask.task, place.nodeID);
     // Such a move is given up: see moveTask.
     const movesNowhere = runningTask?.NodeID === place.nodeID && isBeingMoved(runningTask);
     const placement = {
@@ -93,6 +94,7 @@ export function placeTasks(context: ReconcileContext, reconcilers: readonly Serv
       NetworksAttachments: attachments,
       ...(ExpectedVolumes.length > 0 && { ExpectedVolumes }),
       ...(ExpectedVolumes.some(isRecoverable) && { MustNotStartEmpty: true }),
+      ...(kept.length > 0 && { KeptVolumes: { Mounts: kept } }),
       ...(movesNowhere && { DesiredState: 'ready' }),
       ...(stopFirstReason !== '' && { StopFirstReason: stopFirstReason, DesiredState: 'ready' }),
       ...(unplacedTask.namespaceTask && { NamespaceContainer: containerName(unplacedTask.namespaceTask) }),

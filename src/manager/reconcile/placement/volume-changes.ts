@@ -2,7 +2,7 @@ import { groupBy } from '../../../model/collections.js';
 import { isActive } from '../../../model/node/availability.js';
 import { nodeDisplayName } from '../../../model/node/node-names.js';
 import { explained, reason } from '../../../model/reasons/reasons.js';
-import type { Task, TaskSpec, VolumeChange } from '../../../model/types.js';
+import type { Mount, Task, TaskSpec, VolumeChange } from '../../../model/types.js';
 import { volumeNamesOf } from '../../../model/volume/copies.js';
 import type { NodeExclusion, PlacementRequest } from '../../../scheduler/placement.js';
 import type { Replica } from '../../../scheduler/volume-locations.js';
@@ -101,6 +101,7 @@ export function groupsWithChanges(
   const { view } = reconciler.context;
   if (view.count('VolumeChange') + view.count('VolumeCopy') === 0) return volumes.groupsOf(reconciler, spec, requests);
   const closed = closedVolumes(view);
+  const mounts = [...namedMountsOf(spec), ...(volumes.implicitMounts.get(reconciler.service.Spec?.Name ?? '') ?? [])];
   const judged = requests.map((request) => {
     const replica = replicaIn(reconciler, request.slot ?? 0);
     const task = reconciler.slots.get(String(replica.slot))?.live.find(({ ID }) => ID === request.id);
@@ -110,7 +111,7 @@ export function groupsWithChanges(
       request,
       to: awaited?.ToNodeID,
       reopened: deferred && !isActive(deferred) ? deferred.ID : undefined,
-      exclusions: awaited ? untilInstalled(view, awaited) : closedNodesFor(view, closed, spec, replica),
+      exclusions: awaited ? untilInstalled(view, awaited) : closedNodesFor(view, closed, mounts, replica),
     };
   });
   const keyOf = ({ to, reopened, exclusions }: (typeof judged)[number]) =>
@@ -133,8 +134,8 @@ function untilInstalled(view: View, change: VolumeChange): NodeExclusion[] {
   return replacesData(change) ? exclusionOf(view, change.ToNodeID, volumeNamesOf(change)[0]!, change.Kind) : [];
 }
 
-function closedNodesFor(view: View, closed: ClosedVolumes[], spec: TaskSpec, replica: Replica): NodeExclusion[] {
-  return namedMountsOf(spec).flatMap(({ Source }) => {
+function closedNodesFor(view: View, closed: ClosedVolumes[], mounts: Mount[], replica: Replica): NodeExclusion[] {
+  return mounts.flatMap(({ Source }) => {
     const nameOn = volumeNamesByNode(view, Source, replica);
     return closed.flatMap(({ nodeID, names, kind }) => {
       const volume = nameOn(nodeID ?? '');

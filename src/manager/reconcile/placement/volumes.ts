@@ -9,6 +9,7 @@ import { Candidate } from '../../../scheduler/nodes.js';
 import type { NodeExclusion, PlacementGroup, PlacementRequest } from '../../../scheduler/placement.js';
 import { VolumeLocations, type VolumeRequirements } from '../../../scheduler/volume-locations.js';
 import { mountsOfCompanions } from '../../volumes/companions.js';
+import { implicitMounts, keptVolumesOf } from '../../volumes/implicit-mounts.js';
 import { nodeOfData, rejoinedNodes } from '../../volumes/rejoined-nodes.js';
 import { removedNodes } from '../../volumes/removed-nodes.js';
 import { currentData, dataOfTask, hasRun, type ReplicaData, volumeOfData } from '../../volumes/replica-data.js';
@@ -27,11 +28,22 @@ export type VolumeGroup = Pick<PlacementGroup, 'requests' | 'volumes' | 'exclusi
 export class VolumePlacement {
   #advisers: RecoveryAdviser[] | undefined;
   #companions: ReadonlyMap<string, readonly Mount[]> | undefined;
+  #implicit: ReadonlyMap<string, readonly Mount[]> | undefined;
   #data: readonly ReplicaData[] | undefined;
   #dataByUse: Map<string, ReplicaData[]> | undefined;
   #withData: ReadonlySet<Volume | undefined> | undefined;
 
   constructor(private readonly context: ReconcileContext) {}
+
+  get implicitMounts(): ReadonlyMap<string, readonly Mount[]> {
+    this.#implicit ??= implicitMounts(this.context.view);
+    return this.#implicit;
+  }
+
+  keptVolumes(task: Task, NodeID: string): Mount[] {
+    const implicit = this.implicitMounts.get(task.ServiceName);
+    return implicit ? keptVolumesOf(this.context.view, { ...task, NodeID }, implicit) : [];
+  }
 
   /** The requests, grouped by the nodes that their volumes rule out: with templates each slot has volumes of its own. */
   groupsOf(reconciler: ServiceReconciler, spec: TaskSpec, requests: readonly PlacementRequest[]): VolumeGroup[] {
@@ -69,13 +81,18 @@ export class VolumePlacement {
 
   /** The volumes of the task that its node is known to have, and that its mounts would not bring back. The node checks that they are still there. */
   expectedVolumes({ service }: ServiceReconciler, task: Task, NodeID: string): string[] {
-    if (namedMountsOf(task.Spec).length === 0 || volumePlacementOf(service.Spec?.Labels ?? {}) === 'ignore') return [];
+    const kept = this.keptVolumes(task, NodeID)
+      .map(({ Source }) => Source)
+      .filter((name) => this.context.view.volumeOn(NodeID, name)?.IsUnwritten === false);
+    if (namedMountsOf(task.Spec).length === 0 || volumePlacementOf(service.Spec?.Labels ?? {}) === 'ignore')
+      return kept;
     return namedVolumesOf(this.context.view, { ...task, NodeID })
       .filter(({ volume, mount, storage }) => {
         if (!volume?.Description) return false;
         return storage === 'local' ? !volume.IsUnwritten : !isSameDriver(volume.Description, requestedDriverOf(mount));
       })
-      .map(({ mount }) => mount.Source);
+      .map(({ mount }) => mount.Source)
+      .concat(kept);
   }
 
   /** Where the data of all local volumes lies. */
@@ -116,7 +133,7 @@ export class VolumePlacement {
   #mountsOf({ service }: ServiceReconciler, spec: TaskSpec): Mount[] {
     const { Name = '', Labels = {} } = service.Spec ?? {};
     if (volumePlacementOf(Labels) === 'ignore') return [];
-    this.#companions ??= mountsOfCompanions(this.context.view);
+    this.#companions ??= mountsOfCompanions(this.context.view, this.implicitMounts);
     return [...namedMountsOf(spec), ...(this.#companions.get(Name) ?? [])];
   }
 

@@ -61,6 +61,16 @@ describe('swapping the folders of volumes', () => {
   });
   afterEach(() => fs.rmSync(root, { recursive: true }));
 
+  it('has host directories saved once before anything changes, and filled until that has succeeded', () => {
+    const first = { directories: 'untouched', lacksAside: true } as const;
+    assert.deepEqual([run(first), contents()], [{ needs: 'save', empty: [] }, before]);
+    assert.deepEqual([run({ directories: 'saved' }), contents()], [{ needs: 'fill', empty: [] }, after]);
+    assert.deepEqual(run(first), { needs: 'fill', empty: [] });
+    assert.deepEqual(run({ ...first, obstacle: 'in use' }), { refusal: 'in use', isHalfDone: true, empty: [] });
+    run({ directories: 'filled' });
+    assert.deepEqual(run(first), { hadData: true, empty: [] });
+  });
+
   it('comes to the same end after a crash before any of its changes', () => {
     const changes = runWithFailures('EIO', () => false);
     assert.ok(changes > swap.moves.length);

@@ -13,10 +13,11 @@ import type { VolumeBackup } from '../../../../model/types.js';
 import { copyLabel } from '../../../../model/volume/copies.js';
 import { nameOfVolume } from '../../../../model/volume/storage.js';
 import type { View } from '../../../../store/view.js';
+import { volumeNameFor } from '../../mounts/resolve-names.js';
 import { clusterBackupSettings } from '../cluster-labels.js';
 import { backupLabels } from '../labels.js';
 import { requestBackup } from '../request.js';
-import { Subjects } from '../subjects.js';
+import { dumpVolume, Subjects } from '../subjects.js';
 import { describeBackup, describeBackups } from './describe-backup.js';
 import { currentVolume, fieldLike, givenRepository, nodeOf, requireBackups, requireOwnVolumes } from './requests.js';
 
@@ -32,8 +33,11 @@ export async function startBackup(api: Api, context: RequestContext): Promise<vo
     const view = await manager.read();
     const all = wholeView(view);
     requireBackups(view);
-    const [reference, node] = [context.params.id!, nodeOf(view, context.query.get('node'))];
-    const volume = currentVolume(view, reference, node, '--node') ?? resolveVolume(view, reference, node);
+    const [reference, node] = [volumeNameFor(view, context.params.id!), nodeOf(view, context.query.get('node'))];
+    const volume =
+      currentVolume(view, reference, node, '--node') ??
+      dumpVolume(view, reference, node?.ID) ??
+      resolveVolume(view, reference, node);
     if (volume.Description?.Labels[copyLabel] !== undefined)
       throw new ShoalError('failed-precondition', `${nameOfVolume(volume)} is part of a copy, which is not backed up`);
     const repository = givenRepository(caller, view, body)?.repository;

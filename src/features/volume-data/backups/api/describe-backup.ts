@@ -2,6 +2,7 @@ import { complete } from '../../../../model/encoding/codec.js';
 import { nodeNameByID } from '../../../../model/node/node-names.js';
 import type { BackupRun, BackupRunInfo, VolumeBackup, VolumeBackupInfo } from '../../../../model/types.js';
 import type { View } from '../../../../store/view.js';
+import { leftOutWarnings } from '../../mounts/left-out.js';
 import { percentOf } from '../../move-words.js';
 import { isOverdue, retryTime } from '../planned-runs.js';
 
@@ -17,6 +18,7 @@ export function describeBackup(view: View, record: VolumeBackup, now_ms: number)
     Services: view.byName('Service', ServiceName) ? [ServiceName] : [],
     Node: NodeID && nodeNameByID(view, NodeID),
     Repository: record.Location || ((Run ?? Last)?.Repository?.Location ?? ''),
+    Warnings: leftOutWarnings(view, 'the backup', [record], Volumes),
     IsOverdue: isOverdue(record, now_ms),
     RetryAt: retryTime(record),
     Run: Run && describeRun(view, Run),

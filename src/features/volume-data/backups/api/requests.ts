@@ -18,6 +18,7 @@ import type { BackupRepository, Node, Volume } from '../../../../model/types.js'
 import { volumeNamesOf } from '../../../../model/volume/copies.js';
 import type { View } from '../../../../store/view.js';
 import { resolveTarget } from '../../api/resolve-nodes.js';
+import { hasImplicitName } from '../../mounts/resolve-names.js';
 import { clusterSecretNames } from '../cluster-labels.js';
 import { backupLabels, isFolder } from '../labels.js';
 import { noRepositoryError } from '../request.js';
@@ -78,7 +79,9 @@ export function labelledRepository(view: View, name: string, volume: Volume | un
   const own = volume && new Subjects(all).ofVolume(volume).labelled?.service;
   const services = [...view.list('Service')].filter(({ ID, Spec }) => {
     if (own !== undefined || !backupLabelsOf(view, Spec)) return ID === own?.ID;
-    return name === '' || mountedNamesOf(all, Spec).some((names) => names.includes(name));
+    return (
+      name === '' || hasImplicitName(Spec!, name) || mountedNamesOf(all, Spec).some((names) => names.includes(name))
+    );
   });
   const locations = new Set(services.map(({ Spec }) => backupLabels.repository.read(backupLabelsOf(view, Spec))));
   if (services[0] === undefined && !view.stackLimit && clusterSecretNames(view.cluster()?.Spec?.Labels).length > 0)

@@ -26,6 +26,7 @@ import { planReplacementWithinStacks } from '../../api/move-rights.js';
 import { resolveSource } from '../../api/resolve-nodes.js';
 import { planRestore } from '../../changes/plan-replacement.js';
 import { creationOfChange } from '../../changes/steps.js';
+import { volumeNameFor } from '../../mounts/resolve-names.js';
 import { historiesOfSnapshot } from '../history.js';
 import { isFolder, shortSnapshotID } from '../labels.js';
 import { isUnwritten } from '../runs.js';
@@ -84,7 +85,7 @@ export async function startRestore(api: Api, context: RequestContext): Promise<v
 
 async function findRestore(api: Api, context: RequestContext, view: View, body: JSONBody): Promise<Restore> {
   requireBackups(view);
-  const [name, as, id] = [context.params.id!, body.string('As'), body.string('Snapshot')];
+  const [name, as, id] = [volumeNameFor(view, context.params.id!), body.string('As'), body.string('Snapshot')];
   for (const one of [name, as || name]) checkVolumeName(one);
   if (!/^[0-9a-f]{0,64}$/.test(id))
     throw new ShoalError(

@@ -11,6 +11,7 @@ import { nodeDisplayName } from '../../../../model/node/node-names.js';
 import type { BackupRepository, BackupSnapshotList, Node, Volume, VolumeWorkStatus } from '../../../../model/types.js';
 import type { View } from '../../../../store/view.js';
 import { nodeObstacle } from '../../changes/obstacles.js';
+import { volumeNameFor } from '../../mounts/resolve-names.js';
 import { hasWorkEnded } from '../../work/states.js';
 import { listing_ms_max } from '../controller.js';
 import {
@@ -29,7 +30,7 @@ export async function listSnapshots(api: Api, context: RequestContext): Promise<
   const body = new JSONBody((await readJSON(api, context)) ?? {});
   const view = await requireManager(api).read();
   requireBackups(view);
-  const [name, wanted] = [body.string('Volume'), nodeOf(view, body.string('Node'))];
+  const [name, wanted] = [volumeNameFor(view, body.string('Volume')), nodeOf(view, body.string('Node'))];
   const volumes = currentVolumes(view, name);
   const volume = volumes.find(({ NodeID }) => NodeID === wanted?.ID) ?? volumes[0];
   const opened = givenRepository(context.caller, view, body) ?? labelledRepository(view, name, volume);

@@ -55,10 +55,13 @@ export const volumeBackup: CommandSpec = {
     if (values.get(cancelFlag)) return cancelAll(context, volume, node, lines);
     const [Command, Files, Keep] = [values.get(commandFlag), values.get(filesFlag), values.get(keepFlag)];
     const body = { ...repositoryFields(values), Command, Files, Keep, Accept: values.get(acceptFlag) };
-    const start = () =>
-      context.client
+    const start = async () => {
+      const started = await context.client
         .post<Backup>(objectPath('shoal/volumes', volume, 'backup'), { query: { node }, body })
         .catch((thrown) => explainOldDaemon(context, thrown));
+      printWarnings(context, started);
+      return started;
+    };
     if (values.get(detachFlag)) return void context.out.write(`${(await start()).ID}\n`);
     const followed = await interruptible(context, async (signal) => follow(context, await start(), lines, signal));
     const backup = followed.Run ? await cancel(context, followed, lines) : followed;
@@ -114,7 +117,8 @@ async function cancelAll(context: CommandContext, volume: string, node: string |
     .catch((thrown) => explainOldDaemon(context, thrown));
   const nodeID = node && (await getNode(context, node)).ID;
   const found = Backups.filter(
-    ({ Run, Volumes, NodeID }) => Run && Volumes?.includes(volume) && (!nodeID || NodeID === nodeID),
+    ({ Run, Volumes = [], Services = [], NodeID }) =>
+      Run && [...Volumes, ...Services].includes(volume) && (!nodeID || NodeID === nodeID),
   );
   if (found.length === 0) throw new CliError(`no backup of ${volume} is under way`);
   const nodes = new Set(found.map(({ Node }) => Node));

@@ -69,7 +69,11 @@ export class Freezes {
   async #watch(hold: Hold): Promise<void> {
     const onEvent = ({ Action, Actor: { ID, Attributes } }: EngineEvent) => {
       const user = hold.users.get(ID);
-      if (Action === 'mount' && hold.names.includes(ID) && Attributes['read/write'] !== 'false')
+      if (
+        Action === 'mount' &&
+        this.volumes.engineNames(hold.names).includes(ID) &&
+        Attributes['read/write'] !== 'false'
+      )
         this.#spoil(hold, `a container has mounted ${ID}`);
       if (Action === 'start' && user !== undefined) this.#spoil(hold, `the container ${user} has started`);
       if (Action === 'unpause' && user !== undefined && hold.isFrozen)

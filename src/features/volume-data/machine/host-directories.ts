@@ -1,0 +1,73 @@
+import { json } from 'node:stream/consumers';
+import type { Clock } from '../../../model/async/clock.js';
+import { ShoalError } from '../../../model/errors.js';
+import { copyVolumeName } from '../../../model/volume/copies.js';
+import { reserveVariable } from '../copier/reserve-variable.js';
+import { startTransfer } from '../copier/transfer.js';
+import { type CopierContainer, type CopierContainers, receiverCapabilities } from './copier-containers.js';
+import type { HostDirectory } from './copy-volumes.js';
+import type { DirectoryState } from './inspect-directory.js';
+
+/** Copies between host directories and the volumes of copies. No rename would do: a directory may be a mount point, or on another file system. */
+export class HostDirectories {
+  constructor(
+    private readonly containers: CopierContainers,
+    private readonly clock: Clock,
+  ) {}
+
+  /** Creates the directory. Throws if it exists and has data. */
+  async create(directory: HostDirectory): Promise<void> {
+    if ((await this.requireReplaceable(directory)).isEmpty) return;
+    throw new ShoalError(
+      'name-conflict',
+      `the directory ${directory.path} has data on the target node; rename it there first`,
+    );
+  }
+
+  /** Creates the directory if it is missing. Throws if it cannot take other contents, or those of the copy. */
+  async requireReplaceable({ name, path }: HostDirectory, copyID?: string): Promise<DirectoryState> {
+    const sources = [path, ...(copyID === undefined ? [] : [copyVolumeName(copyID, name)])];
+    const { channel, stop } = await this.#start(`inspect-${name}`, 'volume-swap', ['inspect'], sources);
+    const state = (await json(channel).finally(stop)) as DirectoryState;
+    if (state.obstacle === undefined) return state;
+    throw new ShoalError('failed-precondition', `the contents of ${path} cannot be replaced: ${state.obstacle}`);
+  }
+
+  save(directory: HostDirectory, copyID: string): Promise<void> {
+    return this.#copy(directory, directory.path, copyVolumeName(copyID, directory.name));
+  }
+
+  /** Replaces all contents of the directory. It may use the disk reserve: stopping would leave neither state. */
+  fill(directory: HostDirectory, copyID: string): Promise<void> {
+    const Env = [reserveVariable({ bytes: 0, share: 0 })];
+    return this.#copy(directory, copyVolumeName(copyID, directory.name), directory.path, { Env });
+  }
+
+  async #copy({ name, path }: HostDirectory, from: string, to: string, config = {}): Promise<void> {
+    const sender = await this.#start(`send-${name}`, 'volume-copier', ['send', '/scratch'], [from]);
+    try {
+      const receiver = await this.#start(`receive-${name}`, 'volume-copier', ['receive', '/scratch'], [to], config);
+      const ends = { sender: sender.channel, receiver: receiver.channel };
+      const transfer = startTransfer({ ...ends, rate: 0, clock: this.clock, names: [path], peerName: 'this node' });
+      await transfer
+        .pass({ isLast: true })
+        .then(() => transfer.commit())
+        .finally(() => transfer.close().then(receiver.stop));
+    } finally {
+      await sender.stop();
+    }
+  }
+
+  /** `sources`: host paths or volumes. As `Binds`, by which engines of all versions create a missing directory. */
+  #start(name: string, program: CopierContainer['program'], args: string[], sources: string[], config = {}) {
+    return this.containers.start({
+      name,
+      program,
+      args: [...args, ...sources.map((_, at) => `/data/${at}`)],
+      capabilities: receiverCapabilities,
+      mounts: [{ Type: 'volume', Target: '/scratch' }],
+      mountsHostPaths: true,
+      overrides: { config, hostConfig: { Binds: sources.map((source, at) => `${source}:/data/${at}`) } },
+    });
+  }
+}

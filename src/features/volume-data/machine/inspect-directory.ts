@@ -1,0 +1,36 @@
+import * as fs from 'node:fs';
+import { closing, openRootFolder } from '../copier/system-calls.js';
+import { measureVolume } from '../copier/volume-size.js';
+
+export interface DirectoryState {
+  isEmpty: boolean;
+  /** Why its contents cannot be replaced. */
+  obstacle?: string | undefined;
+}
+
+/** `replacement`: the directory that has its next contents. */
+export function inspectDirectory(path: string, replacement: string | undefined): DirectoryState {
+  if (!fs.statSync(path).isDirectory()) return { isEmpty: false, obstacle: 'it is not a directory' };
+  const isEmpty = fs
+    .readdirSync(path)
+    .every((name) => name === 'lost+found' && fs.readdirSync(`${path}/${name}`).length === 0);
+  return { isEmpty, obstacle: obstacleOf(path, replacement) };
+}
+
+function obstacleOf(path: string, replacement: string | undefined): string | undefined {
+  const mountPoints = fs
+    .readFileSync('/proc/self/mountinfo', 'utf8')
+    .split('\n')
+    .map((line) => line.split(' ')[4]);
+  const inner = mountPoints.find((point) => point?.startsWith(`${path}/`));
+  if (inner !== undefined) return `another file system is mounted at ${inner.slice(path.length + 1)} inside it`;
+  try {
+    fs.accessSync(path, fs.constants.W_OK);
+  } catch {
+    return 'it is not writable';
+  }
+  if (replacement === undefined) return undefined;
+  const sizeOf = (one: string) => closing(openRootFolder(one), (root) => measureVolume(root, () => {}).room_bytes);
+  const { bavail, bsize } = fs.statfsSync(path);
+  return sizeOf(replacement) > sizeOf(path) + bavail * bsize ? 'its file system has too little free space' : undefined;
+}

@@ -1,0 +1,78 @@
+import { complete } from '../../../model/encoding/codec.js';
+import { isDesiredUp } from '../../../model/task/task-states.js';
+import type { ServiceSpec, Task, VolumeUse } from '../../../model/types.js';
+import { directoryVolumeName } from '../../../model/volume/aliases.js';
+import { isWithin, managedDirectoriesOf, volumeDirectoriesLabel } from '../../../model/volume/directories.js';
+import type { View } from '../../../store/view.js';
+import { groupsOn, replicaName } from '../changes/group.js';
+import { latestTasksOf, stableNameOf, type WritableMount, writableMountsOf } from './writable-mounts.js';
+
+type Replica = Pick<VolumeUse, 'ServiceName' | 'Slot'>;
+
+/** The writable mounts of the task whose data is in none of the volumes `names`. */
+export function leftOutMounts(view: View, task: Task, names: readonly string[]): WritableMount[] {
+  const mounts = writableMountsOf(view, task);
+  const directories = mounts.filter(({ source }) => names.includes(directoryVolumeName(source)));
+  return mounts.filter((mount) => {
+    if (mount.kind === 'directory') return !directories.some(({ source }) => isWithin(mount.source, source));
+    return !names.includes(mount.source) && !(mount.kind === 'anonymous' && names.includes(stableNameOf(task, mount)));
+  });
+}
+
+/** One for each writable mount of the replicas that an operation on the volumes `names` leaves out. `view`: the caller's. */
+export function leftOutWarnings(
+  view: View,
+  operation: string,
+  replicas: readonly Replica[],
+  names: readonly string[],
+): string[] {
+  const warnings = replicas.flatMap(({ ServiceName, Slot }) => {
+    const service = view.byName('Service', ServiceName);
+    if (!service?.Spec) return [];
+    const task = latestTasksOf(view, service).get(Slot) ?? futureTask(service.Spec, Slot);
+    return leftOutMounts(view, task, names).map((mount) => warningOf(operation, service.Spec!, mount));
+  });
+  return [...new Set(warnings)];
+}
+
+/** The same for a spec that is about to be stored, whose named and anonymous volumes will be included. */
+export function leftOutOfSpec(view: View, operation: string, spec: ServiceSpec): string[] {
+  const names = managedDirectoriesOf(spec.Labels).map(directoryVolumeName);
+  const service = view.byName('Service', spec.Name);
+  const [latest] = service ? latestTasksOf(view, service).values() : [];
+  return leftOutMounts(view, { ...futureTask(spec, 1), NodeID: latest?.NodeID ?? '' }, names)
+    .filter(({ kind }) => kind !== 'named')
+    .map((mount) => warningOf(operation, spec, mount));
+}
+
+/** For the tasks that leave the node without a move. Anonymous volumes have a warning of their own, and shared storage is not left behind. */
+export function leftOutOfDrain(view: View, nodeID: string): string[] {
+  const grouped = new Set(groupsOn(view, nodeID).flatMap(({ uses }) => uses.map(replicaName)));
+  const tasks = [...view.tasksOfNode(nodeID)].filter((task) => isDesiredUp(task) && !grouped.has(replicaName(task)));
+  const warnings = tasks.flatMap((task) =>
+    writableMountsOf(view, task)
+      .filter(({ kind }) => kind === 'named' || kind === 'directory')
+      .map((mount) => warningOf('the drain', { Name: task.ServiceName, Labels: task.ServiceLabels }, mount)),
+  );
+  return [...new Set(warnings)];
+}
+
+function futureTask({ Name, Labels, TaskTemplate }: ServiceSpec, Slot: number): Task {
+  return complete('Task', { ServiceName: Name, ServiceLabels: Labels, Spec: TaskTemplate, Slot });
+}
+
+function warningOf(
+  operation: string,
+  { Name, Labels }: Pick<ServiceSpec, 'Name' | 'Labels'>,
+  { kind, source, target }: WritableMount,
+): string {
+  const isManaged = managedDirectoriesOf(Labels).some((path) => isWithin(source, path));
+  const advice = isManaged ? '' : `; an admin can include a directory with the label ${volumeDirectoriesLabel}`;
+  const what = {
+    named: `the volume ${source}`,
+    anonymous: 'an anonymous volume',
+    directory: `the host path ${source}${advice}`,
+    driver: `the volume ${source}, which has a driver or options`,
+  };
+  return `${operation} leaves out ${target} of ${Name}: ${what[kind]}`;
+}

@@ -1,0 +1,68 @@
+import { getOrAdd } from '../../model/collections.js';
+import { complete } from '../../model/encoding/codec.js';
+import { isEnabled } from '../../model/feature-level.js';
+import { volumePlacementOf } from '../../model/service/local-volumes.js';
+import { isGlobal } from '../../model/service/service-mode.js';
+import { stackOf } from '../../model/service/stack-label.js';
+import type { Mount, Service, Task, TaskSpec } from '../../model/types.js';
+import {
+  anonymousVolumeName,
+  directoryVolumeName,
+  parseAnonymousName,
+  slotTemplate,
+} from '../../model/volume/aliases.js';
+import { cleanPath, managedDirectoriesOf } from '../../model/volume/directories.js';
+import { nameOfVolume } from '../../model/volume/storage.js';
+import type { View } from '../../store/view.js';
+import { isUnderWay } from './changes.js';
+
+/** Whether managers record where the service's replicas have their data. */
+export const tracksData = ({ Spec }: Service): boolean =>
+  !isGlobal(Spec?.Mode) && volumePlacementOf(Spec?.Labels) !== 'ignore';
+
+/** Whether the spec mounts something at `target` that is not an anonymous volume. */
+export function hasOtherMountAt(spec: TaskSpec | null | undefined, target: string): boolean {
+  const mounts = spec?.ContainerSpec?.Mounts ?? [];
+  return mounts.some(
+    ({ Type, Source, Target }) => cleanPath(Target) === target && (Type !== 'volume' || Source !== ''),
+  );
+}
+
+/**
+ * By service name: volumes that decide where its tasks run, although its spec has no such names. These are its managed directories, without a `Target`,
+ * and the anonymous volumes that are kept from one task to the next.
+ */
+export function implicitMounts(view: View): ReadonlyMap<string, readonly Mount[]> {
+  const mounts = new Map<string, Mount[]>();
+  if (!isEnabled('volume-recovery', view.cluster())) return mounts;
+  const add = (serviceName: string, Source: string, Target = '') => {
+    const own = getOrAdd(mounts, serviceName, () => []);
+    if (!own.some((one) => one.Source === Source)) own.push(complete('Mount', { Type: 'volume', Source, Target }));
+  };
+  const addAnonymous = (name: string, stack?: string) => {
+    const { serviceName = '', target = '' } = parseAnonymousName(name) ?? {};
+    const service = view.byName('Service', serviceName);
+    if (service === undefined || !tracksData(service) || (stack !== undefined && stack !== stackOf(service))) return;
+    if (!hasOtherMountAt(service.Spec?.TaskTemplate, target))
+      add(serviceName, anonymousVolumeName(serviceName, slotTemplate, target), target);
+  };
+  for (const { Spec } of view.list('Service'))
+    for (const path of managedDirectoriesOf(Spec?.Labels)) add(Spec!.Name, directoryVolumeName(path));
+  for (const { Volume, IsKept } of view.list('VolumeLocation')) if (IsKept) addAnonymous(Volume);
+  // What is restored before its service has run has no location yet.
+  for (const volume of view.list('Volume'))
+    if (!volume.Description?.Alias && !volume.IsGivenUp) addAnonymous(nameOfVolume(volume), volume.Owner?.Stack ?? '');
+  for (const change of view.list('VolumeChange'))
+    if (isUnderWay(change)) for (const { Name } of change.Volumes) addAnonymous(Name, change.Stack);
+  return mounts;
+}
+
+/** For `Task.KeptVolumes`. `implicit`: the implicit mounts of its service. */
+export function keptVolumesOf(view: View, task: Task, implicit: readonly Mount[]): Mount[] {
+  return implicit
+    .filter(({ Target }) => Target !== '' && !hasOtherMountAt(task.Spec, Target))
+    .map((mount) => {
+      const name = anonymousVolumeName(task.ServiceName, task.Slot, mount.Target);
+      return { ...mount, Source: view.volumeOn(task.NodeID, name)?.Description?.Alias?.Volume || name };
+    });
+}

@@ -1,0 +1,165 @@
+import assert from 'node:assert/strict';
+import { mountController } from '../../../../src/features/volume-data/mounts/controller.js';
+import { updateIfUnchanged } from '../../../../src/manager/replicated-store/optimistic-updates.js';
+import { implicitMounts, keptVolumesOf } from '../../../../src/manager/volumes/implicit-mounts.js';
+import { followRejoinedNodes } from '../../../../src/manager/volumes/rejoined-nodes.js';
+import { seededRandom } from '../../../../src/model/random.js';
+import { anonymousVolumeName, directoryVolumeName, parseAnonymousName } from '../../../../src/model/volume/aliases.js';
+import { BackupCluster, backupLabelsOf, bucket } from '../../../helpers/backup-cluster.js';
+import { mounting } from '../../../helpers/reported-volumes.js';
+
+const [hex, stable] = ['a'.repeat(64), 'shop_db.1.anon.data.tables'];
+const directory = directoryVolumeName('/srv/app');
+const bind = { Type: 'bind', Source: '/srv/app', Target: '/files' };
+const managed = { 'shoal.volume.directories': '/srv/app/' };
+
+describe('writable mounts without a plain named volume', () => {
+  let api: BackupCluster;
+  const random = seededRandom(2);
+  beforeEach(async () => {
+    api = await new BackupCluster().start();
+  });
+  afterEach(() => api.stop());
+
+  function lead(): void {
+    for (let plans = 0; plans < 10; plans++) {
+      const [transaction] = mountController.plan(api.backend.view, api.now, random).transactions;
+      if (transaction === undefined) return void api.lead();
+      api.backend.commit(transaction);
+    }
+    assert.fail('the controller does not come to rest');
+  }
+
+  function addAnonymous(name = hex, TaskID = 'task1shop_db'): void {
+    const Owner = { Stack: 'shop', ServiceName: 'shop_db', Slot: 1 };
+    api.addVolume('node2', name, { Anonymous: { TaskID, Target: '/data/tables' } }, { Owner });
+    lead();
+  }
+
+  function deployApp(Mounts: object[], labels: object, token = {}) {
+    const { Name, Labels } = mounting('shop_app', 'shop', {});
+    const spec = {
+      Name,
+      Labels: { ...Labels, ...labels },
+      TaskTemplate: { ContainerSpec: { Image: 'lab/bb', Mounts } },
+    };
+    return api.deploy(spec, token);
+  }
+
+  async function runApp(mounts: object[], labels: object = {}) {
+    const response = await deployApp(mounts, { ...backupLabelsOf(), ...labels });
+    api.addTask('shop_app', 'node2');
+    lead();
+    return response;
+  }
+
+  /** What the next task of shop_db would mount on the node. */
+  function keptOn(NodeID: string): string[] {
+    const { view } = api.backend;
+    const task = { ...view.get('Task', 'task1shop_db')!, NodeID };
+    return keptVolumesOf(view, task, implicitMounts(view).get('shop_db') ?? []).map(({ Source }) => Source);
+  }
+
+  it('have names that tell all targets apart', () => {
+    for (const target of ['/a/b', '/a.b', '/a_2eb', '/node_modules', '/données/a b'])
+      assert.deepEqual(parseAnonymousName(anonymousVolumeName('db', 1, target)), { serviceName: 'db', target });
+    assert.notEqual(directory, directoryVolumeName('/srv-app'));
+  });
+
+  it('are kept for the next task only from the start of a move, also if it fails', async () => {
+    addAnonymous();
+    assert.deepEqual(keptOn('n2'), []);
+    await api.shoal(`volume move -d ${hex} node3`);
+    lead();
+    assert.deepEqual([api.change.Volumes.map(({ Name }) => Name), keptOn('n3')], [['shop_data', stable], [stable]]);
+    api.fail('no room');
+    lead();
+    assert.deepEqual(keptOn('n2'), [hex]);
+  });
+
+  it('fail a backup that reads the anonymous volume of a former task', async () => {
+    addAnonymous();
+    await api.shoal(`volume backup -d --repository ${bucket} --password-secret shop_key shop_data`);
+    lead();
+    api.commit({ Action: 'create', Task: { ...api.backend.view.get('Task', 'task1shop_db'), ID: 'next' } });
+    addAnonymous('b'.repeat(64), 'next');
+    assert.match(api.records[0]!.Last!.Error, /a new task has started with an empty anonymous volume/);
+  });
+
+  it('do not move from or to an older node, whose backups name them as left out', async () => {
+    api.setLevel('node2', 4);
+    api.setLevel('node3', 4);
+    addAnonymous();
+    await api.label();
+    assert.match((await api.shoal('volume move shop_data')).err, /at \/data\/tables, for which node2 needs shoal/);
+    assert.match((await api.shoal('volume backup -d shop_data')).err, /leaves out \/data\/tables of shop_db/);
+    api.setLevel('node2', 5);
+    lead();
+    assert.match((await api.shoal('volume move shop_data node3')).err, /for which node3 needs shoal/);
+  });
+
+  it('are named by each operation that leaves them out, unlike sockets and read-only mounts', async () => {
+    const nfs = { DriverConfig: { Name: 'local', Options: { type: 'nfs', device: ':/x' } } };
+    const { text } = await runApp(
+      [
+        bind,
+        { Type: 'volume', Source: 'shop_nfs', Target: '/nfs', VolumeOptions: nfs },
+        { Type: 'volume', Source: 'shop_data', Target: '/data' },
+        { Type: 'bind', Source: '/var/run/docker.sock', Target: '/socket' },
+        { Type: 'bind', Source: '/etc/app', Target: '/config', ReadOnly: true },
+      ],
+      { 'shoal.volume.copies': '1' },
+    );
+    assert.match(text, /standby copy leaves out \/files.*the backup leaves out \/files/);
+    api.setSnapshots({ Series: `shop_app.1:shop_data${api.here}` });
+    const commands = ['backup -d', 'restore --dry-run', 'move --dry-run', 'move -d'].map(
+      (one) => `volume ${one} shop_data`,
+    );
+    for (const command of [...commands, 'node drain --dry-run node2', 'node drain -d node2']) {
+      const { err } = await api.shoal(command);
+      assert.deepEqual(err.match(/(?<=leaves out )\S+/g), ['/files', '/nfs'], `${command}: ${err}`);
+    }
+  });
+
+  it('include a directory only if an admin names the source of a writable mount', async () => {
+    await runApp([bind]);
+    assert.match((await api.shoal('node drain -d node2')).err, /the drain leaves out \/files of shop_app/);
+    assert.equal((await deployApp([bind], managed, await api.tokenOf('ci', 'deployer', 'shop'))).status, 403);
+    for (const path of ['/srv', '/srv/app/inner', '/', '/srv/../srv/app', 'app'])
+      assert.equal((await deployApp([bind], { 'shoal.volume.directories': path })).status, 400, path);
+    await deployApp([bind], { ...backupLabelsOf(), ...managed });
+    lead();
+    assert.deepEqual(api.records[0]!.Volumes, [directory]);
+    await deployApp([bind], backupLabelsOf());
+    lead();
+    assert.equal(api.backend.view.volumeOn('n2', directory), undefined);
+  });
+
+  it('are restored to a directory only if a label names it', async () => {
+    api.setSnapshots({ Volumes: [directory] });
+    const restore = () => api.shoal(`volume restore -d --repository ${bucket} --password-secret shop_key ${directory}`);
+    assert.match((await restore()).err, /deploy the service with that label first/);
+    await deployApp([bind], managed);
+    await restore();
+    assert.equal(api.change.Volumes[0]!.Alias?.Directory, '/srv/app');
+  });
+
+  it('follow a machine that joins again with its state', async () => {
+    await runApp([bind], managed);
+    const { view } = api.backend;
+    api.commit(updateIfUnchanged('Node', { ...view.get('Node', 'n2')!, SuccessorID: 'n3' }));
+    api.observeNode('node2', { Status: { State: 'down' } });
+    lead();
+    api.commit(...followRejoinedNodes(view));
+    lead();
+    assert.deepEqual([api.records[0]!.NodeID, view.volumeOn('n2', directory)], ['n3', undefined]);
+  });
+
+  it('are not needed for a scheduled dump', async () => {
+    await runApp([], backupLabelsOf({ command: 'dump' }));
+    api.leadAtNextTime();
+    const [work] = api.works;
+    assert.deepEqual([work?.Backup?.TaskID, work?.Volumes[0]?.Name], ['task1shop_app', 'shop_app.dump']);
+    assert.match((await api.shoal('volume backup --files shop_app')).err, /shop_app has no volume to back up/);
+  });
+});
