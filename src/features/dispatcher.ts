@@ -1,4 +1,5 @@
 // What features do in the sessions of nodes, on every manager: a `DispatcherFeatureClass` each.
 export { HttpPublisher } from './https/publishing/http-publisher.js';
 export { LeaseGrants } from './leases/grants.js';
+export { ProtectionExchange } from './volume-data/protection/protection-exchange.js';
 export { VolumeWorkExchange } from './volume-data/work/orders.js';

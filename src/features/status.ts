@@ -9,5 +9,6 @@ export { notificationsStatus } from './notifications/status.js';
 export { schedulesStatus } from './schedules/status.js';
 export { backupsStatus } from './volume-data/backups/status.js';
 export { lostVolumesStatus } from './volume-data/lost/status.js';
+export { protectionStatus } from './volume-data/protection/status.js';
 export { standbyStatus } from './volume-data/standby/status.js';
 export { volumeDataStatus } from './volume-data/status.js';

@@ -1,6 +1,7 @@
 import type { Logger } from 'winston';
 import { messageOf } from '../model/errors.js';
 import { portsNetwork } from '../model/network/per-node-networks.js';
+import { protectionLabel } from '../model/volume/copies.js';
 import { labelNames } from './container/labels.js';
 import type { Engine } from './engine/engine.js';
 import { networkLabel } from './networks/network-labels.js';
@@ -10,13 +11,14 @@ import { networkLabel } from './networks/network-labels.js';
  * together with the command that removes it.
  */
 export async function cleanUpEngine(engine: Engine, nodeID: string, log: Logger): Promise<void> {
-  const label = `${labelNames.nodeID}=${nodeID}`;
-  try {
-    const containers = await engine.list({ [labelNames.nodeID]: nodeID });
-    await Promise.all(containers.map(({ id }) => engine.remove(id)));
-  } catch (error) {
-    const byHand = `docker rm -f $(docker ps -aq --filter label=${label})`;
-    log.warn('could not remove the task containers of this node', { reason: messageOf(error), byHand });
+  for (const [label, value] of Object.entries({ [labelNames.nodeID]: nodeID, [protectionLabel]: 'true' })) {
+    try {
+      const containers = await engine.list({ [label]: value });
+      await Promise.all(containers.map(({ id }) => engine.remove(id)));
+    } catch (error) {
+      const byHand = `docker rm -f $(docker ps -aq --filter label=${label}=${value})`;
+      log.warn('could not remove the task containers of this node', { reason: messageOf(error), byHand });
+    }
   }
   const failed = (error: unknown) => {
     const byHand = `docker network prune --filter label=${networkLabel}`;

@@ -104,7 +104,8 @@ async function removeContainers(host: Host): Promise<number> {
 async function emptyEngine(host: Host): Promise<void> {
   await eventually(async () => ((await removeContainers(host)) === 0 ? undefined : `${host.name} has containers`));
   const engine = engineOf(host);
-  for (const { Name } of (await engine.listVolumes()).Volumes ?? []) await engine.getVolume(Name).remove();
+  for (const { Name } of (await engine.listVolumes()).Volumes ?? [])
+    await engine.getVolume(Name).remove({ force: true });
   // Those of a Swarm that the engine has left are listed for a moment more, and go by themselves.
   const networks = (await engine.listNetworks()).filter(({ Scope }) => Scope !== 'swarm');
   for (const { Id, Name } of networks)

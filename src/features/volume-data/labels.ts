@@ -4,8 +4,9 @@ import { volumePlacementLabel, volumePlacementOf } from '../../model/service/loc
 import { isGlobal, serviceMode } from '../../model/service/service-mode.js';
 import type { ServiceSpec } from '../../model/types.js';
 import { parseBytes, parseDuration } from '../../model/units.js';
-import { copierLabel, copyLabel } from '../../model/volume/copies.js';
+import { copierLabel, copyLabel, protectionLabel } from '../../model/volume/copies.js';
 import { volumeDirectoriesLabel } from '../../model/volume/directories.js';
+import { generationLabel } from '../../model/volume/generations.js';
 
 const bytesPerSecond = expecting('a size such as 50M, at least 64K; or 0 for no limit', (text) => {
   const rate = parseBytes(text.replace(/\/s$/, ''));
@@ -71,6 +72,8 @@ export const volumeDataLabels = {
   }),
   copy: ownLabel(copyLabel, 'volume', 'The copy that it is part of: data on its way, or left behind by a move'),
   cache: ownLabel('shoal.cache', 'volume', 'The program whose cache it holds; it is safe to remove'),
+  generation: ownLabel(generationLabel, 'volume', 'The generation of another volume, which restored managers read'),
+  protection: ownLabel(protectionLabel, 'container', 'Marks the container that protects volumes from pruning'),
   copier: ownLabel(
     copierLabel,
     'container',

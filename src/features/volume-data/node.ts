@@ -1,10 +1,14 @@
 import { serviceDefinition } from '../../model/encoding/rpc.js';
 import { runtimeOf } from '../../model/runtime.js';
-import type { ToNode, VolumeWork, VolumeWorkReport } from '../../model/types.js';
+import type { Task, ToNode, VolumeWork, VolumeWorkReport } from '../../model/types.js';
 import { volumeNamesOf } from '../../model/volume/copies.js';
+import { isNamedVolume } from '../../model/volume/storage.js';
 import type { NodeContext, NodeFeature, StartNodeFeature } from '../../worker/tasks/node-feature.js';
+import { EngineCalls } from './machine/engine-calls.js';
 import { NodeVolumeMachine } from './machine/node-volume-machine.js';
 import type { VolumeMachine } from './machine/volume-machine.js';
+import { ProtectionContainer } from './protection/protection-container.js';
+import { VolumeProtection } from './protection/volume-protection.js';
 import { RunningWork } from './work/running-work.js';
 
 /** They pause the containers that mount their volumes. */
@@ -15,7 +19,10 @@ const longActions = [...copyingActions, 'send', 'restore'];
 export const startVolumeWorker: StartNodeFeature = (node) => {
   const { nodeID, host } = node;
   if (host?.engineAccess === undefined) return undefined;
+  const container = new ProtectionContainer(new EngineCalls(host.engineAccess), node.random);
+  const protection = new VolumeProtection(node, container);
   const machine = new NodeVolumeMachine({
+    protection,
     nodeID,
     engine: host.engineAccess,
     diskReserve: host.diskReserve,
@@ -25,7 +32,7 @@ export const startVolumeWorker: StartNodeFeature = (node) => {
     ...runtimeOf(host, 'volumes'),
   });
   host.clusterPort.addService(serviceDefinition('VolumeTransfer'), machine.handlers());
-  return new VolumeWorker(node, machine);
+  return new VolumeWorker(node, machine, protection);
 };
 
 /** Does the work with volumes that managers order from this node. */
@@ -38,9 +45,16 @@ export class VolumeWorker implements NodeFeature {
   constructor(
     private readonly node: NodeContext,
     private readonly machine: VolumeMachine,
+    private readonly protection?: VolumeProtection,
   ) {}
 
-  receive({ VolumeOrders }: ToNode): void {
+  /** Scripts remove a volume as soon as the containers of its service are gone, so it must be released by then. */
+  beforeRemoval({ Spec }: Task): Promise<void> | undefined {
+    return Spec?.ContainerSpec?.Mounts.some(isNamedVolume) ? this.protection?.whenIdle() : undefined;
+  }
+
+  receive({ VolumeOrders, ProtectedVolumes }: ToNode): void {
+    if (ProtectedVolumes) this.protection?.follow(ProtectedVolumes);
     if (!VolumeOrders || this.#isStopped) return;
     const { Orders } = VolumeOrders;
     const { nodeID, engine, clock } = this.node;
@@ -84,11 +98,12 @@ export class VolumeWorker implements NodeFeature {
 
   stop(): void {
     this.#isStopped = true;
+    this.protection?.stop();
     for (const running of this.#ordered.values()) running.withdraw();
   }
 
-  close(): Promise<void> {
-    return this.machine.close();
+  async close(): Promise<void> {
+    await Promise.all([this.machine.close(), this.protection?.whenIdle()]);
   }
 
   /** An installation that was withdrawn must have ended before its volumes are set aside, or its copy is removed. Long work that goes on is not waited for. */

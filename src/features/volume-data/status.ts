@@ -140,7 +140,7 @@ function copyProblem(view: View, copy: VolumeCopy): Problem | undefined {
 }
 
 function outdatedProblem(view: View, copy: VolumeCopy): Problem | undefined {
-  if (copy.Purpose !== 'outdated' || copy.IsDiscarded) return undefined;
+  if (copy.Purpose !== 'outdated' || copy.IsDiscarded || copy.MayBeNewer) return undefined;
   const [names, Facts] = [volumeNamesOf(copy), factsOfCopy(view, copy)];
   const files = copy.IsInPlace
     ? `${Facts.node} sets it aside as soon as it can.`

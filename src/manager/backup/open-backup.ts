@@ -8,6 +8,7 @@ import { encodeTransaction } from '../../store/transaction-codec.js';
 import { demotions } from '../membership/demote-lost-managers.js';
 import { createFirstManager, type FirstManager } from '../runtime/bootstrap.js';
 import { forgetMoves } from '../volumes/forget-moves.js';
+import { requestVolumeChecks } from '../volumes/volume-checks.js';
 import { type BackupHeader, readBackup } from './backup-file.js';
 
 /** The state in a backup. */
@@ -46,8 +47,7 @@ export function replaceManagers({ store }: BackedUpState, manager: FirstManager,
   const cluster = store.cluster()!;
   const Operations: OperationInit[] = [
     { Action: 'update', ID: cluster.ID, Cluster: { ...cluster, NextRaftID: manager.raftID + 1 } },
-    ...demotions(store.list('Node')),
-    createFirstManager(manager),
+    ...requestVolumeChecks(store, [...demotions(store.list('Node')), createFirstManager(manager)]),
     ...forgetMoves(store),
   ];
   const index = indexAfterRestore(store.index, clock.now());

@@ -30,6 +30,7 @@ export const adviceByCode: Readonly<Partial<Record<ReasonCode, string>>> = {
   'volume-node': 'The task runs only where its data is. Let that node take it again.',
   'volumes-apart': 'Its volumes are on different nodes. Copy the data to one, or remove a mount.',
   'volume-missing': "The node's engine no longer has the volume. Check that its disk is mounted.",
+  'volume-unconfirmed': 'Start the nodes that may have newer data. The task then gets the newest.',
   'volume-external': volumeAdvice,
   'volume-unshared': volumeAdvice,
   'volume-different': volumeAdvice,
@@ -55,7 +56,7 @@ const adviceByExitCode: Readonly<Record<number, string>> = {
 
 function adviceByReason({ Status }: Task): string {
   // The node with its data may be fine, and its volume not.
-  const causes = ['volume-missing', 'no-space', 'disk-space'] as const;
+  const causes = ['volume-unconfirmed', 'volume-missing', 'no-space', 'disk-space'] as const;
   const code = causes.find((one) => hasReason(Status, one)) ?? reasonCodeOf(Status);
   return (code && adviceByCode[code]) ?? '';
 }

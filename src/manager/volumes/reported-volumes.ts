@@ -2,21 +2,29 @@ import { isDeepStrictEqual } from 'node:util';
 import { stackLabel } from '../../model/service/stack-label.js';
 import { isDesiredUp, isFinal } from '../../model/task/task-states.js';
 import type { OperationInit, Task, Volume, VolumeDescription, VolumeOwner, VolumeReport } from '../../model/types.js';
+import { generationIn } from '../../model/volume/generations.js';
 import { nameOfVolume, storageOf } from '../../model/volume/storage.js';
 import type { View } from '../../store/view.js';
 import { updateIfUnchanged } from '../replicated-store/optimistic-updates.js';
+import { followGenerations } from './follow-generations.js';
 import { mustNotStartEmpty } from './lost-data.js';
 import { currentData, hasRun, volumeOfData, writeLocation } from './replica-data.js';
 import { namedVolumesOf, volumeNamesByNode } from './task-volumes.js';
 import { removeVolume } from './volume-operations.js';
 
-/** The operations that make the store agree with a node's report; none if it does. */
+/** The next operations that make the store agree with a node's report; none if it does. */
 export function applyVolumeReport(
   view: View,
   NodeID: string,
   report: VolumeReport,
   newID: () => string,
 ): OperationInit[] {
+  const Volumes = report.Volumes.filter((volume) => generationIn(volume) === undefined);
+  const operations = recordVolumes(view, NodeID, { ...report, Volumes }, newID);
+  return operations.length > 0 ? operations : followGenerations(view, NodeID, report, newID);
+}
+
+function recordVolumes(view: View, NodeID: string, report: VolumeReport, newID: () => string): OperationInit[] {
   const operations = operationsOnAbsent(view, NodeID, report);
   if (report.Volumes.length === 0) return operations;
   const users = usersOn(view, NodeID);
@@ -47,7 +55,9 @@ function operationsOnAbsent(view: View, nodeID: string, report: VolumeReport): O
   for (const volume of view.volumesOfNode(nodeID)) {
     const name = nameOfVolume(volume);
     if (present.has(name) || volume.Description?.Alias) continue;
-    if (removedNames.has(name)) removed.add(volume);
+    // The node itself removes a volume after a move, which restored managers may not know of.
+    const mayHaveMoved = volume.IsUnconfirmed && (volume.IsMissing || view.get('Node', nodeID)?.VolumeCheck);
+    if (removedNames.has(name) && !mayHaveMoved) removed.add(volume);
     if (removed.has(volume) || !hadData(volume)) operations.push(removeVolume(volume));
     else if (!volume.IsMissing && !report.IsIncomplete)
       operations.push(updateIfUnchanged('Volume', { ...volume, IsMissing: true }));

@@ -54,6 +54,8 @@ export interface ReasonFacts {
   'volume-different': 'volume';
   /** The volume of this name on these nodes is moving, or is what a move has left behind. */
   'volume-moving': 'volume';
+  /** The managers were restored from a backup, and these nodes have not reported yet whether they have newer data of the volume. */
+  'volume-unconfirmed': 'volume';
 
   // Pending tasks: other services, and addresses
 

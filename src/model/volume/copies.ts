@@ -17,3 +17,6 @@ export function volumeNamesOf({ Volumes }: Pick<VolumeCopy, 'Volumes'>): string[
 
 /** Of the containers that have `copierLabel`. */
 export const copierNamePrefix = 'shoal-copier-';
+
+/** Of the container that protects a node's volumes from pruning. */
+export const protectionLabel = 'shoal.volume.protection';

@@ -46,6 +46,8 @@ export interface NodeFeature {
   review?(task: Task, container: Container): Explanation | undefined;
   /** The task is to end, whether or not the engine can be told. May be called again. */
   recordEnding?(taskID: string): void;
+  /** The removal of the task's container waits for it. Never rejects. */
+  beforeRemoval?(task: Task): Promise<void> | undefined;
   recordStatus?(taskID: string, status: TaskStatus): void;
   /** Every message of the node's manager. */
   receive?(message: ToNode): void;

@@ -208,7 +208,8 @@ export class TaskContainer {
     }
   }
 
-  remove(container: Container): Promise<void> {
+  async remove(container: Container): Promise<void> {
+    await Promise.all(this.context.features.map((feature) => feature.beforeRemoval?.(this.task)));
     return this.context.changeLimiter.run(() => this.context.engine.remove(container.id));
   }
 

@@ -81,8 +81,8 @@ export class VolumeHarness extends ReconcileHarness {
     const Volumes = [...this.engine(nodeID).values()];
     const report = { Volumes, Removed: this.#removed.get(nodeID) ?? [], IsIncomplete: false };
     this.#removed.delete(nodeID);
-    const operations = applyVolumeReport(this.store, nodeID, report, () => newID(this.random));
-    if (operations.length > 0) this.commit(operations);
+    const nextStep = () => applyVolumeReport(this.store, nodeID, report, () => newID(this.random));
+    for (let operations = nextStep(); operations.length > 0; operations = nextStep()) this.commit(operations);
   }
 
   nodesOf(name: string): string[] {

@@ -1,6 +1,7 @@
 import { closedVolumes, holdsTasks, isUnderWay } from '../../../manager/volumes/changes.js';
 import { hasRun } from '../../../manager/volumes/replica-data.js';
 import { namedVolumesOf } from '../../../manager/volumes/task-volumes.js';
+import { unconfirmedExclusion } from '../../../manager/volumes/volume-checks.js';
 import { complete } from '../../../model/encoding/codec.js';
 import { clusterSetting } from '../../../model/labels/cluster-setting.js';
 import { nodeNameByID } from '../../../model/node/node-names.js';
@@ -164,7 +165,9 @@ export function obstacleTo(view: View, subject: BackupSubject): string | undefin
       return `the volume ${name} has a driver or options, so its data is not in the engine's own folder`;
     if (volume.IsGivenUp || closed.some(({ names }) => names.includes(name)))
       return `the data of the volume ${name} on ${where} was given up, or has moved`;
-    return isUnwritten(view, volume) ? `no task has run with the volume ${name} on ${where} yet` : undefined;
+    return isUnwritten(view, volume)
+      ? `no task has run with the volume ${name} on ${where} yet`
+      : unconfirmedExclusion(view, volume)?.why.text;
   };
   return nodeObstacle(node) ?? subject.Volumes.map(obstacleOf).find((obstacle) => obstacle !== undefined);
 }

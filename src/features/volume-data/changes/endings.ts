@@ -47,6 +47,7 @@ export function completeChange(view: View, change: VolumeChange, now: number): O
   for (const name of volumeNamesOf(change)) {
     const [old, moved] = [view.volumeOn(FromNodeID, name), view.volumeOn(ToNodeID, name)];
     const Owner = old?.Owner ?? { Stack: change.Stack };
+    const generation = { Generation: view.index, SupersededBy: undefined, IsUnconfirmed: undefined };
     const arrived = { Owner, HistoryStartedAt: histories[name] ?? new Date(now).toISOString() };
     // The installation has put the data of an anonymous volume into a real one.
     const Description = moved?.Description?.Alias?.Volume
@@ -54,7 +55,14 @@ export function completeChange(view: View, change: VolumeChange, now: number): O
       : moved?.Description;
     if (moved)
       operations.push(
-        updateIfUnchanged('Volume', { ...moved, Description, ...arrived, IsUnwritten: false, IsGivenUp: false }),
+        updateIfUnchanged('Volume', {
+          ...moved,
+          Description,
+          ...arrived,
+          ...generation,
+          IsUnwritten: false,
+          IsGivenUp: false,
+        }),
       );
   }
   const StateAt = new Date(now).toISOString();

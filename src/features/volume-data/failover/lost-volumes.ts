@@ -1,6 +1,7 @@
 import { deferredNodeOf, isUnderWay, replicaOf } from '../../../manager/volumes/changes.js';
 import { rejoinedNodes } from '../../../manager/volumes/rejoined-nodes.js';
 import { standbysOf } from '../../../manager/volumes/standby.js';
+import { unconfirmedExclusion } from '../../../manager/volumes/volume-checks.js';
 import { nodeDisplayName, nodeNameByID } from '../../../model/node/node-names.js';
 import type { Random } from '../../../model/random.js';
 import { isDesiredUp } from '../../../model/task/task-states.js';
@@ -72,6 +73,8 @@ export function automaticPromotion(
   if (rejoinedNodes(view).has(node.ID)) return 'its machine has joined again';
   if (node.Spec?.Availability === 'drain' && isExpected)
     return `${nodeDisplayName(node)} was drained with its data, so its tasks wait for it`;
+  const unconfirmed = unconfirmedExclusion(view, view.volumeOn(node.ID, group.names[0]!));
+  if (unconfirmed !== undefined) return unconfirmed.why.text;
   const tasks = tasksOfGroup(view, node.ID, group);
   const writers = [...tasks, ...group.uses.flatMap((use) => liveTasksOf(view, use))].filter((task) =>
     mayWrite(view, task, node, group),

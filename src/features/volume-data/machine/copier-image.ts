@@ -29,8 +29,7 @@ export function copierCommand(program: CopierProgram): string[] {
 
 /** An image of this daemon's own Node.js and the programs that work on volumes, so that no registry is needed. */
 export class CopierImage {
-  readonly #tag = runtimeTag();
-  readonly name = `${repository}:${this.#tag}`;
+  readonly name = `${repository}:${runtimeTag()}`;
   #providing: Promise<void> | undefined;
 
   constructor(
@@ -50,14 +49,7 @@ export class CopierImage {
     if (await this.#exists()) return;
     const libraries = await runtimeLibraries().catch(cannotPack);
     const files = await imageFiles(libraries).catch(cannotPack);
-    const upload = tar.pack();
-    // The image has no cache of the loader, which finds libraries in unusual places.
-    const changes = `ENV LD_LIBRARY_PATH=${[...new Set(libraries.map((path) => dirname(path)))].join(':')}`;
-    const query = { fromSrc: '-', repo: repository, tag: this.#tag, changes };
-    const [answer] = await Promise.all([
-      this.engine.request('an import', 'POST', '/images/create', { query, upload, timeout_ms: importTimeout_ms }),
-      pack(files, upload).catch(cannotPack),
-    ]).finally(() => upload.destroy());
+    const answer = await importImage(this.engine, this.name, files, libraries);
     if (!(await this.#exists())) {
       const text = Buffer.isBuffer(answer) ? answer.toString() : JSON.stringify(answer);
       throw new ShoalError('unavailable', `the engine did not import the image ${this.name}: ${text.trim()}`);
@@ -84,15 +76,37 @@ export class CopierImage {
   }
 }
 
+/** `files`: those of this machine, by their paths in the image. Resolves with the engine's response, which may hold an error. */
+export async function importImage(
+  engine: EngineCalls,
+  name: string,
+  files: ReadonlyMap<string, string>,
+  libraries: readonly string[],
+): Promise<unknown> {
+  const upload = tar.pack();
+  // The image has no cache of the loader, which finds libraries in unusual places.
+  const changes = `ENV LD_LIBRARY_PATH=${[...new Set(libraries.map((path) => dirname(path)))].join(':')}`;
+  const query = { fromSrc: '-', repo: name, changes };
+  const [answer] = await Promise.all([
+    engine.request('an import', 'POST', '/images/create', { query, upload, timeout_ms: importTimeout_ms }),
+    pack(files, upload).catch(cannotPack),
+  ]).finally(() => upload.destroy());
+  return answer;
+}
+
 function cannotPack(cause: unknown): never {
   throw new ShoalError('unavailable', `cannot make an image of Shoal's files: ${messageOf(cause)}`, { cause });
 }
 
-/** The loader and the libraries of Node.js. The loader of glibc lists them itself: a daemon's own image may have no `ldd`. */
-export async function runtimeLibraries(): Promise<string[]> {
+/** The loader and the libraries of a program. The loader of glibc lists them itself: a daemon's own image may have no `ldd`. */
+export async function librariesOf(program: string, harmlessArgument: string): Promise<string[]> {
   const env = { ...process.env, LD_TRACE_LOADED_OBJECTS: '1' };
-  const { stdout } = await promisify(execFile)(process.execPath, ['--version'], { env });
-  const paths = [...stdout.matchAll(/(\/\S+) \(0x[0-9a-f]+\)/g)].map(([, path]) => path!);
+  const { stdout } = await promisify(execFile)(program, [harmlessArgument], { env });
+  return [...stdout.matchAll(/(\/\S+) \(0x[0-9a-f]+\)/g)].map(([, path]) => path!);
+}
+
+export async function runtimeLibraries(): Promise<string[]> {
+  const paths = await librariesOf(process.execPath, '--version');
   if (paths.length === 0)
     throw new Error('volumes move only with a Node.js that uses glibc, such as that of its packages');
   return paths;

@@ -1,10 +1,17 @@
 import type Docker from 'dockerode';
 import { ShoalError } from '../../../model/errors.js';
 import type { VolumeAlias, VolumeDescription } from '../../../model/types.js';
-import { copierLabel, copierNamePrefix, copyLabel, copyVolumeName } from '../../../model/volume/copies.js';
+import {
+  copierLabel,
+  copierNamePrefix,
+  copyLabel,
+  copyVolumeName,
+  protectionLabel,
+} from '../../../model/volume/copies.js';
 import { boundDirectoryOf, isWithin } from '../../../model/volume/directories.js';
 import { labelNames } from '../../../worker/container/labels.js';
 import { ignoreStatuses } from '../../../worker/engine/engine-requests.js';
+import type { VolumeProtection } from '../protection/volume-protection.js';
 import type { EngineCalls } from './engine-calls.js';
 import type { VolumeUser } from './volume-machine.js';
 
@@ -39,6 +46,7 @@ export function requirePlainVolume({ Name, Driver, Options }: Omit<EngineVolume,
 export class CopyVolumes {
   constructor(
     private readonly engine: EngineCalls,
+    private readonly protection?: VolumeProtection,
     private readonly aliases: ReadonlyMap<string, VolumeAlias> = new Map(),
   ) {}
 
@@ -66,8 +74,14 @@ export class CopyVolumes {
     return (await Promise.all(names.map((name) => this.find(name)))).filter((volume) => volume !== undefined);
   }
 
-  /** One that exists stays as it is. */
-  create({ Name, Driver, Options, Labels }: NewVolume): Promise<EngineVolume> {
+  /** One that exists stays as it is. If it is to be protected, it is so before it gets data. */
+  async create(volume: NewVolume): Promise<EngineVolume> {
+    const created = await this.#create(volume);
+    await this.protection?.refresh();
+    return created;
+  }
+
+  #create({ Name, Driver, Options, Labels }: NewVolume): Promise<EngineVolume> {
     const body = { Name, Driver, DriverOpts: Options, Labels };
     return this.engine.request('a creation of a volume', 'POST', '/volumes/create', { body });
   }
@@ -75,7 +89,9 @@ export class CopyVolumes {
   /** Without the labels of the originals, by which a stack would take them for its own. The state is created last, and returned first. */
   async createCopy(copyID: string, volumes: readonly string[]): Promise<EngineVolume[]> {
     const kind = { Driver: 'local', Options: {}, Labels: { [copyLabel]: copyID } };
-    const data = await Promise.all(volumes.map((name) => this.create({ Name: copyVolumeName(copyID, name), ...kind })));
+    const data = await Promise.all(
+      volumes.map((name) => this.#create({ Name: copyVolumeName(copyID, name), ...kind })),
+    );
     return [await this.create({ Name: copyVolumeName(copyID), ...kind }), ...data];
   }
 
@@ -95,9 +111,11 @@ export class CopyVolumes {
   }
 
   async remove(name: string): Promise<void> {
-    await this.engine
-      .request('a removal of a volume', 'DELETE', pathOf(name), { timeout_ms: removalTimeout_ms })
-      .catch(ignoreStatuses(404));
+    const remove = () =>
+      this.engine
+        .request('a removal of a volume', 'DELETE', pathOf(name), { timeout_ms: removalTimeout_ms })
+        .catch(ignoreStatuses(404));
+    await (this.protection?.whileReleased(name, remove) ?? remove());
   }
 
   /** Leaves those that a container mounts. */
@@ -108,7 +126,7 @@ export class CopyVolumes {
   async users(volumes: readonly string[]): Promise<(VolumeUser & { id: string; isPaused: boolean })[]> {
     if (volumes.length === 0) return [];
     return (await this.#containersWith(volumes))
-      .filter((container) => !isCopier(container))
+      .filter((container) => !isCopier(container) && !isProtection(container))
       .map(({ Id, Names, Labels, State }) => ({
         id: Id,
         name: Names?.[0]?.slice(1) ?? Id,
@@ -144,6 +162,10 @@ export class CopyVolumes {
 function isCopier({ Labels, Names }: Docker.ContainerInfo): boolean {
   const isLabelled = Labels?.[copierLabel] !== undefined && Labels[labelNames.taskID] === undefined;
   return isLabelled && Boolean(Names?.[0]?.startsWith(`/${copierNamePrefix}`));
+}
+
+export function isProtection({ Labels }: Docker.ContainerInfo): boolean {
+  return Labels?.[protectionLabel] !== undefined && Labels[labelNames.taskID] === undefined;
 }
 
 function pathOf(name: string): string {

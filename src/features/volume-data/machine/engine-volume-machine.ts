@@ -7,6 +7,7 @@ import type { Dialer, IdentityOf } from '../../../security/identity.js';
 import type { EngineAccess } from '../../../worker/engine/engine-requests.js';
 import { finishCopy } from '../copier/finish-copy.js';
 import { startTransfer } from '../copier/transfer.js';
+import type { VolumeProtection } from '../protection/volume-protection.js';
 import { ResticMachine } from '../restic/restic-machine.js';
 import { CopierContainers, type RunningCopier, receiverCapabilities, senderCapabilities } from './copier-containers.js';
 import { CopyVolumes, copyVolumeNames, requirePlainVolume } from './copy-volumes.js';
@@ -24,6 +25,7 @@ export interface VolumeMachineOptions extends Pick<Runtime, 'clock' | 'log'> {
   diskReserve: DiskReserve;
   dialer: Dialer;
   identityOf: IdentityOf;
+  protection?: VolumeProtection;
   /** The prefix of the paths of PauseRecords. */
   pauseRecords: string | undefined;
 }
@@ -49,7 +51,7 @@ export class EngineVolumeMachine implements VolumeMachine {
     aliases?: ReadonlyMap<string, VolumeAlias>,
   ) {
     const engine = new EngineCalls(options.engine);
-    this.#volumes = new CopyVolumes(engine, aliases);
+    this.#volumes = new CopyVolumes(engine, options.protection, aliases);
     this.#containers = new CopierContainers(engine, options.nodeID, options.log, options.diskReserve);
     this.#swaps = new VolumeSwaps(this.#volumes, this.#containers, options.clock);
     this.#freezes = new Freezes(engine, this.#volumes, pauses, inherited);

@@ -120,6 +120,8 @@ export class ReconcileQueue {
 
   /** Whether anything is due after the change. */
   recordChange({ kind, id, before, after }: Change, view: View): boolean {
+    if (kind === 'Volume' && (after as Volume | undefined)?.SupersededBy)
+      this.#addServicesOnNode((after as Volume).NodeID, view);
     if (kind === 'Service') {
       this.#due.add(id);
       this.#addDependents(((after ?? before) as Service).Spec?.Name ?? '');
@@ -221,7 +223,7 @@ function claimsOf({ Spec }: Service): string {
 /** The fields that determine whether tasks may be placed on a node, and stay there. */
 function placementFields(node: Node): unknown {
   const { TLSInfo: _, Http: __, ...description } = node.Description ?? {};
-  return [node.Spec, description, node.Status?.State, node.Status?.Addr, isLowOnDisk(node)];
+  return [node.Spec, description, node.Status?.State, node.Status?.Addr, isLowOnDisk(node), node.VolumeCheck];
 }
 
 function planningFields(cluster: Cluster | undefined): string {

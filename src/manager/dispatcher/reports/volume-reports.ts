@@ -4,9 +4,10 @@ import { codeOf, messageOf } from '../../../model/errors.js';
 import { isEnabled } from '../../../model/feature-level.js';
 import { newID } from '../../../model/ids.js';
 import type { Random } from '../../../model/random.js';
-import type { Cluster, Task, Volume, VolumeReport } from '../../../model/types.js';
+import type { Cluster, Task, Volume, VolumeChange, VolumeReport } from '../../../model/types.js';
 import { isNamedVolume } from '../../../model/volume/storage.js';
 import type { Change, Commit, Proposer, View } from '../../../store/view.js';
+import { isUnderWay } from '../../volumes/changes.js';
 import { hasRun } from '../../volumes/replica-data.js';
 import { applyVolumeReport } from '../../volumes/reported-volumes.js';
 import { validateVolumeReport } from '../sessions/node-input.js';
@@ -51,6 +52,11 @@ export class VolumeReports {
       this.#markDue((after as Task).NodeID); // the volume has an owner and data now
     else if (kind === 'Cluster' && (before as Cluster)?.FeatureLevel !== (after as Cluster)?.FeatureLevel)
       for (const nodeID of this.#reports.keys()) this.#markDue(nodeID);
+    else if (kind === 'VolumeChange' && after !== undefined && !isUnderWay(after as VolumeChange)) {
+      // Unknown generations of its volumes have waited for its end.
+      for (const { Name } of (after as VolumeChange).Volumes)
+        for (const { NodeID } of this.options.store.volumesNamed(Name)) this.#markDue(NodeID);
+    }
   }
 
   #markDue(nodeID: string): void {

@@ -15,7 +15,8 @@ import { removedNodes } from '../../volumes/removed-nodes.js';
 import { currentData, dataOfTask, hasRun, type ReplicaData, volumeOfData } from '../../volumes/replica-data.js';
 import { isTemplatedMount, namedMountsOf, namedVolumesOf } from '../../volumes/task-volumes.js';
 import { isSharedByHand, unfitNodes } from '../../volumes/unfit-nodes.js';
-import { copiesFor } from '../../volumes/unused-copies.js';
+import { copiesFor, volumesFor } from '../../volumes/unused-copies.js';
+import { unconfirmedExclusion } from '../../volumes/volume-checks.js';
 import type { ReconcileContext } from '../context.js';
 import type { FeaturePlanning, RecoveryAdviser } from '../feature-planning.js';
 import type { ServiceReconciler } from '../service-reconciler.js';
@@ -31,6 +32,7 @@ export class VolumePlacement {
   #implicit: ReadonlyMap<string, readonly Mount[]> | undefined;
   #data: readonly ReplicaData[] | undefined;
   #dataByUse: Map<string, ReplicaData[]> | undefined;
+  #hasUncheckedNodes: boolean | undefined;
   #withData: ReadonlySet<Volume | undefined> | undefined;
 
   constructor(private readonly context: ReconcileContext) {}
@@ -73,9 +75,14 @@ export class VolumePlacement {
       return this.#withData.has(volume);
     };
     const { service } = reconciler;
+    this.#hasUncheckedNodes ??= [...view.list('Node')].some(({ VolumeCheck }) => VolumeCheck);
     return this.#mountsOf(reconciler, spec).flatMap((mount) => {
       const ownData = () => this.#dataOf(service.Spec?.Name ?? '', mount.Source);
-      return unfitNodes(view, { service, slot, mount, hasCurrentData, ownData });
+      const volumes = this.#hasUncheckedNodes
+        ? volumesFor(view, mount.Source, { serviceName: service.Spec?.Name ?? '', slot })
+        : [];
+      const unconfirmed = volumes.flatMap((volume) => unconfirmedExclusion(view, volume) ?? []);
+      return [...unconfirmed, ...unfitNodes(view, { service, slot, mount, hasCurrentData, ownData })];
     });
   }
 

@@ -1,6 +1,7 @@
 import type { Logger } from 'winston';
 import { LeaseKeeper } from '../../../../src/features/leases/node.js';
 import { VolumeWorker } from '../../../../src/features/volume-data/node.js';
+import { VolumeProtection } from '../../../../src/features/volume-data/protection/volume-protection.js';
 import { type LeveledStateMachine, ManagerRuntime } from '../../../../src/manager/runtime/manager-runtime.js';
 import type { Clock } from '../../../../src/model/async/clock.js';
 import { ShoalError } from '../../../../src/model/errors.js';
@@ -26,6 +27,7 @@ import { type EngineWitness, engineFor, WatchedEngine } from './engine.js';
 import { SimulatedEntrance } from './entrance.js';
 import { VolumeDisk } from './volume-disk.js';
 import { SimulatedVolumeMachine } from './volume-machine.js';
+import { simulatedProtection } from './volume-protection.js';
 import { SimulatedWatchdog } from './watchdog.js';
 
 /** What all hosts stand on. */
@@ -258,7 +260,12 @@ export class Host {
       tmpfsDirectory: undefined,
       features: {
         startLeaseKeeper: (node) => new LeaseKeeper(node, this.watchdog),
-        startVolumeWorker: (node) => new VolumeWorker(node, new SimulatedVolumeMachine(ground, this, alive)),
+        startVolumeWorker: (node) =>
+          new VolumeWorker(
+            node,
+            new SimulatedVolumeMachine(ground, this, alive),
+            new VolumeProtection(node, simulatedProtection(this.volumes)),
+          ),
       },
       onTLSChange: () => () => {},
       tlsInfo: () => ({ TrustRoot: '', CertIssuerSubject: '', CertIssuerPublicKey: '' }),

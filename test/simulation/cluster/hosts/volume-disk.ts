@@ -39,6 +39,8 @@ export function volumeNamesOf({ config }: SimulatedContainer): string[] {
 export class VolumeDisk {
   private readonly stored = new Map<string, StoredCopy>();
   readonly copies: ReadonlyMap<string, StoredCopy> = this.stored;
+  /** The volumes that a prune spares, besides those of running containers. */
+  protectedNames: readonly string[] = [];
   /** No copy finds room. */
   isFull = false;
   /** Of the daemon that runs. Each start of one has an object of its own. */

@@ -1,0 +1,110 @@
+import { existsSync } from 'node:fs';
+import { isDeepStrictEqual } from 'node:util';
+import type Docker from 'dockerode';
+import { codeOf, ShoalError } from '../../../model/errors.js';
+import { newID } from '../../../model/ids.js';
+import type { Random } from '../../../model/random.js';
+import { protectionLabel } from '../../../model/volume/copies.js';
+import { ignoreStatuses } from '../../../worker/engine/engine-requests.js';
+import { CopyVolumes, isProtection } from '../machine/copy-volumes.js';
+import type { EngineCalls } from '../machine/engine-calls.js';
+import type { ProtectionEngine } from './volume-protection.js';
+
+const image = 'shoal-volume-protection:1';
+const longestSleep_s = 2 ** 31 - 1;
+/** The engine ignores the options for a volume that exists, and refuses this one for a new volume: so none is ever created empty. */
+const onlyIfExists = { NoCopy: true, DriverConfig: { Name: 'local', Options: { 'must-exist': 'true' } } };
+
+const mountedBy = ({ Mounts }: Docker.ContainerInfo) => (Mounts ?? []).flatMap(({ Name }) => Name ?? []).sort();
+
+/** A prune spares only the volumes of running containers. So one container mounts them all and sleeps, and the engine restarts it after a reboot. */
+export class ProtectionContainer implements ProtectionEngine {
+  readonly volumes: CopyVolumes;
+
+  constructor(
+    private readonly engine: EngineCalls,
+    private readonly random: Random,
+  ) {
+    this.volumes = new CopyVolumes(engine);
+  }
+
+  async protectedNames(): Promise<string[]> {
+    return (await this.#list()).flatMap(mountedBy);
+  }
+
+  /** Mounts cannot change, so the container is replaced. The new one runs before the old one is removed. */
+  async protect(names: readonly string[]): Promise<void> {
+    const found = await this.#list();
+    const running = found.filter(({ State }) => State === 'running' || State === 'paused');
+    let kept = running.find((one) => isDeepStrictEqual(mountedBy(one), [...names].sort()));
+    let hasFailed = false;
+    try {
+      if (kept !== undefined || names.length === 0) return;
+      const crashing = found.find(({ State }) => State === 'restarting');
+      if (crashing !== undefined)
+        throw new ShoalError('unavailable', `its container keeps exiting: ${crashing.Status}`);
+      // A prune can spoil one attempt: it removes a container that has not started yet.
+      await this.#start(names).catch(() => this.#start(names));
+    } catch (error) {
+      hasFailed = true;
+      // On a full disk no container starts, and the owner must still be able to discard a copy.
+      kept = running.find((one) => mountedBy(one).every((name) => names.includes(name)));
+      throw error;
+    } finally {
+      for (const one of found) if (one !== kept) await this.#remove(`/containers/${one.Id}`);
+      // A power cut can leave the image with empty files, so the next attempt imports it again.
+      if (hasFailed && kept === undefined) await this.#remove(`/images/${image}`);
+    }
+  }
+
+  async #list(): Promise<Docker.ContainerInfo[]> {
+    const query = { all: true, filters: JSON.stringify({ label: [protectionLabel] }) };
+    const found = await this.engine.request<Docker.ContainerInfo[]>('a list', 'GET', '/containers/json', { query });
+    return found.filter(isProtection);
+  }
+
+  async #start(names: readonly string[]): Promise<void> {
+    const mount = { Type: 'volume', ReadOnly: true, VolumeOptions: onlyIfExists };
+    const body = {
+      Image: image,
+      Cmd: ['/sleep', String(longestSleep_s)],
+      User: '65534:65534',
+      Labels: { [protectionLabel]: 'true' },
+      StopSignal: 'SIGKILL', // as process 1 it ignores the others, which would delay a shutdown
+      NetworkDisabled: true,
+      HostConfig: {
+        RestartPolicy: { Name: 'always' },
+        NetworkMode: 'none',
+        ReadonlyRootfs: true,
+        CapDrop: ['ALL'],
+        SecurityOpt: ['no-new-privileges'],
+        LogConfig: { Type: 'none' },
+        Mounts: names.map((Source) => ({ ...mount, Source, Target: `/volumes/${Source}` })),
+      },
+    };
+    const query = { name: `shoal-volume-protection-${newID(this.random).slice(0, 8)}` };
+    const create = () => this.engine.request<{ Id: string }>('a create', 'POST', '/containers/create', { query, body });
+    const { Id } = await create().catch((error) =>
+      codeOf(error) === 'not-found' ? this.#importImage().then(create) : Promise.reject(error),
+    );
+    await this.engine.request('a start', 'POST', `/containers/${Id}/start`).catch(async (error) => {
+      await this.#remove(`/containers/${Id}`);
+      throw error;
+    });
+  }
+
+  /** Of this machine's `sleep`, which needs a fiftieth of the disk space and memory of Node.js. */
+  async #importImage(): Promise<void> {
+    const { importImage, librariesOf } = await import('../machine/copier-image.js');
+    const directories = ['/usr/bin', '/bin', ...(process.env.PATH ?? '').split(':')];
+    const program = directories.map((directory) => `${directory}/sleep`).find((path) => existsSync(path));
+    if (program === undefined) throw new ShoalError('not-found', "the program sleep is not in the daemon's PATH");
+    const libraries = await librariesOf(program, '0');
+    const files = new Map([['/sleep', program], ...libraries.map((path) => [path, path] as const)]);
+    await importImage(this.engine, image, files, libraries);
+  }
+
+  async #remove(path: string): Promise<void> {
+    await this.engine.request('a removal', 'DELETE', path, { query: { force: true } }).catch(ignoreStatuses(404, 409));
+  }
+}

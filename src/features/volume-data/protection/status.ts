@@ -1,0 +1,79 @@
+import { type FeatureStatus, newProblem } from '../../../manager/status/judgement.js';
+import { uncheckedNodes } from '../../../manager/volumes/volume-checks.js';
+import { isEnabled, levelOf, supportedLevelOf, versionOfLevel } from '../../../model/feature-level.js';
+import { nodeDisplayName, nodeNameByID } from '../../../model/node/node-names.js';
+import type { Problem } from '../../../model/status/report.js';
+import { joinedNames } from '../../../model/text.js';
+import type { Node, VolumeCopy } from '../../../model/types.js';
+import { copyVolumeName, volumeNamesOf } from '../../../model/volume/copies.js';
+import type { View } from '../../../store/view.js';
+
+export const protectionStatus: FeatureStatus = {
+  problems: (view) => [
+    ...[...view.list('Node')].flatMap((node) => unprotectedProblem(view, node) ?? []),
+    ...uncheckedNodes(view).flatMap((node) => uncheckedProblem(view, node) ?? []),
+    ...[...view.list('VolumeCopy')].flatMap((copy) => foundCopyProblem(view, copy) ?? []),
+  ],
+};
+
+function unprotectedProblem(view: View, node: Node): Problem | undefined {
+  const [level, name] = [levelOf('volume-recovery'), nodeDisplayName(node)];
+  const isTooOld = isEnabled('volume-recovery', view.cluster()) && supportedLevelOf(node) < level;
+  const hasCopy = () => [...view.list('VolumeCopy')].some(({ NodeID }) => NodeID === node.ID);
+  if (node.Status?.State !== 'ready' || !(isTooOld ? hasCopy() : node.ProtectionError)) return undefined;
+  // The engine's message may name volumes of any stack.
+  const cause = view.stackLimit ? '' : (node.ProtectionError ?? '');
+  return newProblem('volumes-unprotected', node.ID, {
+    Severity: 'warning',
+    Message: `${name} cannot protect its volumes and copies from pruning`,
+    Details: isTooOld ? `That needs Shoal ${versionOfLevel(level)} or newer on the node.` : cause,
+    Remedy: 'Do not prune volumes there until the cause is fixed. The protection then starts by itself.',
+    Facts: { node: name, nodeID: node.ID },
+  });
+}
+
+function uncheckedProblem(view: View, node: Node): Problem | undefined {
+  const isAwaited = [...view.list('Volume')].some(
+    ({ IsUnconfirmed, NodeID }) => IsUnconfirmed && view.get('Node', NodeID)?.Status?.State === 'ready',
+  );
+  if (node.Status?.State !== 'down' || !isAwaited) return undefined;
+  const name = nodeDisplayName(node);
+  return newProblem('volumes-unconfirmed', node.ID, {
+    Severity: 'warning',
+    Message: `${name} has not reported its volumes since the managers were restored`,
+    Details:
+      'A promotion or restore after their backup may have put newer data there. Tasks with local volumes keep running, but once stopped they wait for it.',
+    Remedy: `Start ${name}. If it is lost, or you know that it has no newer data, stop waiting for it:`,
+    Command: `shoal node update --availability drain ${node.ID}`,
+    Facts: { node: name, nodeID: node.ID },
+  });
+}
+
+function foundCopyProblem(view: View, copy: VolumeCopy): Problem | undefined {
+  if (!copy.MayBeNewer || copy.IsDiscarded || copy.IsInPlace) return undefined;
+  const [names, node] = [volumeNamesOf(copy), nodeNameByID(view, copy.NodeID)];
+  return newProblem('volume-copy-found', copy.ID, {
+    Severity: 'warning',
+    Message: `${node} has a copy of ${joinedNames(names, 'and')} that the managers had no record of`,
+    Details: `It may have writes that the data in use lacks, and is kept until you discard it. Its files are in the engine's volume ${copyVolumeName(copy.ID, names[0])} there.`,
+    ...nextStepFor(view, copy, names[0]!),
+    Facts: { node, nodeID: copy.NodeID, volumes: names.join(','), copy: copy.ID },
+  });
+}
+
+function nextStepFor(view: View, { ID, NodeID }: VolumeCopy, name: string): Pick<Problem, 'Remedy' | 'Command'> {
+  const step = (text: string, Command: string) => ({
+    Remedy: `Compare the two. To continue from the copy, ${text}:`,
+    Command,
+  });
+  const [current, ...others] = [...view.volumesNamed(name)].filter(({ IsGivenUp }) => !IsGivenUp);
+  if (view.get('Node', NodeID)?.Spec?.Availability !== 'active')
+    return step('first activate its node', `shoal node update --availability active ${NodeID}`);
+  if (others.length > 0)
+    return step('first find the replica that it belongs to', `shoal volume ls --filter name=${name}`);
+  const from = current ? ` --from ${current.NodeID}` : '';
+  return step(
+    'run this, and then again without --dry-run',
+    `shoal volume promote --dry-run --copy ${ID}${from} ${name}`,
+  );
+}

@@ -1,0 +1,125 @@
+import { groupBy } from '../../model/collections.js';
+import { isEnabled } from '../../model/feature-level.js';
+import type { OperationInit, Volume, VolumeGeneration, VolumeReport } from '../../model/types.js';
+import { copyLabel, copyVolumeName, volumeNamesOf } from '../../model/volume/copies.js';
+import { generationIn } from '../../model/volume/generations.js';
+import { nameOfVolume } from '../../model/volume/storage.js';
+import type { View } from '../../store/view.js';
+import { updateIfUnchanged } from '../replicated-store/optimistic-updates.js';
+import { closedVolumes, isUnderWay, replicaOf } from './changes.js';
+import { currentData, volumeLocationID, volumeOfData, writeLocation } from './replica-data.js';
+import { isPromotable, standbysOf } from './standby.js';
+
+/**
+ * The next step by which managers catch up with the moves, promotions and restores that a node knows of and they do not; none at the end. The store
+ * must have the report's volumes. No step removes data.
+ */
+export function followGenerations(
+  view: View,
+  nodeID: string,
+  report: VolumeReport,
+  newID: () => string,
+): OperationInit[] {
+  const node = view.get('Node', nodeID);
+  if (node === undefined || !isEnabled('volume-recovery', view.cluster())) return [];
+  const unknown = report.Volumes.flatMap((one) => generationIn(one) ?? []).filter((one) =>
+    isUnknown(view, nodeID, one),
+  );
+  const newest = Math.max(...unknown.map(({ Index }) => Index));
+  // The volumes of one change go together. They share standby copies, each of which is written once.
+  const adoptions = unknown.filter(({ Index }) => Index === newest).flatMap((one) => adopt(view, nodeID, one));
+  if (adoptions.length > 0) return [...new Map(adoptions.map((one) => [JSON.stringify(one), one])).values()];
+  const operations = setSupersededAside(view, nodeID, newID);
+  if (!node.VolumeCheck) return operations;
+  return [
+    ...operations,
+    ...recordCopies(view, nodeID, report),
+    updateIfUnchanged('Node', { ...node, VolumeCheck: undefined }),
+  ];
+}
+
+function isUnknown(view: View, nodeID: string, { ClusterID, Volume: name, Index }: VolumeGeneration): boolean {
+  const volume = view.volumeOn(nodeID, name);
+  if (ClusterID !== view.cluster()?.ID || volume?.IsMissing !== false || Index <= (volume.Generation ?? 0))
+    return false;
+  const isChanging = [...view.list('VolumeChange')].some((one) => isUnderWay(one) && volumeNamesOf(one).includes(name));
+  return !isChanging && !closedVolumes(view).some((one) => one.nodeID === nodeID && one.names.includes(name));
+}
+
+/** Gives the volume to its replicas, unless they have gone on with another one since. */
+function adopt(view: View, nodeID: string, { Volume: name, Index, Uses }: VolumeGeneration): OperationInit[] {
+  const own = view.volumeOn(nodeID, name)!;
+  const record = (fields: Partial<Volume> = {}) =>
+    updateIfUnchanged('Volume', { ...own, Generation: Index, ...fields });
+  // The same data, on a machine that has joined again.
+  if ([...view.volumesNamed(name)].some(({ Generation }) => Generation === Index)) return [record()];
+  const current = currentData(view);
+  const uses = Uses.flatMap((use) => use.Sources.map((source) => ({ replica: replicaOf(use), source })));
+  const known = uses.flatMap(({ source, replica }) => current.get(volumeLocationID(source, replica)) ?? []);
+  const elsewhere = known.filter((data) => data.nodeID !== nodeID);
+  const [rival] = elsewhere.flatMap((data) => volumeOfData(view, data) ?? []);
+  const usersOf = (volume: Volume) => [...current.values()].filter((data) => volumeOfData(view, data) === volume);
+  const rivalGeneration = rival?.Generation ?? 0;
+  if (Math.max(rivalGeneration, ...elsewhere.map(({ index }) => index)) > Index) {
+    if (rival?.IsMissing !== false || usersOf(own).length > 0) return [record()];
+    // What managers have chosen without knowing this generation need not be better than it.
+    return [record({ SupersededBy: rival.IsUnconfirmed ? Math.max(rivalGeneration, Index) : Index, IsGivenUp: true })];
+  }
+  const moving = [...uses, ...(rival ? usersOf(rival) : [])];
+  const tasks = [...(rival ? view.tasksOfNode(rival.NodeID) : [])].filter((task) =>
+    moving.some(({ replica }) => replica.serviceName === task.ServiceName && replica.slot === task.Slot),
+  );
+  const index = Math.max(Index, ...tasks.map(({ CreatedIndex }) => CreatedIndex));
+  const flags = { IsGivenUp: false, IsUnwritten: false, IsUnconfirmed: true, SupersededBy: undefined };
+  return [
+    record({ ...flags, Owner: (rival ?? own).Owner }),
+    ...(rival ? [updateIfUnchanged('Volume', { ...rival, SupersededBy: Index, IsGivenUp: true })] : []),
+    ...moving.map(({ replica, source }) => writeLocation(view, { replica, source, nodeID, isLocal: true, index })),
+    // They are of the data that this generation has replaced, and must be neither renewed nor promoted automatically.
+    ...standbysOf(view, rival?.NodeID ?? nodeID, name).map((copy) =>
+      updateIfUnchanged('VolumeCopy', { ...copy, Purpose: 'outdated', HeirNodeID: nodeID, Error: '' }),
+    ),
+  ];
+}
+
+/** Only upon the report of their own node, which may have had a still later generation. */
+function setSupersededAside(view: View, NodeID: string, newID: () => string): OperationInit[] {
+  const superseded = [...view.volumesOfNode(NodeID)].filter(({ SupersededBy }) => SupersededBy);
+  return [...groupBy(superseded, ({ SupersededBy }) => SupersededBy)].flatMap(([generation, volumes]) => {
+    const heir = [...view.volumesNamed(nameOfVolume(volumes[0]!))].find(
+      (one) => one.Generation === generation && one.NodeID !== NodeID,
+    );
+    const copy = { ID: newID(), Purpose: 'outdated', NodeID, IsInPlace: true, Stack: volumes[0]!.Owner?.Stack };
+    const Volumes = volumes.map(({ Description }) => ({ ...Description, Mountpoint: '' }));
+    return [
+      { Action: 'create', VolumeCopy: { ...copy, Volumes, HeirNodeID: heir?.NodeID, MayBeNewer: heir === undefined } },
+      ...volumes.map((volume) => updateIfUnchanged('Volume', { ...volume, SupersededBy: undefined })),
+    ];
+  });
+}
+
+/** Records the copies that the node has got since the backup, and forgets those that it has used up or removed. */
+function recordCopies(view: View, NodeID: string, { Volumes: all, IsIncomplete }: VolumeReport): OperationInit[] {
+  if (IsIncomplete || all.length === 0) return []; // its disk may not be mounted
+  const parts = groupBy(all, ({ Labels }) => Labels[copyLabel] ?? '');
+  const operations: OperationInit[] = [...view.list('VolumeCopy')]
+    .filter((copy) => copy.NodeID === NodeID && isPromotable(copy) && !parts.has(copy.ID))
+    .map((copy) => updateIfUnchanged('VolumeCopy', { ...copy, IsDiscarded: true }));
+  for (const [ID, volumes] of parts) {
+    const prefix = copyVolumeName(ID, '');
+    const names = volumes.flatMap(({ Name }) => (Name.startsWith(prefix) ? Name.slice(prefix.length) : [])).sort();
+    if (ID === '' || names.length === 0 || view.get('VolumeCopy', ID) !== undefined) continue;
+    const originals = names.map((name) => [...view.volumesNamed(name)]);
+    const Volumes = names.map((Name, at) => ({
+      Name,
+      Driver: 'local',
+      Labels: originals[at]![0]?.Description?.Labels,
+    }));
+    const [stack, ...otherStacks] = new Set(originals.flat().map(({ Owner }) => Owner?.Stack));
+    const Stack = otherStacks.length === 0 ? stack : '';
+    // What a change has left behind is older than what it has brought.
+    const kind = /-(old|former|left)$/.test(ID) ? { Purpose: 'replaced' } : { Purpose: 'outdated', MayBeNewer: true };
+    operations.push({ Action: 'create', VolumeCopy: { ID, NodeID, Stack, Volumes, ...kind } });
+  }
+  return operations;
+}

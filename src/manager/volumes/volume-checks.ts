@@ -1,0 +1,77 @@
+import { abbreviatedNodeList } from '../../model/node/node-names.js';
+import { explained, reason } from '../../model/reasons/reasons.js';
+import { isDesiredUp } from '../../model/task/task-states.js';
+import type { Node, OperationInit, Task, Volume } from '../../model/types.js';
+import { nameOfVolume } from '../../model/volume/storage.js';
+import type { NodeExclusion } from '../../scheduler/placement.js';
+import type { View } from '../../store/view.js';
+import { updateIfUnchanged } from '../replicated-store/optimistic-updates.js';
+import { rejoinedNodes } from './rejoined-nodes.js';
+import { currentData, dataOfTask, volumeLocationID, volumeOfData } from './replica-data.js';
+import { namedVolumesOf, reportsVolumes } from './task-volumes.js';
+
+// A node that was down during a promotion or a restore cannot know that its data is outdated, and neither can managers from an earlier backup. Only
+// the node with the newer generation knows, so tasks wait until all nodes that may have one have reported.
+
+/** For a state from a backup. `nodeWrites`: the other operations of that transaction on nodes, which the result includes. */
+export function requestVolumeChecks(view: View, nodeWrites: readonly OperationInit[]): OperationInit[] {
+  const writes = new Map(nodeWrites.map((write) => [write.ID, { ...write, Node: { ...write.Node } }]));
+  const copyNodeIDs = new Set([...view.list('VolumeCopy')].map(({ NodeID }) => NodeID));
+  for (const write of writes.values()) if (write.Action === 'create') write.Node.VolumeCheck = 'required';
+  for (const node of [...view.list('Node')].filter((one) => reportsVolumes(view, one))) {
+    const isPresumedLost = node.Spec?.Role === 'manager' || node.Status?.State === 'down';
+    const VolumeCheck = node.VolumeCheck ?? (isPresumedLost && !copyNodeIDs.has(node.ID) ? 'optional' : 'required');
+    writes.set(node.ID, {
+      Action: 'update',
+      ID: node.ID,
+      Node: { ...(writes.get(node.ID)?.Node ?? node), VolumeCheck },
+    });
+  }
+  const local = [...currentData(view).values()].filter(({ isLocal }) => isLocal);
+  const volumes = new Set(local.flatMap((data) => volumeOfData(view, data) ?? []));
+  return [
+    ...writes.values(),
+    ...[...volumes].map((one) => updateIfUnchanged('Volume', { ...one, IsUnconfirmed: true })),
+  ];
+}
+
+/** The nodes whose report of their volumes tasks wait for. */
+export function uncheckedNodes(view: View): Node[] {
+  const nodes = [...view.list('Node')].filter(
+    (one) => one.VolumeCheck === 'required' && one.Spec?.Availability !== 'drain',
+  );
+  const rejoined = nodes.length === 0 ? undefined : rejoinedNodes(view);
+  return nodes.filter(({ ID }) => !rejoined?.has(ID));
+}
+
+/** The nodes that must report before the volume counts as current. None while a task runs with it: waiting would prevent nothing. */
+function nodesToConfirm(view: View, volume: Volume | undefined): Node[] {
+  if (!volume?.IsUnconfirmed) return [];
+  const own = view.get('Node', volume.NodeID);
+  const others = uncheckedNodes(view).filter(({ ID }) => ID !== volume.NodeID);
+  if (own?.Status?.State !== 'ready') return others;
+  if (own.VolumeCheck) return [own, ...others];
+  const runsWithIt = (task: Task) =>
+    isDesiredUp(task) &&
+    task.Status?.State === 'running' &&
+    namedVolumesOf(view, task).some((one) => one.volume?.ID === volume.ID);
+  return others.length === 0 || [...view.tasksOfNode(own.ID)].some(runsWithIt) ? [] : others;
+}
+
+/** Keeps tasks from a volume that may be outdated, and says why. */
+export function unconfirmedExclusion(view: View, volume: Volume | undefined): NodeExclusion | undefined {
+  const nodes = nodesToConfirm(view, volume);
+  if (volume === undefined || nodes.length === 0) return undefined;
+  const [name, own] = [nameOfVolume(volume), rejoinedNodes(view).get(volume.NodeID)?.ID ?? volume.NodeID];
+  const text = `the managers were restored from a backup, and ${abbreviatedNodeList(nodes)} may have newer data of the volume ${name}`;
+  return { nodeIDs: new Set([own]), why: explained(text, reason('volume-unconfirmed', { volume: name }, nodes)) };
+}
+
+/** Whether restored managers have found a later generation of the task's data on another node. */
+export function hasSupersededData(view: View, task: Task): boolean {
+  return dataOfTask(view, task).some((data) => {
+    const location = view.get('VolumeLocation', volumeLocationID(data.source, data.replica));
+    if (location === undefined || location.NodeID === task.NodeID || location.TaskIndex < data.index) return false;
+    return volumeOfData(view, { ...data, nodeID: location.NodeID })?.IsUnconfirmed;
+  });
+}

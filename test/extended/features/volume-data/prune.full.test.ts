@@ -1,0 +1,160 @@
+import assert from 'node:assert/strict';
+import { EngineCalls } from '../../../../src/features/volume-data/machine/engine-calls.js';
+import { ProtectionContainer } from '../../../../src/features/volume-data/protection/protection-container.js';
+import type { Host } from '../../../../src/lab/hosts/host.js';
+import { systemClock } from '../../../../src/model/async/clock.js';
+import { seededRandom } from '../../../../src/model/random.js';
+import { DockerEngine } from '../../../../src/worker/engine/docker-engine.js';
+import {
+  addStandby,
+  awaitProblem,
+  createDatabase,
+  inDatabase,
+  onEngine,
+  problemsOf,
+  protectionOn,
+} from '../../../helpers/data-lab.js';
+import { eventually } from '../../../helpers/eventually.js';
+import { docker, formCluster, shoal, shoalOutput, useTestLab } from '../../../helpers/lab.js';
+import { nodesReady } from '../../../helpers/service.js';
+
+describe('the protection from docker system prune', function () {
+  this.timeout(240_000);
+  const lab = useTestLab(2);
+  const manager = () => lab().hosts[0]!;
+  const worker = () => lab().hosts[1]!;
+  const run = (line: string) => shoalOutput(manager(), ...line.split(' '));
+  const dataVolumes = (host: Host) => onEngine(host, 'volume', 'ls', '--quiet', '--filter=name=data');
+  const awaitProtection = (host: Host) =>
+    eventually(
+      async () => (await protectionOn(host, '--filter=volume=data')).length === 1,
+      'data is protected',
+      60_000,
+    );
+
+  /** Prunes all that can be, and checks that only an unused volume has gone. */
+  async function prune(host: Host, at: 'engine' | 'cluster'): Promise<void> {
+    const before = await dataVolumes(host);
+    await onEngine(host, 'volume', 'create', 'unused-data');
+    const [version] = await onEngine(host, 'version', '--format={{.Server.APIVersion}}');
+    for (const line of ['system prune -af --volumes', ...(Number(version) >= 1.42 ? ['volume prune -af'] : [])]) {
+      const { code, stderr } = await docker(host, at, ...line.split(' '));
+      assert.equal(code, 0, stderr);
+    }
+    assert.deepEqual(await dataVolumes(host), before);
+  }
+
+  before(async () => {
+    await formCluster(lab(), 1);
+    await nodesReady(manager(), 2);
+    // No registry has the image, so a container keeps it from the prunes.
+    for (const host of lab().hosts)
+      await onEngine(host, 'run', '-d', '--restart=always', '--network=none', 'shoal/web:1');
+    await createDatabase(manager(), worker());
+    await inDatabase(worker(), 'echo kept >/data/file; sync');
+    await awaitProtection(worker());
+  });
+
+  it('keeps the volume of a task that waits for its drained node', async () => {
+    await run(`node drain --keep-data ${worker().name}`);
+    await prune(worker(), 'engine');
+    await run(`node update --availability=active ${worker().name}`);
+    assert.equal(await inDatabase(worker(), 'cat /data/file'), 'kept');
+  });
+
+  it('lasts through a reboot, without managers and without a daemon', async () => {
+    await manager().signalDaemon('SIGSTOP');
+    await worker().crash();
+    await worker().start();
+    await prune(worker(), 'engine');
+    await worker().signalDaemon('SIGKILL');
+    await prune(worker(), 'engine');
+    await worker().startDaemon();
+    await manager().signalDaemon('SIGCONT');
+    assert.equal(await inDatabase(worker(), 'cat /data/file'), 'kept');
+  });
+
+  it('is not paused for a copy, and keeps the standby of a lost node', async () => {
+    await addStandby(manager());
+    const paused = await onEngine(
+      worker(),
+      'events',
+      '--since=1h',
+      '--until=0s',
+      '--filter=event=pause',
+      '--format={{.Actor.Attributes.name}}',
+    );
+    assert.deepEqual([...new Set(paused.map((name) => name.split('.')[0]))], ['db']);
+    await worker().crash();
+    await eventually(
+      async () => (await onEngine(manager(), 'ps', '-q', '--filter=name=copier')).length === 0,
+      'the copier ends',
+      90_000,
+    );
+    await prune(manager(), 'cluster');
+    await eventually(
+      async () => (await shoal(manager(), 'volume', 'promote', '--dry-run', 'data')).code === 0,
+      'a promotion is offered',
+      60_000,
+    );
+    await run('volume promote data');
+    assert.equal(await inDatabase(manager(), 'cat /data/file'), 'kept');
+    await run('service update --volume-copies=0 db');
+  });
+
+  it('keeps outdated and old copies until they are discarded', async () => {
+    const checkCopyOn = async (host: Host) => {
+      await eventually(
+        async () => /^shoal-copy-\w+-old-data$/.test((await dataVolumes(host)).join()),
+        'it is set aside',
+        90_000,
+      );
+      await prune(host, 'engine');
+      await run('volume discard data');
+      const isClean = async () =>
+        [...(await onEngine(host, 'volume', 'ls', '-q')), ...(await protectionOn(host))].length === 0;
+      await eventually(isClean, 'nothing is left', 60_000);
+    };
+    await worker().start();
+    await checkCopyOn(worker());
+    await run(`volume move data ${worker().name}`);
+    await checkCopyOn(manager());
+  });
+
+  it('is a problem in status while its image is damaged, and repairs itself', async () => {
+    await onEngine(worker(), 'tag', 'shoal/web:1', 'shoal-volume-protection:1');
+    await onEngine(worker(), 'rm', '--force', ...(await protectionOn(worker())));
+    assert.match((await awaitProblem(manager(), 'volumes-unprotected')).Details, /sleep/);
+    await eventually(
+      async () => (await problemsOf(manager(), 'volumes-unprotected')).length === 0,
+      'it is repaired',
+      60_000,
+    );
+    await awaitProtection(worker());
+  });
+
+  it('lets docker volume rm remove the volume of a removed service', async () => {
+    await run('service rm db');
+    await eventually(
+      async () => (await onEngine(worker(), 'ps', '-aq', '--filter=name=^db')).length === 0,
+      'its containers are gone',
+    );
+    await onEngine(worker(), 'volume', 'rm', 'data');
+  });
+
+  it('ends when the node leaves', async () => {
+    await createDatabase(manager(), worker());
+    await awaitProtection(worker());
+    await shoalOutput(worker(), 'swarm', 'leave');
+    await onEngine(worker(), 'volume', 'rm', 'data');
+  });
+
+  it('never creates a volume that has just been removed', async () => {
+    const container = new ProtectionContainer(
+      new EngineCalls(new DockerEngine(worker().engineSocket, systemClock).access),
+      seededRandom(1),
+    );
+    await assert.rejects(container.protect(['data']), /must-exist/);
+    assert.deepEqual(await dataVolumes(worker()), []);
+  });
+});

@@ -1,0 +1,173 @@
+import assert from 'node:assert/strict';
+import { protectionStatus } from '../../../../src/features/volume-data/protection/status.js';
+import { volumeDataStatus } from '../../../../src/features/volume-data/status.js';
+import { requestVolumeChecks } from '../../../../src/manager/volumes/volume-checks.js';
+import { complete } from '../../../../src/model/encoding/codec.js';
+import { copyLabel, copyVolumeName } from '../../../../src/model/volume/copies.js';
+import { generationLabel, markerOf } from '../../../../src/model/volume/generations.js';
+import { mounting, VolumeHarness, volumeMount } from '../../../helpers/manager/volume-harness.js';
+
+const names = ['data', 'log'];
+
+/** The store has the state of a backup, in which db runs on node1. The engines have what has happened since. */
+class RestoredCluster extends VolumeHarness {
+  constructor(replicas = 1) {
+    super();
+    this.addNodes(replicas);
+    this.create('db', replicas, mounting(names.map((name) => volumeMount(name))));
+    this.settleNow();
+    for (let number = replicas + 1; number <= 3; number++) this.addNode(`node${number}`);
+  }
+
+  /** As after a move, promotion or restore that the backup lacks. */
+  giveData(nodeID: string, Slot = 1, ClusterID = 'cluster'): void {
+    this.setNode(nodeID, {}); // any entry, for a later index
+    for (const Volume of names) {
+      const Uses = [{ ServiceName: 'db', Slot, Sources: [Volume] }];
+      const marker = markerOf(
+        complete('VolumeGeneration', { ClusterID, Volume, Index: this.store.index, Uses }),
+        Volume,
+      );
+      this.createVolume(nodeID, Volume);
+      this.createVolume(nodeID, marker.Name, marker);
+    }
+  }
+
+  addCopy(nodeID: string, id: string): void {
+    for (const name of [undefined, ...names])
+      this.createVolume(nodeID, copyVolumeName(id, name), { Labels: { [copyLabel]: id } });
+  }
+
+  restore(task: 'runs' | 'has ended', absent = ['node1', 'node2', 'node3']): void {
+    this.commit(requestVolumeChecks(this.store, []));
+    if (task === 'has ended') {
+      const { ID } = this.running('db').find(({ NodeID }) => NodeID === 'node1')!;
+      this.commit([{ Action: 'observe', Task: { ID, Status: { State: 'failed' } } }]);
+    }
+    for (const id of absent) this.setNodeState(id, 'down');
+    this.settle();
+  }
+
+  bringBack(...nodeIDs: string[]): void {
+    for (const id of nodeIDs) {
+      this.setNodeState(id, 'ready');
+      this.settle();
+    }
+  }
+
+  get copies(): string[] {
+    const kept = [...this.store.list('VolumeCopy')].filter(({ IsDiscarded, ExpiresAt }) => !IsDiscarded && !ExpiresAt);
+    return kept.map((one) => `${one.MayBeNewer ? 'maybe newer' : one.Purpose} on ${one.NodeID}`).sort();
+  }
+
+  get commands(): string[] {
+    return [protectionStatus, volumeDataStatus]
+      .flatMap((one) => one.problems!(this.store, this.now))
+      .map(({ Command }) => Command);
+  }
+}
+
+const orders = ['123', '132', '213', '231', '312', '321'].map((order) => [...order].map((number) => `node${number}`));
+
+describe('managers that are restored to an earlier time', () => {
+  for (const path of [['node2'], ['node2', 'node3'], ['node2', 'node1']]) {
+    it(`start the task only on the newest data after promotions to ${path.join(', then ')}, in any order of the nodes`, () => {
+      for (const order of orders) {
+        const cluster = new RestoredCluster();
+        for (const id of path) cluster.giveData(id);
+        cluster.restore('has ended');
+        for (const id of order) {
+          assert.deepEqual(cluster.nodesOf('db'), [], order.join());
+          cluster.bringBack(id);
+        }
+        assert.deepEqual(cluster.nodesOf('db'), [path.at(-1)], order.join());
+        const older = ['node1', ...path].filter((id) => id !== path.at(-1));
+        assert.deepEqual(
+          cluster.copies,
+          older.map((id) => `outdated on ${id}`),
+          order.join(),
+        );
+      }
+    });
+  }
+
+  it('do not take a volume that has moved away for one that its owner has removed', () => {
+    const cluster = new RestoredCluster();
+    cluster.setNode('node2', { Role: 'manager' }); // which nobody waits for
+    cluster.giveData('node2');
+    for (const name of names) cluster.removeVolume('node1', name);
+    cluster.addCopy('node1', 'move-old');
+    cluster.restore('has ended', ['node2']);
+    assert.match(cluster.reasonsOf('db').join(), /the volume data has disappeared from node1/);
+    cluster.bringBack('node2');
+    assert.deepEqual([cluster.nodesOf('db'), cluster.copies], [['node2'], ['replaced on node1']]);
+  });
+
+  it('replace a task that still runs on outdated data, and leave other replicas alone', () => {
+    const cluster = new RestoredCluster(2);
+    const [other, outdated] = ['node1', 'node2'].map(
+      (id) => cluster.running('db').find(({ NodeID }) => NodeID === id)!,
+    );
+    cluster.giveData('node3', outdated!.Slot);
+    cluster.restore('runs', ['node3']);
+    assert.deepEqual(cluster.nodesOf('db').sort(), ['node1', 'node2']);
+    cluster.bringBack('node3');
+    assert.deepEqual([cluster.nodesOf('db').sort(), cluster.copies], [['node1', 'node3'], ['outdated on node2']]);
+    assert.ok(cluster.running('db').some(({ ID }) => ID === other!.ID));
+  });
+
+  it('stop waiting for a node that is drained, and advise no removal of what it brings later', () => {
+    const cluster = new RestoredCluster();
+    cluster.giveData('node2');
+    cluster.restore('has ended', ['node2']);
+    assert.match(
+      cluster.reasonsOf('db').join(),
+      /restored from a backup, and node2 may have newer data of the volume data/,
+    );
+    assert.deepEqual(cluster.commands, ['shoal node update --availability drain node2']);
+    cluster.setNode('node2', { Availability: 'drain' });
+    cluster.settle();
+    cluster.bringBack('node2');
+    assert.deepEqual([cluster.nodesOf('db'), cluster.copies], [['node1'], ['maybe newer on node2']]);
+    assert.doesNotMatch(cluster.commands.join(), /discard|volume rm/);
+  });
+
+  it('keep the standby of data that a restore has replaced, and copies that they did not know', () => {
+    const cluster = new RestoredCluster();
+    const standby = {
+      Purpose: 'standby',
+      SourceNodeID: 'node1',
+      StateAt: '2029-01-01T00:00:00Z',
+      Volumes: names.map((Name) => ({ Name })),
+    };
+    cluster.commit([
+      { Action: 'create', VolumeCopy: { ...standby, ID: 'known', NodeID: 'node2' } },
+      { Action: 'create', VolumeCopy: { ...standby, ID: 'gone', NodeID: 'node3' } },
+    ]);
+    cluster.addCopy('node2', 'known');
+    cluster.addCopy('node3', 'later');
+    cluster.giveData('node1');
+    cluster.restore('has ended', []);
+    assert.deepEqual(
+      [cluster.nodesOf('db'), cluster.copies],
+      [['node1'], ['maybe newer on node3', 'outdated on node2']],
+    );
+  });
+
+  it('set nothing aside on a machine that joins again with a later generation', () => {
+    const cluster = new RestoredCluster();
+    cluster.giveData('node1');
+    cluster.restore('has ended', ['node1']);
+    cluster.rejoin('node1', 'again');
+    cluster.settle();
+    assert.deepEqual([cluster.nodesOf('db'), cluster.copies], [['again'], []]);
+  });
+
+  it('ignore the generations of other clusters, and damaged ones', () => {
+    const cluster = new RestoredCluster();
+    cluster.giveData('node2', 1, 'other');
+    cluster.createVolume('node2', 'shoal-generation-99-x', { Labels: { [generationLabel]: '{"Uses":7' } });
+    cluster.restore('has ended', []);
+    assert.deepEqual([cluster.nodesOf('db'), cluster.copies], [['node1'], []]);
+  });
+});
