@@ -105,9 +105,9 @@ describe('the volumes of real engines', function () {
   });
   after(() => Promise.all([one?.stop(), two?.stop()]));
 
-  function permit(from: Node, to: Node, volumes: string[], isMove = false) {
+  function permit(from: Node, to: Node, volumes: string[], isMove = false, baseCopyID = '') {
     const terms = { workID: id(), copyID: id(), volumes };
-    to.machine.accept([{ ...terms, fromNodeID: from.peer.nodeID, isMove }]);
+    to.machine.accept([{ ...terms, fromNodeID: from.peer.nodeID, isMove, baseCopyID }]);
     return { ...terms, peer: to.peer, rate: 0 };
   }
 
@@ -180,6 +180,23 @@ describe('the volumes of real engines', function () {
     for (const copyID of [copy, aside, aside, former]) await two.machine.remove(copyID);
     assert.deepEqual(await two.volumes('shoal-copy'), []);
     assert.doesNotMatch(await one.run('images', 'shoal-copier'), /older/);
+  });
+
+  it('are copied from a base, which can be installed and removed while the transfer goes on', async () => {
+    const original = await one.shell('based', `head -c 8000000 /dev/urandom > /data/table; ${summary}`);
+    const base = await fill(one, two, ['based']);
+    const changed = await one.shell('based', `echo new 1<> /data/table; ${summary}`);
+    await one.machine.create([volume('added')]);
+    const request = permit(one, two, ['added', 'based'], false, base);
+    const transfer = await one.machine.send(request, new AbortController().signal);
+    assert.ok((await transfer.pass({ isLast: false })).sent_bytes < 80_000);
+    await two.machine.install(base, [volume('based')], id());
+    await two.machine.remove(base);
+    assert.deepEqual([await two.shell('based', summary), await two.volumes(base)], [original, []]);
+    await transfer.pass({ isLast: true });
+    await transfer.commit();
+    await transfer.close();
+    assert.equal(await two.shell(`shoal-copy-${request.copyID}-based`, summary), changed);
   });
 
   it('are not replaced by a copy that is missing or incomplete', async () => {

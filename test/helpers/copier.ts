@@ -65,12 +65,19 @@ export interface CopierFolders {
 export interface CopierOptions extends Partial<Pick<CopierEnds, 'rate' | 'clock'>> {
   sendWith?: readonly string[];
   receiveWith?: readonly string[];
+  /** Has the base of each volume under its position. */
+  base?: string;
 }
 
 /** Both programs, and the daemon's part between them. */
-export function startCopiers(folders: CopierFolders, { sendWith, receiveWith, ...options }: CopierOptions = {}) {
+export function startCopiers(folders: CopierFolders, { sendWith, receiveWith, base, ...options }: CopierOptions = {}) {
   const sender = startCopier('send', folders.scratch, folders.sources, sendWith);
-  const receiver = startCopier('receive', folders.state, folders.targets, receiveWith);
+  const receiver = startCopier(
+    'receive',
+    folders.state,
+    [...folders.targets, ...(base ? ['--base', base] : [])],
+    receiveWith,
+  );
   const transfer = startTransfer({
     sender: sender.stream,
     receiver: receiver.stream,
@@ -78,6 +85,7 @@ export function startCopiers(folders: CopierFolders, { sendWith, receiveWith, ..
     clock: systemClock,
     names: folders.sources.map((_, position) => `data${position}`),
     peerName: 'node2',
+    hasBase: base !== undefined,
     ...options,
   });
   const close = async () => {

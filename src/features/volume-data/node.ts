@@ -69,6 +69,7 @@ export class VolumeWorker implements NodeFeature {
           copyID: work.CopyID,
           volumes: volumeNamesOf(work),
           fromNodeID: work.NodeID,
+          baseCopyID: work.BaseCopyID,
           isMove: work.Action === 'send',
         })),
     );

@@ -8,6 +8,7 @@ import { nodeDisplayName } from '../../../model/node/node-names.js';
 import { hasReason } from '../../../model/reasons/reasons.js';
 import type { Node, OperationInit, Task, VolumeChange } from '../../../model/types.js';
 import type { View } from '../../../store/view.js';
+import { baseCopyID } from '../standby/base-copy.js';
 import { completeChange, failChange, formerCopyID } from './endings.js';
 import { groupOfChange, liveTasksOf, type MovingGroup, mayRun, replicaName, tasksOfGroup } from './group.js';
 import { nodeObstacle, sourceObstacle, targetObstacle } from './obstacles.js';
@@ -107,6 +108,7 @@ const steps: Readonly<Record<string, (move: Move) => Step>> = {
         order(change, 'send', {
           NodeID: from.ID,
           PeerNodeID: to.ID,
+          BaseCopyID: baseCopyID(view, group.names, from.ID, to.ID),
           Rate: rateOf(move),
           Passes: 'more',
         }),

@@ -1,17 +1,20 @@
 import { readSync } from 'node:fs';
 import { BlockHasher, hash_bytes } from './block-hasher.js';
+import type { BlockOffers } from './block-offers.js';
 import type { RecordWriter } from './records.js';
 import { block_bytes, blocksIn, type SentHashes } from './sent-hashes.js';
 import type { SentInode } from './sent-tree.js';
 import { dataRanges } from './system-calls.js';
 
 /** Read at once: it stays in the processor's cache while it is hashed and sent. */
-const chunk_blocks = 64;
+export const chunk_blocks = 64;
 /** No file system has smaller holes. */
 const smallestWithHoles_bytes = 4096;
 
 /** Sends the blocks of files that differ from what the receiver has. */
 export class BlockSender {
+  /** While it is set, blocks are offered instead of sent. */
+  offers: BlockOffers | undefined;
   private readonly hasher = new BlockHasher();
   private readonly chunk = Buffer.allocUnsafeSlow(chunk_blocks * block_bytes);
   private readonly blocks = Array.from({ length: chunk_blocks }, (_, at) =>
@@ -65,7 +68,8 @@ export class BlockSender {
       if (at <= runFrom) return;
       isChanged = true;
       const offset = first * block_bytes + runFrom;
-      this.out.begin('data').number(offset).end(this.chunk.subarray(runFrom, at));
+      if (this.offers) this.offers.offer(this.out, sent, offset, this.chunk.subarray(runFrom, at));
+      else this.out.begin('data').number(offset).end(this.chunk.subarray(runFrom, at));
     };
     for (let block = 0; block < count; block++) {
       const at = block * block_bytes;

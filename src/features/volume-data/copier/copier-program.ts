@@ -1,5 +1,6 @@
-// `volume-copier.js send SCRATCH ROOT...` and `volume-copier.js receive STATE ROOT...`: the two ends of a transfer (protocol.ts).
+// `volume-copier.js send SCRATCH ROOT...` and `volume-copier.js receive STATE ROOT... [--base DIRECTORY]`: the two ends of a transfer (protocol.ts).
 // `volume-copier.js finish STATE ROOT...` completes a commit that the receiver was at when it died. They end when their standard input does.
+import { parseArgs } from 'node:util';
 import { messageOf } from '../../../model/errors.js';
 import { CopierRefusal, DaemonGone, DaemonLink } from './daemon-link.js';
 import type { CopierTrouble } from './protocol.js';
@@ -17,7 +18,9 @@ function troubleOf(error: unknown, { root, path }: ReturnType<CopySender['place'
   return { is: 'failed', text: messageOf(error).slice(0, longestText), root, path: shown };
 }
 
-async function main([mode, folder, ...roots]: string[]): Promise<void> {
+async function main(args: string[]): Promise<void> {
+  const { values, positionals } = parseArgs({ args, options: { base: { type: 'string' } }, allowPositionals: true });
+  const [mode, folder, ...roots] = positionals;
   if ((mode !== 'send' && mode !== 'receive' && mode !== 'finish') || folder === undefined || roots.length === 0) {
     console.error('usage: volume-copier.js send SCRATCH ROOT... | receive STATE ROOT... | finish STATE ROOT...');
     process.exit(2);
@@ -26,7 +29,7 @@ async function main([mode, folder, ...roots]: string[]): Promise<void> {
   const side = mode === 'send' ? new CopySender(link) : new CopyReceiver(link);
   try {
     if (mode === 'finish' && side instanceof CopyReceiver) await side.finish(folder, roots);
-    else await side.run(folder, roots);
+    else await side.run(folder, roots, values.base);
   } catch (error) {
     if (error instanceof DaemonGone) throw error;
     process.exitCode = 1;

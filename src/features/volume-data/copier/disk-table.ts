@@ -81,6 +81,15 @@ export class DiskTable<Field extends string> {
     return undefined;
   }
 
+  /** In the order in which they were added. */
+  *rows(): Generator<DiskRow<Field>> {
+    for (let id = 1; id < this.end; ) {
+      const row = this.get(id);
+      id += this.keyAt + row.key.length;
+      yield row;
+    }
+  }
+
   save(row: DiskRow<Field>): void {
     this.encode(row);
     writeFully(this.fd, this.bytes.subarray(16, this.keyAt), row.id + 16);

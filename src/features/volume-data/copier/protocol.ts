@@ -5,12 +5,19 @@
 //   daemon → receiver   that stream, without the frames
 //   receiver → daemon   frames: reports
 
-export type CopierCommand = { do: 'pass'; isLast: boolean; rate: number } | { do: 'commit' };
+export type CopierCommand =
+  | { do: 'pass' | 'offer'; isLast: boolean; rate: number }
+  | ({ do: 'confirm' } & BlockMatches)
+  | { do: 'commit' };
+
+/** `matches` has a character for each offered block: 1 if the base had it, otherwise 0 (block-offers.ts). */
+export type BlockMatches = { matches: string; checksum: string };
 
 export type CopierReport =
   | { is: 'alive' }
   | { is: 'progress' | 'passed'; done_bytes: number; total_bytes: number; sent_bytes: number }
   | { is: 'applied' | 'committed' | 'finished' }
+  | ({ is: 'matched' } & BlockMatches)
   | CopierTrouble;
 
 /** `root` is a position in the list of volumes, and `path` is below it. */

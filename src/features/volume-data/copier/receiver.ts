@@ -1,4 +1,6 @@
 import { closeSync, openSync } from 'node:fs';
+import { join } from 'node:path';
+import { BaseReader } from './base-reader.js';
 import { CopyState } from './copy-state.js';
 import { CopierRefusal, type DaemonLink } from './daemon-link.js';
 import { JournalWriter, journalSource } from './journal.js';
@@ -18,6 +20,7 @@ interface Copy {
 interface Destination {
   enter(position: number, root: number): RootReceiver;
   journal?: JournalWriter;
+  base?: BaseReader | undefined;
 }
 
 /** The program that writes the copy: into the roots until the first commit, and through a journal from then on. */
@@ -31,7 +34,7 @@ export class CopyReceiver {
   }
 
   /** Goes on until its input ends. */
-  async run(folder: string, paths: readonly string[]): Promise<never> {
+  async run(folder: string, paths: readonly string[], baseDirectory?: string): Promise<never> {
     const { link } = this;
     const state = new CopyState(link, folder);
     if (state.wasCommitted) throw new CopierRefusal({ is: 'committed-before' });
@@ -41,7 +44,8 @@ export class CopyReceiver {
     const records = new RecordReader(link);
     checkBeginning(records.next(), roots.length);
 
-    await this.receiveInPlace(copy, records);
+    const base = baseDirectory === undefined ? undefined : new BaseReader(baseDirectory, join(folder, 'matches'));
+    await this.receiveInPlace(copy, records, base);
     for (;;) {
       link.report({ is: 'committed' });
       await this.receiveIntoJournal(copy, records);
@@ -60,9 +64,10 @@ export class CopyReceiver {
     this.link.report({ is: 'finished' });
   }
 
-  private async receiveInPlace(copy: Copy, records: RecordReader): Promise<void> {
+  private async receiveInPlace(copy: Copy, records: RecordReader, base: BaseReader | undefined): Promise<void> {
     const onWrite = (bytes: number) => this.wroteAboveReserve(copy, bytes);
-    await this.receivePasses(copy, records, { enter: (position, root) => new TreeReceiver(position, root, onWrite) });
+    const enter = (position: number, root: number) => new TreeReceiver(position, root, onWrite, base);
+    await this.receivePasses(copy, records, { enter, base });
     await copy.disks.flush();
     await copy.state.markComplete(copy.roots);
   }
@@ -109,7 +114,7 @@ export class CopyReceiver {
   /** Returns once a commit has shown that all has arrived. */
   private async receivePasses(copy: Copy, records: RecordReader, destination: Destination): Promise<void> {
     const { roots, disks } = copy;
-    const { journal } = destination;
+    const { journal, base } = destination;
     for (let mayCommit = journal !== undefined; ; ) {
       const before = records.count;
       const fields = await this.receiveRoots(copy, records, destination);
@@ -119,6 +124,7 @@ export class CopyReceiver {
         if (journal) await journal.endPass(records.bytes());
         // While the service still runs, so that the commit has only the last pass to flush.
         else if (!fields.count()) await disks.flush();
+        base?.reportMatches(this.link);
         this.link.report({ is: 'applied' });
       } else if (fields.kind === recordKinds.commit && mayCommit && records.count === before + 1) {
         if (fields.text() !== records.takeDigest()) throw badStream('what arrived is not what was sent');

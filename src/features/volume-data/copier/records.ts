@@ -31,6 +31,8 @@ export const recordKinds = {
   passed: 12,
   /** The digest of all before this record, from the commit before on. */
   commit: 13,
+  /** Instead of `data`, to a receiver with a base: offset, length, and the SHA-256 digest of each block. */
+  offer: 14,
 } as const;
 
 export const streamVersion = 2;

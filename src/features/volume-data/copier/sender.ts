@@ -1,4 +1,6 @@
 import { constants } from 'node:fs';
+import { join } from 'node:path';
+import { BlockOffers } from './block-offers.js';
 import { BlockSender } from './block-sender.js';
 import type { DaemonLink } from './daemon-link.js';
 import type { CopierCommand } from './protocol.js';
@@ -20,6 +22,7 @@ const dataIn = (sizes: readonly VolumeSize[]) => sizes.reduce((sum, { data_bytes
 /** The program that reads the volumes. */
 export class CopySender {
   private passes = 0;
+  private input = '';
   private volume: TreeSender | undefined;
   private readRate = 0;
   /** When the rate allows what has been read so far. */
@@ -44,16 +47,22 @@ export class CopySender {
     out.begin('begin').number(streamVersion).number(roots.length).end();
     for (;;) {
       const command = this.nextCommand();
-      if (command.do === 'pass') await this.pass(tools, roots, command);
-      else out.commit();
+      if (command.do === 'confirm') blocks.offers?.confirm(tools.tree, command);
+      else if (command.do === 'commit') out.commit();
+      else {
+        blocks.offers?.finish();
+        blocks.offers = command.do === 'offer' ? new BlockOffers(join(scratch, 'offers')) : undefined;
+        await this.pass(tools, roots, command);
+      }
     }
   }
 
   private nextCommand(): CopierCommand {
-    const line = Buffer.alloc(1024);
-    let length = 0;
-    while (!line.includes('\n')) length += this.link.read(line, length);
-    return JSON.parse(line.toString('utf8', 0, length));
+    const piece = Buffer.alloc(1024);
+    while (!this.input.includes('\n')) this.input += piece.toString('latin1', 0, this.link.read(piece, 0));
+    const line = this.input.slice(0, this.input.indexOf('\n') + 1);
+    this.input = this.input.slice(line.length);
+    return JSON.parse(line);
   }
 
   private async pass(tools: PassTools, roots: SentRoot[], { isLast, rate }: { isLast: boolean; rate: number }) {

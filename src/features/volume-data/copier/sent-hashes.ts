@@ -46,13 +46,18 @@ export class SentHashes {
     writeFully(this.fd, hashes, hashesAt + first * hash_bytes);
   }
 
+  /** The receiver may have anything in this block. */
+  invalidate(sent: HashRange, block: number): void {
+    this.write(sent, block, unknownHash);
+  }
+
   /** For a file that goes from `sent.size` to `size`. */
   resize(sent: HashRange, size: number): void {
     const blocks = blocksIn(size);
     if (size < sent.size) {
       this.forget(sent, blocks, blocksIn(sent.size));
       // The block that was cut is no longer what its hash says.
-      if (size % block_bytes !== 0) this.write(sent, blocks - 1, unknownHash);
+      if (size % block_bytes !== 0) this.invalidate(sent, blocks - 1);
     }
     if (blocks > sent.hashRoom) this.take(this, sent, Math.max(blocks, 2 * sent.hashRoom));
   }

@@ -15,9 +15,12 @@ export interface CopierEnds {
   /** Of the volumes, in the order of the programs' roots. */
   names: readonly string[];
   peerName: string;
+  /** The receiver runs with `--base`. */
+  hasBase?: boolean | undefined;
 }
 
 type Side = 'sender' | 'receiver';
+type PassOptions = Parameters<Transfer['pass']>[0];
 
 /** So much time that was not used may be made up for: timers are late. */
 const burst_ms = 50;
@@ -35,6 +38,7 @@ class Relay implements Transfer {
   private readonly holds = new Set<'rate' | 'receiver'>();
   /** The passes that were ordered, and that the receiver is not through with. */
   private unapplied = 0;
+  private hasOffered = false;
   private rate = 0;
   /** When the rate allows what has been relayed so far. */
   private paidAt = 0;
@@ -47,14 +51,29 @@ class Relay implements Transfer {
     this.listen('sender', (piece) => this.relay(piece));
     this.listen('receiver');
     ends.receiver.on('drain', () => this.release('receiver'));
+    ends.sender.on('drain', () => ends.receiver.resume());
     this.watch();
   }
 
-  pass({ isLast, rate = this.ends.rate, onProgress }: Parameters<Transfer['pass']>[0]): Promise<PassProgress> {
+  async pass(options: PassOptions): Promise<PassProgress> {
+    if (!this.ends.hasBase || this.hasOffered) return this.runPass('pass', options);
+    this.hasOffered = true;
+    // To the caller the two are one pass, so no commit can come between them.
+    const { sent_bytes } = await this.runPass('offer', { ...options, isLast: false });
+    const withOffers = (progress: PassProgress) => ({ ...progress, sent_bytes: sent_bytes + progress.sent_bytes });
+    const onProgress = (progress: PassProgress) => options.onProgress?.(withOffers(progress));
+    return withOffers(await this.runPass('pass', { ...options, onProgress }));
+  }
+
+  private runPass(kind: 'pass' | 'offer', { isLast, rate = this.ends.rate, onProgress }: PassOptions) {
     this.rate = isLast ? 0 : rate;
     let result: PassProgress | undefined;
     this.unapplied++;
-    return this.command({ do: 'pass', isLast, rate: this.rate }, (side, report) => {
+    return this.command({ do: kind, isLast, rate: this.rate }, (side, report) => {
+      if (kind === 'offer' && report.is === 'matched') {
+        const { matches, checksum } = report;
+        if (!this.tellSender({ do: 'confirm', matches, checksum })) this.ends.receiver.pause();
+      }
       if (side === 'sender' && (report.is === 'progress' || report.is === 'passed')) {
         const { is, ...progress } = report;
         if (is === 'passed') result = progress;
@@ -85,8 +104,13 @@ class Relay implements Transfer {
         resolve(result);
       };
       this.call = { onReport, reject };
-      this.ends.sender.write(`${JSON.stringify(command)}\n`);
+      this.tellSender(command);
     });
+  }
+
+  /** False if its input buffer is full. */
+  private tellSender(command: CopierCommand): boolean {
+    return this.ends.sender.write(`${JSON.stringify(command)}\n`);
   }
 
   private listen(side: Side, onStream?: (piece: Buffer) => void): void {

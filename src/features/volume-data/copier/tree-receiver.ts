@@ -1,4 +1,5 @@
 import { closeSync, constants, ftruncateSync } from 'node:fs';
+import type { BaseReader } from './base-reader.js';
 import { writeFully } from './disk-table.js';
 import { applyMetadata } from './metadata.js';
 import { badStream, type RecordFields, recordKinds } from './records.js';
@@ -100,6 +101,7 @@ export class TreeReceiver implements RootReceiver {
     private readonly rootFolder: number,
     /** Called often, also with 0. */
     private readonly onWrite: (bytes: number) => void,
+    private readonly base?: BaseReader,
   ) {
     this.folders = [{ fd: openFolderAt(rootFolder, '.'), name: '' }];
   }
@@ -153,7 +155,10 @@ export class TreeReceiver implements RootReceiver {
   private applyToFile(file: OpenFile, fields: RecordFields): void {
     if (fields.kind === recordKinds.data) this.write(file, fields.count(), fields.rest());
     else if (fields.kind === recordKinds.hole) this.makeHole(file, fields.count(), fields.count());
-    else if (fields.kind === recordKinds.close) {
+    else if (fields.kind === recordKinds.offer && this.base) {
+      const offset = fields.count();
+      this.write(file, offset, this.base.take(this.root, this.path(), offset, fields));
+    } else if (fields.kind === recordKinds.close) {
       if (file.reached < file.size) ftruncateSync(file.fd, file.size);
       if (file.dirty_bytes >= writeBackAtClose_bytes) startWriteBack(file.fd);
       closing(file.fd, (fd) => applyMetadata(fields, fd, S_IFREG));

@@ -1,8 +1,9 @@
 import { SerialQueue } from '../../../model/async/serial-queue.js';
-import { ShoalError } from '../../../model/errors.js';
+import { messageOf, ShoalError } from '../../../model/errors.js';
 import type { DiskReserve } from '../../../model/node/disks.js';
 import type { Runtime } from '../../../model/runtime.js';
 import type { VolumeAlias, VolumeDescription } from '../../../model/types.js';
+import { copyVolumeName } from '../../../model/volume/copies.js';
 import type { Dialer, IdentityOf } from '../../../security/identity.js';
 import type { EngineAccess } from '../../../worker/engine/engine-requests.js';
 import { finishCopy } from '../copier/finish-copy.js';
@@ -99,9 +100,14 @@ export class EngineVolumeMachine implements VolumeMachine {
     for (const signal of signals) signal.addEventListener('abort', onAbort);
     if (signals.some(({ aborted }) => aborted)) onAbort();
     try {
-      const [{ channel: sender }, { channel: receiver }] = await Promise.all([starting, receiving, call?.ready]);
+      const [{ channel: sender }, { channel: receiver }, response] = await Promise.all([
+        starting,
+        receiving,
+        call?.ready,
+      ]);
       if (receiver.errored) throw receiver.errored;
-      const transfer = startTransfer({ sender, receiver, rate, clock, names, peerName: peer.name });
+      const hasBase = response?.HasBase;
+      const transfer = startTransfer({ sender, receiver, rate, clock, names, peerName: peer.name, hasBase });
       return {
         pass: (options) => transfer.pass(options),
         commit: () => transfer.commit(),
@@ -194,18 +200,31 @@ export class EngineVolumeMachine implements VolumeMachine {
   }
 
   #startReceiver(
-    { copyID, volumes, isMove }: Pick<TransferPermit, 'copyID' | 'volumes' | 'isMove'>,
+    { copyID, volumes, isMove, baseCopyID }: Omit<TransferPermit, 'fromNodeID'>,
     signal: AbortSignal,
   ): Promise<RunningCopier> {
     return this.#alone(copyID, async () => {
       signal.throwIfAborted();
       await this.#volumes.requireNoLoss(copyID, volumes);
       const [state] = await this.#volumes.createCopy(copyID, volumes);
-      const receiver = await this.#startWriter('receive', copyID, volumes);
+      const base = baseCopyID ? await this.#baseMounts(baseCopyID, volumes) : undefined;
+      const receiver = await this.#startWriter('receive', copyID, volumes, base).catch((error) => {
+        if (!base?.length) throw error;
+        this.options.log.warn('could not mount the earlier copy, so all data is sent', { reason: messageOf(error) });
+        return this.#startWriter('receive', copyID, volumes, []);
+      });
       this.#copies.get(copyID)!.receiver = receiver;
       if (isMove && !this.#closing.signal.aborted) this.#swaps.prepareInstall(copyID, state!);
       return receiver;
     });
+  }
+
+  /** Bind mounts: the receiver outlives its base, and the engine would not remove volumes that it mounts by name. */
+  async #baseMounts(copyID: string, volumes: readonly string[]): Promise<object[]> {
+    const found = await Promise.all(volumes.map((name) => this.#volumes.find(copyVolumeName(copyID, name))));
+    return found.flatMap((volume, at) =>
+      volume ? { Type: 'bind', Source: volume.Mountpoint, Target: `/base/${at}`, ReadOnly: true } : [],
+    );
   }
 
   async #applyJournal(copyID: string, names: readonly string[]): Promise<void> {
@@ -213,16 +232,16 @@ export class EngineVolumeMachine implements VolumeMachine {
     await finishCopy({ program: channel, clock: this.options.clock, names }).finally(stop);
   }
 
-  #startWriter(job: 'receive' | 'finish', copyID: string, volumes: readonly string[]): Promise<RunningCopier> {
+  #startWriter(job: 'receive' | 'finish', copyID: string, volumes: readonly string[], base?: object[]) {
     const mounts = copyVolumeNames(copyID, volumes).map((name, at) =>
       volumeMount(name, at === 0 ? '/state' : `/data/${at - 1}`),
     );
     return this.#containers.start({
       name: `${job}-${copyID}`,
       program: 'volume-copier',
-      args: [job, ...mounts.map(({ Target }) => Target)],
+      args: [job, ...mounts.map(({ Target }) => Target), ...(base ? ['--base', '/base'] : [])],
       capabilities: receiverCapabilities,
-      mounts,
+      mounts: [...mounts, ...(base ?? [])],
     });
   }
 

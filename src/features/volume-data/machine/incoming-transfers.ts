@@ -112,7 +112,7 @@ export class IncomingTransfers {
     try {
       signal.throwIfAborted();
       if (!widenWindow(call)) this.options.log.warn('volumes will be received slowly from distant nodes');
-      call.write({});
+      call.write({ HasBase: Boolean(permit.baseCopyID) });
       sender.pipe(copier).pipe(sender, { end: false });
       // What the copier has said last must reach the sender before the status does.
       await finished(copier, { writable: false, signal }).finally(() =>

@@ -22,7 +22,7 @@ export function callReceiver(
   { workID, copyID, volumes, peer }: TransferRequest,
   dialer: Dialer,
   clock: Clock,
-): { channel: ByteChannel; ready: Promise<void> } {
+): { channel: ByteChannel; ready: Promise<VolumeChunk> } {
   const client = serviceClient('VolumeTransfer', peer.address, dialer.credentials({ nodeID: peer.nodeID }), {
     'grpc.keepalive_time_ms': 10_000,
     'grpc.keepalive_timeout_ms': 20_000,
@@ -56,9 +56,9 @@ export function callReceiver(
 
   const silence = `${peer.name} did not start its copier within ${readyTimeout_ms / 1000} s`;
   const cancel = startDeadline(clock, readyTimeout_ms, () => channel.destroy(new ShoalError('unavailable', silence)));
-  const ready = new Promise<void>((resolve, reject) => {
+  const ready = new Promise<VolumeChunk>((resolve, reject) => {
     const fail = () => reject(channel.errored ?? failure ?? new ShoalError('unavailable', 'the transfer was ended'));
-    call.once('data', () => resolve()).once('end', fail);
+    call.once('data', resolve).once('end', fail);
     channel.once('close', fail);
   });
   return { channel, ready: ready.finally(cancel) };

@@ -87,6 +87,8 @@ export interface TransferPermit extends Pick<TransferRequest, 'workID' | 'copyID
   fromNodeID: string;
   /** `install` follows while a service waits, so the node prepares it. */
   isMove?: boolean;
+  /** A copy on this node whose matching blocks need not be sent. It is only read, and may be missing. */
+  baseCopyID?: string;
 }
 
 /** One call at a time. After one has thrown, only `close` may follow. */

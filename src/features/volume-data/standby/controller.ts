@@ -31,7 +31,7 @@ class StandbyController implements Controller {
 
   concerns(change: Change, view: View): boolean {
     const { kind, before, after } = change;
-    if (kind === 'VolumeWork') return ((after ?? before) as VolumeWork).Action === 'keep';
+    if (kind === 'VolumeWork') return ['keep', 'set-aside'].includes(((after ?? before) as VolumeWork).Action);
     if (kind === 'Node' || kind === 'VolumeChange' || kind === 'Cluster') return !this.#isIdle;
     return this.#groups.note(change, view);
   }

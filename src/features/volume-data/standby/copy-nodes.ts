@@ -2,10 +2,11 @@ import { isActive, isSchedulable } from '../../../model/node/availability.js';
 import { parseConstraints, satisfies } from '../../../model/node/constraints.js';
 import { nodeDisplayName } from '../../../model/node/node-names.js';
 import { isDesiredUp } from '../../../model/task/task-states.js';
-import type { Node, VolumeWork } from '../../../model/types.js';
+import type { Node, VolumeCopy, VolumeWork } from '../../../model/types.js';
 import { nodeObstacle, placementObstacle, sourceObstacle, targetObstacle } from '../changes/obstacles.js';
+import { baseCopyID } from './base-copy.js';
 import type { KeptGroup, Planning } from './planning.js';
-import { hasFailed, hasOneOf, isComplete } from './standby-objects.js';
+import { hasFailed, hasOneOf } from './standby-objects.js';
 
 /** For a node with a complete copy to be up and active again, as after a reboot, before another one gets a copy. */
 export const outage_ms = 300_000;
@@ -14,6 +15,8 @@ const firstFills_max = 2;
 /** Each try looks at all tasks of the cluster. */
 const tries_max = 20;
 const reasons_max = 3;
+/** It usually takes a second. */
+const setAside_ms_max = 15_000;
 
 /** Why the node is no place for a copy of the group, for reasons that last: a lack of room may be over when the copy is needed. */
 export function misfitOf({ view, changes, hasLasted }: Planning, group: KeptGroup, node: Node): string | undefined {
@@ -46,7 +49,7 @@ export function nodeForCopy(
 ): Node | string | undefined {
   const { view, now, random, changes } = planning;
   const { source } = group;
-  if (isBusy(planning, source)) return undefined;
+  if (isBusy(planning, source) || awaitsBase(planning, group)) return undefined;
   const obstacle = nodeObstacle(source) ?? sourceObstacle(view, source, group);
   if (obstacle !== undefined) return obstacle;
   const targets = changes.filter((change) => hasOneOf(group.names, change)).map(({ ToNodeID }) => ToNodeID);
@@ -67,6 +70,14 @@ export function nodeForCopy(
   return [...new Set(reasons)].slice(0, reasons_max).join('; ') || none;
 }
 
+/** What a move has just left on its source can be the base of the next standby, once it is set aside. */
+function awaitsBase({ view, hasLasted }: Planning, { source, names }: KeptGroup): boolean {
+  const isLeft = (copy: VolumeCopy) => copy.IsInPlace && copy.HeirNodeID === source.ID && hasOneOf(names, copy);
+  const left = [...view.list('VolumeCopy')].find(isLeft);
+  const node = left && view.get('Node', left.NodeID);
+  return node !== undefined && isSchedulable(node) && !hasLasted(setAside_ms_max, `${left!.ID} is in place`);
+}
+
 function isBusy({ keeps }: Planning, { ID }: Node): boolean {
   const isFilling = (work: VolumeWork) => !hasFailed(work) && work.Round === 1 && work.RoundEndedAt === '';
   return (
@@ -78,7 +89,7 @@ function isBusy({ keeps }: Planning, { ID }: Node): boolean {
 function inOrder({ view, standbys }: Planning, group: KeptGroup, nodes: Node[], shunned: string | undefined): Node[] {
   const ranked = nodes.map((node) => ({
     node,
-    rank: node.ID === shunned ? 2 : group.standbys.some((one) => one.NodeID === node.ID && isComplete(one)) ? 0 : 1,
+    rank: node.ID === shunned ? 2 : baseCopyID(view, group.names, group.source.ID, node.ID) ? 0 : 1,
     copies: standbys.filter(({ NodeID }) => NodeID === node.ID).length,
     tasks: [...view.tasksOfNode(node.ID)].filter(isDesiredUp).length,
   }));

@@ -3,6 +3,7 @@ import { newID } from '../../../model/ids.js';
 import type { Node, OperationInit, VolumeCopy, VolumeWork } from '../../../model/types.js';
 import { historiesOf } from '../backups/history.js';
 import { removeWork, workIDOf } from '../changes/progress.js';
+import { baseCopyID } from './base-copy.js';
 import { misfitOf, nodeForCopy, outage_ms } from './copy-nodes.js';
 import type { KeptGroup, Planning } from './planning.js';
 import { backoffAfter_ms, settingsOfWork } from './rounds.js';
@@ -10,6 +11,8 @@ import { hasFailed, hasOneOf, isComplete } from './standby-objects.js';
 
 /** After so many failures in a row another node is tried: the first may lack room. */
 const failuresOnNode_max = 2;
+/** The same for a node with a base. Any other needs a full transfer, and an upgrade of both nodes alone causes two to four failures. */
+const failuresWithBase_max = 5;
 
 /** One that has lasted for some rounds begins the count anew. */
 const failuresOf = ({ Round, Failures }: VolumeWork): number => (Round > 2 ? 1 : Failures + 1);
@@ -36,7 +39,8 @@ export function orderLackingCopy(planning: Planning, group: KeptGroup, fed: read
 
   const Failures = due ? failuresOf(due) : 0;
   const taken = group.keeps.filter((work) => work !== due && work !== refusal).map(({ PeerNodeID }) => PeerNodeID);
-  const node = nodeForCopy(planning, group, taken, Failures >= failuresOnNode_max ? due?.PeerNodeID : undefined);
+  const failures_max = due?.BaseCopyID ? failuresWithBase_max : failuresOnNode_max;
+  const node = nodeForCopy(planning, group, taken, Failures >= failures_max ? due?.PeerNodeID : undefined);
   if (node === undefined) return [];
   planning.searched(key, typeof node === 'string' ? 'none' : 'found');
   if (typeof node === 'string') return [...(due ? [removeWork(due)] : []), ...refuse(planning, group, refusal, node)];
@@ -64,7 +68,7 @@ function describe({ view }: Planning, { source, names }: KeptGroup) {
   };
 }
 
-/** Always a new copy: one that was complete is never emptied, and a transfer cannot be taken up again. */
+/** Always a new copy: one that was complete is only read, as the base of the new one. */
 function order(planning: Planning, group: KeptGroup, node: Node, Failures: number): OperationInit[] {
   const { Stack, Volumes, Origin } = describe(planning, group);
   const [ID, SourceNodeID] = [newID(planning.random), group.source.ID];
@@ -76,6 +80,7 @@ function order(planning: Planning, group: KeptGroup, node: Node, Failures: numbe
     Stack,
     Volumes,
     CopyID: ID,
+    BaseCopyID: baseCopyID(planning.view, group.names, SourceNodeID, node.ID),
     ...settingsOfWork(planning, group),
     Round: 1,
     RoundAt: new Date(planning.now).toISOString(),

@@ -87,6 +87,27 @@ describe('the copier, with random trees', () => {
     await fc.assert(property, { numRuns: scaled(8), endOnFailure: true });
   });
 
+  it('makes an exact copy from a base that has diverged, and leaves the base as it is', async () => {
+    const property = fc.asyncProperty(rounds, async ([first, second, ofBase, ...later]) => {
+      const { source, target, make, start } = newFolders();
+      const base = make('base');
+      apply(source, [...first!, ...second!]);
+      bashIn(base, `cp -a ${source} 0`);
+      apply(join(base, '0'), ofBase!.slice(0, 7));
+      const before = describeTree(base);
+      const { transfer, close } = start({ sendWith: nodeAnHourAhead, base });
+      for (const lines of later) {
+        apply(source, lines);
+        await transfer.pass({ isLast: false });
+        await transfer.commit();
+        assertSameTree(target, source);
+      }
+      await close();
+      assert.deepEqual(describeTree(base), before);
+    });
+    await fc.assert(property, { numRuns: scaled(8), endOnFailure: true });
+  });
+
   it('leaves a committed state, whichever program is killed when', async () => {
     const property = fc.asyncProperty(rounds, death, async (changes, { of, after, finishersAfter }) => {
       const { source, target, state, make, start } = newFolders();

@@ -104,6 +104,26 @@ describe('the node of a standby copy', () => {
     assert.deepEqual(cluster.copies.map(({ NodeID }) => NodeID).sort(), ['b', 'b', 'c', 'c']);
   });
 
+  it('is the one that a move has left the data on, if that sets it aside soon', () => {
+    const afterMove = () => {
+      const cluster = new StandbyCluster();
+      const left = { ID: 'old', Purpose: 'moved', NodeID: 'c', HeirNodeID: 'a', IsInPlace: true };
+      cluster.create(
+        { VolumeCopy: { ...left, Volumes: [{ Name: 'db-data' }] } },
+        { VolumeWork: { ID: 'old.set-aside', Action: 'set-aside' } },
+      );
+      cluster.addService('db', asking(1));
+      return cluster;
+    };
+    const [quick, stuck] = [afterMove(), afterMove()];
+    quick.update('VolumeCopy', 'old', { IsInPlace: false });
+    quick.remove('VolumeWork', 'old.set-aside');
+    stuck.wait(15_000);
+    const ordered = ({ works }: StandbyCluster) => [works.at(-1)!.PeerNodeID, works.at(-1)!.BaseCopyID];
+    assert.deepEqual(ordered(quick), ['c', 'old']);
+    assert.deepEqual(ordered(stuck), ['b', '']);
+  });
+
   it('keeps its copy fresh after a drain, until another node has a complete one', () => {
     const cluster = protectedCluster();
     cluster.update('Node', 'b', { Spec: { Availability: 'drain' } });
@@ -226,13 +246,16 @@ describe('the rounds of a standby copy', () => {
 });
 
 describe('a complete standby copy', () => {
-  it('outlasts failed work, which is ordered again with backoff, and on another node if it fails again', () => {
+  it('outlasts failed work, which is ordered again with backoff, and on another node if it keeps failing', () => {
     const cluster = protectedCluster();
     const { ID } = cluster.copies[0]!;
     for (const [wait_ms, node] of [
       [5_000, 'b'],
-      [10_000, 'c'],
+      [10_000, 'b'],
       [20_000, 'b'],
+      [40_000, 'b'],
+      [80_000, 'c'],
+      [160_000, 'b'],
     ] as const) {
       cluster.fail(cluster.works[0]!);
       cluster.wait(wait_ms - 1);
@@ -240,6 +263,7 @@ describe('a complete standby copy', () => {
       assert.match(cluster.problems.join(), /the connection broke$/);
       cluster.wait(1);
       assert.deepEqual(cluster.shown, ['standby on b', `incomplete standby on ${node}`]);
+      assert.equal(cluster.works[0]!.BaseCopyID, node === 'b' ? ID : '');
     }
     cluster.endRounds();
     assert.deepEqual([cluster.shown, cluster.problems], [['standby on b'], []]);
