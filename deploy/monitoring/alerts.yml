@@ -121,6 +121,24 @@ groups:
         expr: max by (service) (shoal_volume_backup_age_seconds) and on (service) shoal_problems{code="volume-backup-old"}
         labels: {severity: critical}
         annotations: {summary: "The volumes of {{ $labels.service }} have had no good backup for {{ $value | humanizeDuration }}"}
+      - alert: ShoalBackupRepositoryDamaged
+        expr: max(shoal_problems{code="backup-repository-damaged"})
+        labels: {severity: critical}
+        annotations: {summary: "A backup repository is damaged: see shoal status"}
+      - alert: ShoalTestRestoreFailed
+        expr: max by (service) (shoal_problems{code="volume-verify-failed"})
+        labels: {severity: critical}
+        annotations: {summary: "The test restore of the backup of {{ $labels.service }} failed"}
+      - alert: ShoalBackupRepositoryUnchecked
+        expr: time() - max by (service) (shoal_volume_backup_checked_timestamp_seconds) > 35 * 86400
+        for: 8d  # a new repository waits up to a week for its first check
+        labels: {severity: warning}
+        annotations: {summary: "The backup repository of {{ $labels.service }} has no recent check: run shoal volume check"}
+      - alert: ShoalVolumeBackupUnverified
+        expr: time() - max by (service) (shoal_volume_backup_verified_timestamp_seconds) > 35 * 86400
+        for: 8d
+        labels: {severity: info}
+        annotations: {summary: "A backup has no recent test restore: run shoal volume verify {{ $labels.service }}"}
       - alert: ShoalMixedVersions
         expr: max(shoal_problems{code="mixed-versions"})
         for: 1d
@@ -128,7 +146,7 @@ groups:
         annotations: {summary: "Nodes have run different versions of Shoal for a day"}
       - alert: ShoalNeedsAttention  # whatever has no rule above, such as service-failed
         expr: >-
-          max by (code, service, node) (shoal_problems{code!~"no-leader|managers-unreachable|node-down|node-disk-low|manager-disk-full|replicas-missing|tasks-waiting|tasks-failing|run-failed|update-paused|canaries-failed|no-http-proxy|http-entrance-failed|route-refused|certificate-missing|.*certificate-ends|backup-failed|backup-old|volume-backup-failed|volume-backup-old|mixed-versions"})
+          max by (code, service, node) (shoal_problems{code!~"no-leader|managers-unreachable|node-down|node-disk-low|manager-disk-full|replicas-missing|tasks-waiting|tasks-failing|run-failed|update-paused|canaries-failed|no-http-proxy|http-entrance-failed|route-refused|certificate-missing|.*certificate-ends|backup-failed|backup-old|volume-backup-failed|volume-backup-old|backup-repository-damaged|volume-verify-failed|mixed-versions"})
         for: 10m
         labels: {severity: warning}
         annotations: {summary: "{{ $labels.code }} {{ $labels.service }}{{ $labels.node }}: see shoal status"}

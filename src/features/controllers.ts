@@ -14,6 +14,7 @@ export { createRebalancingController } from './rebalancing/controller.js';
 export { createScheduleController } from './schedules/controller.js';
 export { createStackHistoryController } from './stacks/controller.js';
 export { createBackupController } from './volume-data/backups/controller.js';
+export { createBackupCheckController } from './volume-data/backups/verification/controller.js';
 export { createVolumeDataController } from './volume-data/controller.js';
 export { createFailoverController } from './volume-data/failover/controller.js';
 export { createMountController } from './volume-data/mounts/controller.js';

@@ -12,5 +12,6 @@ export { notifyLabels } from './notifications/labels.js';
 export { rebalancingLabels } from './rebalancing/labels.js';
 export { clusterBackupLabels } from './volume-data/backups/cluster-labels.js';
 export { backupLabels as volumeBackupLabels } from './volume-data/backups/labels.js';
+export { verificationLabels as volumeVerificationLabels } from './volume-data/backups/verification/labels.js';
 export { failoverLabels } from './volume-data/failover/labels.js';
 export { volumeDataLabels } from './volume-data/labels.js';

@@ -8,4 +8,5 @@ export { migrationRoutes } from './migration/routes.js';
 export { receiverRoutes } from './notifications/routes.js';
 export { stackRoutes } from './stacks/routes.js';
 export { volumeBackupRoutes } from './volume-data/backups/routes.js';
+export { backupCheckRoutes } from './volume-data/backups/verification/routes.js';
 export { volumeDataRoutes } from './volume-data/routes.js';

@@ -8,6 +8,7 @@ export { leasesStatus } from './leases/status.js';
 export { notificationsStatus } from './notifications/status.js';
 export { schedulesStatus } from './schedules/status.js';
 export { backupsStatus } from './volume-data/backups/status.js';
+export { backupChecksStatus } from './volume-data/backups/verification/status.js';
 export { lostVolumesStatus } from './volume-data/lost/status.js';
 export { protectionStatus } from './volume-data/protection/status.js';
 export { standbyStatus } from './volume-data/standby/status.js';

@@ -70,6 +70,7 @@ export const kinds: { readonly [K in ObjectKind]: Kind<ObjectTypes[K]> } = {
   VolumeCopy: { word: 'volume copy', stackOf: ({ Stack }) => Stack, onlyByAdmins: false, conceal: concealVolumes },
   VolumeWork: { word: 'volume work', stackOf: ({ Stack }) => Stack, onlyByAdmins: 'changed', conceal: concealVolumes },
   VolumeBackup: { word: 'volume backup', stackOf: ({ Stack }) => Stack, onlyByAdmins: false },
+  BackupCheck: { word: 'backup check', stackOf: ({ Stack }) => Stack, onlyByAdmins: false },
   HttpCertificate: { word: 'certificate', onlyByAdmins: 'seen' },
   HttpKeys: { word: 'keys of HTTPS', onlyByAdmins: 'seen' },
   Receiver: { word: 'receiver', hasUniqueName: true, onlyByAdmins: 'seen' },

@@ -38,6 +38,7 @@ function describe({ Summary, Services, Problems }: StatusReport, now_ms: number)
     `Tasks:     ${Summary.TasksRunning} running`,
     `Stacks:    ${Summary.Stacks}`,
     ...(Summary.VolumeBackups ? [`Backups:   ${describeBackups(Summary.VolumeBackups, now_ms)}`] : []),
+    ...(Summary.BackupChecks ? [`Verified:  ${describeChecks(Summary.BackupChecks, now_ms)}`] : []),
     ...(Summary.Upgrade ? [`Upgrade:   ${describeUpgrade(Summary.Upgrade)}`] : []),
   ].join('\n');
   return [summary, ...(Problems.length === 0 ? ['Nothing needs your attention'] : Problems.map(describeProblem))].join(
@@ -51,6 +52,14 @@ function describeBackups(
 ): string {
   const age = `; the last good one${Made > 1 ? ' of each began at most' : ' began'} ${ago(OldestAt, now_ms).toLowerCase()}`;
   return `${Made} of ${Wanted} groups of volumes have one${Made > 0 ? age : ''}`;
+}
+
+function describeChecks({ Checked, Verified }: NonNullable<ClusterSummary['BackupChecks']>, now_ms: number): string {
+  const when = ({ Never, OldestAt }: typeof Checked) =>
+    OldestAt
+      ? `${ago(OldestAt, now_ms).toLowerCase()}${Never > 0 ? `, but never for ${countOf(Never, 'group')}` : ''}`
+      : 'never';
+  return `repository check: ${when(Checked)}; test restore: ${when(Verified)}`;
 }
 
 const describeUpgrade = ({ ToVersion, NodesDone, Nodes, Node }: NonNullable<ClusterSummary['Upgrade']>) =>

@@ -1,5 +1,6 @@
 import { ShoalError } from '../../model/errors.js';
 import type {
+  BackupCheckInit,
   ClusterInit,
   HttpCertificateInit,
   HttpKeysInit,
@@ -18,6 +19,7 @@ import type {
 } from '../../model/types.js';
 
 interface Updatable {
+  BackupCheck: BackupCheckInit;
   Cluster: ClusterInit;
   HttpCertificate: HttpCertificateInit;
   HttpKeys: HttpKeysInit;

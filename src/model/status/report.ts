@@ -76,6 +76,8 @@ export interface ClusterSummary {
   Stacks: number;
   /** Of the groups of volumes whose labels ask for backups: how many have a good one, and when the oldest of those began. */
   VolumeBackups?: { Wanted: number; Made: number; OldestAt: string };
+  /** Of those groups: how many have never passed a repository check or a test restore, and the oldest time among the others. */
+  BackupChecks?: Record<'Checked' | 'Verified', { Never: number; OldestAt: string }>;
   /** While `shoal upgrade --all` is at work; `Node` is the one that it is at. */
   Upgrade?: { ToVersion: string; NodesDone: number; Nodes: number; Node: string };
 }

@@ -37,7 +37,7 @@ describe('the data of volumes in the dashboard', () => {
     page = await browser.open(`${url}#/volumes`, { extraHTTPHeaders: await api.tokenOf('ci', 'operate', 'shop') });
     await row('volumes', /shop_data.*node2.*node is down.*node3 \(.* ago\).* ago.*shop_db/);
     await row('copies', /shop_data.*node3.*300 MiB.*standby for node2.* ago/);
-    await row('backups', /shop_data.*\/backups.* ago.*1(\.0)? MiB.* ago: wrong <b>password<\/b>/);
+    await row('backups', /shop_data.*\/backups.* ago.*never.*never.*1(\.0)? MiB.* ago: wrong <b>password<\/b>/);
     await page.getByRole('button', { name: 'Promote a standby of shop_data of node2' }).click();
     const dialog = page.getByRole('dialog');
     await dialog.getByText(/from the copy of .* days old\. What was written since will be missing/).waitFor();

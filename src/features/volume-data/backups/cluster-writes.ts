@@ -1,18 +1,19 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { ClusterEffects } from '../../../api/objects/cluster-effects.js';
-import { messageOf } from '../../../model/errors.js';
-import { parseSchedule } from '../../../model/planned-times.js';
 import type { SwarmSpec } from '../../../model/types.js';
-import { checkLabel } from '../../../model/validate/check.js';
 import type { View } from '../../../store/view.js';
 import { clusterBackupLabels, clusterBackupSettings, clusterSecretNames } from './cluster-labels.js';
 import { isFolder, manual } from './labels.js';
 import { clusterRepository, clusterSecretID } from './settings.js';
+import { validateScheduleLabel } from './validation.js';
+import { verificationLabels } from './verification/labels.js';
 
 /** Throws if changed settings cannot make backups. */
 export function backupEffects(view: View, { Labels }: SwarmSpec): ClusterEffects {
+  validateScheduleLabel('Spec', verificationLabels.checkSchedule, Labels);
+  validateScheduleLabel('Spec', verificationLabels.clusterSchedule, Labels);
   const settings = clusterBackupSettings(Labels);
-  const { times, timezone = 'UTC', passphrase } = settings;
+  const { times, passphrase } = settings;
   if (isDeepStrictEqual(settings, clusterBackupSettings(view.cluster()?.Spec?.Labels)))
     return { changes: [], warnings: [] };
   if (times === undefined)
@@ -20,11 +21,7 @@ export function backupEffects(view: View, { Labels }: SwarmSpec): ClusterEffects
       changes: [],
       warnings: ['this ends the backups of the cluster state, and of all services without a repository of their own'],
     };
-  try {
-    if (times !== manual) parseSchedule(times, timezone);
-  } catch (thrown) {
-    checkLabel('Spec', clusterBackupLabels.times.name, messageOf(thrown));
-  }
+  validateScheduleLabel('Spec', clusterBackupLabels.times, Labels, [manual]);
   const { Location } = clusterRepository(view, Labels);
   const secretIDs = clusterSecretNames(Labels).map((name) => clusterSecretID(view, name));
   const warnings = [...view.list('Service')]

@@ -12,5 +12,11 @@ export const backupCommands: FeatureCommands = {
     entry('restore', 'Restore a volume from a backup', () =>
       import('./cli/restore-command.js').then((m) => m.volumeRestore),
     ),
+    entry('check', 'Check backup repositories for damage, or repair them', () =>
+      import('./verification/commands.js').then((m) => m.volumeCheck),
+    ),
+    entry('verify', 'Test-restore the backup of a volume or service', () =>
+      import('./verification/commands.js').then((m) => m.volumeVerify),
+    ),
   ],
 };

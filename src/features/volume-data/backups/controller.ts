@@ -71,7 +71,7 @@ function plan(view: View, now: number, random: Random): ControllerPlan {
   const works = [...view.list('VolumeWork')].filter(({ Action }) => Action === 'backup');
   const planning = { view, now, random, isDue, works };
   const Operations: OperationInit[] = [];
-  const named = new Set<string | undefined>();
+  const named = new Set([...view.list('BackupCheck')].map(({ Run }) => Run?.WorkID));
   for (const wanted of wantedRecords(view, now)) {
     const stored = view.get('VolumeBackup', wanted.record.ID);
     const { record, work } = advance(planning, wanted);

@@ -37,7 +37,8 @@ function isTooFarAhead(record: VolumeBackup, now: number): boolean {
 }
 
 /** After a pause of the cluster, or a long run, several times may have passed: one run stands for all. */
-export const nextAfter = (record: VolumeBackup, now: number): string => timeText(timesOf(record)?.next(now));
+export const nextAfter = (record: Pick<VolumeBackup, 'Schedule' | 'Timezone'>, now: number): string =>
+  timeText(timesOf(record)?.next(now));
 
 /** When a scheduled run that has failed is tried again; '' if not before the next planned time. */
 export function retryTime({ Run, Last, NextAt }: VolumeBackup): string {

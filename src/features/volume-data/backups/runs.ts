@@ -19,6 +19,7 @@ import { backupLabels, isFolder } from './labels.js';
 import { overdueAfter } from './planned-runs.js';
 import { seriesOf } from './series.js';
 import { type BackupSubject, isDumpOnly } from './subjects.js';
+import { damagedRepositoryText, repositoryCheckOf } from './verification/checks.js';
 
 // A run waits, then has work on the node of its volumes, then ends. The controller removes the work and the staged copy once no run names them.
 
@@ -43,7 +44,11 @@ export function watchRun(view: View, record: VolumeBackup, run: BackupRun, now: 
   if (State === 'done' && snapshot !== undefined) return endRun(record, run, now, { ...saved, Error: Warning });
   // A snapshot that is saved is good, whatever happens afterwards.
   const fail = (why: string) =>
-    endRun(record, run, now, { ...saved, Error: snapshot ? `older backups were not removed: ${why}` : why });
+    endRun(record, run, now, {
+      ...saved,
+      Damage: work?.Status?.Damage ?? '',
+      Error: snapshot ? `older backups were not removed: ${why}` : why,
+    });
   if (run.IsCancelled) return fail('it was cancelled');
   const holding = changesOf(view, record).find(holdsTasks);
   if (holding !== undefined)
@@ -73,8 +78,11 @@ export function startRun(
   if (change !== undefined) return awaiting(`the end of a ${change.Kind}`);
   const obstacle = obstacleTo(view, record);
   if (obstacle !== undefined) return fail(obstacle);
+  const check = repositoryCheckOf(view, record);
+  if (check?.Damage && !check.IsRepaired) return fail(damagedRepositoryText);
+  const Keep = check?.Damage ? {} : run.Keep; // retention could keep damaged snapshots in place of sound ones
   const { NodeID, Stack } = record;
-  const { Repository, Command, Keep, IsAccepted } = run;
+  const { Repository, Command, IsAccepted } = run;
   const isDump = Command.length > 0;
   const Series = seriesOf(view, record, isDump);
   const onNode = others.filter((work) => work.NodeID === NodeID);

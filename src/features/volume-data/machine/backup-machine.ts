@@ -1,4 +1,4 @@
-import type { BackupAccess, BackupSnapshot } from '../../../model/types.js';
+import type { BackupAccess, BackupSnapshot, RepositoryCheckOrder, VerifyCommand } from '../../../model/types.js';
 import type { Baseline } from '../backups/suspect-snapshots.js';
 
 /**
@@ -20,6 +20,12 @@ export interface BackupMachine {
 
   /** Fills a copy on this node, anew. It is complete, and on disk, if this resolves, and never without all the data. */
   restore(use: RepositoryUse, request: SnapshotRestore): Promise<void>;
+
+  /** Checks or repairs the repository, without a cache. Damage is a finding: it throws only if there is no result. */
+  check(use: RepositoryUse, order: RepositoryCheckOrder): Promise<void>;
+
+  /** Runs the command of a test restore with only these mounts, and no network. Its output is a finding. Throws unless it succeeds. */
+  runIsolated(use: RepositoryUse, command: VerifyCommand, mounts: readonly object[]): Promise<void>;
 }
 
 /** One work's use of a repository. */
@@ -34,6 +40,7 @@ export interface RepositoryUse {
   onProgress(progress: { done_bytes: number; total_bytes: number }): void;
   /** Whether it waits for a lock that another has on the repository. */
   onLockedOut(isLockedOut: boolean): void;
+  onFinding?(finding: { Damage?: string; Output?: string }): void;
 }
 
 export interface SaveRequest {

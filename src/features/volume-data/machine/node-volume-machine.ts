@@ -14,6 +14,8 @@ export class NodeVolumeMachine implements VolumeMachine {
     forget: async (...args) => (await this.#load()).backups.forget(...args),
     list: async (...args) => (await this.#load()).backups.list(...args),
     restore: async (...args) => (await this.#load()).backups.restore(...args),
+    check: async (...args) => (await this.#load()).backups.check(...args),
+    runIsolated: async (...args) => (await this.#load()).backups.runIsolated(...args),
   };
   #machine: EngineVolumeMachine | undefined;
   #permits: readonly TransferPermit[] = [];

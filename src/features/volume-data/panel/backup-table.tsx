@@ -17,6 +17,8 @@ export function BackupTable({ backups }: { backups: readonly ShownBackup[] }) {
         { title: 'Node', render: ({ Node }) => Node },
         { title: 'Repository', isSecondary: true, render: ({ Repository }) => Repository },
         { title: 'Last good', render: (backup) => <LastGoodBackup backup={backup} /> },
+        { title: 'Checked', render: (one) => lastPassed(one.CheckedAt, one.IsRepositoryDamaged && 'damaged') },
+        { title: 'Test restore', render: (one) => lastPassed(one.VerifiedAt, one.VerifyError && 'failed') },
         {
           title: 'Size',
           isNumeric: true,
@@ -51,6 +53,15 @@ export function LastGoodBackup({ backup }: { backup: ShownBackup }) {
         'none yet'
       )}
       {IsOverdue && ', overdue'}
+    </Status>
+  );
+}
+
+function lastPassed(time: string | undefined, failure: string | false | undefined) {
+  if (failure || !time) return <Status tone={failure ? 'bad' : 'idle'}>{failure || 'never'}</Status>;
+  return (
+    <Status tone="good">
+      <Ago time={time} /> ago
     </Status>
   );
 }

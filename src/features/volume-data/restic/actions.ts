@@ -110,7 +110,10 @@ async function stage(context: WorkContext): Promise<number> {
   }
 }
 
-function open({ machine, work, order, signal, report }: WorkContext, repository: BackupRepository | null | undefined) {
+export function open(
+  { machine, work, order, signal, report }: WorkContext,
+  repository: BackupRepository | null | undefined,
+) {
   const use: RepositoryUse = {
     workID: work.ID,
     location: given(repository, 'the repository').Location,
@@ -119,6 +122,7 @@ function open({ machine, work, order, signal, report }: WorkContext, repository:
     signal,
     onProgress: ({ done_bytes, total_bytes }) => report({ DoneBytes: done_bytes, TotalBytes: total_bytes }),
     onLockedOut: (IsLockedOut) => report({ IsLockedOut }),
+    onFinding: report,
   };
   return { backups: machine.backups, use };
 }

@@ -42,6 +42,7 @@ export type JobTask =
   | ({ is: 'save'; isDump: boolean } & Omit<SaveRequest, 'source'>)
   | { is: 'forget'; snapshotIDs: readonly string[] }
   | { is: 'list' }
+  | { is: 'check'; Subset: string; Repair: string }
   | { is: 'restore'; snapshotID: string; sources: readonly string[] };
 
 /** Jobs that read snapshots use none: a cache would hide damage to the repository. */
@@ -52,6 +53,7 @@ export type TaskOf<Kind> = Extract<JobTask, { is: Kind }>;
 export type JobReport =
   | { is: 'progress'; done_bytes: number; total_bytes: number }
   | { is: 'lock'; isLockedOut: boolean }
+  | { is: 'finding'; finding: { Damage?: string; Output?: string } }
   | { is: 'snapshot'; snapshot: BackupSnapshot }
   /** It takes a dump from now on. */
   | { is: 'ready' }

@@ -2,8 +2,9 @@ import { createHash } from 'node:crypto';
 import { basename, dirname } from 'node:path';
 import { codeOf, messageOf, ShoalError } from '../../../model/errors.js';
 import type { Runtime } from '../../../model/runtime.js';
-import type { BackupSnapshot } from '../../../model/types.js';
+import type { BackupSnapshot, RepositoryCheckOrder, VerifyCommand } from '../../../model/types.js';
 import { copyVolumeName } from '../../../model/volume/copies.js';
+import { runIsolated } from '../backups/verification/isolated-command.js';
 import { volumeDataLabels } from '../labels.js';
 import type { BackupMachine, RepositoryUse, SaveRequest, SnapshotRestore } from '../machine/backup-machine.js';
 import type { CopierContainers } from '../machine/copier-containers.js';
@@ -97,6 +98,14 @@ export class ResticMachine implements BackupMachine {
       const task = { is: 'restore', snapshotID, sources } as const;
       await this.#run(use, { task, subject: copyID, mounts, capabilities: restoreCapabilities });
     });
+  }
+
+  async check(use: RepositoryUse, { Subset, Repair }: RepositoryCheckOrder): Promise<void> {
+    await this.#run(use, { task: { is: 'check', Subset, Repair }, subject: 'check' });
+  }
+
+  runIsolated(use: RepositoryUse, command: VerifyCommand, mounts: readonly object[]): Promise<void> {
+    return runIsolated(this.parts, use, command, mounts);
   }
 
   async #stagedMounts(copyID: string, volumes: readonly string[]): Promise<object[]> {

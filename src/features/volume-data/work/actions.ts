@@ -1,5 +1,6 @@
 import { codeOf } from '../../../model/errors.js';
 import { volumeNamesOf } from '../../../model/volume/copies.js';
+import { checkRepository, testRestore } from '../backups/verification/actions.js';
 import { backUp, forgetSnapshots, reportSnapshots, restoreSnapshot } from '../restic/actions.js';
 import { keepCopy } from './keep.js';
 import { sendVolumes } from './send.js';
@@ -25,4 +26,6 @@ export const workActions: Readonly<Record<string, (context: WorkContext) => Prom
   forget: forgetSnapshots,
   snapshots: reportSnapshots,
   restore: restoreSnapshot,
+  check: checkRepository,
+  verify: testRestore,
 };

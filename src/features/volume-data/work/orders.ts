@@ -18,6 +18,7 @@ import type {
 } from '../../../model/types.js';
 import type { Commit } from '../../../store/view.js';
 import { accessFor } from '../backups/access.js';
+import { output_max } from '../backups/verification/checks.js';
 import { withCurrentAliases } from '../mounts/aliased-volumes.js';
 import { hasWorkEnded } from './states.js';
 
@@ -29,7 +30,8 @@ function bounded(status: VolumeWorkStatus): VolumeWorkStatus {
   const { State, Err, Step, Warning, Snapshots } = status;
   const texts = { State: truncate(State), Err: truncate(Err), Step: truncate(Step), Warning: truncate(Warning) };
   const Expired = status.Expired.slice(0, snapshots_max);
-  return { ...status, ...texts, Snapshots: Snapshots.slice(-snapshots_max), Expired };
+  const findings = { Damage: truncate(status.Damage), Output: status.Output.slice(-output_max) };
+  return { ...status, ...texts, ...findings, Snapshots: Snapshots.slice(-snapshots_max), Expired };
 }
 
 /** Tells nodes their work with volumes, and stores what they report of it, on any manager. */

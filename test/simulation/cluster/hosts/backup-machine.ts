@@ -81,6 +81,15 @@ export class SimulatedBackupMachine implements BackupMachine {
     });
   }
 
+  /** Its repository is never damaged. */
+  check(use: RepositoryUse): Promise<void> {
+    return this.inRepository(use, () => {});
+  }
+
+  runIsolated(): Promise<void> {
+    return this.steps.inEngine(() => {});
+  }
+
   private read({ source, volumes }: SaveRequest): StoredCopy['contents'] {
     const disk = this.steps.host.volumes;
     if ('copyID' in source) {

@@ -20,6 +20,7 @@ export const expectedAccess: Record<RouteAccess, string> = {
     POST /configs/create, POST /configs/{id}/update, DELETE /configs/{id}, POST /networks/create, DELETE /networks/{id},
     POST /shoal/volumes/{id}/move, POST /shoal/volumes/{id}/promote, POST /shoal/volume-moves/{id}/cancel, DELETE /shoal/volume-copies/{id},
     POST /shoal/volumes/{id}/backup, POST /shoal/volume-backups/{id}/cancel, POST /shoal/volume-snapshots, POST /shoal/volumes/{id}/restore,
+    POST /shoal/backup-checks, GET /shoal/backup-checks/{id}, POST /shoal/volumes/{id}/verify,
     POST /shoal/image-updates/check`,
   operatorsOfAll: `
     POST /nodes/{id}/update, POST /shoal/nodes/{id}/drain`,

@@ -5,6 +5,7 @@ import type { View } from '../../../../store/view.js';
 import { leftOutWarnings } from '../../mounts/left-out.js';
 import { percentOf } from '../../move-words.js';
 import { isOverdue, retryTime } from '../planned-runs.js';
+import { locationOf, verificationOf } from '../verification/checks.js';
 
 export function describeBackups(view: View, now_ms: number): VolumeBackupInfo[] {
   return [...view.list('VolumeBackup')].map((record) => describeBackup(view, record, now_ms));
@@ -17,7 +18,8 @@ export function describeBackup(view: View, record: VolumeBackup, now_ms: number)
     ...{ ID, Volumes, Stack, NodeID, Schedule, NextAt },
     Services: view.byName('Service', ServiceName) ? [ServiceName] : [],
     Node: NodeID && nodeNameByID(view, NodeID),
-    Repository: record.Location || ((Run ?? Last)?.Repository?.Location ?? ''),
+    Repository: locationOf(record),
+    ...verificationOf(view, record),
     Warnings: leftOutWarnings(view, 'the backup', [record], Volumes),
     IsOverdue: isOverdue(record, now_ms),
     RetryAt: retryTime(record),

@@ -16,9 +16,13 @@ async function open(restic: Restic): Promise<boolean> {
   return true;
 }
 
-export async function prepare(restic: Restic, { mayCreate }: TaskOf<'prepare'>): Promise<void> {
+export async function prepare(
+  restic: Restic,
+  { mayCreate }: TaskOf<'prepare'>,
+  requireIntact: () => Promise<void>,
+): Promise<void> {
   await requireVersion(restic);
-  if (await open(restic)) return reportSnapshots(restic);
+  if (await open(restic)) return void (await Promise.all([reportSnapshots(restic), requireIntact()]));
   if (!mayCreate)
     throw new ShoalError(
       'not-found',

@@ -19,6 +19,8 @@ const chmodAdvice =
 export interface ResticRunOptions {
   /** Gets each line of JSON. */
   onMessage?(message: unknown): void;
+  /** Gets each line that is no JSON, which may have secrets. */
+  onLine?(line: string): void;
   /** Ends the run, whose reason is then thrown. */
   signal?: AbortSignal;
   /** It does little more than open the repository, so a server that does not answer is given up soon. */
@@ -68,7 +70,7 @@ export class Restic {
   }
 
   /** Throws only if restic was not started, or was interrupted. */
-  async run(args: readonly string[], { onMessage, signal, isBrief }: ResticRunOptions = {}): Promise<Outcome> {
+  async run(args: readonly string[], { onMessage, onLine, signal, isBrief }: ResticRunOptions = {}): Promise<Outcome> {
     const signals = [this.stopping, ...(signal ? [signal] : [])];
     for (const one of signals) one.throwIfAborted();
     const connection = this.#ssh?.connection();
@@ -94,10 +96,12 @@ export class Restic {
     createInterface({ input: child.stdout }).on('line', (line) => {
       const message = parsed(line);
       if (message !== undefined) onMessage?.(message);
+      else onLine?.(line);
     });
     createInterface({ input: child.stderr }).on('line', (line) => {
       const message = parsed(line);
       if (message !== undefined) onMessage?.(message);
+      else onLine?.(line);
       if (line.trim() !== '') complaints = [...complaints.slice(-3), this.describe(message ?? line)];
       if (isBrief && line.includes('retrying after') && ++retries >= opening.retries_max) giveUp();
     });

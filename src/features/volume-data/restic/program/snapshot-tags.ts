@@ -17,6 +17,8 @@ export interface ResticSnapshot {
   hostname?: string;
   paths: string[];
   tags?: string[];
+  /** The ID of the snapshot that it was rewritten from. */
+  original?: string;
   summary?: { total_bytes_processed?: number };
 }
 

@@ -1,0 +1,83 @@
+import { objectPath } from '../../../../cli/base/client/client.js';
+import type { CommandSpec } from '../../../../cli/base/command-line/command.js';
+import { booleanFlag, type Flag, type FlagValues, textFlag } from '../../../../cli/base/command-line/flag.js';
+import type { CommandContext } from '../../../../cli/base/context.js';
+import { CliError } from '../../../../cli/base/errors.js';
+import { interruptible } from '../../../../cli/base/interrupt.js';
+import { createProgressLines } from '../../../../cli/base/output/progress-lines.js';
+import type { BackupCheckInfo } from '../../../../model/types.js';
+import { lacksMoves, patiently } from '../../cli/move-client.js';
+
+const poll_ms = 200;
+const Cancel = booleanFlag('cancel', 'Cancel the run that is under way');
+
+// By the field of the request that each one sets.
+const checkFlags = {
+  Cancel,
+  ReadAll: booleanFlag('read-all', 'Read all data, instead of the next part of it'),
+  Repair: booleanFlag('repair', 'Drop unreadable data from a damaged repository, and back up its volumes again'),
+  Salvage: booleanFlag('salvage', 'Remove the snapshots that --repair could not heal, and keep their readable files'),
+};
+const verifyFlags = {
+  Cancel,
+  Command: textFlag('command', "Run this command on the restored data, in the service's image, without a network"),
+  Node: textFlag('node', 'The node that restores the snapshot (default: that of the volume)', { values: 'node' }),
+  Snapshot: textFlag('snapshot', 'The ID of the snapshot (default: the last good backup)'),
+  Timeout: textFlag('timeout', "Time limit of the command (default: the service's label, or 1h)"),
+};
+
+const fieldsOf = (flags: Record<string, Flag<unknown>>, values: FlagValues) =>
+  Object.fromEntries(Object.entries(flags).map(([field, flag]) => [field, values.get(flag)]));
+
+export const volumeCheck: CommandSpec = {
+  usage: '[OPTIONS] [REPOSITORY]',
+  flags: Object.values(checkFlags),
+  run: (context, values, [Repository]) =>
+    runChecks(context, '/shoal/backup-checks', { Repository, ...fieldsOf(checkFlags, values) }),
+};
+
+export const volumeVerify: CommandSpec = {
+  usage: '[OPTIONS] VOLUME',
+  flags: Object.values(verifyFlags),
+  run: (context, values, [volume = '']) =>
+    runChecks(context, objectPath('shoal/volumes', volume, 'verify'), fieldsOf(verifyFlags, values)),
+};
+
+/** Output and file names come from containers, which must not control the terminal. */
+const printable = (text: string) => text.replace(/(?![\n\t])\p{Cc}/gu, '').trimEnd();
+
+async function runChecks(context: CommandContext, path: string, body: Record<string, unknown>): Promise<void> {
+  const { client } = context;
+  const { Runs } = await client.post<{ Runs: BackupCheckInfo[] }>(path, { body }).catch((thrown) => {
+    throw lacksMoves(thrown) ? new CliError(`${client.host} cannot check backups: that needs Shoal 0.4.0`) : thrown;
+  });
+  if (body.Cancel)
+    return void context.out.write(Runs.map(({ Subject }) => `Cancelled the check of ${Subject}.\n`).join(''));
+  const failures: string[] = [];
+  for (const started of Runs) {
+    const run = await interruptible(context, (signal) => follow(context, started, signal));
+    if (run === undefined) {
+      await client.post(path, { body: { ...body, Cancel: true } });
+      throw new CliError('The check was cancelled.', { exitCode: 130 });
+    }
+    if (run.Output) context.out.write(`${printable(run.Output)}\n`);
+    if (run.State === 'done') context.out.write(`${run.Message}\n`);
+    else failures.push(printable(run.Message));
+  }
+  if (failures.length > 0) throw new CliError(failures.join('\n'));
+}
+
+/** Resolves with the run once it has ended; undefined if `signal` is aborted before. */
+async function follow(context: CommandContext, { ID, Subject }: BackupCheckInfo, signal: AbortSignal) {
+  const lines = createProgressLines(context.out);
+  for (;;) {
+    await context.sleep(poll_ms, signal);
+    const run = await patiently(
+      context,
+      () => context.client.get<BackupCheckInfo>(objectPath('shoal/backup-checks', ID)),
+      signal,
+    );
+    if (run === undefined || run.State === 'done' || run.State === 'failed') return run;
+    lines.show({ id: Subject, text: run.Message });
+  }
+}

@@ -1,0 +1,62 @@
+import { complete } from '../../../../model/encoding/codec.js';
+import { ShoalError } from '../../../../model/errors.js';
+import { copyName } from '../../../../model/service/image-name.js';
+import { digestReference, keyReference } from '../../../../model/service/image-pin.js';
+import { stackOf } from '../../../../model/service/stack-label.js';
+import type {
+  BackupCheck,
+  BackupCheckRun,
+  Service,
+  VerifyCommandInit,
+  VolumeBackup,
+  VolumeWorkInit,
+} from '../../../../model/types.js';
+import type { View } from '../../../../store/view.js';
+import { expandContainer } from '../../../../template/index.js';
+import { mountTargetsOf } from '../../mounts/mount-targets.js';
+import { verificationLabels } from './labels.js';
+
+/** What the node of a run is to do. Throws `failed-precondition` with the reason why it cannot be done. */
+export function orderOf(view: View, check: BackupCheck, run: BackupCheckRun): VolumeWorkInit {
+  const record = view.get('VolumeBackup', check.BackupID);
+  if (record === undefined) {
+    // A part of the data could pass although the damage is still there.
+    const readsAll = run.ReadsAll || (check.Damage !== '' && !check.IsRepaired);
+    const parts = readsAll ? 1 : verificationLabels.checkParts.read(view.cluster()?.Spec?.Labels);
+    return { Action: 'check', Check: { Subset: `${(check.Passes % parts) + 1}/${parts}`, Repair: run.Repair } };
+  }
+  const SnapshotID = run.SnapshotID || record.LastGood?.SnapshotID;
+  if (!SnapshotID)
+    throw new ShoalError('failed-precondition', 'there is no good backup yet; name a snapshot with --snapshot');
+  const service = view.byName('Service', record.ServiceName);
+  const words = run.Command.length > 0 ? run.Command : verificationLabels.command.read(service?.Spec?.Labels);
+  if (words && (!service || stackOf(service) !== record.Stack))
+    throw new ShoalError('failed-precondition', 'no service has these volumes, so there is no image for the command');
+  const Command = words ? commandOf(view, service!, record, { ...run, Command: words }) : null;
+  return { Action: 'verify', CopyID: run.WorkID, TestRestore: { SnapshotID, Volumes: record.Volumes, Command } };
+}
+
+/** It gets the service's environment, user and limits, and none of its privileges, secrets or other mounts. */
+function commandOf(view: View, service: Service, record: VolumeBackup, run: BackupCheckRun): VerifyCommandInit {
+  const { ServiceName, Slot, NodeID, Volumes } = record;
+  const { Labels: ServiceLabels, TaskTemplate: spec } = service.Spec!;
+  const task = complete('Task', { ServiceID: service.ID, ServiceName, ServiceLabels, Slot, NodeID });
+  const container = expandContainer(task, spec!.ContainerSpec!, view.get('Node', NodeID)?.Description ?? undefined);
+  const { Image, Env, User, Groups, Dir } = container;
+  const Mounts = Volumes.flatMap((Source) => [
+    ...container.Mounts.filter((mount) => mount.Type === 'volume' && mount.Source === Source),
+    ...mountTargetsOf(view, service, Source).map((Target) => ({
+      ...container.Mounts.find((one) => one.Target === Target),
+      Source,
+      Target,
+    })),
+  ]);
+  const pinned = (spec!.ImagePin?.Images ?? []).map(({ Key }) => copyName(keyReference(Image, Key)));
+  const named = digestReference(spec!);
+  return {
+    ...spec!.Resources?.Limits,
+    Images: [...pinned, named, copyName(named)],
+    Container: { Command: run.Command, Env, User, Groups, Dir, Mounts },
+    TimeoutMilliseconds: run.TimeoutMilliseconds || verificationLabels.timeout.read(ServiceLabels),
+  };
+}

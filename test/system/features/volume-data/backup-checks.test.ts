@@ -1,0 +1,201 @@
+import assert from 'node:assert/strict';
+import { backupCheckController } from '../../../../src/features/volume-data/backups/verification/controller.js';
+import { seededRandom } from '../../../../src/model/random.js';
+import { splitWords } from '../../../../src/model/shell-words.js';
+import type { Problem } from '../../../../src/model/status/report.js';
+import type { VolumeWorkStatusInit } from '../../../../src/model/types.js';
+import { BackupCluster, backupLabelsOf, bucket } from '../../../helpers/backup-cluster.js';
+
+describe('verification of backups', () => {
+  let api: BackupCluster;
+  const random = seededRandom(2);
+  const [hour_ms, week_ms] = [3_600_000, 168 * 3_600_000];
+  const restored = { Snapshots: [{ ID: 'a1'.repeat(32) }] };
+  const label = (settings = {}, service = 'shop_db') =>
+    api.label(backupLabelsOf({ '': 'manual', ...settings }), service);
+  const works = () => [...api.backend.view.list('VolumeWork')].filter(({ Check, TestRestore }) => Check || TestRestore);
+  const problems = async () =>
+    ((await api.call('GET', '/shoal/status')).body.Problems as Problem[]).filter(({ Code }) =>
+      /^backup-|verify/.test(Code),
+    );
+  const codes = async () => (await problems()).map(({ Code, Severity }) => `${Severity} ${Code}`);
+  const advice = async () =>
+    splitWords((await problems())[0]!.Command)
+      .slice(1)
+      .join(' ');
+  const metric = async (name: string) =>
+    Number(
+      new RegExp(`^shoal_volume_backup_${name}_timestamp_seconds\\S+ (.*)$`, 'm').exec(
+        (await api.call('GET', '/metrics')).text,
+      )?.[1],
+    );
+
+  function lead(after_ms = 1_000): void {
+    api.now += after_ms;
+    for (let plans = 0; plans < 10; plans++) {
+      api.lead();
+      const { transactions } = backupCheckController.plan(api.backend.view, api.now, random);
+      if (transactions.length === 0) return;
+      for (const transaction of transactions) api.backend.commit(transaction);
+    }
+    assert.fail('the controller does not come to rest');
+  }
+
+  /** Ends the only work, and returns it. */
+  function report(status: VolumeWorkStatusInit = {}) {
+    lead();
+    const [work, ...others] = works();
+    assert.ok(work && others.length === 0, `${works().length} works`);
+    api.reportOf(work, { State: 'done', ...status });
+    lead();
+    return work;
+  }
+
+  async function backUp(volume = 'shop_data', status: VolumeWorkStatusInit = {}): Promise<void> {
+    await api.call('POST', `/shoal/volumes/${volume}/backup`, {});
+    lead();
+    if (api.works.length > 0) api.reportBackup(status);
+    lead();
+  }
+
+  function changeNode2(fields: object): void {
+    api.commit({ Action: 'observe', Node: { ...api.backend.view.get('Node', 'n2'), ...fields } });
+  }
+
+  beforeEach(async () => {
+    api = await new BackupCluster().start();
+    await label();
+    await backUp();
+  });
+  afterEach(() => api.stop());
+
+  it('checks a shared repository once a week, reads another part each time, and says "never" before', async () => {
+    await api.addService('shop_files', 'shop', 'shop_uploads');
+    await label({}, 'shop_files');
+    await backUp('shop_uploads');
+    assert.match((await api.shoal('status')).out, /^Verified: +repository check: never; test restore: never$/m);
+    assert.deepEqual([await metric('checked'), await metric('verified')], [0, 0]);
+    for (const subset of ['1/12', '2/12']) {
+      lead(week_ms);
+      assert.equal(report().Check?.Subset, subset);
+    }
+    assert.deepEqual([await metric('checked'), await metric('verified'), works()], [api.now / 1000, 0, []]);
+    assert.equal((await api.shoal('swarm update --backup-check off')).code, 0);
+    lead(week_ms);
+    assert.deepEqual(works(), []);
+  });
+
+  it('warns of a check without a result, and retries it on a manager if the node is down', async () => {
+    lead(week_ms);
+    changeNode2({ Status: { State: 'down' } });
+    lead();
+    assert.deepEqual(await codes(), ['warning backup-check-failed']);
+    lead(hour_ms);
+    assert.notEqual(works()[0]!.NodeID, 'n2');
+    assert.equal((await api.shoalWithSteps(await advice(), [() => report()])).code, 0);
+    assert.deepEqual(await codes(), []);
+  });
+
+  it('fails backups into a damaged repository, and advises a repair before it offers to remove snapshots', async () => {
+    const Damage = 'file "of-another-stack" is broken';
+    lead(week_ms);
+    report({ Damage });
+    await backUp();
+    assert.match(api.records[0]!.Last!.Error, /^the repository is damaged/);
+    const shop = await api.tokenOf('ci', 'operate', 'shop');
+    for (const path of ['/shoal/status', '/shoal/volume-backups'])
+      assert.doesNotMatch((await api.call('GET', path, undefined, shop)).text, /of-another-stack/);
+    lead(week_ms);
+    assert.equal(report({ Damage }).Check?.Subset, '1/1');
+    assert.match((await api.shoal('volume check --salvage')).err, /no repository is still damaged after --repair/);
+    for (const [repair, left] of [
+      ['repair', Damage],
+      ['salvage', ''],
+    ] as const) {
+      assert.deepEqual(await codes(), ['error backup-repository-damaged']);
+      assert.equal(await advice(), `volume check --${repair} ${bucket}`);
+      const steps = () => {
+        assert.equal(report().Check?.Repair, repair);
+        assert.deepEqual(works(), [], 'the check waits for the backup');
+        api.reportBackup();
+        report({ Damage: left });
+      };
+      const { code, stderr } = await api.shoalWithSteps(await advice(), [steps]);
+      assert.equal(code, left ? 1 : 0, stderr);
+    }
+    assert.deepEqual(await codes(), []);
+  });
+
+  it('reports the damage that a backup finds, until a check passes', async () => {
+    await backUp('shop_data', { State: 'failed', Err: 'damaged', Damage: 'pack 12: does not exist' });
+    assert.deepEqual(await codes(), ['error backup-repository-damaged']);
+    await api.shoalWithSteps('volume check', [() => report()]);
+    assert.deepEqual(await codes(), []);
+  });
+
+  it("test-restores by the cluster's schedule, and only the service's own command ends a failure", async () => {
+    await api.shoal('swarm update --backup-check off --backup-verify @weekly');
+    await label({ 'verify.command': 'check-it' });
+    lead();
+    lead(week_ms);
+    assert.deepEqual(api.staged, [works()[0]!.CopyID]);
+    const { TestRestore } = report({ ...restored, State: 'failed', Err: 'the command exited with code 1' });
+    assert.deepEqual([TestRestore?.Command?.Container?.Command, api.staged], [['check-it'], []]);
+    for (const trial of ['--command true', '--snapshot 22'])
+      assert.equal((await api.shoalWithSteps(`volume verify ${trial} shop_data`, [() => report(restored)])).code, 0);
+    assert.deepEqual([await codes(), await metric('verified')], [['error volume-verify-failed'], 0]);
+    const { stdout } = await api.shoalWithSteps(await advice(), [
+      () => report({ ...restored, Output: '7\x1b rows\n' }),
+    ]);
+    assert.equal(stdout, '7 rows\nVerified shop_data: snapshot a1a1a1a1 was restored, and the command succeeded.\n');
+    assert.deepEqual([await codes(), await metric('verified')], [[], api.now / 1000]);
+    await label({ verify: 'off' });
+    lead(week_ms);
+    assert.deepEqual(works(), []);
+    await label({ repository: `${bucket}2` });
+    lead();
+    assert.equal(await metric('verified'), 0, 'nothing is proven of another repository');
+  });
+
+  it('discards the scratch copy after Ctrl-C, and reports nothing', async () => {
+    const { code } = await api.shoalWithSteps('volume verify shop_db', [() => lead(), (interrupt) => interrupt()]);
+    lead();
+    assert.deepEqual([code, works(), api.staged, await codes(), await metric('verified')], [130, [], [], [], 0]);
+  });
+
+  it('orders no test restore from a node of 0.3.0', async () => {
+    changeNode2({ Description: { Hostname: 'node2', Engine: { Labels: { 'shoal.feature-level': '4' } } } });
+    const { stderr } = await api.shoalWithSteps('volume verify shop_data', [() => lead()]);
+    assert.match(stderr, /node2 needs Shoal 0\.4\.0 or newer/);
+  });
+
+  it('refuses malformed schedules', async () => {
+    assert.equal((await label({ verify: 'weekly' })).status, 400);
+    for (const flag of ['check', 'verify'])
+      assert.match((await api.shoal(`swarm update --backup-${flag} weekly`)).err, /is no schedule/);
+  });
+
+  it("lets a stack's token test only the last backups of its own services", async () => {
+    const [shop, blog] = [await api.tokenOf('shop', 'operate', 'shop'), await api.tokenOf('blog', 'operate', 'blog')];
+    const verify = (body: object, token = shop) => api.call('POST', '/shoal/volumes/shop_data/verify', body, token);
+    const refusals = [
+      await verify({}, blog),
+      await verify({ Snapshot: '22' }),
+      await verify({ Node: 'node3' }),
+      await api.call('POST', '/shoal/backup-checks', {}, shop),
+      await api.call('POST', '/shoal/backup-checks', { Repair: true }, await api.tokenOf('operator', 'operate')),
+    ];
+    assert.deepEqual(
+      refusals.map(({ status }) => status),
+      [404, 403, 403, 403, 403],
+    );
+    const path = `/shoal/backup-checks/${(await verify({ Command: 'ls' })).body.Runs[0].ID}`;
+    assert.equal((await verify({ Command: 'another' })).status, 409);
+    for (const [token, status] of [
+      [shop, 200],
+      [blog, 404],
+      [await api.tokenOf('viewer', 'view'), 403],
+    ] as const)
+      assert.equal((await api.call('GET', path, undefined, token)).status, status);
+  });
+});
