@@ -4,8 +4,10 @@ import type { OutsideAccess } from '../manager/controllers/controller.js';
 import type { NodeImageNames } from '../manager/images/image-offers.js';
 import type { NodeConnections } from '../manager/runtime/node-connections.js';
 import type { NetworkCheckResult } from '../model/network/network-check.js';
+import type { DiskReserve } from '../model/node/disks.js';
 import type { Actor, Node } from '../model/types.js';
 import type { Commit, Proposer, View } from '../store/view.js';
+import type { EngineAccess } from '../worker/engine/engine-requests.js';
 import type { UnmanagedContainers } from '../worker/networks/unmanaged-containers.js';
 
 /** What the API needs of the daemon it runs in: implemented once in src/daemon, and over an in-memory store in unit tests. */
@@ -13,6 +15,8 @@ export interface Backend {
   readonly version: string; // of Shoal
   /** Tells builds of one version apart. */
   readonly build: string;
+  /** For work outside a cluster. Undefined with a simulated engine. */
+  readonly machine?: { hostname: string; engine: EngineAccess; diskReserve: DiskReserve } | undefined;
   local(): LocalNode;
   /** How far this node has come since its daemon started. */
   readiness(): Promise<NodeReadiness>;

@@ -35,17 +35,11 @@ export const nodeCommands: readonly CommandEntry[] = [
 ];
 
 export const swarmCommands: readonly CommandEntry[] = [
-  shoalEntry('backup', 'Save the state of the swarm to an encrypted file', () =>
-    import('./swarm/backup.js').then((m) => m.swarmBackup),
-  ),
   entry('ca', 'Display and rotate the root CA', () => import('./swarm/ca.js').then((m) => m.swarmCa)),
   entry('init', 'Initialize a swarm', () => import('./swarm/init.js').then((m) => m.swarmInit)),
   entry('join', 'Join a swarm as a node and/or manager', () => import('./swarm/join.js').then((m) => m.swarmJoin)),
   entry('join-token', 'Manage join tokens', () => import('./swarm/join-token.js').then((m) => m.swarmJoinToken)),
   entry('leave', 'Leave the swarm', () => import('./swarm/leave.js').then((m) => m.swarmLeave)),
-  shoalEntry('restore', 'Restore a swarm from a backup, with this node as its manager', () =>
-    import('./swarm/backup.js').then((m) => m.swarmRestore),
-  ),
   entry('unlock', 'Unlock swarm', () => import('./swarm/unlock.js').then((m) => m.swarmUnlock)),
   entry('unlock-key', 'Manage the unlock key', () => import('./swarm/unlock.js').then((m) => m.swarmUnlockKey)),
   entry('update', 'Update the swarm', () => import('./swarm/update.js').then((m) => m.swarmUpdate)),

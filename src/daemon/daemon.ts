@@ -39,6 +39,7 @@ import { StateDirectory } from './state/state-directory.js';
 export class Daemon implements Backend {
   readonly version: string;
   readonly build: string;
+  readonly machine: Backend['machine'];
   readonly #dependencies: DaemonDependencies;
   readonly #options: DaemonOptions;
   readonly #directory: StateDirectory;
@@ -49,6 +50,7 @@ export class Daemon implements Backend {
   constructor(parts: DaemonDependencies, options: DaemonOptions, build: Build) {
     this.version = build.Version;
     this.build = build.Build;
+    this.machine = parts.machine;
     this.#options = options;
     this.#directory = new StateDirectory(options.stateDirectory);
     this.#log = parts.log.child({ part: 'daemon' });

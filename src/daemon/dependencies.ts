@@ -1,4 +1,5 @@
 import type { Duplex } from 'node:stream';
+import type { Backend } from '../api/backend.js';
 import type { OutsideAccess } from '../manager/controllers/controller.js';
 import type { LeveledStateMachine, OpenedRaft } from '../manager/runtime/manager-runtime.js';
 import type { Runtime } from '../model/runtime.js';
@@ -37,6 +38,7 @@ export interface DaemonDependencies extends Runtime {
   removeNodeResources: (nodeID: string) => Promise<void>;
   /** Without it the leader asks nobody outside the cluster. */
   outside?: OutsideAccess;
+  machine?: Backend['machine'];
   /** The same for every member of the daemon. */
   ports?: PortKeeper;
   /** The member has become a manager, or has stopped being one. */

@@ -7,6 +7,7 @@ import type { ApiAddress } from '../api/http/listen.js';
 import { MetricsRegistry } from '../api/metrics/metrics-registry.js';
 import { createApiServer } from '../api/server.js';
 import * as features from '../features/daemon.js';
+import { createBackup } from '../manager/backup/create-backup.js';
 import { systemClock } from '../model/async/clock.js';
 import { StallTolerantClock } from '../model/async/stall-tolerant-clock.js';
 import { installedBuild } from '../model/build.js';
@@ -149,12 +150,18 @@ export async function runDaemon(given: Partial<DaemonOptions>): Promise<void> {
     connectEngine,
     connectEngineBuffered: () => connectBufferedEngineSocket(engineSocket(), clock),
     outside: Object.assign({ askWeb }, ...startedFeatures.map(({ outside }) => outside)),
+    machine: { hostname: options.hostname || hostname(), engine: engine.access, diskReserve: options.diskReserve },
     prepareRaft,
     openRaft: (place) => openRaft(place, runtimeOf(runtime, 'raft'), electionTimeout_ms),
     startWorker: (place) =>
       startLocalWorker(place, {
         engine,
         engineAccess: engine.access,
+        backUpState: (passphrase) =>
+          daemon
+            .manager()
+            ?.read()
+            .then((view) => createBackup(view, passphrase, clock)),
         usageFromEngine: (id) => engine.usage(id),
         images: {
           store: engine.images,
@@ -183,7 +190,7 @@ export async function runDaemon(given: Partial<DaemonOptions>): Promise<void> {
     removeNodeResources: (nodeID) => removeNodeResources(nodeID, { engine, kernelTools, clock, log }),
   };
   const build = installedBuild();
-  const daemon = new Daemon(parts, { ...options, stateDirectory: resolve(options.stateDirectory) }, build);
+  const daemon: Daemon = new Daemon(parts, { ...options, stateDirectory: resolve(options.stateDirectory) }, build);
   const newHistory = await eventStoreFactory(options.eventStoreURL, () => daemon.clusterID, log);
   const gate = new StartupGate(daemon);
   const api = createApiServer(daemon, {

@@ -9,3 +9,4 @@ export { scheduleCommands } from './schedules/commands.js';
 export { stackCommands } from './stacks/commands.js';
 export { backupCommands } from './volume-data/backups/commands.js';
 export { drainCommands, volumeDataCommands } from './volume-data/commands.js';
+export { recoveryCommands } from './volume-data/recovery/commands.js';

@@ -18,4 +18,5 @@ export { createBackupCheckController } from './volume-data/backups/verification/
 export { createVolumeDataController } from './volume-data/controller.js';
 export { createFailoverController } from './volume-data/failover/controller.js';
 export { createMountController } from './volume-data/mounts/controller.js';
+export { createRecoveryController } from './volume-data/recovery/controller.js';
 export { createStandbyController } from './volume-data/standby/controller.js';

@@ -1,6 +1,7 @@
 // The rows that features add to the table of labels (model/labels/): one line a feature, which exports an object or a list of rows.
 // Rows that the core reads too are declared in model/.
 
+export { recoveryLabels } from '../model/recovery.js';
 export { canaryLabels } from '../model/service/canary-labels.js';
 export { leaseLabels } from '../model/service/lease-labels.js';
 export { scheduleLabels } from '../model/service/schedule-labels.js';

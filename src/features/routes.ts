@@ -9,4 +9,5 @@ export { receiverRoutes } from './notifications/routes.js';
 export { stackRoutes } from './stacks/routes.js';
 export { volumeBackupRoutes } from './volume-data/backups/routes.js';
 export { backupCheckRoutes } from './volume-data/backups/verification/routes.js';
+export { recoveryRoutes } from './volume-data/recovery/routes.js';
 export { volumeDataRoutes } from './volume-data/routes.js';

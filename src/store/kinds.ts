@@ -77,6 +77,7 @@ export const kinds: { readonly [K in ObjectKind]: Kind<ObjectTypes[K]> } = {
   Delivery: { word: 'delivery', onlyByAdmins: 'seen' },
   ManagerReport: { word: 'report of a manager', onlyByAdmins: 'seen' },
   ImageCheck: { word: 'image check', onlyByAdmins: 'seen' },
+  Recovery: { word: 'recovery', onlyByAdmins: 'seen' },
   ClusterUpgrade: { word: 'upgrade', onlyByAdmins: 'changed' },
 };
 

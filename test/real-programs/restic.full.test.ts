@@ -57,6 +57,8 @@ describe('restic in a container of the engine', function () {
       Image,
       Password: Buffer.from(Password),
       Credentials: Buffer.from(credentials),
+      Passphrase: Buffer.alloc(0),
+      IsReadOnly: false,
       UsesHostNetwork: false,
     };
     const { signal } = new AbortController();

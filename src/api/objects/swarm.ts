@@ -90,7 +90,7 @@ export function checkInactive(api: Api): void {
 }
 
 /** The addresses of this node that both init and join take; what they mean on this machine the daemon finds out. */
-function nodeAddresses(body: JSONBody) {
+export function nodeAddresses(body: JSONBody) {
   return {
     listenAddress: body.string('ListenAddr'),
     advertiseAddress: body.string('AdvertiseAddr'),

@@ -88,7 +88,7 @@ function pinOfOthers(view: View, image: string): ImagePin | null {
 }
 
 /** Asks through this node's engine. Undefined if the registry does not have the image, or does not answer. */
-async function registryDigest(api: Api, image: string, auth: string): Promise<string | undefined> {
+export async function registryDigest(api: Api, image: string, auth: string): Promise<string | undefined> {
   const call = new AbortController();
   const cancel = startDeadline(api.clock, registryTimeout_ms, () => call.abort());
   try {

@@ -35,3 +35,12 @@ export async function readSecrets(input: Readable, out: OutputStream, questions:
     lines.close();
   }
 }
+
+/** False if the input ends without an answer. */
+export async function askYesOrNo(input: Readable, out: OutputStream, question: string): Promise<boolean> {
+  out.write(`${question} [y/N] `);
+  const lines = createInterface({ input });
+  const { value = '' } = input.readableEnded ? {} : await lines[Symbol.asyncIterator]().next();
+  lines.close();
+  return /^y(?:es)?$/i.test(value.trim());
+}

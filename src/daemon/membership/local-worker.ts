@@ -29,6 +29,7 @@ import { EngineDns } from '../../worker/networks/engine-dns.js';
 import { HostNetwork, hostAddresses, hostNameservers } from '../../worker/networks/host-network.js';
 import { cleanUpEngine } from '../../worker/node-cleanup.js';
 import { NodeWorker } from '../../worker/node-worker.js';
+import type { NodeHost } from '../../worker/tasks/node-feature.js';
 import { type NodeUsageOptions, nodeUsageHandlers } from '../../worker/usage/node-usage.js';
 import type { NodeWorkerOptions, WorkerEvents } from '../../worker/worker-options.js';
 import { dialAddress, type LocalAddresses } from '../addresses/local-addresses.js';
@@ -68,6 +69,7 @@ export interface WorkerMembership extends Pick<NodeWorkerOptions, 'raftSilence_m
 
 export interface WorkerDependencies
   extends Runtime,
+    Pick<NodeHost, 'backUpState'>,
     Pick<NodeUsageOptions, 'usageFromEngine'>,
     Pick<NodeWorkerOptions, 'sockets' | 'disks'> {
   engine: Engine;

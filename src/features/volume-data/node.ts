@@ -89,7 +89,14 @@ export class VolumeWorker implements NodeFeature {
       const { Work } = order;
       const isCopiedByOthers = () =>
         this.#sharingVolumes(Work).some(({ work }) => work.ID !== Work.ID && copyingActions.includes(work.Action));
-      const surroundings = { machine: this.machine, send, clock, isCopiedByOthers, volumes: engine.volumes };
+      const surroundings = {
+        machine: this.machine,
+        send,
+        clock,
+        isCopiedByOthers,
+        volumes: engine.volumes,
+        host: this.node.host,
+      };
       const running = new RunningWork(order, surroundings, this.#earlierWork(order.Work));
       this.#ordered.set(keyOf(order.Work), running);
       this.#running.add(running);

@@ -8,6 +8,7 @@ import type {
   NodeInit,
   OperationInit,
   ReceiverInit,
+  RecoveryInit,
   ServiceInit,
   TaskInit,
   VolumeBackupInit,
@@ -26,6 +27,7 @@ interface Updatable {
   Node: NodeInit;
   Network: NetworkInit;
   Receiver: ReceiverInit;
+  Recovery: RecoveryInit;
   Service: ServiceInit;
   Task: TaskInit;
   Volume: VolumeInit;

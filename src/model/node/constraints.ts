@@ -1,5 +1,6 @@
 import { BlockList, isIP } from 'node:net';
 import { ShoalError } from '../errors.js';
+import { recoveryLabels } from '../recovery.js';
 import type { Node } from '../types.js';
 
 /** A parsed placement constraint, such as `node.labels.zone!=west`. */
@@ -39,7 +40,13 @@ function parseConstraint(expression: string): Constraint {
 
 /** Values are compared case-insensitively, names of labels case-sensitively. */
 export function satisfies(node: Node, constraints: readonly Constraint[]): boolean {
-  return constraints.every((constraint) => satisfiesOne(node, constraint));
+  return constraints.every((constraint) => satisfiesOne(node, constraint) || matchesForLostNode(node, constraint));
+}
+
+export const constraintText = ({ key, operator, value }: Constraint): string => key + operator + value;
+
+function matchesForLostNode({ Spec }: Node, constraint: Constraint): boolean {
+  return recoveryLabels.matches.read(Spec?.Labels)?.includes(constraintText(constraint)) ?? false;
 }
 
 function satisfiesOne(node: Node, constraint: Constraint): boolean {

@@ -37,6 +37,8 @@ export interface ReasonFacts {
   'max-replicas': 'limit';
 
   // Pending tasks: volumes
+  /** Its service has the label `shoal.recovery.hold`. */
+  'recovery-hold': never;
 
   /** The nodes have the task's data, and cannot take it. Further reasons say why. */
   'volume-node': 'volumes';

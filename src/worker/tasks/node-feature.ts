@@ -25,6 +25,8 @@ export interface NodeHost extends Runtime {
   tmpfsDirectory: string | undefined;
   /** For requests that `Engine` lacks. Undefined with a simulated engine. */
   engineAccess?: EngineAccess | undefined;
+  /** The bytes of a backup of the cluster's state. Undefined while the node is no manager. */
+  backUpState?(passphrase: string): Promise<AsyncIterable<Uint8Array>> | undefined;
   diskReserve: DiskReserve;
   /** Takes the RPC services of features. */
   clusterPort: ServiceHost;

@@ -41,19 +41,23 @@ export function useBackupServers(lab: () => Lab) {
     const [program = '', ...args] = [...lab().clientPrefix(), ...command];
     return [program, args];
   };
-  async function serve(command: string[], ready: string): Promise<void> {
-    const server = spawn(...onClient(command), { cwd: folder, stdio: ['ignore', 'ignore', 'pipe'] });
+  /** Runs a server until the tests end. Resolves with what gives its output so far. */
+  async function serve(command: string[], ready: string): Promise<() => string> {
+    const server = spawn(...onClient(command), { cwd: folder, stdio: ['ignore', 'pipe', 'pipe'] });
     servers.push(server);
     let log = '';
-    server.stderr.on('data', (chunk) => {
-      log += chunk;
-    });
+    for (const stream of [server.stdout, server.stderr])
+      stream.on('data', (chunk) => {
+        log += chunk;
+      });
     await eventually(async () => (log.includes(ready) ? undefined : `${command[0]}: ${log}`));
+    return () => log;
   }
 
   return {
     /** A path in a folder that the hosts see too. */
     at,
+    serve,
 
     /** Runs restic on this machine, without Shoal. */
     restic: (location: string, password: string, ...args: string[]) =>
@@ -92,7 +96,7 @@ export function useBackupServers(lab: () => Lab) {
     },
 
     /** Its certificate is its own, and is in the credentials. */
-    async s3(): Promise<ServedRepository & { secretKey: string }> {
+    async s3(): Promise<ServedRepository & { secretKey: string; log(): string }> {
       const { clientAddress } = lab().layout;
       const hex = (bytes: number) => randomBytes(bytes).toString('hex');
       const settings = `metadata_dir = "${at('meta')}"\ndata_dir = "${at('data')}"\nreplication_factor = 1
@@ -103,7 +107,7 @@ export function useBackupServers(lab: () => Lab) {
       const ask = (line: string) => run(...onClient([...program, ...line.split(' ')]));
       const request = `req -x509 -newkey ed25519 -nodes -subj /CN=s3 -addext subjectAltName=IP:${clientAddress}`;
       await run(join(ssh!, 'openssl'), [...request.split(' '), '-keyout', at('tls.key'), '-out', at('tls.crt')]);
-      await Promise.all([
+      const [log] = await Promise.all([
         serve([...program, 'server'], 'S3 API server listening'),
         serve([process.execPath, '-e', tlsInFront], 'listening'),
       ]);
@@ -115,7 +119,7 @@ export function useBackupServers(lab: () => Lab) {
       await ask(`key allow --create-bucket ${keyID}`);
       const lines = [`AWS_ACCESS_KEY_ID=${keyID}`, `export AWS_SECRET_ACCESS_KEY="${secretKey}"`, 'AWS_REGION=garage'];
       const credentials = `${lines.join('\r\n')}\r\n${readFileSync(at('tls.crt'))}`;
-      return { location: `s3:https://${clientAddress}:3943/backups/shoal`, credentials, secretKey };
+      return { location: `s3:https://${clientAddress}:3943/backups/shoal`, credentials, secretKey, log };
     },
   };
 }

@@ -79,6 +79,8 @@ export const recipes = {
     config: { Entrypoint: ['restic'] },
   }),
 
+  'sqlite:3': async () => ({ programs: [join(await installProgram('sqlite'), 'bin/sqlite3')], config: {} }),
+
   'registry:2': async () => ({
     programs: ['/usr/bin/docker-registry'],
     files: {

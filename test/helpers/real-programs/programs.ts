@@ -12,6 +12,7 @@ const packages = {
   'docker-buildx': 'docker-buildx',
   openssh: 'openssh',
   restic: 'restic=0.18.1',
+  sqlite: 'sqlite=3',
   garage: 'garage=2',
   ntfy: 'ntfy=2',
 } as const;

@@ -2,6 +2,7 @@ import { isDeepStrictEqual } from 'node:util';
 import type { Controller, ControllerInputs, ControllerPlan } from '../../../manager/controllers/controller.js';
 import { RunningSteps } from '../../../manager/controllers/running-steps.js';
 import { twoThirdsOf } from '../../../model/certificates/pem.js';
+import { isRehearsal } from '../../../model/recovery.js';
 import type { AcmeAccount, HttpCertificate, HttpKeys, OperationInit, Service } from '../../../model/types.js';
 import type { AcmeOutcome, AcmeSettings, AcmeSteps } from '../../../security/certificates/acme-steps.js';
 import type { Change, View } from '../../../store/view.js';
@@ -69,7 +70,7 @@ class AcmeController implements Controller {
 
   plan(view: View, now: number): ControllerPlan {
     const keys = httpKeysOf(view);
-    if (keys === undefined) return { transactions: [] };
+    if (keys === undefined || isRehearsal(view.cluster())) return { transactions: [] };
     this.#planned_ms = now;
     this.#awaitsProxies = false;
     this.#wanted ??= new Set(wantedCertificates(view).flatMap(({ Issuer, Name }) => (Issuer === 'acme' ? Name : [])));

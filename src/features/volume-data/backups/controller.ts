@@ -6,11 +6,13 @@ import { ShoalError } from '../../../model/errors.js';
 import { isEnabled } from '../../../model/feature-level.js';
 import { newID } from '../../../model/ids.js';
 import type { Random } from '../../../model/random.js';
+import { isRehearsal } from '../../../model/recovery.js';
 import { compareCodeUnits } from '../../../model/text.js';
 import type { Node, OperationInit, Service, Task, VolumeBackup, VolumeWork } from '../../../model/types.js';
 import type { Change, View } from '../../../store/view.js';
 import { removeWork } from '../changes/progress.js';
 import { hasWorkEnded } from '../work/states.js';
+import { isStateBehind, stateService, stateSubject } from './cluster-state.js';
 import { planDeferredRetention } from './deferred-retention.js';
 import { nextAfter, retryTime, withLabels } from './planned-runs.js';
 import { endRun, type RunStep, startRun, watchRun } from './runs.js';
@@ -96,7 +98,7 @@ function plan(view: View, now: number, random: Random): ControllerPlan {
 }
 
 /** Those whose runs have waited longest first. While a run has work, its record keeps the volumes and the node of that. */
-function wantedRecords(view: View, now: number): Wanted[] {
+export function wantedRecords(view: View, now: number): Wanted[] {
   const subjects = new Subjects(view);
   const wanted = new Map<string, Wanted>();
   const add = (subject: BackupSubject, service?: Service) => {
@@ -105,6 +107,8 @@ function wantedRecords(view: View, now: number): Wanted[] {
   };
   for (const service of view.list('Service'))
     if (backupLabelsOf(view, service.Spec)) for (const subject of subjects.ofService(service)) add(subject, service);
+  const state = stateService();
+  if (backupLabelsOf(view, state.Spec)) add(stateSubject(view), state);
   for (const record of view.list('VolumeBackup')) if (!wanted.has(record.ID)) add(subjects.followed(record));
   const requestedAt = ({ record }: Wanted) => record.Run?.RequestedAt ?? '';
   return [...wanted.values()].sort((a, b) => compareCodeUnits(requestedAt(a), requestedAt(b)));
@@ -122,8 +126,8 @@ function advance({ view, now, random, isDue, works }: Planning, { record, servic
   const { Run: run } = record;
   if (run?.WorkID) return { record: watchRun(view, record, run, now, isDue) };
   if (run) return startRun(view, record, run, { now, isDue, others: works, newID: () => newID(random) });
-  if (service === undefined) return { record };
-  const isPlanned = isDue(Date.parse(record.NextAt));
+  if (service === undefined || isRehearsal(view.cluster())) return { record };
+  const isPlanned = isDue(Date.parse(record.NextAt)) || isStateBehind(view, record);
   if (!isPlanned && !isDue(Date.parse(retryTime(record)))) return { record };
   const Attempt = isPlanned ? 1 : record.Last!.Attempt + 1;
   const decided = isPlanned ? { ...record, NextAt: nextAfter(record, now) } : record;

@@ -17,7 +17,7 @@ import { backupLabelsOf, type RunSettings, settingsOf } from './settings.js';
 import { isDumpOnly, Subjects } from './subjects.js';
 
 /** A manual backup often follows a mistake. Unless it is given a policy, it spares recent snapshots whatever the cluster's setting. */
-const manualKeepWithin_ms = 48 * 3_600_000;
+export const manualKeepWithin_ms = 48 * 3_600_000;
 
 /** What is undefined comes from the labels of the volume's service. */
 export interface BackupRequest {
@@ -69,13 +69,16 @@ export function requestBackup(
   const Run = complete('BackupRun', { ID: newID(random), RequestedAt: new Date(now_ms).toISOString(), ...settings });
   const KeepWithinMilliseconds = request.keep ? 0 : manualKeepWithin_ms;
   const record = { ...known, Run: { ...Run, IsAccepted, KeepWithinMilliseconds } };
-  const operations: OperationInit[] = record.Version
+  return { record, operations: writeRecord(record) };
+}
+
+export function writeRecord(record: VolumeBackup): OperationInit[] {
+  return record.Version
     ? [updateIfUnchanged('VolumeBackup', record)]
     : [
         { Action: 'check', Kind: 'VolumeBackup', ID: record.ID, ExpectedVersion: 0 },
         { Action: 'create', VolumeBackup: record },
       ];
-  return { record, operations };
 }
 
 function isSame({ Repository, Command, Keep, IsCancelled }: BackupRun, settings: RunSettings): boolean {

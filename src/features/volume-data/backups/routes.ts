@@ -1,10 +1,12 @@
 import type { Route } from '../../../api/http/router.js';
+import { backUpAll } from './api/back-up-all.js';
 import { cancelBackup, inspectBackup, listBackups, startBackup } from './api/backups.js';
 import { startRestore } from './api/restore.js';
 import { listSnapshots } from './api/snapshots.js';
 
 export const volumeBackupRoutes: readonly Route[] = [
   { method: 'POST', pattern: '/shoal/volumes/{id}/backup', access: 'operators', handle: startBackup },
+  { method: 'POST', pattern: '/shoal/volume-backups', access: 'admins', handle: backUpAll },
   { method: 'GET', pattern: '/shoal/volume-backups', access: 'viewers', handle: listBackups },
   { method: 'GET', pattern: '/shoal/volume-backups/{id}', access: 'viewers', handle: inspectBackup },
   { method: 'POST', pattern: '/shoal/volume-backups/{id}/cancel', access: 'operators', handle: cancelBackup },

@@ -5,6 +5,7 @@ import { unconfirmedExclusion } from '../../../manager/volumes/volume-checks.js'
 import { complete } from '../../../model/encoding/codec.js';
 import { clusterSetting } from '../../../model/labels/cluster-setting.js';
 import { nodeNameByID } from '../../../model/node/node-names.js';
+import { isRehearsal } from '../../../model/recovery.js';
 import { isDesiredUp } from '../../../model/task/task-states.js';
 import type { BackupRun, Volume, VolumeBackup, VolumeChange, VolumeWork } from '../../../model/types.js';
 import { formatSpan } from '../../../model/units.js';
@@ -13,6 +14,7 @@ import type { View } from '../../../store/view.js';
 import { replicaName, tasksOfGroup } from '../changes/group.js';
 import { nodeObstacle } from '../changes/obstacles.js';
 import { volumeDataLabels } from '../labels.js';
+import { awaitsVolumeBackups, isClusterState } from './cluster-state.js';
 import { pendingRemovals } from './deferred-retention.js';
 import { historiesOf } from './history.js';
 import { backupLabels, isFolder } from './labels.js';
@@ -81,6 +83,7 @@ export function startRun(
   const check = repositoryCheckOf(view, record);
   if (check?.Damage && !check.IsRepaired) return fail(damagedRepositoryText);
   const Keep = check?.Damage ? {} : run.Keep; // retention could keep damaged snapshots in place of sound ones
+  if (awaitsVolumeBackups(view, record, isDue)) return awaiting('the backups of volumes');
   const { NodeID, Stack } = record;
   const { Repository, Command, IsAccepted } = run;
   const isDump = Command.length > 0;
@@ -96,7 +99,7 @@ export function startRun(
   const mayCreateIt = (work: VolumeWork) =>
     work.Repository?.Location === Repository?.Location && !work.Backup?.ExpectsRepository && !work.Status?.Step;
   if (!ExpectsRepository && others.some(mayCreateIt)) return awaiting('another backup to open the repository');
-  const TaskID = isDump ? runningTaskID(view, record) : '';
+  const TaskID = isDump && !isClusterState(record) ? runningTaskID(view, record) : '';
   if (TaskID === undefined)
     return fail(`no task of ${record.ServiceName || 'a service'} runs, in which to run the command`);
   const ID = newID();
@@ -159,10 +162,12 @@ function changesOf(view: View, { NodeID, Volumes }: BackupSubject): VolumeChange
 
 /** A snapshot of something else than the current data would push good ones out. */
 export function obstacleTo(view: View, subject: BackupSubject): string | undefined {
+  if (isRehearsal(view.cluster())) return 'a rehearsal makes no backups';
   if (subject.Volumes.length === 0) return `${subject.ServiceName} has no data in a named local volume of its own`;
   const node = view.get('Node', subject.NodeID);
   if (isDumpOnly(view, subject)) return node ? nodeObstacle(node) : `no task of ${subject.ServiceName} runs`;
   if (node === undefined) return 'its node was removed';
+  if (isClusterState(subject)) return nodeObstacle(node);
   const where = nodeNameByID(view, node.ID);
   const closed =
     changesOf(view, subject).length > 0 ? [] : closedVolumes(view).filter(({ nodeID }) => nodeID === node.ID);

@@ -6,6 +6,7 @@ import { joinedNames } from '../../../model/text.js';
 import type { VolumeBackup } from '../../../model/types.js';
 import { shortTime } from '../../../model/wording.js';
 import type { View } from '../../../store/view.js';
+import { isClusterState } from './cluster-state.js';
 import { isOverdue, retryTime } from './planned-runs.js';
 import { obstacleTo } from './runs.js';
 import { backupLabelsOf, settingsOf } from './settings.js';
@@ -60,9 +61,11 @@ function problemsOf(view: View, record: VolumeBackup, now_ms: number): Problem[]
   const [subject, node] = [subjectOf(record), record.NodeID && nodeNameByID(view, record.NodeID)];
   const Facts = { volumes: Volumes.join(','), ...(service && { service }), ...(node && { node }) };
   const command = (flags: string) =>
-    obstacleTo(view.all ?? view, record) === undefined
-      ? `shoal volume backup ${flags}--node ${node} ${Volumes[0]}`
-      : '';
+    isClusterState(record) && flags === ''
+      ? 'shoal swarm backup'
+      : obstacleTo(view.all ?? view, record) === undefined
+        ? `shoal volume backup ${flags}--node ${node} ${Volumes[0]}`
+        : '';
   const Command = record.Location === '' ? '' : command('');
   const good = LastGood ? `The last good one is from ${shortTime(LastGood.StartedAt)}.` : 'There is no good one yet.';
   const problems: Problem[] = [];

@@ -18,6 +18,9 @@ export interface BackupMachine {
   /** All snapshots that Shoal has made, the oldest first. */
   list(use: RepositoryUse): Promise<BackupSnapshot[]>;
 
+  /** The content of a dump that fits into memory. `name`: of its volume in the snapshot. */
+  readDump(use: RepositoryUse, snapshotID: string, name: string): Promise<Buffer>;
+
   /** Fills a copy on this node, anew. It is complete, and on disk, if this resolves, and never without all the data. */
   restore(use: RepositoryUse, request: SnapshotRestore): Promise<void>;
 
@@ -40,6 +43,7 @@ export interface RepositoryUse {
   onProgress(progress: { done_bytes: number; total_bytes: number }): void;
   /** Whether it waits for a lock that another has on the repository. */
   onLockedOut(isLockedOut: boolean): void;
+  onData?(part: Buffer): void;
   onFinding?(finding: { Damage?: string; Output?: string }): void;
 }
 
@@ -54,7 +58,7 @@ export interface SaveRequest {
   /** Without one, the snapshot is good. */
   baseline?: Baseline | undefined;
   /** A complete copy of the volumes on this node, or the standard output of a command that succeeds in a running task, and prints something. */
-  source: { copyID: string } | { taskID: string; command: readonly string[] };
+  source: { copyID: string } | { taskID: string; command: readonly string[] } | { data: Buffer };
 }
 
 export interface SnapshotRestore {

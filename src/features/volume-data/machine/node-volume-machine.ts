@@ -13,6 +13,7 @@ export class NodeVolumeMachine implements VolumeMachine {
     save: async (...args) => (await this.#load()).backups.save(...args),
     forget: async (...args) => (await this.#load()).backups.forget(...args),
     list: async (...args) => (await this.#load()).backups.list(...args),
+    readDump: async (...args) => (await this.#load()).backups.readDump(...args),
     restore: async (...args) => (await this.#load()).backups.restore(...args),
     check: async (...args) => (await this.#load()).backups.check(...args),
     runIsolated: async (...args) => (await this.#load()).backups.runIsolated(...args),

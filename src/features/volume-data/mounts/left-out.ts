@@ -57,7 +57,7 @@ export function leftOutOfDrain(view: View, nodeID: string): string[] {
   return [...new Set(warnings)];
 }
 
-function futureTask({ Name, Labels, TaskTemplate }: ServiceSpec, Slot: number): Task {
+export function futureTask({ Name, Labels, TaskTemplate }: ServiceSpec, Slot: number): Task {
   return complete('Task', { ServiceName: Name, ServiceLabels: Labels, Spec: TaskTemplate, Slot });
 }
 

@@ -1,12 +1,14 @@
 import { messageOf, ShoalError } from '../../../model/errors.js';
 import type { BackupRepository, BackupSnapshot } from '../../../model/types.js';
 import { volumeNamesOf } from '../../../model/volume/copies.js';
+import { isClusterState } from '../backups/cluster-state.js';
 import { sharesHistory } from '../backups/history.js';
 import { expiredSnapshots } from '../backups/retention.js';
 import { isAlternative, isGood } from '../backups/suspect-snapshots.js';
 import type { RepositoryUse } from '../machine/backup-machine.js';
 import { takeConsistentState } from '../work/consistent-state.js';
 import type { WorkContext } from '../work/work-context.js';
+import { saveState } from './save-state.js';
 
 /** A list is one entry in Raft's log. */
 export const listedSnapshots_max = 300;
@@ -25,7 +27,7 @@ export async function backUp(context: WorkContext): Promise<void> {
   const source = isDump ? { taskID: TaskID, command: Command } : { copyID: work.CopyID };
   const subject = { Series, Volumes: volumeNamesOf(work), IsDump: isDump };
   const good = earlier.filter((one) => isGood(one) && isAlternative(one, subject)).slice(-listedSnapshots_max);
-  const snapshot = await backups.save(use, {
+  const request = {
     series: Series,
     stack: work.Stack,
     time_ms,
@@ -33,7 +35,8 @@ export async function backUp(context: WorkContext): Promise<void> {
     source,
     histories: order.Histories,
     baseline: order.IsAccepted ? undefined : { snapshots: good, formerNode: order.FormerNode },
-  });
+  };
+  const snapshot = await (isClusterState(subject) ? saveState(context, use, request) : backups.save(use, request));
   report({ Snapshots: [snapshot], DoneBytes: snapshot.Size, TotalBytes: snapshot.Size });
   if (!isGood(snapshot) || !Object.values(order.Keep).some((count) => count > 0)) return;
   await applyRetention(context, [...earlier.filter((one) => sharesHistory(one, snapshot)), snapshot]).catch((error) => {

@@ -16,7 +16,7 @@ const buffered_bytes_max = 16 * 1024 * 1024;
 /** Resolves once all of a dump is written, and only if its command has succeeded, with the error messages that it printed. */
 export type DumpSource = (write: (data: Buffer) => Promise<void> | undefined, signal: AbortSignal) => Promise<string>;
 
-type Listener = Pick<RepositoryUse, 'signal' | 'onProgress' | 'onLockedOut' | 'onFinding'>;
+type Listener = Pick<RepositoryUse, 'signal' | 'onData' | 'onProgress' | 'onLockedOut' | 'onFinding'>;
 
 /** Gives a job to the program at the other end of `channel`. Resolves with the snapshots that it has reported. */
 export async function runJob(
@@ -48,6 +48,7 @@ export async function runJob(
       if (report.is === 'done') return snapshots;
       if (report.is === 'failed') throw new ShoalError(report.code, report.message);
       if (report.is === 'snapshot') snapshots.push(report.snapshot);
+      else if (report.is === 'data') use.onData?.(Buffer.from(report.base64, 'base64'));
       else if (report.is === 'progress') use.onProgress(report);
       else if (report.is === 'lock') use.onLockedOut(report.isLockedOut);
       else if (report.is === 'finding') use.onFinding?.(report.finding);

@@ -28,6 +28,7 @@ export interface RepositoryAccess extends RepositoryCredentials {
   password: string;
   /** Bytes a second; 0: no limit. */
   rate: number;
+  isReadOnly?: boolean;
 }
 
 export interface RepositoryCredentials {
@@ -42,6 +43,7 @@ export type JobTask =
   | ({ is: 'save'; isDump: boolean } & Omit<SaveRequest, 'source'>)
   | { is: 'forget'; snapshotIDs: readonly string[] }
   | { is: 'list' }
+  | { is: 'read'; snapshotID: string; name: string }
   | { is: 'check'; Subset: string; Repair: string }
   | { is: 'restore'; snapshotID: string; sources: readonly string[] };
 
@@ -57,6 +59,8 @@ export type JobReport =
   | { is: 'snapshot'; snapshot: BackupSnapshot }
   /** It takes a dump from now on. */
   | { is: 'ready' }
+  /** A part of a dump that is read. */
+  | { is: 'data'; base64: string }
   | { is: 'done' }
   | { is: 'failed'; code: ErrorCode; message: string };
 

@@ -58,14 +58,16 @@ export class ResticMachine implements BackupMachine {
   async save(use: RepositoryUse, { source, ...request }: SaveRequest): Promise<BackupSnapshot> {
     const { engine, clock } = this.parts;
     const { series, volumes } = request;
-    const task = { is: 'save', ...request, isDump: 'command' in source } as const;
-    const input: Partial<JobContainer> =
-      'command' in source
-        ? {
-            mounts: [{ Type: 'volume', Target: places.volumes }],
-            dump: (write, signal) => readCommandOutput(engine, clock, { ...source, write, signal }),
-          }
-        : { mounts: await this.#stagedMounts(source.copyID, volumes), capabilities: ['DAC_OVERRIDE'] };
+    const task = { is: 'save', ...request, isDump: !('copyID' in source) } as const;
+    const input: Partial<JobContainer> = !('copyID' in source)
+      ? {
+          mounts: [{ Type: 'volume', Target: places.volumes }],
+          dump: (write, signal) =>
+            'data' in source
+              ? writeInParts(source.data, write)
+              : readCommandOutput(engine, clock, { ...source, write, signal }),
+        }
+      : { mounts: await this.#stagedMounts(source.copyID, volumes), capabilities: ['DAC_OVERRIDE'] };
     const [snapshot] = await this.#run(use, { task, subject: series, ...input });
     return snapshot!;
   }
@@ -76,6 +78,15 @@ export class ResticMachine implements BackupMachine {
 
   list(use: RepositoryUse): Promise<BackupSnapshot[]> {
     return this.#run(use, { task: { is: 'list' }, subject: use.workID });
+  }
+
+  async readDump(use: RepositoryUse, snapshotID: string, name: string): Promise<Buffer> {
+    const parts: Buffer[] = [];
+    await this.#run(
+      { ...use, onData: (part) => parts.push(part) },
+      { task: { is: 'read', snapshotID, name }, subject: `read ${use.workID}` },
+    );
+    return Buffer.concat(parts);
   }
 
   restore(use: RepositoryUse, { snapshotID, copyID, volumes }: SnapshotRestore): Promise<void> {
@@ -124,7 +135,7 @@ export class ResticMachine implements BackupMachine {
     const { running, location } = await this.#reach(use, container);
     const repository = { name, location, password: Buffer.from(access.Password).toString('base64'), rate };
     try {
-      const job = { repository: { ...repository, ...credentials }, task };
+      const job = { repository: { ...repository, ...credentials, isReadOnly: access.IsReadOnly }, task };
       return await runJob(running.channel, job, { use, clock: this.parts.clock, dump });
     } finally {
       await running.stop();
@@ -197,6 +208,12 @@ export class ResticMachine implements BackupMachine {
     if (signal.aborted) onAbort();
     return Promise.race([work, cancelled]).finally(() => signal.removeEventListener('abort', onAbort));
   }
+}
+
+/** Frames have a limited size. */
+async function writeInParts(data: Buffer, write: Parameters<DumpSource>[0]): Promise<string> {
+  for (let at = 0; at < data.length; at += 2 ** 20) await write(data.subarray(at, at + 2 ** 20));
+  return '';
 }
 
 function volumeMount(Source: string, Target: string) {

@@ -2,6 +2,7 @@ import { isEnabled } from '../../../model/feature-level.js';
 import { isEncrypted } from '../../../model/network/encrypted-networks.js';
 import { isPerNode } from '../../../model/network/per-node-networks.js';
 import { areSameReasons, type Explanation, explained, reason } from '../../../model/reasons/reasons.js';
+import { recoveryLabels } from '../../../model/recovery.js';
 import { namespaceService } from '../../../model/service/container-options/shared-namespaces.js';
 import { isBinpacked, priorityOf } from '../../../model/service/placement-labels.js';
 import { isNetworkAttachment } from '../../../model/task/network-attachment.js';
@@ -147,7 +148,7 @@ function groupsOf(
       if (newTask === undefined && (!isPending || slot.awaitsAdoption)) continue;
       const { runningTask } = slot;
       const unplacedTask: UnplacedTask = { task, reconciler, isNew: newTask !== undefined, runningTask };
-      waitsFor ??= awaitedDependency(reconciler) ?? false;
+      waitsFor ??= recoveryHold(reconciler) ?? awaitedDependency(reconciler) ?? false;
       // What the new version waits for does not hold up tasks of the stable one.
       if (waitsFor && !canariesAwaitedBy(reconciler.service, slot.number)) {
         leavePending(reconciler.context, unplacedTask, waitsFor, false);
@@ -204,6 +205,13 @@ function groupsOf(
       ...occupancy,
     })),
   );
+}
+
+function recoveryHold({ service }: ServiceReconciler): Explanation | undefined {
+  const why = recoveryLabels.hold.read(service.Spec?.Labels);
+  return why === undefined
+    ? undefined
+    : explained(`held by the label ${recoveryLabels.hold}: ${why}`, reason('recovery-hold', {}));
 }
 
 function startsFirst(reconciler: ServiceReconciler, task: Task, runningTask: Task | undefined): boolean {

@@ -60,6 +60,10 @@ export class SimulatedBackupMachine implements BackupMachine {
     return this.inRepository(use, ({ snapshots }) => snapshots.map(({ description }) => description));
   }
 
+  readDump(): Promise<Buffer> {
+    return Promise.reject(new ShoalError('not-supported', 'simulated managers do not save their state'));
+  }
+
   async restore(use: RepositoryUse, { snapshotID, copyID, volumes }: SnapshotRestore): Promise<void> {
     const disk = this.steps.host.volumes;
     const find = ({ snapshots }: Repository) => {
@@ -97,7 +101,7 @@ export class SimulatedBackupMachine implements BackupMachine {
       if (!copy?.isComplete) throw new ShoalError('failed-precondition', `the copy ${source.copyID} is not complete`);
       return copy.contents;
     }
-    if (!disk.engine.running().some((one) => taskOf(one) === source.taskID))
+    if ('taskID' in source && !disk.engine.running().some((one) => taskOf(one) === source.taskID))
       throw new ShoalError('failed-precondition', `the task ${source.taskID} does not run`);
     return new Map(volumes.map((name) => [name, disk.read(name)]));
   }

@@ -120,7 +120,7 @@ describe('verification of backups', () => {
         api.reportBackup();
         report({ Damage: left });
       };
-      const { code, stderr } = await api.shoalWithSteps(await advice(), [steps]);
+      const { code, err: stderr } = await api.shoalWithSteps(await advice(), [steps]);
       assert.equal(code, left ? 1 : 0, stderr);
     }
     assert.deepEqual(await codes(), []);
@@ -144,7 +144,7 @@ describe('verification of backups', () => {
     for (const trial of ['--command true', '--snapshot 22'])
       assert.equal((await api.shoalWithSteps(`volume verify ${trial} shop_data`, [() => report(restored)])).code, 0);
     assert.deepEqual([await codes(), await metric('verified')], [['error volume-verify-failed'], 0]);
-    const { stdout } = await api.shoalWithSteps(await advice(), [
+    const { out: stdout } = await api.shoalWithSteps(await advice(), [
       () => report({ ...restored, Output: '7\x1b rows\n' }),
     ]);
     assert.equal(stdout, '7 rows\nVerified shop_data: snapshot a1a1a1a1 was restored, and the command succeeded.\n');
@@ -165,7 +165,7 @@ describe('verification of backups', () => {
 
   it('orders no test restore from a node of 0.3.0', async () => {
     changeNode2({ Description: { Hostname: 'node2', Engine: { Labels: { 'shoal.feature-level': '4' } } } });
-    const { stderr } = await api.shoalWithSteps('volume verify shop_data', [() => lead()]);
+    const { err: stderr } = await api.shoalWithSteps('volume verify shop_data', [() => lead()]);
     assert.match(stderr, /node2 needs Shoal 0\.4\.0 or newer/);
   });
 

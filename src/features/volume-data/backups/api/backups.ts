@@ -68,7 +68,7 @@ export async function startBackup(api: Api, context: RequestContext): Promise<vo
 
 export async function listBackups(api: Api, context: RequestContext): Promise<void> {
   const view = await requireManager(api).read();
-  sendJSON(context, 200, toJSON('VolumeBackupList', { Backups: describeBackups(view, api.clock.now()) }));
+  sendJSON(context, 200, toJSON('VolumeBackupList', { Warnings: [], Backups: describeBackups(view, api.clock.now()) }));
 }
 
 export async function inspectBackup(api: Api, context: RequestContext): Promise<void> {

@@ -19,7 +19,7 @@ import { shortSnapshotID } from '../labels.js';
 import { snapshotName } from '../suspect-snapshots.js';
 import { repositoryFields, repositoryFlags } from './repository-flags.js';
 
-type Backup = ApiType<VolumeBackupInfo>;
+export type Backup = ApiType<VolumeBackupInfo>;
 
 const acceptFlag = booleanFlag('accept', 'Count this backup as good even if it looks wrong, and resume retention');
 const cancelFlag = booleanFlag('cancel', 'Cancel the backup that is under way');
@@ -85,7 +85,7 @@ const pathOf = ({ ID = '' }: Backup, action?: string) => objectPath('shoal/volum
 const volumesOf = ({ Volumes = [], ID = '' }: Backup) => joinedNames(Volumes, 'and') || ID;
 
 /** Returns the backup with the run as `Last` and no `Run`; or still under way, once `signal` is aborted. */
-async function follow(
+export async function follow(
   context: CommandContext,
   given: Backup,
   lines: ProgressLines,
@@ -132,12 +132,12 @@ async function cancelAll(context: CommandContext, volume: string, node: string |
   }
 }
 
-function failureText(backup: Backup): string {
+export function failureText(backup: Backup): string {
   const { IsCancelled, Error: error = '' } = backup.Last ?? {};
   return `The backup of ${volumesOf(backup)} ${IsCancelled ? 'was cancelled' : `has failed: ${oneLine(error).replace(/\.$/, '')}`}.`;
 }
 
-function successText(backup: Backup): string {
+export function successText(backup: Backup): string {
   const { SnapshotID = '', Size = 0, PauseMilliseconds, IsDump, Suspicion, Expired = [] } = backup.Last ?? {};
   const [service] = backup.Services ?? [];
   const pause = PauseMilliseconds && service ? `; ${service} paused for ${formatSeconds(PauseMilliseconds)}` : '';

@@ -1,5 +1,6 @@
+import { createReadStream } from 'node:fs';
 import { ShoalError } from '../../../../model/errors.js';
-import type { TaskOf } from '../job.js';
+import { folderInSnapshot, places, type TaskOf } from '../job.js';
 import { type Restic, type ResticRunOptions, resticCodes } from './restic.js';
 import { describeSnapshot, ownTag, type ResticSnapshot } from './snapshot-tags.js';
 
@@ -70,6 +71,13 @@ async function reportSnapshots(restic: Restic): Promise<void> {
   const found = await askForSnapshots(restic, [`--tag=${ownTag}`], { signal: AbortSignal.timeout(listing_ms_max) });
   const snapshots = found.map(describeSnapshot).sort((one, other) => Date.parse(one.Time) - Date.parse(other.Time));
   for (const snapshot of snapshots) restic.report({ is: 'snapshot', snapshot });
+}
+
+export async function readDump(restic: Restic, { snapshotID, name }: TaskOf<'read'>): Promise<void> {
+  const file = `${places.scratch}/dump`;
+  const args = ['dump', '--no-lock', `--target=${file}`, snapshotID, `${folderInSnapshot(name)}/dump`];
+  restic.check(await restic.run(args), 'read');
+  for await (const part of createReadStream(file)) restic.report({ is: 'data', base64: part.toString('base64') });
 }
 
 export async function askForSnapshots(

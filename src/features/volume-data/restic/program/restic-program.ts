@@ -6,7 +6,7 @@ import { codeOf, messageOf } from '../../../../model/errors.js';
 import { type Job, type JobReport, jobFrames, places, usesPersistentCache } from '../job.js';
 import { cacheDirectoryOf, trimCaches } from './cache.js';
 import { checkRepository, requireIndexedPacks } from './check-job.js';
-import { forget, list, prepare } from './repository-jobs.js';
+import { forget, list, prepare, readDump } from './repository-jobs.js';
 import { Restic } from './restic.js';
 import { restore } from './restore-job.js';
 import { type DumpInput, save } from './save-job.js';
@@ -26,6 +26,7 @@ async function work(restic: Restic, { task }: Job, onDump: DumpInput): Promise<v
   if (task.is === 'prepare') await prepare(restic, task, () => requireIndexedPacks(restic));
   else if (task.is === 'save') await save(restic, task, onDump);
   else if (task.is === 'forget') await forget(restic, task);
+  else if (task.is === 'read') await readDump(restic, task);
   else if (task.is === 'list') await list(restic);
   else if (task.is === 'check') await checkRepository(restic, task);
   else await restore(restic, task);

@@ -11,6 +11,7 @@ export const resticCodes = { incomplete: 3, missing: 10, locked: 11, wrongPasswo
 const opening = { ms_max: 60_000, retries_max: 3 };
 const interruption_ms_max = 8_000;
 const complaint_max = 600;
+const readingCommands = ['version', 'cat', 'list', 'snapshots', 'dump', 'restore', 'check'];
 /** restic 0.18 calls chmod before it deletes a file, even its own lock. Some mounts of SMB and WebDAV lack that. */
 const chmodFailure = /^Remove\(.*chmod .*(?:not supported|not implemented)$/;
 const chmodAdvice =
@@ -63,6 +64,7 @@ export class Restic {
       RESTIC_PASSWORD_FILE: secretFile('password', password),
       RESTIC_PROGRESS_FPS: '2',
     };
+    if (access.isReadOnly) this.#options.push('--no-lock');
     if (certificates) this.#options.push(`--cacert=${secretFile('authorities', certificates)}`);
     this.#ssh = ssh && new SSHClient(ssh);
     const kibibytes = Math.ceil(rate / 1024);
@@ -71,6 +73,8 @@ export class Restic {
 
   /** Throws only if restic was not started, or was interrupted. */
   async run(args: readonly string[], { onMessage, onLine, signal, isBrief }: ResticRunOptions = {}): Promise<Outcome> {
+    if (this.#options.includes('--no-lock') && !readingCommands.includes(args[0]!))
+      throw new ShoalError('failed-precondition', `a rehearsal does not change the repository ${this.name}`);
     const signals = [this.stopping, ...(signal ? [signal] : [])];
     for (const one of signals) one.throwIfAborted();
     const connection = this.#ssh?.connection();

@@ -1,0 +1,23 @@
+import type { CommandSpec } from '../../../../cli/base/command-line/command.js';
+import { CliError } from '../../../../cli/base/errors.js';
+import { createProgressLines } from '../../../../cli/base/output/progress-lines.js';
+import { printWarnings } from '../../../../cli/base/output/warnings.js';
+import { passphraseFlag, swarmBackup as toFile } from '../../../../cli/swarm/backup.js';
+import { type Backup, failureText, follow, successText } from './backup-command.js';
+
+export const swarmBackup: CommandSpec = {
+  usage: '[OPTIONS] [FILE]',
+  flags: toFile.flags,
+  async run(context, values, operands) {
+    if (operands.length > 0) return toFile.run(context, values, operands);
+    if (values.has(passphraseFlag)) throw new CliError('--passphrase-file needs FILE');
+    const started = await context.client.post<{ Backups: Backup[]; Warnings?: string[] }>('/shoal/volume-backups');
+    printWarnings(context, started);
+    const lines = createProgressLines(context.out);
+    const ended = await Promise.all(started.Backups.map((backup) => follow(context, backup, lines)));
+    for (const backup of ended)
+      lines.message(backup.Last?.State === 'done' ? successText(backup) : failureText(backup));
+    if (ended.some(({ Last }) => Last?.Error || Last?.Suspicion))
+      throw new CliError('Not all backups are good: see "shoal status".');
+  },
+};

@@ -1,0 +1,48 @@
+// The cluster's state is backed up like the dump of a service, on a manager. So it shares schedule, retries, retention, checks and status.
+import { complete } from '../../../model/encoding/codec.js';
+import type { Service, VolumeBackup } from '../../../model/types.js';
+import type { View } from '../../../store/view.js';
+import { backupLabels } from './labels.js';
+import type { BackupSubject } from './subjects.js';
+
+/** Of its record, and of its directory in a snapshot. No volume can have this name, so no `volume` command reaches the state. */
+export const stateName = '_cluster-state';
+
+export const isClusterState = ({ Volumes }: { Volumes: readonly string[] }): boolean => Volumes.includes(stateName);
+
+/** Stands for the state where settings are read from a service. Its command only marks the run as a dump. */
+export const stateService = (): Service =>
+  complete('Service', { Spec: { Labels: { [backupLabels.command.name]: 'state' } } });
+
+export const passphraseOf = (secret: Uint8Array): string => Buffer.from(secret).toString().trim();
+
+export function stateSubject(view: View): BackupSubject {
+  const managers = [...view.list('Node')].filter(({ RaftID }) => RaftID > 0);
+  const ready = managers.filter(({ Status }) => Status?.State === 'ready');
+  const last = view.get('VolumeBackup', stateName)?.Last;
+  // It stays on one manager, until it fails there.
+  const at = ready.findIndex(({ ID }) => ID === last?.NodeID) + (last?.SnapshotID ? 0 : 1);
+  const NodeID = (ready[at] ?? ready[0] ?? managers[0])?.ID ?? '';
+  return { ID: stateName, Stack: '', ServiceName: '', Slot: 0, Volumes: [stateName], NodeID };
+}
+
+/** A restore finds only the volumes that the state knows of. So the state follows their backups, and goes to a new repository at once. */
+export function isStateBehind(view: View, record: VolumeBackup): boolean {
+  if (!isClusterState(record)) return false;
+  const { Last, Location } = record;
+  if (Last === null || (Last.Repository?.Location ?? Location) !== Location) return true;
+  return volumeRecordsBeside(view, record).some(
+    ({ LastGood }) => LastGood !== null && LastGood.EndedAt > (Last.StartedAt || Last.EndedAt),
+  );
+}
+
+/** A backup that hangs must not keep the state from being saved. */
+const wait_ms_max = 10 * 60_000;
+
+export function awaitsVolumeBackups(view: View, record: VolumeBackup, isDue: (at_ms: number) => boolean): boolean {
+  if (!isClusterState(record) || !volumeRecordsBeside(view, record).some(({ Run }) => Run !== null)) return false;
+  return !isDue(Date.parse(record.Run!.RequestedAt) + wait_ms_max);
+}
+
+const volumeRecordsBeside = (view: View, { ID, Location }: VolumeBackup) =>
+  [...view.list('VolumeBackup')].filter((other) => other.ID !== ID && other.Location === Location);

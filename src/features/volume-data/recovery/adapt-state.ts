@@ -1,0 +1,81 @@
+// Changes to the state from a backup, made before any manager runs with it.
+import { updateIfUnchanged } from '../../../manager/replicated-store/optimistic-updates.js';
+import { newID } from '../../../model/ids.js';
+import type { Random } from '../../../model/random.js';
+import { isRehearsal, recoveryLabels } from '../../../model/recovery.js';
+import { isGlobal } from '../../../model/service/service-mode.js';
+import type { BackupAccess, OperationInit, Service } from '../../../model/types.js';
+import { directoryVolumeName } from '../../../model/volume/aliases.js';
+import { managedDirectoriesOf } from '../../../model/volume/directories.js';
+import type { ObjectKind } from '../../../store/kinds.js';
+import type { View } from '../../../store/view.js';
+import { clusterBackupLabels } from '../backups/cluster-labels.js';
+import { backupLabels } from '../backups/labels.js';
+import { nextAfter, overdueAfter } from '../backups/planned-runs.js';
+import { futureTask, leftOutMounts } from '../mounts/left-out.js';
+
+export interface RestoreSource {
+  location: string;
+  access: BackupAccess;
+  isRehearsal: boolean;
+}
+
+const removeAll = (view: View, ...kinds: ObjectKind[]): OperationInit[] =>
+  kinds.flatMap((Kind) => [...view.list(Kind)].map(({ ID }) => ({ Action: 'remove', Kind, ID })));
+
+/** The cluster reaches its repository as the restore did: since the backup it may have moved, or got other credentials. */
+export function adoptRepository(
+  view: View,
+  { location, access, isRehearsal }: RestoreSource,
+  now: number,
+  random: Random,
+): OperationInit[] {
+  const cluster = view.cluster()!;
+  const { repository, password, credentials } = clusterBackupLabels;
+  const Labels = { ...cluster.Spec?.Labels, [repository.name]: location };
+  if (access.Image !== backupLabels.image.read(Labels)) Labels[backupLabels.image.name] = access.Image;
+  if (access.UsesHostNetwork) Labels[backupLabels.network.name] = 'host';
+  const operations = isRehearsal ? removeAll(view, 'Receiver', 'Delivery') : [];
+  for (const [{ name, flag }, Data] of [
+    [password, access.Password],
+    [credentials, access.Credentials],
+  ] as const) {
+    const stored = view.byName('Secret', Labels[name] ?? '')?.Spec?.Data ?? [];
+    if (Data.length === 0 || Buffer.from(stored).equals(Data)) continue;
+    const ID = newID(random);
+    Labels[name] = `${flag}-${ID.slice(0, 8)}`;
+    operations.push({ Action: 'create', Secret: { ID, Spec: { Name: Labels[name], Data } } });
+  }
+  for (const record of view.list('VolumeBackup')) {
+    const times = { NextAt: nextAfter(record, now), OverdueAt: overdueAfter(record, now) };
+    operations.push(updateIfUnchanged('VolumeBackup', { ...record, ...times, Run: null }));
+  }
+  return [
+    ...operations,
+    ...removeAll(view, 'Recovery'),
+    updateIfUnchanged('Cluster', { ...cluster, Spec: { ...cluster.Spec, Labels }, IsRehearsal: isRehearsal }),
+  ];
+}
+
+/** The nodes stay, as down, so that tasks wait for their data. They lose their addresses, so that nothing calls them. */
+export function markNodesLost(view: View): OperationInit[] {
+  const Status = { State: 'down', Message: 'lost before the cluster was restored' };
+  return [
+    ...[...view.list('Node')].map(({ ID }) => ({ Action: 'observe', ID, Node: { ID, Status } })),
+    ...removeAll(view, 'VolumeChange', 'VolumeWork', 'VolumeCopy', 'Lease', 'ClusterUpgrade', 'ManagerReport'),
+    ...[...view.list('Service')].flatMap((service) => holdIfUnsafe(view, service)),
+  ];
+}
+
+/** Nothing else keeps a task from starting on an empty host directory; or, in a rehearsal, on the real cluster's network storage. */
+function holdIfUnsafe(view: View, service: Service): OperationInit[] {
+  const spec = service.Spec!;
+  const names = managedDirectoriesOf(spec.Labels).map(directoryVolumeName);
+  const NodeID = [...view.tasksOfService(service.ID)].findLast((task) => task.NodeID !== '')?.NodeID ?? '';
+  const reasons = leftOutMounts(view, { ...futureTask(spec, 1), NodeID }, names).flatMap(({ kind, source }) => {
+    if (kind === 'driver' && isRehearsal(view.cluster())) return `the real cluster may be using the volume ${source}`;
+    return kind === 'directory' && !isGlobal(spec.Mode) ? `the host path ${source} has no backup` : [];
+  });
+  const Labels = { ...spec.Labels, [recoveryLabels.hold.name]: reasons.join('; ') };
+  return reasons.length === 0 ? [] : [updateIfUnchanged('Service', { ...service, Spec: { ...spec, Labels } })];
+}

@@ -1,0 +1,41 @@
+import { nodeNameByID } from '../../../model/node/node-names.js';
+import type { Random } from '../../../model/random.js';
+import type { LostDataInfo, Recovery, RecoveryInfo } from '../../../model/types.js';
+import type { View } from '../../../store/view.js';
+import { shortSnapshotID } from '../backups/labels.js';
+import { nextStep } from './controller.js';
+import { progressOf } from './progress.js';
+import { heldServiceProblems } from './status.js';
+
+export function describeRecovery(view: View, recovery: Recovery, now: number, random: Random): RecoveryInfo {
+  const { State, Nodes, Warnings, IsFinished } = recovery;
+  const Data: LostDataInfo[] = [];
+  for (const data of recovery.Data) {
+    const { Name: From, Replacement } = Nodes.find(({ ID }) => ID === data.NodeID)!;
+    const change = view.get('VolumeChange', data.ChangeID);
+    // Replicas whose volumes have one name cannot share a machine.
+    const isTaken = Data.some(
+      ({ To, Volumes }) => To === Replacement && Volumes.some((name) => data.Volumes.includes(name)),
+    );
+    const To = change ? nodeNameByID(view, change.ToNodeID) : isTaken ? 'another machine' : Replacement;
+    Data.push({ ...data, ...progressOf(view, recovery, data, now, random), From, To });
+  }
+  const isBusy =
+    Data.some((one) => one.State === 'waiting' || one.State === 'restoring') || Nodes.some((one) => !one.IsReplaced);
+  const IsActive = !IsFinished && (isBusy || nextStep(view, recovery, now, random).length > 0);
+  const held = heldServiceProblems(view).map(({ Message, Remedy, Command }) => `${Message}. ${Remedy}\n    ${Command}`);
+  return { State, Nodes, Data, Warnings, IsStarted: true, IsActive, Remaining: [...Data.flatMap(adviceFor), ...held] };
+}
+
+function adviceFor({ State, Message, Services, Volumes, Snapshot }: LostDataInfo): string[] {
+  const what = `${Services.join(', ')} waits for ${Volumes.join(', ')}: ${Message}.`;
+  const startEmpty = `\n    shoal service update --detach --start-empty ${Services[0]}`;
+  if (State === 'failed' || State === 'blocked')
+    return [`${what} Fix the cause, or add --node OLD=NEW for another machine:\n    shoal swarm restore --resume`];
+  if (State !== 'no-backup') return [];
+  if (Snapshot === null) return [`${what} To start without the data:${startEmpty}`];
+  const restore = `shoal volume restore --snapshot ${shortSnapshotID(Snapshot.ID)} --as ${Services[0]}-dump ${Snapshot.Volumes[0]}`;
+  return [
+    `${what} Restore it as the file "dump" in a new volume, start empty, and load it:\n    ${restore}${startEmpty}`,
+  ];
+}

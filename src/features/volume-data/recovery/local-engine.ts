@@ -1,0 +1,39 @@
+// What a restore needs of this machine's engine before there is a cluster.
+import type { Api } from '../../../api/http/request-context.js';
+import { registryDigest } from '../../../api/services/image-lookup.js';
+import { repositoryOf } from '../../../model/service/image-name.js';
+import type { View } from '../../../store/view.js';
+import { CopierContainers } from '../machine/copier-containers.js';
+import { CopyVolumes } from '../machine/copy-volumes.js';
+import { EngineCalls } from '../machine/engine-calls.js';
+import { ResticMachine } from '../restic/restic-machine.js';
+
+export function localRestic({ backend, clock, log }: Api): ResticMachine {
+  const [engine, nodeID] = [new EngineCalls(backend.machine!.engine), 'recovery'];
+  const containers = new CopierContainers(engine, nodeID, log, backend.machine!.diskReserve);
+  return new ResticMachine({
+    nodeID,
+    engine,
+    containers,
+    volumes: new CopyVolumes(engine),
+    clock,
+    log,
+    alone: (_, work) => work(),
+  });
+}
+
+/** One warning for each service whose image neither this machine nor its registry has. */
+export async function findMissingImages(api: Api, view: View): Promise<string[]> {
+  const engine = new EngineCalls(api.backend.machine!.engine);
+  const warnings = [...view.list('Service')].map(async ({ Spec, RegistryAuth }) => {
+    const { ContainerSpec, ImagePin } = Spec?.TaskTemplate ?? {};
+    const name = ContainerSpec?.Image ?? '';
+    const image = ImagePin?.Digest ? `${repositoryOf(name)}@${ImagePin.Digest}` : name;
+    if (await engine.request('an inspect', 'GET', `/images/${encodeURI(image)}/json`).catch(() => false)) return [];
+    if (ImagePin?.Images.length)
+      return `the image ${name} of ${Spec?.Name} existed only on the lost nodes: load it, or build and deploy it again`;
+    if (await registryDigest(api, image, RegistryAuth)) return [];
+    return `the image ${image} of ${Spec?.Name} is not on this machine, and its registry lacks it or does not respond`;
+  });
+  return (await Promise.all(warnings)).flat();
+}

@@ -1,0 +1,112 @@
+import { backupsOfVolume } from '../../../manager/volumes/lost-data.js';
+import { removedNodes } from '../../../manager/volumes/removed-nodes.js';
+import { messageOf, ShoalError } from '../../../model/errors.js';
+import { constraintText, parseConstraints, satisfies } from '../../../model/node/constraints.js';
+import { nodeDisplayName } from '../../../model/node/node-names.js';
+import type { BackupRepository, BackupSnapshot, LostData, LostNode, Recovery } from '../../../model/types.js';
+import type { View } from '../../../store/view.js';
+import { accessTo } from '../backups/access.js';
+import { backupLabels } from '../backups/labels.js';
+import { isOfCluster, ownerInSeries } from '../backups/series.js';
+import { backupLabelsOf, clusterRepository, settingsOf } from '../backups/settings.js';
+import { preferredSnapshots, snapshotWarnings } from '../backups/suspect-snapshots.js';
+import { liveTasksOf, replicaName } from '../changes/group.js';
+import { type LostGroup, lostGroups } from '../lost/lost-groups.js';
+import { leftOutWarnings } from '../mounts/left-out.js';
+import type { RepositoryReader } from './repository-reader.js';
+
+/** All nodes of the backup, to be replaced by one machine. */
+export function listLostNodes(view: View, Replacement: string): LostNode[] {
+  const ofServices = [...view.list('Service')].map(({ Spec }) =>
+    parseConstraints(Spec?.TaskTemplate?.Placement?.Constraints ?? []),
+  );
+  return [...view.list('Node'), ...removedNodes(view.list('Volume'))].map((node) => {
+    // No label makes a machine a manager, or gives it another platform.
+    const fixed = node.Spec?.Role === 'manager' ? /^node\.(platform|role)/i : /^node\.platform/i;
+    const met = ofServices.filter((all) => satisfies(node, all)).flat();
+    const Constraints = [...new Set(met.filter(({ key }) => !fixed.test(key)).map(constraintText))];
+    return { ID: node.ID, Name: nodeDisplayName(node), Replacement, Constraints, IsReplaced: false };
+  });
+}
+
+/** `pairs`: OLD=NEW, by host names. */
+export function withReplacements(nodes: readonly LostNode[], pairs: readonly string[]): LostNode[] {
+  const names = nodes.map(({ Name }) => Name);
+  const wrong = pairs.find((pair) => !names.includes(/^([^=]+)=[^=\s]+$/.exec(pair)?.[1] ?? ''));
+  if (wrong !== undefined)
+    throw new ShoalError(
+      'invalid-argument',
+      `--node ${wrong}: expected OLD=NEW, where OLD is one of ${names.join(', ')}`,
+    );
+  const replacements = new Map(pairs.map((pair) => pair.split('=') as [string, string]));
+  return nodes.map((node) => {
+    const Replacement = replacements.get(node.Name) ?? node.Replacement;
+    return { ...node, Replacement, IsReplaced: node.IsReplaced && Replacement === node.Replacement };
+  });
+}
+
+/** Restores that have failed begin again. */
+export function resumedRecovery(view: View, recovery: Recovery, pairs: readonly string[]): Recovery {
+  const hasFailed = (id: string) => view.get('VolumeChange', id)?.Phase === 'failed';
+  const Data = recovery.Data.map((data) => (hasFailed(data.ChangeID) ? { ...data, ChangeID: '' } : data));
+  return { ...recovery, Data, Nodes: withReplacements(recovery.Nodes, pairs) };
+}
+
+/** Chooses a snapshot for each group of volumes, and adds to `warnings` what stays behind. `view`: with all nodes down. */
+export async function findLostData(view: View, reader: RepositoryReader, warnings: string[]): Promise<LostData[]> {
+  const found: LostData[] = [];
+  for (const lost of lostGroups(view)) {
+    const { node, group, names: Volumes } = lost;
+    const Services = [...new Set(group.uses.map(({ ServiceName }) => ServiceName))];
+    const isScheduled = Volumes.some((name) => backupsOfVolume(view, node.ID, name).some(({ Location }) => Location));
+    if (!isScheduled && group.uses.every((use) => liveTasksOf(view, use).length === 0)) {
+      warnings.push(`${Volumes.join(', ')} of ${nodeDisplayName(node)} is not restored, as no task uses it`);
+      continue;
+    }
+    const repositories = await findSnapshots(view, reader, lost, warnings);
+    const all = [...repositories.keys()].sort((a, b) => Date.parse(a.Time) - Date.parse(b.Time));
+    // The files of a service that has switched to dumps may be months old.
+    const usesDumps = Services.every((name) => backupLabels.command.read(view.byName('Service', name)?.Spec?.Labels));
+    const Snapshot = preferredSnapshots(all).findLast(({ IsDump }) => usesDumps || !IsDump) ?? null;
+    if (Snapshot) warnings.push(...snapshotWarnings(all, Snapshot).map((text) => `${Services[0]}: ${text}`));
+    found.push({
+      NodeID: node.ID,
+      Volumes,
+      Services,
+      Snapshot,
+      Repository: Snapshot && repositories.get(Snapshot)!,
+      ChangeID: '',
+    });
+  }
+  const replicas = [...view.list('Task')].filter(({ DesiredState }) => DesiredState === 'running');
+  const covered = found.flatMap(({ Snapshot, Volumes }) => Snapshot?.Volumes ?? Volumes);
+  warnings.push(...leftOutWarnings(view, 'the restore', replicas, covered));
+  return found;
+}
+
+/** Only in the cluster's repository and the group's own: another stack can write any snapshot into its repository. */
+async function findSnapshots(
+  view: View,
+  reader: RepositoryReader,
+  { node, group, names }: LostGroup,
+  warnings: string[],
+) {
+  const services = group.uses.flatMap(({ ServiceName }) => view.byName('Service', ServiceName) ?? []);
+  const own = services.filter(({ Spec }) => backupLabelsOf(view, Spec));
+  const owners = group.uses.map(replicaName);
+  const isOfGroup = ({ Series, Volumes }: BackupSnapshot) =>
+    isOfCluster(view, Series) && owners.includes(ownerInSeries(Series)) && Volumes.some((name) => names.includes(name));
+  const found = new Map<BackupSnapshot, BackupRepository>();
+  for (const service of [...own, undefined]) {
+    try {
+      const repository = service ? settingsOf(view, service).Repository : clusterRepository(view);
+      const snapshots = await reader.list(repository.Location, accessTo(view, repository)!);
+      for (const snapshot of snapshots.filter(isOfGroup)) found.set(snapshot, repository);
+    } catch (thrown) {
+      // What the cluster's repository has of it is from before it got its own.
+      warnings.push(`cannot read the backups of ${names.join(', ')} of ${nodeDisplayName(node)}: ${messageOf(thrown)}`);
+      break;
+    }
+  }
+  return found;
+}

@@ -1,0 +1,47 @@
+import { complete } from '../../../model/encoding/codec.js';
+import { ShoalError } from '../../../model/errors.js';
+import type { Random } from '../../../model/random.js';
+import type { OperationInit } from '../../../model/types.js';
+import type { Store } from '../../../store/store.js';
+import { encodeTransaction } from '../../../store/transaction-codec.js';
+import { adoptRepository, markNodesLost, type RestoreSource } from './adapt-state.js';
+import { findLostData, listLostNodes, withReplacements } from './plan-recovery.js';
+import { recoveryID } from './progress.js';
+import type { RepositoryReader } from './repository-reader.js';
+
+export interface RecoveryRequest extends RestoreSource {
+  snapshotID: string;
+  /** Only the managers are lost: the other nodes come back with their data. */
+  isStateOnly: boolean;
+  /** Of this machine. */
+  hostname: string;
+  /** OLD=NEW */
+  replacements: readonly string[];
+}
+
+/** The state with which the first manager starts. It has the plan, so that the leader carries that out whatever happens to the command. */
+export async function prepareRecovery(
+  reader: RepositoryReader,
+  request: RecoveryRequest,
+  now: number,
+  random: Random,
+): Promise<Store> {
+  const { snapshot: State, store } = await reader.openState(request.location, request.access, request.snapshotID);
+  const apply = (Operations: OperationInit[]) => {
+    const transaction = { Origin: 'restore', Time: new Date(now).toISOString(), Operations };
+    const result = store.apply(store.index + 1, encodeTransaction(transaction, store.featureLevel));
+    if (!result.ok) throw new ShoalError('internal', `the state of the backup is contradictory: ${result.message}`);
+  };
+  apply(adoptRepository(store, request, now, random));
+  const recovery = complete('Recovery', { ID: recoveryID, Location: request.location, State });
+  const Warnings = store.cluster()?.UnlockKey
+    ? ['autolock is on: note the key that "shoal swarm unlock-key" shows before the manager restarts']
+    : [];
+  if (!request.isStateOnly) {
+    recovery.Nodes = withReplacements(listLostNodes(store, request.hostname), request.replacements);
+    apply(markNodesLost(store));
+    recovery.Data = await findLostData(store, reader, Warnings);
+  }
+  apply([{ Action: 'create', Recovery: { ...recovery, Warnings } }]);
+  return store;
+}

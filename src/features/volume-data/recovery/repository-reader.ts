@@ -1,0 +1,56 @@
+import { Readable } from 'node:stream';
+import { openBackup } from '../../../manager/backup/open-backup.js';
+import { getOrAdd } from '../../../model/collections.js';
+import { messageOf, ShoalError } from '../../../model/errors.js';
+import type { BackupAccess, BackupSnapshot } from '../../../model/types.js';
+import { isClusterState, passphraseOf, stateName } from '../backups/cluster-state.js';
+import { snapshotName } from '../backups/suspect-snapshots.js';
+import type { BackupMachine, RepositoryUse } from '../machine/backup-machine.js';
+
+/** Reads repositories for one request, on a machine that is in no cluster yet. It writes nothing, not even a lock. */
+export class RepositoryReader {
+  readonly #lists = new Map<string, Promise<BackupSnapshot[]>>();
+
+  constructor(
+    private readonly machine: Pick<BackupMachine, 'list' | 'readDump'>,
+    private readonly request: Pick<RepositoryUse, 'workID' | 'signal'>,
+  ) {}
+
+  list(location: string, access: BackupAccess): Promise<BackupSnapshot[]> {
+    const key = `${location} ${passphraseOf(access.Password)}`;
+    return getOrAdd(this.#lists, key, () => this.machine.list(this.#use(location, access)));
+  }
+
+  /** The newest cluster state, or the one whose snapshot ID begins with `id`. */
+  async openState(location: string, access: BackupAccess, id: string) {
+    const states = (await this.list(location, access)).filter((one) => isClusterState(one) && one.ID.startsWith(id));
+    const newest = [...new Map(states.map((one) => [id === '' ? one.Series : one.ID, one])).values()];
+    const [snapshot] = newest;
+    if (snapshot === undefined)
+      throw new ShoalError('not-found', `${location} has no snapshot ${id && `${id} `}of a cluster state`);
+    if (newest.length > 1) {
+      const lines = newest.map((one) => `\n  ${snapshotName(one)}  cluster ${one.Series.split('@').at(-1)}`);
+      throw new ShoalError(
+        'invalid-argument',
+        `${location} has several cluster states; choose one with --snapshot:${lines.join('')}`,
+      );
+    }
+    const file = await this.machine.readDump(this.#use(location, access), snapshot.ID, stateName);
+    const { store } = await openBackup(Readable.from([file]), passphraseOf(access.Passphrase)).catch((cause) => {
+      const hint = 'if the cluster had --backup-passphrase, give it with --passphrase-file';
+      throw new ShoalError('invalid-argument', `${messageOf(cause)}; ${hint}`, { cause });
+    });
+    return { snapshot, store };
+  }
+
+  #use(location: string, access: BackupAccess): RepositoryUse {
+    return {
+      ...this.request,
+      location,
+      access: { ...access, IsReadOnly: true },
+      rate: 0,
+      onProgress() {},
+      onLockedOut() {},
+    };
+  }
+}

@@ -1,0 +1,104 @@
+import { JSONBody, readJSON } from '../../../api/http/request-body.js';
+import { type Api, type RequestContext, requireManager } from '../../../api/http/request-context.js';
+import { sendJSON } from '../../../api/http/response.js';
+import type { Route } from '../../../api/http/router.js';
+import { isDryRun } from '../../../api/objects/dry-run.js';
+import { propose } from '../../../api/objects/propose.js';
+import { checkInactive, nodeAddresses } from '../../../api/objects/swarm.js';
+import { createBackup } from '../../../manager/backup/create-backup.js';
+import { retryOnConflict, updateIfUnchanged } from '../../../manager/replicated-store/optimistic-updates.js';
+import { complete } from '../../../model/encoding/codec.js';
+import { toJSON } from '../../../model/encoding/message-json.js';
+import { ShoalError } from '../../../model/errors.js';
+import { newID } from '../../../model/ids.js';
+import { isRehearsal } from '../../../model/recovery.js';
+import type { Recovery, RecoveryInfo } from '../../../model/types.js';
+import type { View } from '../../../store/view.js';
+import { fieldLike } from '../backups/api/requests.js';
+import { backupLabels } from '../backups/labels.js';
+import { describeRecovery } from './describe-recovery.js';
+import { resumedRecovery } from './plan-recovery.js';
+import { prepareRecovery, type RecoveryRequest } from './prepare-recovery.js';
+import { recoveryID } from './progress.js';
+import { RepositoryReader } from './repository-reader.js';
+
+export const recoveryRoutes: readonly Route[] = [
+  { method: 'GET', pattern: '/shoal/recovery', access: 'admins', handle: inspect },
+  { method: 'POST', pattern: '/shoal/recovery', access: 'admins', handle: startOrResume, supportsDryRun: true },
+];
+
+async function inspect(api: Api, context: RequestContext): Promise<void> {
+  sendJSON(context, 200, toJSON('RecoveryInfo', describe(api, await requireManager(api).read())));
+}
+
+/** Resumes without a repository, or with the one that this cluster was restored from. */
+async function startOrResume(api: Api, context: RequestContext): Promise<void> {
+  const body = new JSONBody((await readJSON(api, context)) ?? {});
+  const location = fieldLike(backupLabels.repository, body, 'Repository');
+  const view = await api.backend.manager()?.read();
+  const isRepeated =
+    view?.get('Recovery', recoveryID)?.Location === location &&
+    isRehearsal(view?.cluster()) === body.boolean('Rehearse');
+  const info = location === undefined || isRepeated ? resume(api, context, body) : start(api, context, body, location);
+  sendJSON(context, 200, toJSON('RecoveryInfo', await info));
+}
+
+async function start(api: Api, context: RequestContext, body: JSONBody, location: string): Promise<RecoveryInfo> {
+  checkInactive(api);
+  const request = readRequest(body, location, api.backend.machine?.hostname ?? '');
+  const { localRestic, findMissingImages } = await import('./local-engine.js');
+  const reader = new RepositoryReader(localRestic(api), { workID: newID(api.random), signal: context.closed });
+  const state = await prepareRecovery(reader, request, api.clock.now(), api.random);
+  const plan = describe(api, state);
+  if (isDryRun(context)) {
+    const images = request.isStateOnly ? [] : await findMissingImages(api, state);
+    return { ...plan, Warnings: [...plan.Warnings, ...images], IsStarted: false };
+  }
+  const passphrase = newID(api.random);
+  await api.backend.restore({ ...nodeAddresses(body), backup: createBackup(state, passphrase, api.clock), passphrase });
+  return plan;
+}
+
+function readRequest(body: JSONBody, location: string, hostname: string): RecoveryRequest {
+  const bytesOf = (name: string) => Buffer.from(body.string(name), 'base64');
+  const [isRehearsal, isStateOnly, replacements] = [
+    body.boolean('Rehearse'),
+    body.boolean('StateOnly'),
+    body.strings('Nodes'),
+  ];
+  if (body.string('Password') === '') throw new ShoalError('invalid-argument', 'the repository password is empty');
+  if (isStateOnly && (isRehearsal || replacements.length > 0))
+    throw new ShoalError(
+      'invalid-argument',
+      '--state-only takes over the real nodes, and cannot be combined with --rehearse or --node',
+    );
+  const access = complete('BackupAccess', {
+    Password: bytesOf('Password'),
+    Credentials: bytesOf('Credentials'),
+    Passphrase: bytesOf(body.string('Passphrase') === '' ? 'Password' : 'Passphrase'),
+    Image: fieldLike(backupLabels.image, body, 'Image') ?? backupLabels.image.read({}),
+    UsesHostNetwork: fieldLike(backupLabels.network, body, 'Network') === 'host',
+  });
+  return { location, access, isRehearsal, isStateOnly, hostname, replacements, snapshotID: body.string('Snapshot') };
+}
+
+function resume(api: Api, context: RequestContext, body: JSONBody): Promise<RecoveryInfo> {
+  const manager = requireManager(api);
+  return retryOnConflict(async () => {
+    const view = await manager.read();
+    const stored = recoveryOf(view);
+    if (stored.IsFinished) return describe(api, view);
+    const resumed = resumedRecovery(view, stored, body.strings('Nodes'));
+    if (!isDryRun(context)) await propose(api, manager, [updateIfUnchanged('Recovery', resumed)]);
+    return describe(api, view, resumed);
+  });
+}
+
+const describe = ({ clock, random }: Api, view: View, recovery = recoveryOf(view)) =>
+  describeRecovery(view, recovery, clock.now(), random);
+
+function recoveryOf(view: View): Recovery {
+  const recovery = view.get('Recovery', recoveryID);
+  if (recovery === undefined) throw new ShoalError('not-found', 'this cluster was not restored from a repository');
+  return recovery;
+}

@@ -1,0 +1,235 @@
+import assert from 'node:assert/strict';
+import { accessTo } from '../../../../src/features/volume-data/backups/access.js';
+import { stateName } from '../../../../src/features/volume-data/backups/cluster-state.js';
+import { clusterRepository } from '../../../../src/features/volume-data/backups/settings.js';
+import { createVolumeDataController } from '../../../../src/features/volume-data/controller.js';
+import { recoveryController } from '../../../../src/features/volume-data/recovery/controller.js';
+import { describeRecovery } from '../../../../src/features/volume-data/recovery/describe-recovery.js';
+import { resumedRecovery } from '../../../../src/features/volume-data/recovery/plan-recovery.js';
+import {
+  prepareRecovery,
+  type RecoveryRequest,
+} from '../../../../src/features/volume-data/recovery/prepare-recovery.js';
+import { recoveryID } from '../../../../src/features/volume-data/recovery/progress.js';
+import { RepositoryReader } from '../../../../src/features/volume-data/recovery/repository-reader.js';
+import { complete } from '../../../../src/model/encoding/codec.js';
+import type { BackupSnapshot, BackupSnapshotInit, MountInit } from '../../../../src/model/types.js';
+import { Store } from '../../../../src/store/store.js';
+import { mounting, VolumeHarness, volumeMount } from '../../../helpers/manager/volume-harness.js';
+
+const changes = createVolumeDataController({ raftStatus: () => undefined, monotonic_ms: () => 0 })!;
+const access = complete('BackupAccess', { Password: Buffer.from('word'), Image: 'restic' });
+
+/** The test plays the repositories, and the nodes' work. */
+class RecoveringCluster extends VolumeHarness {
+  readonly repositories: Record<string, BackupSnapshot[]> = { '/backups': [] };
+  readonly reader = new RepositoryReader(
+    {
+      list: async ({ location }) => this.repositories[location] ?? assert.fail('unreachable'),
+      readDump: () => assert.fail(),
+    },
+    { workID: '', signal: new AbortController().signal },
+  );
+
+  constructor() {
+    super();
+    const cluster = this.store.cluster()!;
+    const Labels = { 'shoal.backup': 'manual', 'shoal.backup.repository': '/backups', 'shoal.backup.password': 'key' };
+    this.commit([
+      { Action: 'create', Secret: { ID: 'key', Spec: { Name: 'key', Data: access.Password } } },
+      { Action: 'update', Cluster: { ...cluster, Spec: { ...cluster.Spec, Labels } } },
+    ]);
+    this.addNodes(2);
+  }
+
+  deploy(
+    name: string,
+    { replicas = 1, Constraints = [] as string[], Labels = {}, mount = volumeMount(name) as MountInit } = {},
+  ): void {
+    this.create(name, replicas, mounting([mount], { Labels, TaskTemplate: { Placement: { Constraints } } }));
+    this.settleNow();
+  }
+
+  save(replica: string, fields: BackupSnapshotInit = {}, location = '/backups'): void {
+    const [name = ''] = replica.split('.');
+    const Series = `${replica}:${name}@${this.store.cluster()!.ID.slice(0, 8)}`;
+    this.advanceClock(1_000);
+    const snapshot = { ID: replica, Series, Volumes: [name], Time: new Date(this.now).toISOString(), ...fields };
+    this.repositories[location] = [...(this.repositories[location] ?? []), complete('BackupSnapshot', snapshot)];
+  }
+
+  /** Loses all nodes, and restores on new1. */
+  async recover(fields: Partial<RecoveryRequest> = {}): Promise<void> {
+    this.reader.openState = async () => ({ snapshot: complete('BackupSnapshot', {}), store: Store.copyOf(this.store) });
+    const usual = {
+      location: '/backups',
+      access,
+      isRehearsal: false,
+      isStateOnly: false,
+      snapshotID: '',
+      replacements: [],
+    };
+    const state = await prepareRecovery(this.reader, { ...usual, hostname: 'new1', ...fields }, this.now, this.random);
+    for (const { ID } of state.list('Node')) this.unresponsiveNodes.add(ID);
+    while (this.store.index < state.index) this.commit([]);
+    await this.store.restore(state.index, state.snapshot());
+    this.join('new1');
+  }
+
+  join(name: string): void {
+    this.addNode(name);
+    this.settleNow();
+  }
+
+  override plan(): boolean {
+    let hasPlanned = super.plan();
+    for (const controller of [recoveryController, changes]) {
+      const { transactions } = controller.plan(this.store, this.now, this.random);
+      for (const transaction of transactions) this.apply(transaction);
+      hasPlanned ||= transactions.length > 0;
+    }
+    return hasPlanned;
+  }
+
+  finishWork(State = 'done'): void {
+    for (;;) {
+      const work = [...this.store.list('VolumeWork')].find(({ Status, NodeID }) => !Status && NodeID.startsWith('new'));
+      if (work === undefined) return;
+      if (work.Action === 'install') for (const { Name } of work.Volumes) this.createVolume(work.NodeID, Name);
+      this.commit([{ Action: 'update', VolumeWork: { ...work, Status: { State, Err: 'no room' } } }]);
+      this.settleNow();
+    }
+  }
+
+  /** Tasks of lost nodes are never reported as ended. */
+  placesOf(name: string): string[] {
+    return this.desiredUp(name)
+      .map(({ NodeID }) => NodeID)
+      .sort();
+  }
+
+  get recovery() {
+    return this.store.get('Recovery', recoveryID)!;
+  }
+
+  get info() {
+    return describeRecovery(this.store, this.recovery, this.now, this.random);
+  }
+}
+
+describe('the restore of a cluster from its repository', () => {
+  let cluster: RecoveringCluster;
+  beforeEach(() => {
+    cluster = new RecoveringCluster();
+  });
+
+  it('starts tasks once their data is there, on one machine whatever their constraints, and removes the lost nodes', async () => {
+    cluster.setNode('node1', { Labels: { zone: 'a' } });
+    cluster.setNode('node2', { Labels: { zone: 'b' } });
+    cluster.deploy('db', { Constraints: ['node.labels.zone == a', 'node.id==node1'] });
+    cluster.deploy('wiki', { Constraints: ['node.labels.zone==b', 'node.hostname==node2'] });
+    for (const replica of ['db.1', 'wiki.1']) cluster.save(replica);
+    await cluster.recover();
+    assert.deepEqual([cluster.placesOf('db'), cluster.placesOf('wiki')], [[''], ['']]);
+    cluster.finishWork();
+    assert.deepEqual([cluster.placesOf('db'), cluster.placesOf('wiki')], [['new1'], ['new1']]);
+    assert.deepEqual([cluster.store.count('Node'), cluster.recovery.IsFinished, cluster.info.Remaining], [1, true, []]);
+  });
+
+  it('waits for a machine that was named', async () => {
+    cluster.deploy('db', { Constraints: ['node.hostname==node2'] });
+    cluster.save('db.1');
+    await assert.rejects(cluster.recover({ replacements: ['node9=new2'] }), /OLD is one of node1, node2/);
+    await cluster.recover({ replacements: ['node2=new2'] });
+    assert.deepEqual([cluster.info.Data[0]?.Message, cluster.info.IsActive], ['waiting for new2 to join', true]);
+    cluster.join('new2');
+    cluster.finishWork();
+    assert.deepEqual(cluster.placesOf('db'), ['new2']);
+  });
+
+  it('gives replicas whose volumes have one name a machine each, as those join', async () => {
+    cluster.deploy('db', { replicas: 2 });
+    for (const replica of ['db.1', 'db.2']) cluster.save(replica);
+    await cluster.recover();
+    cluster.finishWork();
+    assert.deepEqual(
+      cluster.info.Data.map(({ State, To }) => `${State} ${To}`),
+      ['done new1', 'blocked another machine'],
+    );
+    assert.deepEqual([cluster.placesOf('db'), cluster.info.IsActive], [['', 'new1'], false]);
+    cluster.join('new2');
+    cluster.finishWork();
+    assert.deepEqual(cluster.placesOf('db'), ['new1', 'new2']);
+  });
+
+  it('repeats a failed restore when it is resumed, also on another machine', async () => {
+    cluster.deploy('db', { Constraints: ['node.hostname==node1'] });
+    cluster.save('db.1');
+    await cluster.recover();
+    cluster.finishWork('failed');
+    assert.match(cluster.info.Remaining.join(), /failed: no room.*--resume/s);
+    assert.deepEqual(cluster.placesOf('db'), ['']);
+    cluster.commit([{ Action: 'update', Recovery: resumedRecovery(cluster.store, cluster.recovery, ['node1=new2']) }]);
+    cluster.join('new2');
+    cluster.finishWork();
+    assert.deepEqual(cluster.placesOf('db'), ['new2']);
+  });
+
+  it("takes the last good snapshot of the replica, and none from another service's repository", async () => {
+    const own = (repository: string) => ({
+      'shoal.volume.backup': 'manual',
+      'shoal.volume.backup.repository': repository,
+      'shoal.volume.backup.password': 'key',
+    });
+    cluster.deploy('db');
+    cluster.deploy('wiki', { Labels: own('/own') });
+    cluster.deploy('mail', { Labels: own('/gone') });
+    cluster.save('db.1');
+    cluster.save('db.1', { ID: 'suspect', Suspicion: 'it is empty' });
+    cluster.save('db.1', { ID: 'foreign', Series: 'db.1:db@other' });
+    cluster.save('db.1', { ID: 'misplaced' }, '/own');
+    cluster.save('wiki.1', {}, '/own');
+    await cluster.recover();
+    assert.deepEqual(cluster.info.Data.map(({ Snapshot }) => Snapshot?.ID).sort(), ['db.1', 'wiki.1', undefined]);
+    assert.match(
+      cluster.info.Warnings.sort().join(),
+      /cannot read the backups of mail.*skipped the newer snapshot suspect/,
+    );
+  });
+
+  it('starts nothing without its data until the owner says so', async () => {
+    cluster.deploy('db');
+    cluster.deploy('uploads', { mount: { Type: 'bind', Source: '/srv/uploads', Target: '/data' } });
+    cluster.deploy('proxy', { mount: { Type: 'bind', Source: '/var/run/docker.sock', Target: '/sock' } });
+    await cluster.recover();
+    const places = () => ['db', 'uploads', 'proxy'].flatMap((name) => cluster.placesOf(name));
+    assert.deepEqual(places(), ['', '', 'new1']);
+    cluster.startEmpty('db');
+    cluster.update('uploads', (spec) => (spec.Labels = {}));
+    cluster.settleNow();
+    assert.deepEqual([places(), cluster.recovery.IsFinished], [['new1', 'new1', 'new1'], true]);
+  });
+
+  it('keeps a rehearsal off network storage, and gives it read-only access to repositories', async () => {
+    const Options = { type: 'nfs', o: 'addr=nas.example', device: ':/files' };
+    cluster.deploy('files', { mount: volumeMount('files', { DriverConfig: { Name: 'local', Options } }) });
+    await cluster.recover({ isRehearsal: true });
+    assert.deepEqual(cluster.placesOf('files'), ['']);
+    assert.equal(accessTo(cluster.store, clusterRepository(cluster.store))?.IsReadOnly, true);
+  });
+
+  it('goes on with the address and the password by which it has found the repository', async () => {
+    await cluster.recover({ location: '/moved', access: { ...access, Password: Buffer.from('new') } });
+    const repository = clusterRepository(cluster.store);
+    assert.deepEqual([repository.Location, String(accessTo(cluster.store, repository)?.Password)], ['/moved', 'new']);
+  });
+
+  it('does not choose between the states of several clusters', async () => {
+    for (const ID of ['aa', 'bb']) cluster.save(stateName, { ID, Series: `state@${ID}` });
+    await assert.rejects(
+      cluster.reader.openState('/backups', access, ''),
+      /choose one with --snapshot:\n {2}aa.*\n {2}bb/,
+    );
+    await assert.rejects(cluster.reader.openState('/backups', access, 'cc'), /no snapshot cc of a cluster state/);
+  });
+});
