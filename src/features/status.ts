@@ -7,6 +7,7 @@ export { imageUpdatesStatus } from './image-updates/status.js';
 export { leasesStatus } from './leases/status.js';
 export { notificationsStatus } from './notifications/status.js';
 export { schedulesStatus } from './schedules/status.js';
+export { endedBackupsStatus } from './volume-data/backups/ended-backups.js';
 export { backupsStatus } from './volume-data/backups/status.js';
 export { backupChecksStatus } from './volume-data/backups/verification/status.js';
 export { lostVolumesStatus } from './volume-data/lost/status.js';

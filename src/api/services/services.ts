@@ -158,6 +158,7 @@ async function update(api: Api, context: RequestContext): Promise<void> {
     const operations = [updateIfUnchanged('Service', service), ...givingUp];
     warnings.push(...copyWarningsOfGivingUp(view, givingUp));
     warnings.push(...checkVolumes(context.caller, view, service, rollback !== ''));
+    warnings.push(...serviceRules.flatMap((one) => one.lossWarnings?.(service, current, view) ?? []));
     warnings.push(...anonymousDataOfUpdate(view, current, service.Spec!));
     if (isDryRun(context)) {
       return sendDryRun(api, context, manager, operations, specDiff(current.Spec, service.Spec), warnings);

@@ -7,12 +7,14 @@ import { volumeNamesOf } from '../../model/volume/copies.js';
 import { messageOfChange } from './api/describe-move.js';
 import { backupLabelsOf } from './backups/settings.js';
 import { replicaName } from './changes/group.js';
+import { endedProtectionWarnings } from './ended-protection.js';
 import { leftOutOfSpec } from './mounts/left-out.js';
 import { wordsOf } from './move-words.js';
 
 export const volumeDataRules: ServiceRules = {
   specWarnings: (spec, view) =>
     backupLabelsOf(view, spec) !== undefined ? leftOutOfSpec(view, 'the backup', spec) : [],
+  lossWarnings: endedProtectionWarnings,
   shownTask(task, view) {
     if (task.Status === null || isFinal(task.Status.State)) return task;
     for (const change of view.list('VolumeChange')) {

@@ -24,6 +24,8 @@ export interface ServiceRules {
   specWarnings?(spec: ServiceSpec, view: View): string[];
   /** For the answer to an update that is no rollback. */
   warnings?(after: Service, before: Service, given: ServiceSpec): string[];
+  /** What the service loses by an update or rollback, for the response. */
+  lossWarnings?(after: Service, before: Service, view: View): string[];
   /** Docker refuses to change the mode of a service. */
   allowsOtherMode?(before: ServiceSpec | null, after: ServiceSpec): boolean;
   /** The service as clients get it. */

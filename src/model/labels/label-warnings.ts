@@ -37,12 +37,19 @@ export function labelWarnings(place: LabelPlace, labels: LabelMap): string[] {
   return more > 0 ? [...warnings, `further ${place} labels shoal.* without effect: ${more}`] : warnings;
 }
 
-/** About those of the service and of its containers. One that both have is judged as the service's. */
+/** About those of the service, its containers and its volumes. One that service and containers both have is judged as the service's. */
 export function serviceLabelWarnings({ Labels, TaskTemplate }: ServiceSpec): string[] {
   const others = Object.entries(TaskTemplate?.ContainerSpec?.Labels ?? {}).filter(
     ([name, text]) => Labels[name] !== text,
   );
-  return [...labelWarnings('service', Labels), ...labelWarnings('container', Object.fromEntries(others))];
+  const ofVolumes = (TaskTemplate?.ContainerSpec?.Mounts ?? []).flatMap(({ VolumeOptions }) =>
+    Object.entries(VolumeOptions?.Labels ?? {}),
+  );
+  return [
+    ...labelWarnings('service', Labels),
+    ...labelWarnings('container', Object.fromEntries(others)),
+    ...labelWarnings('volume', Object.fromEntries(ofVolumes)),
+  ];
 }
 
 /** The first of the nearest. Writing a label's flag, its beginning or its last part instead counts as one typing mistake. */

@@ -26,6 +26,7 @@ export function withLabels(record: VolumeBackup, labels: LabelMap | undefined, n
   const text = backupLabels.times.read(labels) ?? manual;
   const [Schedule, Timezone] = text === manual ? ['', ''] : [text, backupLabels.timezone.read(labels)];
   const labelled = { ...record, Location: backupLabels.repository.read(labels) ?? '', Schedule, Timezone };
+  if (labelled.Location !== record.Location) labelled.DisabledAt = labels ? '' : timeText(now);
   if (Schedule === record.Schedule && Timezone === record.Timezone && !isTooFarAhead(record, now)) return labelled;
   const ScheduledAt = Schedule === '' ? '' : timeText(now);
   return { ...labelled, ScheduledAt, NextAt: nextAfter(labelled, now), OverdueAt: overdueAfter(labelled, now) };

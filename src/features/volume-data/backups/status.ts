@@ -7,6 +7,7 @@ import type { VolumeBackup } from '../../../model/types.js';
 import { shortTime } from '../../../model/wording.js';
 import type { View } from '../../../store/view.js';
 import { isClusterState } from './cluster-state.js';
+import { endedBackups } from './ended-backups.js';
 import { isOverdue, retryTime } from './planned-runs.js';
 import { obstacleTo } from './runs.js';
 import { backupLabelsOf, settingsOf } from './settings.js';
@@ -29,8 +30,7 @@ export const backupsStatus: FeatureStatus = {
     shoal_volume_backup_age_seconds: {
       help: "Age of the last good backup of a service's volumes, the oldest among its replicas; until the first one, the time since it got its schedule",
       read({ Spec }, _, { view, now_ms }) {
-        if (!backupLabelsOf(view, Spec)) return undefined;
-        const [oldest] = labelledOf(view)
+        const [oldest] = (backupLabelsOf(view, Spec) ? labelledOf(view) : endedBackups(view, now_ms))
           .filter(({ ServiceName }) => ServiceName === Spec?.Name)
           .flatMap(({ LastGood, ScheduledAt }) => LastGood?.StartedAt || ScheduledAt || [])
           .sort();

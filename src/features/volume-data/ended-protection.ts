@@ -1,0 +1,41 @@
+import { isDeepStrictEqual } from 'node:util';
+import type { Service } from '../../model/types.js';
+import { managedDirectoriesOf, volumeDirectoriesLabel } from '../../model/volume/directories.js';
+import type { View } from '../../store/view.js';
+import { backupLabels, manual } from './backups/labels.js';
+import { backupLabelsOf } from './backups/settings.js';
+import { volumeDataLabels } from './labels.js';
+import { copiesAskedBy } from './standby/settings.js';
+
+/** About the backups and copies that an update or rollback ends. An automatic rollback has no client to warn, so its update does. */
+export function endedProtectionWarnings(after: Service, before: Service, view: View): string[] {
+  const mayRollBack =
+    after.PreviousSpec !== null &&
+    after.Spec?.UpdateConfig?.FailureAction === 'rollback' &&
+    !isDeepStrictEqual(after.Spec.TaskTemplate, before.Spec?.TaskTemplate);
+  const atRisk = mayRollBack ? endedProtection(view, after, before) : [];
+  return [
+    ...endedProtection(view, before, after).map((what) => `this change ends ${what}`),
+    ...atRisk.map((what) => `if this update fails, its automatic rollback ends ${what}`),
+  ];
+}
+
+function endedProtection(view: View, before: Service, after: Service): string[] {
+  const { times, repository, command } = backupLabels;
+  const [had, has] = [before, after].map(({ Spec }) => backupLabelsOf(view, Spec));
+  const name = after.Spec?.Name;
+  const ended: string[] = [];
+  if (had && repository.read(had) !== repository.read(has)) {
+    const instead = has ? `; they go to ${repository.read(has)} instead` : '';
+    ended.push(`the backups of ${name} to ${repository.read(had)} (label ${times})${instead}`);
+  }
+  if (had && times.read(had) !== manual && times.read(has) === manual)
+    ended.push(`the scheduled backups of ${name} (label ${times})`);
+  if (has && command.read(had) && !command.read(has)) ended.push(`the dumps of ${name} (label ${command})`);
+  if (copiesAskedBy(before) > 0 && copiesAskedBy(after) === 0)
+    ended.push(`the standby copies of ${name} (label ${volumeDataLabels.copies})`);
+  if (!had && copiesAskedBy(before) === 0) return ended;
+  const kept = managedDirectoriesOf(after.Spec?.Labels);
+  const dropped = managedDirectoriesOf(before.Spec?.Labels).filter((path) => !kept.includes(path));
+  return [...ended, ...dropped.map((path) => `all backups and copies of ${path} (label ${volumeDirectoriesLabel})`)];
+}

@@ -1,0 +1,72 @@
+import assert from 'node:assert/strict';
+import { endedBackupsStatus } from '../../../../src/features/volume-data/backups/ended-backups.js';
+import { backupsStatus } from '../../../../src/features/volume-data/backups/status.js';
+import { BackupCluster, backupLabelsOf } from '../../../helpers/backup-cluster.js';
+
+describe('a change that ends backups or copies', () => {
+  let api: BackupCluster;
+  const labels = backupLabelsOf({ credentials: 'key' });
+  beforeEach(async () => {
+    api = await new BackupCluster().start();
+    assert.equal((await api.label(labels)).status, 200);
+  });
+  afterEach(() => api.stop());
+
+  async function warningsOf(command: string) {
+    const { code, out, err } = await api.shoal(`service ${command} --detach shop_db`);
+    assert.equal(code, 0, err);
+    api.lead();
+    return `${out}${err}`
+      .split('\n')
+      .filter((line) => / ends |no effect/.test(line))
+      .join('\n');
+  }
+
+  it('says so in updates, rollbacks and dry runs, while other changes say nothing', async () => {
+    assert.equal(await warningsOf('update --volume-copies 1 --volume-backup-command dump'), '');
+    assert.match(await warningsOf('rollback'), /ends the dumps of shop_db.*\n.*ends the standby copies of shop_db/);
+    assert.match(await warningsOf('update --dry-run --volume-backup manual'), /ends the scheduled backups/);
+    assert.match(
+      await warningsOf('update --volume-backup-repository /mnt/b'),
+      /ends the backups of shop_db to s3:.*go to \/mnt\/b instead/,
+    );
+    await warningsOf('update --mount-add type=bind,src=/srv/a,dst=/a --label-add shoal.volume.directories=/srv/a');
+    assert.match(
+      await warningsOf('update --label-rm shoal.volume.directories'),
+      /ends all backups and copies of \/srv\/a/,
+    );
+    assert.match((await api.label({})).body.Warnings.join(), /ends the backups of shop_db/);
+  });
+
+  it('is announced by an update that may be rolled back automatically', async () => {
+    assert.match(
+      await warningsOf('update --volume-copies 1 --env-add A=1 --update-failure-action rollback'),
+      /automatic rollback ends the standby copies/,
+    );
+  });
+
+  it('stays in the status and the metrics for a week, or until the owner opts out', async () => {
+    const messages = (days = 0) =>
+      endedBackupsStatus.problems!(api.backend.view, api.now + days * 86_400_000).map(({ Message }) => Message);
+    const { read } = backupsStatus.gauges!.shoal_volume_backup_age_seconds!;
+    const hasMetric = ({ view } = api.backend) =>
+      read(view.byName('Service', 'shop_db')!, {} as never, { view, now_ms: api.now } as never) !== undefined;
+    api.leadAtNextTime();
+    api.reportBackup();
+    assert.deepEqual(messages(), []);
+    await api.label({});
+    assert.deepEqual(
+      [messages(6), messages(7), hasMetric()],
+      [['A change has ended the backups of shop_db'], [], true],
+    );
+    await warningsOf('update --volume-backup off');
+    assert.deepEqual([messages(), hasMetric()], [[], false]);
+  });
+
+  it('is pointed out if the labels were put on the volume', async () => {
+    assert.match(
+      await warningsOf('update --mount-add src=more,dst=/more,volume-label=shoal.volume.backup=@daily'),
+      /volume label .* has no effect: it belongs on the service/,
+    );
+  });
+});
