@@ -4,9 +4,8 @@ import { volumePlacementLabel, volumePlacementOf } from '../../model/service/loc
 import { isGlobal, serviceMode } from '../../model/service/service-mode.js';
 import type { ServiceSpec } from '../../model/types.js';
 import { parseBytes, parseDuration } from '../../model/units.js';
-import { copierLabel, copyLabel, protectionLabel } from '../../model/volume/copies.js';
+import { copierLabel, copyLabel, generationLabel, protectionLabel } from '../../model/volume/copies.js';
 import { volumeDirectoriesLabel } from '../../model/volume/directories.js';
-import { generationLabel } from '../../model/volume/generations.js';
 
 const bytesPerSecond = expecting('a size such as 50M, at least 64K; or 0 for no limit', (text) => {
   const rate = parseBytes(text.replace(/\/s$/, ''));

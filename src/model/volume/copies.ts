@@ -20,3 +20,5 @@ export const copierNamePrefix = 'shoal-copier-';
 
 /** Of the container that protects a node's volumes from pruning. */
 export const protectionLabel = 'shoal.volume.protection';
+/** On the empty volume that stores the generation of another. */
+export const generationLabel = 'shoal.volume.generation';

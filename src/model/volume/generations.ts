@@ -1,11 +1,11 @@
 import { complete } from '../encoding/codec.js';
 import { fromJSON, toJSON } from '../encoding/message-json.js';
 import type { VolumeDescription, VolumeGeneration } from '../types.js';
+import { generationLabel } from './copies.js';
 
 // The labels of a volume cannot change, so a node stores its generation in the label of an empty volume beside it: a *marker*. That is on the data's
 // disk, and outlasts `swarm leave` and the loss of the daemon's state.
 
-export const generationLabel = 'shoal.volume.generation';
 
 /** No stack can create a volume with such a name: it has no underscore. */
 const markerName = /^shoal-generation-\d+-[a-z\d]+$/;

@@ -3,8 +3,8 @@ import { protectionStatus } from '../../../../src/features/volume-data/protectio
 import { volumeDataStatus } from '../../../../src/features/volume-data/status.js';
 import { requestVolumeChecks } from '../../../../src/manager/volumes/volume-checks.js';
 import { complete } from '../../../../src/model/encoding/codec.js';
-import { copyLabel, copyVolumeName } from '../../../../src/model/volume/copies.js';
-import { generationLabel, markerOf } from '../../../../src/model/volume/generations.js';
+import { copyLabel, copyVolumeName, generationLabel } from '../../../../src/model/volume/copies.js';
+import { markerOf } from '../../../../src/model/volume/generations.js';
 import { mounting, VolumeHarness, volumeMount } from '../../../helpers/manager/volume-harness.js';
 
 const names = ['data', 'log'];
