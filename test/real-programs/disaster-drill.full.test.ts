@@ -1,6 +1,6 @@
-// Follows docs/guide/backup.md.
+// Follows docs/guide/backup.md. `-g "by one command"` runs the drill alone, and prints its commands, rows and times.
 import assert from 'node:assert/strict';
-import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Host } from '../../src/lab/hosts/host.js';
 import { run } from '../../src/lab/run.js';
@@ -179,6 +179,23 @@ describe('a cluster with one backup setting', function () {
     await type(node(1), 'swarm backup');
   });
 
+  it('names the mistake in a restore, and takes files that Windows has saved', async () => {
+    const plan = (line: string) => shoal(node(4), ...splitWords(line));
+    for (const [line, expected] of [
+      [restore().replace(at('password'), at('db')), /the password is wrong/],
+      [restore().replace(/ --passphrase-file.*/, ''), /the passphrase is wrong.*--passphrase-file/],
+      [restore().replace(s3.location, `${s3.location}-typo`), /there is no repository at/],
+      [restore().replace(/--credentials-file \S+/, ''), /needs --credentials-file/],
+    ] as const)
+      assert.match((await plan(line)).stderr, expected);
+    for (const name of ['password', 'passphrase', 'keys'])
+      writeFileSync(at(`${name}.txt`), `\ufeff${readFileSync(at(name))}`.replace(/\r?\n/g, '\r\n'), 'utf16le');
+    const { stdout, stderr } = await plan(`${restore().replace(/-file \S+/g, '$&.txt')} --dry-run`);
+    assert.match(stdout, /shop_db +shop_data +node2 +node4 +[\da-f]{8}, .* ago/, stderr);
+    assert.deepEqual(stderr.match(/the image \S+/g), ['the image built-here:1']);
+    assert.match(await type(node(4), 'info'), /Swarm: inactive/);
+  });
+
   it('is rehearsed without a packet to its nodes, CA or receivers, and without a write to its repository', async () => {
     const spare = node(4);
     const watched = [
@@ -188,11 +205,6 @@ describe('a cluster with one backup setting', function () {
     await sh(spare, watched.map((match) => `iptables -t mangle -A POSTROUTING ${match}`).join(';'));
     const writes = () => s3.log().match(/ (PUT|POST|DELETE) /g)!.length;
     const before = writes();
-    const plan = await shoal(spare, ...splitWords(`${restore()} --rehearse --dry-run`));
-    assert.match(plan.stdout, /shop_db +shop_data +node2 +node4 +[\da-f]{8}, .* ago/, plan.stderr);
-    assert.deepEqual(plan.stderr.match(/the image \S+/g), ['the image built-here:1']);
-    assert.match(await type(spare, 'info'), /Swarm: inactive/);
-
     const { code, stdout, stderr } = await shoal(spare, ...splitWords(`${restore()} --rehearse --force`));
     assert.equal(code, 1, stdout + stderr);
     const [, advice = ''] = stderr.split('The restore needs your attention');
@@ -217,10 +229,23 @@ describe('a cluster with one backup setting', function () {
     for (const line of advice.match(/(?<=^ {4}shoal ).*/gm)!) await type(spare, line);
     assert.match(await type(spare, 'swarm restore --resume'), /The restore is complete/);
     for (const name of ['cache', 'dumped', 'uploads']) await succeeds(() => inside(spare, name, 'true'));
+    assert.doesNotMatch(await type(spare, 'notify ls'), /chat/);
+    for (const line of ['volume check', 'volume verify shop_db']) await shoal(spare, ...line.split(' '));
+    await postgresql(spare, 'delete from orders');
     await type(spare, 'swarm leave --force');
     assert.equal(writes(), before);
     const counters = await sh(spare, 'iptables -t mangle -vS POSTROUTING');
     assert.equal(counters.match(/^-A .*-c 0 0/gm)?.length, watched.length, counters);
+  });
+
+  it('does not take the volumes that a rehearsal has left for its data', async () => {
+    const { stdout, stderr } = await shoal(node(4), ...splitWords(`${restore()} --rehearse --force`));
+    assert.match(stderr, /shop_db waits for shop_data/, stdout + stderr);
+    for (const line of stderr.match(/docker volume rm \w.*/g)!)
+      await sh(node(4), `DOCKER_HOST=unix://${node(4).engineSocket} ${line}`);
+    await shoal(node(4), 'swarm', 'restore', '--resume');
+    await allRespond(node(4));
+    assert.deepEqual(await countRows(node(4)), rows);
   });
 
   it('comes back on two other machines by one command, after all three of its own are wiped', async () => {

@@ -1,5 +1,7 @@
 // The cluster's state is backed up like the dump of a service, on a manager. So it shares schedule, retries, retention, checks and status.
+
 import { complete } from '../../../model/encoding/codec.js';
+import { decodeText } from '../../../model/text-files.js';
 import type { Service, VolumeBackup } from '../../../model/types.js';
 import type { View } from '../../../store/view.js';
 import { backupLabels } from './labels.js';
@@ -14,7 +16,16 @@ export const isClusterState = ({ Volumes }: { Volumes: readonly string[] }): boo
 export const stateService = (): Service =>
   complete('Service', { Spec: { Labels: { [backupLabels.command.name]: 'state' } } });
 
-export const passphraseOf = (secret: Uint8Array): string => Buffer.from(secret).toString().trim();
+export const stateKeepWithin_ms = 48 * 3_600_000;
+
+/** The same for a secret and for the owner's copy of it, whatever editor has saved that. */
+export function passphraseOf(secret: Uint8Array): string {
+  try {
+    return decodeText(secret, '').replace(/\r\n?/g, '\n').trim();
+  } catch {
+    return Buffer.from(secret).toString('base64'); // random bytes
+  }
+}
 
 export function stateSubject(view: View): BackupSubject {
   const managers = [...view.list('Node')].filter(({ RaftID }) => RaftID > 0);

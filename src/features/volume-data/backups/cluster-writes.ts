@@ -1,12 +1,10 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { ClusterEffects } from '../../../api/objects/cluster-effects.js';
-import { volumePlacementOf } from '../../../model/service/local-volumes.js';
-import { isGlobal } from '../../../model/service/service-mode.js';
 import type { SwarmSpec } from '../../../model/types.js';
 import type { View } from '../../../store/view.js';
-import { leftOutOfSpec, leftOutWarnings } from '../mounts/left-out.js';
+import { leftOutOfClusterBackups } from './cluster-coverage.js';
 import { clusterBackupLabels, clusterBackupSettings, clusterSecretNames } from './cluster-labels.js';
-import { backupLabels, isFolder, manual, optedOut } from './labels.js';
+import { isFolder, manual } from './labels.js';
 import { clusterRepository, clusterSecretID } from './settings.js';
 import { validateScheduleLabel } from './validation.js';
 import { verificationLabels } from './verification/labels.js';
@@ -44,14 +42,4 @@ export function backupEffects(view: View, { Labels }: SwarmSpec): ClusterEffects
       "without --backup-passphrase, every node that backs up a volume can decrypt the cluster's secrets and keys",
     );
   return { changes: [], warnings: [...warnings, ...leftOutOfClusterBackups(view)] };
-}
-
-/** The writable mounts that no backup has, of services that have not opted out. */
-export function leftOutOfClusterBackups(view: View): string[] {
-  return [...view.list('Service')].flatMap(({ Spec }) => {
-    if (!Spec || backupLabels.times.read(Spec.Labels) === optedOut) return [];
-    if (!isGlobal(Spec.Mode) && volumePlacementOf(Spec.Labels) !== 'ignore')
-      return leftOutOfSpec(view, 'the backup', Spec);
-    return leftOutWarnings(view, 'the backup', [{ ServiceName: Spec.Name, Slot: isGlobal(Spec.Mode) ? 0 : 1 }], []);
-  });
 }

@@ -8,11 +8,11 @@ import { newID } from '../../../model/ids.js';
 import type { Random } from '../../../model/random.js';
 import { isRehearsal } from '../../../model/recovery.js';
 import { compareCodeUnits } from '../../../model/text.js';
-import type { Node, OperationInit, Service, Task, VolumeBackup, VolumeWork } from '../../../model/types.js';
+import type { BackupRun, Node, OperationInit, Service, Task, VolumeBackup, VolumeWork } from '../../../model/types.js';
 import type { Change, View } from '../../../store/view.js';
 import { removeWork } from '../changes/progress.js';
 import { hasWorkEnded } from '../work/states.js';
-import { isStateBehind, stateService, stateSubject } from './cluster-state.js';
+import { isClusterState, isStateBehind, stateKeepWithin_ms, stateService, stateSubject } from './cluster-state.js';
 import { planDeferredRetention } from './deferred-retention.js';
 import { nextAfter, retryTime, withLabels } from './planned-runs.js';
 import { endRun, type RunStep, startRun, watchRun } from './runs.js';
@@ -131,12 +131,19 @@ function advance({ view, now, random, isDue, works }: Planning, { record, servic
   if (!isPlanned && !isDue(Date.parse(retryTime(record)))) return { record };
   const Attempt = isPlanned ? 1 : record.Last!.Attempt + 1;
   const decided = isPlanned ? { ...record, NextAt: nextAfter(record, now) } : record;
-  const planned = complete('BackupRun', { ID: newID(random), RequestedAt: new Date(now).toISOString(), Attempt });
+  return { record: withRun(view, decided, service, { ID: newID(random), Attempt }, now) };
+}
+
+/** The record with a new run by the service's labels, which has failed already if those cannot be used. */
+export function withRun(view: View, record: VolumeBackup, service: Service, fields: Partial<BackupRun>, now: number) {
+  // Any backup of a volume is followed by one of the state, which must not push out the one from before a mistake.
+  const KeepWithinMilliseconds = isClusterState(record) ? stateKeepWithin_ms : 0;
+  const run = complete('BackupRun', { RequestedAt: new Date(now).toISOString(), KeepWithinMilliseconds, ...fields });
   try {
-    return { record: { ...decided, Run: { ...planned, ...settingsOf(view, service) } } };
+    return { ...record, Run: { ...run, ...settingsOf(view, service) } };
   } catch (thrown) {
     if (!(thrown instanceof ShoalError)) throw thrown;
-    return { record: endRun(decided, planned, now, { Error: thrown.message }) };
+    return endRun(record, run, now, { Error: thrown.message });
   }
 }
 

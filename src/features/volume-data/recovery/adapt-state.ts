@@ -1,17 +1,20 @@
 // Changes to the state from a backup, made before any manager runs with it.
+
 import { updateIfUnchanged } from '../../../manager/replicated-store/optimistic-updates.js';
 import { newID } from '../../../model/ids.js';
 import type { Random } from '../../../model/random.js';
 import { isRehearsal, recoveryLabels } from '../../../model/recovery.js';
 import { isGlobal } from '../../../model/service/service-mode.js';
-import type { BackupAccess, OperationInit, Service } from '../../../model/types.js';
+import type { BackupAccess, BackupSnapshot, OperationInit, Service } from '../../../model/types.js';
 import { directoryVolumeName } from '../../../model/volume/aliases.js';
 import { managedDirectoriesOf } from '../../../model/volume/directories.js';
 import type { ObjectKind } from '../../../store/kinds.js';
 import type { View } from '../../../store/view.js';
 import { clusterBackupLabels } from '../backups/cluster-labels.js';
+import { isClusterState, passphraseOf } from '../backups/cluster-state.js';
 import { backupLabels } from '../backups/labels.js';
 import { nextAfter, overdueAfter } from '../backups/planned-runs.js';
+import { endRun } from '../backups/runs.js';
 import { futureTask, leftOutMounts } from '../mounts/left-out.js';
 
 export interface RestoreSource {
@@ -27,6 +30,7 @@ const removeAll = (view: View, ...kinds: ObjectKind[]): OperationInit[] =>
 export function adoptRepository(
   view: View,
   { location, access, isRehearsal }: RestoreSource,
+  state: BackupSnapshot,
   now: number,
   random: Random,
 ): OperationInit[] {
@@ -40,15 +44,19 @@ export function adoptRepository(
     [password, access.Password],
     [credentials, access.Credentials],
   ] as const) {
-    const stored = view.byName('Secret', Labels[name] ?? '')?.Spec?.Data ?? [];
-    if (Data.length === 0 || Buffer.from(stored).equals(Data)) continue;
+    const stored = view.byName('Secret', Labels[name] ?? '')?.Spec?.Data ?? Buffer.alloc(0);
+    if (Data.length === 0 || passphraseOf(stored) === passphraseOf(Data)) continue;
     const ID = newID(random);
     Labels[name] = `${flag}-${ID.slice(0, 8)}`;
     operations.push({ Action: 'create', Secret: { ID, Spec: { Name: Labels[name], Data } } });
   }
   for (const record of view.list('VolumeBackup')) {
     const times = { NextAt: nextAfter(record, now), OverdueAt: overdueAfter(record, now) };
-    operations.push(updateIfUnchanged('VolumeBackup', { ...record, ...times, Run: null }));
+    // The state was saved in the middle of its own run.
+    const saved = { SnapshotID: state.ID, Size: state.Size };
+    const ended =
+      isClusterState(record) && record.Run ? endRun(record, record.Run, Date.parse(state.Time), saved) : record;
+    operations.push(updateIfUnchanged('VolumeBackup', { ...ended, ...times, Run: null }));
   }
   return [
     ...operations,

@@ -33,7 +33,8 @@ function adviceFor({ State, Message, Services, Volumes, Snapshot }: LostDataInfo
   if (State === 'failed' || State === 'blocked')
     return [`${what} Fix the cause, or add --node OLD=NEW for another machine:\n    shoal swarm restore --resume`];
   if (State !== 'no-backup') return [];
-  if (Snapshot === null) return [`${what} To start without the data:${startEmpty}`];
+  if (Snapshot === null)
+    return [`${what} See "shoal status" for other ways; as a last resort, start without the data:${startEmpty}`];
   const restore = `shoal volume restore --snapshot ${shortSnapshotID(Snapshot.ID)} --as ${Services[0]}-dump ${Snapshot.Volumes[0]}`;
   return [
     `${what} Restore it as the file "dump" in a new volume, start empty, and load it:\n    ${restore}${startEmpty}`,

@@ -1,7 +1,9 @@
 // What a restore needs of this machine's engine before there is a cluster.
+
 import type { Api } from '../../../api/http/request-context.js';
 import { registryDigest } from '../../../api/services/image-lookup.js';
 import { repositoryOf } from '../../../model/service/image-name.js';
+import type { RecoveryInfo } from '../../../model/types.js';
 import type { View } from '../../../store/view.js';
 import { CopierContainers } from '../machine/copier-containers.js';
 import { CopyVolumes } from '../machine/copy-volumes.js';
@@ -36,4 +38,14 @@ export async function findMissingImages(api: Api, view: View): Promise<string[]>
     return `the image ${image} of ${Spec?.Name} is not on this machine, and its registry lacks it or does not respond`;
   });
   return (await Promise.all(warnings)).flat();
+}
+
+/** They may be left from a rehearsal or a first deployment, or be newer than any backup: only the owner knows. */
+export async function findExistingVolumes({ backend }: Api, { Data }: RecoveryInfo): Promise<string[]> {
+  const { engine, hostname } = backend.machine!;
+  const names = Data.flatMap(({ To, Volumes }) => (To === hostname ? Volumes : []));
+  return (await new CopyVolumes(new EngineCalls(engine)).findAll(names)).map(
+    ({ Name }) =>
+      `this machine has a volume ${Name} already, which is not overwritten. If nothing needs it: docker volume rm ${Name}`,
+  );
 }

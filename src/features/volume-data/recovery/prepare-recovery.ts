@@ -32,7 +32,7 @@ export async function prepareRecovery(
     const result = store.apply(store.index + 1, encodeTransaction(transaction, store.featureLevel));
     if (!result.ok) throw new ShoalError('internal', `the state of the backup is contradictory: ${result.message}`);
   };
-  apply(adoptRepository(store, request, now, random));
+  apply(adoptRepository(store, request, State, now, random));
   const recovery = complete('Recovery', { ID: recoveryID, Location: request.location, State });
   const Warnings = store.cluster()?.UnlockKey
     ? ['autolock is on: note the key that "shoal swarm unlock-key" shows before the manager restarts']

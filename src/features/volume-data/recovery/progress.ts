@@ -30,7 +30,7 @@ export function progressOf(view: View, { Nodes }: Recovery, data: LostData, now:
   const change = view.get('VolumeChange', data.ChangeID);
   if (change && isUnderWay(change)) return { State: 'restoring', Message: describeMove(view, change).Message };
   if (change?.Phase === 'done') return { State: 'done', Message: 'restored' };
-  if (!isStillLost(view, data)) return { State: 'done', Message: 'no task waits for it' };
+  if (!isStillLost(view, data)) return { State: 'done', Message: 'skipped: the data is back, or was given up' };
   if (change) return { State: 'failed', Message: `failed: ${change.Error}` };
   if (data.Snapshot === null) return { State: 'no-backup', Message: 'no backup was found' };
   if (data.Snapshot.IsDump) return { State: 'no-backup', Message: 'its backup is a dump, which you have to load' };
@@ -42,7 +42,7 @@ export function progressOf(view: View, { Nodes }: Recovery, data: LostData, now:
     try {
       return { State: 'waiting', Message: 'queued', next: restoreOf(view, data, to, now, random) };
     } catch (thrown) {
-      Message ||= `waiting for another machine: ${messageOf(thrown)}`;
+      Message ||= messageOf(thrown);
     }
   }
   return { State: 'blocked', Message };

@@ -1,7 +1,7 @@
 import { Readable } from 'node:stream';
 import { openBackup } from '../../../manager/backup/open-backup.js';
 import { getOrAdd } from '../../../model/collections.js';
-import { messageOf, ShoalError } from '../../../model/errors.js';
+import { codeOf, messageOf, ShoalError } from '../../../model/errors.js';
 import type { BackupAccess, BackupSnapshot } from '../../../model/types.js';
 import { isClusterState, passphraseOf, stateName } from '../backups/cluster-state.js';
 import { snapshotName } from '../backups/suspect-snapshots.js';
@@ -26,8 +26,12 @@ export class RepositoryReader {
     const states = (await this.list(location, access)).filter((one) => isClusterState(one) && one.ID.startsWith(id));
     const newest = [...new Map(states.map((one) => [id === '' ? one.Series : one.ID, one])).values()];
     const [snapshot] = newest;
-    if (snapshot === undefined)
-      throw new ShoalError('not-found', `${location} has no snapshot ${id && `${id} `}of a cluster state`);
+    if (snapshot === undefined) {
+      const advice = id
+        ? 'leave out --snapshot for the newest'
+        : 'only the cluster setting --backup saves it there. Restore the state from a file or deploy your stacks again, and then see "shoal volume restore --help"';
+      throw new ShoalError('not-found', `${location} has no snapshot ${id && `${id} `}of a cluster state; ${advice}`);
+    }
     if (newest.length > 1) {
       const lines = newest.map((one) => `\n  ${snapshotName(one)}  cluster ${one.Series.split('@').at(-1)}`);
       throw new ShoalError(
@@ -36,8 +40,11 @@ export class RepositoryReader {
       );
     }
     const file = await this.machine.readDump(this.#use(location, access), snapshot.ID, stateName);
-    const { store } = await openBackup(Readable.from([file]), passphraseOf(access.Passphrase)).catch((cause) => {
-      const hint = 'if the cluster had --backup-passphrase, give it with --passphrase-file';
+    const open = (secret: Uint8Array) => openBackup(Readable.from([file]), passphraseOf(secret));
+    const { store } = await open(access.Passphrase.length > 0 ? access.Passphrase : access.Password).catch((cause) => {
+      if (codeOf(cause) !== 'invalid-argument') throw cause;
+      const hint =
+        '--passphrase-file must have the secret of --backup-passphrase, or the repository password if the cluster had none';
       throw new ShoalError('invalid-argument', `${messageOf(cause)}; ${hint}`, { cause });
     });
     return { snapshot, store };

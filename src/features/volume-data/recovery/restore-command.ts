@@ -38,7 +38,6 @@ const flags = {
   credentials: textFlag('credentials-file', 'File with the S3 or SFTP credentials of the repository', file),
   resume: booleanFlag('resume', 'Continue a restore from a repository, and retry what has failed'),
   force: booleanFlag('force', 'Do not ask for confirmation', { short: 'f' }),
-  detach: booleanFlag('detach', 'Exit instead of waiting for the volumes to be restored', { short: 'd' }),
   dryRun: { ...dryRunFlag, usage: 'Only show the plan (--dry-run=json for JSON)' },
 };
 const repositoryFlags = Object.values<Flag<unknown>>({ ...requestFlags, ...flags });
@@ -52,6 +51,8 @@ export const swarmRestore: CommandSpec = {
   async run(context, values, operands) {
     if (operands.length + Number(Boolean(values.get(requestFlags.Repository) || values.get(flags.resume))) !== 1)
       throw new CliError('give either FILE, or --repository, or --resume');
+    if (/^(s3|sftp):/.test(operands[0] ?? ''))
+      throw new CliError('FILE looks like a repository: put --repository before it');
     if (operands.length === 0) return restoreFromRepository(context, values);
     const other = repositoryFlags.find((flag) => values.has(flag));
     if (other) throw new CliError(`--${other.name} needs --repository instead of FILE`);
@@ -68,9 +69,11 @@ async function restoreFromRepository(context: CommandContext, values: FlagValues
   if (dryRun) return void out.write('Dry run: nothing was changed.\n');
   if (!plan.IsStarted) await confirm(context, values);
   await client.post(path, { body: { ...body, Snapshot: plan.State?.ID } });
-  out.write('The cluster state is restored. The rest continues if you interrupt this command.\n');
+  out.write(
+    `The cluster state ${plan.IsStarted ? 'was already' : 'is'} restored. The rest continues if you interrupt this command.\n`,
+  );
   await printJoinCommand(context, 'worker');
-  if (!values.get(flags.detach) && plan.Nodes?.length) await follow(context);
+  if (plan.Nodes?.length) await follow(context);
 }
 
 async function readRequest(context: CommandContext, values: FlagValues): Promise<object> {
@@ -83,12 +86,13 @@ async function readRequest(context: CommandContext, values: FlagValues): Promise
     return content.toString('base64');
   };
   const mustAsk = values.has(requestFlags.Repository) && !values.has(flags.password);
-  const [typed] = mustAsk ? await readSecrets(context.input, context.err, ['Repository password: ']) : [];
+  const questions = ['Repository password: ', ...(values.has(passphraseFlag) ? [] : ['Passphrase (if any): '])];
+  const [password, passphrase] = mustAsk ? await readSecrets(context.input, context.err, questions) : [];
   return {
     ...Object.fromEntries(Object.entries<Flag<unknown>>(requestFlags).map(([name, flag]) => [name, values.get(flag)])),
-    Password: await read(flags.password, typed),
+    Password: await read(flags.password, password),
     Credentials: await read(flags.credentials),
-    Passphrase: await read(passphraseFlag, context.env.SHOAL_BACKUP_PASSPHRASE),
+    Passphrase: await read(passphraseFlag, passphrase || context.env.SHOAL_BACKUP_PASSPHRASE),
     ListenAddr: withPort(values.get(listenFlag) ?? defaultListenAddress),
     AdvertiseAddr: values.get(advertiseFlag),
     DataPathAddr: values.get(dataPathFlag),

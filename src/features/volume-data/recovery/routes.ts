@@ -4,7 +4,7 @@ import { sendJSON } from '../../../api/http/response.js';
 import type { Route } from '../../../api/http/router.js';
 import { isDryRun } from '../../../api/objects/dry-run.js';
 import { propose } from '../../../api/objects/propose.js';
-import { checkInactive, nodeAddresses } from '../../../api/objects/swarm.js';
+import { nodeAddresses } from '../../../api/objects/swarm.js';
 import { createBackup } from '../../../manager/backup/create-backup.js';
 import { retryOnConflict, updateIfUnchanged } from '../../../manager/replicated-store/optimistic-updates.js';
 import { complete } from '../../../model/encoding/codec.js';
@@ -15,7 +15,7 @@ import { isRehearsal } from '../../../model/recovery.js';
 import type { Recovery, RecoveryInfo } from '../../../model/types.js';
 import type { View } from '../../../store/view.js';
 import { fieldLike } from '../backups/api/requests.js';
-import { backupLabels } from '../backups/labels.js';
+import { backupLabels, isFolder } from '../backups/labels.js';
 import { describeRecovery } from './describe-recovery.js';
 import { resumedRecovery } from './plan-recovery.js';
 import { prepareRecovery, type RecoveryRequest } from './prepare-recovery.js';
@@ -36,23 +36,34 @@ async function startOrResume(api: Api, context: RequestContext): Promise<void> {
   const body = new JSONBody((await readJSON(api, context)) ?? {});
   const location = fieldLike(backupLabels.repository, body, 'Repository');
   const view = await api.backend.manager()?.read();
+  const stored = view?.get('Recovery', recoveryID);
+  if (location === undefined && stored === undefined)
+    throw new ShoalError('not-found', 'this node manages no restore to resume; begin one with --repository');
   const isRepeated =
-    view?.get('Recovery', recoveryID)?.Location === location &&
+    stored?.Location === location &&
+    stored?.State?.ID.startsWith(body.string('Snapshot')) &&
+    (stored.Nodes.length === 0) === body.boolean('StateOnly') &&
     isRehearsal(view?.cluster()) === body.boolean('Rehearse');
   const info = location === undefined || isRepeated ? resume(api, context, body) : start(api, context, body, location);
   sendJSON(context, 200, toJSON('RecoveryInfo', await info));
 }
 
 async function start(api: Api, context: RequestContext, body: JSONBody, location: string): Promise<RecoveryInfo> {
-  checkInactive(api);
+  if (api.backend.local().state !== 'inactive')
+    throw new ShoalError(
+      'already-in-swarm',
+      'this node is part of a swarm, and a restore creates its own. Use another machine; or, if that swarm is new or a rehearsal, discard it first: shoal swarm leave --force',
+    );
   const request = readRequest(body, location, api.backend.machine?.hostname ?? '');
-  const { localRestic, findMissingImages } = await import('./local-engine.js');
+  const { localRestic, findMissingImages, findExistingVolumes } = await import('./local-engine.js');
   const reader = new RepositoryReader(localRestic(api), { workID: newID(api.random), signal: context.closed });
   const state = await prepareRecovery(reader, request, api.clock.now(), api.random);
   const plan = describe(api, state);
   if (isDryRun(context)) {
-    const images = request.isStateOnly ? [] : await findMissingImages(api, state);
-    return { ...plan, Warnings: [...plan.Warnings, ...images], IsStarted: false };
+    const found = request.isStateOnly
+      ? []
+      : await Promise.all([findMissingImages(api, state), findExistingVolumes(api, plan)]);
+    return { ...plan, Warnings: [...plan.Warnings, ...found.flat()], IsStarted: false };
   }
   const passphrase = newID(api.random);
   await api.backend.restore({ ...nodeAddresses(body), backup: createBackup(state, passphrase, api.clock), passphrase });
@@ -67,6 +78,8 @@ function readRequest(body: JSONBody, location: string, hostname: string): Recove
     body.strings('Nodes'),
   ];
   if (body.string('Password') === '') throw new ShoalError('invalid-argument', 'the repository password is empty');
+  if (body.string('Credentials') === '' && !isFolder(location))
+    throw new ShoalError('invalid-argument', 'a repository on S3 or SFTP needs --credentials-file');
   if (isStateOnly && (isRehearsal || replacements.length > 0))
     throw new ShoalError(
       'invalid-argument',
@@ -75,7 +88,7 @@ function readRequest(body: JSONBody, location: string, hostname: string): Recove
   const access = complete('BackupAccess', {
     Password: bytesOf('Password'),
     Credentials: bytesOf('Credentials'),
-    Passphrase: bytesOf(body.string('Passphrase') === '' ? 'Password' : 'Passphrase'),
+    Passphrase: bytesOf('Passphrase'),
     Image: fieldLike(backupLabels.image, body, 'Image') ?? backupLabels.image.read({}),
     UsesHostNetwork: fieldLike(backupLabels.network, body, 'Network') === 'host',
   });

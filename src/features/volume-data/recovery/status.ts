@@ -2,10 +2,11 @@ import { type FeatureStatus, newProblem, serviceProblem } from '../../../manager
 import { isRehearsal, recoveryLabels } from '../../../model/recovery.js';
 import type { Problem } from '../../../model/status/report.js';
 import type { View } from '../../../store/view.js';
+import { coverageProblems } from '../backups/cluster-coverage.js';
 import { isStillLost, recoveryID } from './progress.js';
 
 export const recoveryStatus: FeatureStatus = {
-  problems: (view) => [...recoveryProblems(view), ...heldServiceProblems(view)],
+  problems: (view) => [...recoveryProblems(view), ...heldServiceProblems(view), ...coverageProblems(view)],
 };
 
 function* recoveryProblems(view: View): Iterable<Problem> {

@@ -48,7 +48,7 @@ describe("the cluster's backup setting", () => {
     assert.match((await api.shoal('swarm update --backup=')).err, /ends the backups/);
   });
 
-  it("lets no operator mount or redirect its secrets or set retention, and shows a stack's token only its own snapshots", async () => {
+  it('lets no operator change it, mount or redirect its secrets, or set retention', async () => {
     const tokens = [await api.tokenOf('ci', 'operate', 'shop'), await api.tokenOf('all', 'operate')];
     const { Spec } = (await api.call('GET', '/services/shop_db')).body;
     Spec.TaskTemplate.ContainerSpec.Secrets = [
@@ -63,14 +63,64 @@ describe("the cluster's backup setting", () => {
       assert.deepEqual([await label({ password: 'word' }), await label({ credentials: 'keys' })], [403, 403]);
       assert.equal(await label({ '': 'cluster', password: undefined }), 400);
       assert.match(await backUp({ Repository: bucket, PasswordSecret: 'word' }), /not found|admin/);
+      assert.equal((await api.call('POST', '/swarm/update?version=1', {}, token)).status, 403);
       assert.match(await backUp({ Keep: 'last=1' }), /admin/);
     }
     assert.equal((await api.deploy(Spec)).status, 200);
-    api.setSnapshots({}, { Stack: 'blog' }, { Stack: '' });
-    assert.equal((await api.call('POST', '/shoal/volume-snapshots', {}, tokens[0])).body.Snapshots.length, 1);
-    assert.equal(
-      (await api.call('POST', '/shoal/volumes/shop_data/restore', { Snapshot: '22', As: 'shop_x' }, tokens[0])).status,
-      404,
-    );
+  });
+
+  it("gives a stack's token no access to the repository, and leaves it its own", async () => {
+    const token = await api.tokenOf('ci', 'operate', 'shop');
+    const post = async (path: string) => (await api.call('POST', `/shoal/${path}`, {}, token)).status;
+    const label = async (name: string, text: string, caller: object = token) =>
+      (await api.label({ 'shoal.volume.backup': 'cluster', [`shoal.volume.backup.${name}`]: text }, 'shop_db', caller))
+        .status;
+    const ofVolume = ['backup', 'restore', 'verify'].map((action) => `volumes/shop_data/${action}`);
+    for (const path of [
+      ...ofVolume,
+      'volume-snapshots',
+      'backup-checks',
+      'volume-backups',
+      'volume-backups/shop_db.1/cancel',
+      'recovery',
+    ])
+      assert.equal(await post(path), 403, path);
+    assert.deepEqual([await label('verify', '@daily'), await label('verify.command', 'ls')], [403, 403]);
+    assert.deepEqual([await label('verify', '@daily', {}), await label('verify', '@daily')], [200, 200]);
+    assert.equal(await label('command', 'dump'), 200);
+    assert.deepEqual(api.listings, []);
+    await api.label();
+    assert.deepEqual([await post('volume-snapshots'), await post(ofVolume[0]!)], [200, 201]);
+  });
+
+  it('shows in status which services rely on it in vain', async () => {
+    const ContainerSpec = { Image: 'web', Mounts: [{ Type: 'bind', Source: '/srv/files', Target: '/data' }] };
+    const status = async () => (await api.shoal('status')).out;
+    const files = { Name: 'files', TaskTemplate: { ContainerSpec } };
+    await api.deploy(files);
+    await api.label({ 'shoal.volume.backup': 'cluster' });
+    assert.match(await status(), /files is not backed up.*\/srv\/files/s);
+    await api.label({ 'shoal.volume.backup': 'off' }, 'files');
+    assert.doesNotMatch(await status(), /is not backed up/);
+    await api.shoal('swarm update --backup=');
+    assert.match(await status(), /shop_db is not backed up.*no backup setting/s);
+  });
+
+  it('backs up the state although the labels of one service cannot be used', async () => {
+    await api.label(backupLabelsOf({ password: 'none' }));
+    const { Backups } = (await api.call('POST', '/shoal/volume-backups')).body;
+    assert.match(Backups[0].Last.Error, /no secret none/);
+    assert.ok(Backups[1].Run);
+  });
+
+  it('explains a restore that cannot begin', async () => {
+    const refusals = {
+      [`--repository ${bucket}`]: /part of a swarm.*shoal swarm leave --force/,
+      '--resume': /no restore to resume/,
+      [bucket]: /put --repository before it/,
+      '--rehearse swarm.backup': /--rehearse needs --repository/,
+    };
+    for (const [line, expected] of Object.entries(refusals))
+      assert.match((await api.shoal(`swarm restore ${line}`)).err, expected);
   });
 });

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { accessTo } from '../../../../src/features/volume-data/backups/access.js';
-import { stateName } from '../../../../src/features/volume-data/backups/cluster-state.js';
+import { passphraseOf, stateName } from '../../../../src/features/volume-data/backups/cluster-state.js';
 import { clusterRepository } from '../../../../src/features/volume-data/backups/settings.js';
 import { createVolumeDataController } from '../../../../src/features/volume-data/controller.js';
 import { recoveryController } from '../../../../src/features/volume-data/recovery/controller.js';
@@ -222,6 +222,19 @@ describe('the restore of a cluster from its repository', () => {
     await cluster.recover({ location: '/moved', access: { ...access, Password: Buffer.from('new') } });
     const repository = clusterRepository(cluster.store);
     assert.deepEqual([repository.Location, String(accessTo(cluster.store, repository)?.Password)], ['/moved', 'new']);
+  });
+
+  it('takes a password for the same, however its file was saved', async () => {
+    const wide = () => Buffer.from('\ufeffword\r\n', 'utf16le');
+    for (const Password of [Buffer.from('word\n'), Buffer.from('\ufeffword \r\n'), wide(), wide().swap16()])
+      assert.equal(passphraseOf(Password), 'word');
+    await cluster.recover({ access: { ...access, Password: wide() } });
+    assert.equal(cluster.store.count('Secret'), 1);
+  });
+
+  it('says what to do with a repository that has only volumes', async () => {
+    cluster.save('db.1');
+    await assert.rejects(cluster.reader.openState('/backups', access, ''), /of a cluster state.*volume restore/);
   });
 
   it('does not choose between the states of several clusters', async () => {

@@ -2,16 +2,14 @@ import { type Api, type RequestContext, requireManager } from '../../../../api/h
 import { sendJSON } from '../../../../api/http/response.js';
 import { propose } from '../../../../api/objects/propose.js';
 import { retryOnConflict } from '../../../../manager/replicated-store/optimistic-updates.js';
-import { complete } from '../../../../model/encoding/codec.js';
 import { toJSON } from '../../../../model/encoding/message-json.js';
 import { ShoalError } from '../../../../model/errors.js';
 import { newID } from '../../../../model/ids.js';
 import { isRehearsal } from '../../../../model/recovery.js';
+import { leftOutOfClusterBackups } from '../cluster-coverage.js';
 import { isClusterState } from '../cluster-state.js';
-import { leftOutOfClusterBackups } from '../cluster-writes.js';
-import { wantedRecords } from '../controller.js';
+import { wantedRecords, withRun } from '../controller.js';
 import { manualKeepWithin_ms, writeRecord } from '../request.js';
-import { settingsOf } from '../settings.js';
 import { describeBackup } from './describe-backup.js';
 
 /** Starts a backup of the cluster's state and of all services that have backups. Runs under way are left to end. */
@@ -20,13 +18,10 @@ export async function backUpAll(api: Api, context: RequestContext): Promise<void
   await retryOnConflict(async () => {
     const [view, now] = [await manager.read(), api.clock.now()];
     if (isRehearsal(view.cluster())) throw new ShoalError('failed-precondition', 'a rehearsal makes no backups');
-    const fields = { RequestedAt: new Date(now).toISOString(), KeepWithinMilliseconds: manualKeepWithin_ms };
+    const fields = { KeepWithinMilliseconds: manualKeepWithin_ms };
     const records = wantedRecords(view, now).flatMap(({ record, service }) => {
       if (service === undefined) return [];
-      return {
-        ...record,
-        Run: record.Run ?? complete('BackupRun', { ID: newID(api.random), ...fields, ...settingsOf(view, service) }),
-      };
+      return record.Run ? record : withRun(view, record, service, { ID: newID(api.random), ...fields }, now);
     });
     if (!records.some(isClusterState))
       throw new ShoalError(

@@ -15,6 +15,7 @@ import { nameOfVolume } from '../../../../model/volume/storage.js';
 import type { View } from '../../../../store/view.js';
 import { volumeNameFor } from '../../mounts/resolve-names.js';
 import { clusterBackupSettings } from '../cluster-labels.js';
+import { authorizeRepositoryOf } from '../label-rights.js';
 import { backupLabels } from '../labels.js';
 import { requestBackup } from '../request.js';
 import { dumpVolume, Subjects } from '../subjects.js';
@@ -43,7 +44,8 @@ export async function startBackup(api: Api, context: RequestContext): Promise<vo
     const repository = givenRepository(caller, view, body)?.repository;
     if (caller.stack !== '') {
       const subjects = new Subjects(all);
-      const { subject } = subjects.ofVolume(volume);
+      const { subject, labelled } = subjects.ofVolume(volume);
+      if (!repository) authorizeRepositoryOf(caller, view, labelled?.service);
       const { uses } = subjects.groupWith(volume.NodeID, nameOfVolume(volume));
       if (uses.some(({ ServiceName }) => all.byName('Service', ServiceName) && !view.byName('Service', ServiceName)))
         throw limitedError(caller, 'the backup would pause a service of none of them; ask an admin');
@@ -82,6 +84,7 @@ export async function cancelBackup(api: Api, context: RequestContext): Promise<v
   await retryOnConflict(async () => {
     const view = await manager.read();
     const record = recordByID(view, context.params.id!);
+    if (record.Location) authorizeRepositoryOf(context.caller, view, view.byName('Service', record.ServiceName));
     const cancelled = record.Run && { ...record, Run: { ...record.Run, IsCancelled: true } };
     if (cancelled) await propose(api, manager, [updateIfUnchanged('VolumeBackup', cancelled)]);
     sendBackup(api, context, view, cancelled ?? record);

@@ -20,9 +20,10 @@ import type { View } from '../../../../store/view.js';
 import { resolveTarget } from '../../api/resolve-nodes.js';
 import { hasImplicitName } from '../../mounts/resolve-names.js';
 import { clusterSecretNames } from '../cluster-labels.js';
+import { authorizeRepositoryOf } from '../label-rights.js';
 import { backupLabels, isFolder } from '../labels.js';
 import { noRepositoryError } from '../request.js';
-import { backupLabelsOf, clusterRepository, settingsOf, usableSecretID } from '../settings.js';
+import { backupLabelsOf, clusterRepository, settingsOf, usableSecretID, usesClusterSettings } from '../settings.js';
 import { Subjects } from '../subjects.js';
 
 // What requests about backups have in common. Views are the caller's.
@@ -74,17 +75,24 @@ export function givenRepository(caller: Caller, view: View, body: JSONBody): Ope
 }
 
 /** That of the services which back up the volume, or would mount one of its name; with the name '', that of all services. Throws unless it is one. */
-export function labelledRepository(view: View, name: string, volume: Volume | undefined): OpenedRepository {
+export function labelledRepository(
+  caller: Caller,
+  view: View,
+  name: string,
+  volume: Volume | undefined,
+): OpenedRepository {
   const all = wholeView(view);
   const own = volume && new Subjects(all).ofVolume(volume).labelled?.service;
-  const services = [...view.list('Service')].filter(({ ID, Spec }) => {
+  const found = [...view.list('Service')].filter(({ ID, Spec }) => {
     if (own !== undefined || !backupLabelsOf(view, Spec)) return ID === own?.ID;
     return (
       name === '' || hasImplicitName(Spec!, name) || mountedNamesOf(all, Spec).some((names) => names.includes(name))
     );
   });
+  const services = found.filter(({ Spec }) => caller.stack === '' || !usesClusterSettings(Spec));
+  if (services.length === 0) authorizeRepositoryOf(caller, view, found[0]);
   const locations = new Set(services.map(({ Spec }) => backupLabels.repository.read(backupLabelsOf(view, Spec))));
-  if (services[0] === undefined && !view.stackLimit && clusterSecretNames(view.cluster()?.Spec?.Labels).length > 0)
+  if (services[0] === undefined && caller.stack === '' && clusterSecretNames(view.cluster()?.Spec?.Labels).length > 0)
     return { repository: clusterRepository(all), stack: '' };
   if (services[0] === undefined) throw noRepositoryError(name);
   if (locations.size === 1) return { repository: settingsOf(all, services[0]).Repository, stack: stackOf(services[0]) };

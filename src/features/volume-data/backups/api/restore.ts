@@ -95,7 +95,7 @@ async function findRestore(api: Api, context: RequestContext, view: View, body: 
   const [from, to] = [resolveSource(view, context.query.get('node'), name), nodeOf(view, body.string('Node'))];
   const sources = currentVolumes(view, name).filter(({ NodeID }) => from === undefined || NodeID === from.ID);
   const source = as === '' ? currentVolume(view, name, from, '--from') : sources.length === 1 ? sources[0] : undefined;
-  const opened = givenRepository(context.caller, view, body) ?? labelledRepository(view, name, source);
+  const opened = givenRepository(context.caller, view, body) ?? labelledRepository(context.caller, view, name, source);
   const reader = to ?? readerOf(api, view, opened.repository, source);
   const { Snapshots } = await readSnapshots(api, context, opened, reader, { name, id });
   const all = wholeView(view);

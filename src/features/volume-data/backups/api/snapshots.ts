@@ -33,7 +33,7 @@ export async function listSnapshots(api: Api, context: RequestContext): Promise<
   const [name, wanted] = [volumeNameFor(view, body.string('Volume')), nodeOf(view, body.string('Node'))];
   const volumes = currentVolumes(view, name);
   const volume = volumes.find(({ NodeID }) => NodeID === wanted?.ID) ?? volumes[0];
-  const opened = givenRepository(context.caller, view, body) ?? labelledRepository(view, name, volume);
+  const opened = givenRepository(context.caller, view, body) ?? labelledRepository(context.caller, view, name, volume);
   const node = wanted ?? readerOf(api, view, opened.repository, volume);
   sendJSON(
     context,

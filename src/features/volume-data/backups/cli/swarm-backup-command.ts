@@ -1,8 +1,9 @@
 import type { CommandSpec } from '../../../../cli/base/command-line/command.js';
 import { CliError } from '../../../../cli/base/errors.js';
-import { createProgressLines } from '../../../../cli/base/output/progress-lines.js';
+import { createProgressLines, silentLines } from '../../../../cli/base/output/progress-lines.js';
 import { printWarnings } from '../../../../cli/base/output/warnings.js';
 import { passphraseFlag, swarmBackup as toFile } from '../../../../cli/swarm/backup.js';
+import { stateName } from '../cluster-state.js';
 import { type Backup, failureText, follow, successText } from './backup-command.js';
 
 export const swarmBackup: CommandSpec = {
@@ -11,6 +12,9 @@ export const swarmBackup: CommandSpec = {
   async run(context, values, operands) {
     if (operands.length > 0) return toFile.run(context, values, operands);
     if (values.has(passphraseFlag)) throw new CliError('--passphrase-file needs FILE');
+    // A backup of the state that is under way may lack the latest changes.
+    const { Backups } = await context.client.get<{ Backups: Backup[] }>('/shoal/volume-backups');
+    for (const one of Backups) if (one.ID === stateName && one.Run?.StartedAt) await follow(context, one, silentLines);
     const started = await context.client.post<{ Backups: Backup[]; Warnings?: string[] }>('/shoal/volume-backups');
     printWarnings(context, started);
     const lines = createProgressLines(context.out);

@@ -17,6 +17,7 @@ import type { View } from '../../../../store/view.js';
 import { volumeNameFor } from '../../mounts/resolve-names.js';
 import { percentOf } from '../../move-words.js';
 import { fieldLike, nodeOf } from '../api/requests.js';
+import { authorizeRepositoryOf } from '../label-rights.js';
 import { shortSnapshotID } from '../labels.js';
 import { testRestoreID } from './checks.js';
 import { verificationLabels } from './labels.js';
@@ -109,6 +110,7 @@ function testRestores(view: View, { caller, params }: RequestContext, body: JSON
       `with --snapshot, name one of these replicas: ${records.map(({ ID }) => ID).join(', ')}`,
     );
   const requests = records.flatMap((record): Request[] => {
+    authorizeRepositoryOf(caller, view, view.byName('Service', record.ServiceName));
     const check = view.get('BackupCheck', testRestoreID(record));
     const usual = verificationLabels.command.read(view.byName('Service', record.ServiceName)?.Spec?.Labels) ?? Command;
     const IsTrial =
