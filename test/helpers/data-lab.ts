@@ -14,10 +14,16 @@ export async function onEngine(host: Host, ...args: string[]): Promise<string[]>
   return stdout.split('\n').filter(Boolean);
 }
 
-export async function createDatabase(manager: Host, home: Host): Promise<void> {
+export async function createDatabase(manager: Host, home: Host, ...more: string[]): Promise<void> {
   const constraint = `node.hostname==${home.name}`;
-  const flags = ['--name=db', '--no-resolve-image', '--mount=source=data,target=/data', `--constraint=${constraint}`];
-  await shoalOutput(manager, 'service', 'create', ...flags, 'shoal/web:1');
+  const flags = [
+    '--name=db',
+    '--no-resolve-image',
+    '--update-monitor=1s',
+    '--mount=source=data,target=/data',
+    `--constraint=${constraint}`,
+  ];
+  await shoalOutput(manager, 'service', 'create', ...flags, ...more, 'shoal/web:1');
   await shoalOutput(manager, 'service', 'update', `--constraint-rm=${constraint}`, 'db');
 }
 

@@ -1,8 +1,7 @@
 import { serviceDefinition } from '../../model/encoding/rpc.js';
 import { runtimeOf } from '../../model/runtime.js';
-import type { Task, ToNode, VolumeWork, VolumeWorkReport } from '../../model/types.js';
+import type { ToNode, VolumeWork, VolumeWorkReport } from '../../model/types.js';
 import { volumeNamesOf } from '../../model/volume/copies.js';
-import { isNamedVolume } from '../../model/volume/storage.js';
 import type { NodeContext, NodeFeature, StartNodeFeature } from '../../worker/tasks/node-feature.js';
 import { EngineCalls } from './machine/engine-calls.js';
 import { NodeVolumeMachine } from './machine/node-volume-machine.js';
@@ -48,9 +47,9 @@ export class VolumeWorker implements NodeFeature {
     private readonly protection?: VolumeProtection,
   ) {}
 
-  /** Scripts remove a volume as soon as the containers of its service are gone, so it must be released by then. */
-  beforeRemoval({ Spec }: Task): Promise<void> | undefined {
-    return Spec?.ContainerSpec?.Mounts.some(isNamedVolume) ? this.protection?.whenIdle() : undefined;
+  /** Scripts remove a volume as soon as the tasks or containers of its service are gone, so it must be released by then. */
+  beforeRemoval(): Promise<void> | undefined {
+    return this.protection?.whenIdle();
   }
 
   receive({ VolumeOrders, ProtectedVolumes }: ToNode): void {

@@ -16,5 +16,6 @@ export interface ReconcileContext {
   companions: CompanionTasks;
   ports: PublishedPorts;
   addresses: IPAllocator;
+  supersededTaskIDs: ReadonlySet<string>;
   plan: PlanBuilder;
 }

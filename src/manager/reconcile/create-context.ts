@@ -1,5 +1,6 @@
 import type { Random } from '../../model/random.js';
 import type { View } from '../../store/view.js';
+import { supersededTaskIDs } from '../volumes/volume-checks.js';
 import type { ReconcileContext } from './context.js';
 import { PublishedPorts } from './networking/endpoint.js';
 import { IPAllocator } from './networking/ip-allocator.js';
@@ -22,6 +23,7 @@ export function createReconcileContext(
     companions: new CompanionTasks(view),
     ports: new PublishedPorts(view),
     addresses: new IPAllocator(view, now),
+    supersededTaskIDs: supersededTaskIDs(view),
     plan: new PlanBuilder(),
   };
 }

@@ -1,6 +1,8 @@
 import { groupBy } from '../../model/collections.js';
+import { complete } from '../../model/encoding/codec.js';
 import { isEnabled } from '../../model/feature-level.js';
-import type { OperationInit, Volume, VolumeGeneration, VolumeReport } from '../../model/types.js';
+import type { Node, OperationInit, Volume, VolumeGeneration, VolumeReport } from '../../model/types.js';
+import { isDirectoryName } from '../../model/volume/aliases.js';
 import { copyLabel, copyVolumeName, volumeNamesOf } from '../../model/volume/copies.js';
 import { generationIn } from '../../model/volume/generations.js';
 import { nameOfVolume } from '../../model/volume/storage.js';
@@ -22,12 +24,16 @@ export function followGenerations(
 ): OperationInit[] {
   const node = view.get('Node', nodeID);
   if (node === undefined || !isEnabled('volume-recovery', view.cluster())) return [];
-  const unknown = report.Volumes.flatMap((one) => generationIn(one) ?? []).filter((one) =>
-    isUnknown(view, nodeID, one),
+  const generations = report.Volumes.flatMap((one) => generationIn(one) ?? []).filter(
+    ({ ClusterID }) => ClusterID === view.cluster()?.ID,
   );
+  const unknown = generations.flatMap((generation) => {
+    const own = view.volumeOn(nodeID, generation.Volume) ?? unknownDirectory(view, node, generation, newID);
+    return own && isUnknown(view, own, generation) ? { ...generation, own } : [];
+  });
   const newest = Math.max(...unknown.map(({ Index }) => Index));
   // The volumes of one change go together. They share standby copies, each of which is written once.
-  const adoptions = unknown.filter(({ Index }) => Index === newest).flatMap((one) => adopt(view, nodeID, one));
+  const adoptions = unknown.filter(({ Index }) => Index === newest).flatMap((one) => adopt(view, one.own, one));
   if (adoptions.length > 0) return [...new Map(adoptions.map((one) => [JSON.stringify(one), one])).values()];
   const operations = setSupersededAside(view, nodeID, newID);
   if (!node.VolumeCheck) return operations;
@@ -38,23 +44,46 @@ export function followGenerations(
   ];
 }
 
-function isUnknown(view: View, nodeID: string, { ClusterID, Volume: name, Index }: VolumeGeneration): boolean {
-  const volume = view.volumeOn(nodeID, name);
-  if (ClusterID !== view.cluster()?.ID || volume?.IsMissing !== false || Index <= (volume.Generation ?? 0))
-    return false;
+const usesOf = ({ Uses }: VolumeGeneration) =>
+  Uses.flatMap((use) => use.Sources.map((source) => ({ replica: replicaOf(use), source })));
+
+/** Nodes report no host directories, so the record is made from that of the former place. A marker that a later move has left behind gives none. */
+function unknownDirectory(
+  view: View,
+  node: Node,
+  generation: VolumeGeneration,
+  newID: () => string,
+): Volume | undefined {
+  if (!isDirectoryName(generation.Volume)) return undefined;
+  const [location] = usesOf(generation).flatMap(
+    ({ source, replica }) => view.get('VolumeLocation', volumeLocationID(source, replica)) ?? [],
+  );
+  const former = view.volumeOn(location?.NodeID ?? '', generation.Volume);
+  if (!former?.IsUnconfirmed || generation.Index <= (former.Generation ?? 0)) return undefined;
+  // Data that has diverged is set aside, which removes the record again: so only upon the node's first report.
+  if (!node.VolumeCheck && generation.Index < location!.TaskIndex) return undefined;
+  return complete('Volume', { ID: newID(), NodeID: node.ID, Description: former.Description, Owner: former.Owner });
+}
+
+function isUnknown(view: View, volume: Volume, { Volume: name, Index }: VolumeGeneration): boolean {
+  if (volume.IsMissing || Index <= (volume.Generation ?? 0)) return false;
   const isChanging = [...view.list('VolumeChange')].some((one) => isUnderWay(one) && volumeNamesOf(one).includes(name));
-  return !isChanging && !closedVolumes(view).some((one) => one.nodeID === nodeID && one.names.includes(name));
+  return !isChanging && !closedVolumes(view).some((one) => one.nodeID === volume.NodeID && one.names.includes(name));
 }
 
 /** Gives the volume to its replicas, unless they have gone on with another one since. */
-function adopt(view: View, nodeID: string, { Volume: name, Index, Uses }: VolumeGeneration): OperationInit[] {
-  const own = view.volumeOn(nodeID, name)!;
-  const record = (fields: Partial<Volume> = {}) =>
-    updateIfUnchanged('Volume', { ...own, Generation: Index, ...fields });
+function adopt(view: View, own: Volume, generation: VolumeGeneration): OperationInit[] {
+  const [{ Volume: name, Index, HistoryStartedAt }, nodeID] = [generation, own.NodeID];
+  // The change has put the data of an anonymous volume into a real one.
+  const Description = own.Description?.Alias?.Volume ? { ...own.Description, Alias: undefined } : own.Description;
+  const record = (fields: Partial<Volume> = {}): OperationInit => {
+    const Volume = { ...own, Description, Generation: Index, HistoryStartedAt, ...fields };
+    return view.get('Volume', own.ID) ? updateIfUnchanged('Volume', Volume) : { Action: 'create', Volume };
+  };
   // The same data, on a machine that has joined again.
   if ([...view.volumesNamed(name)].some(({ Generation }) => Generation === Index)) return [record()];
   const current = currentData(view);
-  const uses = Uses.flatMap((use) => use.Sources.map((source) => ({ replica: replicaOf(use), source })));
+  const uses = usesOf(generation);
   const known = uses.flatMap(({ source, replica }) => current.get(volumeLocationID(source, replica)) ?? []);
   const elsewhere = known.filter((data) => data.nodeID !== nodeID);
   const [rival] = elsewhere.flatMap((data) => volumeOfData(view, data) ?? []);
@@ -91,8 +120,14 @@ function setSupersededAside(view: View, NodeID: string, newID: () => string): Op
     );
     const copy = { ID: newID(), Purpose: 'outdated', NodeID, IsInPlace: true, Stack: volumes[0]!.Owner?.Stack };
     const Volumes = volumes.map(({ Description }) => ({ ...Description, Mountpoint: '' }));
+    const Histories = Object.fromEntries(
+      volumes.map((one) => [nameOfVolume(one), one.HistoryStartedAt || one.CreatedAt]),
+    );
     return [
-      { Action: 'create', VolumeCopy: { ...copy, Volumes, HeirNodeID: heir?.NodeID, MayBeNewer: heir === undefined } },
+      {
+        Action: 'create',
+        VolumeCopy: { ...copy, Volumes, Histories, HeirNodeID: heir?.NodeID, MayBeNewer: heir === undefined },
+      },
       ...volumes.map((volume) => updateIfUnchanged('Volume', { ...volume, SupersededBy: undefined })),
     ];
   });

@@ -2,12 +2,15 @@ import { abbreviatedNodeList } from '../../model/node/node-names.js';
 import { explained, reason } from '../../model/reasons/reasons.js';
 import { isDesiredUp } from '../../model/task/task-states.js';
 import type { Node, OperationInit, Task, Volume } from '../../model/types.js';
+import { isImplicitName } from '../../model/volume/aliases.js';
 import { nameOfVolume } from '../../model/volume/storage.js';
 import type { NodeExclusion } from '../../scheduler/placement.js';
 import type { View } from '../../store/view.js';
 import { updateIfUnchanged } from '../replicated-store/optimistic-updates.js';
+import { replicaOf } from './changes.js';
+import { waitsOnLoss } from './lost-data.js';
 import { rejoinedNodes } from './rejoined-nodes.js';
-import { currentData, dataOfTask, volumeLocationID, volumeOfData } from './replica-data.js';
+import { currentData, volumeOfData } from './replica-data.js';
 import { namedVolumesOf, reportsVolumes } from './task-volumes.js';
 
 // A node that was down during a promotion or a restore cannot know that its data is outdated, and neither can managers from an earlier backup. Only
@@ -37,6 +40,7 @@ export function requestVolumeChecks(view: View, nodeWrites: readonly OperationIn
 
 /** The nodes whose report of their volumes tasks wait for. */
 export function uncheckedNodes(view: View): Node[] {
+  if (!waitsOnLoss(view)) return [];
   const nodes = [...view.list('Node')].filter(
     (one) => one.VolumeCheck === 'required' && one.Spec?.Availability !== 'drain',
   );
@@ -46,7 +50,7 @@ export function uncheckedNodes(view: View): Node[] {
 
 /** The nodes that must report before the volume counts as current. None while a task runs with it: waiting would prevent nothing. */
 function nodesToConfirm(view: View, volume: Volume | undefined): Node[] {
-  if (!volume?.IsUnconfirmed) return [];
+  if (!volume?.IsUnconfirmed || !waitsOnLoss(view)) return [];
   const own = view.get('Node', volume.NodeID);
   const others = uncheckedNodes(view).filter(({ ID }) => ID !== volume.NodeID);
   if (own?.Status?.State !== 'ready') return others;
@@ -54,7 +58,9 @@ function nodesToConfirm(view: View, volume: Volume | undefined): Node[] {
   const runsWithIt = (task: Task) =>
     isDesiredUp(task) &&
     task.Status?.State === 'running' &&
-    namedVolumesOf(view, task).some((one) => one.volume?.ID === volume.ID);
+    (isImplicitName(nameOfVolume(volume))
+      ? task.ServiceName === volume.Owner?.ServiceName
+      : namedVolumesOf(view, task).some((one) => one.volume?.ID === volume.ID));
   return others.length === 0 || [...view.tasksOfNode(own.ID)].some(runsWithIt) ? [] : others;
 }
 
@@ -67,11 +73,17 @@ export function unconfirmedExclusion(view: View, volume: Volume | undefined): No
   return { nodeIDs: new Set([own]), why: explained(text, reason('volume-unconfirmed', { volume: name }, nodes)) };
 }
 
-/** Whether restored managers have found a later generation of the task's data on another node. */
-export function hasSupersededData(view: View, task: Task): boolean {
-  return dataOfTask(view, task).some((data) => {
-    const location = view.get('VolumeLocation', volumeLocationID(data.source, data.replica));
-    if (location === undefined || location.NodeID === task.NodeID || location.TaskIndex < data.index) return false;
-    return volumeOfData(view, { ...data, nodeID: location.NodeID })?.IsUnconfirmed;
-  });
+/** The ids of the tasks for whose data restored managers have found a later generation on another node. */
+export function supersededTaskIDs(view: View): ReadonlySet<string> {
+  const ids = new Set<string>();
+  const found = [...view.list('Volume')].filter(({ IsUnconfirmed, Generation }) => IsUnconfirmed && Generation);
+  for (const location of found.length === 0 ? [] : view.list('VolumeLocation')) {
+    const { ServiceName, Slot, NodeID, TaskIndex } = location;
+    const data = { replica: replicaOf(location), source: location.Volume, nodeID: NodeID };
+    for (const task of view.tasksOfService(view.byName('Service', ServiceName)?.ID ?? '')) {
+      const isElsewhere = task.Slot === Slot && isDesiredUp(task) && ![NodeID, ''].includes(task.NodeID);
+      if (isElsewhere && task.CreatedIndex <= TaskIndex && found.includes(volumeOfData(view, data)!)) ids.add(task.ID);
+    }
+  }
+  return ids;
 }

@@ -20,7 +20,7 @@ export const volumePlacementOf = volumePlacementLabel.read;
 export const volumeLossLabel = labelRow('shoal.volume.on-loss', oneOf('wait', 'start-empty'), {
   on: 'cluster',
   flag: 'volume-on-loss',
-  help: 'What tasks do when a volume with backups or copies, or its node, is removed: "wait" or "start-empty"',
+  help: '"wait" protects the volumes of tasks from pruning, and makes tasks wait for lost data that may be recovered; with "start-empty", removing a volume or its node gives the data up',
   default: 'start-empty',
   inNewClusters: 'wait',
   guide: 'data.md',

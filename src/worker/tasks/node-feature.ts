@@ -48,8 +48,8 @@ export interface NodeFeature {
   review?(task: Task, container: Container): Explanation | undefined;
   /** The task is to end, whether or not the engine can be told. May be called again. */
   recordEnding?(taskID: string): void;
-  /** The removal of the task's container waits for it. Never rejects. */
-  beforeRemoval?(task: Task): Promise<void> | undefined;
+  /** The removal of a task's container waits for it, and so does the report that a removed task has stopped. Never rejects. */
+  beforeRemoval?(): Promise<void> | undefined;
   recordStatus?(taskID: string, status: TaskStatus): void;
   /** Every message of the node's manager. */
   receive?(message: ToNode): void;

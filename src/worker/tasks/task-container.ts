@@ -208,8 +208,12 @@ export class TaskContainer {
     }
   }
 
+  async prepareRemoval(): Promise<void> {
+    await Promise.all(this.context.features.map((feature) => feature.beforeRemoval?.()));
+  }
+
   async remove(container: Container): Promise<void> {
-    await Promise.all(this.context.features.map((feature) => feature.beforeRemoval?.(this.task)));
+    await this.prepareRemoval();
     return this.context.changeLimiter.run(() => this.context.engine.remove(container.id));
   }
 

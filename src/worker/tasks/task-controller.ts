@@ -255,6 +255,7 @@ export class TaskController {
         this.beginToEnd();
         if (this.failure) this.clearAddresses();
         await this.taskContainer.stop(this.existingContainer());
+        if (this.goal === 'removed') await this.taskContainer.prepareRemoval();
         // Its event may not have arrived yet.
         if (this.known !== undefined && this.existingContainer().phase === 'running') this.known = 'unknown';
         return;

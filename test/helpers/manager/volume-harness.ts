@@ -49,6 +49,13 @@ export class VolumeHarness extends ReconcileHarness {
     this.addNode(id, { Description: { Hostname: formerID } });
   }
 
+  /** The default of new clusters is `wait`. */
+  setOnLoss(value: 'wait' | 'start-empty'): void {
+    const cluster = this.store.cluster()!;
+    const Labels = { ...cluster.Spec?.Labels, 'shoal.volume.on-loss': value };
+    this.commit([{ Action: 'update', Cluster: { ...cluster, Spec: { ...cluster.Spec, Labels } } }]);
+  }
+
   startEmpty(name: string): void {
     this.commit(giveUpVolumes(this.store, this.service(name), this.now));
   }

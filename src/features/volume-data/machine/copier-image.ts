@@ -49,7 +49,7 @@ export class CopierImage {
     if (await this.#exists()) return;
     const libraries = await runtimeLibraries().catch(cannotPack);
     const files = await imageFiles(libraries).catch(cannotPack);
-    const answer = await importImage(this.engine, this.name, files, libraries);
+    const answer = await importHostFiles(this.engine, this.name, files, libraries);
     if (!(await this.#exists())) {
       const text = Buffer.isBuffer(answer) ? answer.toString() : JSON.stringify(answer);
       throw new ShoalError('unavailable', `the engine did not import the image ${this.name}: ${text.trim()}`);
@@ -77,7 +77,7 @@ export class CopierImage {
 }
 
 /** `files`: those of this machine, by their paths in the image. Resolves with the engine's response, which may hold an error. */
-export async function importImage(
+export async function importHostFiles(
   engine: EngineCalls,
   name: string,
   files: ReadonlyMap<string, string>,

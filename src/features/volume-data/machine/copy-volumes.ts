@@ -1,5 +1,5 @@
 import type Docker from 'dockerode';
-import { ShoalError } from '../../../model/errors.js';
+import { codeOf, ShoalError } from '../../../model/errors.js';
 import type { VolumeAlias, VolumeDescription } from '../../../model/types.js';
 import {
   copierLabel,
@@ -77,7 +77,7 @@ export class CopyVolumes {
   /** One that exists stays as it is. If it is to be protected, it is so before it gets data. */
   async create(volume: NewVolume): Promise<EngineVolume> {
     const created = await this.#create(volume);
-    await this.protection?.refresh();
+    await this.protection?.recordCreation(volume.Name);
     return created;
   }
 
@@ -115,7 +115,10 @@ export class CopyVolumes {
       this.engine
         .request('a removal of a volume', 'DELETE', pathOf(name), { timeout_ms: removalTimeout_ms })
         .catch(ignoreStatuses(404));
-    await (this.protection?.whileReleased(name, remove) ?? remove());
+    await remove().catch((error) => {
+      if (this.protection === undefined || codeOf(error) !== 'name-conflict') throw error;
+      return this.protection.whileReleased(name, remove);
+    });
   }
 
   /** Leaves those that a container mounts. */

@@ -153,7 +153,7 @@ function removeUnusedAliases(view: View): OperationInit[] {
   const changing = new Set(changesUnderWay(view).flatMap(volumeNamesOf));
   const isUsed = (volume: Volume) => {
     const name = nameOfVolume(volume);
-    if (located.has(volume)) return true;
+    if (located.has(volume) || volume.SupersededBy) return true;
     if (volume.IsGivenUp)
       return inPlace.some((copy) => copy.NodeID === volume.NodeID && volumeNamesOf(copy).includes(name));
     return changing.has(name) || (!volume.IsUnwritten && managed.has(volume.Description!.Alias!.Directory));

@@ -52,6 +52,7 @@ export function RestoreDialog(props: { volume: ShownVolume; onBegun: () => void;
     </label>
   );
   const agreed = { Snapshot: plan?.Snapshot?.ID, Node: plan?.Move?.ToNodeID, Replace: Boolean(plan?.Replaces?.length) };
+  const Warnings = [...(plan?.SnapshotWarnings ?? []), ...(plan?.Move?.Warnings ?? [])];
   const buttons = (
     <>
       <button type="button" onClick={props.onClose}>
@@ -72,12 +73,12 @@ export function RestoreDialog(props: { volume: ShownVolume; onBegun: () => void;
             {problem}
           </p>
         )}
-        {plan?.Move && <ReplacementPlan plan={plan.Move} />}
+        {plan?.Move && <ReplacementPlan plan={{ ...plan.Move, Warnings }} />}
         {plan === undefined && problem === '' && <p class="muted">Reading the repository …</p>}
       </div>
     </Dialog>
   );
 }
 
-const describeSnapshot = ({ Time, Size = 0, Series }: BackupSnapshot) =>
-  `${shortTime(Time)}, ${bytesText(Size)}, ${Series}`;
+const describeSnapshot = ({ Time, Size = 0, Series, Suspicion }: BackupSnapshot) =>
+  `${shortTime(Time)}, ${bytesText(Size)}, ${Series}${Suspicion ? ' (suspect)' : ''}`;

@@ -1,4 +1,5 @@
-import { isUnderWay, replicaOf } from '../../../manager/volumes/changes.js';
+import { isUnderWay, replacesData, replicaOf } from '../../../manager/volumes/changes.js';
+import { waitsOnLoss } from '../../../manager/volumes/lost-data.js';
 import { nodeOfData, rejoinedNodes } from '../../../manager/volumes/rejoined-nodes.js';
 import { currentData, volumeLocationID, volumeOfData } from '../../../manager/volumes/replica-data.js';
 import { namedMountsOf } from '../../../manager/volumes/task-volumes.js';
@@ -8,6 +9,7 @@ import { volumePlacementOf } from '../../../model/service/local-volumes.js';
 import { isGlobal } from '../../../model/service/service-mode.js';
 import { isDesiredUp } from '../../../model/task/task-states.js';
 import type { ProtectedVolumes, Service, Volume } from '../../../model/types.js';
+import { isDirectoryName } from '../../../model/volume/aliases.js';
 import { copyVolumeName, volumeNamesOf } from '../../../model/volume/copies.js';
 import { differsFromRequest } from '../../../model/volume/requests.js';
 import { nameOfVolume } from '../../../model/volume/storage.js';
@@ -18,31 +20,45 @@ import { formerCopyID } from '../changes/endings.js';
 export function protectedVolumes(view: View): ReadonlyMap<string, ProtectedVolumes> {
   const byNode = new Map<string, ProtectedVolumes>();
   const on = (nodeID: string) => getOrAdd(byNode, nodeID, () => ({ Names: [], Generations: [] }));
+  const protect = (nodeID: string, names: string[]) => {
+    for (const name of names)
+      on(nodeID).Names.push(name, view.volumeOn(nodeID, name)?.Description?.Alias?.Volume || name);
+  };
   const partsOf = (copyID: string, names: string[]) => [undefined, ...names].map((one) => copyVolumeName(copyID, one));
+  const protectsTaskVolumes = waitsOnLoss(view);
   for (const copy of view.list('VolumeCopy')) {
     // The loss of one of these only fails the work that fills it.
     if (copy.IsDiscarded || copy.Purpose === 'incoming' || copy.Purpose === 'staged') continue;
     const names = volumeNamesOf(copy);
-    on(copy.NodeID).Names.push(...partsOf(copy.ID, names), ...(copy.IsInPlace ? names : []));
+    protect(copy.NodeID, [...partsOf(copy.ID, names), ...(copy.IsInPlace ? names : [])]);
   }
   for (const change of [...view.list('VolumeChange')].filter(isUnderWay)) {
     const names = volumeNamesOf(change);
-    on(change.FromNodeID).Names.push(...names);
-    if (change.Phase !== 'waiting') on(change.ToNodeID).Names.push(...names, ...partsOf(formerCopyID(change), names));
+    if (replacesData(change)) protect(change.ToNodeID, partsOf(formerCopyID(change), names));
+    if (!protectsTaskVolumes) continue;
+    protect(change.FromNodeID, names);
+    // Early, so that the target starts no container for it while the tasks are stopped.
+    if (change.Phase !== 'waiting') protect(change.ToNodeID, names);
   }
   const rejoined = rejoinedNodes(view);
   const current = [...currentData(view)].map(([id, data]) => {
     return { id, ...data, volume: volumeOfData(view, { ...data, nodeID: nodeOfData(view, data, rejoined) }) };
   });
   const located = new Map(current.map(({ id, volume }) => [id, volume]));
-  for (const service of view.list('Service'))
-    for (const volume of volumesNeededBy(view, service, located)) on(volume.NodeID).Names.push(nameOfVolume(volume));
+  for (const service of protectsTaskVolumes ? view.list('Service') : [])
+    for (const volume of volumesNeededBy(view, service, located)) protect(volume.NodeID, [nameOfVolume(volume)]);
+  for (const { ID, ServiceName, IsKept, Volume: source } of view.list('VolumeLocation')) {
+    const volume = view.byName('Service', ServiceName) && located.get(ID);
+    // A kept anonymous volume would otherwise be removed with its first container. A directory has only its marker to protect.
+    if (volume && (IsKept || isDirectoryName(source))) protect(volume.NodeID, [nameOfVolume(volume)]);
+  }
   for (const [volume, uses] of groupBy(current, (data) => data.volume)) {
     if (!volume?.Generation) continue;
     on(volume.NodeID).Generations.push({
       ClusterID: view.cluster()!.ID,
       Volume: nameOfVolume(volume),
       Index: volume.Generation,
+      HistoryStartedAt: volume.HistoryStartedAt,
       Uses: uses.map(({ replica, source }) => ({
         ServiceName: replica.serviceName,
         Slot: replica.slot,
@@ -57,14 +73,18 @@ export function protectedVolumes(view: View): ReadonlyMap<string, ProtectedVolum
 /** Also those of running tasks: after a crash or a reboot there may be no daemon to protect them in time. `located`: by `volumeLocationID`. */
 function volumesNeededBy(
   view: View,
-  { ID, Spec }: Service,
+  { ID, Spec, ScaleStatus }: Service,
   located: ReadonlyMap<string, Volume | undefined>,
 ): Volume[] {
   if (Spec === null || volumePlacementOf(Spec.Labels) === 'ignore') return [];
-  // A global service has no task on a drained node, and needs its volume there again.
-  const users = isGlobal(Spec.Mode)
-    ? [{ ServiceName: Spec.Name, Slot: 0, Spec: Spec.TaskTemplate }]
-    : [...view.tasksOfService(ID)].filter(isDesiredUp);
+  const tasks = [...view.tasksOfService(ID)].filter(({ DesiredState }) => DesiredState !== 'remove');
+  // Future tasks count: the next run of a job, that of a global service on a drained node, and the one that wakes an idle service.
+  const slots = new Set(isGlobal(Spec.Mode) ? [0] : tasks.map(({ Slot }) => Slot));
+  if (ScaleStatus?.State === 'idle') slots.add(1);
+  const users = [
+    ...[...slots].map((Slot) => ({ ServiceName: Spec.Name, Slot, Spec: Spec.TaskTemplate })),
+    ...tasks.filter((task) => isDesiredUp(task) && task.Slot !== 0),
+  ];
   return users.flatMap((user) =>
     namedMountsOf(user.Spec).flatMap((mount) => {
       const own = located.get(volumeLocationID(mount.Source, replicaOf(user)));

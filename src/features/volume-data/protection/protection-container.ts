@@ -43,8 +43,10 @@ export class ProtectionContainer implements ProtectionEngine {
       const crashing = found.find(({ State }) => State === 'restarting');
       if (crashing !== undefined)
         throw new ShoalError('unavailable', `its container keeps exiting: ${crashing.Status}`);
-      // A prune can spoil one attempt: it removes a container that has not started yet.
-      await this.#start(names).catch(() => this.#start(names));
+      // One attempt may fail because a prune removes the container before it starts, or a volume has just been removed.
+      await this.#start(names).catch(async () =>
+        this.#start((await this.volumes.findAll(names)).map(({ Name }) => Name)),
+      );
     } catch (error) {
       hasFailed = true;
       // On a full disk no container starts, and the owner must still be able to discard a copy.
@@ -95,13 +97,13 @@ export class ProtectionContainer implements ProtectionEngine {
 
   /** Of this machine's `sleep`, which needs a fiftieth of the disk space and memory of Node.js. */
   async #importImage(): Promise<void> {
-    const { importImage, librariesOf } = await import('../machine/copier-image.js');
+    const { importHostFiles, librariesOf } = await import('../machine/copier-image.js');
     const directories = ['/usr/bin', '/bin', ...(process.env.PATH ?? '').split(':')];
     const program = directories.map((directory) => `${directory}/sleep`).find((path) => existsSync(path));
     if (program === undefined) throw new ShoalError('not-found', "the program sleep is not in the daemon's PATH");
     const libraries = await librariesOf(program, '0');
     const files = new Map([['/sleep', program], ...libraries.map((path) => [path, path] as const)]);
-    await importImage(this.engine, image, files, libraries);
+    await importHostFiles(this.engine, image, files, libraries);
   }
 
   async #remove(path: string): Promise<void> {

@@ -31,7 +31,17 @@ export class ProtectionExchange implements DispatcherFeature {
   recordCommit({ changes }: Commit): void {
     const isRelevant = ({ kind, before, after }: Change) =>
       kind === 'Task' ? namedMountsOf(((after ?? before) as Task).Spec).length > 0 : relevantKinds.includes(kind);
-    if (changes.some(isRelevant)) this.#schedule();
+    if (changes.some((change) => this.#mayReleaseVolumes(change))) this.#sendChangedLists();
+    else if (changes.some(isRelevant)) this.#schedule();
+  }
+
+  /** A node must get its new list before it hears of a task's removal: `docker volume rm` may follow at once. */
+  #mayReleaseVolumes({ kind, before, after }: Change): boolean {
+    const [was, task] = [before as Task | undefined, after as Task | undefined];
+    if (kind !== 'Task' || was === undefined || was.DesiredState === 'remove') return false;
+    const isRemoved = task ? task.DesiredState === 'remove' : !this.context.store.get('Service', was.ServiceID);
+    const session = isRemoved && this.context.sessionOf(was.NodeID);
+    return Boolean(session && this.#sent.get(session)?.Names.length);
   }
 
   receive({ nodeID }: FeatureSession, { ProtectionReport }: FromNode): void {
@@ -50,12 +60,14 @@ export class ProtectionExchange implements DispatcherFeature {
     const { store, clock } = this.context;
     if (this.#isScheduled || store.count('Volume') === 0 || !isEnabled('volume-recovery', store.cluster())) return;
     this.#isScheduled = true;
-    clock.after(Math.max(batch_ms_min, store.count('Task') / 100), () => this.#sendChangedLists());
+    clock.after(Math.max(batch_ms_min, store.count('Task') / 100), () => {
+      this.#isScheduled = false;
+      this.#sendChangedLists();
+    });
   }
 
   #sendChangedLists(): void {
     const { store, sessionOf } = this.context;
-    this.#isScheduled = false;
     const lists = protectedVolumes(store);
     for (const node of store.list('Node')) {
       const session = sessionOf(node.ID);

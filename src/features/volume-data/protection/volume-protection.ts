@@ -2,6 +2,7 @@ import { SerialQueue } from '../../../model/async/serial-queue.js';
 import { messageOf } from '../../../model/errors.js';
 import { newID } from '../../../model/ids.js';
 import type { ProtectedVolumes, VolumeDescription, VolumeGeneration } from '../../../model/types.js';
+import { isDirectoryName } from '../../../model/volume/aliases.js';
 import { generationIn, markerOf } from '../../../model/volume/generations.js';
 import type { NodeContext } from '../../../worker/tasks/node-feature.js';
 
@@ -21,6 +22,8 @@ export interface ProtectionEngine {
 export class VolumeProtection {
   #list: ProtectedVolumes | undefined;
   readonly #released = new Set<string>();
+  /** They are protected from the next check on: the task of their volume is starting now, and is not to share the engine with another start. */
+  readonly #newMarkers = new Set<string>();
   readonly #queue = new SerialQueue();
   #queued: Promise<void> | undefined;
   #lastFailure = '';
@@ -31,16 +34,21 @@ export class VolumeProtection {
     private readonly node: NodeContext,
     private readonly engine: ProtectionEngine,
   ) {
-    void this.refresh();
+    void this.#refresh();
   }
 
   follow(list: ProtectedVolumes): void {
     this.#list = list;
-    void this.refresh();
+    void this.#refresh();
+  }
+
+  /** Resolves once a volume that was just created is protected, if it is to be. */
+  async recordCreation(name: string): Promise<void> {
+    if (this.#list?.Names.includes(name)) await this.#refresh();
   }
 
   /** Resolves once the listed volumes that exist now are protected, or that has failed. */
-  refresh(): Promise<void> {
+  #refresh(): Promise<void> {
     this.#queued ??= this.#queue.run(() => {
       this.#queued = undefined;
       return this.#isStopped ? undefined : this.#applyAndReport();
@@ -50,7 +58,7 @@ export class VolumeProtection {
 
   async whileReleased(name: string, remove: () => Promise<unknown>): Promise<void> {
     this.#released.add(name);
-    await this.refresh();
+    await this.#refresh();
     await remove().finally(() => this.#released.delete(name));
   }
 
@@ -73,7 +81,10 @@ export class VolumeProtection {
     this.#lastFailure = failure;
     if (this.#list !== undefined) this.node.send({ ProtectionReport: { Error: reported } });
     if (reported !== '' || this.#list?.Names.length || this.#list?.Generations.length)
-      this.#cancelCheck = this.node.clock.after(check_ms, () => void this.refresh());
+      this.#cancelCheck = this.node.clock.after(check_ms, () => {
+        this.#newMarkers.clear();
+        void this.#refresh();
+      });
   }
 
   async #apply(): Promise<void> {
@@ -88,11 +99,16 @@ export class VolumeProtection {
     const names = volumes
       .filter(({ Driver, Options }) => Driver === 'local' && Object.keys(Options).length === 0)
       .filter((volume) => !obsolete.includes(volume) && wanted.has(generationIn(volume)?.Volume ?? volume.Name))
-      .map(({ Name }) => Name);
+      .map(({ Name }) => Name)
+      .filter((name) => !this.#newMarkers.has(name));
     try {
-      for (const generation of missing) await this.engine.volumes.create(markerOf(generation, newID(this.node.random)));
+      for (const generation of missing) {
+        const marker = markerOf(generation, newID(this.node.random));
+        this.#newMarkers.add(marker.Name);
+        await this.engine.volumes.create(marker);
+      }
     } finally {
-      await this.engine.protect(names); // new markers follow at the next check: their task is starting now
+      await this.engine.protect(names);
     }
     for (const { Name } of obsolete) await this.engine.volumes.remove(Name);
   }
@@ -100,7 +116,8 @@ export class VolumeProtection {
 
 /** A marker stays until its volume is gone or has a later generation, whatever managers have forgotten. */
 function planMarkers(volumes: readonly VolumeDescription[], wanted: readonly VolumeGeneration[]) {
-  const exists = ({ Volume }: VolumeGeneration) => volumes.some(({ Name }) => Name === Volume);
+  const exists = ({ Volume }: VolumeGeneration) =>
+    isDirectoryName(Volume) || volumes.some(({ Name }) => Name === Volume);
   const missing = new Map(wanted.filter(exists).map((generation) => [generation.Volume, generation]));
   const obsolete: VolumeDescription[] = [];
   for (const volume of volumes) {

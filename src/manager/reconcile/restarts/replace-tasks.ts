@@ -1,5 +1,4 @@
 import type { Task } from '../../../model/types.js';
-import { hasSupersededData } from '../../volumes/volume-checks.js';
 import { isBeingMoved } from '../placement/rebalancing.js';
 import { hasLostNamespaces } from '../placement/shared-namespaces.js';
 import { mayUseItsNode } from '../placement/volume-changes.js';
@@ -22,7 +21,7 @@ export function replaceTasks(reconciler: ServiceReconciler, slot: Slot): void {
   for (const task of existing) if (isTaskEnded(task)) restartEndedTask(reconciler, slot, task);
   for (const task of existing) {
     if (isTaskEnded(task)) continue;
-    if (hasSupersededData(reconciler.context.view, task)) {
+    if (reconciler.context.supersededTaskIDs.has(task.ID)) {
       reconciler.stopTask(slot, task); // at once: all that it writes is lost
       if (slot.live.length === 0) reconciler.createTask(slot, { replaces: task });
     } else if (mustRelocate(reconciler, task)) relocateTask(reconciler, slot, task);

@@ -16,7 +16,7 @@ import {
 } from '../../../helpers/data-lab.js';
 import { eventually } from '../../../helpers/eventually.js';
 import { docker, formCluster, shoal, shoalOutput, useTestLab } from '../../../helpers/lab.js';
-import { nodesReady } from '../../../helpers/service.js';
+import { converged, nodesReady } from '../../../helpers/service.js';
 
 describe('the protection from docker system prune', function () {
   this.timeout(240_000);
@@ -121,6 +121,27 @@ describe('the protection from docker system prune', function () {
     await checkCopyOn(manager());
   });
 
+  it('starts no container on the target while a move has stopped the task', async () => {
+    const eventsOn = async (host: Host, action: string, name: string) => {
+      const format = '--format={{.TimeNano}} {{.Actor.Attributes.name}}';
+      const lines = await onEngine(host, 'events', '--since=1h', '--until=0s', `--filter=event=${action}`, format);
+      return lines.filter((line) => line.includes(` ${name}`)).map(Number.parseFloat);
+    };
+    const stopped = (await eventsOn(manager(), 'die', 'db.1')).at(-1)!;
+    const started = (await eventsOn(worker(), 'start', 'db.1')).at(-1)!;
+    const created = await eventsOn(worker(), 'create', 'shoal-volume-protection');
+    assert.ok(stopped < started && created.length > 0);
+    assert.deepEqual(
+      created.filter((time) => time > stopped && time < started),
+      [],
+    );
+  });
+
+  it('ends at its stop signal, so that no shutdown waits for it, and is started again', async () => {
+    await onEngine(worker(), 'stop', '-t', '3600', ...(await protectionOn(worker())));
+    await awaitProtection(worker());
+  });
+
   it('is a problem in status while its image is damaged, and repairs itself', async () => {
     await onEngine(worker(), 'tag', 'shoal/web:1', 'shoal-volume-protection:1');
     await onEngine(worker(), 'rm', '--force', ...(await protectionOn(worker())));
@@ -133,6 +154,19 @@ describe('the protection from docker system prune', function () {
     await awaitProtection(worker());
   });
 
+  it('has released the volume of a stack when stack rm returns', async () => {
+    const stack = 'com.docker.stack.namespace=shop';
+    await run(
+      `service create -d --no-resolve-image --name=shop_web --label=${stack} --container-label=${stack} ` +
+        `--constraint=node.hostname==${worker().name} --mount=source=shop_files,target=/files shoal/web:1`,
+    );
+    await converged(manager(), 'shop_web', 1);
+    const users = () => protectionOn(worker(), '--all', '--filter=volume=shop_files');
+    await eventually(async () => (await users()).length === 1, 'it is protected');
+    await run('stack rm --detach=false shop');
+    assert.deepEqual(await users(), []);
+  });
+
   it('lets docker volume rm remove the volume of a removed service', async () => {
     await run('service rm db');
     await eventually(
@@ -142,8 +176,26 @@ describe('the protection from docker system prune', function () {
     await onEngine(worker(), 'volume', 'rm', 'data');
   });
 
+  it('keeps an anonymous volume that the next task is to get', async () => {
+    await createDatabase(manager(), worker(), '--mount=type=volume,target=/tables');
+    await inDatabase(worker(), 'echo kept >/tables/file');
+    await addStandby(manager());
+    await run(`node drain --keep-data ${worker().name}`);
+    await prune(worker(), 'engine');
+    await run(`node update --availability=active ${worker().name}`);
+    assert.equal(await inDatabase(worker(), 'cat /tables/file'), 'kept');
+  });
+
+  it('leaves the volumes of tasks alone with shoal.volume.on-loss=start-empty', async () => {
+    await run('swarm update --volume-on-loss=start-empty');
+    await eventually(
+      async () => (await protectionOn(worker(), '--filter=volume=data')).length === 0,
+      'data is released',
+    );
+    await run('swarm update --volume-on-loss=wait');
+  });
+
   it('ends when the node leaves', async () => {
-    await createDatabase(manager(), worker());
     await awaitProtection(worker());
     await shoalOutput(worker(), 'swarm', 'leave');
     await onEngine(worker(), 'volume', 'rm', 'data');

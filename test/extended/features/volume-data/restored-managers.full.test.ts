@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { writeFileSync } from 'node:fs';
+import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { addStandby, awaitProblem, createDatabase, inDatabase, onEngine } from '../../../helpers/data-lab.js';
 import { eventually } from '../../../helpers/eventually.js';
@@ -20,10 +20,35 @@ describe('a manager that is restored from before a change of volumes', function 
     writeFileSync(file('passphrase'), 'only for this test\n', { mode: 0o600 });
     await formCluster(lab(), 1);
     await nodesReady(host(1), 3);
-    await createDatabase(host(1), host(3));
+    // Each host has a file system of its own there.
+    mkdirSync(file('files'));
+    for (const one of lab().hosts)
+      assert.equal((await one.exec(['mount', '-t', 'tmpfs', 'tmpfs', file('files')])).code, 0);
+    const directory = [
+      `--mount=type=bind,source=${file('files')},target=/files`,
+      `--volume-directories=${file('files')}`,
+    ];
+    await createDatabase(host(1), host(3), '--mount=type=volume,target=/tables', ...directory);
+  });
+
+  it('finds a named volume, an anonymous one and a directory that were moved to a worker', async () => {
+    await eventually(async () => (await run('volume ls --no-size')).includes('db.1.anon.tables'), 'all are known');
+    await backUp('first');
+    await run(`volume move data ${host(2).name}`);
+    await inDatabase(host(2), 'echo moved | tee /data/file /tables/file /files/file');
+    await run('swarm leave --force');
+    await restore('first');
+    await run('service update --force db');
+    assert.equal(await inDatabase(host(2), 'cat /data/file /tables/file /files/file'), 'moved\nmoved\nmoved');
+    await run('service rm db');
+    await run('volume discard --force data');
+    await eventually(() =>
+      onEngine(host(2), 'volume', 'rm', '--force', 'data', 'db.1.anon.tables').then(() => undefined),
+    );
   });
 
   it('finds the data that was moved to its own machine', async () => {
+    await createDatabase(host(1), host(3));
     await backUp('before-move');
     await run(`volume move data ${host(1).name}`);
     await inDatabase(host(1), 'echo moved >/data/file');

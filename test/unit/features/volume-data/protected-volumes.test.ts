@@ -5,6 +5,7 @@ import { mounting, VolumeHarness, volumeMount } from '../../../helpers/manager/v
 
 function clusterWith(spec: ServiceSpecInit = {}): VolumeHarness {
   const cluster = new VolumeHarness();
+  cluster.setOnLoss('wait');
   cluster.addNode('node1');
   cluster.create('db', 1, mounting([volumeMount('data')], spec));
   cluster.settle();
@@ -26,9 +27,23 @@ describe('the volumes that are protected from pruning', () => {
     }
   });
 
+  it('include those of a job between its runs', () => {
+    const cluster = clusterWith({ Mode: { ReplicatedJob: { MaxConcurrent: 1, TotalCompletions: 1 } } });
+    for (const task of cluster.running('db')) cluster.report(task, 'complete');
+    assert.deepEqual(protectedOn(cluster), ['data']);
+  });
+
+  it('include those of a service that is scaled to 0 while it is idle', () => {
+    const cluster = clusterWith();
+    cluster.scale('db', 0);
+    cluster.commit([{ Action: 'update', Service: { ...cluster.service('db'), ScaleStatus: { State: 'idle' } } }]);
+    assert.deepEqual(protectedOn(cluster), ['data']);
+  });
+
   it('include none that the owner may want to remove', () => {
     const actions: ((cluster: VolumeHarness) => void)[] = [
       (cluster) => cluster.scale('db', 0),
+      (cluster) => cluster.setOnLoss('start-empty'),
       (cluster) => cluster.removeService('db'),
       (cluster) => {
         cluster.setNode('node1', { Availability: 'drain' });
@@ -45,9 +60,10 @@ describe('the volumes that are protected from pruning', () => {
     }
   });
 
-  it('include every kept copy until it is discarded', () => {
+  it('include every kept copy until it is discarded, in older clusters too', () => {
     for (const Purpose of ['standby', 'moved', 'replaced', 'outdated']) {
       const cluster = clusterWith();
+      cluster.setOnLoss('start-empty');
       const VolumeCopy = { ID: 'c', Purpose, NodeID: 'node2', Volumes: [{ Name: 'data' }] };
       cluster.commit([{ Action: 'create', VolumeCopy }]);
       assert.deepEqual(protectedOn(cluster, 'node2'), ['shoal-copy-c', 'shoal-copy-c-data']);

@@ -8,11 +8,13 @@ import { markerOf } from '../../../../src/model/volume/generations.js';
 import { mounting, VolumeHarness, volumeMount } from '../../../helpers/manager/volume-harness.js';
 
 const names = ['data', 'log'];
+const HistoryStartedAt = '2020-01-01T00:00:00.000Z';
 
 /** The store has the state of a backup, in which db runs on node1. The engines have what has happened since. */
 class RestoredCluster extends VolumeHarness {
   constructor(replicas = 1) {
     super();
+    this.setOnLoss('wait');
     this.addNodes(replicas);
     this.create('db', replicas, mounting(names.map((name) => volumeMount(name))));
     this.settleNow();
@@ -25,7 +27,7 @@ class RestoredCluster extends VolumeHarness {
     for (const Volume of names) {
       const Uses = [{ ServiceName: 'db', Slot, Sources: [Volume] }];
       const marker = markerOf(
-        complete('VolumeGeneration', { ClusterID, Volume, Index: this.store.index, Uses }),
+        complete('VolumeGeneration', { ClusterID, Volume, Index: this.store.index, Uses, HistoryStartedAt }),
         Volume,
       );
       this.createVolume(nodeID, Volume);
@@ -90,6 +92,28 @@ describe('managers that are restored to an earlier time', () => {
       }
     });
   }
+
+  it('continue the backup history of the data that they find', () => {
+    const cluster = new RestoredCluster();
+    const { CreatedAt } = cluster.store.volumeOn('node1', 'data')!;
+    cluster.giveData('node2');
+    cluster.restore('has ended', []);
+    assert.equal(cluster.store.volumeOn('node2', 'data')!.HistoryStartedAt, HistoryStartedAt);
+    assert.deepEqual(
+      [...cluster.store.list('VolumeCopy')].map(({ Histories }) => Histories.data),
+      [CreatedAt],
+    );
+  });
+
+  it('wait for no other node in an older cluster, and keep what it brings later', () => {
+    const cluster = new RestoredCluster();
+    cluster.setOnLoss('start-empty');
+    cluster.giveData('node2');
+    cluster.restore('has ended', ['node2']);
+    assert.deepEqual([cluster.nodesOf('db'), cluster.commands], [['node1'], []]);
+    cluster.bringBack('node2');
+    assert.deepEqual(cluster.copies, ['maybe newer on node2']);
+  });
 
   it('do not take a volume that has moved away for one that its owner has removed', () => {
     const cluster = new RestoredCluster();
