@@ -47,7 +47,7 @@ async function init(api: Api, context: RequestContext): Promise<void> {
   validateSwarmSpec(given);
   checkTunnelSubnetFree(given, (subnet) => hostCollision(subnet, networkInterfaces()));
   const request: InitRequest = {
-    ...nodeAddresses(body),
+    ...readNodeAddresses(body),
     dataPathPort: dataPathPort(body),
     defaultAddressPool: body.strings('DefaultAddrPool').map((pool, at) => validatePool(`DefaultAddrPool[${at}]`, pool)),
     subnetSize: body.integer('SubnetSize', 0, 29) || 24,
@@ -70,7 +70,7 @@ async function join(api: Api, context: RequestContext): Promise<void> {
   if (!/^SWMTKN-[0-9]-[0-9a-z]{50}-[0-9a-z]{25}$/.test(token)) {
     throw new ShoalError('invalid-argument', 'invalid join token (JoinToken)');
   }
-  await api.backend.join({ ...nodeAddresses(body), remoteAddresses, token, availability: availability(body) });
+  await api.backend.join({ ...readNodeAddresses(body), remoteAddresses, token, availability: availability(body) });
   sendEmpty(context, 200);
 }
 
@@ -90,7 +90,7 @@ export function checkInactive(api: Api): void {
 }
 
 /** The addresses of this node that both init and join take; what they mean on this machine the daemon finds out. */
-export function nodeAddresses(body: JSONBody) {
+export function readNodeAddresses(body: JSONBody) {
   return {
     listenAddress: body.string('ListenAddr'),
     advertiseAddress: body.string('AdvertiseAddr'),

@@ -28,7 +28,7 @@ interface Content {
   Nodes: number;
 }
 
-export const swarmBackup: CommandSpec = {
+export const backUpToFile: CommandSpec = {
   usage: '[OPTIONS] FILE',
   flags: [passphraseFlag],
   async run(context, values, [name = '']) {
@@ -89,7 +89,7 @@ function check(context: CommandContext, file: string, passphrase: string): Promi
   });
 }
 
-export const swarmRestore: CommandSpec = {
+export const restoreFromFile: CommandSpec = {
   usage: '[OPTIONS] FILE',
   flags: [passphraseFlag, listenFlag, advertiseFlag, dataPathFlag],
   async run(context, values, [file = '']) {

@@ -5,8 +5,8 @@ import type { BackupAccess, BackupRepository, VolumeWork } from '../../../model/
 import { volumeNamesOf } from '../../../model/volume/copies.js';
 import type { View } from '../../../store/view.js';
 import { clusterBackupSettings } from './cluster-labels.js';
-import { stateName } from './cluster-state.js';
 import { backupLabels } from './labels.js';
+import { stateName } from './state-snapshots.js';
 
 /** What the node of the work needs to open its repository. Null if it has none, or a secret is gone. */
 export function accessFor(view: View, work: VolumeWork): BackupAccess | null {

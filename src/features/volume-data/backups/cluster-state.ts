@@ -1,31 +1,17 @@
 // The cluster's state is backed up like the dump of a service, on a manager. So it shares schedule, retries, retention, checks and status.
 
 import { complete } from '../../../model/encoding/codec.js';
-import { decodeText } from '../../../model/text-files.js';
 import type { Service, VolumeBackup } from '../../../model/types.js';
 import type { View } from '../../../store/view.js';
 import { backupLabels } from './labels.js';
+import { isClusterState, stateName } from './state-snapshots.js';
 import type { BackupSubject } from './subjects.js';
-
-/** Of its record, and of its directory in a snapshot. No volume can have this name, so no `volume` command reaches the state. */
-export const stateName = '_cluster-state';
-
-export const isClusterState = ({ Volumes }: { Volumes: readonly string[] }): boolean => Volumes.includes(stateName);
 
 /** Stands for the state where settings are read from a service. Its command only marks the run as a dump. */
 export const stateService = (): Service =>
   complete('Service', { Spec: { Labels: { [backupLabels.command.name]: 'state' } } });
 
 export const stateKeepWithin_ms = 48 * 3_600_000;
-
-/** The same for a secret and for the owner's copy of it, whatever editor has saved that. */
-export function passphraseOf(secret: Uint8Array): string {
-  try {
-    return decodeText(secret, '').replace(/\r\n?/g, '\n').trim();
-  } catch {
-    return Buffer.from(secret).toString('base64'); // random bytes
-  }
-}
 
 export function stateSubject(view: View): BackupSubject {
   const managers = [...view.list('Node')].filter(({ RaftID }) => RaftID > 0);

@@ -12,11 +12,12 @@ import type { BackupRun, Node, OperationInit, Service, Task, VolumeBackup, Volum
 import type { Change, View } from '../../../store/view.js';
 import { removeWork } from '../changes/progress.js';
 import { hasWorkEnded } from '../work/states.js';
-import { isClusterState, isStateBehind, stateKeepWithin_ms, stateService, stateSubject } from './cluster-state.js';
+import { isStateBehind, stateKeepWithin_ms, stateService, stateSubject } from './cluster-state.js';
 import { planDeferredRetention } from './deferred-retention.js';
 import { nextAfter, retryTime, withLabels } from './planned-runs.js';
 import { endRun, type RunStep, startRun, watchRun } from './runs.js';
 import { backupLabelsOf, settingsOf } from './settings.js';
+import { isClusterState } from './state-snapshots.js';
 import { type BackupSubject, Subjects } from './subjects.js';
 
 /** For which a manager waits for a list of snapshots; the node may have to pull the image. */

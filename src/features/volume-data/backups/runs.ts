@@ -14,12 +14,13 @@ import type { View } from '../../../store/view.js';
 import { replicaName, tasksOfGroup } from '../changes/group.js';
 import { nodeObstacle } from '../changes/obstacles.js';
 import { volumeDataLabels } from '../labels.js';
-import { awaitsVolumeBackups, isClusterState } from './cluster-state.js';
+import { awaitsVolumeBackups } from './cluster-state.js';
 import { pendingRemovals } from './deferred-retention.js';
 import { historiesOf } from './history.js';
 import { backupLabels, isFolder } from './labels.js';
 import { overdueAfter } from './planned-runs.js';
 import { seriesOf } from './series.js';
+import { isClusterState } from './state-snapshots.js';
 import { type BackupSubject, isDumpOnly } from './subjects.js';
 import { damagedRepositoryText, repositoryCheckOf } from './verification/checks.js';
 

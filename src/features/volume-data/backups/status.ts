@@ -6,11 +6,11 @@ import { joinedNames } from '../../../model/text.js';
 import type { VolumeBackup } from '../../../model/types.js';
 import { shortTime } from '../../../model/wording.js';
 import type { View } from '../../../store/view.js';
-import { isClusterState } from './cluster-state.js';
 import { endedBackups } from './ended-backups.js';
 import { isOverdue, retryTime } from './planned-runs.js';
 import { obstacleTo } from './runs.js';
 import { backupLabelsOf, settingsOf } from './settings.js';
+import { isClusterState } from './state-snapshots.js';
 
 /** No later run may come that would end the problem of one by hand. */
 const failureShown_ms = 3_600_000;

@@ -5,6 +5,7 @@ import { currentData, volumeLocationID, volumeOfData } from '../../../manager/vo
 import { namedMountsOf } from '../../../manager/volumes/task-volumes.js';
 import { copiesFor } from '../../../manager/volumes/unused-copies.js';
 import { getOrAdd, groupBy } from '../../../model/collections.js';
+import { isRehearsal } from '../../../model/recovery.js';
 import { volumePlacementOf } from '../../../model/service/local-volumes.js';
 import { isGlobal } from '../../../model/service/service-mode.js';
 import { isDesiredUp } from '../../../model/task/task-states.js';
@@ -53,7 +54,8 @@ export function protectedVolumes(view: View): ReadonlyMap<string, ProtectedVolum
     if (volume && (IsKept || isDirectoryName(source))) protect(volume.NodeID, [nameOfVolume(volume)]);
   }
   for (const [volume, uses] of groupBy(current, (data) => data.volume)) {
-    if (!volume?.Generation) continue;
+    // The real cluster would take what a rehearsal has left on a machine for its newest data.
+    if (!volume?.Generation || isRehearsal(view.cluster())) continue;
     on(volume.NodeID).Generations.push({
       ClusterID: view.cluster()!.ID,
       Volume: nameOfVolume(volume),

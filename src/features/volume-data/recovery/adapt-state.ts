@@ -11,10 +11,10 @@ import { managedDirectoriesOf } from '../../../model/volume/directories.js';
 import type { ObjectKind } from '../../../store/kinds.js';
 import type { View } from '../../../store/view.js';
 import { clusterBackupLabels } from '../backups/cluster-labels.js';
-import { isClusterState, passphraseOf } from '../backups/cluster-state.js';
 import { backupLabels } from '../backups/labels.js';
 import { nextAfter, overdueAfter } from '../backups/planned-runs.js';
 import { endRun } from '../backups/runs.js';
+import { isClusterState, passphraseOf } from '../backups/state-snapshots.js';
 import { futureTask, leftOutMounts } from '../mounts/left-out.js';
 
 export interface RestoreSource {

@@ -9,7 +9,7 @@ import { allowPrivilegedLabel } from '../../../model/service/container-options/n
 import type { LostNode, Node, OperationInit, Recovery } from '../../../model/types.js';
 import type { View } from '../../../store/view.js';
 import { creationOfChange } from '../changes/steps.js';
-import { isStillLost, progressOf, recoveryID, replacementOf } from './progress.js';
+import { isStillLost, recoveryID, replacementOf, restoreProgress } from './progress.js';
 
 /** On one node: each is a restic with the repository's index in memory. */
 const restores_max = 3;
@@ -40,7 +40,7 @@ export function nextStep(view: View, recovery: Recovery, now: number, random: Ra
   }
   const running = [...view.list('VolumeChange')].filter(isUnderWay);
   for (const [at, data] of Data.entries()) {
-    const { next } = progressOf(view, recovery, data, now, random);
+    const { next } = restoreProgress(view, recovery, data, now, random);
     if (next && running.filter(({ ToNodeID }) => ToNodeID === next.ToNodeID).length < restores_max)
       return [...creationOfChange(view, next), update({ Data: Data.with(at, { ...data, ChangeID: next.ID }) })];
   }

@@ -4,7 +4,7 @@ import type { LostDataInfo, Recovery, RecoveryInfo } from '../../../model/types.
 import type { View } from '../../../store/view.js';
 import { shortSnapshotID } from '../backups/labels.js';
 import { nextStep } from './controller.js';
-import { progressOf } from './progress.js';
+import { restoreProgress } from './progress.js';
 import { heldServiceProblems } from './status.js';
 
 export function describeRecovery(view: View, recovery: Recovery, now: number, random: Random): RecoveryInfo {
@@ -18,7 +18,7 @@ export function describeRecovery(view: View, recovery: Recovery, now: number, ra
       ({ To, Volumes }) => To === Replacement && Volumes.some((name) => data.Volumes.includes(name)),
     );
     const To = change ? nodeNameByID(view, change.ToNodeID) : isTaken ? 'another machine' : Replacement;
-    Data.push({ ...data, ...progressOf(view, recovery, data, now, random), From, To });
+    Data.push({ ...data, ...restoreProgress(view, recovery, data, now, random), From, To });
   }
   const isBusy =
     Data.some((one) => one.State === 'waiting' || one.State === 'restoring') || Nodes.some((one) => !one.IsReplaced);

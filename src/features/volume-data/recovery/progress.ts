@@ -11,7 +11,7 @@ import { planRestore } from '../changes/plan-replacement.js';
 
 export const recoveryID = 'recovery';
 
-export interface Progress {
+interface Progress {
   State: 'waiting' | 'restoring' | 'blocked' | 'failed' | 'no-backup' | 'done';
   Message: string;
   /** The restore that can begin now. */
@@ -26,7 +26,13 @@ export const isStillLost = (view: View, { NodeID, Volumes }: LostData): boolean 
   view.get('Node', NodeID)?.Status?.State !== 'ready' &&
   Volumes.some((name) => view.volumeOn(NodeID, name)?.IsGivenUp === false);
 
-export function progressOf(view: View, { Nodes }: Recovery, data: LostData, now: number, random: Random): Progress {
+export function restoreProgress(
+  view: View,
+  { Nodes }: Recovery,
+  data: LostData,
+  now: number,
+  random: Random,
+): Progress {
   const change = view.get('VolumeChange', data.ChangeID);
   if (change && isUnderWay(change)) return { State: 'restoring', Message: describeMove(view, change).Message };
   if (change?.Phase === 'done') return { State: 'done', Message: 'restored' };

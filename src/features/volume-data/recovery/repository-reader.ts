@@ -3,7 +3,7 @@ import { openBackup } from '../../../manager/backup/open-backup.js';
 import { getOrAdd } from '../../../model/collections.js';
 import { codeOf, messageOf, ShoalError } from '../../../model/errors.js';
 import type { BackupAccess, BackupSnapshot } from '../../../model/types.js';
-import { isClusterState, passphraseOf, stateName } from '../backups/cluster-state.js';
+import { isClusterState, passphraseOf, stateName } from '../backups/state-snapshots.js';
 import { snapshotName } from '../backups/suspect-snapshots.js';
 import type { BackupMachine, RepositoryUse } from '../machine/backup-machine.js';
 

@@ -8,7 +8,7 @@ import { alignTable } from '../../../cli/base/output/table.js';
 import { ago, formatBytes } from '../../../cli/base/output/units.js';
 import { printWarnings } from '../../../cli/base/output/warnings.js';
 import { askYesOrNo, readSecrets } from '../../../cli/base/prompt.js';
-import { swarmRestore as fromFile, passphraseFlag } from '../../../cli/swarm/backup.js';
+import { passphraseFlag, restoreFromFile } from '../../../cli/swarm/backup.js';
 import { advertiseFlag, dataPathFlag, defaultListenAddress, listenFlag, withPort } from '../../../cli/swarm/flags.js';
 import { printJoinCommand } from '../../../cli/swarm/join-token.js';
 import type { ApiType } from '../../../model/encoding/api-type.js';
@@ -47,7 +47,7 @@ const poll_ms = 300;
 
 export const swarmRestore: CommandSpec = {
   usage: '[OPTIONS] [FILE]',
-  flags: [...fromFile.flags, ...repositoryFlags],
+  flags: [...restoreFromFile.flags, ...repositoryFlags],
   async run(context, values, operands) {
     if (operands.length + Number(Boolean(values.get(requestFlags.Repository) || values.get(flags.resume))) !== 1)
       throw new CliError('give either FILE, or --repository, or --resume');
@@ -56,7 +56,7 @@ export const swarmRestore: CommandSpec = {
     if (operands.length === 0) return restoreFromRepository(context, values);
     const other = repositoryFlags.find((flag) => values.has(flag));
     if (other) throw new CliError(`--${other.name} needs --repository instead of FILE`);
-    return fromFile.run(context, values, operands);
+    return restoreFromFile.run(context, values, operands);
   },
 };
 

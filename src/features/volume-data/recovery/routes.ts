@@ -4,7 +4,7 @@ import { sendJSON } from '../../../api/http/response.js';
 import type { Route } from '../../../api/http/router.js';
 import { isDryRun } from '../../../api/objects/dry-run.js';
 import { propose } from '../../../api/objects/propose.js';
-import { nodeAddresses } from '../../../api/objects/swarm.js';
+import { readNodeAddresses } from '../../../api/objects/swarm.js';
 import { createBackup } from '../../../manager/backup/create-backup.js';
 import { retryOnConflict, updateIfUnchanged } from '../../../manager/replicated-store/optimistic-updates.js';
 import { complete } from '../../../model/encoding/codec.js';
@@ -66,7 +66,11 @@ async function start(api: Api, context: RequestContext, body: JSONBody, location
     return { ...plan, Warnings: [...plan.Warnings, ...found.flat()], IsStarted: false };
   }
   const passphrase = newID(api.random);
-  await api.backend.restore({ ...nodeAddresses(body), backup: createBackup(state, passphrase, api.clock), passphrase });
+  await api.backend.restore({
+    ...readNodeAddresses(body),
+    backup: createBackup(state, passphrase, api.clock),
+    passphrase,
+  });
   return plan;
 }
 

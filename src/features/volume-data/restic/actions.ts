@@ -1,9 +1,9 @@
 import { messageOf, ShoalError } from '../../../model/errors.js';
 import type { BackupRepository, BackupSnapshot } from '../../../model/types.js';
 import { volumeNamesOf } from '../../../model/volume/copies.js';
-import { isClusterState } from '../backups/cluster-state.js';
 import { sharesHistory } from '../backups/history.js';
 import { expiredSnapshots } from '../backups/retention.js';
+import { isClusterState } from '../backups/state-snapshots.js';
 import { isAlternative, isGood } from '../backups/suspect-snapshots.js';
 import type { RepositoryUse } from '../machine/backup-machine.js';
 import { takeConsistentState } from '../work/consistent-state.js';

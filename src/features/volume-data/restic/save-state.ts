@@ -1,7 +1,7 @@
 import { buffer } from 'node:stream/consumers';
 import { ShoalError } from '../../../model/errors.js';
 import type { BackupSnapshot } from '../../../model/types.js';
-import { passphraseOf, stateName } from '../backups/cluster-state.js';
+import { passphraseOf, stateName } from '../backups/state-snapshots.js';
 import type { RepositoryUse, SaveRequest } from '../machine/backup-machine.js';
 import type { WorkContext } from '../work/work-context.js';
 

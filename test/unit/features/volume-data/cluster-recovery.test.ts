@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { accessTo } from '../../../../src/features/volume-data/backups/access.js';
-import { passphraseOf, stateName } from '../../../../src/features/volume-data/backups/cluster-state.js';
 import { clusterRepository } from '../../../../src/features/volume-data/backups/settings.js';
+import { passphraseOf, stateName } from '../../../../src/features/volume-data/backups/state-snapshots.js';
 import { createVolumeDataController } from '../../../../src/features/volume-data/controller.js';
 import { recoveryController } from '../../../../src/features/volume-data/recovery/controller.js';
 import { describeRecovery } from '../../../../src/features/volume-data/recovery/describe-recovery.js';

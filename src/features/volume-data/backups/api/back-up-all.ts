@@ -7,9 +7,9 @@ import { ShoalError } from '../../../../model/errors.js';
 import { newID } from '../../../../model/ids.js';
 import { isRehearsal } from '../../../../model/recovery.js';
 import { leftOutOfClusterBackups } from '../cluster-coverage.js';
-import { isClusterState } from '../cluster-state.js';
 import { wantedRecords, withRun } from '../controller.js';
 import { manualKeepWithin_ms, writeRecord } from '../request.js';
+import { isClusterState } from '../state-snapshots.js';
 import { describeBackup } from './describe-backup.js';
 
 /** Starts a backup of the cluster's state and of all services that have backups. Runs under way are left to end. */

@@ -2,15 +2,15 @@ import type { CommandSpec } from '../../../../cli/base/command-line/command.js';
 import { CliError } from '../../../../cli/base/errors.js';
 import { createProgressLines, silentLines } from '../../../../cli/base/output/progress-lines.js';
 import { printWarnings } from '../../../../cli/base/output/warnings.js';
-import { passphraseFlag, swarmBackup as toFile } from '../../../../cli/swarm/backup.js';
-import { stateName } from '../cluster-state.js';
+import { backUpToFile, passphraseFlag } from '../../../../cli/swarm/backup.js';
+import { stateName } from '../state-snapshots.js';
 import { type Backup, failureText, follow, successText } from './backup-command.js';
 
 export const swarmBackup: CommandSpec = {
   usage: '[OPTIONS] [FILE]',
-  flags: toFile.flags,
+  flags: backUpToFile.flags,
   async run(context, values, operands) {
-    if (operands.length > 0) return toFile.run(context, values, operands);
+    if (operands.length > 0) return backUpToFile.run(context, values, operands);
     if (values.has(passphraseFlag)) throw new CliError('--passphrase-file needs FILE');
     // A backup of the state that is under way may lack the latest changes.
     const { Backups } = await context.client.get<{ Backups: Backup[] }>('/shoal/volume-backups');
