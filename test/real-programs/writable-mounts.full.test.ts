@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import type { Host } from '../../src/lab/hosts/host.js';
-import type { VolumeCopyDetails } from '../../src/model/types.js';
+import type { VolumeCopyDetails, VolumeMove } from '../../src/model/types.js';
 import { eventually } from '../helpers/eventually.js';
 import { api, docker, formCluster, shoal, shoalOutput, useTestLab } from '../helpers/lab.js';
 import { useBackupServers } from '../helpers/real-programs/backup-servers.js';
@@ -68,8 +68,12 @@ describe('anonymous volumes and host directories, with real engines and restic',
     await onHost(2, `mkdir ${own('moved')}`);
     const directory = `--mount type=bind,source=${own('moved')},target=/files --volume-directories ${own('moved')}`;
     await createOnNode2('moved', `--mount source=moved-data,target=/db ${directory} tables:1`);
-    await inTask('moved', 2, 'echo 1 >/db/tables/rows; echo 2 >/files/file');
-    await listed(/moved.1.anon.db.tables node2 in-use/);
+    await inTask(
+      'moved',
+      2,
+      'echo 1 >/db/tables/rows; head -c 8000000 /dev/urandom | tee /files/big >/db/tables/big; echo 2 >/files/file',
+    );
+    await listed(/moved.1.anon.db.tables node2 In use/);
     await run('volume move moved-data node1');
     await run('service update --force moved');
     assert.equal(await inTask('moved', 1, 'cat /db/tables/rows /files/file'), '1\n2');
@@ -77,7 +81,11 @@ describe('anonymous volumes and host directories, with real engines and restic',
     assert.match(stderr, /has data on the target node; rename it there first/);
     await onHost(2, `mv ${own('moved')} ${own('renamed')}`);
     await run('volume move moved node2');
-    assert.equal(await inTask('moved', 2, 'cat /db/tables/rows /files/file'), '1\n2');
+    assert.equal(await inTask('moved', 2, 'cmp /files/big /db/tables/big && cat /db/tables/rows /files/file'), '1\n2');
+    const { Moves } = (await api<{ Moves: VolumeMove[] }>(node(1), 'GET', '/shoal/volume-moves')).body;
+    const { SentBytes = 0 } = Moves.find(({ Phase, ToNode }) => Phase === 'done' && ToNode === 'node2')!;
+    assert.ok(SentBytes < 1e6, `the move back has sent ${SentBytes} bytes in spite of the old copy`);
+    await run('service rm moved');
   });
 
   it('a restore brings back all kinds of mounts, and can be undone', async () => {
@@ -93,6 +101,7 @@ describe('anonymous volumes and host directories, with real engines and restic',
     await run('service update --force app');
     assert.match(await run('volume backup media'), /app paused for/);
     await write('new');
+    await run('volume verify app --command', 'cat /uploads/old /media/old /cache/old /db/tables/old');
 
     await onHost(2, `mkdir ${media}/.disk; mount -t tmpfs tmpfs ${media}/.disk`);
     assert.match((await shoal(node(1), 'volume', 'restore', '--force', 'app')).stderr, /is mounted at .disk inside it/);
@@ -103,6 +112,72 @@ describe('anonymous volumes and host directories, with real engines and restic',
     assert.equal(await read(), 'old old old old');
     await run(undo);
     assert.equal(await read(), 'new new new new');
+  });
+
+  it('a directory is neither read nor replaced through a symbolic link', async () => {
+    const [path, other] = [own('parent/data'), own('other/data')];
+    await onHost(2, `mkdir -p ${path} ${other}; echo own >${path}/file; echo other >${other}/file`);
+    await createOnNode2(
+      'linked',
+      `--mount type=bind,source=${path},target=/files --volume-directories ${path} ${backups()} shoal/web:1`,
+    );
+    await listed(/parent-data/);
+    await run('volume backup linked');
+    await onHost(2, `mv ${own('parent')} ${own('former')}; ln -s other ${own('parent')}`);
+    for (const command of [['backup'], ['restore', '--force']])
+      assert.match((await shoal(node(1), 'volume', ...command, 'linked')).stderr, /parent is a symbolic link/);
+    assert.equal(await onHost(2, `cat ${other}/file`), 'other');
+    await run('service rm linked');
+  });
+
+  it('an anonymous volume with backups outlasts its tasks, and is waited for once it is deleted', async () => {
+    await createOnNode2('kept', `${backups()} tables:1`);
+    await inTask('kept', 2, 'echo 1 >/db/tables/rows');
+    await listed(/kept.1.anon/);
+    await run('volume backup kept');
+    const engineName = (await run('volume inspect kept.1.anon.db.tables --format {{.Alias.Volume}}')).trim();
+    const engine = (...args: string[]) => succeed(docker(node(2), 'engine', ...args));
+    const stop = async () => {
+      await run('service scale kept=0');
+      await eventually(async () => (await engine('ps', '-aq', '-f', 'name=^kept')) || undefined);
+    };
+    await stop();
+    await run('service scale -d kept=1');
+    assert.equal(await inTask('kept', 2, 'cat /db/tables/rows'), '1');
+    assert.match(await run('volume backup kept'), /Backed up/);
+    await stop();
+    await eventually(async () => {
+      await docker(node(2), 'engine', 'rm', '-f', await engine('ps', '-aql', '-f', `volume=${engineName}`));
+      return (await docker(node(2), 'engine', 'volume', 'rm', engineName)).stderr || undefined;
+    });
+    await run('service scale -d kept=1');
+    await listed(/kept.1.anon.db.tables node2 Missing/);
+    const { stdout } = await shoal(node(1), 'status');
+    await run(/volume restore .*kept.*/.exec(stdout)?.[0] ?? assert.fail(stdout));
+    assert.equal(await inTask('kept', 2, 'cat /db/tables/rows'), '1');
+    await run('service rm kept');
+  });
+
+  it('with the setting "discard", only the first task after a move gets the anonymous volume', async () => {
+    await run('swarm update --volume-anonymous discard');
+    await createOnNode2('old', '--mount source=old-data,target=/db tables:1');
+    await listed(/old.1.anon/);
+    for (const [from, to] of [
+      [2, 1],
+      [1, 2],
+    ] as const) {
+      await inTask('old', from, `echo ${from} >/db/tables/rows`);
+      await run(`volume move old-data node${to}`);
+      assert.equal(await inTask('old', to, 'cat /db/tables/rows'), String(from));
+      assert.match((await shoal(node(1), 'service', 'update', '--force', 'old')).stderr, /start without the data/);
+      assert.equal(await inTask('old', to, 'ls /db/tables'), '');
+      await eventually(async () => {
+        const { stdout } = await shoal(node(1), 'volume', 'inspect', '--node', `node${to}`, 'old.1.anon.db.tables');
+        return stdout.includes('"Alias"') ? undefined : stdout;
+      });
+    }
+    await run('service rm old');
+    await run('swarm update --volume-anonymous keep');
   });
 
   it('a service without mounts saves a dump', async () => {

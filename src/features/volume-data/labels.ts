@@ -63,7 +63,7 @@ export const volumeDataLabels = {
   anonymous: labelRow('shoal.volume.anonymous', oneOf('keep', 'discard'), {
     on: 'cluster',
     flag: 'volume-anonymous',
-    help: 'Whether a service with backup or copy labels keeps its anonymous volumes when a task is replaced ("keep", "discard")',
+    help: 'Whether a service with backups or copies keeps its anonymous volumes when a task is replaced ("keep", "discard")',
     default: 'discard',
     inNewClusters: 'keep',
     guide: 'volumes.md#anonymous-volumes',

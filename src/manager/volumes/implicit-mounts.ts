@@ -1,10 +1,10 @@
 import { getOrAdd } from '../../model/collections.js';
 import { complete } from '../../model/encoding/codec.js';
-import { isEnabled } from '../../model/feature-level.js';
+import { isEnabled, levelOf, supportedLevelOf } from '../../model/feature-level.js';
 import { volumePlacementOf } from '../../model/service/local-volumes.js';
 import { isGlobal } from '../../model/service/service-mode.js';
 import { stackOf } from '../../model/service/stack-label.js';
-import type { Mount, Service, Task, TaskSpec } from '../../model/types.js';
+import type { Mount, Node, Service, Task, TaskSpec, Volume } from '../../model/types.js';
 import {
   anonymousVolumeName,
   directoryVolumeName,
@@ -15,6 +15,9 @@ import { cleanPath, managedDirectoriesOf } from '../../model/volume/directories.
 import { nameOfVolume } from '../../model/volume/storage.js';
 import type { View } from '../../store/view.js';
 import { isUnderWay } from './changes.js';
+
+export const supportsAliases = (node: Node | undefined): boolean =>
+  node !== undefined && supportedLevelOf(node) >= levelOf('volume-recovery');
 
 /** Whether managers record where the service's replicas have their data. */
 export const tracksData = ({ Spec }: Service): boolean =>
@@ -48,10 +51,15 @@ export function implicitMounts(view: View): ReadonlyMap<string, readonly Mount[]
   };
   for (const { Spec } of view.list('Service'))
     for (const path of managedDirectoriesOf(Spec?.Labels)) add(Spec!.Name, directoryVolumeName(path));
-  for (const { Volume, IsKept } of view.list('VolumeLocation')) if (IsKept) addAnonymous(Volume);
+  const located = new Set<Volume | undefined>();
+  for (const { Volume: source, Slot, NodeID, IsKept } of view.list('VolumeLocation')) {
+    if (IsKept) addAnonymous(source);
+    located.add(view.volumeOn(NodeID, source.replace(slotTemplate, String(Slot))));
+  }
   // What is restored before its service has run has no location yet.
   for (const volume of view.list('Volume'))
-    if (!volume.Description?.Alias && !volume.IsGivenUp) addAnonymous(nameOfVolume(volume), volume.Owner?.Stack ?? '');
+    if (!volume.Description?.Alias && !volume.IsGivenUp && !located.has(volume))
+      addAnonymous(nameOfVolume(volume), volume.Owner?.Stack ?? '');
   for (const change of view.list('VolumeChange'))
     if (isUnderWay(change)) for (const { Name } of change.Volumes) addAnonymous(Name, change.Stack);
   return mounts;
@@ -59,6 +67,7 @@ export function implicitMounts(view: View): ReadonlyMap<string, readonly Mount[]
 
 /** For `Task.KeptVolumes`. `implicit`: the implicit mounts of its service. */
 export function keptVolumesOf(view: View, task: Task, implicit: readonly Mount[]): Mount[] {
+  if (!supportsAliases(view.get('Node', task.NodeID))) return [];
   return implicit
     .filter(({ Target }) => Target !== '' && !hasOtherMountAt(task.Spec, Target))
     .map((mount) => {

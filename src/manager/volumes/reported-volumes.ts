@@ -30,7 +30,7 @@ function recordVolumes(view: View, NodeID: string, report: VolumeReport, newID: 
   const users = usersOn(view, NodeID);
   for (const Description of report.Volumes) {
     const known = view.volumeOn(NodeID, Description.Name);
-    if (Description.Alias || known?.Description?.Alias) continue; // aliases are the leader's
+    if (Description.Alias || (known?.Description?.Alias && !known.IsMissing)) continue; // aliases are the leader's
     const task = view.get('Task', Description.Anonymous?.TaskID ?? '');
     const user = task?.NodeID === NodeID ? userOf(task) : users.get(Description.Name);
     const Owner = ownerOf(Description, known?.Owner, user?.owner);

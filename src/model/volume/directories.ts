@@ -8,11 +8,12 @@ import { isBind, isNamedVolume, requestedDriverOf, type VolumeDriver } from './s
 /** With one leading slash, and no repeated or trailing ones. */
 export const cleanPath = (path: string): string => `/${path.split('/').filter(Boolean).join('/')}`;
 
-export const isWithin = (path: string, directory: string): boolean => `${cleanPath(path)}/`.startsWith(`${directory}/`);
+export const isPathWithin = (path: string, directory: string): boolean =>
+  `${cleanPath(path)}/`.startsWith(`${directory}/`);
 
 /** Sockets, devices and the like, which are no data. */
 export const isSystemPath = (path: string): boolean =>
-  /^\/(?:dev|proc|sys|run|var\/run)(?:\/|$)|^\/etc\/(?:localtime|timezone)$|\.sock$/.test(path);
+  /^\/(?:dev|proc|sys|run(?!\/media\/)|var\/run)(?:\/|$)|^\/etc\/(?:localtime|timezone)$|\.sock$/.test(path);
 
 /** The host directory of an `o=bind` volume. */
 export function boundDirectoryOf({ Driver, Options }: VolumeDriver): string | undefined {
@@ -24,11 +25,13 @@ export function hostPathOf(mount: Mount, volume?: VolumeDriver | null): string |
   return mount.Type === 'bind' ? cleanPath(mount.Source) : boundDirectoryOf(volume ?? requestedDriverOf(mount));
 }
 
+/** Absolute, not the root, and without `..`, templates, or the separators of the label and of the engine's binds. */
+export const isDataPath = (path: string): boolean =>
+  /^(?:\/+(?!\.\.?(?:\/|$))[^/:,{\p{Cc}]+)+\/*$/u.test(path) && !isSystemPath(cleanPath(path));
+
 const parseDirectories = expecting('absolute paths of data directories, separated by commas', (text) => {
   const paths = text.split(',').map((path) => path.trim());
-  const isValid = (path: string) =>
-    /^(?:\/+(?!\.\.?(?:\/|$))[^/:{\p{Cc}]+)+\/*$/u.test(path) && !isSystemPath(cleanPath(path));
-  return paths.every(isValid) ? [...new Set(paths.map(cleanPath))] : undefined;
+  return paths.every(isDataPath) ? [...new Set(paths.map(cleanPath))] : undefined;
 });
 
 export const volumeDirectoriesLabel = labelRow('shoal.volume.directories', parseDirectories, {
@@ -45,7 +48,7 @@ export const volumeDirectoriesLabel = labelRow('shoal.volume.directories', parse
 /** Without those that another one contains. */
 export function managedDirectoriesOf(labels: LabelMap | undefined): string[] {
   const paths = volumeDirectoriesLabel.read(labels) ?? [];
-  return paths.filter((path) => !paths.some((other) => other !== path && isWithin(path, other)));
+  return paths.filter((path) => !paths.some((other) => other !== path && isPathWithin(path, other)));
 }
 
 /** Only a mount's own source counts: a task could replace a subdirectory by a link, and has no access to a parent. */

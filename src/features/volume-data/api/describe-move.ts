@@ -62,7 +62,7 @@ export function describeMove(view: View, change: VolumeChange): VolumeMove {
             ...emptyVolumeWarnings(change),
             ...secondTaskWarnings(view, change, uses),
             ...repositoryWarnings(view, change),
-            ...leftOutWarnings(view, `the ${Kind}`, uses, volumeNamesOf(change)),
+            ...leftOutWarnings(view, `the ${Kind}`, uses, volumeNamesOf(change), ToNodeID),
           ],
   });
 }

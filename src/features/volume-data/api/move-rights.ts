@@ -1,4 +1,5 @@
 import type { Caller } from '../../../api/access/caller.js';
+import { requireRole } from '../../../api/access/permissions.js';
 import { wholeView } from '../../../api/access/visible-view.js';
 import { limitedError } from '../../../api/access/volume-rules.js';
 import { shownText } from '../../../manager/volumes/shown-text.js';
@@ -51,8 +52,10 @@ export function planReplacementWithinStacks(
   return change;
 }
 
-/** Throws `forbidden` if a promotion or a restore would stop a service of others, or replace a volume of theirs. `view`: as the caller sees it. */
+/** Throws `forbidden` if a promotion or a restore would stop a service of others, or replace a volume of theirs or a host directory. `view`: as the caller sees it. */
 export function authorizeReplacement(caller: Caller, view: View, change: VolumeChange): void {
+  if (change.Volumes.some(({ Alias }) => Alias?.Directory))
+    requireRole(caller, 'admin', 'replacing the contents of a host directory');
   if (caller.stack === '') return;
   const [all, names, nodeIDs] = [wholeView(view), volumeNamesOf(change), [change.FromNodeID, change.ToNodeID]];
   const mounting = nodeIDs.flatMap((id) => (id === '' ? [] : tasksOfGroup(all, id, { names, uses: [] })));

@@ -14,6 +14,7 @@ import type { View } from '../../../store/view.js';
 import { replicaName, tasksOfGroup } from '../changes/group.js';
 import { nodeObstacle } from '../changes/obstacles.js';
 import { volumeDataLabels } from '../labels.js';
+import { directoryObstacle } from '../mounts/aliased-volumes.js';
 import { awaitsVolumeBackups } from './cluster-state.js';
 import { pendingRemovals } from './deferred-retention.js';
 import { historiesOf } from './history.js';
@@ -181,7 +182,7 @@ export function obstacleTo(view: View, subject: BackupSubject): string | undefin
       return `the data of the volume ${name} on ${where} was given up, or has moved`;
     return isUnwritten(view, volume)
       ? `no task has run with the volume ${name} on ${where} yet`
-      : unconfirmedExclusion(view, volume)?.why.text;
+      : (unconfirmedExclusion(view, volume)?.why.text ?? directoryObstacle(view, name));
   };
   return nodeObstacle(node) ?? subject.Volumes.map(obstacleOf).find((obstacle) => obstacle !== undefined);
 }

@@ -1,3 +1,4 @@
+import { parseAnonymousName } from '../../../model/volume/aliases.js';
 import type { View } from '../../../store/view.js';
 import { replicaName } from '../changes/group.js';
 import type { BackupSubject } from './subjects.js';
@@ -9,7 +10,9 @@ const idLength = 8;
  * so that the empty database of a new one pushes no snapshot of the former one out.
  */
 export function seriesOf(view: View, subject: BackupSubject, isDump: boolean): string {
-  return `${ownerOf(view, subject)}:${subject.Volumes.join('+')}${isDump ? ':dump' : ''}${clusterPart(view)}`;
+  // Anonymous volumes come and go with images, and the snapshots of 0.3.0 lack them.
+  const named = subject.Volumes.filter((name) => !parseAnonymousName(name));
+  return `${ownerOf(view, subject)}:${(named.length > 0 ? named : subject.Volumes).join('+')}${isDump ? ':dump' : ''}${clusterPart(view)}`;
 }
 
 export const isOfCluster = (view: View, series: string): boolean => series.endsWith(clusterPart(view));

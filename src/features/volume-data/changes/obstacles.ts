@@ -1,4 +1,5 @@
 import { isUnderWay, replacesData, replicaOf } from '../../../manager/volumes/changes.js';
+import { supportsAliases } from '../../../manager/volumes/implicit-mounts.js';
 import { currentData } from '../../../manager/volumes/replica-data.js';
 import { reportsVolumes, volumeNamesByNode } from '../../../manager/volumes/task-volumes.js';
 import { unplaceableOn } from '../../../manager/volumes/trial-placement.js';
@@ -8,10 +9,11 @@ import { nodeDisplayName, nodeNameByID } from '../../../model/node/node-names.js
 import type { Random } from '../../../model/random.js';
 import { volumePlacementLabel } from '../../../model/service/local-volumes.js';
 import type { Node, VolumeDescription } from '../../../model/types.js';
-import { isImplicitName } from '../../../model/volume/aliases.js';
+import { isDirectoryName, parseAnonymousName } from '../../../model/volume/aliases.js';
 import { volumeNamesOf } from '../../../model/volume/copies.js';
 import type { View } from '../../../store/view.js';
-import { supportsAliases, writableMountsOf } from '../mounts/writable-mounts.js';
+import { directoryObstacle } from '../mounts/aliased-volumes.js';
+import { writableMountsOf } from '../mounts/writable-mounts.js';
 import { groupsOn, type MovingGroup, replicaName, tasksOfGroup } from './group.js';
 
 // Why a change cannot be made: each function returns a sentence for users, or undefined.
@@ -31,30 +33,26 @@ export function labelObstacle(view: View, { uses }: MovingGroup): string | undef
   return kept && `${kept.ServiceName} has the label ${name}=keep`;
 }
 
-/** An older node deletes the anonymous volumes of the tasks that have left it. */
-export function anonymousObstacle(view: View, from: Node, group: MovingGroup): string | undefined {
-  if (supportsAliases(from)) return undefined;
-  for (const task of tasksOfGroup(view, from.ID, group)) {
-    const mount = writableMountsOf(view, task).find(({ kind }) => kind === 'anonymous');
-    if (mount) return `${task.ServiceName} has an anonymous volume at ${mount.target}, ${aliasNeed(from)}`;
-  }
-  return undefined;
+/** An older source would delete the anonymous volumes of the tasks that leave it, and an older target would not mount them. */
+export function anonymousObstacle(view: View, from: Node, to: Node, group: MovingGroup): string | undefined {
+  const older = [from, to].find((node) => !supportsAliases(node));
+  if (older === undefined) return undefined;
+  const [mounted] = tasksOfGroup(view, from.ID, group)
+    .filter(({ JobIteration }) => JobIteration === null)
+    .flatMap((task) => writableMountsOf(view, task).filter(({ kind }) => kind === 'anonymous'));
+  const target = (mounted ?? group.names.map(parseAnonymousName).find(Boolean))?.target;
+  return target && `its task has an anonymous volume at ${target}, ${aliasNeed(older)}`;
 }
 
 const aliasNeed = (node: Node) =>
   `for which ${nodeDisplayName(node)} needs shoal ${versionOfLevel(levelOf('volume-recovery'))} or newer`;
-
-function aliasObstacle(node: Node, names: readonly string[]): string | undefined {
-  const name = supportsAliases(node) ? undefined : names.find(isImplicitName);
-  return name && `${name} is an anonymous volume or a host directory, ${aliasNeed(node)}`;
-}
 
 export function sourceObstacle(view: View, from: Node, group: MovingGroup): string | undefined {
   const node = nodeDisplayName(from);
   for (const name of group.names) {
     const volume = view.volumeOn(from.ID, name);
     if (!volume?.Description || volume.IsMissing) return `${node} does not have the volume ${name}`;
-    const obstacle = kindObstacle(volume.Description);
+    const obstacle = kindObstacle(volume.Description) ?? directoryObstacle(view, name);
     if (obstacle !== undefined) return obstacle;
     if (volume.IsGivenUp) return `the data of the volume ${name} on ${node} was given up, or has moved`;
   }
@@ -77,7 +75,7 @@ function strangerObstacle(view: View, from: Node, group: MovingGroup): string | 
 /** What has to do with names. A volume that the node is setting aside is none: the move waits for that. */
 export function targetObstacle(view: View, from: Node, to: Node, group: MovingGroup): string | undefined {
   const copied = [...view.list('VolumeCopy')].filter(({ NodeID }) => NodeID === to.ID).flatMap(volumeNamesOf);
-  return aliasObstacle(to, group.names) ?? nameObstacle(view, from, to, group, copied);
+  return nameObstacle(view, from, to, group, copied);
 }
 
 /** `replaceable`: the names under which the target may have data that was given up. */
@@ -97,6 +95,7 @@ function nameObstacle(
     }
   }
   for (const name of group.names) {
+    if (isDirectoryName(name) && !supportsAliases(to)) return `${name} is a host directory, ${aliasNeed(to)}`;
     const volume = view.volumeOn(to.ID, name);
     if (volume?.Description?.Alias?.Directory && !groupsOn(view, to.ID).some(({ names }) => names.includes(name)))
       continue;
@@ -117,7 +116,7 @@ export function replacementObstacle(
 ): string | undefined {
   for (const name of names) {
     const there = view.volumeOn(to.ID, name)?.Description;
-    const obstacle = aliasObstacle(to, [name]) ?? (there ? kindObstacle(there) : undefined);
+    const obstacle = there ? kindObstacle(there) : undefined;
     if (obstacle !== undefined) return obstacle;
     const other = from ? undefined : [...view.volumesNamed(name)].find(({ IsGivenUp }) => !IsGivenUp);
     if (other !== undefined) return `${nodeNameByID(view, other.NodeID)} has a volume ${name}`;

@@ -96,8 +96,7 @@ function moveOf(planning: Planning, group: MovingGroup, wanted: Node | undefined
     labelObstacle(view, group) ??
     nodeObstacle(from) ??
     rivalObstacle(view, from, undefined, group) ??
-    sourceObstacle(view, from, group) ??
-    anonymousObstacle(view, from, group);
+    sourceObstacle(view, from, group);
   if (obstacle !== undefined) return obstacle;
   const candidates = wanted ? [wanted] : candidateNodes(view, [from.ID, ...(planning.avoided ?? [])], planning.planned);
   const to = firstFit(
@@ -106,6 +105,7 @@ function moveOf(planning: Planning, group: MovingGroup, wanted: Node | undefined
     (node) =>
       nodeObstacle(node) ??
       rivalObstacle(view, from, node, group) ??
+      anonymousObstacle(view, from, node, group) ??
       targetObstacle(view, from, node, group) ??
       placementObstacle(view, node, group, planning.now_ms, random),
   );

@@ -17,7 +17,7 @@ import type {
 } from '../../../model/types.js';
 import { volumeNamesOf } from '../../../model/volume/copies.js';
 import type { View } from '../../../store/view.js';
-import { withDirectory } from '../mounts/aliased-volumes.js';
+import { directoryObstacle, withDirectory } from '../mounts/aliased-volumes.js';
 import { groupOfVolumes } from './group.js';
 import { nodeObstacle, placementObstacle, replacementObstacle, rivalObstacle } from './obstacles.js';
 import { candidateNodes, firstFit } from './targets.js';
@@ -81,7 +81,7 @@ function nodeReplacedBy(view: View, copy: VolumeCopy): Node | string | undefined
 export function planRestore(view: View, request: VolumeRestoreRequest, now_ms: number, random: Random): VolumeChange {
   const { from, stack: Stack, restore: Restore, stateAt: StateAt } = request;
   const wanted = request.to ?? (from?.Status?.State === 'ready' ? from : undefined);
-  const Volumes = request.volumes.map((volume) => ({ ...withDirectory(view, volume), Mountpoint: '' }));
+  const Volumes = request.volumes.map((volume) => ({ ...volume, Mountpoint: '' }));
   const fields = { Kind: 'restore', Stack, Volumes, CopyID: newID(random), StateAt, Restore };
   const change = replacementOf(view, fields, from, wanted ? [wanted] : candidateNodes(view, []), now_ms, random);
   if (typeof change !== 'string') return change;
@@ -90,13 +90,15 @@ export function planRestore(view: View, request: VolumeRestoreRequest, now_ms: n
 
 function replacementOf(
   view: View,
-  fields: VolumeChangeInit & Pick<VolumeChange, 'Volumes'>,
+  fields: Omit<VolumeChangeInit, 'Volumes'> & Pick<VolumeChange, 'Volumes'>,
   from: Node | undefined,
   candidates: readonly Node[],
   now_ms: number,
   random: Random,
 ): VolumeChange | string {
   const names = volumeNamesOf(fields);
+  const unlabelled = names.map((name) => directoryObstacle(view, name, fields.Stack)).find(Boolean);
+  if (unlabelled !== undefined) return unlabelled;
   const group = groupOfVolumes(view, from?.ID ?? '', names);
   const EmptyVolumes = group.names.filter(
     (name) => !names.includes(name) && mayStartEmpty(view, from, name, fields.Stack),
@@ -114,6 +116,7 @@ function replacementOf(
   return complete('VolumeChange', {
     ...fields,
     ID: newID(random),
+    Volumes: fields.Volumes.map((volume) => withDirectory(view, volume)),
     Uses: group.uses,
     EmptyVolumes,
     FromNodeID: from?.ID ?? '',

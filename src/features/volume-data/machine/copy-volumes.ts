@@ -8,7 +8,7 @@ import {
   copyVolumeName,
   protectionLabel,
 } from '../../../model/volume/copies.js';
-import { boundDirectoryOf, isWithin } from '../../../model/volume/directories.js';
+import { boundDirectoryOf, isPathWithin } from '../../../model/volume/directories.js';
 import { labelNames } from '../../../worker/container/labels.js';
 import { ignoreStatuses } from '../../../worker/engine/engine-requests.js';
 import type { VolumeProtection } from '../protection/volume-protection.js';
@@ -148,7 +148,7 @@ export class CopyVolumes {
     const { Volumes } = await this.engine.request<VolumeList>('a list of volumes', 'GET', '/volumes');
     const bound = new Map(Volumes?.map((one) => [one.Name, boundDirectoryOf({ ...one, Options: one.Options ?? {} })]));
     const isUse = ({ Name = '', Source, RW }: Docker.ContainerInfo['Mounts'][number]) =>
-      volume.includes(Name) || (RW && directories.some(({ path }) => isWithin(bound.get(Name) ?? Source, path)));
+      volume.includes(Name) || (RW && directories.some(({ path }) => isPathWithin(bound.get(Name) ?? Source, path)));
     return found.filter(({ Mounts }) => Mounts?.some(isUse));
   }
 

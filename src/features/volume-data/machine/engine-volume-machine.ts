@@ -15,6 +15,7 @@ import { CopyVolumes, copyVolumeNames, requirePlainVolume } from './copy-volumes
 import { EngineCalls } from './engine-calls.js';
 import { Freezes } from './freeze/freezes.js';
 import type { PauseSurroundings } from './freeze/pause-records.js';
+import { HostDirectories } from './host-directories.js';
 import { IncomingTransfers } from './incoming-transfers.js';
 import { callReceiver, type FillCall } from './transfer-call.js';
 import type { Freeze, Transfer, TransferPermit, TransferRequest, VolumeMachine, VolumeUser } from './volume-machine.js';
@@ -36,6 +37,7 @@ export class EngineVolumeMachine implements VolumeMachine {
   readonly backups: ResticMachine;
   readonly #volumes: CopyVolumes;
   readonly #containers: CopierContainers;
+  readonly #directories: HostDirectories;
   readonly #swaps: VolumeSwaps;
   readonly #incoming: IncomingTransfers;
   readonly #freezes: Freezes;
@@ -54,7 +56,8 @@ export class EngineVolumeMachine implements VolumeMachine {
     const engine = new EngineCalls(options.engine);
     this.#volumes = new CopyVolumes(engine, options.protection, aliases);
     this.#containers = new CopierContainers(engine, options.nodeID, options.log, options.diskReserve);
-    this.#swaps = new VolumeSwaps(this.#volumes, this.#containers, options.clock);
+    this.#directories = new HostDirectories(this.#containers, options.clock);
+    this.#swaps = new VolumeSwaps(this.#volumes, this.#containers, options.clock, this.#directories);
     this.#freezes = new Freezes(engine, this.#volumes, pauses, inherited);
     this.backups = new ResticMachine({
       ...options,
@@ -181,6 +184,8 @@ export class EngineVolumeMachine implements VolumeMachine {
 
   async #startSender({ copyID, volumes }: TransferRequest): Promise<RunningCopier> {
     await this.#containers.image.provide();
+    for (const directory of this.#volumes.directories(volumes))
+      await this.#directories.requireRealPath(directory, copyID);
     await this.#requireVolumes(volumes); // that took a while, and the engine creates what a container lacks
     const roots = volumes.map((name, at) => {
       const [[directory], Target] = [this.#volumes.directories([name]), `/data/${at}`];

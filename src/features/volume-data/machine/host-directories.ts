@@ -2,6 +2,7 @@ import { json } from 'node:stream/consumers';
 import type { Clock } from '../../../model/async/clock.js';
 import { ShoalError } from '../../../model/errors.js';
 import { copyVolumeName } from '../../../model/volume/copies.js';
+import { volumeDirectoriesLabel } from '../../../model/volume/directories.js';
 import { reserveVariable } from '../copier/reserve-variable.js';
 import { startTransfer } from '../copier/transfer.js';
 import { type CopierContainer, type CopierContainers, receiverCapabilities } from './copier-containers.js';
@@ -20,12 +21,25 @@ export class HostDirectories {
     if ((await this.requireReplaceable(directory)).isEmpty) return;
     throw new ShoalError(
       'name-conflict',
-      `the directory ${directory.path} has data on the target node; rename it there first`,
+      `the directory ${directory.path} has data on the target node; rename it there first, unless both nodes share that directory`,
+    );
+  }
+
+  /** The engine follows symbolic links, and a task that mounts a parent directory could plant one. Top-level links are the system's own. */
+  async requireRealPath({ name, path }: HostDirectory, copyID = ''): Promise<void> {
+    const top = `/${path.split('/')[1]}`;
+    const { channel, stop } = await this.#start(`check-${copyID}${name}`, 'volume-swap', ['check', path], [top]);
+    const found = await json(channel).finally(stop);
+    if (found === null) return;
+    throw new ShoalError(
+      'failed-precondition',
+      `${found} is a symbolic link or a file; the label ${volumeDirectoriesLabel} and the mount need the real path of a directory`,
     );
   }
 
   /** Creates the directory if it is missing. Throws if it cannot take other contents, or those of the copy. */
   async requireReplaceable({ name, path }: HostDirectory, copyID?: string): Promise<DirectoryState> {
+    await this.requireRealPath({ name, path });
     const sources = [path, ...(copyID === undefined ? [] : [copyVolumeName(copyID, name)])];
     const { channel, stop } = await this.#start(`inspect-${name}`, 'volume-swap', ['inspect'], sources);
     const state = (await json(channel).finally(stop)) as DirectoryState;
@@ -44,6 +58,7 @@ export class HostDirectories {
   }
 
   async #copy({ name, path }: HostDirectory, from: string, to: string, config = {}): Promise<void> {
+    await this.requireRealPath({ name, path });
     const sender = await this.#start(`send-${name}`, 'volume-copier', ['send', '/scratch'], [from]);
     try {
       const receiver = await this.#start(`receive-${name}`, 'volume-copier', ['receive', '/scratch'], [to], config);
@@ -67,7 +82,14 @@ export class HostDirectories {
       capabilities: receiverCapabilities,
       mounts: [{ Type: 'volume', Target: '/scratch' }],
       mountsHostPaths: true,
-      overrides: { config, hostConfig: { Binds: sources.map((source, at) => `${source}:/data/${at}`) } },
+      overrides: {
+        config,
+        hostConfig: {
+          Binds: sources.map(
+            (source, at) => `${source}:/data/${at}${args[0] === 'check' || args[0] === 'send' ? ':ro' : ''}`,
+          ),
+        },
+      },
     });
   }
 }

@@ -8,9 +8,18 @@ export interface DirectoryState {
   obstacle?: string | undefined;
 }
 
+/** The first part of the host's `path` that exists and is no real directory; null if there is none. `top`: where its top-level directory is mounted. */
+export function findNonDirectory(path: string, top: string): string | null {
+  const parts = path.split('/');
+  for (let end = 2; end <= parts.length; end++) {
+    const found = fs.lstatSync([top, ...parts.slice(2, end)].join('/'), { throwIfNoEntry: false });
+    if (found && !found.isDirectory()) return parts.slice(0, end).join('/');
+  }
+  return null;
+}
+
 /** `replacement`: the directory that has its next contents. */
 export function inspectDirectory(path: string, replacement: string | undefined): DirectoryState {
-  if (!fs.statSync(path).isDirectory()) return { isEmpty: false, obstacle: 'it is not a directory' };
   const isEmpty = fs
     .readdirSync(path)
     .every((name) => name === 'lost+found' && fs.readdirSync(`${path}/${name}`).length === 0);

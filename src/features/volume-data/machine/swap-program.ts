@@ -1,8 +1,9 @@
 // volume-swap FOLDER: answers each SwapRequest, a line of JSON, with one. It runs in a container that has the engine's folder of volumes.
 // volume-swap inspect DIRECTORY [REPLACEMENT]: prints a DirectoryState.
+// volume-swap check PATH TOP: prints the result of findNonDirectory.
 import { createInterface } from 'node:readline';
 import { messageOf } from '../../../model/errors.js';
-import { inspectDirectory } from './inspect-directory.js';
+import { findNonDirectory, inspectDirectory } from './inspect-directory.js';
 import { swapFolders } from './swap-folders.js';
 
 function respond(compute: () => unknown): void {
@@ -13,7 +14,8 @@ function respond(compute: () => unknown): void {
   }
 }
 
-const [first = '', directory = '', replacement] = process.argv.slice(2);
-if (first === 'inspect') respond(() => inspectDirectory(directory, replacement));
+const [first = '', directory = '', other] = process.argv.slice(2);
+if (first === 'inspect') respond(() => inspectDirectory(directory, other));
+else if (first === 'check') respond(() => findNonDirectory(directory, other!));
 else
   createInterface({ input: process.stdin }).on('line', (line) => respond(() => swapFolders(first, JSON.parse(line))));

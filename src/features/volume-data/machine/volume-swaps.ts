@@ -6,7 +6,7 @@ import { copyVolumeName } from '../../../model/volume/copies.js';
 import type { CopierContainers } from './copier-containers.js';
 import type { HostDirectory } from './copy-volumes.js';
 import { type CopyVolumes, copyVolumeNames, type EngineVolume, requirePlainVolume } from './copy-volumes.js';
-import { HostDirectories } from './host-directories.js';
+import type { HostDirectories } from './host-directories.js';
 import { SwapContainer, undecided } from './swap-container.js';
 import type { Swap, SwapAnswer, SwapRequest } from './swap-folders.js';
 
@@ -14,19 +14,17 @@ import type { Swap, SwapAnswer, SwapRequest } from './swap-folders.js';
 export class VolumeSwaps {
   /** By the id of a copy. */
   readonly #prepared = new Map<string, SwapContainer>();
-  readonly #directories: HostDirectories;
 
   constructor(
     private readonly volumes: CopyVolumes,
     private readonly containers: CopierContainers,
     private readonly clock: Clock,
-  ) {
-    this.#directories = new HostDirectories(containers, clock);
-  }
+    private readonly directories: HostDirectories,
+  ) {}
 
   async create(all: readonly VolumeDescription[]): Promise<void> {
     for (const directory of this.volumes.directories(all.map(({ Name }) => Name)))
-      await this.#directories.create(directory);
+      await this.directories.create(directory);
     const wanted = all.filter(({ Alias }) => !Alias?.Directory);
     const existing = await this.volumes.findAll(wanted.map(({ Name }) => Name));
     if (existing.length > 0) {
@@ -108,7 +106,7 @@ export class VolumeSwaps {
         if ('refusal' in answer && !answer.isHalfDone) await this.#removeSaved(aside);
       }
       if ('needs' in answer && answer.needs === 'fill') {
-        for (const directory of directories) await this.#directories.fill(directory, copyID).catch(undecided);
+        for (const directory of directories) await this.directories.fill(directory, copyID).catch(undecided);
         answer = await ask(false, 'filled');
       }
     } finally {
@@ -129,8 +127,8 @@ export class VolumeSwaps {
   ): Promise<void> {
     await this.volumes.createCopy(formerID, names);
     for (const directory of directories) {
-      await this.#directories.requireReplaceable(directory, copyID);
-      await this.#directories.save(directory, formerID);
+      await this.directories.requireReplaceable(directory, copyID);
+      await this.directories.save(directory, formerID);
     }
   }
 
@@ -161,7 +159,7 @@ export class VolumeSwaps {
       });
     let answer = await ask(directories.length > 0 ? 'untouched' : undefined);
     if ('needs' in answer && answer.needs === 'save') {
-      for (const directory of directories) await this.#directories.save(directory, copyID);
+      for (const directory of directories) await this.directories.save(directory, copyID);
       answer = await ask('saved');
     }
     const isUnneeded = 'refusal' in answer ? state === undefined : !accepted(answer).hadData;

@@ -1,20 +1,28 @@
-import { ShoalError } from '../../../model/errors.js';
+import { stackOf } from '../../../model/service/stack-label.js';
 import type { VolumeDescription, VolumeWork } from '../../../model/types.js';
 import { directoryVolumeName, isDirectoryName } from '../../../model/volume/aliases.js';
 import { managedDirectoriesOf, volumeDirectoriesLabel } from '../../../model/volume/directories.js';
 import type { View } from '../../../store/view.js';
 
-/** For a volume that is to be restored. The path comes from an admin's label, as anybody with the password can write a snapshot. */
-export function withDirectory(view: View, volume: VolumeDescription): VolumeDescription {
-  if (volume.Alias || !isDirectoryName(volume.Name)) return volume;
-  const Directory = [...view.list('Service')]
+/** The path that an admin's label gives a directory's name. A stack has only the directories of its own services. */
+function labelledDirectory(view: View, name: string, stack = ''): string | undefined {
+  return [...view.list('Service')]
+    .filter((service) => stack === '' || stackOf(service) === stack)
     .flatMap(({ Spec }) => managedDirectoriesOf(Spec?.Labels))
-    .find((path) => directoryVolumeName(path) === volume.Name);
-  if (Directory !== undefined) return { ...volume, Alias: { Directory, Volume: '' } };
-  throw new ShoalError(
-    'failed-precondition',
-    `${volume.Name} is a host directory that no service has in its label ${volumeDirectoriesLabel}: deploy the service with that label first, or restore one volume with --as NAME`,
-  );
+    .find((path) => directoryVolumeName(path) === name);
+}
+
+/** The place of a removed service's directory stays on record, but the permission to read it has ended. */
+export function directoryObstacle(view: View, name: string, stack = ''): string | undefined {
+  if (!isDirectoryName(name) || labelledDirectory(view, name, stack)) return undefined;
+  const services = stack === '' ? 'no service' : `no service of the stack ${stack}`;
+  return `${name} is a host directory that ${services} has in its label ${volumeDirectoriesLabel}: deploy the service with that label first`;
+}
+
+/** For a volume that is to be replaced. The path comes from an admin's label, as anybody with the password can write a snapshot. */
+export function withDirectory(view: View, volume: VolumeDescription): VolumeDescription {
+  const Directory = labelledDirectory(view, volume.Name);
+  return Directory ? { ...volume, Alias: { Directory, Volume: '' } } : volume;
 }
 
 /** The work as its node gets it. A directory has one path everywhere, but the engine's name of an anonymous volume depends on node and time. */

@@ -1,72 +1,108 @@
-import type { Controller, FeatureController } from '../../../manager/controllers/controller.js';
+import { isDeepStrictEqual } from 'node:util';
+import type { Controller, ControllerPlan, FeatureController } from '../../../manager/controllers/controller.js';
+import { isTaskRunning } from '../../../manager/reconcile/slots/task-state.js';
 import { updateIfUnchanged } from '../../../manager/replicated-store/optimistic-updates.js';
 import { isUnderWay, replicaOf } from '../../../manager/volumes/changes.js';
-import { hasOtherMountAt, tracksData } from '../../../manager/volumes/implicit-mounts.js';
+import { hasOtherMountAt, supportsAliases, tracksData } from '../../../manager/volumes/implicit-mounts.js';
 import { rejoinedNodes } from '../../../manager/volumes/rejoined-nodes.js';
-import { hasRun, volumeOfData } from '../../../manager/volumes/replica-data.js';
+import { volumeOfData } from '../../../manager/volumes/replica-data.js';
 import { namedMountsOf } from '../../../manager/volumes/task-volumes.js';
 import { removeVolume } from '../../../manager/volumes/volume-operations.js';
 import { isEnabled } from '../../../model/feature-level.js';
 import { newID } from '../../../model/ids.js';
-import { clusterSetting } from '../../../model/labels/cluster-setting.js';
-import type { Node, OperationInit, Service, Task, Volume, VolumeLocation } from '../../../model/types.js';
-import { directoryVolumeName, isDirectoryName, parseAnonymousName } from '../../../model/volume/aliases.js';
+import type { Random } from '../../../model/random.js';
+import { factsOf } from '../../../model/reasons/reasons.js';
+import type { Node, OperationInit, Service, Task, Volume, VolumeLocation, VolumeWork } from '../../../model/types.js';
+import {
+  directoryVolumeName,
+  isDirectoryName,
+  isImplicitName,
+  parseAnonymousName,
+} from '../../../model/volume/aliases.js';
 import { volumeNamesOf } from '../../../model/volume/copies.js';
 import { managedDirectoriesOf } from '../../../model/volume/directories.js';
 import { nameOfVolume } from '../../../model/volume/storage.js';
 import type { Change, View } from '../../../store/view.js';
-import { backupLabelsOf } from '../backups/settings.js';
 import { liveTasksOf, replicaName } from '../changes/group.js';
 import { workOf } from '../changes/progress.js';
-import { volumeDataLabels } from '../labels.js';
-import { copiesAskedBy } from '../standby/settings.js';
-import { trackMounts } from './track-mounts.js';
-import { supportsAliases } from './writable-mounts.js';
+import { hasBackupsOrCopies, type MountPlan, trackMounts } from './track-mounts.js';
+import { isDisposable } from './writable-mounts.js';
 
 /** A dry run has no nodes that would report volumes. */
-export const createMountController: FeatureController = ({ monotonic_ms }) => monotonic_ms && mountController;
+export const createMountController: FeatureController = ({ monotonic_ms }) => monotonic_ms && new MountController();
 
 /** Gives anonymous volumes and managed directories a `Volume` with an alias and a `VolumeLocation`, so that all other code takes them for named volumes. */
-export const mountController: Controller = {
-  name: 'volume aliases',
-  concerns,
-  plan(view, now, random) {
+export class MountController implements Controller {
+  readonly name = 'volume aliases';
+  /** The names of the services whose tasks are to be looked at; undefined: all. */
+  #changed: Set<string> | undefined;
+
+  concerns(change: Change, view: View): boolean {
+    const services = affectedServices(change, view);
+    if (services === 'all') this.#changed = undefined;
+    else for (const name of services ?? []) this.#changed?.add(name);
+    return services !== undefined;
+  }
+
+  plan(view: View, now: number, random: Random): ControllerPlan {
     if (!isEnabled('volume-recovery', view.cluster())) return { transactions: [] };
-    for (const step of [trackServices, updateLocations, createTargetDirectories, followMachines, removeUnusedAliases]) {
-      const Operations = oncePerObject(step(view, () => newID(random)));
+    const services = this.#changed
+      ? [...this.#changed].flatMap((name) => view.byName('Service', name) ?? [])
+      : [...view.list('Service')];
+    const planning = { view, now, newID: () => newID(random) };
+    const track = () => services.filter(tracksData).flatMap((service) => trackMounts(planning, service));
+    for (const step of [track, updateLocations, createTargetDirectories, followMachines, removeUnusedAliases]) {
+      const Operations = oncePerObject(step(planning));
       if (Operations.length > 0)
         return { transactions: [{ Origin: 'reconcile', Time: new Date(now).toISOString(), Operations }], wakeAt: now };
     }
+    this.#changed = new Set();
     return { transactions: [] };
-  },
-};
+  }
+}
 
-const hasDirectories = (service: Service | undefined) => managedDirectoriesOf(service?.Spec?.Labels).length > 0;
+/** Undefined if the change needs no plan. */
+function affectedServices({ kind, before, after }: Change, view: View): string[] | 'all' | undefined {
+  const differs = <T>(read: (object: T) => unknown) =>
+    !before || !after || !isDeepStrictEqual(read(before as T), read(after as T));
+  const object = after ?? before;
+  switch (kind) {
+    case 'Cluster':
+      return 'all';
+    case 'Node':
+      return differs<Node>((one) => [supportsAliases(one), one.Status?.State, one.SuccessorID]) ? 'all' : undefined;
+    case 'Service':
+      return differs<Service>(({ Spec }) => Spec) ? [(object as Service).Spec?.Name ?? ''] : undefined;
+    case 'Task': {
+      const task = object as Task;
+      return differs<Task>(({ Status }) => Status?.State) && mayNeedAlias(view, task) ? [task.ServiceName] : undefined;
+    }
+    case 'Volume': {
+      const { Description, Owner } = object as Volume;
+      return Description?.Anonymous || isImplicitName(Description?.Name ?? '') ? [Owner?.ServiceName ?? ''] : undefined;
+    }
+    case 'VolumeLocation':
+      return [(object as VolumeLocation).ServiceName];
+    case 'VolumeChange':
+    case 'VolumeCopy':
+      return [];
+    case 'VolumeWork':
+      return ['create', 'install'].includes((object as VolumeWork).Action) ? [] : undefined;
+    default:
+      return undefined;
+  }
+}
 
-function concerns({ kind, before, after }: Change, view: View): boolean {
-  const stateOf = (node?: Node) => `${supportsAliases(node)} ${node?.Status?.State} ${node?.SuccessorID}`;
-  if (kind === 'Node') return stateOf(before as Node | undefined) !== stateOf(after as Node | undefined);
-  if (kind === 'Service') return view.count('Volume') > 0 || hasDirectories(after as Service | undefined);
-  if (kind !== 'Task') return kind === 'Cluster' || kind.startsWith('Volume');
-  const [was, task] = [before as Task | undefined, after as Task | undefined];
-  if (task === undefined || !hasRun(task) || (was !== undefined && hasRun(was))) return false;
-  return view.count('Volume') > 0 || hasDirectories(view.get('Service', task.ServiceID));
+function mayNeedAlias(view: View, { ID, NodeID, ServiceID, KeptVolumes }: Task): boolean {
+  if (KeptVolumes || managedDirectoriesOf(view.get('Service', ServiceID)?.Spec?.Labels).length > 0) return true;
+  return [...view.volumesOfNode(NodeID)].some(({ Description }) => Description?.Anonymous?.TaskID === ID);
 }
 
 /** Replicas may share a directory, and one transfer may read several volumes. */
 function oncePerObject(operations: readonly OperationInit[]): OperationInit[] {
-  const keyOf = ({ Volume, VolumeWork, VolumeLocation, ID }: OperationInit) =>
-    Volume ? `${Volume.NodeID}/${Volume.Description?.Name}` : ((VolumeWork ?? VolumeLocation)?.ID ?? ID);
+  const keyOf = ({ Volume, VolumeWork, VolumeCopy, VolumeLocation, ID }: OperationInit) =>
+    Volume ? `${Volume.NodeID}/${Volume.Description?.Name}` : ((VolumeWork ?? VolumeCopy ?? VolumeLocation)?.ID ?? ID);
   return [...new Map(operations.map((operation) => [keyOf(operation), operation])).values()];
-}
-
-function trackServices(view: View, newID: () => string): OperationInit[] {
-  const ownerOf = (volume: Volume) =>
-    volume.Description?.Anonymous ? volume.Owner?.ServiceName : parseAnonymousName(nameOfVolume(volume))?.serviceName;
-  const withAnonymous = new Set([...view.list('Volume')].map(ownerOf));
-  return [...view.list('Service')]
-    .filter((service) => (withAnonymous.has(service.Spec?.Name) || hasDirectories(service)) && tracksData(service))
-    .flatMap((service) => trackMounts(view, service, newID));
 }
 
 const changesUnderWay = (view: View) => [...view.list('VolumeChange')].filter(isUnderWay);
@@ -79,37 +115,54 @@ const implicitLocations = (view: View) =>
 const volumeAt = (view: View, location: VolumeLocation) =>
   volumeOfData(view, { replica: replicaOf(location), source: location.Volume, nodeID: location.NodeID });
 
-/** A change replaces its tasks, also if it fails, so their anonymous volumes are kept from its start. */
-function updateLocations(view: View): OperationInit[] {
+function updateLocations({ view }: MountPlan): OperationInit[] {
   const changing = new Set(changesUnderWay(view).flatMap(({ Uses }) => Uses.map(replicaName)));
-  const keepsProtected = clusterSetting(volumeDataLabels.anonymous, view.cluster()) === 'keep';
   return implicitLocations(view).flatMap((location): OperationInit[] => {
     const [service, volume] = [view.byName('Service', location.ServiceName), volumeAt(view, location)];
     const isChanging = changing.has(replicaName(location));
     if (!isChanging && isObsolete(view, location, service))
       return [{ Action: 'remove', Kind: 'VolumeLocation', ID: location.ID, ExpectedVersion: location.Version?.Index }];
-    if (location.IsKept || volume === undefined || isDirectoryName(location.Volume)) return [];
-    const isProtected = backupLabelsOf(view, service?.Spec) !== undefined || copiesAskedBy(service) > 0;
-    const IsKept = isChanging || (keepsProtected && isProtected) || !volume.Description?.Alias;
-    return IsKept ? [updateIfUnchanged('VolumeLocation', { ...location, IsKept })] : [];
+    if (!volume || !service || isDirectoryName(location.Volume)) return [];
+    // A change replaces its tasks, also if it fails, so their anonymous volumes are kept from its start.
+    const IsKept = isChanging || shouldKeep(view, location, service);
+    if (IsKept !== Boolean(location.IsKept)) return [updateIfUnchanged('VolumeLocation', { ...location, IsKept })];
+    const IsMissing = isMissing(view, volume, service, location.TaskIndex);
+    return IsMissing === volume.IsMissing ? [] : [updateIfUnchanged('Volume', { ...volume, IsMissing })];
   });
+}
+
+/** A disposable volume is kept only until a task runs with it again. */
+function shouldKeep(view: View, location: VolumeLocation, service: Service): boolean {
+  if (!isDisposable(view, location.Volume))
+    return location.IsKept || hasBackupsOrCopies(view, service) || !volumeAt(view, location)?.Description?.Alias;
+  const tasks = liveTasksOf(view, { ...location, Sources: [] });
+  return Boolean(location.IsKept) && (tasks.length === 0 || !tasks.every(isTaskRunning));
+}
+
+/** Nodes report an anonymous volume only while a task's container has it. So only a task that was rejected for it shows that it is gone. */
+function isMissing(view: View, volume: Volume, service: Service, taskIndex: number): boolean {
+  const engineName = volume.Description?.Alias?.Volume;
+  if (!engineName) return volume.IsMissing;
+  if (view.volumeOn(volume.NodeID, engineName)) return false;
+  const lacksIt = ({ CreatedIndex, Status }: Task) =>
+    CreatedIndex > taskIndex && factsOf(Status, 'volume-missing')?.volume === engineName;
+  return volume.IsMissing || [...view.tasksOfService(service.ID)].some(lacksIt);
 }
 
 function isObsolete(view: View, location: VolumeLocation, service: Service | undefined): boolean {
   const { Labels, TaskTemplate } = service?.Spec ?? {};
-  if (namedMountsOf(TaskTemplate).some(({ Source }) => Source === location.Volume)) return false;
+  const alias = volumeAt(view, location)?.Description?.Alias;
+  if (!alias && namedMountsOf(TaskTemplate).some(({ Source }) => Source === location.Volume)) return false;
   const target = parseAnonymousName(location.Volume)?.target;
   if (target === undefined)
     return service !== undefined && !managedDirectoriesOf(Labels).map(directoryVolumeName).includes(location.Volume);
   if (service !== undefined && (!tracksData(service) || hasOtherMountAt(TaskTemplate, target))) return true;
-  // Nodes report an anonymous volume only while a container has it, so also not between two tasks.
-  const engineName = volumeAt(view, location)?.Description?.Alias?.Volume;
-  if (engineName === undefined || view.volumeOn(location.NodeID, engineName) !== undefined) return false;
-  return !location.IsKept || liveTasksOf(view, { ...location, Sources: [] }).length === 0;
+  if (!alias || view.volumeOn(location.NodeID, alias.Volume)) return false;
+  return !location.IsKept || service === undefined;
 }
 
 /** A change waits until its target has reported the volumes. For a directory, the work that has created it is that report. */
-function createTargetDirectories(view: View, newID: () => string): OperationInit[] {
+function createTargetDirectories({ view, newID }: MountPlan): OperationInit[] {
   return changesUnderWay(view).flatMap((change) => {
     const { ToNodeID: NodeID, Stack, Volumes } = change;
     const work = workOf(view, change, change.Kind === 'move' ? 'create' : 'install');
@@ -125,7 +178,7 @@ function createTargetDirectories(view: View, newID: () => string): OperationInit
  * A machine that joins again reports no aliases. It has their data if it has kept its state directory, or another volume of the same replica.
  * rejoined-nodes.ts then treats the new aliases like reported volumes.
  */
-function followMachines(view: View, newID: () => string): OperationInit[] {
+function followMachines({ view, newID }: MountPlan): OperationInit[] {
   const rejoined = rejoinedNodes(view);
   return implicitLocations(view).flatMap((location) => {
     const [NodeID, volume] = [rejoined.get(location.NodeID)?.ID, volumeAt(view, location)];
@@ -139,7 +192,7 @@ function followMachines(view: View, newID: () => string): OperationInit[] {
 }
 
 /** A restored directory stays for the first task of its service. An alias that is to be set aside stays until then. */
-function removeUnusedAliases(view: View): OperationInit[] {
+function removeUnusedAliases({ view }: MountPlan): OperationInit[] {
   const aliases = [...view.list('Volume')].filter(({ Description }) => Description?.Alias);
   if (aliases.length === 0) return [];
   const rejoined = rejoinedNodes(view);

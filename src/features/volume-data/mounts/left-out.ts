@@ -1,8 +1,9 @@
+import { supportsAliases } from '../../../manager/volumes/implicit-mounts.js';
 import { complete } from '../../../model/encoding/codec.js';
 import { isDesiredUp } from '../../../model/task/task-states.js';
 import type { ServiceSpec, Task, VolumeUse } from '../../../model/types.js';
-import { directoryVolumeName } from '../../../model/volume/aliases.js';
-import { isWithin, managedDirectoriesOf, volumeDirectoriesLabel } from '../../../model/volume/directories.js';
+import { directoryVolumeName, isImplicitName } from '../../../model/volume/aliases.js';
+import { isPathWithin, managedDirectoriesOf, volumeDirectoriesLabel } from '../../../model/volume/directories.js';
 import type { View } from '../../../store/view.js';
 import { groupsOn, replicaName } from '../changes/group.js';
 import { latestTasksOf, stableNameOf, type WritableMount, writableMountsOf } from './writable-mounts.js';
@@ -14,36 +15,42 @@ export function leftOutMounts(view: View, task: Task, names: readonly string[]):
   const mounts = writableMountsOf(view, task);
   const directories = mounts.filter(({ source }) => names.includes(directoryVolumeName(source)));
   return mounts.filter((mount) => {
-    if (mount.kind === 'directory') return !directories.some(({ source }) => isWithin(mount.source, source));
+    if (mount.kind === 'directory') return !directories.some(({ source }) => isPathWithin(mount.source, source));
     return !names.includes(mount.source) && !(mount.kind === 'anonymous' && names.includes(stableNameOf(task, mount)));
   });
 }
 
-/** One for each writable mount of the replicas that an operation on the volumes `names` leaves out. `view`: the caller's. */
+/** One for each writable mount of the replicas that an operation on the volumes `names` leaves out. `view`: the caller's. `nodeID`: where their tasks are to run. */
 export function leftOutWarnings(
   view: View,
   operation: string,
   replicas: readonly Replica[],
   names: readonly string[],
+  nodeID = '',
 ): string[] {
+  const node = view.get('Node', nodeID);
+  const included = node && !supportsAliases(node) ? names.filter((name) => !isImplicitName(name)) : names;
   const warnings = replicas.flatMap(({ ServiceName, Slot }) => {
     const service = view.byName('Service', ServiceName);
     if (!service?.Spec) return [];
     const task = latestTasksOf(view, service).get(Slot) ?? futureTask(service.Spec, Slot);
-    return leftOutMounts(view, task, names).map((mount) => warningOf(operation, service.Spec!, mount));
+    return leftOutMounts(view, task, included).map((mount) => warningOf(operation, service.Spec!, mount));
   });
   return [...new Set(warnings)];
 }
 
-/** The same for a spec that is about to be stored, whose named and anonymous volumes will be included. */
-export function leftOutOfSpec(view: View, operation: string, spec: ServiceSpec): string[] {
+/** The writable mounts that backups and copies of a service with this spec leave out. */
+export function unmanagedMounts(view: View, spec: ServiceSpec): WritableMount[] {
+  if (!spec.TaskTemplate?.ContainerSpec?.Mounts.length) return [];
   const names = managedDirectoriesOf(spec.Labels).map(directoryVolumeName);
   const service = view.byName('Service', spec.Name);
   const [latest] = service ? latestTasksOf(view, service).values() : [];
-  return leftOutMounts(view, { ...futureTask(spec, 1), NodeID: latest?.NodeID ?? '' }, names)
-    .filter(({ kind }) => kind !== 'named')
-    .map((mount) => warningOf(operation, spec, mount));
+  const task = { ...futureTask(spec, 1), NodeID: latest?.NodeID ?? '' };
+  return leftOutMounts(view, task, names).filter(({ kind }) => kind !== 'named');
 }
+
+export const leftOutOfSpec = (view: View, operation: string, spec: ServiceSpec): string[] =>
+  unmanagedMounts(view, spec).map((mount) => warningOf(operation, spec, mount));
 
 /** For the tasks that leave the node without a move. Anonymous volumes have a warning of their own, and shared storage is not left behind. */
 export function leftOutOfDrain(view: View, nodeID: string): string[] {
@@ -66,7 +73,7 @@ function warningOf(
   { Name, Labels }: Pick<ServiceSpec, 'Name' | 'Labels'>,
   { kind, source, target }: WritableMount,
 ): string {
-  const isManaged = managedDirectoriesOf(Labels).some((path) => isWithin(source, path));
+  const isManaged = managedDirectoriesOf(Labels).some((path) => isPathWithin(source, path));
   const advice = isManaged ? '' : `; an admin can include a directory with the label ${volumeDirectoriesLabel}`;
   const what = {
     named: `the volume ${source}`,

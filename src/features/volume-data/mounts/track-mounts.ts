@@ -1,16 +1,17 @@
 import { updateIfUnchanged } from '../../../manager/replicated-store/optimistic-updates.js';
-import { hasOtherMountAt } from '../../../manager/volumes/implicit-mounts.js';
+import { hasOtherMountAt, supportsAliases } from '../../../manager/volumes/implicit-mounts.js';
 import { dataOfTask, volumeLocationID, writeLocation } from '../../../manager/volumes/replica-data.js';
 import { stackLabel, stackOf } from '../../../model/service/stack-label.js';
-import type { OperationInit, Service, Task, VolumeAliasInit } from '../../../model/types.js';
+import type { OperationInit, Service, Task, Volume, VolumeAliasInit } from '../../../model/types.js';
 import { anonymousVolumeName, directoryVolumeName, slotTemplate } from '../../../model/volume/aliases.js';
 import { volumeNamesOf } from '../../../model/volume/copies.js';
 import { managedDirectoriesOf } from '../../../model/volume/directories.js';
 import type { View } from '../../../store/view.js';
 import { backupLabelsOf } from '../backups/settings.js';
+import { keep_ms } from '../changes/endings.js';
 import { copiesAskedBy } from '../standby/settings.js';
 import { hasWorkEnded } from '../work/states.js';
-import { latestTasksOf, stableNameOf, supportsAliases, writableMountsOf } from './writable-mounts.js';
+import { isDisposable, latestTasksOf, stableNameOf, writableMountsOf } from './writable-mounts.js';
 
 /** A copy's volume has a prefix too, and is a directory, whose name has at most 255 bytes. */
 const nameLength_max = 200;
@@ -23,15 +24,23 @@ interface TrackedMount {
   Alias: VolumeAliasInit | undefined;
 }
 
+export interface MountPlan {
+  view: View;
+  now: number;
+  newID(): string;
+}
+
+export const hasBackupsOrCopies = (view: View, service: Service): boolean =>
+  backupLabelsOf(view, service.Spec) !== undefined || copiesAskedBy(service) > 0;
+
 /** The next changes that record the managed directories and anonymous volumes of the service's replicas. */
-export function trackMounts(view: View, service: Service, newID: () => string): OperationInit[] {
-  const directories = managedDirectoriesOf(service.Spec?.Labels);
-  const isProtected =
-    backupLabelsOf(view, service.Spec) !== undefined || copiesAskedBy(service) > 0 || directories.length > 0;
+export function trackMounts(planning: MountPlan, service: Service): OperationInit[] {
+  const { view } = planning;
+  const isStateful = hasBackupsOrCopies(view, service) || managedDirectoriesOf(service.Spec?.Labels).length > 0;
   return [...latestTasksOf(view, service).values()].flatMap((task) => {
-    const hasData = isProtected || task.KeptVolumes || dataOfTask(view, task).some(({ isLocal }) => isLocal);
+    const hasData = isStateful || task.KeptVolumes || dataOfTask(view, task).some(({ isLocal }) => isLocal);
     if (!hasData || !supportsAliases(view.get('Node', task.NodeID))) return [];
-    return trackedMountsOf(view, service, task).flatMap((mount) => trackMount(view, service, task, mount, newID));
+    return trackedMountsOf(view, service, task).flatMap((mount) => trackMount(planning, service, task, mount));
   });
 }
 
@@ -49,19 +58,20 @@ function trackedMountsOf(view: View, { Spec }: Service, task: Task): TrackedMoun
   });
 }
 
-function trackMount(
-  view: View,
-  service: Service,
-  task: Task,
-  mount: TrackedMount,
-  newID: () => string,
-): OperationInit[] {
+function trackMount(planning: MountPlan, service: Service, task: Task, mount: TrackedMount): OperationInit[] {
+  const { view, newID } = planning;
   const { NodeID, ServiceName, Slot, CreatedIndex: index } = task;
   const { source, name: Name, Alias } = mount;
   const replica = { serviceName: ServiceName, slot: Slot };
-  const known = view.volumeOn(NodeID, Name);
-  if ((view.get('VolumeLocation', volumeLocationID(source, replica))?.TaskIndex ?? -1) >= index) return [];
-  if (Alias && known && !known.Description?.Alias) return []; // a real volume has the name, and the task does not use it
+  const [known, recorded] = [
+    view.volumeOn(NodeID, Name),
+    view.get('VolumeLocation', volumeLocationID(source, replica)),
+  ];
+  if ((recorded?.TaskIndex ?? -1) >= index) return [];
+  const previous = view.volumeOn(recorded?.NodeID ?? '', Name);
+  const unused = [known, previous].find((one) => one && !one.Description?.Alias && !one.IsGivenUp);
+  if (Alias?.Volume && recorded && unused) return setAside(planning, unused, NodeID);
+  if (Alias && known && !known.Description?.Alias) return []; // the name is not free yet
   const location = writeLocation(view, { replica, source, nodeID: NodeID, isLocal: true, index });
   const Stack = stackOf(service);
   const Owner = known?.Owner?.ServiceName ? known.Owner : { Stack, ServiceName, Slot };
@@ -71,8 +81,27 @@ function trackMount(
   const isOtherVolume = (Alias?.Volume ?? '') !== (known.Description?.Alias?.Volume ?? '');
   return [
     location,
-    updateIfUnchanged('Volume', { ...known, Description, Owner, IsUnwritten: false, IsGivenUp: false }),
+    updateIfUnchanged('Volume', {
+      ...known,
+      Description,
+      Owner,
+      IsUnwritten: false,
+      IsGivenUp: false,
+      IsMissing: Alias ? false : known.IsMissing,
+    }),
     ...(isOtherVolume ? failReaders(view, NodeID, Name) : []),
+  ];
+}
+
+/** A volume that a move or a restore has filled, and that the replica's next task did not get, becomes an old copy. */
+function setAside({ view, now, newID }: MountPlan, volume: Volume, HeirNodeID: string): OperationInit[] {
+  const { NodeID, Owner, Description } = volume;
+  const StateAt = new Date(now).toISOString();
+  const ExpiresAt = isDisposable(view, Description!.Name) ? new Date(now + keep_ms).toISOString() : '';
+  const copy = { ID: newID(), NodeID, HeirNodeID, Stack: Owner?.Stack, Volumes: [Description!], StateAt, ExpiresAt };
+  return [
+    updateIfUnchanged('Volume', { ...volume, IsGivenUp: true }),
+    { Action: 'create', VolumeCopy: { ...copy, Purpose: 'moved', IsInPlace: true } },
   ];
 }
 

@@ -1,15 +1,17 @@
 import { hasOtherMountAt } from '../../../manager/volumes/implicit-mounts.js';
 import { hasRun } from '../../../manager/volumes/replica-data.js';
 import { expandedMount } from '../../../manager/volumes/task-volumes.js';
-import { levelOf, supportedLevelOf } from '../../../model/feature-level.js';
-import type { Node, Service, Task } from '../../../model/types.js';
-import { anonymousVolumeName } from '../../../model/volume/aliases.js';
+import { clusterSetting } from '../../../model/labels/cluster-setting.js';
+import type { Service, Task } from '../../../model/types.js';
+import { anonymousVolumeName, parseAnonymousName } from '../../../model/volume/aliases.js';
 import { cleanPath, hostPathOf, isSystemPath } from '../../../model/volume/directories.js';
 import { isNamedVolume, requestedDriverOf, storageOf, type VolumeDriver } from '../../../model/volume/storage.js';
 import type { View } from '../../../store/view.js';
+import { volumeDataLabels } from '../labels.js';
 
-export const supportsAliases = (node: Node | undefined): boolean =>
-  node !== undefined && supportedLevelOf(node) >= levelOf('volume-recovery');
+/** Whether it is an anonymous volume in a cluster where a new task starts with an empty one. */
+export const isDisposable = (view: View, name: string): boolean =>
+  parseAnonymousName(name) !== undefined && clusterSetting(volumeDataLabels.anonymous, view.cluster()) === 'discard';
 
 /** A place outside its container where a task can keep data. */
 export interface WritableMount {

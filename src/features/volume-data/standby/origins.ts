@@ -3,6 +3,7 @@ import type { OperationInit, VolumeCopy } from '../../../model/types.js';
 import { copyVolumeName, volumeNamesOf } from '../../../model/volume/copies.js';
 import type { View } from '../../../store/view.js';
 import type { MovingGroup } from '../changes/group.js';
+import { isDisposable } from '../mounts/writable-mounts.js';
 import { discardStandby, isComplete, lastStateOf, outdateStandby, updateCopy } from './standby-objects.js';
 
 // What becomes of a standby when something happens to the volumes that it was made of, or to its own.
@@ -14,7 +15,8 @@ export function followOrigin(view: View, copy: VolumeCopy, groups: readonly Movi
   const [NodeID, ...others] = new Set(knownIDs?.map((id) => view.get('Volume', id)?.NodeID));
   if (NodeID !== undefined && NodeID !== SourceNodeID && others.length === 0)
     return updateCopy(copy, { SourceNodeID: NodeID, Origin: { NodeID, VolumeIDs: knownIDs } });
-  const names = volumeNamesOf(copy);
+  const lasting = volumeNamesOf(copy).filter((name) => !isDisposable(view, name));
+  const names = lasting.length > 0 ? lasting : volumeNamesOf(copy);
   const volumes = names.flatMap((name) => view.volumeOn(SourceNodeID, name) ?? []);
   const end = () => (lastStateOf(copy) === '' ? discardStandby(copy) : outdateStandby(copy));
   if (view.get('Node', SourceNodeID) === undefined || volumes.some((one) => one.IsMissing || one.IsGivenUp))
@@ -26,7 +28,7 @@ export function followOrigin(view: View, copy: VolumeCopy, groups: readonly Movi
       ? undefined
       : updateCopy(copy, { Origin: { NodeID: SourceNodeID, VolumeIDs } });
   }
-  const areSame = knownIDs.every((id) => volumes.some(({ ID }) => ID === id));
+  const areSame = volumes.length === names.length && volumes.every(({ ID }) => knownIDs.includes(ID));
   const areCurrent = groups.some((group) => names.every((name) => group.names.includes(name)));
   return areSame && areCurrent ? undefined : end();
 }

@@ -40,7 +40,7 @@ export async function sendVolumes(context: WorkContext): Promise<void> {
 
 /** Throws if a container has had one of the volumes during `read`, also one that has come and gone. */
 async function whileUnused(context: WorkContext, read: () => Promise<unknown>): Promise<void> {
-  const names = volumeNamesOf(context.work);
+  const names = context.work.Volumes.map(({ Name, Alias }) => Alias?.Volume || Name);
   let trouble: string | undefined;
   const events = await context.volumes.events(({ name }) => {
     if (names.includes(name)) trouble ??= `a container has mounted ${name} during the last pass`;

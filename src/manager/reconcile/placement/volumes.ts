@@ -4,7 +4,7 @@ import { isEnabled } from '../../../model/feature-level.js';
 import { volumePlacementOf } from '../../../model/service/local-volumes.js';
 import type { Mount, Task, TaskSpec, Volume } from '../../../model/types.js';
 import { isSameDriver } from '../../../model/volume/requests.js';
-import { requestedDriverOf, requestedStorageOf } from '../../../model/volume/storage.js';
+import { isGeneratedName, requestedDriverOf, requestedStorageOf } from '../../../model/volume/storage.js';
 import { Candidate } from '../../../scheduler/nodes.js';
 import type { NodeExclusion, PlacementGroup, PlacementRequest } from '../../../scheduler/placement.js';
 import { VolumeLocations, type VolumeRequirements } from '../../../scheduler/volume-locations.js';
@@ -90,7 +90,7 @@ export class VolumePlacement {
   expectedVolumes({ service }: ServiceReconciler, task: Task, NodeID: string): string[] {
     const kept = this.keptVolumes(task, NodeID)
       .map(({ Source }) => Source)
-      .filter((name) => this.context.view.volumeOn(NodeID, name)?.IsUnwritten === false);
+      .filter((name) => isGeneratedName(name) || this.context.view.volumeOn(NodeID, name)?.IsUnwritten === false);
     if (namedMountsOf(task.Spec).length === 0 || volumePlacementOf(service.Spec?.Labels ?? {}) === 'ignore')
       return kept;
     return namedVolumesOf(this.context.view, { ...task, NodeID })

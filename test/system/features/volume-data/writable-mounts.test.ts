@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
-import { mountController } from '../../../../src/features/volume-data/mounts/controller.js';
+import { backupsBeforeChange } from '../../../../src/features/volume-data/backups/before-change.js';
+import { MountController } from '../../../../src/features/volume-data/mounts/controller.js';
 import { updateIfUnchanged } from '../../../../src/manager/replicated-store/optimistic-updates.js';
 import { implicitMounts, keptVolumesOf } from '../../../../src/manager/volumes/implicit-mounts.js';
 import { followRejoinedNodes } from '../../../../src/manager/volumes/rejoined-nodes.js';
@@ -7,6 +8,7 @@ import { seededRandom } from '../../../../src/model/random.js';
 import { anonymousVolumeName, directoryVolumeName, parseAnonymousName } from '../../../../src/model/volume/aliases.js';
 import { BackupCluster, backupLabelsOf, bucket } from '../../../helpers/backup-cluster.js';
 import { mounting } from '../../../helpers/reported-volumes.js';
+import { itInFull } from '../../../helpers/seeds.js';
 
 const [hex, stable] = ['a'.repeat(64), 'shop_db.1.anon.data.tables'];
 const directory = directoryVolumeName('/srv/app');
@@ -15,15 +17,22 @@ const managed = { 'shoal.volume.directories': '/srv/app/' };
 
 describe('writable mounts without a plain named volume', () => {
   let api: BackupCluster;
+  let controller: MountController;
+  let isConcerned: boolean;
   const random = seededRandom(2);
   beforeEach(async () => {
     api = await new BackupCluster().start();
+    [controller, isConcerned] = [new MountController(), true];
+    api.backend.manager()!.watch(({ changes }) => {
+      for (const change of changes) if (controller.concerns(change, api.backend.view)) isConcerned = true;
+    });
   });
   afterEach(() => api.stop());
 
   function lead(): void {
     for (let plans = 0; plans < 10; plans++) {
-      const [transaction] = mountController.plan(api.backend.view, api.now, random).transactions;
+      const [transaction] = isConcerned ? controller.plan(api.backend.view, api.now, random).transactions : [];
+      isConcerned = transaction !== undefined;
       if (transaction === undefined) return void api.lead();
       api.backend.commit(transaction);
     }
@@ -67,6 +76,7 @@ describe('writable mounts without a plain named volume', () => {
   });
 
   it('are kept for the next task only from the start of a move, also if it fails', async () => {
+    await api.shoal('swarm update --volume-anonymous keep');
     addAnonymous();
     assert.deepEqual(keptOn('n2'), []);
     await api.shoal(`volume move -d ${hex} node3`);
@@ -124,7 +134,7 @@ describe('writable mounts without a plain named volume', () => {
   it('include a directory only if an admin names the source of a writable mount', async () => {
     await runApp([bind]);
     assert.match((await api.shoal('node drain -d node2')).err, /the drain leaves out \/files of shop_app/);
-    assert.equal((await deployApp([bind], managed, await api.tokenOf('ci', 'deployer', 'shop'))).status, 403);
+    assert.equal((await deployApp([bind], managed, await api.tokenOf('ci', 'operate', 'shop'))).status, 403);
     for (const path of ['/srv', '/srv/app/inner', '/', '/srv/../srv/app', 'app'])
       assert.equal((await deployApp([bind], { 'shoal.volume.directories': path })).status, 400, path);
     await deployApp([bind], { ...backupLabelsOf(), ...managed });
@@ -142,6 +152,94 @@ describe('writable mounts without a plain named volume', () => {
     await deployApp([bind], managed);
     await restore();
     assert.equal(api.change.Volumes[0]!.Alias?.Directory, '/srv/app');
+  });
+
+  itInFull('are replaced only by admins, in their own stack, and are not read once their service is gone', async () => {
+    await runApp([bind], managed);
+    const token = await api.tokenOf('ci', 'operate', 'shop');
+    api.setSnapshots({ Volumes: [directory, 'shop_data'] });
+    for (const caller of [token, await api.tokenOf('all', 'operate')]) {
+      for (const As of ['', directory]) {
+        const body = { Repository: bucket, PasswordSecret: 'shop_key', Replace: true, As };
+        const { text } = await api.call('POST', '/shoal/volumes/shop_data/restore', body, caller);
+        assert.match(text, /replacing the contents of a host directory/);
+      }
+    }
+    const repository = `--repository ${bucket} --password-secret shop_key`;
+    api.addVolume('node2', 'blog_data', {}, { Owner: { Stack: 'blog' } });
+    api.setSnapshots({ Volumes: ['blog_data', directory], Stack: 'blog' });
+    assert.match((await api.shoal(`volume restore -df ${repository} blog_data`)).err, /no service of the stack blog/);
+    await api.shoal('service rm shop_app');
+    lead();
+    for (const command of [`backup -d ${repository}`, 'move -d'])
+      assert.match((await api.shoal(`volume ${command} ${directory}`)).err, /no service has in its label/);
+  });
+
+  itInFull("do not get a directory back by an operator's rollback, or by a volume of its name", async () => {
+    const mounts = [bind, { Type: 'volume', Source: directory, Target: '/named' }];
+    await runApp([bind], managed);
+    await deployApp(mounts, {});
+    lead();
+    assert.equal(api.backend.view.volumeOn('n2', directory), undefined);
+    const { Spec } = (await api.call('GET', '/services/shop_app')).body;
+    assert.equal((await api.deploy(Spec, await api.tokenOf('all', 'operate'), '&rollback=previous')).status, 403);
+  });
+
+  itInFull("are in the status while the cluster's backups leave them out", async () => {
+    await Promise.all([api.addSecret('word'), api.addSecret('keys')]);
+    await api.shoal(
+      `swarm update --backup @daily --backup-repository ${bucket} --backup-password word --backup-credentials keys`,
+    );
+    await deployApp([bind, { ...bind, Source: '/etc/app.conf', Target: '/conf' }], {});
+    api.addTask('shop_app', 'node2');
+    lead();
+    const { view } = api.backend;
+    const awaited = () =>
+      backupsBeforeChange(view, view.byName('Service', 'shop_app')!, {
+        from_ms: api.now,
+        now_ms: api.now,
+        retry_ms: 1,
+      });
+    assert.equal(awaited(), undefined);
+    const [command] = /service update --volume-directories.*/.exec((await api.shoal('status')).out)!;
+    assert.equal((await api.shoal(`${command.replaceAll("'", '')} -d`)).code, 0);
+    lead();
+    assert.deepEqual(awaited()?.operations[0]?.VolumeBackup?.Volumes, [directory]);
+    assert.match((await api.shoal('status')).out, /\/etc\/app.conf at \/conf/);
+    await api.shoal('service update -d --volume-backup cluster shop_app');
+    assert.doesNotMatch((await api.shoal('status')).out, /leave out/);
+  });
+
+  itInFull('continue the series of the named volumes, and have a history only where they are kept', async () => {
+    addAnonymous();
+    await api.label();
+    for (const [setting, names] of Object.entries({ discard: ['shop_data'], keep: ['shop_data', stable] })) {
+      await api.shoal(`swarm update --volume-anonymous ${setting}`);
+      api.leadAtNextTime();
+      const { Series, Histories } = api.works[0]!.Backup!;
+      assert.deepEqual([Series, Object.keys(Histories)], [`shop_db.1:shop_data${api.here}`, names]);
+      api.reportBackup();
+    }
+  });
+
+  itInFull('do not keep a copy on an older node from being promoted, with a warning', async () => {
+    api.setLevel('node3', 4);
+    addAnonymous();
+    const Volumes = ['shop_data', stable].map((Name) => ({ Name, Driver: 'local' }));
+    const copy = { ID: 'copy', Purpose: 'standby', Stack: 'shop', NodeID: 'n3', SourceNodeID: 'n2', Volumes };
+    api.commit({ Action: 'create', VolumeCopy: { ...copy, StateAt: new Date(api.now).toISOString() } });
+    api.observeNode('node2', { Status: { State: 'down' } });
+    const { code, err } = await api.shoal('volume promote -d shop_data');
+    assert.match(err, /the promotion leaves out \/data\/tables/);
+    lead();
+    assert.deepEqual([code, keptOn('n3')], [0, []]);
+  });
+
+  itInFull('cost no plan when other tasks or volumes change', async () => {
+    addAnonymous();
+    api.commit({ Action: 'create', Task: { ...api.backend.view.get('Task', 'task1shop_db'), ID: 'other' } });
+    api.addVolume('node2', 'other');
+    assert.equal(isConcerned, false);
   });
 
   it('follow a machine that joins again with its state', async () => {

@@ -20,7 +20,7 @@ export function describeBackup(view: View, record: VolumeBackup, now_ms: number)
     Node: NodeID && nodeNameByID(view, NodeID),
     Repository: locationOf(record),
     ...verificationOf(view, record),
-    Warnings: leftOutWarnings(view, 'the backup', [record], Volumes),
+    Warnings: leftOutWarnings(view, 'the backup', [record], Volumes, NodeID),
     IsOverdue: isOverdue(record, now_ms),
     RetryAt: retryTime(record),
     Run: Run && describeRun(view, Run),
