@@ -11,7 +11,6 @@ export { endedBackupsStatus } from './volume-data/backups/ended-backups.js';
 export { backupsStatus } from './volume-data/backups/status.js';
 export { backupChecksStatus } from './volume-data/backups/verification/status.js';
 export { lostVolumesStatus } from './volume-data/lost/status.js';
-export { mountsStatus } from './volume-data/mounts/status.js';
 export { protectionStatus } from './volume-data/protection/status.js';
 export { recoveryStatus } from './volume-data/recovery/status.js';
 export { standbyStatus } from './volume-data/standby/status.js';

@@ -1,13 +1,18 @@
 // What the cluster's backup setting leaves out.
+
 import { serviceProblem } from '../../../manager/status/judgement.js';
+import { tracksData } from '../../../manager/volumes/implicit-mounts.js';
 import { volumePlacementOf } from '../../../model/service/local-volumes.js';
 import { isGlobal } from '../../../model/service/service-mode.js';
+import { quoteShellWord } from '../../../model/shell-words.js';
 import type { Problem } from '../../../model/status/report.js';
-import type { Service } from '../../../model/types.js';
+import type { Service, ServiceSpec } from '../../../model/types.js';
+import { isDataPath, managedDirectoriesOf } from '../../../model/volume/directories.js';
 import type { View } from '../../../store/view.js';
-import { leftOutOfSpec, leftOutWarnings } from '../mounts/left-out.js';
+import { leftOutOfSpec, leftOutWarnings, unmanagedMounts } from '../mounts/left-out.js';
 import { clusterBackupLabels } from './cluster-labels.js';
 import { backupLabels, inherited, optedOut } from './labels.js';
+import { isCoveredImplicitly } from './settings.js';
 
 /** The writable mounts that no backup has, of services that have not opted out. */
 export const leftOutOfClusterBackups = (view: View): string[] =>
@@ -20,26 +25,39 @@ function leftOutOfService(view: View, { Spec }: Service): string[] {
   return leftOutWarnings(view, 'the backup', [{ ServiceName: Spec.Name, Slot: isGlobal(Spec.Mode) ? 0 : 1 }], []);
 }
 
-/** For services that rely on the setting, and have no backups at all. */
+/** For services that rely on the setting, and have data that it leaves out. */
 export function coverageProblems(view: View): Problem[] {
   const isSet = clusterBackupLabels.times.read(view.cluster()?.Spec?.Labels) !== undefined;
   const covered = new Set([...view.list('VolumeBackup')].map(({ Location, ServiceName }) => Location && ServiceName));
   return [...view.list('Service')].flatMap((service) => {
     const { Name = '', Labels } = service.Spec ?? {};
-    const problem = (Details: string, Remedy: string) =>
+    const problem = (Details: string, Remedy: string, Command = '') =>
       serviceProblem('volume-backup-missing', service, {
         Severity: 'warning',
-        Message: `${Name} is not backed up`,
+        Message: `${Name} is ${covered.has(Name) ? 'only partly' : 'not'} backed up`,
         Details,
         Remedy,
+        Command,
       });
     if (!isSet && backupLabels.times.read(Labels) === inherited)
       return problem(
         `It has the label ${backupLabels.times}=${inherited}, but the cluster has no backup setting`,
         'Set one: see --backup in "shoal swarm update --help".',
       );
-    const leftOut = isSet && !covered.has(Name) ? leftOutOfService(view, service) : [];
+    const leftOut =
+      isSet && (!covered.has(Name) || isCoveredImplicitly(service.Spec)) ? leftOutOfService(view, service) : [];
     if (leftOut.length === 0) return [];
-    return problem(leftOut.join('; '), `If it needs no backup, give it the label ${backupLabels.times}=${optedOut}.`);
+    const label = `${backupLabels.times}=${covered.has(Name) ? inherited : optedOut}`;
+    const Remedy = `If that needs no backup, give the service the label ${label}. Directories can be included, single files cannot.`;
+    return problem(leftOut.join('; '), Remedy, tracksData(service) ? includeCommand(view, service.Spec!) : '');
   });
+}
+
+function includeCommand(view: View, spec: ServiceSpec): string {
+  // Only the node knows whether a path is a single file; a name with an extension probably is.
+  const paths = unmanagedMounts(view, spec)
+    .map(({ source }) => source)
+    .filter((path) => isDataPath(path) && !/[^/]\.\w+$/.test(path));
+  const directories = quoteShellWord([...managedDirectoriesOf(spec.Labels), ...paths].join(','));
+  return paths.length === 0 ? '' : `shoal service update --volume-directories ${directories} ${spec.Name}`;
 }

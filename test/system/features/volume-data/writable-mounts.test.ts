@@ -205,9 +205,9 @@ describe('writable mounts without a plain named volume', () => {
     assert.equal((await api.shoal(`${command.replaceAll("'", '')} -d`)).code, 0);
     lead();
     assert.deepEqual(awaited()?.operations[0]?.VolumeBackup?.Volumes, [directory]);
-    assert.match((await api.shoal('status')).out, /\/etc\/app.conf at \/conf/);
+    assert.match((await api.shoal('status')).out, /shop_app is only partly backed up.*leaves out \/conf/s);
     await api.shoal('service update -d --volume-backup cluster shop_app');
-    assert.doesNotMatch((await api.shoal('status')).out, /leave out/);
+    assert.doesNotMatch((await api.shoal('status')).out, /leaves out/);
   });
 
   itInFull('continue the series of the named volumes, and have a history only where they are kept', async () => {
