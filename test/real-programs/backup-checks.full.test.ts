@@ -48,6 +48,7 @@ describe('a restic repository', function () {
     await nodesReady(host(), 1);
     writeFileSync(servers.at('password'), 'known-to-its-owner-alone');
     await run(`secret create password ${servers.at('password')}`);
+    await run('swarm update --volume-backup-keep-within 0s');
     const backups = `--volume-backup manual --volume-backup-repository ${servers.at('repository')} --volume-backup-password password`;
     await run(`service create -d --name app --mount source=data,target=/data ${backups} shoal/web:1`);
     await converged(host(), 'app', 1);
@@ -55,35 +56,49 @@ describe('a restic repository', function () {
     first = (await run('volume backup -q data')).trim();
   });
 
-  it('that has lost a data file takes no backup, and its repair heals the older snapshot', async () => {
+  async function assertBacksUpWithWarning(volume: string): Promise<void> {
+    const { stdout, stderr } = await shoal(host(), 'volume', 'backup', '--keep', 'last=1', volume);
+    assert.match(stdout + stderr, /^Backed up .*\nWarning: the repository is damaged/m);
+  }
+
+  it('that has lost a data file gets it again by the next backup, which heals the older snapshot', async () => {
     rmSync(largestFile());
-    await assertFails('volume backup data', /the repository is damaged.*"shoal volume check --repair"/);
     await assertFails('volume verify data', /could not restore/);
-    assert.match(await run('volume check --repair'), /no damage found/);
+    await assertBacksUpWithWarning('data');
     await run(`volume verify --snapshot ${first} --command 'test -s /data/photo' data`);
     await run('volume verify data');
+    assert.match(await run(await advice()), /no damage found/);
     assert.deepEqual(await problems(), []);
   });
 
-  for (const part of ['data', 'index']) {
-    it(`with a changed byte in its ${part} fails the check despite the cache, and is repaired as status advises`, async () => {
-      flipByte(largestFile(part));
-      await assertFails('volume check --read-all', /is damaged/);
-      await assertFails('volume backup data', /the repository is damaged/);
-      await run(await advice());
-      assert.match(await run('volume check --read-all'), /no damage found in its structure or in its data/);
-      assert.deepEqual(await problems(), []);
-    });
-  }
+  it('with corrupt data fails only the backups that need it, and is repaired as status advises', async () => {
+    flipByte(largestFile());
+    await assertFails('volume check --read-all', /is damaged: pack \w+ contains 2 errors[^;]*\nRetention/);
+    const before = readdirSync(servers.at('repository/snapshots'));
+    await assertFails('volume backup data', /"shoal volume check --repair"; the new snapshot cannot be read back/);
+    assert.deepEqual(readdirSync(servers.at('repository/snapshots')), before);
+    assert.match(await run("volume backup --command 'echo other data' data"), /^Backed up/m);
+    await run('volume check --repair');
+    assert.match(await run('volume check --read-all'), /no damage found in its structure or in its data/);
+    assert.deepEqual(await problems(), []);
+  });
+
+  it('with a corrupt index fails the check despite the cache, and the next backup rebuilds it', async () => {
+    flipByte(largestFile('index'));
+    await assertFails('volume check', /is damaged/);
+    await assertBacksUpWithWarning('data');
+    await run('volume check');
+    assert.deepEqual(await problems(), []);
+  });
 
   it('whose lost data exists nowhere else is salvaged, and offers no incomplete snapshot afterwards', async () => {
     truncateSync(largestFile(), 1_000);
     await inVolume('head -c 400000 /dev/urandom >/data/photo');
-    await assertFails('volume backup data', /the repository is damaged/);
+    await assertBacksUpWithWarning('data');
     await assertFails(await advice(), /New backups work.*\n.*--salvage/);
     assert.match(await run(await advice()), new RegExp(`Removed the incomplete snapshot ${first}`));
-    assert.match(await run('volume backups -q data'), /^(\w+\n){2}$/, 'those of the repair and of the salvage');
-    assert.ok(readdirSync(servers.at('repository/snapshots')).length > 2, 'the salvaged ones stay');
+    assert.match(await run('volume backups -q data'), /^(\w+\n){4}$/, 'the dump, and those of the new photo');
+    assert.ok(readdirSync(servers.at('repository/snapshots')).length > 4, 'the salvaged ones stay');
     assert.deepEqual(await problems(), []);
   });
 });

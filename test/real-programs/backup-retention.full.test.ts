@@ -41,19 +41,26 @@ describe('retention with last=1 and no recent period, with the real restic,', fu
     await eventually(async () => (/^data$/m.test(await run('volume ls -q')) ? 'it is still listed' : undefined));
     await createService('db', 'data');
     assert.match((await attempt(backUp)).stderr, new RegExp(`created anew, without the data of snapshot ${good}`));
-    assert.match(await run('volume restore --force data'), new RegExp(`Snapshot ${good}`));
+    const [advice] = /volume restore .*/.exec((await attempt('status')).stdout)!;
+    assert.match(await run(advice), new RegExp(`Snapshot ${good}`));
     const output = await run(backUp);
     assert.match(output, new RegExp(`Backed up data: .*\nRemoved snapshot ${good} \\S+$`));
     good = /snapshot (\w+),/.exec(output)![1]!;
   });
 
   it('removes a snapshot once a dump that hangs has reached its time limit, and backs up meanwhile', async () => {
-    await run('volume backup -d other --command', 'echo half && sleep 9999');
+    await run('volume backup -d other --command', "sh -c 'echo half && sleep 7777 | cat'");
     assert.match(await run(backUp), new RegExp(`Snapshot ${good} .* will be removed later`));
+    const onEngine = async (...args: string[]) => (await docker(lab().hosts[0]!, 'engine', ...args)).stdout.trim();
+    const container = await onEngine('ps', '-q', '--filter=name=slow.1');
+    const processes = () => onEngine('exec', container, 'sh', '-c', 'cat /proc/[0-9]*/cmdline');
+    assert.match(await processes(), /7777/);
     await run('service update -d --volume-backup-timeout 1s slow');
     await eventually(async () =>
       (await run('volume backups -q data')).includes(good) ? 'it is still there' : undefined,
     );
     assert.match((await attempt('status')).stdout, /exceeded its time limit/);
+    await eventually(async () => ((await processes()).includes('7777') ? 'the dump still runs' : undefined));
+    assert.match(await processes(), /9999/);
   });
 });

@@ -3,6 +3,7 @@ import { existsSync, mkdirSync, readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import winston from 'winston';
 import { expiredSnapshots } from '../../src/features/volume-data/backups/retention.js';
+import { noShellText } from '../../src/features/volume-data/backups/shell-syntax.js';
 import type { RepositoryUse, SaveRequest } from '../../src/features/volume-data/machine/backup-machine.js';
 import { CopierContainers } from '../../src/features/volume-data/machine/copier-containers.js';
 import { CopyVolumes } from '../../src/features/volume-data/machine/copy-volumes.js';
@@ -122,7 +123,7 @@ describe('restic in a container of the engine', function () {
     const first = await save(folder(), source);
     // Only its content tells.
     bashIn(await folderOf(source.copyID, 'data'), 'printf two >same; touch -d @1000000000.123456789 same');
-    const second = await save(folder(), source);
+    const second = await save({ ...folder(), isDamaged: true }, source); // is read back too
     assert.deepEqual(await backups.list(folder()), [first, second]);
     assert.deepEqual([second.Volumes, second.Stack, second.IsDump], [['data', 'empty'], 'shop', false]);
 
@@ -280,6 +281,7 @@ describe('restic in a container of the engine', function () {
       dump('echo ERR wrong number, of arguments'),
       dump('printf "dump: err" >&2; seq 1000; echo or: no table >&2; seq 1000 >&2'),
       dump('echo writing app.error to archive >&2; echo error; seq 1000'),
+      { taskID: 'task', command: ['echo', 'saving', '&&', 'cat', 'rows'] },
     ])
       saved.push(
         await backups.save(use, {
@@ -296,9 +298,10 @@ describe('restic in a container of the engine', function () {
       [
         '',
         'data shrank from 3.802KiB to 21B',
-        'the backup command printed errors: ERR wrong number, of arguments',
-        'the backup command printed errors: dump: error: no table',
+        'the backup command had errors: ERR wrong number, of arguments',
+        'the backup command had errors: dump: error: no table',
         '',
+        `the backup command had errors: ${noShellText}`,
       ],
     );
   });
@@ -307,6 +310,7 @@ describe('restic in a container of the engine', function () {
     const [use, source] = [await created('cached'), await staged('seq 1000 >rows')];
     const { ID } = await save(use, source);
     bashIn(use.location, 'for file in index/*; do printf damaged | dd of=$file conv=notrunc status=none; done');
+    await backups.prepare({ ...use, onFinding: assert.ifError }, { series: 'db', mayCreate: false });
     await save(use, source);
     await assert.rejects(restored(use, ID), /cannot restore/);
   });

@@ -63,10 +63,13 @@ describe("a test restore from the cluster's repository on S3", function () {
 
   for (const [what, flags, expected] of [
     ['fails', "--command 'echo bad rows >&2; exit 3'", /bad rows\n.*exited with code 3/],
-    ['hangs', "--timeout 3s --command 'echo begun; sleep 999'", /begun\n.*exceeded its time limit/],
+    ['hangs', "--command 'echo begun; sleep 999'", /begun\n.*exceeded its time limit/],
     ['does not exist', '--command no-such-program', /no-such-program.*not found/],
   ] as const) {
     it(`fails if its command ${what}`, async () => {
+      await run(
+        `service update -d --volume-backup cluster --volume-backup-verify-timeout ${what === 'hangs' ? '3s' : '1h'} app`,
+      );
       const { code, stdout, stderr } = await verify(flags);
       assert.equal(code, 1);
       assert.match(stdout + stderr, expected);

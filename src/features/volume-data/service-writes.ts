@@ -5,7 +5,9 @@ import { reason } from '../../model/reasons/reasons.js';
 import { isFinal } from '../../model/task/task-states.js';
 import { volumeNamesOf } from '../../model/volume/copies.js';
 import { messageOfChange } from './api/describe-move.js';
+import { backupLabels } from './backups/labels.js';
 import { backupLabelsOf } from './backups/settings.js';
+import { shellWarnings } from './backups/shell-syntax.js';
 import { replicaName } from './changes/group.js';
 import { endedProtectionWarnings } from './ended-protection.js';
 import { leftOutOfSpec } from './mounts/left-out.js';
@@ -13,7 +15,9 @@ import { wordsOf } from './move-words.js';
 
 export const volumeDataRules: ServiceRules = {
   specWarnings: (spec, view) =>
-    backupLabelsOf(view, spec) !== undefined ? leftOutOfSpec(view, 'the backup', spec) : [],
+    backupLabelsOf(view, spec) !== undefined
+      ? [...leftOutOfSpec(view, 'the backup', spec), ...shellWarnings(spec.Labels[backupLabels.command.name])]
+      : [],
   lossWarnings: endedProtectionWarnings,
   shownTask(task, view) {
     if (task.Status === null || isFinal(task.Status.State)) return task;

@@ -1,14 +1,17 @@
 // Removing snapshots locks a repository exclusively. So backups that share one only report what has expired, and one work removes it all afterwards.
+
 import { isDeepStrictEqual } from 'node:util';
 import { updateIfUnchanged } from '../../../manager/replicated-store/optimistic-updates.js';
 import { isEnabled } from '../../../model/feature-level.js';
 import { newID } from '../../../model/ids.js';
 import type { Random } from '../../../model/random.js';
+import { isRehearsal } from '../../../model/recovery.js';
 import type { BackupRepository, BackupRun, OperationInit, VolumeBackup, VolumeWork } from '../../../model/types.js';
 import type { View } from '../../../store/view.js';
 import { removeWork } from '../changes/progress.js';
 import { hasWorkEnded } from '../work/states.js';
 import { isFolder } from './labels.js';
+import { damageOf } from './verification/checks.js';
 
 /** After it, a repository that is never idle is locked all the same. */
 const deferral_ms_max = 6 * 3_600_000;
@@ -22,7 +25,7 @@ export const pendingRemovals = (run: BackupRun | null): string[] =>
 
 /** The next step, for a state in which runs have none. `isDue` as in the controller. */
 export function planDeferredRetention(view: View, isDue: (at_ms: number) => boolean, random: Random): OperationInit[] {
-  if (!isEnabled('volume-recovery', view.cluster())) return [];
+  if (!isEnabled('volume-recovery', view.cluster()) || isRehearsal(view.cluster())) return [];
   const records = [...view.list('VolumeBackup')];
   const works = [...view.list('VolumeWork')].filter(({ Action }) => Action !== 'snapshots');
   const waiting = records.flatMap(({ Run }) => (Run?.WorkID === '' ? Run : []));
@@ -37,7 +40,9 @@ export function planDeferredRetention(view: View, isDue: (at_ms: number) => bool
     if (Action === 'forget' && (hasWorkEnded(Status) || !isUp(NodeID) || isDue(Date.parse(CreatedAt) + removal_ms_max)))
       return [removeWork(work), ...records.flatMap((record) => recordRemoval(record, work))];
   }
-  const pending = records.filter(({ Last }) => pendingRemovals(Last).length > 0 && isUp(Last!.NodeID));
+  const pending = records.filter(
+    (one) => pendingRemovals(one.Last).length > 0 && isUp(one.Last!.NodeID) && damageOf(view, one) === '',
+  );
   for (const { Last, RetentionDeferredAt } of pending) {
     const { Repository, NodeID } = Last!;
     if (works.some((work) => work.Action === 'forget' && work.Repository?.Location === Repository!.Location)) continue;

@@ -18,14 +18,3 @@ export function historiesOf(view: View, nodeID: string, names: readonly string[]
 /** Those that volumes continue when the snapshot is restored. */
 export const historiesOfSnapshot = ({ Volumes, Histories, Time }: BackupSnapshot): Record<string, string> =>
   Object.fromEntries(Volumes.map((name) => [name, Histories[name] ?? Time]));
-
-/** A snapshot of 0.3.0 names no history. It belongs to one that had begun by its time. */
-export function isInHistory({ Histories, Time }: BackupSnapshot, volume: string, history: string | undefined): boolean {
-  if (history === undefined) return true;
-  return Histories[volume] === undefined ? Date.parse(Time) >= Date.parse(history) : Histories[volume] === history;
-}
-
-/** Whether retention counts `earlier` together with `snapshot`. */
-export const sharesHistory = (earlier: BackupSnapshot, snapshot: BackupSnapshot): boolean =>
-  earlier.Series === snapshot.Series &&
-  snapshot.Volumes.every((name) => isInHistory(earlier, name, snapshot.Histories[name]));

@@ -49,16 +49,9 @@ const parseKeep = expecting(`numbers from 1 for some of ${periods.join(', ')}, s
   return isValid ? Object.fromEntries(pairs.map(([key, count]) => [key, Number(count)])) : undefined;
 });
 
-/** Within a word, as in a password or a URL, most of these characters are meant literally. */
-const shellSyntax = /&&|\|\||\s(?:[|<]|[\d&]?>)|[|;]\s|^\s*\w+=/;
-const quotedText = /\\.|'[^']*'|"(?:\\.|[^"\\])*"/gs;
-/** Any command that fails must fail the backup. Not every shell has pipefail. */
-const strictShell = 'set -e; (set -o pipefail) 2>/dev/null && set -o pipefail; ';
-
 const parseCommand = expecting('a command with its arguments, quoted as for a shell', (text) => {
   const words = splitWords(text);
-  if (!words[0]) return undefined;
-  return shellSyntax.test(text.replace(quotedText, '.')) ? ['sh', '-c', strictShell + text] : words;
+  return words[0] ? words : undefined;
 });
 
 const secretName = matching(/^[A-Za-z0-9][\w.-]{0,63}$/, 'the name of a secret');

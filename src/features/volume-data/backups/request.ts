@@ -2,7 +2,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { updateIfUnchanged } from '../../../manager/replicated-store/optimistic-updates.js';
 import { complete } from '../../../model/encoding/codec.js';
 import { ShoalError } from '../../../model/errors.js';
-import { isEnabled, levelOf, supportedLevelOf } from '../../../model/feature-level.js';
+import { isEnabled } from '../../../model/feature-level.js';
 import { newID } from '../../../model/ids.js';
 import type { Random } from '../../../model/random.js';
 import type { BackupRepository, BackupRun, OperationInit, Volume, VolumeBackup } from '../../../model/types.js';
@@ -11,13 +11,11 @@ import { nameOfVolume } from '../../../model/volume/storage.js';
 import type { View } from '../../../store/view.js';
 import { recordOf } from './controller.js';
 import { backupLabels } from './labels.js';
+import { whyTooOld } from './old-nodes.js';
 import { withLabels } from './planned-runs.js';
 import { obstacleTo } from './runs.js';
 import { backupLabelsOf, type RunSettings, settingsOf } from './settings.js';
 import { isDumpOnly, Subjects } from './subjects.js';
-
-/** A manual backup often follows a mistake. Unless it is given a policy, it spares recent snapshots whatever the cluster's setting. */
-export const manualKeepWithin_ms = 48 * 3_600_000;
 
 /** What is undefined comes from the labels of the volume's service. */
 export interface BackupRequest {
@@ -63,12 +61,10 @@ export function requestBackup(
   }
   const obstacle = obstacleTo(view, known);
   if (obstacle !== undefined) throw new ShoalError('failed-precondition', `cannot back up ${name}: ${obstacle}`);
-  const isSupported = supportedLevelOf(view.get('Node', known.NodeID)!) >= levelOf('volume-recovery');
-  if (IsAccepted && !(isSupported && isEnabled('volume-recovery', view.cluster())))
+  if (IsAccepted && (whyTooOld(view, known.NodeID) || !isEnabled('volume-recovery', view.cluster())))
     throw new ShoalError('not-supported', "--accept needs shoal 0.4.0 or newer on all managers and the volume's node");
   const Run = complete('BackupRun', { ID: newID(random), RequestedAt: new Date(now_ms).toISOString(), ...settings });
-  const KeepWithinMilliseconds = request.keep ? 0 : manualKeepWithin_ms;
-  const record = { ...known, Run: { ...Run, IsAccepted, KeepWithinMilliseconds } };
+  const record = { ...known, Run: { ...Run, IsAccepted } };
   return { record, operations: writeRecord(record) };
 }
 

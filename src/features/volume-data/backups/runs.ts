@@ -14,16 +14,19 @@ import type { View } from '../../../store/view.js';
 import { replicaName, tasksOfGroup } from '../changes/group.js';
 import { nodeObstacle } from '../changes/obstacles.js';
 import { volumeDataLabels } from '../labels.js';
+import { damagedRepositoryText } from '../machine/backup-machine.js';
 import { directoryObstacle } from '../mounts/aliased-volumes.js';
 import { awaitsVolumeBackups } from './cluster-state.js';
 import { pendingRemovals } from './deferred-retention.js';
 import { historiesOf } from './history.js';
 import { backupLabels, isFolder } from './labels.js';
+import { whyTooOld } from './old-nodes.js';
 import { overdueAfter } from './planned-runs.js';
 import { seriesOf } from './series.js';
+import { isCoveredImplicitly } from './settings.js';
 import { isClusterState } from './state-snapshots.js';
 import { type BackupSubject, isDumpOnly } from './subjects.js';
-import { damagedRepositoryText, repositoryCheckOf } from './verification/checks.js';
+import { damageOf, repositoryCheckOf } from './verification/checks.js';
 
 // A run waits, then has work on the node of its volumes, then ends. The controller removes the work and the staged copy once no run names them.
 
@@ -44,15 +47,15 @@ export function watchRun(view: View, record: VolumeBackup, run: BackupRun, now: 
   const work = view.get('VolumeWork', run.WorkID);
   const { State, Err = '', Warning = '', Snapshots: [snapshot] = [], PauseMilliseconds = 0 } = work?.Status ?? {};
   const { ID: SnapshotID = '', Size = 0, Suspicion = '' } = snapshot ?? {};
-  const saved = { SnapshotID, Size, Suspicion, PauseMilliseconds, Expired: work?.Status?.Expired ?? [] };
-  if (State === 'done' && snapshot !== undefined) return endRun(record, run, now, { ...saved, Error: Warning });
+  const { Expired = [], Damage = '' } = work?.Status ?? {};
+  const saved = { SnapshotID, Size, Suspicion, PauseMilliseconds, Expired, Damage };
   // A snapshot that is saved is good, whatever happens afterwards.
   const fail = (why: string) =>
-    endRun(record, run, now, {
-      ...saved,
-      Damage: work?.Status?.Damage ?? '',
-      Error: snapshot ? `older backups were not removed: ${why}` : why,
-    });
+    endRun(record, run, now, { ...saved, Error: snapshot ? `older backups were not removed: ${why}` : why });
+  if (State === 'done' && snapshot !== undefined) {
+    const tooOld = Object.keys(run.Keep).length > Object.keys(work!.Backup!.Keep).length && whyTooOld(view, run.NodeID);
+    return tooOld ? fail(`${tooOld} to spare recent ones`) : endRun(record, run, now, { ...saved, Error: Warning });
+  }
   if (run.IsCancelled) return fail('it was cancelled');
   const holding = changesOf(view, record).find(holdsTasks);
   if (holding !== undefined)
@@ -82,9 +85,9 @@ export function startRun(
   if (change !== undefined) return awaiting(`the end of a ${change.Kind}`);
   const obstacle = obstacleTo(view, record);
   if (obstacle !== undefined) return fail(obstacle);
-  const check = repositoryCheckOf(view, record);
-  if (check?.Damage && !check.IsRepaired) return fail(damagedRepositoryText);
-  const Keep = check?.Damage ? {} : run.Keep; // retention could keep damaged snapshots in place of sound ones
+  const [tooOld, IsRepositoryDamaged] = [whyTooOld(view, record.NodeID), damageOf(view, record) !== ''];
+  if (tooOld && IsRepositoryDamaged && !repositoryCheckOf(view, record)?.IsRepaired)
+    return fail(`${damagedRepositoryText}; to back up meanwhile, ${tooOld}`);
   if (awaitsVolumeBackups(view, record, isDue)) return awaiting('the backups of volumes');
   const { NodeID, Stack } = record;
   const { Repository, Command, IsAccepted } = run;
@@ -95,7 +98,7 @@ export function startRun(
   if (onNode.some(({ Backup }) => Backup?.Series === Series) || !isDue(nextTurn_ms(onNode, now)))
     return awaiting(`another backup on ${nodeNameByID(view, NodeID)}`);
   const hasHadOne = hasHadBackups(record, Repository?.Location ?? '');
-  const hasMovedAway = hasHadOne && isFolder(record.Location) && record.LastGood!.NodeID !== NodeID;
+  const hasMovedAway = !tooOld && hasHadOne && isFolder(record.Location) && record.LastGood!.NodeID !== NodeID;
   const ExpectsRepository = hasHadOne && !hasMovedAway;
   // Two that create one repository at once would damage it: restic has no lock for that.
   const mayCreateIt = (work: VolumeWork) =>
@@ -111,12 +114,14 @@ export function startRun(
     Mountpoint: '',
   }));
   const keepWithin_ms = clusterSetting(backupLabels.keepWithin, view.cluster());
+  const Keep = tooOld && (keepWithin_ms > 0 || IsRepositoryDamaged) ? {} : run.Keep;
   const work = complete('VolumeWork', {
     ...{ ID, Action: 'backup', NodeID, Stack, Volumes, CopyID: isDump ? '' : ID, Repository },
     Backup: {
-      ...{ Series, Command, TaskID, Keep, ExpectsRepository, IsAccepted },
+      ...{ Series, Command, TaskID, Keep, ExpectsRepository, IsAccepted, IsRepositoryDamaged },
+      MayBeEmpty: record.Location !== '' && isCoveredImplicitly(view.byName('Service', record.ServiceName)?.Spec),
       Histories: historiesOf(view, NodeID, record.Volumes),
-      KeepWithinMilliseconds: Math.max(run.KeepWithinMilliseconds, keepWithin_ms),
+      KeepWithinMilliseconds: keepWithin_ms,
       FormerNode: hasMovedAway ? nodeNameByID(view, record.LastGood!.NodeID) : '',
     },
     Rate: volumeDataLabels.rate.read(view.cluster()?.Spec?.Labels),

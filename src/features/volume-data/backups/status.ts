@@ -1,16 +1,19 @@
 import { type FeatureStatus, newProblem } from '../../../manager/status/judgement.js';
 import { messageOf } from '../../../model/errors.js';
-import { nodeNameByID } from '../../../model/node/node-names.js';
+import { nodeNameByID, nodeReference } from '../../../model/node/node-names.js';
+import { isRehearsal } from '../../../model/recovery.js';
 import type { Problem } from '../../../model/status/report.js';
 import { joinedNames } from '../../../model/text.js';
 import type { VolumeBackup } from '../../../model/types.js';
 import { shortTime } from '../../../model/wording.js';
 import type { View } from '../../../store/view.js';
 import { endedBackups } from './ended-backups.js';
+import { shortSnapshotID } from './labels.js';
 import { isOverdue, retryTime } from './planned-runs.js';
 import { obstacleTo } from './runs.js';
 import { backupLabelsOf, settingsOf } from './settings.js';
 import { isClusterState } from './state-snapshots.js';
+import { isInRepositoryOf } from './verification/checks.js';
 
 /** No later run may come that would end the problem of one by hand. */
 const failureShown_ms = 3_600_000;
@@ -51,7 +54,22 @@ function whyUnusable(view: View, { ServiceName, Location }: VolumeBackup): strin
   }
 }
 
+const nodeArgument = (view: View, { NodeID }: VolumeBackup) => nodeReference(view, view.get('Node', NodeID)!);
+
+/** Restores the last good snapshot, or lists the snapshots if none is known in this repository. */
+function recoveryCommand(view: View, record: VolumeBackup): string {
+  const [{ LastGood, Volumes, NodeID }, node] = [record, nodeArgument(view, record)];
+  // The service may have gained the others since.
+  const name =
+    Volumes.find((one) => (view.volumeOn(NodeID, one)?.CreatedAt ?? '') < (LastGood?.EndedAt ?? '')) ?? Volumes[0];
+  if (!LastGood || !isInRepositoryOf(record, LastGood)) return `shoal volume backups --node ${node} ${name}`;
+  const id = shortSnapshotID(LastGood.SnapshotID);
+  const mode = LastGood.Command.length > 0 ? `--snapshot ${id} --as ${name}-${id}` : '--force';
+  return `shoal volume restore ${mode} --from ${node} ${name}`;
+}
+
 function problemsOf(view: View, record: VolumeBackup, now_ms: number): Problem[] {
+  if (isRehearsal(view.cluster())) return [];
   const { ID, Last, LastGood, Run, Volumes, ServiceName: service } = record;
   const isRecent = record.Schedule !== '' || now_ms - Date.parse(Last?.EndedAt ?? '') < failureShown_ms;
   const failure = Last?.Error && isRecent && !(Last.IsCancelled && Last.SnapshotID === '') ? Last : undefined;
@@ -60,14 +78,14 @@ function problemsOf(view: View, record: VolumeBackup, now_ms: number): Problem[]
   if (!suspect && failure === undefined && unusable === undefined && !isOverdue(record, now_ms)) return [];
   const [subject, node] = [subjectOf(record), record.NodeID && nodeNameByID(view, record.NodeID)];
   const Facts = { volumes: Volumes.join(','), ...(service && { service }), ...(node && { node }) };
-  const command = (flags: string) =>
-    isClusterState(record) && flags === ''
-      ? 'shoal swarm backup'
-      : obstacleTo(view.all ?? view, record) === undefined
-        ? `shoal volume backup ${flags}--node ${node} ${Volumes[0]}`
-        : '';
+  const obstacle = obstacleTo(view.all ?? view, record);
+  const command = (flags: string) => {
+    if (isClusterState(record) && flags === '') return 'shoal swarm backup';
+    return obstacle ? '' : `shoal volume backup ${flags}--node ${nodeArgument(view, record)} ${Volumes[0]}`;
+  };
   const Command = record.Location === '' ? '' : command('');
   const good = LastGood ? `The last good one is from ${shortTime(LastGood.StartedAt)}.` : 'There is no good one yet.';
+  const impossible = obstacle && `No backup is possible now: ${obstacle}.`;
   const problems: Problem[] = [];
   if (unusable !== undefined) {
     const Remedy = 'Create the secret, or correct the label that names it.';
@@ -77,16 +95,18 @@ function problemsOf(view: View, record: VolumeBackup, now_ms: number): Problem[]
     );
   }
   if (suspect) {
-    problems.push(
-      newProblem('volume-backup-suspect', ID, {
+    const accept = { Remedy: 'Only if the data is as it should be, accept it:', Command: command('--accept ') };
+    problems.push({
+      ...newProblem('volume-backup-suspect', ID, {
         Severity: LastGood ? 'error' : 'warning',
         Message: `The last backup of ${subject} looks wrong, so retention is stopped`,
         Details: suspect.Suspicion,
-        Remedy: `${good} Look at the data, and restore it if some is lost. Accept it only if it is as it should be.`,
-        Command: command('--accept '),
+        Remedy: obstacle ? good : `${good} If data is lost, get it back from an earlier snapshot:`,
+        Command: obstacle ? '' : recoveryCommand(view, record),
         Facts,
       }),
-    );
+      Alternatives: obstacle ? [] : [accept],
+    });
   }
   if (failure !== undefined) {
     const retry = retryTime(record) && ` It is retried at ${shortTime(retryTime(record))}.`;
@@ -96,7 +116,7 @@ function problemsOf(view: View, record: VolumeBackup, now_ms: number): Problem[]
         Severity: 'warning',
         Message: isMade ? `Old backups of ${subject} were not removed` : `The last backup of ${subject} has failed`,
         Details: failure.Error,
-        Remedy: `${isMade ? 'The new one is good.' : good} Mend the cause, and back up again.${retry}`,
+        Remedy: `${isMade ? 'The new one is good.' : good} ${impossible ?? `Fix the cause, and back up again.${retry}`}`,
         Command,
         Facts,
       }),
@@ -109,7 +129,7 @@ function problemsOf(view: View, record: VolumeBackup, now_ms: number): Problem[]
         Severity: 'error',
         Message: `Two planned times have passed without a backup of ${subject}`,
         Details: Run ? pending : '',
-        Remedy: `${good} ${Run?.WorkID ? 'If the run hangs, cancel it.' : 'Back up now.'}`,
+        Remedy: `${good} ${Run?.WorkID ? 'If the run hangs, cancel it.' : (impossible ?? 'Back up now.')}`,
         Command: Run?.WorkID ? command('--cancel ') : Command,
         Facts,
       }),

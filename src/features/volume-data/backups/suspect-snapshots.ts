@@ -2,7 +2,6 @@
 import type { BackupSnapshot } from '../../../model/types.js';
 import { formatBytes } from '../../../model/units.js';
 import { shortTime } from '../../../model/wording.js';
-import { isInHistory, sharesHistory } from './history.js';
 
 /** What a new snapshot is compared with. */
 export interface Baseline {
@@ -10,13 +9,14 @@ export interface Baseline {
   snapshots: readonly BackupSnapshot[];
   /** As in BackupOrder. */
   formerNode?: string;
+  mayBeEmpty?: boolean;
 }
 
 type Subject = Pick<BackupSnapshot, 'Series' | 'Volumes' | 'IsDump'>;
 
 export const isGood = ({ Suspicion }: BackupSnapshot): boolean => Suspicion === '';
 
-export const snapshotName = ({ ID = '', Time }: { ID?: string; Time?: string }): string =>
+export const snapshotTitle = ({ ID = '', Time }: { ID?: string; Time?: string }): string =>
   `${ID.slice(0, 8)} (${shortTime(Time)})`;
 
 /** Whether both have data of one replica in one cluster, also if it has gained or lost a volume in between. */
@@ -28,20 +28,32 @@ export function isAlternative(one: Subject, other: Subject): boolean {
   );
 }
 
+/** A snapshot of 0.3.0 names no history. It belongs to one that had begun by its time. */
+function isInHistory({ Histories, Time }: BackupSnapshot, volume: string, history: string | undefined): boolean {
+  if (history === undefined) return true;
+  return Histories[volume] === undefined ? Date.parse(Time) >= Date.parse(history) : Histories[volume] === history;
+}
+
+/** Whether retention counts `earlier` together with `snapshot`. */
+export const sharesHistory = (earlier: BackupSnapshot, snapshot: BackupSnapshot): boolean =>
+  earlier.Series === snapshot.Series &&
+  snapshot.Volumes.every((name) => isInHistory(earlier, name, snapshot.Histories[name]));
+
 /** Why the snapshot looks wrong; '' if it does not. */
-export function findSuspicion(snapshot: BackupSnapshot, { snapshots, formerNode }: Baseline): string {
+export function findSuspicion(snapshot: BackupSnapshot, { snapshots, formerNode, mayBeEmpty }: Baseline): string {
   const previous = snapshots.findLast((one) => sharesHistory(one, snapshot));
   // Messages that were accepted come again with other times and counts.
   const [errors, accepted] = [snapshot, previous].map((one) => one?.DumpErrors.replace(/\d+/g, ''));
-  if (errors && errors !== accepted) return `the backup command printed errors: ${snapshot.DumpErrors}`;
-  if (snapshot.Size === 0 && previous?.Size !== 0) return 'it is empty';
+  if (errors && errors !== accepted) return `the backup command had errors: ${snapshot.DumpErrors}`;
+  if (snapshot.Size === 0 && previous?.Size !== 0 && !mayBeEmpty) return 'it is empty';
   if (formerNode && snapshots.length === 0)
     return `the repository directory on this node lacks the backups made on ${formerNode}; if it is a network share, mount it`;
   for (const name of snapshot.Volumes) {
     const earlier = snapshots.filter(({ Volumes }) => Volumes.includes(name));
     const last = earlier.findLast((one) => isInHistory(one, name, snapshot.Histories[name]));
-    if (earlier.length > 0 && last === undefined)
-      return `the volume ${name} was created anew, without the data of snapshot ${snapshotName(earlier.at(-1)!)}`;
+    const withData = earlier.findLast(({ Sizes, Size }) => (Sizes[name] ?? Size) > 0);
+    if (withData && last === undefined)
+      return `the volume ${name} was created anew, without the data of snapshot ${snapshotTitle(withData)}`;
     const shrinkage = describeShrinkage(name, last?.Sizes[name], snapshot.Sizes[name]);
     if (shrinkage) return shrinkage;
   }
@@ -62,11 +74,11 @@ export function preferredSnapshots(snapshots: readonly BackupSnapshot[]): Backup
 export function snapshotWarnings(snapshots: readonly BackupSnapshot[], chosen: BackupSnapshot): string[] {
   const alternatives = snapshots.filter((one) => isAlternative(one, chosen));
   const newest = alternatives.at(-1) ?? chosen;
-  if (!isGood(chosen)) return [`snapshot ${snapshotName(chosen)} looks wrong: ${chosen.Suspicion}`];
+  if (!isGood(chosen)) return [`snapshot ${snapshotTitle(chosen)} looks wrong: ${chosen.Suspicion}`];
   if (!isGood(newest))
-    return [`skipped the newer snapshot ${snapshotName(newest)}, which looks wrong: ${newest.Suspicion}`];
+    return [`skipped the newer snapshot ${snapshotTitle(newest)}, which looks wrong: ${newest.Suspicion}`];
   // Those of 0.3.0 were never judged.
   const unjudged = alternatives.filter(({ Histories }) => Object.keys(Histories).length === 0);
   const larger = unjudged.includes(chosen) && unjudged.findLast(({ Size }) => describeShrinkage('', Size, chosen.Size));
-  return larger ? [`snapshot ${snapshotName(chosen)} has less than half the size of ${snapshotName(larger)}`] : [];
+  return larger ? [`snapshot ${snapshotTitle(chosen)} has less than half the size of ${snapshotTitle(larger)}`] : [];
 }

@@ -1,12 +1,18 @@
 import type { BackupAccess, BackupSnapshot, RepositoryCheckOrder, VerifyCommand } from '../../../model/types.js';
 import type { Baseline } from '../backups/suspect-snapshots.js';
 
+/** The end of a command's output is stored in the cluster's state. */
+export const output_max = 8_000;
+
+/** Without the findings, which may name the files of any stack. */
+export const damagedRepositoryText = 'the repository is damaged: repair it with "shoal volume check --repair"';
+
 /**
  * What a node can do with repositories of backups. All calls throw ShoalError with a message for users that has neither password nor credentials,
  * end within a bounded time once their signal is aborted, and may be repeated after a crash at any point.
  */
 export interface BackupMachine {
-  /** Throws unless backups can be saved in it. `mayCreate`: one that does not exist is created; two nodes must not do that at once. Resolves as `list` does. */
+  /** Throws unless backups can be saved in it. `mayCreate`: one that does not exist is created; two nodes must not do that at once. Resolves as `list` does; damage is a finding. */
   prepare(use: RepositoryUse, options: { series: string; mayCreate: boolean }): Promise<BackupSnapshot[]>;
 
   /** Makes one snapshot. If it throws, there is none, or one that has all the data. */
@@ -38,6 +44,8 @@ export interface RepositoryUse {
   access: BackupAccess;
   /** Bytes a second; 0: no limit. */
   rate: number;
+  /** No cache is used then, and `save` reads its snapshot back. */
+  isDamaged?: boolean;
   signal: AbortSignal;
   /** Of `save` and `restore`. `total_bytes` is 0 while it is not known. */
   onProgress(progress: { done_bytes: number; total_bytes: number }): void;

@@ -4,7 +4,7 @@ import { getOrAdd } from '../../../model/collections.js';
 import { codeOf, messageOf, ShoalError } from '../../../model/errors.js';
 import type { BackupAccess, BackupSnapshot } from '../../../model/types.js';
 import { isClusterState, passphraseOf, stateName } from '../backups/state-snapshots.js';
-import { snapshotName } from '../backups/suspect-snapshots.js';
+import { snapshotTitle } from '../backups/suspect-snapshots.js';
 import type { BackupMachine, RepositoryUse } from '../machine/backup-machine.js';
 
 /** Reads repositories for one request, on a machine that is in no cluster yet. It writes nothing, not even a lock. */
@@ -33,7 +33,7 @@ export class RepositoryReader {
       throw new ShoalError('not-found', `${location} has no snapshot ${id && `${id} `}of a cluster state; ${advice}`);
     }
     if (newest.length > 1) {
-      const lines = newest.map((one) => `\n  ${snapshotName(one)}  cluster ${one.Series.split('@').at(-1)}`);
+      const lines = newest.map((one) => `\n  ${snapshotTitle(one)}  cluster ${one.Series.split('@').at(-1)}`);
       throw new ShoalError(
         'invalid-argument',
         `${location} has several cluster states; choose one with --snapshot:${lines.join('')}`,

@@ -1,10 +1,9 @@
 import { messageOf, ShoalError } from '../../../model/errors.js';
 import type { BackupRepository, BackupSnapshot } from '../../../model/types.js';
 import { volumeNamesOf } from '../../../model/volume/copies.js';
-import { sharesHistory } from '../backups/history.js';
 import { expiredSnapshots } from '../backups/retention.js';
 import { isClusterState } from '../backups/state-snapshots.js';
-import { isAlternative, isGood } from '../backups/suspect-snapshots.js';
+import { isAlternative, isGood, sharesHistory } from '../backups/suspect-snapshots.js';
 import type { RepositoryUse } from '../machine/backup-machine.js';
 import { takeConsistentState } from '../work/consistent-state.js';
 import type { WorkContext } from '../work/work-context.js';
@@ -19,6 +18,11 @@ export async function backUp(context: WorkContext): Promise<void> {
   const order = given(work.Backup, 'what to back up');
   const { Series, Command, TaskID, ExpectsRepository } = order;
   const { backups, use } = open(context, work.Repository);
+  use.isDamaged = order.IsRepositoryDamaged;
+  use.onFinding = (damage) => {
+    use.isDamaged = true;
+    report(damage);
+  };
   // First, so that no task stands still for a backup that cannot be saved.
   const earlier = await backups.prepare(use, { series: Series, mayCreate: !ExpectsRepository });
   const isDump = Command.length > 0;
@@ -34,11 +38,14 @@ export async function backUp(context: WorkContext): Promise<void> {
     volumes: volumeNamesOf(work),
     source,
     histories: order.Histories,
-    baseline: order.IsAccepted ? undefined : { snapshots: good, formerNode: order.FormerNode },
+    baseline: order.IsAccepted
+      ? undefined
+      : { snapshots: good, formerNode: order.FormerNode, mayBeEmpty: order.MayBeEmpty },
   };
   const snapshot = await (isClusterState(subject) ? saveState(context, use, request) : backups.save(use, request));
   report({ Snapshots: [snapshot], DoneBytes: snapshot.Size, TotalBytes: snapshot.Size });
-  if (!isGood(snapshot) || !Object.values(order.Keep).some((count) => count > 0)) return;
+  // After damage, retention could keep incomplete snapshots in the place of sound ones.
+  if (use.isDamaged || !isGood(snapshot) || !Object.values(order.Keep).some((count) => count > 0)) return;
   await applyRetention(context, [...earlier.filter((one) => sharesHistory(one, snapshot)), snapshot]).catch((error) => {
     report({ Warning: `older backups were not removed: ${messageOf(error)}` });
   });

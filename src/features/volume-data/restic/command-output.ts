@@ -6,7 +6,9 @@ import { LogFrameDecoder, stdoutStream } from '../../../model/encoding/log-frame
 import { ShoalError } from '../../../model/errors.js';
 import { labelNames } from '../../../worker/container/labels.js';
 import { isRefusedAsPaused } from '../../../worker/engine/run-command.js';
+import { noShellText } from '../backups/shell-syntax.js';
 import type { EngineCalls } from '../machine/engine-calls.js';
+import { stopExec } from './stop-exec.js';
 
 const frame_bytes_max = 16 * 1024 * 1024;
 const complaint_bytes_max = 500;
@@ -39,9 +41,14 @@ export async function readCommandOutput(engine: EngineCalls, clock: Clock, run: 
   });
   if (container === undefined) throw new ShoalError('unavailable', 'the task for the backup command does not run');
   const { Id, socket } = await startCommand(engine, clock, container.Id, run);
-  const output = await copyOutput(socket, clock, run);
-  type Exec = { Running: boolean; ExitCode: number | null };
-  const { Running, ExitCode } = await engine.request<Exec>('an exec', 'GET', `/exec/${Id}/json`);
+  type Exec = { Running: boolean; ExitCode: number | null; Pid: number };
+  const inspect = () => engine.request<Exec>('an exec', 'GET', `/exec/${Id}/json`);
+  const output = await copyOutput(socket, clock, run).catch(async (error) => {
+    const { Running, Pid } = await inspect();
+    if (Running) await stopExec(clock, container.Id, Pid);
+    throw error;
+  });
+  const { Running, ExitCode } = await inspect();
 
   const failure = (what: string, said = output.complaint) =>
     new ShoalError('unavailable', `the backup command ${what}${said === '' ? '' : `: ${said}`}`);
@@ -52,7 +59,8 @@ export async function readCommandOutput(engine: EngineCalls, clock: Clock, run: 
   if (output.bytes === 0) throw failure('printed nothing; it must write the data to its standard output');
   if (output.mayBeCut) throw failure('ended while this node stalled, so the end of its output may be lost', '');
   // Some programs, such as redis-cli, print an error in the place of the data, and succeed.
-  const inOutput = output.bytes <= complaint_bytes_max ? errorLines(output.beginning) : [];
+  const misuse = run.command.some((word) => /^(?:&&|\d?>>?(?:[/&]\S+)?)$/.test(word)) ? [noShellText] : [];
+  const inOutput = output.bytes <= complaint_bytes_max ? [...misuse, ...errorLines(output.beginning)] : [];
   return [...output.errors, ...inOutput].join('; ').slice(0, complaint_bytes_max);
 }
 

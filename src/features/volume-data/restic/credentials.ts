@@ -16,7 +16,7 @@ const s3Variables = [
   ),
 ];
 
-/** AWS's own files spell the names otherwise: `aws_access_key_id`, `AccessKeyId`, `Access key ID`, `region`. */
+/** AWS's own files spell the names otherwise: `aws_access_key_id`, `Access key ID`, `region`. */
 const plainName = (name: string) => name.toLowerCase().replace(/^aws_(default_)?|[_ ]/g, '');
 const s3VariableOf = (name: string) => s3Variables.find((one) => plainName(one) === plainName(name));
 
@@ -59,14 +59,9 @@ function readS3(text: string): RepositoryCredentials {
   return { environment, ...(certificates && { certificates }) };
 }
 
-/** From an environment file, `~/.aws/credentials`, the CSV file of AWS's console, or the JSON of its CLI. */
+/** From an environment file, `~/.aws/credentials`, or the CSV file of AWS's console. */
 function readS3Settings(lines: [string, number][]): [name: string, value: string][] {
   const [first = '', ...rest] = lines.map(([line]) => line).filter((line) => !line.startsWith(';'));
-  if (first.startsWith('{'))
-    return [...[first, ...rest].join('').matchAll(/"(\w+)"\s*:\s*"([^"\0]*)"/g)].map(([, name, value]) => [
-      name!,
-      value!.replaceAll('\\/', '/'),
-    ]);
   if (/access key id/i.test(first) && !first.includes('=')) {
     const [names = [], values = [], ...others] = [first, ...rest]
       .filter((row) => /\w/.test(row))

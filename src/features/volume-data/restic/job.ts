@@ -29,6 +29,7 @@ export interface RepositoryAccess extends RepositoryCredentials {
   /** Bytes a second; 0: no limit. */
   rate: number;
   isReadOnly?: boolean;
+  isDamaged?: boolean;
 }
 
 export interface RepositoryCredentials {

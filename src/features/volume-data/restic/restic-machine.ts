@@ -74,6 +74,7 @@ export class ResticMachine implements BackupMachine {
 
   async forget(use: RepositoryUse, series: string, snapshotIDs: readonly string[]): Promise<void> {
     await this.#run(use, { task: { is: 'forget', snapshotIDs }, subject: series });
+    this.parts.log.info('removed expired snapshots', { repository: use.location, snapshots: snapshotIDs.join() });
   }
 
   list(use: RepositoryUse): Promise<BackupSnapshot[]> {
@@ -129,13 +130,13 @@ export class ResticMachine implements BackupMachine {
   }
 
   async #run(use: RepositoryUse, container: JobContainer): Promise<BackupSnapshot[]> {
-    const { location: name, access, rate } = use;
+    const { location: name, access, rate, isDamaged = false } = use;
     const { task, dump } = container;
     const credentials = readCredentials(kindOf(name), access.Credentials);
     const { running, location } = await this.#reach(use, container);
     const repository = { name, location, password: Buffer.from(access.Password).toString('base64'), rate };
     try {
-      const job = { repository: { ...repository, ...credentials, isReadOnly: access.IsReadOnly }, task };
+      const job = { repository: { ...repository, ...credentials, isReadOnly: access.IsReadOnly, isDamaged }, task };
       return await runJob(running.channel, job, { use, clock: this.parts.clock, dump });
     } finally {
       await running.stop();

@@ -18,7 +18,7 @@ import type {
 } from '../../../model/types.js';
 import type { Commit } from '../../../store/view.js';
 import { accessFor } from '../backups/access.js';
-import { output_max } from '../backups/verification/checks.js';
+import { output_max } from '../machine/backup-machine.js';
 import { withCurrentAliases } from '../mounts/aliased-volumes.js';
 import { hasWorkEnded } from './states.js';
 

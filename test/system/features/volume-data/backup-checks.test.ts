@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { backupCheckController } from '../../../../src/features/volume-data/backups/verification/controller.js';
+import { updateIfUnchanged } from '../../../../src/manager/replicated-store/optimistic-updates.js';
 import { seededRandom } from '../../../../src/model/random.js';
 import { splitWords } from '../../../../src/model/shell-words.js';
 import type { Problem } from '../../../../src/model/status/report.js';
@@ -26,7 +27,7 @@ describe('verification of backups', () => {
   const metric = async (name: string) =>
     Number(
       new RegExp(`^shoal_volume_backup_${name}_timestamp_seconds\\S+ (.*)$`, 'm').exec(
-        (await api.call('GET', '/metrics')).text,
+        (await api.call('GET', '/shoal/metrics')).text,
       )?.[1],
     );
 
@@ -62,8 +63,13 @@ describe('verification of backups', () => {
     api.commit({ Action: 'observe', Node: { ...api.backend.view.get('Node', 'n2'), ...fields } });
   }
 
+  function changeCluster(fields: object): void {
+    api.commit(updateIfUnchanged('Cluster', { ...api.backend.view.cluster(), ...fields }));
+  }
+
   beforeEach(async () => {
     api = await new BackupCluster().start();
+    changeCluster({ InitialFeatureLevel: 5 });
     await label();
     await backUp();
   });
@@ -85,6 +91,27 @@ describe('verification of backups', () => {
     assert.deepEqual(works(), []);
   });
 
+  it('schedules no check in a cluster that 0.3.0 has created, until its owner asks', async () => {
+    changeCluster({ InitialFeatureLevel: 0 });
+    lead(week_ms);
+    assert.deepEqual(works(), []);
+    await api.shoal('swarm update --backup-check @weekly');
+    lead();
+    lead(week_ms);
+    assert.equal(works().length, 1);
+  });
+
+  it('does nothing in a rehearsal, which removes no expired snapshot either', async () => {
+    await api.shoal('swarm update --backup-verify @weekly');
+    await api.shoal('volume backup -d shop_data');
+    lead();
+    changeCluster({ IsRehearsal: true });
+    api.reportBackup({ Expired: [{ ID: 'c3' }] });
+    lead(week_ms);
+    assert.deepEqual([...api.backend.view.list('VolumeWork')], []);
+    assert.match((await api.shoal('volume check')).err, /a rehearsal checks no backups/);
+  });
+
   it('warns of a check without a result, and retries it on a manager if the node is down', async () => {
     lead(week_ms);
     changeNode2({ Status: { State: 'down' } });
@@ -96,12 +123,16 @@ describe('verification of backups', () => {
     assert.deepEqual(await codes(), []);
   });
 
-  it('fails backups into a damaged repository, and advises a repair before it offers to remove snapshots', async () => {
+  it('has backups into a damaged repository read back, and advises a repair before it offers to remove snapshots', async () => {
     const Damage = 'file "of-another-stack" is broken';
     lead(week_ms);
     report({ Damage });
-    await backUp();
-    assert.match(api.records[0]!.Last!.Error, /^the repository is damaged/);
+    const save = () => {
+      assert.equal(api.works[0]!.Backup!.IsRepositoryDamaged, true);
+      api.reportBackup();
+    };
+    const saved = await api.shoalWithSteps('volume backup shop_data', [() => lead(), save]);
+    assert.match(`${saved.code} ${saved.err}`, /^0 Warning: the repository is damaged/);
     const shop = await api.tokenOf('ci', 'operate', 'shop');
     for (const path of ['/shoal/status', '/shoal/volume-backups'])
       assert.doesNotMatch((await api.call('GET', path, undefined, shop)).text, /of-another-stack/);
@@ -127,7 +158,7 @@ describe('verification of backups', () => {
   });
 
   it('reports the damage that a backup finds, until a check passes', async () => {
-    await backUp('shop_data', { State: 'failed', Err: 'damaged', Damage: 'pack 12: does not exist' });
+    await backUp('shop_data', { Damage: 'pack 12: does not exist' });
     assert.deepEqual(await codes(), ['error backup-repository-damaged']);
     await api.shoalWithSteps('volume check', [() => report()]);
     assert.deepEqual(await codes(), []);
@@ -169,6 +200,19 @@ describe('verification of backups', () => {
     assert.match(stderr, /node2 needs Shoal 0\.4\.0 or newer/);
   });
 
+  it('lets a node of 0.3.0 neither remove recent snapshots nor save into a damaged repository', async () => {
+    changeNode2({ Description: { Hostname: 'node2', Engine: { Labels: { 'shoal.feature-level': '4' } } } });
+    await api.shoal('volume backup -d --keep last=1 shop_data');
+    lead();
+    assert.deepEqual({ ...api.works[0]!.Backup!.Keep }, {});
+    api.reportBackup();
+    assert.match(api.records[0]!.LastGood!.Error, /not removed: node2 needs Shoal 0\.4\.0/);
+    lead(week_ms);
+    report({ Damage: 'pack 12: does not exist' });
+    await backUp();
+    assert.match(api.records[0]!.Last!.Error, /^the repository is damaged/);
+  });
+
   it('refuses malformed schedules', async () => {
     assert.equal((await label({ verify: 'weekly' })).status, 400);
     for (const flag of ['check', 'verify'])
@@ -181,13 +225,12 @@ describe('verification of backups', () => {
     const refusals = [
       await verify({}, blog),
       await verify({ Snapshot: '22' }),
-      await verify({ Node: 'node3' }),
       await api.call('POST', '/shoal/backup-checks', {}, shop),
       await api.call('POST', '/shoal/backup-checks', { Repair: true }, await api.tokenOf('operator', 'operate')),
     ];
     assert.deepEqual(
       refusals.map(({ status }) => status),
-      [404, 403, 403, 403, 403],
+      [404, 403, 403, 403],
     );
     const path = `/shoal/backup-checks/${(await verify({ Command: 'ls' })).body.Runs[0].ID}`;
     assert.equal((await verify({ Command: 'another' })).status, 409);

@@ -3,7 +3,7 @@ import { spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync, mkdtempSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
-import { backupLabels } from '../../../../src/features/volume-data/backups/labels.js';
+import { verificationLabels } from '../../../../src/features/volume-data/backups/verification/labels.js';
 import { trimCaches } from '../../../../src/features/volume-data/restic/program/cache.js';
 import { updateIfUnchanged } from '../../../../src/manager/replicated-store/optimistic-updates.js';
 import { BackupCluster, backupLabelsOf, bucket } from '../../../helpers/backup-cluster.js';
@@ -48,12 +48,49 @@ describe('backup runs', () => {
     assert.match(err, /looks wrong: it is empty\nRetention is stopped/);
     await runCommand('volume backup shop_data', { State: 'failed' });
     assert.match(api.records[0]!.LastGood!.SnapshotID, /^a1/);
-    const problem = (await api.problems()).find(({ Code }) => Code === 'volume-backup-suspect')!;
-    const accepted = await runCommand(problem.Command!, {
+    const { out: status } = await api.shoal('status');
+    assert.match(status, /volume restore --force --from node2 shop_data\n.*\n.*--accept/);
+    const accepted = await runCommand(/volume backup --accept.*/.exec(status)![0], {
       Expired: [{ ID: 'c3', Time: '2030-01-01T03:00:00Z', IsRemoved: true }],
     });
     assert.match(accepted.out, /^Removed snapshot c3 \(2030-01-01T03:00:00Z\)\.$/m);
     assert.deepEqual([api.records[0]!.LastGood!.IsAccepted, await api.problems()], [true, []]);
+  });
+
+  for (const [what, settings, hasGoodOne, expected] of [
+    ['restore the files', {}, true, /restore --force/],
+    ['restore the dump beside the data', { command: 'dump' }, true, /restore --snapshot 11111111 --as/],
+    ['list the snapshots, if no good one is known', {}, false, /volume backups/],
+  ] as const) {
+    it(`that look wrong make status advise first to ${what}`, async () => {
+      await begin(settings);
+      api.reportBackup(hasGoodOne ? { Snapshots: [{ ID: '1'.repeat(64) }] } : empty);
+      api.leadAtNextTime();
+      api.reportBackup(empty);
+      api.setSnapshots({ IsDump: 'command' in settings });
+      const command = (await api.problems())[0]!.Command!;
+      assert.match(command, expected);
+      const { code, err } = await api.shoal(command.replace('shoal ', '').replace('restore', 'restore -d'));
+      assert.equal(code, 0, err);
+    });
+  }
+
+  it('are not advised for data whose node is down', async () => {
+    await begin();
+    api.reportBackup(empty);
+    api.commit({ Action: 'observe', Node: { ...api.backend.view.get('Node', 'n2'), Status: { State: 'down' } } });
+    api.leadAtNextTime();
+    const problems = (await api.problems()).filter(({ Code }) => Code!.startsWith('volume-backup'));
+    assert.equal(problems.length, 2);
+    assert.doesNotMatch(JSON.stringify(problems), /back up|shoal volume/i);
+  });
+
+  it('pass shell operators as arguments, with a warning unless they are quoted', async () => {
+    const warningsOf = async (command: string) => (await api.label(backupLabelsOf({ command }))).text;
+    assert.doesNotMatch(await warningsOf("psql -F '|' app"), /no shell/);
+    assert.match(await warningsOf('psql -F | app'), /no shell runs the backup command/);
+    api.leadAtNextTime();
+    assert.deepEqual(api.works[0]!.Backup!.Command, ['psql', '-F', '|', 'app']);
   });
 
   it('into a given repository are accepted by the printed command too', async () => {
@@ -94,12 +131,10 @@ describe('backup runs', () => {
     assert.deepEqual([HistoryStartedAt, ExpectsRepository, FormerNode], [history, false, 'node2']);
   });
 
-  it('have a time limit and spare recent snapshots in a new cluster; in an older one, manual runs spare them', async () => {
+  it('have a time limit and spare recent snapshots only in a new cluster', async () => {
     await begin();
     assert.deepEqual([api.works[0]!.Backup!.KeepWithinMilliseconds, api.lead()], [0, undefined]);
     api.reportBackup();
-    await runCommand('volume backup shop_data');
-    assert.equal(api.records[0]!.Last!.KeepWithinMilliseconds, 48 * hour_ms);
     api.commit(updateIfUnchanged('Cluster', { ...api.backend.view.cluster(), InitialFeatureLevel: 5 }));
     api.leadAtNextTime();
     assert.deepEqual(
@@ -146,8 +181,8 @@ describe('backup runs', () => {
   });
 });
 
-describe('a backup command', () => {
-  const { parse } = backupLabels.command;
+describe('the command of a test restore', () => {
+  const { parse } = verificationLabels.command;
 
   it('is run by a shell if it has operators, and fails if a part of it does', () => {
     const outcomeOf = (line: string) => {

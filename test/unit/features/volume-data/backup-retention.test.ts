@@ -86,12 +86,25 @@ describe('retention of backups', () => {
 
   it('stops at an empty backup and at errors of a dump, unless the same were accepted', async () => {
     for (const [hour, found] of [{ Size: 0 }, { DumpErrors: '03:00 error: no privilege' }].entries()) {
-      assert.match(await backUpAt(hour * 10, {}, found), /is empty|printed errors/);
+      assert.match(await backUpAt(hour * 10, {}, found), /is empty|had errors/);
       await backUpAt(hour * 10 + 1, { IsAccepted: true }, found);
       assert.equal(await backUpAt(hour * 10 + 2, {}, found), '');
     }
     assert.equal(await backUpAt(20, {}, { DumpErrors: '04:15 error: no privilege' }), '');
     assert.match(await backUpAt(21, {}, { DumpErrors: 'error: no table' }), /no table/);
+  });
+
+  it('goes on for a volume that may be empty, unless it has had data', async () => {
+    const emptyAt = (hour: number, createdAt: number) =>
+      backUpAt(hour, { MayBeEmpty: true, Histories: { data: timeOf(createdAt) } }, { Size: 0 });
+    assert.deepEqual([await emptyAt(1, -1), await emptyAt(2, 0), await backUpAt(3)], ['', '', '']);
+    assert.match(await emptyAt(4, 0), /shrank/);
+    assert.match(await emptyAt(6, 5), /created anew/);
+  });
+
+  it('removes nothing from a damaged repository', async () => {
+    for (const hour of [1, 2]) await backUpAt(hour, { IsRepositoryDamaged: true });
+    assert.deepEqual(hours(), [1, 2]);
   });
 
   it('never removes the snapshots of a former history, even if the new volume is as large and is accepted', async () => {

@@ -18,13 +18,11 @@ describe('the credentials of a repository', () => {
 
   it("are read in AWS's own formats", () => {
     const profile = 'aws_access_key_id = id\naws_secret_access_key = se/cr+et=\noutput = json\n';
-    const json = { AccessKey: { UserName: 'me', AccessKeyId: 'id', SecretAccessKey: 'se/cr+et=' } };
     for (const text of [
       `; mine\n[backup]\n${profile}`,
       `[default]\n${profile}[other]\naws_access_key_id = wrong\naws_session_token = wrong`,
       '\ufeffAccess key ID,Secret access key\r\nid,se/cr+et=\r\n',
       'User name;Password;Access key ID;Secret access key\nme;;"id";"se/cr+et="\n;;;',
-      JSON.stringify(json, undefined, 4),
       '$Env:AWS_ACCESS_KEY_ID="id"\nSET AWS_SECRET_ACCESS_KEY=se/cr+et=',
     ])
       assert.deepEqual(read('s3', text), { environment }, text);

@@ -8,7 +8,7 @@ import { newID } from '../../../../model/ids.js';
 import { isRehearsal } from '../../../../model/recovery.js';
 import { leftOutOfClusterBackups } from '../cluster-coverage.js';
 import { wantedRecords, withRun } from '../controller.js';
-import { manualKeepWithin_ms, writeRecord } from '../request.js';
+import { writeRecord } from '../request.js';
 import { isClusterState } from '../state-snapshots.js';
 import { describeBackup } from './describe-backup.js';
 
@@ -18,10 +18,9 @@ export async function backUpAll(api: Api, context: RequestContext): Promise<void
   await retryOnConflict(async () => {
     const [view, now] = [await manager.read(), api.clock.now()];
     if (isRehearsal(view.cluster())) throw new ShoalError('failed-precondition', 'a rehearsal makes no backups');
-    const fields = { KeepWithinMilliseconds: manualKeepWithin_ms };
     const records = wantedRecords(view, now).flatMap(({ record, service }) => {
       if (service === undefined) return [];
-      return record.Run ? record : withRun(view, record, service, { ID: newID(api.random), ...fields }, now);
+      return record.Run ? record : withRun(view, record, service, { ID: newID(api.random) }, now);
     });
     if (!records.some(isClusterState))
       throw new ShoalError(

@@ -4,7 +4,7 @@ import type { BackupRun, BackupRunInfo, VolumeBackup, VolumeBackupInfo } from '.
 import type { View } from '../../../../store/view.js';
 import { leftOutWarnings } from '../../mounts/left-out.js';
 import { percentOf } from '../../move-words.js';
-import { isOverdue, retryTime } from '../planned-runs.js';
+import { isOverdue } from '../planned-runs.js';
 import { locationOf, verificationOf } from '../verification/checks.js';
 
 export function describeBackups(view: View, now_ms: number): VolumeBackupInfo[] {
@@ -22,7 +22,6 @@ export function describeBackup(view: View, record: VolumeBackup, now_ms: number)
     ...verificationOf(view, record),
     Warnings: leftOutWarnings(view, 'the backup', [record], Volumes, NodeID),
     IsOverdue: isOverdue(record, now_ms),
-    RetryAt: retryTime(record),
     Run: Run && describeRun(view, Run),
     Last: Last && describeRun(view, Last),
     LastGood: LastGood && describeRun(view, LastGood),

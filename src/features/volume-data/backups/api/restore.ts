@@ -29,6 +29,7 @@ import { creationOfChange } from '../../changes/steps.js';
 import { volumeNameFor } from '../../mounts/resolve-names.js';
 import { historiesOfSnapshot } from '../history.js';
 import { isFolder, shortSnapshotID } from '../labels.js';
+import { whyTooOld } from '../old-nodes.js';
 import { isUnwritten } from '../runs.js';
 import { Subjects } from '../subjects.js';
 import { snapshotWarnings } from '../suspect-snapshots.js';
@@ -105,6 +106,8 @@ async function findRestore(api: Api, context: RequestContext, view: View, body: 
   const snapshot = chooseSnapshot(all, candidates, { name, id, subject: labelled?.subject ?? subject });
   const { repository } = opened;
   const warnings = snapshotWarnings(candidates, snapshot);
+  const tooOld = whyTooOld(all, reader.ID);
+  if (tooOld && id === '') warnings.push(`this is the newest snapshot; to skip those that look wrong, ${tooOld}`);
   return { repository, snapshot, warnings, name, as, from, to: isFolder(repository.Location) ? reader : to };
 }
 

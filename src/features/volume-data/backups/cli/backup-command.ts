@@ -16,7 +16,8 @@ import type { VolumeBackupInfo } from '../../../../model/types.js';
 import { explainOldDaemon, patiently } from '../../cli/move-client.js';
 import { formatSeconds } from '../../move-words.js';
 import { shortSnapshotID } from '../labels.js';
-import { snapshotName } from '../suspect-snapshots.js';
+import { shellWarnings } from '../shell-syntax.js';
+import { snapshotTitle } from '../suspect-snapshots.js';
 import { repositoryFields, repositoryFlags } from './repository-flags.js';
 
 export type Backup = ApiType<VolumeBackupInfo>;
@@ -59,7 +60,7 @@ export const volumeBackup: CommandSpec = {
       const started = await context.client
         .post<Backup>(objectPath('shoal/volumes', volume, 'backup'), { query: { node }, body })
         .catch((thrown) => explainOldDaemon(context, thrown));
-      printWarnings(context, started);
+      printWarnings(context, { Warnings: [...(started.Warnings ?? []), ...shellWarnings(Command)] });
       return started;
     };
     if (values.get(detachFlag)) return void context.out.write(`${(await start()).ID}\n`);
@@ -67,17 +68,21 @@ export const volumeBackup: CommandSpec = {
     const backup = followed.Run ? await cancel(context, followed, lines) : followed;
     const { State, SnapshotID = '', Error: error, Suspicion } = backup.Last ?? {};
     if (State !== 'done')
-      throw new CliError(failureText(backup), followed.Run ? { exitCode: interruptedExitCode } : {});
+      throw new CliError(backupFailureText(backup), followed.Run ? { exitCode: interruptedExitCode } : {});
     printWarnings(context, { Warnings: error ? [oneLine(error)] : [] });
     if (values.get(quietFlag)) context.out.write(`${shortSnapshotID(SnapshotID)}\n`);
-    lines.message(successText(backup));
+    lines.message(backupSuccessText(backup));
+    if (backup.IsRepositoryDamaged)
+      context.err.write('Warning: the repository is damaged, so retention is stopped; see "shoal status"\n');
     if (!Suspicion) return;
     const options = [...repositoryFlags, nodeFlag, commandFlag, keepFlag].flatMap((flag) =>
       values.get(flag) ? `--${flag.name} ${quoteShellWord(values.get(flag)!)}` : [],
     );
     const accept = ['shoal volume backup --accept', ...options, ...(Files ? ['--files'] : []), volume].join(' ');
-    printWarnings(context, { Warnings: [`the snapshot looks wrong: ${oneLine(Suspicion)}`] });
-    context.err.write(`Retention is stopped. If the data is as it should be, accept it: ${accept}\n`);
+    context.err.write(`Warning: the snapshot looks wrong: ${oneLine(Suspicion)}\n`);
+    context.err.write(
+      `Retention is stopped. If data is lost, restore it. Only if it is as it should be, accept it: ${accept}\n`,
+    );
   },
 };
 
@@ -128,16 +133,16 @@ async function cancelAll(context: CommandContext, volume: string, node: string |
     );
   for (const one of found) {
     const backup = await cancel(context, one, lines);
-    lines.message(backup.Last?.State === 'done' ? successText(backup) : failureText(backup));
+    lines.message(backup.Last?.State === 'done' ? backupSuccessText(backup) : backupFailureText(backup));
   }
 }
 
-export function failureText(backup: Backup): string {
+export function backupFailureText(backup: Backup): string {
   const { IsCancelled, Error: error = '' } = backup.Last ?? {};
   return `The backup of ${volumesOf(backup)} ${IsCancelled ? 'was cancelled' : `has failed: ${oneLine(error).replace(/\.$/, '')}`}.`;
 }
 
-export function successText(backup: Backup): string {
+export function backupSuccessText(backup: Backup): string {
   const { SnapshotID = '', Size = 0, PauseMilliseconds, IsDump, Suspicion, Expired = [] } = backup.Last ?? {};
   const [service] = backup.Services ?? [];
   const pause = PauseMilliseconds && service ? `; ${service} paused for ${formatSeconds(PauseMilliseconds)}` : '';
@@ -145,8 +150,8 @@ export function successText(backup: Backup): string {
   const outcome = Size === 0 ? 'Found no data in' : Suspicion ? 'Saved a suspect backup of' : 'Backed up';
   const removals = Expired.map((one) =>
     one.IsRemoved
-      ? `\nRemoved snapshot ${snapshotName(one)}.`
-      : `\nSnapshot ${snapshotName(one)} will be removed later.`,
+      ? `\nRemoved snapshot ${snapshotTitle(one)}.`
+      : `\nSnapshot ${snapshotTitle(one)} will be removed later.`,
   );
   return `${outcome} ${volumesOf(backup)}: snapshot ${shortSnapshotID(SnapshotID)}, ${size}${pause}.${removals.join('')}`;
 }

@@ -8,7 +8,7 @@ import type { BackupSnapshot, BackupSnapshotList } from '../../../../model/types
 import { shortTime } from '../../../../model/wording.js';
 import { explainOldDaemon } from '../../cli/move-client.js';
 import { shortSnapshotID } from '../labels.js';
-import { snapshotName } from '../suspect-snapshots.js';
+import { snapshotTitle } from '../suspect-snapshots.js';
 import { repositoryFields, repositoryFlags } from './repository-flags.js';
 
 const nodeFlag = textFlag('node', 'The node that reads the repository; for a folder, the one that has it', {
@@ -39,7 +39,7 @@ export const volumeBackups: CommandSpec = {
       .catch((thrown) => explainOldDaemon(context, thrown));
     printWarnings(context, list);
     const suspect = list.Snapshots?.filter(({ Suspicion }) => Suspicion) ?? [];
-    printWarnings(context, { Warnings: suspect.map((one) => `${snapshotName(one)} looks wrong: ${one.Suspicion}`) });
+    printWarnings(context, { Warnings: suspect.map((one) => `${snapshotTitle(one)} looks wrong: ${one.Suspicion}`) });
     context.out.write(await formatList(listing, list.Snapshots ?? [], values));
   },
 };

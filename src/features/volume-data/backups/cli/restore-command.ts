@@ -64,14 +64,14 @@ export const volumeRestore: CommandSpec = {
         .catch((thrown) => explainOldDaemon(context, thrown));
     const plan = dryRun !== undefined || !values.get(forceFlag) ? await send({}, dryRunQuery) : undefined;
     if (dryRun === 'json') return void context.out.write(`${JSON.stringify(plan, undefined, 4)}\n`);
-    printWarnings(context, { Warnings: plan?.SnapshotWarnings ?? [] });
+    if (plan) printRestoreWarnings(context, plan);
     if (dryRun) return void context.out.write(`Dry run: nothing was changed.\n${planText(context, plan!, true)}\n`);
     const isAsked = Boolean(plan?.Replaces?.length);
     if (isAsked) await confirm(context, plan!);
     const start = async () => {
       // The snapshot that was shown, even if a newer one has come since.
       const restore = await send({ Replace: isAsked || !plan, ...(plan && { Snapshot: plan.Snapshot?.ID }) });
-      if (!plan) printWarnings(context, { Warnings: restore.SnapshotWarnings ?? [] });
+      if (!plan) printRestoreWarnings(context, restore);
       if (!isAsked && !values.get(detachFlag)) lines.message(planText(context, restore, false));
       return restore.Move!;
     };
@@ -79,6 +79,10 @@ export const volumeRestore: CommandSpec = {
     await followToEnd(context, start, lines);
   },
 };
+
+function printRestoreWarnings(context: CommandContext, { SnapshotWarnings = [], Move }: Restore): void {
+  printWarnings(context, { Warnings: [...SnapshotWarnings, ...(Move?.Warnings ?? [])] });
+}
 
 function planText({ clock }: CommandContext, { Move = {}, Snapshot = {} }: Restore, isDryRun: boolean): string {
   const { ID = '', Series, Size = 0, IsDump } = Snapshot;

@@ -4,7 +4,7 @@ import { createProgressLines, silentLines } from '../../../../cli/base/output/pr
 import { printWarnings } from '../../../../cli/base/output/warnings.js';
 import { backUpToFile, passphraseFlag } from '../../../../cli/swarm/backup.js';
 import { stateName } from '../state-snapshots.js';
-import { type Backup, failureText, follow, successText } from './backup-command.js';
+import { type Backup, backupFailureText, backupSuccessText, follow } from './backup-command.js';
 
 export const swarmBackup: CommandSpec = {
   usage: '[OPTIONS] [FILE]',
@@ -20,7 +20,7 @@ export const swarmBackup: CommandSpec = {
     const lines = createProgressLines(context.out);
     const ended = await Promise.all(started.Backups.map((backup) => follow(context, backup, lines)));
     for (const backup of ended)
-      lines.message(backup.Last?.State === 'done' ? successText(backup) : failureText(backup));
+      lines.message(backup.Last?.State === 'done' ? backupSuccessText(backup) : backupFailureText(backup));
     if (ended.some(({ Last }) => Last?.Error || Last?.Suspicion))
       throw new CliError('Not all backups are good: see "shoal status".');
   },

@@ -1,14 +1,7 @@
 // Finds the stored checks of backups.
-import type { BackupCheck, VolumeBackup } from '../../../../model/types.js';
+import type { BackupCheck, BackupRun, VolumeBackup } from '../../../../model/types.js';
 import type { View } from '../../../../store/view.js';
 import { isFolder } from '../labels.js';
-
-/** The end of a command's output is stored in the cluster's state. */
-export const output_max = 8_000;
-
-/** Without the findings, which may name the files of any stack. */
-export const damagedRepositoryText =
-  'the repository is damaged, so a new snapshot might not be restorable; repair it with "shoal volume check --repair"';
 
 /** The same path on two nodes may be two directories. */
 export const repositoryCheckID = (location: string, nodeID: string) =>
@@ -25,12 +18,25 @@ export const repositoryCheckOf = (view: View, record: VolumeBackup): BackupCheck
 export const backupsIn = (view: View, { ID }: BackupCheck): VolumeBackup[] =>
   [...view.list('VolumeBackup')].filter((record) => repositoryCheckOf(view, record)?.ID === ID);
 
+/** What a check has found in the record's repository, or its last run since a check has passed. */
+export function damageOf(view: View, record: VolumeBackup): string {
+  const { Damage = '', PassedAt = '' } = repositoryCheckOf(view, record) ?? {};
+  return (
+    Damage || (isInRepositoryOf(record, record.Last) && record.Last!.EndedAt > PassedAt ? record.Last!.Damage : '')
+  );
+}
+
+export const isInRepositoryOf = (record: VolumeBackup, run: BackupRun | null): boolean =>
+  run !== null &&
+  repositoryCheckID(run.Repository?.Location ?? '', run.NodeID) ===
+    repositoryCheckID(locationOf(record), record.NodeID);
+
 /** What whoever sees the backup may know of its checks. */
 export function verificationOf(view: View, record: VolumeBackup) {
   const [repository, restore] = [repositoryCheckOf(view, record), view.get('BackupCheck', testRestoreID(record))];
   return {
     CheckedAt: repository?.PassedAt ?? '',
-    IsRepositoryDamaged: Boolean(repository?.Damage),
+    IsRepositoryDamaged: damageOf(view, record) !== '',
     VerifiedAt: restore?.PassedAt ?? '',
     VerifyError: restore?.Failure ?? '',
   };

@@ -21,9 +21,7 @@ const checkFlags = {
 const verifyFlags = {
   Cancel,
   Command: textFlag('command', "Run this command on the restored data, in the service's image, without a network"),
-  Node: textFlag('node', 'The node that restores the snapshot (default: that of the volume)', { values: 'node' }),
   Snapshot: textFlag('snapshot', 'The ID of the snapshot (default: the last good backup)'),
-  Timeout: textFlag('timeout', "Time limit of the command (default: the service's label, or 1h)"),
 };
 
 const fieldsOf = (flags: Record<string, Flag<unknown>>, values: FlagValues) =>

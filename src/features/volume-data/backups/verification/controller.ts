@@ -3,16 +3,18 @@ import type { Controller, ControllerPlan, FeatureController } from '../../../../
 import { updateIfUnchanged } from '../../../../manager/replicated-store/optimistic-updates.js';
 import { complete } from '../../../../model/encoding/codec.js';
 import { ShoalError } from '../../../../model/errors.js';
-import { isEnabled, levelOf, supportedLevelOf, versionOfLevel } from '../../../../model/feature-level.js';
+import { isEnabled } from '../../../../model/feature-level.js';
 import { newID } from '../../../../model/ids.js';
 import { nodeNameByID } from '../../../../model/node/node-names.js';
 import type { Random } from '../../../../model/random.js';
+import { isRehearsal } from '../../../../model/recovery.js';
 import type { BackupCheck, BackupCheckRun, Node, OperationInit, VolumeWork } from '../../../../model/types.js';
 import type { Change, View } from '../../../../store/view.js';
 import { removeWork } from '../../changes/progress.js';
 import { volumeDataLabels } from '../../labels.js';
 import { hasWorkEnded } from '../../work/states.js';
 import { isFolder } from '../labels.js';
+import { whyTooOld } from '../old-nodes.js';
 import { nextAfter } from '../planned-runs.js';
 import { backupsIn } from './checks.js';
 import { orderOf } from './orders.js';
@@ -51,7 +53,7 @@ interface Planning {
 }
 
 function plan(view: View, now: number, random: Random): ControllerPlan {
-  if (!isEnabled('volume-recovery', view.cluster())) return { transactions: [] };
+  if (!isEnabled('volume-recovery', view.cluster()) || isRehearsal(view.cluster())) return { transactions: [] };
   let wakeAt: number | undefined;
   const isDue = (at_ms: number) => {
     if (at_ms > now) wakeAt = Math.min(wakeAt ?? at_ms, at_ms);
@@ -103,8 +105,7 @@ function startRun(planning: Planning, check: BackupCheck, run: BackupCheckRun): 
     BackupID || isFolder(Repository!.Location)
       ? []
       : [...view.list('Node')].filter(({ Spec }) => Spec?.Role === 'manager');
-  const NodeID =
-    run.NodeID || ([check.NodeID, ...managers.map(({ ID }) => ID)].find((id) => !whyUnfit(view, id)) ?? check.NodeID);
+  const NodeID = [check.NodeID, ...managers.map(({ ID }) => ID)].find((id) => !whyUnfit(view, id)) ?? check.NodeID;
   const unfit = whyUnfit(view, NodeID);
   if (unfit) throw new ShoalError('unavailable', unfit);
   const hasTurn = ({ Run, BackupID: other }: BackupCheck) =>
@@ -159,7 +160,6 @@ function endRun(check: BackupCheck, run: BackupCheckRun, EndedAt: string): Backu
 }
 
 function whyUnfit(view: View, nodeID: string): string | undefined {
-  const [node, name, level] = [view.get('Node', nodeID), nodeNameByID(view, nodeID), levelOf('volume-recovery')];
-  if (node?.Status?.State !== 'ready') return node ? `${name} is down` : 'its node is not in the cluster';
-  return supportedLevelOf(node) < level ? `${name} needs Shoal ${versionOfLevel(level)} or newer` : undefined;
+  const isUp = view.get('Node', nodeID)?.Status?.State === 'ready';
+  return isUp ? whyTooOld(view, nodeID) : `${nodeNameByID(view, nodeID)} is down`;
 }

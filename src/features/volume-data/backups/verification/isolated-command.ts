@@ -1,18 +1,20 @@
 import { addAbortSignal } from 'node:stream';
+import type { Clock } from '../../../../model/async/clock.js';
 import { ShoalError } from '../../../../model/errors.js';
 import type { VerifyCommand } from '../../../../model/types.js';
 import { formatSpan } from '../../../../model/units.js';
 import { copierLabel, copierNamePrefix } from '../../../../model/volume/copies.js';
 import { labelNames } from '../../../../worker/container/labels.js';
 import { ignoreStatuses } from '../../../../worker/engine/engine-requests.js';
-import type { RepositoryUse } from '../../machine/backup-machine.js';
+import { output_max, type RepositoryUse } from '../../machine/backup-machine.js';
+import type { EngineCalls } from '../../machine/engine-calls.js';
 import { OutputPieces } from '../../machine/output-pieces.js';
-import type { ResticMachineParts } from '../../restic/restic-machine.js';
-import { output_max } from './checks.js';
+
+type Parts = { nodeID: string; engine: EngineCalls; clock: Clock };
 
 /** As in BackupMachine. A container that outlives its daemon is removed with the copy that it mounts. */
 export async function runIsolated(
-  parts: ResticMachineParts,
+  parts: Parts,
   use: RepositoryUse,
   command: VerifyCommand,
   mounts: readonly object[],
@@ -48,7 +50,7 @@ export async function runIsolated(
 }
 
 async function createContainer(
-  { engine, nodeID }: ResticMachineParts,
+  { engine, nodeID }: Parts,
   name: string,
   command: VerifyCommand,
   Mounts: readonly object[],

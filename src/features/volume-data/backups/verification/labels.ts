@@ -1,24 +1,27 @@
 import { labelRow } from '../../../../model/labels/label-row.js';
-import { integerFrom } from '../../../../model/labels/label-values.js';
+import { expecting } from '../../../../model/labels/label-values.js';
 import { durationBetween } from '../../labels.js';
 import { backupLabels, optedOut } from '../labels.js';
+import { hasShellSyntax } from '../shell-syntax.js';
 
 const main = backupLabels.times.name;
 const ofService = { main, guide: 'verify-backups.md', level: 5 };
 const ofCluster = { on: 'cluster', guide: 'verify-backups.md', level: 5 } as const;
+
+/** Any part that fails must fail the test. Not every shell has pipefail. */
+const strictShell = 'set -e; (set -o pipefail) 2>/dev/null && set -o pipefail; ';
+
+const parseCommand = expecting('a shell command', (text) =>
+  hasShellSyntax(text) ? ['sh', '-c', strictShell + text] : backupLabels.command.parse(text),
+);
 
 export const verificationLabels = {
   checkSchedule: labelRow('shoal.backup.check', String, {
     ...ofCluster,
     flag: 'backup-check',
     help: `Check each backup repository for damage at these times; or "${optedOut}"`,
-    default: '0 5 * * 0',
-  }),
-  checkParts: labelRow('shoal.backup.check.parts', integerFrom(1, 256), {
-    ...ofCluster,
-    flag: 'backup-check-parts',
-    help: "Number of checks that together read all of a repository's data",
-    default: '12',
+    default: optedOut,
+    inNewClusters: '0 5 * * 0',
   }),
   clusterSchedule: labelRow('shoal.backup.verify', String, {
     ...ofCluster,
@@ -32,7 +35,7 @@ export const verificationLabels = {
     help: `Test-restore its last good backup at these times, such as "0 6 * * 0"; or "${optedOut}"`,
     example: '0 6 * * 0',
   }),
-  command: labelRow(`${main}.verify.command`, backupLabels.command.parse, {
+  command: labelRow(`${main}.verify.command`, parseCommand, {
     ...ofService,
     flag: 'volume-backup-verify-command',
     help: "Command that must succeed on a test restore; it runs in the service's image, without a network",

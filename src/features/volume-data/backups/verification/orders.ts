@@ -16,13 +16,16 @@ import { expandContainer } from '../../../../template/index.js';
 import { mountTargetsOf } from '../../mounts/mount-targets.js';
 import { verificationLabels } from './labels.js';
 
+/** So many checks together read all of a repository's data. */
+const checkParts = 12;
+
 /** What the node of a run is to do. Throws `failed-precondition` with the reason why it cannot be done. */
 export function orderOf(view: View, check: BackupCheck, run: BackupCheckRun): VolumeWorkInit {
   const record = view.get('VolumeBackup', check.BackupID);
   if (record === undefined) {
     // A part of the data could pass although the damage is still there.
     const readsAll = run.ReadsAll || (check.Damage !== '' && !check.IsRepaired);
-    const parts = readsAll ? 1 : verificationLabels.checkParts.read(view.cluster()?.Spec?.Labels);
+    const parts = readsAll ? 1 : checkParts;
     return { Action: 'check', Check: { Subset: `${(check.Passes % parts) + 1}/${parts}`, Repair: run.Repair } };
   }
   const SnapshotID = run.SnapshotID || record.LastGood?.SnapshotID;
@@ -32,12 +35,12 @@ export function orderOf(view: View, check: BackupCheck, run: BackupCheckRun): Vo
   const words = run.Command.length > 0 ? run.Command : verificationLabels.command.read(service?.Spec?.Labels);
   if (words && (!service || stackOf(service) !== record.Stack))
     throw new ShoalError('failed-precondition', 'no service has these volumes, so there is no image for the command');
-  const Command = words ? commandOf(view, service!, record, { ...run, Command: words }) : null;
+  const Command = words ? commandOf(view, service!, record, words) : null;
   return { Action: 'verify', CopyID: run.WorkID, TestRestore: { SnapshotID, Volumes: record.Volumes, Command } };
 }
 
 /** It gets the service's environment, user and limits, and none of its privileges, secrets or other mounts. */
-function commandOf(view: View, service: Service, record: VolumeBackup, run: BackupCheckRun): VerifyCommandInit {
+function commandOf(view: View, service: Service, record: VolumeBackup, Command: string[]): VerifyCommandInit {
   const { ServiceName, Slot, NodeID, Volumes } = record;
   const { Labels: ServiceLabels, TaskTemplate: spec } = service.Spec!;
   const task = complete('Task', { ServiceID: service.ID, ServiceName, ServiceLabels, Slot, NodeID });
@@ -56,7 +59,7 @@ function commandOf(view: View, service: Service, record: VolumeBackup, run: Back
   return {
     ...spec!.Resources?.Limits,
     Images: [...pinned, named, copyName(named)],
-    Container: { Command: run.Command, Env, User, Groups, Dir, Mounts },
-    TimeoutMilliseconds: run.TimeoutMilliseconds || verificationLabels.timeout.read(ServiceLabels),
+    Container: { Command, Env, User, Groups, Dir, Mounts },
+    TimeoutMilliseconds: verificationLabels.timeout.read(ServiceLabels),
   };
 }

@@ -12,17 +12,18 @@ import { complete } from '../../../../model/encoding/codec.js';
 import { ShoalError } from '../../../../model/errors.js';
 import { isEnabled, levelOf, versionOfLevel } from '../../../../model/feature-level.js';
 import { newID } from '../../../../model/ids.js';
+import { isRehearsal } from '../../../../model/recovery.js';
 import type { BackupCheck, BackupCheckInfo, BackupCheckRun } from '../../../../model/types.js';
 import type { View } from '../../../../store/view.js';
 import { volumeNameFor } from '../../mounts/resolve-names.js';
 import { percentOf } from '../../move-words.js';
-import { fieldLike, nodeOf } from '../api/requests.js';
+import { fieldLike } from '../api/requests.js';
 import { authorizeRepositoryOf } from '../label-rights.js';
 import { shortSnapshotID } from '../labels.js';
 import { testRestoreID } from './checks.js';
 import { verificationLabels } from './labels.js';
 import { orderOf } from './orders.js';
-import { problemOf, subjectOf } from './status.js';
+import { checkSubjectOf, problemOf } from './status.js';
 
 // Viewers get none: the output of a command shows the data.
 export const backupCheckRoutes: readonly Route[] = [
@@ -45,6 +46,7 @@ function requesting(select: (view: View, context: RequestContext, body: JSONBody
           'not-supported',
           `this needs Shoal ${versionOfLevel(levelOf('volume-recovery'))} or newer on all managers`,
         );
+      if (isRehearsal(view.cluster())) throw new ShoalError('failed-precondition', 'a rehearsal checks no backups');
       const checks = select(view, context, body).flatMap(([check, settings]) => {
         if (body.boolean('Cancel')) return check.Run ? { ...check, Run: { ...check.Run, IsCancelled: true } } : [];
         const Run =
@@ -53,7 +55,7 @@ function requesting(select: (view: View, context: RequestContext, body: JSONBody
         if (!isDeepStrictEqual({ ...Run }, { ...Run, ...settings }))
           throw new ShoalError(
             'conflict',
-            `another check of ${subjectOf(view, check)} is under way: wait for it, or end it with --cancel`,
+            `another check of ${checkSubjectOf(view, check)} is under way: wait for it, or end it with --cancel`,
           );
         orderOf(view.all ?? view, check, Run); // throws if it cannot run
         return { ...check, Run };
@@ -88,14 +90,12 @@ function repositoryChecks(view: View, { caller }: RequestContext, body: JSONBody
 }
 
 function testRestores(view: View, { caller, params }: RequestContext, body: JSONBody): Request[] {
-  const [reference, SnapshotID, node] = [params.id!, body.string('Snapshot'), nodeOf(view, body.string('Node'))];
+  const [reference, SnapshotID] = [params.id!, body.string('Snapshot')];
   const Command = fieldLike(verificationLabels.command, body, 'Command') ?? [];
-  const TimeoutMilliseconds = fieldLike(verificationLabels.timeout, body, 'Timeout') ?? 0;
   if (!/^[0-9a-f]{0,64}$/.test(SnapshotID))
     throw new ShoalError('invalid-argument', 'Snapshot: expected a hexadecimal ID');
-  // Older snapshots may have data that an admin has only lent, and another node would get the repository's password.
-  if (caller.stack !== '' && (SnapshotID || node))
-    throw limitedError(caller, 'it cannot choose the snapshot or the node; ask an admin');
+  // Older snapshots may have data that an admin has only lent.
+  if (caller.stack !== '' && SnapshotID) throw limitedError(caller, 'it cannot choose the snapshot; ask an admin');
   const all = [...view.list('VolumeBackup')];
   const name = all.some(({ ID, ServiceName }) => [ID, ServiceName].includes(reference))
     ? reference
@@ -115,9 +115,7 @@ function testRestores(view: View, { caller, params }: RequestContext, body: JSON
     const usual = verificationLabels.command.read(view.byName('Service', record.ServiceName)?.Spec?.Labels) ?? Command;
     const IsTrial =
       !record.LastGood?.SnapshotID.startsWith(SnapshotID) || (Command.length > 0 && !isDeepStrictEqual(Command, usual));
-    return check
-      ? [[check, { SnapshotID, Command, TimeoutMilliseconds, IsTrial, ...(node && { NodeID: node.ID }) }]]
-      : [];
+    return check ? [[check, { SnapshotID, Command, IsTrial }]] : [];
   });
   if (requests.length === 0) throw new ShoalError('not-found', `no volume or service ${reference} has backups`);
   return requests;
@@ -132,7 +130,7 @@ async function inspectRun(api: Api, context: RequestContext): Promise<void> {
 }
 
 function describeRun(view: View, check: BackupCheck, run: BackupCheckRun): BackupCheckInfo {
-  const Subject = subjectOf(view, check);
+  const Subject = checkSubjectOf(view, check);
   const info = (State: string, Message: string) => ({ ID: run.ID, Subject, State, Message, Output: run.Output });
   if (run.EndedAt === '') {
     if (run.WorkID === '') return info('waiting', run.StartedAt ? 'backing up again' : 'waiting for its turn');

@@ -1,5 +1,6 @@
 import { type FeatureStatus, type JudgedService, newProblem } from '../../../../manager/status/judgement.js';
 import { nodeNameByID } from '../../../../model/node/node-names.js';
+import { isRehearsal } from '../../../../model/recovery.js';
 import { quoteShellWord } from '../../../../model/shell-words.js';
 import type { Problem } from '../../../../model/status/report.js';
 import { joinedNames } from '../../../../model/text.js';
@@ -40,15 +41,15 @@ function oldestSeconds({ view, service }: JudgedService, field: 'CheckedAt' | 'V
   return oldest === undefined ? undefined : Date.parse(oldest) / 1000 || 0;
 }
 
-export function subjectOf(view: View, { BackupID, Repository, NodeID }: BackupCheck): string {
+export function checkSubjectOf(view: View, { BackupID, Repository, NodeID }: BackupCheck): string {
   if (BackupID !== '') return joinedNames(view.get('VolumeBackup', BackupID)?.Volumes ?? [], 'and') || BackupID;
   return `${Repository?.Location}${isFolder(Repository!.Location) ? ` on ${nodeNameByID(view, NodeID)}` : ''}`;
 }
 
 export function problemOf(view: View, check: BackupCheck): Problem | undefined {
   const { ID, Damage, Failure, BackupID } = check;
-  if (Damage === '' && Failure === '') return undefined;
-  const [subject, repository] = [subjectOf(view, check), quoteShellWord(check.Repository!.Location)];
+  if ((Damage === '' && Failure === '') || isRehearsal(view.cluster())) return undefined;
+  const [subject, repository] = [checkSubjectOf(view, check), quoteShellWord(check.Repository!.Location)];
   if (BackupID !== '')
     return newProblem('volume-verify-failed', ID, {
       Severity: 'error',
@@ -74,7 +75,7 @@ export function problemOf(view: View, check: BackupCheck): Problem | undefined {
     Details: Damage,
     Remedy: isLost
       ? 'New backups work, but some older snapshots have lost data. Put the lost files back and repair it again. Otherwise salvage it: that removes these snapshots, and keeps their readable files under the restic tag "repaired".'
-      : 'Backups into it fail. Look for the cause, such as an expiry rule or a bad disk. A repair removes no snapshot, and backs up all its volumes again.',
+      : 'Retention is stopped, and a new backup counts only if it can be read back. Look for the cause, such as an expiry rule or a bad disk. A repair removes no snapshot, and backs up all its volumes again.',
     Command: `shoal volume check ${isLost ? '--salvage' : '--repair'} ${repository}`,
   });
 }

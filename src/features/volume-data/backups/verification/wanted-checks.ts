@@ -1,12 +1,13 @@
 import { complete } from '../../../../model/encoding/codec.js';
 import { ShoalError } from '../../../../model/errors.js';
-import type { BackupCheck, BackupRepository, BackupRun, VolumeBackup } from '../../../../model/types.js';
+import { clusterSetting } from '../../../../model/labels/cluster-setting.js';
+import type { BackupCheck, BackupRepository, VolumeBackup } from '../../../../model/types.js';
 import type { View } from '../../../../store/view.js';
 import { clusterBackupSettings } from '../cluster-labels.js';
 import { backupLabels, optedOut } from '../labels.js';
 import { nextAfter } from '../planned-runs.js';
 import { backupLabelsOf, clusterRepository, settingsOf } from '../settings.js';
-import { locationOf, repositoryCheckID, testRestoreID } from './checks.js';
+import { damageOf, isInRepositoryOf, locationOf, repositoryCheckID, testRestoreID } from './checks.js';
 import { verificationLabels } from './labels.js';
 
 /** By ID: a check for each repository that a backup has opened, and one for the test restores of each backup. Only those of labels have a schedule. */
@@ -31,10 +32,11 @@ export function wantedChecks(view: View, now: number): Map<string, BackupCheck> 
     const Repository = repositoryOf(view, record);
     if (!Repository || Repository.Location !== locationOf(record)) continue;
     const id = repositoryCheckID(Repository.Location, NodeID);
-    const isHere = (run: BackupRun | null) =>
-      run !== null && repositoryCheckID(run.Repository?.Location ?? '', run.NodeID) === id;
     const own = verificationLabels.schedule.read(labels);
-    const schedule = labels && isHere(LastGood) ? (own ?? verificationLabels.clusterSchedule.read(cluster)) : undefined;
+    const schedule =
+      labels && isInRepositoryOf(record, LastGood)
+        ? (own ?? verificationLabels.clusterSchedule.read(cluster))
+        : undefined;
     if (labels || !record.Location)
       want(
         testRestoreID(record),
@@ -43,14 +45,13 @@ export function wantedChecks(view: View, now: number): Map<string, BackupCheck> 
         own && backupLabels.timezone.read(labels),
       );
 
-    const Damage = isHere(Last) ? Last!.Damage : '';
     const stored = view.get('BackupCheck', id);
     if (stored && !wanted.has(id)) wanted.set(id, stored);
     // Anybody can name a repository: only secrets that have opened it are used for its checks.
-    if (!isHere(LastGood) && !isHere(record.Suspect) && !Damage) continue;
-    const isNews = Damage && !stored?.Run && Last!.EndedAt > (stored?.Last?.EndedAt ?? '');
-    const fields = { Stack: '', NodeID, Repository, ...(isNews && { Damage, IsRepaired: false }) };
-    want(id, fields, record.Location && verificationLabels.checkSchedule.read(cluster));
+    if (![LastGood, record.Suspect, Last?.Damage ? Last : null].some((run) => isInRepositoryOf(record, run))) continue;
+    const Damage = damageOf(view, record);
+    const fields = { Stack: '', NodeID, Repository, ...(Damage && { Damage }) };
+    want(id, fields, record.Location && clusterSetting(verificationLabels.checkSchedule, view.cluster()));
   }
   return wanted;
 }

@@ -11,7 +11,7 @@ const unused_ms_max = 45 * 24 * 3_600_000;
 
 /** One for each location: restic tells repositories apart by an ID, which the owner of another repository could copy. */
 export function cacheDirectoryOf({ task, repository }: Job): string {
-  if (!usesPersistentCache(task)) return join(places.scratch, 'cache');
+  if (!usesPersistentCache(task) || repository.isDamaged) return join(places.scratch, 'cache');
   return join(places.caches, createHash('sha256').update(repository.name).digest('hex'));
 }
 

@@ -1,7 +1,6 @@
 // Checks take no lock, because restic's exclusive one would hold up every backup. A concurrent prune or a broken connection can then look like damage,
 // so only what two runs in a row find counts.
 import { ShoalError } from '../../../../model/errors.js';
-import { damagedRepositoryText } from '../../backups/verification/checks.js';
 import { places, type TaskOf } from '../job.js';
 import { askForSnapshots, removeSnapshots } from './repository-jobs.js';
 import type { Restic, ResticMessage } from './restic.js';
@@ -10,19 +9,24 @@ import { ownTag } from './snapshot-tags.js';
 /** Outlasts the lock of a dead node. */
 const lockWait_ms = 35 * 60_000;
 
-type CheckMessage = ResticMessage & { num_errors?: number; broken_packs?: string[]; suggest_repair_index?: boolean };
+/** It has the form of errors, and is the same for different ones. */
+const resticAdvice = /^(?:\nThe repository |restic repair |Damaged pack files )/;
+
+type CheckMessage = ResticMessage & { broken_packs?: string[]; suggest_repair_index?: boolean };
 
 const common = (first: string[], second: string[]) => first.filter(Set.prototype.has, new Set(second));
 const reportDamage = (restic: Restic, errors: string[]) =>
   restic.report({ is: 'finding', finding: { Damage: errors.slice(0, 3).join('; ') } });
 
-/** Throws if the index lists a data file that is gone or truncated: a backup would refer to it, and not upload its data again. */
-export async function requireIndexedPacks(restic: Restic): Promise<void> {
+/** Reports data files that are gone, and takes them out of the index: a backup would refer to them, and not upload their data again. */
+export async function dropLostPacks(restic: Restic): Promise<void> {
   const first = await findLostPacks(restic);
   const errors = first.length === 0 ? [] : common(first, await findLostPacks(restic));
   if (errors.length === 0) return;
   reportDamage(restic, errors);
-  throw new ShoalError('failed-precondition', damagedRepositoryText);
+  // What is left of a truncated file would be dropped too. If the repository is locked, the next backup tries again.
+  if (!errors.some((error) => error.includes('unexpected file size')))
+    await restic.runWithLock(['repair', 'index', '--no-cache'], 0);
 }
 
 /** Only the first step of a check, which compares the cached index with a fresh list of files. The next one would read every snapshot. */
@@ -44,7 +48,7 @@ async function findLostPacks(restic: Restic): Promise<string[]> {
   return errors;
 }
 
-export async function checkRepository(restic: Restic, { Subset, Repair }: TaskOf<'check'>): Promise<void> {
+export async function checkOrRepair(restic: Restic, { Subset, Repair }: TaskOf<'check'>): Promise<void> {
   restic.check(await restic.run(['cat', 'config', '--no-lock'], { isBrief: true }), 'open');
   if (Repair === '') return reportDamage(restic, (await findDamage(restic, Subset)).errors);
   await dropDamagedData(restic);
@@ -66,7 +70,8 @@ async function runCheck(restic: Restic, subset: string) {
   const onMessage = (said: unknown) => {
     const message = said as CheckMessage;
     if (message.message_type === 'summary') summary = message;
-    if (message.message_type === 'error') errors.push(restic.describe(message));
+    if (message.message_type === 'error' && !resticAdvice.test(message.message ?? ''))
+      errors.push(restic.describe(message));
   };
   const outcome = await restic.run(['check', '--no-lock', `--read-data-subset=${subset}`], { onMessage });
   const hasErrors = errors.length > 0 && outcome.complaint.includes('repository contains errors');

@@ -20,10 +20,10 @@ async function open(restic: Restic): Promise<boolean> {
 export async function prepare(
   restic: Restic,
   { mayCreate }: TaskOf<'prepare'>,
-  requireIntact: () => Promise<void>,
+  checkIndex: () => Promise<void>,
 ): Promise<void> {
   await requireVersion(restic);
-  if (await open(restic)) return void (await Promise.all([reportSnapshots(restic), requireIntact()]));
+  if (await open(restic)) return void (await Promise.all([reportSnapshots(restic), checkIndex()]));
   if (!mayCreate)
     throw new ShoalError(
       'not-found',

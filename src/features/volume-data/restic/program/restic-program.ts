@@ -5,7 +5,7 @@ import { LogFrameDecoder } from '../../../../model/encoding/log-frames.js';
 import { codeOf, messageOf } from '../../../../model/errors.js';
 import { type Job, type JobReport, jobFrames, places, usesPersistentCache } from '../job.js';
 import { cacheDirectoryOf, trimCaches } from './cache.js';
-import { checkRepository, requireIndexedPacks } from './check-job.js';
+import { checkOrRepair, dropLostPacks } from './check-job.js';
 import { forget, list, prepare, readDump } from './repository-jobs.js';
 import { Restic } from './restic.js';
 import { restore } from './restore-job.js';
@@ -23,12 +23,12 @@ async function* readFrames() {
 }
 
 async function work(restic: Restic, { task }: Job, onDump: DumpInput): Promise<void> {
-  if (task.is === 'prepare') await prepare(restic, task, () => requireIndexedPacks(restic));
+  if (task.is === 'prepare') await prepare(restic, task, () => dropLostPacks(restic));
   else if (task.is === 'save') await save(restic, task, onDump);
   else if (task.is === 'forget') await forget(restic, task);
   else if (task.is === 'read') await readDump(restic, task);
   else if (task.is === 'list') await list(restic);
-  else if (task.is === 'check') await checkRepository(restic, task);
+  else if (task.is === 'check') await checkOrRepair(restic, task);
   else await restore(restic, task);
 }
 

@@ -13,7 +13,7 @@ const interruption_ms_max = 8_000;
 const complaint_max = 600;
 const readingCommands = ['version', 'cat', 'list', 'snapshots', 'dump', 'restore', 'check'];
 /** restic 0.18 calls chmod before it deletes a file, even its own lock. Some mounts of SMB and WebDAV lack that. */
-const chmodFailure = /^Remove\(.*chmod .*(?:not supported|not implemented)$/;
+const chmodFailure = /^Remove\(.*chmod .*not (?:supported|implemented)$/;
 const chmodAdvice =
   'its file system has no chmod, which restic 0.18 needs to delete files; run "shoal swarm update --volume-backup-image restic/restic:0.19.0"';
 
@@ -37,6 +37,7 @@ export interface Outcome {
 /** The program restic, with the means to open one repository. They are in files in memory and in its environment, never in its arguments. */
 export class Restic {
   readonly name: string;
+  readonly isDamaged: boolean;
   readonly #options: string[] = ['--json'];
   readonly #environment: NodeJS.ProcessEnv;
   readonly #secrets: string[];
@@ -51,6 +52,7 @@ export class Restic {
     const { name, location, environment = {}, certificates, ssh, rate } = access;
     const password = Buffer.from(access.password, 'base64');
     this.name = name;
+    this.isDamaged = access.isDamaged ?? false;
     const secretValues = Object.entries(environment).filter(([key]) => /KEY|TOKEN|EXTERNAL_ID/.test(key));
     this.#secrets = [password.toString().trim(), ...secretValues.map(([, value]) => value)].filter(Boolean);
     this.#environment = {

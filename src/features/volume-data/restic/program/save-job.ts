@@ -4,6 +4,7 @@ import { ShoalError } from '../../../../model/errors.js';
 import { findSuspicion } from '../../backups/suspect-snapshots.js';
 import { closing, openRootFolder, startWriteBack } from '../../copier/system-calls.js';
 import { measureVolume } from '../../copier/volume-size.js';
+import { damagedRepositoryText } from '../../machine/backup-machine.js';
 import { folderInSnapshot, places, type TaskOf } from '../job.js';
 import { requireRoom } from './disk-room.js';
 import { askForSnapshots, removeSnapshots } from './repository-jobs.js';
@@ -67,6 +68,7 @@ async function backUp(restic: Restic, task: TaskOf<'save'>, args: string[]): Pro
     ending.signal.throwIfAborted();
     restic.check(outcome, outcome.code === resticCodes.incomplete ? 'save all files in' : 'save in');
     if (!summary?.snapshot_id) throw new ShoalError('unavailable', 'restic has ended without a snapshot');
+    if (restic.isDamaged) await readBack(restic, summary.snapshot_id);
     return summary;
   } catch (error) {
     if (lacksFiles || summary?.snapshot_id) await removeIncomplete(restic, task);
@@ -74,6 +76,23 @@ async function backUp(restic: Restic, task: TaskOf<'save'>, args: string[]): Pro
   } finally {
     clearTimeout(standstill);
   }
+}
+
+/** restic uploads nothing that its index lists, so a new snapshot may refer to corrupt data. */
+async function readBack(restic: Restic, snapshotID: string): Promise<void> {
+  const { code, complaint } = await restic.run([
+    'dump',
+    '--no-lock',
+    '--no-cache',
+    '--target=/dev/null',
+    snapshotID,
+    '/',
+  ]);
+  if (code !== 0)
+    throw new ShoalError(
+      'failed-precondition',
+      `${damagedRepositoryText}; the new snapshot cannot be read back: ${complaint}`,
+    );
 }
 
 /** By its time: a restic that is interrupted may have saved it without saying so. */
