@@ -35,6 +35,7 @@ describe('the protection from docker system prune', function () {
   /** Prunes all that can be, and checks that only an unused volume has gone. */
   async function prune(host: Host, at: 'engine' | 'cluster'): Promise<void> {
     const before = await dataVolumes(host);
+    const image = await onEngine(host, 'images', '--quiet', 'shoal/web:1');
     await onEngine(host, 'volume', 'create', 'unused-data');
     const [version] = await onEngine(host, 'version', '--format={{.Server.APIVersion}}');
     for (const line of ['system prune -af --volumes', ...(Number(version) >= 1.42 ? ['volume prune -af'] : [])]) {
@@ -42,6 +43,7 @@ describe('the protection from docker system prune', function () {
       assert.equal(code, 0, stderr);
     }
     assert.deepEqual(await dataVolumes(host), before);
+    await onEngine(host, 'tag', ...image, 'shoal/web:1'); // an image in use keeps only one of its tags
   }
 
   before(async () => {
