@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { backupController } from '../../src/features/volume-data/backups/controller.js';
 import { groupsOn } from '../../src/features/volume-data/changes/group.js';
 import { createVolumeDataController } from '../../src/features/volume-data/controller.js';
+import { MountController } from '../../src/features/volume-data/mounts/controller.js';
 import { followOrigin } from '../../src/features/volume-data/standby/origins.js';
 import { type ClusterEvent, eventsOfCommit } from '../../src/manager/event-store/cluster-events.js';
 import { nodeRemoval } from '../../src/manager/membership/removal.js';
@@ -15,6 +16,7 @@ import type {
   VolumeWork,
   VolumeWorkStatusInit,
 } from '../../src/model/types.js';
+import { isDirectoryName } from '../../src/model/volume/aliases.js';
 import { volumeNamesOf } from '../../src/model/volume/copies.js';
 import { ApiFixture } from './api-fixture.js';
 import { cli } from './cli.js';
@@ -35,7 +37,7 @@ class WorkingNodes extends VolumeHarness {
     const { store } = this;
     const before = store.index;
     super.plan();
-    for (const controller of controllers)
+    for (const controller of [new MountController(), ...controllers])
       for (const transaction of controller.plan(store, this.now, this.random).transactions) this.apply(transaction);
     for (const copy of [...store.list('VolumeCopy')]) {
       const operation = copy.Purpose === 'standby' && followOrigin(store, copy, groupsOn(store, copy.SourceNodeID));
@@ -68,7 +70,7 @@ class WorkingNodes extends VolumeHarness {
     if (Action === 'restore') this.#copies.set(CopyID, `backup ${Restore!.SnapshotID[0]}`);
     if (Action !== 'install' && Action !== 'set-aside') return {};
     const HadData = Volumes.filter((name) => this.engine(NodeID).delete(name)).length > 0;
-    for (const name of Action === 'install' ? Volumes : []) {
+    for (const name of Action === 'install' ? Volumes.filter((one) => !isDirectoryName(one)) : []) {
       this.createVolume(NodeID, name);
       this.contents.set(this.engine(NodeID).get(name)!, this.#copies.get(CopyID) ?? CopyID);
     }

@@ -1,10 +1,13 @@
 import { type FeatureStatus, newProblem } from '../../../manager/status/judgement.js';
+import { rejoinedNodes } from '../../../manager/volumes/rejoined-nodes.js';
 import { nodeDisplayName, nodeNameByID } from '../../../model/node/node-names.js';
 import { seededRandom } from '../../../model/random.js';
 import type { Problem } from '../../../model/status/report.js';
 import { isDesiredUp } from '../../../model/task/task-states.js';
 import { joinedNames } from '../../../model/text.js';
+import { isDirectoryName } from '../../../model/volume/aliases.js';
 import { formatSpan } from '../../../model/units.js';
+import type { Service } from '../../../model/types.js';
 import type { View } from '../../../store/view.js';
 import { tasksOfUse } from '../api/describe-move.js';
 import { automaticPromotion, type LostVolumes, lostVolumes } from '../failover/lost-volumes.js';
@@ -48,9 +51,10 @@ function lostProblem(
   const age =
     copy?.StateAt &&
     `; ${nodeNameByID(view, copy.NodeID)} has a copy that is ${formatSpan(now_ms - Date.parse(copy.StateAt))} old`;
+  const shownNames = names.map((name) => view.volumeOn(lost.node.ID, name)?.Description?.Alias?.Directory || name);
   const problem = newProblem('volume-lost', `${lost.node.ID}/${group.names[0]}`, {
     Severity: 'error',
-    Message: `${node} ${event} ${joinedNames(names, 'and')}${age ?? ''}`,
+    Message: `${node} ${event} ${joinedNames(shownNames, 'and')}${age ?? ''}`,
     Remedy: 'The leader promotes it once the lease of the old task has ended.',
     Facts: { node, nodeID: lost.node.ID, volumes: names.join(','), cause, ...(copy && { stateAt: copy.StateAt }) },
   });
@@ -70,9 +74,17 @@ function lostProblem(
   }
   return {
     ...problem,
-    Details: refusal && `The leader does not promote it itself: ${refusal}.`,
+    Details: refusal ? `The leader does not promote it itself: ${refusal}.` : directoryAdvice(view, lost, waiting),
     Remedy: `${wait}: that loses nothing. ${first?.Remedy ?? 'No copy or backup is known that can be used now.'}`,
     Command: first?.Command ?? '',
     Alternatives: others,
   };
+}
+
+/** Nodes report no host directories, and without a volume nothing shows whether a machine has kept its disk. */
+function directoryAdvice(view: View, { node, names }: LostGroup, waiting: Service | undefined): string {
+  const hostname = rejoinedNodes(view).get(node.ID)?.Description?.Hostname;
+  if (!hostname || !waiting || !names.every(isDirectoryName)) return '';
+  const command = `shoal service update --constraint-add node.hostname==${hostname} --start-empty ${waiting.Spec?.Name}`;
+  return `Shoal cannot see whether ${hostname} has kept its directories. If it has, "${command}" uses them as they are.`;
 }

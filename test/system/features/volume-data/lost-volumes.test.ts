@@ -49,6 +49,32 @@ describe('a lost volume', () => {
     }
   }
 
+  async function deployWithDirectory(): Promise<void> {
+    const mount = '--mount type=bind,source=/srv/app,target=/data --volume-directories /srv/app';
+    await cluster.run(`shoal service create -d --no-resolve-image --name db ${mount} ${backups()} db:1`);
+    await cluster.run('shoal volume backup /srv/app');
+    cluster.nodes.addNode('node2');
+  }
+
+  for (const [event, lose] of Object.entries(losses).slice(0, 3)) {
+    it(`that is a host directory is waited for and restored if its node ${event} it`, async () => {
+      await deployWithDirectory();
+      await lose();
+      assert.deepEqual(cluster.nodes.nodesOf('db'), []);
+      assert.equal((await cluster.problems('volume-lost'))[0]!.Message, `node1 ${event} /srv/app`);
+      await followAdvice();
+      const [restore] = cluster.nodes.store.list('VolumeChange');
+      assert.deepEqual([cluster.nodes.nodesOf('db'), await cluster.problems('volume-lost')], [[restore!.ToNodeID], []]);
+    });
+  }
+
+  it('that is a host directory is used as it is once the owner confirms that its machine has kept it', async () => {
+    await deployWithDirectory();
+    cluster.reinstall();
+    await cluster.run((await cluster.problems('volume-lost'))[0]!.Details.split('"')[1]!);
+    assert.deepEqual([cluster.nodes.nodesOf('db'), await cluster.problems('volume-lost')], [['new'], []]);
+  });
+
   it('is waited for after the former node of a reinstalled machine is removed', async () => {
     await deployWithBackup();
     cluster.reinstall();

@@ -1,36 +1,45 @@
 import assert from 'node:assert/strict';
+import { MountController } from '../../../../src/features/volume-data/mounts/controller.js';
 import { protectionStatus } from '../../../../src/features/volume-data/protection/status.js';
 import { volumeDataStatus } from '../../../../src/features/volume-data/status.js';
 import { requestVolumeChecks } from '../../../../src/manager/volumes/volume-checks.js';
 import { complete } from '../../../../src/model/encoding/codec.js';
+import { directoryVolumeName } from '../../../../src/model/volume/aliases.js';
 import { copyLabel, copyVolumeName, generationLabel } from '../../../../src/model/volume/copies.js';
 import { markerOf } from '../../../../src/model/volume/generations.js';
 import { mounting, VolumeHarness, volumeMount } from '../../../helpers/manager/volume-harness.js';
 
 const names = ['data', 'log'];
+const directory = directoryVolumeName('/srv/app');
 const HistoryStartedAt = '2020-01-01T00:00:00.000Z';
 
 /** The store has the state of a backup, in which db runs on node1. The engines have what has happened since. */
 class RestoredCluster extends VolumeHarness {
-  constructor(replicas = 1) {
+  constructor(replicas = 1, spec = mounting(names.map((name) => volumeMount(name)))) {
     super();
     this.setOnLoss('wait');
     this.addNodes(replicas);
-    this.create('db', replicas, mounting(names.map((name) => volumeMount(name))));
+    this.create('db', replicas, spec);
     this.settleNow();
     for (let number = replicas + 1; number <= 3; number++) this.addNode(`node${number}`);
   }
 
+  override plan(): boolean {
+    const { transactions } = new MountController().plan(this.store, this.now, this.random);
+    for (const transaction of transactions) this.apply(transaction);
+    return super.plan() || transactions.length > 0;
+  }
+
   /** As after a move, promotion or restore that the backup lacks. */
-  giveData(nodeID: string, Slot = 1, ClusterID = 'cluster'): void {
+  giveData(nodeID: string, Slot = 1, ClusterID = 'cluster', volumes = names): void {
     this.setNode(nodeID, {}); // any entry, for a later index
-    for (const Volume of names) {
+    for (const Volume of volumes) {
       const Uses = [{ ServiceName: 'db', Slot, Sources: [Volume] }];
       const marker = markerOf(
         complete('VolumeGeneration', { ClusterID, Volume, Index: this.store.index, Uses, HistoryStartedAt }),
         Volume,
       );
-      this.createVolume(nodeID, Volume);
+      if (Volume !== directory) this.createVolume(nodeID, Volume);
       this.createVolume(nodeID, marker.Name, marker);
     }
   }
@@ -92,6 +101,20 @@ describe('managers that are restored to an earlier time', () => {
       }
     });
   }
+
+  it('follow a host directory to its last node, and stop a task that still runs on the first', () => {
+    const Labels = { 'shoal.volume.directories': '/srv/app' };
+    for (const order of orders) {
+      for (const task of ['runs', 'has ended'] as const) {
+        const cluster = new RestoredCluster(1, mounting([{ Type: 'bind', Source: '/srv/app', Target: '/data' }], { Labels }));
+        for (const id of ['node2', 'node3']) cluster.giveData(id, 1, 'cluster', [directory]);
+        const absent = order.filter((id) => task !== 'runs' || id !== 'node1');
+        cluster.restore(task, absent);
+        cluster.bringBack(...absent);
+        assert.deepEqual([cluster.nodesOf('db'), cluster.copies[0]], [['node3'], 'outdated on node1'], `${order} ${task}`);
+      }
+    }
+  });
 
   it('continue the backup history of the data that they find', () => {
     const cluster = new RestoredCluster();
