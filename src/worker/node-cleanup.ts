@@ -11,12 +11,12 @@ import { networkLabel } from './networks/network-labels.js';
  * together with the command that removes it.
  */
 export async function cleanUpEngine(engine: Engine, nodeID: string, log: Logger): Promise<void> {
-  for (const [label, value] of Object.entries({ [labelNames.nodeID]: nodeID, [protectionLabel]: 'true' })) {
+  for (const label of [labelNames.nodeID, protectionLabel]) {
     try {
-      const containers = await engine.list({ [label]: value });
+      const containers = await engine.list({ [label]: nodeID });
       await Promise.all(containers.map(({ id }) => engine.remove(id)));
     } catch (error) {
-      const byHand = `docker rm -f $(docker ps -aq --filter label=${label}=${value})`;
+      const byHand = `docker rm -f $(docker ps -aq --filter label=${label}=${nodeID})`;
       log.warn('could not remove the task containers of this node', { reason: messageOf(error), byHand });
     }
   }

@@ -72,7 +72,7 @@ export const volumeDataLabels = {
   copy: ownLabel(copyLabel, 'volume', 'The copy that it is part of: data on its way, or left behind by a move'),
   cache: ownLabel('shoal.cache', 'volume', 'The program whose cache it holds; it is safe to remove'),
   generation: ownLabel(generationLabel, 'volume', 'The generation of another volume, which restored managers read'),
-  protection: ownLabel(protectionLabel, 'container', 'Marks the container that protects volumes from pruning'),
+  protection: ownLabel(protectionLabel, 'container', 'The node whose volumes it protects from pruning'),
   copier: ownLabel(
     copierLabel,
     'container',

@@ -18,7 +18,7 @@ const longActions = [...copyingActions, 'send', 'restore'];
 export const startVolumeWorker: StartNodeFeature = (node) => {
   const { nodeID, host } = node;
   if (host?.engineAccess === undefined) return undefined;
-  const container = new ProtectionContainer(new EngineCalls(host.engineAccess), node.random);
+  const container = new ProtectionContainer(new EngineCalls(host.engineAccess), nodeID, node.random);
   const protection = new VolumeProtection(node, container);
   const machine = new NodeVolumeMachine({
     protection,

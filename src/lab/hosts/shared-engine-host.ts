@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { ShoalError } from '../../model/errors.js';
 import { tryReadFile } from '../../model/optional-file.js';
 import { tryParseJSON } from '../../model/text.js';
+import { protectionLabel } from '../../model/volume/copies.js';
 import { answersPing } from '../http.js';
 import type { HostLayout } from '../layout.js';
 import { findProcess, identifyProcess, isProcessAlive, type ProcessIdentity, signalProcess } from '../processes.js';
@@ -136,9 +137,11 @@ export async function removeNodeContainers(stateDirectory: string, engineSocket:
   const nodeID = readNodeID(stateDirectory);
   if (nodeID === undefined) return;
   const docker = (...args: string[]) => tryRun('docker', ['-H', `unix://${engineSocket}`, ...args]);
-  const { stdout } = await docker('ps', '-aq', '--filter', `label=${nodeLabel}=${nodeID}`);
-  const ids = stdout.split('\n').filter(Boolean);
-  if (ids.length > 0) await docker('rm', '--force', '--volumes', ...ids);
+  for (const label of [protectionLabel, nodeLabel]) {
+    const { stdout } = await docker('ps', '-aq', '--filter', `label=${label}=${nodeID}`);
+    const ids = stdout.split('\n').filter(Boolean);
+    if (ids.length > 0) await docker('rm', '--force', '--volumes', ...ids);
+  }
 }
 
 function readNodeID(stateDirectory: string): string | undefined {

@@ -20,9 +20,12 @@ const mountedBy = ({ Mounts }: Docker.ContainerInfo) => (Mounts ?? []).flatMap((
 /** A prune spares only the volumes of running containers. So one container mounts them all and sleeps, and the engine restarts it after a reboot. */
 export class ProtectionContainer implements ProtectionEngine {
   readonly volumes: CopyVolumes;
+  /** The container of a former node of this machine is replaced once. Later ones are those of daemons that share the engine. */
+  #labelFilter = protectionLabel;
 
   constructor(
     private readonly engine: EngineCalls,
+    private readonly nodeID: string,
     private readonly random: Random,
   ) {
     this.volumes = new CopyVolumes(engine);
@@ -35,7 +38,8 @@ export class ProtectionContainer implements ProtectionEngine {
   /** Mounts cannot change, so the container is replaced. The new one runs before the old one is removed. */
   async protect(names: readonly string[]): Promise<void> {
     const found = await this.#list();
-    const running = found.filter(({ State }) => State === 'running' || State === 'paused');
+    const own = found.filter(({ Labels }) => Labels[protectionLabel] === this.nodeID);
+    const running = own.filter(({ State }) => State === 'running' || State === 'paused');
     let kept = running.find((one) => isDeepStrictEqual(mountedBy(one), [...names].sort()));
     let hasFailed = false;
     try {
@@ -54,13 +58,14 @@ export class ProtectionContainer implements ProtectionEngine {
       throw error;
     } finally {
       for (const one of found) if (one !== kept) await this.#remove(`/containers/${one.Id}`);
+      this.#labelFilter = `${protectionLabel}=${this.nodeID}`;
       // A power cut can leave the image with empty files, so the next attempt imports it again.
       if (hasFailed && kept === undefined) await this.#remove(`/images/${image}`);
     }
   }
 
   async #list(): Promise<Docker.ContainerInfo[]> {
-    const query = { all: true, filters: JSON.stringify({ label: [protectionLabel] }) };
+    const query = { all: true, filters: JSON.stringify({ label: [this.#labelFilter] }) };
     const found = await this.engine.request<Docker.ContainerInfo[]>('a list', 'GET', '/containers/json', { query });
     return found.filter(isProtection);
   }
@@ -71,7 +76,7 @@ export class ProtectionContainer implements ProtectionEngine {
       Image: image,
       Cmd: ['/sleep', String(longestSleep_s)],
       User: '65534:65534',
-      Labels: { [protectionLabel]: 'true' },
+      Labels: { [protectionLabel]: this.nodeID },
       StopSignal: 'SIGKILL', // as process 1 it ignores the others, which would delay a shutdown
       NetworkDisabled: true,
       HostConfig: {

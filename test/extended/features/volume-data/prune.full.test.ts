@@ -203,12 +203,23 @@ describe('the protection from docker system prune', function () {
     await onEngine(worker(), 'volume', 'rm', 'data');
   });
 
-  it('never creates a volume that has just been removed', async () => {
-    const container = new ProtectionContainer(
-      new EngineCalls(new DockerEngine(worker().engineSocket, systemClock).access),
-      seededRandom(1),
-    );
-    await assert.rejects(container.protect(['data']), /must-exist/);
-    assert.deepEqual(await dataVolumes(worker()), []);
+  function containerOf(nodeID: string, seed = 1): ProtectionContainer {
+    const { access } = new DockerEngine(worker().engineSocket, systemClock);
+    return new ProtectionContainer(new EngineCalls(access), nodeID, seededRandom(seed));
+  }
+
+  it('never creates a volume that has just been removed, and still protects the others', async () => {
+    await onEngine(worker(), 'volume', 'create', 'other');
+    const container = containerOf('former');
+    await container.protect(['data', 'other']);
+    assert.deepEqual([await dataVolumes(worker()), await container.protectedNames()], [[], ['other']]);
+  });
+
+  it('replaces the container of a former node, but then leaves those of daemons that share its engine', async () => {
+    const [first, second] = [containerOf('first', 2), containerOf('second', 3)];
+    await first.protect(['other']);
+    assert.equal((await protectionOn(worker())).length, 1);
+    for (const container of [second, first, second]) await container.protect(['other']);
+    assert.equal((await protectionOn(worker())).length, 2);
   });
 });

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { bucket } from '../../../helpers/backup-cluster.js';
 import { RecoveringCluster } from '../../../helpers/recovering-cluster.js';
+import { hasAllCases, itInFull } from '../../../helpers/seeds.js';
 
 const backups = (repository = bucket) =>
   `--volume-backup manual --volume-backup-repository ${repository} --volume-backup-password key`;
@@ -28,6 +29,7 @@ describe('a lost volume', () => {
 
   for (const [event, lose] of Object.entries(losses)) {
     for (const [at, content] of ['standby', 'backup 1', 'empty'].entries()) {
+      if (!hasAllCases && event !== 'was removed with') continue;
       it(`is an error if its node ${event} it, and printed command ${at + 1} starts the task with: ${content}`, async () => {
         await deployWithBackup(`${backups()} --constraint 'node.hostname == node1'`);
         cluster.addStandby('node2');
@@ -52,12 +54,12 @@ describe('a lost volume', () => {
   async function deployWithDirectory(): Promise<void> {
     const mount = '--mount type=bind,source=/srv/app,target=/data --volume-directories /srv/app';
     await cluster.run(`shoal service create -d --no-resolve-image --name db ${mount} ${backups()} db:1`);
-    await cluster.run('shoal volume backup /srv/app');
+    await cluster.run('shoal volume backup db');
     cluster.nodes.addNode('node2');
   }
 
   for (const [event, lose] of Object.entries(losses).slice(0, 3)) {
-    it(`that is a host directory is waited for and restored if its node ${event} it`, async () => {
+    itInFull(`that is a host directory is waited for and restored if its node ${event} it`, async () => {
       await deployWithDirectory();
       await lose();
       assert.deepEqual(cluster.nodes.nodesOf('db'), []);
@@ -68,14 +70,17 @@ describe('a lost volume', () => {
     });
   }
 
-  it('that is a host directory is used as it is once the owner confirms that its machine has kept it', async () => {
-    await deployWithDirectory();
-    cluster.reinstall();
-    await cluster.run((await cluster.problems('volume-lost'))[0]!.Details.split('"')[1]!);
-    assert.deepEqual([cluster.nodes.nodesOf('db'), await cluster.problems('volume-lost')], [['new'], []]);
-  });
+  itInFull(
+    'that is a host directory is used as it is once the owner confirms that its machine has kept it',
+    async () => {
+      await deployWithDirectory();
+      cluster.reinstall();
+      await cluster.run((await cluster.problems('volume-lost'))[0]!.Details.split('"')[1]!);
+      assert.deepEqual([cluster.nodes.nodesOf('db'), await cluster.problems('volume-lost')], [['new'], []]);
+    },
+  );
 
-  it('is waited for after the former node of a reinstalled machine is removed', async () => {
+  itInFull('is waited for after the former node of a reinstalled machine is removed', async () => {
     await deployWithBackup();
     cluster.reinstall();
     assert.match(await cluster.run('shoal node rm node1'), /tasks wait until you recover it/);
@@ -85,7 +90,7 @@ describe('a lost volume', () => {
     assert.deepEqual([cluster.served(), cluster.nodes.store.count('Volume')], [['backup 1'], 1]);
   });
 
-  it('is found when the machine of a removed node joins again with its disk', async () => {
+  itInFull('is found when the machine of a removed node joins again with its disk', async () => {
     await deployWithBackup();
     await remove();
     cluster.nodes.rejoin('node1', 'again');
@@ -93,7 +98,7 @@ describe('a lost volume', () => {
     assert.deepEqual([cluster.served(), await cluster.advice()], [['current'], []]);
   });
 
-  it('is waited for if the managers know a repository, but no backup in it', async () => {
+  itInFull('is waited for if the managers know a repository, but no backup in it', async () => {
     await deployWithBackup();
     const [record] = cluster.nodes.store.list('VolumeBackup');
     cluster.nodes.commit([{ Action: 'update', VolumeBackup: { ...record, Last: null, LastGood: null } }]);
@@ -102,7 +107,7 @@ describe('a lost volume', () => {
     assert.deepEqual(cluster.served(), ['backup 1']);
   });
 
-  it('is waited for if it has only a copy, and by a service that is created again', async () => {
+  itInFull('is waited for if it has only a copy, and by a service that is created again', async () => {
     await cluster.deploy('');
     cluster.addStandby('node2');
     await cluster.run('shoal service rm db');
@@ -113,7 +118,7 @@ describe('a lost volume', () => {
     assert.deepEqual(cluster.served(), ['standby']);
   });
 
-  it('without a backup or a copy is an error too, and is given up with its node', async () => {
+  itInFull('without a backup or a copy is an error too, and is given up with its node', async () => {
     await cluster.deploy('');
     cluster.crash();
     assert.deepEqual(await cluster.advice(), ['shoal service update --start-empty db']);
@@ -129,7 +134,7 @@ describe('a lost volume', () => {
     assert.deepEqual(cluster.served(), ['empty']);
   });
 
-  it('is restored from the repository of a manual backup, on a node that has its directory', async () => {
+  itInFull('is restored from the repository of a manual backup, on a node that has its directory', async () => {
     await cluster.deploy('');
     await cluster.run("shoal volume backup --repository '/mnt/my backups' --password-secret key data");
     cluster.reinstall();
@@ -138,7 +143,7 @@ describe('a lost volume', () => {
     assert.deepEqual([cluster.served(), cluster.nodes.nodesOf('db')], [['backup 1'], ['new']]);
   });
 
-  it('is restored although its service has gained a volume since, which starts empty', async () => {
+  itInFull('is restored although its service has gained a volume since, which starts empty', async () => {
     await deployWithBackup();
     await cluster.run('shoal service update -d --mount-add source=cache,target=/cache db');
     await remove();
@@ -146,7 +151,7 @@ describe('a lost volume', () => {
     assert.deepEqual([cluster.served(), cluster.served('cache')], [['backup 1'], ['empty']]);
   });
 
-  it('of each replica gets its own backup, even on the reinstalled machine of another', async () => {
+  itInFull('of each replica gets its own backup, even on the reinstalled machine of another', async () => {
     cluster.nodes.addNode('node2');
     await cluster.deploy(`${backups()} --replicas 2`, ['node3']);
     const [first, second] = cluster.nodes.nodesOf('db');
@@ -159,14 +164,14 @@ describe('a lost volume', () => {
     assert.deepEqual(cluster.served(), ['backup 1', 'backup 2']);
   });
 
-  it('with dumps gets the dump in a volume of its own', async () => {
+  itInFull('with dumps gets the dump in a volume of its own', async () => {
     await deployWithBackup(`${backups()} --volume-backup-command pg_dump`);
     cluster.crash();
     for (const command of await cluster.advice()) await cluster.run(command);
     assert.deepEqual([cluster.served(), [...cluster.nodes.store.volumesNamed('data-dump')].length], [['empty'], 1]);
   });
 
-  it('is given up without the volumes that its node still has', async () => {
+  itInFull('is given up without the volumes that its node still has', async () => {
     await deployWithBackup(`${backups()} --mount source=cache,target=/cache`);
     await cluster.prune('cache');
     assert.match((await cluster.problems('volume-lost'))[0]!.Remedy, /also rolls back the task's other volumes/);
@@ -178,7 +183,7 @@ describe('a lost volume', () => {
     );
   });
 
-  it('that its service no longer mounts holds up neither the task nor its backups', async () => {
+  itInFull('that its service no longer mounts holds up neither the task nor its backups', async () => {
     await deployWithBackup(`${backups()} --mount source=cache,target=/cache`);
     await cluster.run('shoal service update -d --mount-rm /cache db');
     await cluster.prune('cache');
@@ -186,7 +191,7 @@ describe('a lost volume', () => {
     assert.deepEqual([cluster.served(), await cluster.advice()], [['current'], []]);
   });
 
-  it('keeps its copy after an empty start: status prints the way back, and no discard', async () => {
+  itInFull('keeps its copy after an empty start: status prints the way back, and no discard', async () => {
     await cluster.deploy('');
     cluster.addStandby('node3');
     await remove();
@@ -196,7 +201,7 @@ describe('a lost volume', () => {
     assert.deepEqual(cluster.served(), ['standby']);
   });
 
-  it('is not advised a backup, however overdue that is', async () => {
+  itInFull('is not advised a backup, however overdue that is', async () => {
     await deployWithBackup(backups().replace('manual', "'* * * * *'"));
     cluster.crash();
     cluster.nodes.advanceClock(3_600_000);

@@ -37,7 +37,7 @@ class RestoredCluster extends VolumeHarness {
       const Uses = [{ ServiceName: 'db', Slot, Sources: [Volume] }];
       const marker = markerOf(
         complete('VolumeGeneration', { ClusterID, Volume, Index: this.store.index, Uses, HistoryStartedAt }),
-        Volume,
+        String(volumes.indexOf(Volume)),
       );
       if (Volume !== directory) this.createVolume(nodeID, Volume);
       this.createVolume(nodeID, marker.Name, marker);
@@ -106,12 +106,19 @@ describe('managers that are restored to an earlier time', () => {
     const Labels = { 'shoal.volume.directories': '/srv/app' };
     for (const order of orders) {
       for (const task of ['runs', 'has ended'] as const) {
-        const cluster = new RestoredCluster(1, mounting([{ Type: 'bind', Source: '/srv/app', Target: '/data' }], { Labels }));
+        const cluster = new RestoredCluster(
+          1,
+          mounting([{ Type: 'bind', Source: '/srv/app', Target: '/data' }], { Labels }),
+        );
         for (const id of ['node2', 'node3']) cluster.giveData(id, 1, 'cluster', [directory]);
         const absent = order.filter((id) => task !== 'runs' || id !== 'node1');
         cluster.restore(task, absent);
         cluster.bringBack(...absent);
-        assert.deepEqual([cluster.nodesOf('db'), cluster.copies[0]], [['node3'], 'outdated on node1'], `${order} ${task}`);
+        assert.deepEqual(
+          [cluster.nodesOf('db'), cluster.copies[0]],
+          [['node3'], 'outdated on node1'],
+          `${order} ${task}`,
+        );
       }
     }
   });
