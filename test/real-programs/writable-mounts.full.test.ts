@@ -103,10 +103,10 @@ describe('anonymous volumes and host directories, with real engines and restic',
     await write('new');
     await run('volume verify app --command', 'cat /uploads/old /media/old /cache/old /db/tables/old');
 
-    await onHost(2, `mkdir ${media}/.disk; mount -t tmpfs tmpfs ${media}/.disk`);
+    await onHost(2, `mkdir ${uploads}/.disk; mount -t tmpfs tmpfs ${uploads}/.disk`);
     assert.match((await shoal(node(1), 'volume', 'restore', '--force', 'app')).stderr, /is mounted at .disk inside it/);
     assert.equal(await read(), 'new new new new');
-    await onHost(2, `umount ${media}/.disk`);
+    await onHost(2, `umount ${uploads}/.disk`);
 
     const [undo] = /volume promote .*/.exec(await run(`volume restore --force ${uploads}`))!;
     assert.equal(await read(), 'old old old old');
