@@ -155,7 +155,7 @@ describe('a cluster with one backup setting', function () {
     const create = 'service create -d --no-resolve-image --constraint node.hostname==node3 --name';
     for (const line of [
       `swarm update --acme-directory https://${layout.clientAddress}:${acmePort}/dir --acme-secret acme`,
-      `notify add chat --url http://${layout.clientAddress}:${receiverPort}/`,
+      `notify add chat --format webhook --url http://${layout.clientAddress}:${receiverPort}/`,
       'node update --label-add disk=ssd node2',
       `stack deploy -d -c ${at('shop.yml')} shop`,
       `${create} cache --volume-backup off --mount source=cache,target=/data shoal/web:1`,
