@@ -202,7 +202,8 @@ describe('a cluster with one backup setting', function () {
       ...[1, 2, 3].map((number) => `-d ${node(number).address}`),
       ...[acmePort, receiverPort].map((port) => `-p tcp --dport ${port}`),
     ];
-    await sh(spare, watched.map((match) => `iptables -t mangle -A POSTROUTING ${match}`).join(';'));
+    const repository = `-p tcp --dport ${new URL(s3.location.slice(3)).port}`; // shows that packets are counted
+    await sh(spare, [...watched, repository].map((match) => `iptables -t mangle -A POSTROUTING ${match}`).join(';'));
     const writes = () => s3.log().match(/ (PUT|POST|DELETE) /g)!.length;
     const before = writes();
     const { code, stdout, stderr } = await shoal(spare, ...splitWords(`${restore()} --rehearse --force`));
@@ -235,7 +236,8 @@ describe('a cluster with one backup setting', function () {
     await type(spare, 'swarm leave --force');
     assert.equal(writes(), before);
     const counters = await sh(spare, 'iptables -t mangle -vS POSTROUTING');
-    assert.equal(counters.match(/^-A .*-c 0 0/gm)?.length, watched.length, counters);
+    const isUsed = counters.match(/^-A .*/gm)!.map((rule) => !rule.includes('-c 0 0'));
+    assert.deepEqual(isUsed, [...watched.map(() => false), true], counters);
   });
 
   it('does not take the volumes that a rehearsal has left for its data', async () => {

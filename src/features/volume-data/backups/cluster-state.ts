@@ -11,6 +11,7 @@ import type { BackupSubject } from './subjects.js';
 export const stateService = (): Service =>
   complete('Service', { Spec: { Labels: { [backupLabels.command.name]: 'state' } } });
 
+/** Any backup of a volume is followed by one of the state, which must not push out the one from before a mistake. */
 export const stateKeepWithin_ms = 48 * 3_600_000;
 
 export function stateSubject(view: View): BackupSubject {

@@ -12,12 +12,11 @@ import type { BackupRun, Node, OperationInit, Service, Task, VolumeBackup, Volum
 import type { Change, View } from '../../../store/view.js';
 import { removeWork } from '../changes/progress.js';
 import { hasWorkEnded } from '../work/states.js';
-import { isStateBehind, stateKeepWithin_ms, stateService, stateSubject } from './cluster-state.js';
+import { isStateBehind, stateService, stateSubject } from './cluster-state.js';
 import { planDeferredRetention } from './deferred-retention.js';
 import { nextAfter, retryTime, withLabels } from './planned-runs.js';
 import { endRun, type RunStep, startRun, watchRun } from './runs.js';
 import { backupLabelsOf, settingsOf } from './settings.js';
-import { isClusterState } from './state-snapshots.js';
 import { type BackupSubject, Subjects } from './subjects.js';
 
 /** For which a manager waits for a list of snapshots; the node may have to pull the image. */
@@ -137,9 +136,7 @@ function advance({ view, now, random, isDue, works }: Planning, { record, servic
 
 /** The record with a new run by the service's labels, which has failed already if those cannot be used. */
 export function withRun(view: View, record: VolumeBackup, service: Service, fields: Partial<BackupRun>, now: number) {
-  // Any backup of a volume is followed by one of the state, which must not push out the one from before a mistake.
-  const KeepWithinMilliseconds = isClusterState(record) ? stateKeepWithin_ms : 0;
-  const run = complete('BackupRun', { RequestedAt: new Date(now).toISOString(), KeepWithinMilliseconds, ...fields });
+  const run = complete('BackupRun', { RequestedAt: new Date(now).toISOString(), ...fields });
   try {
     return { ...record, Run: { ...run, ...settingsOf(view, service) } };
   } catch (thrown) {

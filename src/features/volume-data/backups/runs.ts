@@ -16,7 +16,7 @@ import { nodeObstacle } from '../changes/obstacles.js';
 import { volumeDataLabels } from '../labels.js';
 import { damagedRepositoryText } from '../machine/backup-machine.js';
 import { directoryObstacle } from '../mounts/aliased-volumes.js';
-import { awaitsVolumeBackups } from './cluster-state.js';
+import { awaitsVolumeBackups, stateKeepWithin_ms } from './cluster-state.js';
 import { pendingRemovals } from './deferred-retention.js';
 import { historiesOf } from './history.js';
 import { backupLabels, isFolder } from './labels.js';
@@ -121,7 +121,7 @@ export function startRun(
       ...{ Series, Command, TaskID, Keep, ExpectsRepository, IsAccepted, IsRepositoryDamaged },
       MayBeEmpty: record.Location !== '' && isCoveredImplicitly(view.byName('Service', record.ServiceName)?.Spec),
       Histories: historiesOf(view, NodeID, record.Volumes),
-      KeepWithinMilliseconds: keepWithin_ms,
+      KeepWithinMilliseconds: Math.max(keepWithin_ms, isClusterState(record) ? stateKeepWithin_ms : 0),
       FormerNode: hasMovedAway ? nodeNameByID(view, record.LastGood!.NodeID) : '',
     },
     Rate: volumeDataLabels.rate.read(view.cluster()?.Spec?.Labels),

@@ -5,6 +5,7 @@ import { registryDigest } from '../../../api/services/image-lookup.js';
 import { repositoryOf } from '../../../model/service/image-name.js';
 import type { RecoveryInfo } from '../../../model/types.js';
 import type { View } from '../../../store/view.js';
+import { type ImageContent, imageKey } from '../../../worker/engine/image-key.js';
 import { CopierContainers } from '../machine/copier-containers.js';
 import { CopyVolumes } from '../machine/copy-volumes.js';
 import { EngineCalls } from '../machine/engine-calls.js';
@@ -31,8 +32,12 @@ export async function findMissingImages(api: Api, view: View): Promise<string[]>
     const { ContainerSpec, ImagePin } = Spec?.TaskTemplate ?? {};
     const name = ContainerSpec?.Image ?? '';
     const image = ImagePin?.Digest ? `${repositoryOf(name)}@${ImagePin.Digest}` : name;
-    if (await engine.request('an inspect', 'GET', `/images/${encodeURI(image)}/json`).catch(() => false)) return [];
-    if (ImagePin?.Images.length)
+    const keys = ImagePin?.Images.map(({ Key }) => Key) ?? [];
+    const found = await engine
+      .request<ImageContent>('an inspect', 'GET', `/images/${encodeURI(image)}/json`)
+      .catch(() => undefined);
+    if (found && (keys.length === 0 || keys.includes(imageKey(found)))) return [];
+    if (keys.length > 0 && !ImagePin?.Digest)
       return `the image ${name} of ${Spec?.Name} existed only on the lost nodes: load it, or build and deploy it again`;
     if (await registryDigest(api, image, RegistryAuth)) return [];
     return `the image ${image} of ${Spec?.Name} is not on this machine, and its registry lacks it or does not respond`;

@@ -210,6 +210,14 @@ describe('the restore of a cluster from its repository', () => {
     assert.deepEqual([places(), cluster.recovery.IsFinished], [['new1', 'new1', 'new1'], true]);
   });
 
+  it('names the volumes of global services, which have no backups', async () => {
+    cluster.create('agent', 1, mounting([volumeMount('spool')], { Mode: { Global: {} } }));
+    cluster.settleNow();
+    await cluster.recover();
+    assert.match(cluster.info.Warnings.join(), /leaves out .* of agent: the volume spool/);
+    assert.equal(cluster.recovery.IsFinished, true);
+  });
+
   it('keeps a rehearsal off network storage, and gives it read-only access to repositories', async () => {
     const Options = { type: 'nfs', o: 'addr=nas.example', device: ':/files' };
     cluster.deploy('files', { mount: volumeMount('files', { DriverConfig: { Name: 'local', Options } }) });
