@@ -1,7 +1,7 @@
 import type { Clock } from '../../model/async/clock.js';
 import { pause } from '../../model/async/pause.js';
 import { messageOf } from '../../model/errors.js';
-import { copierLabel, protectionLabel } from '../../model/volume/copies.js';
+import { copierLabel } from '../../model/volume/copies.js';
 import { labelNames } from '../../worker/container/labels.js';
 import { type Connect, getJSON } from '../engine/engine-request.js';
 
@@ -61,9 +61,7 @@ export async function readEngineUsage(
   };
   const ask = async () => {
     const containers = await get<ListedContainer[]>('/containers/json?all=true');
-    usage.containers = containers
-      .filter(({ Labels }) => (Labels?.[copierLabel] ?? Labels?.[protectionLabel]) === undefined)
-      .map(containerOf);
+    usage.containers = containers.filter(({ Labels }) => Labels?.[copierLabel] === undefined).map(containerOf);
     usage.sizes = sizesOf(await get<DiskUsage>('/system/df?type=volume'));
     return undefined;
   };

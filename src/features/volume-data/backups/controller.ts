@@ -1,6 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { Controller, ControllerPlan, FeatureController } from '../../../manager/controllers/controller.js';
 import { updateIfUnchanged } from '../../../manager/replicated-store/optimistic-updates.js';
+import { waitsOnLoss } from '../../../manager/volumes/lost-data.js';
 import { complete } from '../../../model/encoding/codec.js';
 import { ShoalError } from '../../../model/errors.js';
 import { isEnabled } from '../../../model/feature-level.js';
@@ -80,7 +81,7 @@ function plan(view: View, now: number, random: Random): ControllerPlan {
     named.add(record.Run?.WorkID);
     if (stored === undefined) Operations.push({ Action: 'create', VolumeBackup: record });
     else if (!isDeepStrictEqual(record, stored)) Operations.push(updateIfUnchanged('VolumeBackup', record));
-    else if (!wanted.service && !record.Run && (!record.Last || isDue(Date.parse(record.Last.EndedAt) + record_ms)))
+    else if (!wanted.service && hasExpired(planning, record))
       Operations.push({
         Action: 'remove',
         Kind: 'VolumeBackup',
@@ -95,6 +96,12 @@ function plan(view: View, now: number, random: Random): ControllerPlan {
   if (Operations.length === 0) Operations.push(...planDeferredRetention(view, isDue, random));
   if (Operations.length === 0) return { transactions: [], wakeAt };
   return { transactions: [{ Origin: 'reconcile', Time: new Date(now).toISOString(), Operations }], wakeAt: now };
+}
+
+/** A good backup stays on record as long as its volumes do: their tasks wait for it after a loss. */
+function hasExpired({ view, isDue }: Planning, { Run, Last, LastGood, NodeID, Volumes }: VolumeBackup): boolean {
+  if (Run || (LastGood && waitsOnLoss(view) && Volumes.some((name) => view.volumeOn(NodeID, name)))) return false;
+  return !Last || isDue(Date.parse(Last.EndedAt) + record_ms);
 }
 
 /** Those whose runs have waited longest first. While a run has work, its record keeps the volumes and the node of that. */

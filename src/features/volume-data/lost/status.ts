@@ -1,4 +1,5 @@
 import { type FeatureStatus, newProblem } from '../../../manager/status/judgement.js';
+import { waitsOnLoss } from '../../../manager/volumes/lost-data.js';
 import { rejoinedNodes } from '../../../manager/volumes/rejoined-nodes.js';
 import { nodeDisplayName, nodeNameByID } from '../../../model/node/node-names.js';
 import { seededRandom } from '../../../model/random.js';
@@ -52,8 +53,9 @@ function lostProblem(
     copy?.StateAt &&
     `; ${nodeNameByID(view, copy.NodeID)} has a copy that is ${formatSpan(now_ms - Date.parse(copy.StateAt))} old`;
   const shownNames = names.map((name) => view.volumeOn(lost.node.ID, name)?.Description?.Alias?.Directory || name);
+  const isMaintenance = cause === 'down' && lost.node.Spec?.Availability === 'drain';
   const problem = newProblem('volume-lost', `${lost.node.ID}/${group.names[0]}`, {
-    Severity: 'error',
+    Severity: waitsOnLoss(view) && tasks.length > 0 && !isMaintenance ? 'error' : 'warning',
     Message: `${node} ${event} ${joinedNames(shownNames, 'and')}${age ?? ''}`,
     Remedy: 'The leader promotes it once the lease of the old task has ended.',
     Facts: { node, nodeID: lost.node.ID, volumes: names.join(','), cause, ...(copy && { stateAt: copy.StateAt }) },

@@ -3,7 +3,7 @@ import type { Logger } from 'winston';
 import { stdoutStream } from '../../../model/encoding/log-frames.js';
 import { codeOf, messageOf, ShoalError } from '../../../model/errors.js';
 import type { DiskReserve } from '../../../model/node/disks.js';
-import { copierLabel, copierNamePrefix } from '../../../model/volume/copies.js';
+import { copierLabel, copierNamePrefix, protectionLabel } from '../../../model/volume/copies.js';
 import { ignoreStatuses } from '../../../worker/engine/engine-requests.js';
 import { reserveVariable } from '../copier/reserve-variable.js';
 import { ByteChannel } from './byte-channel.js';
@@ -81,12 +81,13 @@ export class CopierContainers {
     return this.#sweep;
   }
 
-  /** Removes this node's containers, or those of them that mount one of `volumes`. */
+  /** Removes this node's containers, or those of them that mount one of `volumes`; never the protection container. */
   async removeAll(volumes?: readonly string[]): Promise<void> {
     const filters = JSON.stringify({ label: [`${copierLabel}=${this.nodeID}`], volume: volumes });
     const query = { all: true, filters };
-    const found = await this.engine.request<{ Id: string }[]>('a list', 'GET', '/containers/json', { query });
-    await Promise.all(found.map(({ Id }) => this.#remove(Id)));
+    type Listed = { Id: string; Labels: Record<string, string> };
+    const found = await this.engine.request<Listed[]>('a list', 'GET', '/containers/json', { query });
+    await Promise.all(found.filter(({ Labels }) => !Labels[protectionLabel]).map(({ Id }) => this.#remove(Id)));
   }
 
   /** An engine that starts after a crash removes the containers, but not their volumes without a name. */

@@ -1,13 +1,7 @@
 import type Docker from 'dockerode';
 import { codeOf, ShoalError } from '../../../model/errors.js';
 import type { VolumeAlias, VolumeDescription } from '../../../model/types.js';
-import {
-  copierLabel,
-  copierNamePrefix,
-  copyLabel,
-  copyVolumeName,
-  protectionLabel,
-} from '../../../model/volume/copies.js';
+import { copierLabel, copierNamePrefix, copyLabel, copyVolumeName } from '../../../model/volume/copies.js';
 import { boundDirectoryOf, isPathWithin } from '../../../model/volume/directories.js';
 import { labelNames } from '../../../worker/container/labels.js';
 import { ignoreStatuses } from '../../../worker/engine/engine-requests.js';
@@ -129,7 +123,7 @@ export class CopyVolumes {
   async users(volumes: readonly string[]): Promise<(VolumeUser & { id: string; isPaused: boolean })[]> {
     if (volumes.length === 0) return [];
     return (await this.#containersWith(volumes))
-      .filter((container) => !isCopier(container) && !isProtection(container))
+      .filter((container) => !isCopier(container))
       .map(({ Id, Names, Labels, State }) => ({
         id: Id,
         name: Names?.[0]?.slice(1) ?? Id,
@@ -162,13 +156,9 @@ export class CopyVolumes {
 }
 
 /** The label alone could come from an image. */
-function isCopier({ Labels, Names }: Docker.ContainerInfo): boolean {
+export function isCopier({ Labels, Names }: Docker.ContainerInfo): boolean {
   const isLabelled = Labels?.[copierLabel] !== undefined && Labels[labelNames.taskID] === undefined;
   return isLabelled && Boolean(Names?.[0]?.startsWith(`/${copierNamePrefix}`));
-}
-
-export function isProtection({ Labels }: Docker.ContainerInfo): boolean {
-  return Labels?.[protectionLabel] !== undefined && Labels[labelNames.taskID] === undefined;
 }
 
 function pathOf(name: string): string {

@@ -4,9 +4,9 @@ import type Docker from 'dockerode';
 import { codeOf, ShoalError } from '../../../model/errors.js';
 import { newID } from '../../../model/ids.js';
 import type { Random } from '../../../model/random.js';
-import { protectionLabel } from '../../../model/volume/copies.js';
+import { copierLabel, copierNamePrefix, protectionLabel } from '../../../model/volume/copies.js';
 import { ignoreStatuses } from '../../../worker/engine/engine-requests.js';
-import { CopyVolumes, isProtection } from '../machine/copy-volumes.js';
+import { CopyVolumes, isCopier } from '../machine/copy-volumes.js';
 import type { EngineCalls } from '../machine/engine-calls.js';
 import type { ProtectionEngine } from './volume-protection.js';
 
@@ -67,7 +67,7 @@ export class ProtectionContainer implements ProtectionEngine {
   async #list(): Promise<Docker.ContainerInfo[]> {
     const query = { all: true, filters: JSON.stringify({ label: [this.#labelFilter] }) };
     const found = await this.engine.request<Docker.ContainerInfo[]>('a list', 'GET', '/containers/json', { query });
-    return found.filter(isProtection);
+    return found.filter(isCopier);
   }
 
   async #start(names: readonly string[]): Promise<void> {
@@ -76,7 +76,8 @@ export class ProtectionContainer implements ProtectionEngine {
       Image: image,
       Cmd: ['/sleep', String(longestSleep_s)],
       User: '65534:65534',
-      Labels: { [protectionLabel]: this.nodeID },
+      // As a copier it counts as no user of the volumes, and a node that is downgraded to 0.3.0 removes it.
+      Labels: { [protectionLabel]: this.nodeID, [copierLabel]: this.nodeID },
       StopSignal: 'SIGKILL', // as process 1 it ignores the others, which would delay a shutdown
       NetworkDisabled: true,
       HostConfig: {
@@ -89,7 +90,7 @@ export class ProtectionContainer implements ProtectionEngine {
         Mounts: names.map((Source) => ({ ...mount, Source, Target: `/volumes/${Source}` })),
       },
     };
-    const query = { name: `shoal-volume-protection-${newID(this.random).slice(0, 8)}` };
+    const query = { name: `${copierNamePrefix}protection-${newID(this.random).slice(0, 8)}` };
     const create = () => this.engine.request<{ Id: string }>('a create', 'POST', '/containers/create', { query, body });
     const { Id } = await create().catch((error) =>
       codeOf(error) === 'not-found' ? this.#importImage().then(create) : Promise.reject(error),

@@ -1,6 +1,7 @@
 import { type FeatureStatus, newProblem } from '../../../manager/status/judgement.js';
+import { waitsOnLoss } from '../../../manager/volumes/lost-data.js';
 import { uncheckedNodes } from '../../../manager/volumes/volume-checks.js';
-import { isEnabled, levelOf, supportedLevelOf, versionOfLevel } from '../../../model/feature-level.js';
+import { levelOf, supportedLevelOf, versionOfLevel } from '../../../model/feature-level.js';
 import { nodeDisplayName, nodeNameByID } from '../../../model/node/node-names.js';
 import type { Problem } from '../../../model/status/report.js';
 import { joinedNames } from '../../../model/text.js';
@@ -18,9 +19,10 @@ export const protectionStatus: FeatureStatus = {
 
 function unprotectedProblem(view: View, node: Node): Problem | undefined {
   const [level, name] = [levelOf('volume-recovery'), nodeDisplayName(node)];
-  const isTooOld = isEnabled('volume-recovery', view.cluster()) && supportedLevelOf(node) < level;
-  const hasCopy = () => [...view.list('VolumeCopy')].some(({ NodeID }) => NodeID === node.ID);
-  if (node.Status?.State !== 'ready' || !(isTooOld ? hasCopy() : node.ProtectionError)) return undefined;
+  const isTooOld = supportedLevelOf(node) < level;
+  const hasExposedCopy = () =>
+    waitsOnLoss(view) && [...view.list('VolumeCopy')].some(({ NodeID }) => NodeID === node.ID);
+  if (node.Status?.State !== 'ready' || !(isTooOld ? hasExposedCopy() : node.ProtectionError)) return undefined;
   // The engine's message may name volumes of any stack.
   const cause = view.stackLimit ? '' : (node.ProtectionError ?? '');
   return newProblem('volumes-unprotected', node.ID, {

@@ -1,3 +1,4 @@
+import { waitsOnLoss } from '../../../manager/volumes/lost-data.js';
 import { nodeDisplayName } from '../../../model/node/node-names.js';
 import type { OperationInit, VolumeCopy } from '../../../model/types.js';
 import { copyVolumeName, volumeNamesOf } from '../../../model/volume/copies.js';
@@ -13,12 +14,15 @@ export function followOrigin(view: View, copy: VolumeCopy, groups: readonly Movi
   const { SourceNodeID, Origin } = copy;
   const knownIDs = Origin?.NodeID === SourceNodeID ? Origin.VolumeIDs : undefined;
   const [NodeID, ...others] = new Set(knownIDs?.map((id) => view.get('Volume', id)?.NodeID));
-  if (NodeID !== undefined && NodeID !== SourceNodeID && others.length === 0)
+  const end = () => (lastStateOf(copy) === '' ? discardStandby(copy) : outdateStandby(copy));
+  if (NodeID !== undefined && NodeID !== SourceNodeID && others.length === 0) {
+    // A machine without proof of its former node may be reinstalled, with a new, empty volume of that name.
+    if (waitsOnLoss(view) && !view.get('Node', SourceNodeID)?.SuccessorID) return end();
     return updateCopy(copy, { SourceNodeID: NodeID, Origin: { NodeID, VolumeIDs: knownIDs } });
+  }
   const lasting = volumeNamesOf(copy).filter((name) => !isDisposable(view, name));
   const names = lasting.length > 0 ? lasting : volumeNamesOf(copy);
   const volumes = names.flatMap((name) => view.volumeOn(SourceNodeID, name) ?? []);
-  const end = () => (lastStateOf(copy) === '' ? discardStandby(copy) : outdateStandby(copy));
   if (view.get('Node', SourceNodeID) === undefined || volumes.some((one) => one.IsMissing || one.IsGivenUp))
     return end();
   if (knownIDs === undefined) {

@@ -89,7 +89,7 @@ describe('the protection from docker system prune', function () {
     assert.deepEqual([...new Set(paused.map((name) => name.split('.')[0]))], ['db']);
     await worker().crash();
     await eventually(
-      async () => (await onEngine(manager(), 'ps', '-q', '--filter=name=copier')).length === 0,
+      async () => (await onEngine(manager(), 'ps', '-q', '--filter=name=copier-receive')).length === 0,
       'the copier ends',
       90_000,
     );
@@ -131,7 +131,7 @@ describe('the protection from docker system prune', function () {
     };
     const stopped = (await eventsOn(manager(), 'die', 'db.1')).at(-1)!;
     const started = (await eventsOn(worker(), 'start', 'db.1')).at(-1)!;
-    const created = await eventsOn(worker(), 'create', 'shoal-volume-protection');
+    const created = await eventsOn(worker(), 'create', 'shoal-copier-protection');
     assert.ok(stopped < started && created.length > 0);
     assert.deepEqual(
       created.filter((time) => time > stopped && time < started),

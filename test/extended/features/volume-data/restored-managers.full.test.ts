@@ -16,6 +16,14 @@ describe('a manager that is restored from before a change of volumes', function 
   const restore = (name: string) =>
     run(`swarm restore --advertise-addr ${host(1).address} --passphrase-file ${file('passphrase')} ${file(name)}`);
 
+  const awaitOldCopy = () =>
+    eventually(async () => {
+      const listed = await run('volume ls --no-size --format={{.Name}},{{.Node}},{{.State}}');
+      return /^data,node3,(old-copy|outdated)/m.test(listed)
+        ? undefined
+        : listed + (await run('service ps --no-trunc db'));
+    }, 60_000);
+
   before(async () => {
     writeFileSync(file('passphrase'), 'only for this test\n', { mode: 0o600 });
     await formCluster(lab(), 1);
@@ -38,7 +46,8 @@ describe('a manager that is restored from before a change of volumes', function 
     await inDatabase(host(2), 'echo moved | tee /data/file /tables/file /files/file');
     await run('swarm leave --force');
     await restore('first');
-    await run('service update --force db');
+    await awaitOldCopy();
+    await eventually(async () => /node2 +Running +Running/.test(await run('service ps db')), 'a task follows the data');
     assert.equal(await inDatabase(host(2), 'cat /data/file /tables/file /files/file'), 'moved\nmoved\nmoved');
     await run('service rm db');
     await run('volume discard --force data');
@@ -54,6 +63,7 @@ describe('a manager that is restored from before a change of volumes', function 
     await inDatabase(host(1), 'echo moved >/data/file');
     await run('swarm leave --force');
     await restore('before-move');
+    await awaitOldCopy();
     assert.equal(await inDatabase(host(1), 'cat /data/file'), 'moved');
     await run('volume discard data');
   });

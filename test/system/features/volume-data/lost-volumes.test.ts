@@ -90,6 +90,32 @@ describe('a lost volume', () => {
     assert.deepEqual([cluster.served(), cluster.nodes.store.count('Volume')], [['backup 1'], 1]);
   });
 
+  itInFull('is only a warning on a node that was drained for a reboot', async () => {
+    await cluster.deploy('');
+    cluster.nodes.setNode('node1', { Availability: 'drain' });
+    cluster.crash();
+    assert.equal((await cluster.problems('volume-lost'))[0]!.Severity, 'warning');
+  });
+
+  itInFull('keeps its copy if a reinstalled machine gets an empty volume of its name', async () => {
+    await cluster.deploy('');
+    cluster.addStandby('node2');
+    cluster.reinstall();
+    cluster.nodes.createVolume('new', 'data');
+    cluster.settle();
+    await cluster.run((await cluster.problems('volume-copy-outdated'))[0]!.Remedy.split('"')[1]!);
+    assert.deepEqual(cluster.served(), ['standby']);
+  });
+
+  itInFull('is waited for however long ago its only manual backup was made', async () => {
+    await cluster.deploy('');
+    await cluster.run(`shoal volume backup --repository ${bucket} --password-secret key data`);
+    cluster.nodes.advanceClock(40 * 24 * 3_600_000);
+    cluster.settle();
+    await remove();
+    assert.match((await cluster.advice())[0]!, /volume restore/);
+  });
+
   itInFull('is found when the machine of a removed node joins again with its disk', async () => {
     await deployWithBackup();
     await remove();
@@ -130,6 +156,8 @@ describe('a lost volume', () => {
     await cluster.stop();
     cluster = await new RecoveringCluster().start(0);
     await deployWithBackup();
+    cluster.crash();
+    assert.equal((await cluster.problems('volume-lost'))[0]!.Severity, 'warning');
     await remove();
     assert.deepEqual(cluster.served(), ['empty']);
   });

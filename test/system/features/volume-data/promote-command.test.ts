@@ -77,9 +77,7 @@ describe('shoal volume promote', () => {
     );
     api.commit(updateIfUnchanged('Volume', { ...api.backend.view.volumeOn('n2', 'shop_data')!, IsMissing: true }));
     api.commit(outdateStandby(api.copy('standby3')));
-    const [lost, outdated] = await api.problems();
-    assert.equal(lost!.Command, `shoal ${promote}`);
-    assert.match(outdated!.Details!, /It was a standby for node2, has the state of 2020/);
+    assert.match((await api.problems())[0]!.Details!, /It was a standby for node2, has the state of 2020/);
     assert.equal((await api.shoal(`${promote} -d`)).code, 0);
     assert.equal(api.change.CopyID, 'standby3');
   });
