@@ -5,6 +5,7 @@ import { systemTools } from '../../src/network/tools/kernel-tools.js';
 import { eventually } from '../helpers/eventually.js';
 import { docker, dockerOutput, formCluster, networkDifferences, shoal, startClient } from '../helpers/lab.js';
 import { virtualIPsLeadTo } from '../helpers/network/in-rotation.js';
+import { itInFull } from '../helpers/seeds.js';
 import { converged, type ListedTask, nodesReady, runningOf } from '../helpers/service.js';
 import { useSharedLab } from '../helpers/shared-lab.js';
 import { locateTask, runInTask } from '../helpers/task-shell.js';
@@ -179,43 +180,46 @@ describe('networks of a cluster on three real engines', function () {
     await dockerOutput(host(0), 'network', 'rm', 'inside');
   });
 
-  it('leave a task its way out by one network though another that it is on is internal, and its neighbours there none', async () => {
-    await dockerOutput(host(0), 'network', 'create', '-d', 'overlay', '--internal', 'attic'); // engines prefer what is first by name
-    await create('resident', '--mode', 'global', '--network', 'attic', '--network', 'blue');
-    await create('recluse', '--mode', 'global', '--network', 'attic');
-    const server = startClient(lab(), [process.execPath, '-e', outsideServer]);
-    const { clientAddress } = lab().layout;
-    try {
-      const [resident] = await converged(host(0), 'resident', 3);
-      const recluse = (await converged(host(0), 'recluse', 3)).find(({ NodeID }) => NodeID === resident!.NodeID);
-      await eventually(async () => {
-        const answer = await ask(resident!, clientAddress, 8099);
-        return answer === 'outside' ? undefined : `it hears ${answer}; ${await within(resident!, 'ip route')}`;
-      });
-      assert.doesNotMatch(await ask(recluse!, clientAddress, 8099), /outside/);
-      const send = (task: ListedTask, word: string, from = '') =>
-        python(
-          task,
-          `import socket\ns = socket.socket(2, 2)\ns.bind(("${from}", 0))\ns.sendto(b"${word}", ("${clientAddress}", 8099))`,
-        );
-      // Nor by an address that is not its own.
-      await python(recluse!, 'import os\nos.system("ip addr add 198.51.100.7/32 dev lo")');
-      assert.equal(await send(recluse!, 'recluse', '198.51.100.7'), '');
-      await eventually(async () => {
-        assert.equal(await send(resident!, 'resident'), '');
-        const answer = await ask(resident!, clientAddress, 8099);
-        assert.doesNotMatch(answer, /recluse/);
-        return answer === 'outside resident' ? undefined : answer;
-      });
-      for (const on of lab().hosts) {
-        await eventually(() => networkDifferences(on));
+  itInFull(
+    'leave a task its way out by one network though another that it is on is internal, and its neighbours there none',
+    async () => {
+      await dockerOutput(host(0), 'network', 'create', '-d', 'overlay', '--internal', 'attic'); // engines prefer what is first by name
+      await create('resident', '--mode', 'global', '--network', 'attic', '--network', 'blue');
+      await create('recluse', '--mode', 'global', '--network', 'attic');
+      const server = startClient(lab(), [process.execPath, '-e', outsideServer]);
+      const { clientAddress } = lab().layout;
+      try {
+        const [resident] = await converged(host(0), 'resident', 3);
+        const recluse = (await converged(host(0), 'recluse', 3)).find(({ NodeID }) => NodeID === resident!.NodeID);
+        await eventually(async () => {
+          const answer = await ask(resident!, clientAddress, 8099);
+          return answer === 'outside' ? undefined : `it hears ${answer}; ${await within(resident!, 'ip route')}`;
+        });
+        assert.doesNotMatch(await ask(recluse!, clientAddress, 8099), /outside/);
+        const send = (task: ListedTask, word: string, from = '') =>
+          python(
+            task,
+            `import socket\ns = socket.socket(2, 2)\ns.bind(("${from}", 0))\ns.sendto(b"${word}", ("${clientAddress}", 8099))`,
+          );
+        // Nor by an address that is not its own.
+        await python(recluse!, 'import os\nos.system("ip addr add 198.51.100.7/32 dev lo")');
+        assert.equal(await send(recluse!, 'recluse', '198.51.100.7'), '');
+        await eventually(async () => {
+          assert.equal(await send(resident!, 'resident'), '');
+          const answer = await ask(resident!, clientAddress, 8099);
+          assert.doesNotMatch(answer, /recluse/);
+          return answer === 'outside resident' ? undefined : answer;
+        });
+        for (const on of lab().hosts) {
+          await eventually(() => networkDifferences(on));
+        }
+      } finally {
+        await server.stop();
+        await dockerOutput(host(0), 'service', 'rm', 'resident', 'recluse');
       }
-    } finally {
-      await server.stop();
-      await dockerOutput(host(0), 'service', 'rm', 'resident', 'recluse');
-    }
-    await dockerOutput(host(0), 'network', 'rm', 'attic');
-  });
+      await dockerOutput(host(0), 'network', 'rm', 'attic');
+    },
+  );
 
   it('keep strangers out, by address and by name', async () => {
     const [stranger] = await runningOf(host(0), 'stranger');

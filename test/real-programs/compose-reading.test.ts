@@ -35,7 +35,7 @@ describe('compose files, beside Docker Compose', function () {
   this.timeout(Math.max(300_000, projects * 1000));
   const compose = join(useProgram('docker-compose'), 'bin', 'docker-compose');
 
-  it('are read alike when they are generated from the whole grammar', async () => {
+  itInFull('are read alike when they are generated from the whole grammar', async () => {
     const wrong: string[] = [];
     let alike = 0;
     for (let seed = firstProject; seed < firstProject + projects; seed++) {

@@ -13,6 +13,7 @@ import { seededRandom } from '../../src/model/random.js';
 import { stackLabel } from '../../src/model/service/stack-label.js';
 import type { DeployRequest, DeployResult } from '../../src/model/types.js';
 import type { View } from '../../src/store/view.js';
+import { itInFull } from '../helpers/seeds.js';
 import { Cluster } from './cluster/cluster.js';
 import type { Host } from './cluster/hosts/host.js';
 import { scaledSeeds } from './run-seeds.js';
@@ -198,12 +199,15 @@ describe('a stack beside other writers, with the leader killed at each step of a
       [newestLevel, false],
       [3, true],
     ] as const) {
-      it(`is deployed whole and once: level ${level}, at ${atLeader ? 'the leader' : 'a follower'}, seed ${seed}`, async () => {
-        await deployWithLostLeaders(seed, level, atLeader).catch((thrown) => {
-          const replay = `TEST_SEED=${seed} npx mocha dist/test/simulation/stack-transactions.test.js -g 'seed ${seed}$'`;
-          throw new Error(`replay it: ${replay}\n${messageOf(thrown)}`, { cause: thrown });
-        });
-      });
+      (atLeader && level === newestLevel ? it : itInFull)(
+        `is deployed whole and once: level ${level}, at ${atLeader ? 'the leader' : 'a follower'}, seed ${seed}`,
+        async () => {
+          await deployWithLostLeaders(seed, level, atLeader).catch((thrown) => {
+            const replay = `TEST_SCALE=2 TEST_SEED=${seed} npx mocha dist/test/simulation/stack-transactions.test.js -g 'seed ${seed}$'`;
+            throw new Error(`replay it: ${replay}\n${messageOf(thrown)}`, { cause: thrown });
+          });
+        },
+      );
     }
   }
 });

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import type { Page } from 'playwright-core';
 import { TestBrowser } from '../../helpers/dashboard/browser.js';
 import { SampleDashboard } from '../../helpers/dashboard/sample-dashboard.js';
+import { itInFull } from '../../helpers/seeds.js';
 
 describe('the dashboard in a browser', () => {
   const dashboard = new SampleDashboard();
@@ -100,7 +101,7 @@ describe('the dashboard in a browser', () => {
     await abroad.close();
   });
 
-  it('gives most of the width of a phone to the text of a log line', async () => {
+  itInFull('gives most of the width of a phone to the text of a log line', async () => {
     const phone = await browser.open(`${url}#/services/shop_mail/logs`, { viewport: { width: 390, height: 800 } });
     const { x } = (await phone.getByText('mail 2.3.1 starts').first().boundingBox())!;
     assert.ok(x < 60, `the text begins at ${x}`);
@@ -214,7 +215,7 @@ describe('the dashboard in a browser', () => {
     await page.getByRole('link', { name: 'whoami' }).waitFor({ state: 'detached' });
   });
 
-  it('needs no connection while its tab is hidden, however many tabs there are', async () => {
+  itInFull('needs no connection while its tab is hidden, however many tabs there are', async () => {
     // Without a window the browser takes each tab for a visible one.
     const setHidden = (tab: Page, isHidden: boolean) =>
       tab.evaluate(`Object.defineProperty(document, 'hidden', { value: ${isHidden}, configurable: true });

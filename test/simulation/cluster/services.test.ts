@@ -1,3 +1,4 @@
+import { itInFull } from '../../helpers/seeds.js';
 import { simulateSeeds } from '../run-seeds.js';
 
 describe('a cluster with jobs, constraints, reservations, rollbacks and failing specs', function () {
@@ -9,7 +10,7 @@ describe('a cluster with jobs, constraints, reservations, rollbacks and failing 
   it('converges while its daemons are upgraded one by one, and has the newest feature level then', () =>
     simulateSeeds('upgrades', 1, ['acknowledged']));
 
-  it('keeps all that while tasks move to nodes that return', () => simulateSeeds('rebalancing', 1, ['moves']));
+  itInFull('keeps all that while tasks move to nodes that return', () => simulateSeeds('rebalancing', 1, ['moves']));
 
   it('runs the services with the highest priority where room is short', () =>
     simulateSeeds('placement', 1, ['preemptions']));

@@ -13,7 +13,7 @@ import { loadNodeKeyFile } from '../../../../src/security/storage/node-key-file.
 import { Daemons, initRequest, joinRequest } from '../../../helpers/daemons.js';
 import { eventually } from '../../../helpers/eventually.js';
 import { RaftGroup } from '../../../helpers/raft/raft-group.js';
-import { hasAllCases } from '../../../helpers/seeds.js';
+import { hasAllCases, itInFull } from '../../../helpers/seeds.js';
 
 for (const agreement of hasAllCases ? ['Raft', 'agreement without Raft'] : ['Raft']) {
   describe(`daemons that form a cluster over ${agreement}`, function () {
@@ -141,7 +141,7 @@ for (const agreement of hasAllCases ? ['Raft', 'agreement without Raft'] : ['Raf
       assert.equal(all[0]!.manager()!.managers().size, 4);
     });
 
-    it('tries the other managers when one is out of reach, and says so when all are', async () => {
+    itInFull('tries the other managers when one is out of reach, and says so when all are', async () => {
       const { all, addresses } = await cluster(1, 0);
       const { worker } = await tokens(all[0]!);
       const daemon = await daemons.start(await daemons.options());
