@@ -1,4 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
+import { localVolumesOf } from '../../model/service/local-volumes.js';
 import type { Service } from '../../model/types.js';
 import { managedDirectoriesOf, volumeDirectoriesLabel } from '../../model/volume/directories.js';
 import type { View } from '../../store/view.js';
@@ -35,7 +36,11 @@ function endedProtection(view: View, before: Service, after: Service): string[] 
   if (copiesAskedBy(before) > 0 && copiesAskedBy(after) === 0)
     ended.push(`the standby copies of ${name} (label ${volumeDataLabels.copies})`);
   if (!had && copiesAskedBy(before) === 0) return ended;
-  const kept = managedDirectoriesOf(after.Spec?.Labels);
-  const dropped = managedDirectoriesOf(before.Spec?.Labels).filter((path) => !kept.includes(path));
-  return [...ended, ...dropped.map((path) => `all backups and copies of ${path} (label ${volumeDirectoriesLabel})`)];
+  const dropped = dataOf(before).filter((one) => !dataOf(after).includes(one));
+  return [...ended, ...dropped.map((one) => `all backups and copies of ${one} for ${name}`)];
+}
+
+function dataOf({ Spec }: Service): string[] {
+  const directories = managedDirectoriesOf(Spec?.Labels).map((path) => `${path} (label ${volumeDirectoriesLabel})`);
+  return [...localVolumesOf(Spec?.TaskTemplate ?? null), ...directories];
 }

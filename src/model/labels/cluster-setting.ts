@@ -4,9 +4,11 @@ import type { LabelRow } from './label-row.js';
 
 /** The value of a cluster label whose default depends on the version that created the cluster. */
 export function clusterSetting<T>(row: LabelRow<T, never>, cluster: Cluster | undefined): T {
-  const { name, inNewClusters, level = 0 } = row;
-  const isNew = inNewClusters !== undefined && (cluster?.InitialFeatureLevel ?? 0) >= level;
-  return row.read({ ...(isNew && { [name]: inNewClusters }), ...cluster?.Spec?.Labels });
+  return row.read({ ...(hasNewDefault(row, cluster) && { [row.name]: row.inNewClusters! }), ...cluster?.Spec?.Labels });
+}
+
+export function hasNewDefault({ inNewClusters, level = 0 }: LabelRow, cluster: Cluster | undefined): boolean {
+  return inNewClusters !== undefined && (cluster?.InitialFeatureLevel ?? 0) >= level;
 }
 
 /** A label's help, with the default of older clusters if that differs. */

@@ -26,6 +26,7 @@ export const expectedAccess: Record<RouteAccess, string> = {
     POST /nodes/{id}/update, POST /shoal/nodes/{id}/drain`,
   admins: `
     DELETE /nodes/{id}, GET /swarm, POST /swarm/init, POST /swarm/join, POST /swarm/leave, POST /swarm/update, GET /swarm/unlockkey,
+    POST /shoal/volume-backups, GET /shoal/recovery, POST /shoal/recovery,
     GET /shoal/upgrade, POST /shoal/upgrade/runs/{id}, DELETE /shoal/upgrade/runs/{id},
     POST /swarm/unlock, POST /shoal/backup, POST /shoal/backup/check, POST /shoal/restore, POST /shoal/import, POST /shoal/tasks/{id}/stop,
     GET /shoal/receivers, POST /shoal/receivers/create, GET /shoal/receivers/{id}, POST /shoal/receivers/{id}/update, DELETE /shoal/receivers/{id},

@@ -35,6 +35,8 @@ describe('a change that ends backups or copies', () => {
       await warningsOf('update --label-rm shoal.volume.directories'),
       /ends all backups and copies of \/srv\/a/,
     );
+    await warningsOf('update --mount-add src=more,dst=/more');
+    assert.match(await warningsOf('update --mount-rm /more'), /ends all backups and copies of more/);
     assert.match((await api.label({})).body.Warnings.join(), /ends the backups of shop_db/);
   });
 
@@ -55,6 +57,8 @@ describe('a change that ends backups or copies', () => {
     api.reportBackup();
     assert.deepEqual(messages(), []);
     await api.label({});
+    assert.deepEqual(messages(), [], 'in an upgraded cluster');
+    await api.shoal('swarm update --volume-on-loss wait');
     assert.deepEqual(
       [messages(6), messages(7), hasMetric()],
       [['A change has ended the backups of shop_db'], [], true],
