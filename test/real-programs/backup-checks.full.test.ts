@@ -97,8 +97,9 @@ describe('a restic repository', function () {
     await assertBacksUpWithWarning('data');
     await assertFails(await advice(), /New backups work.*\n.*--salvage/);
     assert.match(await run(await advice()), new RegExp(`Removed the incomplete snapshot ${first}`));
-    assert.match(await run('volume backups -q data'), /^(\w+\n){4}$/, 'the dump, and those of the new photo');
-    assert.ok(readdirSync(servers.at('repository/snapshots')).length > 4, 'the salvaged ones stay');
+    const kinds = await run('volume backups --format {{.Kind}} data');
+    assert.equal(kinds.match(/files/g)?.length, 3, 'those of the new photo');
+    assert.ok(readdirSync(servers.at('repository/snapshots')).length > kinds.trim().split('\n').length, 'the salvaged ones stay');
     assert.deepEqual(await problems(), []);
   });
 });

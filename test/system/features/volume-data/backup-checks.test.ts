@@ -188,6 +188,16 @@ describe('verification of backups', () => {
     assert.equal(await metric('verified'), 0, 'nothing is proven of another repository');
   });
 
+  it('puts a scheduled test restore off while its node is down', async () => {
+    await api.shoal('swarm update --backup-check off --backup-verify @weekly');
+    changeNode2({ Status: { State: 'down' } });
+    lead();
+    lead(week_ms);
+    assert.deepEqual([works(), await codes()], [[], []]);
+    changeNode2({ Status: { State: 'ready' } });
+    assert.equal(report(restored).Action, 'verify');
+  });
+
   it('discards the scratch copy after Ctrl-C, and reports nothing', async () => {
     const { code } = await api.shoalWithSteps('volume verify shop_db', [() => lead(), (interrupt) => interrupt()]);
     lead();

@@ -79,10 +79,11 @@ function plan(view: View, now: number, random: Random): ControllerPlan {
 }
 
 function advance(planning: Planning, check: BackupCheck): BackupCheck {
-  const { now, Time, random, isDue } = planning;
+  const { view, now, Time, random, isDue } = planning;
   const { Run: run } = check;
   if (run === null) {
-    if (!isDue(Date.parse(check.NextAt))) return check;
+    // A node that is down says nothing about its backups, and is a problem of its own.
+    if ((needsItsNode(check) && !isUp(view, check.NodeID)) || !isDue(Date.parse(check.NextAt))) return check;
     const Run = complete('BackupCheckRun', { ID: newID(random), RequestedAt: Time });
     return { ...check, Run, NextAt: nextAfter(check, now) };
   }
@@ -100,11 +101,7 @@ function advance(planning: Planning, check: BackupCheck): BackupCheck {
 function startRun(planning: Planning, check: BackupCheck, run: BackupCheckRun): BackupCheck {
   const { view, Time, random, isDue, checks, Operations } = planning;
   const { Stack, Repository, BackupID } = check;
-  // A test restore stays on the node of the data, which may not be allowed elsewhere. Managers have the repository's password anyway.
-  const managers =
-    BackupID || isFolder(Repository!.Location)
-      ? []
-      : [...view.list('Node')].filter(({ Spec }) => Spec?.Role === 'manager');
+  const managers = needsItsNode(check) ? [] : [...view.list('Node')].filter(({ Spec }) => Spec?.Role === 'manager');
   const NodeID = [check.NodeID, ...managers.map(({ ID }) => ID)].find((id) => !whyUnfit(view, id)) ?? check.NodeID;
   const unfit = whyUnfit(view, NodeID);
   if (unfit) throw new ShoalError('unavailable', unfit);
@@ -159,7 +156,11 @@ function endRun(check: BackupCheck, run: BackupCheckRun, EndedAt: string): Backu
   return { ...ended, Failure: run.Error, ...(run.Error === '' && { PassedAt: EndedAt, Passes: check.Passes + 1 }) };
 }
 
+/** A test restore stays on the node of the data, which may not be allowed elsewhere. Managers have the repository's password anyway. */
+const needsItsNode = ({ BackupID, Repository }: BackupCheck) => BackupID !== '' || isFolder(Repository!.Location);
+
+const isUp = (view: View, nodeID: string) => view.get('Node', nodeID)?.Status?.State === 'ready';
+
 function whyUnfit(view: View, nodeID: string): string | undefined {
-  const isUp = view.get('Node', nodeID)?.Status?.State === 'ready';
-  return isUp ? whyTooOld(view, nodeID) : `${nodeNameByID(view, nodeID)} is down`;
+  return isUp(view, nodeID) ? whyTooOld(view, nodeID) : `${nodeNameByID(view, nodeID)} is down`;
 }
