@@ -99,7 +99,10 @@ describe('a restic repository', function () {
     assert.match(await run(await advice()), new RegExp(`Removed the incomplete snapshot ${first}`));
     const kinds = await run('volume backups --format {{.Kind}} data');
     assert.equal(kinds.match(/files/g)?.length, 3, 'those of the new photo');
-    assert.ok(readdirSync(servers.at('repository/snapshots')).length > kinds.trim().split('\n').length, 'the salvaged ones stay');
+    assert.ok(
+      readdirSync(servers.at('repository/snapshots')).length > kinds.trim().split('\n').length,
+      'the salvaged ones stay',
+    );
     assert.deepEqual(await problems(), []);
   });
 });

@@ -16,7 +16,7 @@ import { hasWorkEnded } from '../work/states.js';
 import { isStateBehind, stateService, stateSubject } from './cluster-state.js';
 import { planDeferredRetention } from './deferred-retention.js';
 import { nextAfter, retryTime, withLabels } from './planned-runs.js';
-import { endRun, type RunStep, startRun, watchRun } from './runs.js';
+import { endRun, type RunStep, startRun, timeLimit_ms, watchRun } from './runs.js';
 import { backupLabelsOf, settingsOf } from './settings.js';
 import { type BackupSubject, Subjects } from './subjects.js';
 
@@ -136,7 +136,7 @@ function advance({ view, now, random, isDue, works }: Planning, { record, servic
   if (service === undefined || isRehearsal(view.cluster())) return { record };
   const isPlanned = isDue(Date.parse(record.NextAt)) || isStateBehind(view, record);
   if (!isPlanned && !isDue(Date.parse(retryTime(record)))) return { record };
-  const Attempt = isPlanned ? 1 : record.Last!.Attempt + 1;
+  const Attempt = isPlanned ? Number(timeLimit_ms(view, record) > 0) : record.Last!.Attempt + 1;
   const decided = isPlanned ? { ...record, NextAt: nextAfter(record, now) } : record;
   return { record: withRun(view, decided, service, { ID: newID(random), Attempt }, now) };
 }

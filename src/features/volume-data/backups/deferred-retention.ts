@@ -11,7 +11,7 @@ import type { View } from '../../../store/view.js';
 import { removeWork } from '../changes/progress.js';
 import { hasWorkEnded } from '../work/states.js';
 import { isFolder } from './labels.js';
-import { damageOf } from './verification/checks.js';
+import { isRetentionSuspended } from './verification/checks.js';
 
 /** After it, a repository that is never idle is locked all the same. */
 const deferral_ms_max = 6 * 3_600_000;
@@ -41,7 +41,7 @@ export function planDeferredRetention(view: View, isDue: (at_ms: number) => bool
       return [removeWork(work), ...records.flatMap((record) => recordRemoval(record, work))];
   }
   const pending = records.filter(
-    (one) => pendingRemovals(one.Last).length > 0 && isUp(one.Last!.NodeID) && damageOf(view, one) === '',
+    (one) => pendingRemovals(one.Last).length > 0 && isUp(one.Last!.NodeID) && !isRetentionSuspended(view, one),
   );
   for (const { Last, RetentionDeferredAt } of pending) {
     const { Repository, NodeID } = Last!;

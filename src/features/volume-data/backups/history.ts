@@ -1,6 +1,7 @@
 // The history of a volume is named by the time at which its data began. A new volume begins one; moves, promotions and restores continue one.
 
-import type { BackupSnapshot, Volume } from '../../../model/types.js';
+import { updateIfUnchanged } from '../../../manager/replicated-store/optimistic-updates.js';
+import type { BackupSnapshot, OperationInit, Volume, VolumeChange } from '../../../model/types.js';
 import type { View } from '../../../store/view.js';
 import { isDisposable } from '../mounts/writable-mounts.js';
 
@@ -13,6 +14,14 @@ export function historiesOf(view: View, nodeID: string, names: readonly string[]
     ({ Description }) => Description?.Anonymous === null && !isDisposable(view, Description.Name),
   );
   return Object.fromEntries(named.map((volume) => [volume.Description!.Name, historyOf(volume)]));
+}
+
+/** After a restore or promotion, a suspect backup says nothing about the volumes any more. */
+export function resetSuspicions(view: View, { FromNodeID, Volumes, Restore }: VolumeChange): OperationInit[] {
+  const fields = { Suspect: null, RestoredSnapshotID: Restore?.SnapshotID ?? '' };
+  return [...view.list('VolumeBackup')]
+    .filter((record) => record.NodeID === FromNodeID && Volumes.some(({ Name }) => record.Volumes.includes(Name)))
+    .map((record) => updateIfUnchanged('VolumeBackup', { ...record, ...fields }));
 }
 
 /** Those that volumes continue when the snapshot is restored. */

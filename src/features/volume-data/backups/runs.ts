@@ -3,6 +3,7 @@ import { hasRun } from '../../../manager/volumes/replica-data.js';
 import { namedVolumesOf } from '../../../manager/volumes/task-volumes.js';
 import { unconfirmedExclusion } from '../../../manager/volumes/volume-checks.js';
 import { complete } from '../../../model/encoding/codec.js';
+import { isEnabled } from '../../../model/feature-level.js';
 import { clusterSetting } from '../../../model/labels/cluster-setting.js';
 import { nodeNameByID } from '../../../model/node/node-names.js';
 import { isRehearsal } from '../../../model/recovery.js';
@@ -26,7 +27,7 @@ import { seriesOf } from './series.js';
 import { isCoveredImplicitly } from './settings.js';
 import { isClusterState } from './state-snapshots.js';
 import { type BackupSubject, isDumpOnly } from './subjects.js';
-import { damageOf, repositoryCheckOf } from './verification/checks.js';
+import { damageOf, isRetentionSuspended, repositoryCheckOf } from './verification/checks.js';
 
 // A run waits, then has work on the node of its volumes, then ends. The controller removes the work and the staged copy once no run names them.
 
@@ -54,7 +55,9 @@ export function watchRun(view: View, record: VolumeBackup, run: BackupRun, now: 
     endRun(record, run, now, { ...saved, Error: snapshot ? `older backups were not removed: ${why}` : why });
   if (State === 'done' && snapshot !== undefined) {
     const tooOld = Object.keys(run.Keep).length > Object.keys(work!.Backup!.Keep).length && whyTooOld(view, run.NodeID);
-    return tooOld ? fail(`${tooOld} to spare recent ones`) : endRun(record, run, now, { ...saved, Error: Warning });
+    return tooOld
+      ? fail(`${tooOld} to spare recent ones`)
+      : endRun(record, run, now, { ...saved, Error: Suspicion || Damage ? '' : Warning });
   }
   if (run.IsCancelled) return fail('it was cancelled');
   const holding = changesOf(view, record).find(holdsTasks);
@@ -94,11 +97,13 @@ export function startRun(
   const isDump = Command.length > 0;
   const Series = seriesOf(view, record, isDump);
   const onNode = others.filter((work) => work.NodeID === NodeID);
+  const hasLimit = timeLimit_ms(view, record) > 0;
   // Runs of one series would take each other's container.
-  if (onNode.some(({ Backup }) => Backup?.Series === Series) || !isDue(nextTurn_ms(onNode, now)))
+  if (onNode.some(({ Backup }) => !hasLimit || Backup?.Series === Series) || !isDue(nextTurn_ms(onNode, now)))
     return awaiting(`another backup on ${nodeNameByID(view, NodeID)}`);
   const hasHadOne = hasHadBackups(record, Repository?.Location ?? '');
-  const hasMovedAway = !tooOld && hasHadOne && isFolder(record.Location) && record.LastGood!.NodeID !== NodeID;
+  const isJudged = !tooOld && isEnabled('volume-recovery', view.cluster());
+  const hasMovedAway = isJudged && hasHadOne && isFolder(record.Location) && record.LastGood!.NodeID !== NodeID;
   const ExpectsRepository = hasHadOne && !hasMovedAway;
   // Two that create one repository at once would damage it: restic has no lock for that.
   const mayCreateIt = (work: VolumeWork) =>
@@ -114,11 +119,13 @@ export function startRun(
     Mountpoint: '',
   }));
   const keepWithin_ms = clusterSetting(backupLabels.keepWithin, view.cluster());
-  const Keep = tooOld && (keepWithin_ms > 0 || IsRepositoryDamaged) ? {} : run.Keep;
+  const Keep = (tooOld && keepWithin_ms > 0) || isRetentionSuspended(view, record) ? {} : run.Keep;
   const work = complete('VolumeWork', {
     ...{ ID, Action: 'backup', NodeID, Stack, Volumes, CopyID: isDump ? '' : ID, Repository },
     Backup: {
       ...{ Series, Command, TaskID, Keep, ExpectsRepository, IsAccepted, IsRepositoryDamaged },
+      StopsCommand: hasLimit,
+      RestoredSnapshotID: record.RestoredSnapshotID,
       MayBeEmpty: record.Location !== '' && isCoveredImplicitly(view.byName('Service', record.ServiceName)?.Spec),
       Histories: historiesOf(view, NodeID, record.Volumes),
       KeepWithinMilliseconds: Math.max(keepWithin_ms, isClusterState(record) ? stateKeepWithin_ms : 0),
@@ -138,8 +145,8 @@ function nextTurn_ms(works: readonly VolumeWork[], now: number): number {
   return Math.max(0, ...works.map(endOfHeadStart));
 }
 
-/** 0: none. */
-function timeLimit_ms(view: View, { ServiceName }: BackupSubject): number {
+/** 0: none. Such a run behaves as in 0.3.0: it waits for its node, is not retried, and leaves its command running. */
+export function timeLimit_ms(view: View, { ServiceName }: BackupSubject): number {
   const own = backupLabels.timeout.read(view.byName('Service', ServiceName)?.Spec?.Labels);
   return own ?? clusterSetting(backupLabels.defaultTimeout, view.cluster());
 }
@@ -154,7 +161,7 @@ export function endRun(record: VolumeBackup, run: BackupRun, now: number, fields
   const RetentionDeferredAt = pendingRemovals(Last).length > 0 ? record.RetentionDeferredAt || Last.EndedAt : '';
   const ended = { ...record, Run: null, Last, RetentionDeferredAt };
   if (Last.SnapshotID === '') return ended;
-  const verdict = Last.Suspicion === '' ? { LastGood: Last, Suspect: null } : { Suspect: Last };
+  const verdict = Last.Suspicion === '' ? { LastGood: Last, Suspect: null, RestoredSnapshotID: '' } : { Suspect: Last };
   return { ...ended, ...verdict, OverdueAt: overdueAfter(record, now) };
 }
 

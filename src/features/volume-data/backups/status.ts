@@ -101,7 +101,9 @@ function problemsOf(view: View, record: VolumeBackup, now_ms: number): Problem[]
         Severity: LastGood ? 'error' : 'warning',
         Message: `The last backup of ${subject} looks wrong, so retention is stopped`,
         Details: suspect.Suspicion,
-        Remedy: obstacle ? good : `${good} If data is lost, get it back from an earlier snapshot:`,
+        Remedy: obstacle
+          ? good
+          : `${good} Look at the data: an intended change needs a backup with --accept. If data is lost, get it back from an earlier snapshot:`,
         Command: obstacle ? '' : recoveryCommand(view, record),
         Facts,
       }),

@@ -12,7 +12,7 @@ export interface Baseline {
   mayBeEmpty?: boolean;
 }
 
-type Subject = Pick<BackupSnapshot, 'Series' | 'Volumes' | 'IsDump'>;
+type Subject = Pick<BackupSnapshot, 'Series' | 'Volumes' | 'IsDump' | 'Stack'>;
 
 export const isGood = ({ Suspicion }: BackupSnapshot): boolean => Suspicion === '';
 
@@ -21,6 +21,7 @@ export const snapshotTitle = ({ ID = '', Time }: { ID?: string; Time?: string })
 
 /** Whether both have data of one replica in one cluster, also if it has gained or lost a volume in between. */
 export function isAlternative(one: Subject, other: Subject): boolean {
+  if (one.Stack !== other.Stack) return false;
   if (one.Series === other.Series) return true;
   const [owner, otherOwner] = [one, other].map(({ Series }) => Series.replace(/:.*@/, '@'));
   return (
@@ -37,27 +38,33 @@ function isInHistory({ Histories, Time }: BackupSnapshot, volume: string, histor
 /** Whether retention counts `earlier` together with `snapshot`. */
 export const sharesHistory = (earlier: BackupSnapshot, snapshot: BackupSnapshot): boolean =>
   earlier.Series === snapshot.Series &&
+  earlier.Stack === snapshot.Stack &&
+  earlier.Volumes.every((name) => snapshot.Volumes.includes(name)) &&
   snapshot.Volumes.every((name) => isInHistory(earlier, name, snapshot.Histories[name]));
 
 /** Why the snapshot looks wrong; '' if it does not. */
 export function findSuspicion(snapshot: BackupSnapshot, { snapshots, formerNode, mayBeEmpty }: Baseline): string {
-  const previous = snapshots.findLast((one) => sharesHistory(one, snapshot));
+  // A move by 0.3.0 has begun a history too, so its snapshots only tell by their size.
+  const isUntagged = (one: BackupSnapshot) => one.Series === snapshot.Series && Object.keys(one.Histories).length === 0;
+  const previous = snapshots.findLast((one) => sharesHistory(one, snapshot) || isUntagged(one));
   // Messages that were accepted come again with other times and counts.
   const [errors, accepted] = [snapshot, previous].map((one) => one?.DumpErrors.replace(/\d+/g, ''));
   if (errors && errors !== accepted) return `the backup command had errors: ${snapshot.DumpErrors}`;
   if (snapshot.Size === 0 && previous?.Size !== 0 && !mayBeEmpty) return 'it is empty';
   if (formerNode && snapshots.length === 0)
     return `the repository directory on this node lacks the backups made on ${formerNode}; if it is a network share, mount it`;
-  for (const name of snapshot.Volumes) {
+  // Each new task empties the volumes without a history.
+  const lasting = Object.keys(snapshot.Histories);
+  for (const name of lasting.length > 0 ? lasting : snapshot.Volumes) {
     const earlier = snapshots.filter(({ Volumes }) => Volumes.includes(name));
     const last = earlier.findLast((one) => isInHistory(one, name, snapshot.Histories[name]));
-    const withData = earlier.findLast(({ Sizes, Size }) => (Sizes[name] ?? Size) > 0);
+    const withData = earlier.findLast(({ Histories, Sizes, Size }) => Histories[name] && (Sizes[name] ?? Size) > 0);
     if (withData && last === undefined)
       return `the volume ${name} was created anew, without the data of snapshot ${snapshotTitle(withData)}`;
     const shrinkage = describeShrinkage(name, last?.Sizes[name], snapshot.Sizes[name]);
     if (shrinkage) return shrinkage;
   }
-  return describeShrinkage('it', previous?.Size, snapshot.Size);
+  return Object.keys(previous?.Sizes ?? {}).length > 0 ? '' : describeShrinkage('it', previous?.Size, snapshot.Size);
 }
 
 function describeShrinkage(what: string, before_bytes = 0, bytes = before_bytes): string {

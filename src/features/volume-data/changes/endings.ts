@@ -6,7 +6,7 @@ import { standbysOf } from '../../../manager/volumes/standby.js';
 import type { OperationInit, VolumeChange, VolumeCopy, VolumeCopyInit } from '../../../model/types.js';
 import { volumeNamesOf } from '../../../model/volume/copies.js';
 import type { View } from '../../../store/view.js';
-import { historiesOf } from '../backups/history.js';
+import { historiesOf, resetSuspicions } from '../backups/history.js';
 import { isSourceGone, releaseLostVolumes } from '../lost/lost-source.js';
 import { changeActions, progressOf, removeWork, workOf } from './progress.js';
 
@@ -43,6 +43,7 @@ export function completeChange(view: View, change: VolumeChange, now: number): O
       operations.push(writeLocation(view, { replica, source, nodeID: ToNodeID, isLocal: true, index }));
     }
   }
+  if (replacesData(change)) operations.push(...resetSuspicions(view, change));
   const histories = arrivingHistories(view, change);
   for (const name of volumeNamesOf(change)) {
     const [old, moved] = [view.volumeOn(FromNodeID, name), view.volumeOn(ToNodeID, name)];

@@ -66,7 +66,10 @@ export interface SaveRequest {
   /** Without one, the snapshot is good. */
   baseline?: Baseline | undefined;
   /** A complete copy of the volumes on this node, or the standard output of a command that succeeds in a running task, and prints something. */
-  source: { copyID: string } | { taskID: string; command: readonly string[] } | { data: Buffer };
+  source:
+    | { copyID: string }
+    | { taskID: string; command: readonly string[]; stopsOnAbort?: boolean }
+    | { data: Buffer };
 }
 
 export interface SnapshotRestore {

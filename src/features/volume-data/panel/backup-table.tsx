@@ -38,7 +38,7 @@ export function BackupTable({ backups }: { backups: readonly ShownBackup[] }) {
 }
 
 /** Of the last run only: a good one after it has mended it. */
-const errorOf = ({ Last }: ShownBackup) => (Last?.IsCancelled ? '' : (Last?.Error ?? ''));
+const errorOf = ({ Last }: ShownBackup) => (Last?.IsCancelled ? '' : Last?.Error || Last?.Suspicion || '');
 
 export function LastGoodBackup({ backup }: { backup: ShownBackup }) {
   const { LastGood, IsOverdue } = backup;

@@ -28,8 +28,11 @@ export async function backUp(context: WorkContext): Promise<void> {
   const isDump = Command.length > 0;
   const time_ms = isDump ? context.clock.now() : await stage(context);
   report({ Step: 'saving', DoneBytes: 0 });
-  const source = isDump ? { taskID: TaskID, command: Command } : { copyID: work.CopyID };
-  const subject = { Series, Volumes: volumeNamesOf(work), IsDump: isDump };
+  const source = isDump
+    ? { taskID: TaskID, command: Command, stopsOnAbort: order.StopsCommand }
+    : { copyID: work.CopyID };
+  const subject = { Series, Volumes: volumeNamesOf(work), IsDump: isDump, Stack: work.Stack };
+  const restored = earlier.find(({ ID, IsDump }) => ID === order.RestoredSnapshotID && IsDump === isDump);
   const good = earlier.filter((one) => isGood(one) && isAlternative(one, subject)).slice(-listedSnapshots_max);
   const request = {
     series: Series,
@@ -40,12 +43,14 @@ export async function backUp(context: WorkContext): Promise<void> {
     histories: order.Histories,
     baseline: order.IsAccepted
       ? undefined
-      : { snapshots: good, formerNode: order.FormerNode, mayBeEmpty: order.MayBeEmpty },
+      : { snapshots: restored ? [restored] : good, formerNode: order.FormerNode, mayBeEmpty: order.MayBeEmpty },
   };
   const snapshot = await (isClusterState(subject) ? saveState(context, use, request) : backups.save(use, request));
   report({ Snapshots: [snapshot], DoneBytes: snapshot.Size, TotalBytes: snapshot.Size });
-  // After damage, retention could keep incomplete snapshots in the place of sound ones.
-  if (use.isDamaged || !isGood(snapshot) || !Object.values(order.Keep).some((count) => count > 0)) return;
+  if (!Object.values(order.Keep).some((count) => count > 0)) return;
+  // After damage, retention could keep incomplete snapshots in the place of sound ones. The warning is for managers of 0.3.0.
+  const doubt = use.isDamaged ? 'the repository is damaged' : snapshot.Suspicion;
+  if (doubt) return report({ Warning: `older backups were not removed: ${doubt}` });
   await applyRetention(context, [...earlier.filter((one) => sharesHistory(one, snapshot)), snapshot]).catch((error) => {
     report({ Warning: `older backups were not removed: ${messageOf(error)}` });
   });

@@ -28,6 +28,7 @@ const stall = { ms: 1_500, followedBy_bytes: { min: 900_000, max: 6_000_000 }, l
 export interface CommandRun {
   taskID: string;
   command: readonly string[];
+  stopsOnAbort?: boolean;
   signal: AbortSignal;
   /** Returns a promise if no more should be written before that resolves. */
   write(data: Buffer): Promise<void> | undefined;
@@ -45,7 +46,7 @@ export async function readCommandOutput(engine: EngineCalls, clock: Clock, run: 
   const inspect = () => engine.request<Exec>('an exec', 'GET', `/exec/${Id}/json`);
   const output = await copyOutput(socket, clock, run).catch(async (error) => {
     const { Running, Pid } = await inspect();
-    if (Running) await stopExec(clock, container.Id, Pid);
+    if (Running && run.stopsOnAbort) await stopExec(clock, container.Id, Pid);
     throw error;
   });
   const { Running, ExitCode } = await inspect();

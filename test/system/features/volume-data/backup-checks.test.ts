@@ -198,6 +198,15 @@ describe('verification of backups', () => {
     assert.equal(report(restored).Action, 'verify');
   });
 
+  it('stops retention after a failed test restore, and advises no test that lacks its command', async () => {
+    await api.shoalWithSteps('volume verify --command check-it shop_data', [
+      () => report({ ...restored, State: 'failed', Err: 'bad' }),
+    ]);
+    await api.shoal('volume backup -d --keep last=1 shop_data');
+    lead();
+    assert.deepEqual([{ ...api.works[0]!.Backup!.Keep }, await advice()], [{}, '']);
+  });
+
   it('discards the scratch copy after Ctrl-C, and reports nothing', async () => {
     const { code } = await api.shoalWithSteps('volume verify shop_db', [() => lead(), (interrupt) => interrupt()]);
     lead();

@@ -29,8 +29,8 @@ describe('backup runs', () => {
   /** Two dumps on one node, into one repository, of which the first hangs. */
   async function beginTwo() {
     await api.addService('shop_files', 'shop', 'shop_uploads');
-    await api.label(backupLabelsOf({ command: 'dump' }), 'shop_files');
-    await begin({ command: 'dump' });
+    await api.label(backupLabelsOf({ command: 'dump', timeout: '12h' }), 'shop_files');
+    await begin({ command: 'dump', timeout: '12h' });
     api.reportBackup({ State: 'working', Step: 'saving' });
     assert.deepEqual([api.works.length, api.lead()! - api.now], [1, 20_000]);
     api.lead(api.lead());
@@ -74,6 +74,32 @@ describe('backup runs', () => {
       assert.equal(code, 0, err);
     });
   }
+
+  it('that look wrong leave the status after a restore, and the next is compared with what was restored', async () => {
+    await begin();
+    api.reportBackup(empty);
+    api.setSnapshots({});
+    await api.shoal('volume restore -d -f shop_data');
+    api.complete();
+    assert.equal(api.records[0]!.Suspect, null);
+    api.leadAtNextTime();
+    assert.equal(api.works[0]!.Backup!.RestoredSnapshotID, '1'.repeat(64));
+  });
+
+  it('without a time limit take turns, leave their command running, and are not retried, as in 0.3.0', async () => {
+    await api.addService('shop_files', 'shop', 'shop_uploads');
+    await api.label(backupLabelsOf(), 'shop_files');
+    await begin();
+    api.reportBackup({ State: 'working', Step: 'saving' });
+    api.lead(api.now + hour_ms);
+    assert.deepEqual(
+      api.works.map(({ Backup }) => Backup!.StopsCommand),
+      [false],
+    );
+    api.reportBackup({ State: 'failed' });
+    api.reportBackup();
+    assert.equal(api.lead()! - api.now, 23 * hour_ms);
+  });
 
   it('are not advised for data whose node is down', async () => {
     await begin();

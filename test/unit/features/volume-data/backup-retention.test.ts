@@ -107,6 +107,30 @@ describe('retention of backups', () => {
     assert.deepEqual(hours(), [1, 2]);
   });
 
+  it('spares the snapshots of another stack, and those with a volume that the service no longer has', async () => {
+    stored = [snapshotAt(1, { Stack: 'blog', Size: 9000 }), snapshotAt(2, { Volumes: ['data', 'former'] })];
+    assert.deepEqual([await backUpAt(3), hours()], ['', [1, 2, 3]]);
+  });
+
+  it('goes on if a volume shrinks that each new task empties', async () => {
+    for (const [hour, cache] of [9000, 0].entries())
+      assert.equal(
+        await backUpAt(hour, {}, { Volumes: ['data', 'cache'], Size: 9 + cache, Sizes: { data: 9, cache } }),
+        '',
+      );
+  });
+
+  it('goes on after the restore of a much smaller snapshot', async () => {
+    stored = [snapshotAt(1), snapshotAt(2, { Size: 9000 })];
+    assert.equal(await backUpAt(3, { RestoredSnapshotID: '1' }), '');
+  });
+
+  it('judges a volume that 0.3.0 may have moved by its size alone', async () => {
+    stored = [snapshotAt(-1)];
+    assert.match(await backUpAt(1, {}, { Size: 10 }), /shrank/);
+    assert.deepEqual([await backUpAt(2), hours()], ['', [-1, 2]]);
+  });
+
   it('never removes the snapshots of a former history, even if the new volume is as large and is accepted', async () => {
     await backUpAt(1);
     const anew = { Histories: { data: timeOf(2) } };

@@ -52,13 +52,13 @@ describe('work with backups on a node', () => {
 
   it('leaves a backup good, with a warning, if older ones cannot be removed', async () => {
     const forget = () => Promise.reject(new Error('append only'));
-    const [save, list] = [async () => snapshots[0]!, async () => [snapshots[3]!]];
+    const [save, list] = [async () => snapshots[4]!, async () => [snapshots[3]!]];
     const { Snapshots, Warning, Expired } = await statusAfter(dump, { prepare, save, forget, list });
     assert.deepEqual(
       Expired.map(({ ID, IsRemoved }) => `${ID} ${IsRemoved}`),
       ['2f true', '3f false'],
     );
-    assert.deepEqual([Snapshots, Warning], [[snapshots[0]], 'older backups were not removed: append only']);
+    assert.deepEqual([Snapshots, Warning], [[snapshots[4]], 'older backups were not removed: append only']);
   });
 
   it('removes no older backup after one that has failed', async () => {

@@ -26,7 +26,11 @@ describe('the credentials of a repository', () => {
       '$Env:AWS_ACCESS_KEY_ID="id"\nSET AWS_SECRET_ACCESS_KEY=se/cr+et=',
     ])
       assert.deepEqual(read('s3', text), { environment }, text);
-    for (const text of [`${keys}AWS_REGION=eu\nAWS_DEFAULT_REGION=us`, `[a]\n${profile}[profile a]\nregion=eu\nPATH=x`])
+    for (const text of [
+      `${keys}AWS_DEFAULT_REGION=eu`,
+      `${keys}AWS_REGION=eu\nAWS_DEFAULT_REGION=us`,
+      `[a]\n${profile}[profile a]\nregion=eu\nPATH=x`,
+    ])
       assert.deepEqual(read('s3', text), { environment: { ...environment, AWS_DEFAULT_REGION: 'eu' } });
     assert.throws(() => read('s3', `[a]\n${profile}[b]\n${profile}`), /several profiles/);
     assert.throws(() => read('s3', 'Access key ID,Secret access key\na,b\nc,d'), /one row/);

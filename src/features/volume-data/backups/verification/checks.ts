@@ -31,6 +31,10 @@ export const isInRepositoryOf = (record: VolumeBackup, run: BackupRun | null): b
   repositoryCheckID(run.Repository?.Location ?? '', run.NodeID) ===
     repositoryCheckID(locationOf(record), record.NodeID);
 
+/** The newest snapshots may not be restorable, so older ones must stay. */
+export const isRetentionSuspended = (view: View, record: VolumeBackup): boolean =>
+  damageOf(view, record) !== '' || Boolean(view.get('BackupCheck', testRestoreID(record))?.Failure);
+
 /** What whoever sees the backup may know of its checks. */
 export function verificationOf(view: View, record: VolumeBackup) {
   const [repository, restore] = [repositoryCheckOf(view, record), view.get('BackupCheck', testRestoreID(record))];
