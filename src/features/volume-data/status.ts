@@ -11,6 +11,7 @@ import type { View } from '../../store/view.js';
 import { oldCopyID } from './changes/endings.js';
 import { mayRun, replicaName } from './changes/group.js';
 import { mayBeTheLast } from './changes/old-copies.js';
+import { promotionObstacle } from './changes/plan-replacement.js';
 import { wordsOf } from './move-words.js';
 
 /** A failed change has changed nothing, and nobody can dismiss it: it is only there for those who did not wait for its end. */
@@ -35,7 +36,9 @@ export const volumeDataStatus: FeatureStatus = {
         .filter(({ Phase, MaxLossMilliseconds }) => Phase === 'done' && MaxLossMilliseconds > 0)
         .filter((change) => !isDealtWith(view, change))
         .map((change) => failoverProblem(view, change)),
-      ...[...view.list('VolumeCopy')].flatMap((copy) => copyProblem(view, copy) ?? outdatedProblem(view, copy) ?? []),
+      ...[...view.list('VolumeCopy')].flatMap(
+        (copy) => copyProblem(view, copy) ?? outdatedProblem(view, copy, now_ms) ?? [],
+      ),
     ];
   },
 };
@@ -139,7 +142,7 @@ function copyProblem(view: View, copy: VolumeCopy): Problem | undefined {
   });
 }
 
-function outdatedProblem(view: View, copy: VolumeCopy): Problem | undefined {
+function outdatedProblem(view: View, copy: VolumeCopy, now_ms: number): Problem | undefined {
   if (copy.Purpose !== 'outdated' || copy.IsDiscarded || copy.MayBeNewer) return undefined;
   const [names, Facts] = [volumeNamesOf(copy), factsOfCopy(view, copy)];
   const files = copy.IsInPlace
@@ -152,20 +155,21 @@ function outdatedProblem(view: View, copy: VolumeCopy): Problem | undefined {
     Severity: 'warning',
     Message: `${Facts.node} has an outdated copy of ${joinedNames(names, 'and')}`,
     Details: `${origin} ${files}`,
-    ...outdatedAdvice(view, copy),
+    ...outdatedAdvice(view, copy, now_ms),
     Facts,
   });
 }
 
 /** Removal is advised only for data that the owner has replaced by a promotion or a restore, and only while the result is at hand. */
-function outdatedAdvice(view: View, copy: VolumeCopy): Pick<Problem, 'Remedy' | 'Command'> {
+function outdatedAdvice(view: View, copy: VolumeCopy, now_ms: number): Pick<Problem, 'Remedy' | 'Command'> {
   const name = volumeNamesOf(copy)[0]!;
   if (mayBeTheLast(view, copy))
     return { Remedy: `Keep it: no node that is up has the current data of ${name}.`, Command: '' };
   const [current, ...others] = [...view.volumesNamed(name)].filter(({ IsGivenUp }) => !IsGivenUp);
   const holder = others.length === 0 && current?.NodeID !== copy.HeirNodeID && view.get('Node', current?.NodeID ?? '');
   const promote = `shoal volume promote --copy ${copy.ID} ${holder ? `--from ${nodeReference(view, holder)} ` : ''}${name}`;
-  const advice = `Take from it what you need${copy.IsInPlace ? '' : `, or go back to it with "${promote}"`}.`;
+  const isRefused = promotionObstacle(view, { copy, from: holder || undefined }, now_ms);
+  const advice = `Take from it what you need${isRefused ? '' : `, or go back to it with "${promote}"`}.`;
   if (copy.HeirNodeID !== '' && copy.SourceNodeID === '')
     return { Remedy: `${advice} Otherwise remove it:`, Command: `shoal volume discard ${copy.ID}` };
   return {

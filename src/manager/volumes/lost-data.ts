@@ -22,8 +22,11 @@ export function mustNotStartEmpty(view: View, volume: Volume | undefined, { isNo
 
 /** Its standby copies, and what moves, promotions and restores have kept of it; the newest first. */
 export function copiesOfVolume(view: View, nodeID: string, name: string): VolumeCopy[] {
+  // The only volume of its name also has the copies from its former nodes, and those that restored managers have found.
+  const [only, other] = [...(view.all ?? view).volumesNamed(name)].filter(({ IsGivenUp }) => !IsGivenUp);
+  const isOfOnly = ({ Stack }: VolumeCopy) => !other && only?.NodeID === nodeID && only.Owner?.Stack === Stack;
   return [...view.list('VolumeCopy')]
-    .filter((copy) => (copy.HeirNodeID || copy.SourceNodeID || copy.NodeID) === nodeID)
+    .filter((copy) => (copy.HeirNodeID || copy.SourceNodeID || copy.NodeID) === nodeID || isOfOnly(copy))
     .filter((copy) => isPromotable(copy) && volumeNamesOf(copy).includes(name))
     .sort((a, b) => compareCodeUnits(b.StateAt, a.StateAt));
 }

@@ -75,6 +75,11 @@ export function followRejoinedNodes(view: View): OperationInit[] {
       const found = view.volumeOn(NodeID, nameOfVolume(former));
       if (!isBroughtAlong(view, found, formerID) || taken.has(found.ID)) continue;
       taken.add(found.ID);
+      // Restored managers have the former record from before a later move, promotion or restore.
+      if ((found.Generation ?? 0) > (former.Generation ?? 0)) {
+        operations.push(removeVolume(former));
+        continue;
+      }
       const { Description } = found;
       operations.push(
         removeVolume(found),

@@ -2,13 +2,15 @@ import { isDeepStrictEqual } from 'node:util';
 import { stackLabel } from '../../model/service/stack-label.js';
 import { isDesiredUp, isFinal } from '../../model/task/task-states.js';
 import type { OperationInit, Task, Volume, VolumeDescription, VolumeOwner, VolumeReport } from '../../model/types.js';
+import { copyLabel } from '../../model/volume/copies.js';
 import { generationIn } from '../../model/volume/generations.js';
 import { nameOfVolume, storageOf } from '../../model/volume/storage.js';
 import type { View } from '../../store/view.js';
 import { updateIfUnchanged } from '../replicated-store/optimistic-updates.js';
+import { replicaOf } from './changes.js';
 import { followGenerations } from './follow-generations.js';
-import { mustNotStartEmpty } from './lost-data.js';
-import { currentData, hasRun, volumeOfData, writeLocation } from './replica-data.js';
+import { mustNotStartEmpty, waitsOnLoss } from './lost-data.js';
+import { currentData, hasRun, volumeLocationID, volumeOfData, writeLocation } from './replica-data.js';
 import { namedVolumesOf, volumeNamesByNode } from './task-volumes.js';
 import { removeVolume } from './volume-operations.js';
 
@@ -20,8 +22,19 @@ export function applyVolumeReport(
   newID: () => string,
 ): OperationInit[] {
   const Volumes = report.Volumes.filter((volume) => generationIn(volume) === undefined);
-  const operations = recordVolumes(view, NodeID, { ...report, Volumes }, newID);
+  const operations = [
+    ...requestCheckOfCopies(view, NodeID, report),
+    ...recordVolumes(view, NodeID, { ...report, Volumes }, newID),
+  ];
   return operations.length > 0 ? operations : followGenerations(view, NodeID, report, newID);
+}
+
+/** A machine that joins with copies, as after `node rm` or a restore of the managers, may have the last one. Only those on record are protected. */
+function requestCheckOfCopies(view: View, nodeID: string, { Volumes }: VolumeReport): OperationInit[] {
+  const [node, [recorded]] = [view.get('Node', nodeID), view.volumesOfNode(nodeID)];
+  if (node === undefined || node.VolumeCheck || recorded !== undefined || !waitsOnLoss(view)) return [];
+  const hasUnknown = Volumes.some(({ Labels }) => Labels[copyLabel] && !view.get('VolumeCopy', Labels[copyLabel]));
+  return hasUnknown ? [updateIfUnchanged('Node', { ...node, VolumeCheck: 'optional' })] : [];
 }
 
 function recordVolumes(view: View, NodeID: string, report: VolumeReport, newID: () => string): OperationInit[] {
@@ -34,13 +47,19 @@ function recordVolumes(view: View, NodeID: string, report: VolumeReport, newID: 
     const task = view.get('Task', Description.Anonymous?.TaskID ?? '');
     const user = task?.NodeID === NodeID ? userOf(task) : users.get(Description.Name);
     const Owner = ownerOf(Description, known?.Owner, user?.owner);
+    // Managers that are restored to a time before `--start-empty` must not go back to what was given up.
+    const isNewData = user?.hasGivenUp && (known === undefined || (known.IsGivenUp && user.isRunning));
+    const generation = isNewData && waitsOnLoss(view) && { Generation: view.index };
     if (known === undefined) {
       const IsUnwritten = user !== undefined && !user.hasRun && Description.Anonymous === null;
-      operations.push({ Action: 'create', Volume: { ID: newID(), NodeID, Description, Owner, IsUnwritten } });
+      operations.push({
+        Action: 'create',
+        Volume: { ID: newID(), NodeID, Description, Owner, IsUnwritten, ...generation },
+      });
       continue;
     }
     const [IsGivenUp, IsUnwritten] = [known.IsGivenUp && !user?.isRunning, known.IsUnwritten && !user?.hasRun];
-    const volume = { ...known, Description, Owner, IsMissing: false, IsGivenUp, IsUnwritten };
+    const volume = { ...known, Description, Owner, IsMissing: false, IsGivenUp, IsUnwritten, ...generation };
     if (!isDeepStrictEqual(volume, known)) operations.push(updateIfUnchanged('Volume', volume));
   }
   return operations;
@@ -79,6 +98,8 @@ interface User {
   owner: VolumeOwner;
   hasRun: boolean;
   isRunning: boolean;
+  /** The data that its replica had before. */
+  hasGivenUp?: boolean;
 }
 
 function userOf(task: Task): User {
@@ -99,11 +120,12 @@ function usersOn(view: View, nodeID: string): ReadonlyMap<string, User> {
     if (!users.has(name)) users.set(name, { owner: { Stack, ServiceName, Slot }, hasRun: true, isRunning: false });
   }
   for (const task of [...view.tasksOfNode(nodeID)].sort((a, b) => a.CreatedIndex - b.CreatedIndex)) {
-    for (const { mount } of namedVolumesOf(view, task)) {
+    for (const { mount, source } of namedVolumesOf(view, task)) {
       const user = userOf(task);
       const first = users.get(mount.Source) ?? user;
       users.set(mount.Source, {
         ...first,
+        hasGivenUp: view.get('VolumeLocation', volumeLocationID(source, replicaOf(task)))?.NodeID === '',
         hasRun: first.hasRun || user.hasRun,
         isRunning: first.isRunning || user.isRunning,
       });

@@ -50,7 +50,7 @@ export function uncheckedNodes(view: View): Node[] {
 
 /** The nodes that must report before the volume counts as current. None while a task runs with it: waiting would prevent nothing. */
 function nodesToConfirm(view: View, volume: Volume | undefined): Node[] {
-  if (!volume?.IsUnconfirmed || !waitsOnLoss(view)) return [];
+  if (!volume?.IsUnconfirmed || volume.IsGivenUp || !waitsOnLoss(view)) return [];
   const own = view.get('Node', volume.NodeID);
   const others = uncheckedNodes(view).filter(({ ID }) => ID !== volume.NodeID);
   if (own?.Status?.State !== 'ready') return others;

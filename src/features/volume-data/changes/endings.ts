@@ -90,10 +90,12 @@ function arrivingHistories(view: View, change: VolumeChange): Record<string, str
  */
 function followWithStandbys(view: View, change: VolumeChange): OperationInit[] {
   const standbys = new Set(volumeNamesOf(change).flatMap((name) => standbysOf(view, change.FromNodeID, name)));
+  // Restored managers do not know of the rounds since their backup.
+  const mayBeNewer = volumeNamesOf(change).some((name) => view.volumeOn(change.FromNodeID, name)?.IsUnconfirmed);
   return [...standbys]
     .filter(({ ID }) => ID !== change.CopyID)
     .map((copy) => {
-      const isNewer = replacesData(change) && !(Date.parse(copy.StateAt) <= Date.parse(change.StateAt));
+      const isNewer = replacesData(change) && (mayBeNewer || !(Date.parse(copy.StateAt) <= Date.parse(change.StateAt)));
       const fields = isNewer ? { Purpose: 'outdated', HeirNodeID: change.ToNodeID } : { SourceNodeID: change.ToNodeID };
       return updateIfUnchanged('VolumeCopy', { ...copy, ...fields });
     });

@@ -1,8 +1,9 @@
 import { updateIfUnchanged } from '../../../manager/replicated-store/optimistic-updates.js';
 import { isUnderWay } from '../../../manager/volumes/changes.js';
 import { rejoinedNodes } from '../../../manager/volumes/rejoined-nodes.js';
+import { isPromotable } from '../../../manager/volumes/standby.js';
 import type { OperationInit, Volume, VolumeCopy } from '../../../model/types.js';
-import { volumeNamesOf } from '../../../model/volume/copies.js';
+import { copyVolumeName, volumeNamesOf } from '../../../model/volume/copies.js';
 import type { View } from '../../../store/view.js';
 import { removeWork, workIDOf } from './progress.js';
 
@@ -20,7 +21,12 @@ export function tendCopy(view: View, copy: VolumeCopy, isDue: (at_ms: number) =>
   const update = (fields: Partial<VolumeCopy>) => updateIfUnchanged('VolumeCopy', { ...copy, ...fields });
   if (view.get('Node', NodeID) === undefined) return forget;
   const rejoined = view.get('Node', NodeID)?.Status?.State === 'down' ? rejoinedNodes(view).get(NodeID) : undefined;
-  if (rejoined !== undefined) return [update({ NodeID: rejoined.ID }), ...(work ? [removeWork(work)] : [])];
+  // A machine that was reinstalled has not brought it along.
+  if (
+    rejoined !== undefined &&
+    (!isPromotable(copy) || view.volumeOn(rejoined.ID, copyVolumeName(ID, Volumes[0]?.Name)))
+  )
+    return [update({ NodeID: rejoined.ID }), ...(work ? [removeWork(work)] : [])];
   if (!IsInPlace && !IsDiscarded) {
     const hasExpired = ExpiresAt !== '' && isDue(Date.parse(ExpiresAt));
     return hasExpired && !mayBeTheLast(view, copy) && !isPromoted(view, copy) ? [update({ IsDiscarded: true })] : [];

@@ -5,7 +5,7 @@ import { ShoalError } from '../../../model/errors.js';
 import { isEnabled } from '../../../model/feature-level.js';
 import { newID } from '../../../model/ids.js';
 import { nodeNameByID } from '../../../model/node/node-names.js';
-import type { Random } from '../../../model/random.js';
+import { type Random, seededRandom } from '../../../model/random.js';
 import { joinedNames } from '../../../model/text.js';
 import type {
   Node,
@@ -47,7 +47,14 @@ export function planPromotion(view: View, request: PromotionRequest, now_ms: num
   throw new ShoalError('failed-precondition', `cannot promote the copy of ${listOf(request.copy)}: ${change}`);
 }
 
-/** Or why there is none. */
+/** Why the promotion would be refused now, for advice. A token of a stack learns the reason only from the command: it may name objects of others. */
+export function promotionObstacle(view: View, request: PromotionRequest, now_ms: number): string | undefined {
+  const change = promotionOf(view.all ?? view, request, now_ms, seededRandom(2 ** 31)); // its ID is never stored
+  if (typeof change !== 'string') return undefined;
+  return view.stackLimit ? 'its node cannot take the tasks' : change;
+}
+
+/** As `planPromotion`, but returns the reason. */
 export function promotionOf(
   view: View,
   request: PromotionRequest,

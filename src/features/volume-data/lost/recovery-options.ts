@@ -7,7 +7,7 @@ import { stackOf } from '../../../model/service/stack-label.js';
 import { quoteShellWord } from '../../../model/shell-words.js';
 import { compareCodeUnits } from '../../../model/text.js';
 import type { BackupRepository, Node, Service, VolumeBackup, VolumeCopy } from '../../../model/types.js';
-import { copyVolumeName, volumeNamesOf } from '../../../model/volume/copies.js';
+import { volumeNamesOf } from '../../../model/volume/copies.js';
 import { shortTime } from '../../../model/wording.js';
 import type { View } from '../../../store/view.js';
 import { backupLabels, isFolder } from '../backups/labels.js';
@@ -44,11 +44,8 @@ export class RecoveryOptions {
       Number(nodeDisplayName(one) !== nodeDisplayName(node));
     const others = [...view.list('Node')].filter((one) => isSchedulable(one) && isFree(one));
     this.#targets = [...(cause === 'missing' ? [node] : []), ...others.sort((a, b) => rank(a) - rank(b))];
-    // Old copies stay on record when their machine is reinstalled.
-    const isOnDisk = (copy: VolumeCopy) =>
-      isStandby(copy) || view.volumeOn(copy.NodeID, copyVolumeName(copy.ID, copy.Volumes[0]!.Name));
-    const copies = names.flatMap((name) => copiesOfVolume(view, node.ID, name)).filter(isOnDisk);
-    this.copy = [...copies.filter(isStandby), ...copies].find(
+    const copies = names.flatMap((name) => copiesOfVolume(view, node.ID, name));
+    this.copy = [...copies.filter((copy) => isStandbyOf(copy, node)), ...copies].find(
       ({ NodeID, Stack }) => isVisible(Stack) && this.#targets.some(({ ID }) => ID === NodeID),
     );
   }
@@ -61,7 +58,7 @@ export class RecoveryOptions {
       .filter(({ Stack }) => this.isVisible(Stack));
     const record = records.find(({ LastGood }) => LastGood?.Command.length === 0) ?? records[0];
     const options = [copy && this.#promote(copy), record && this.#restore(record)].filter((one) => one !== undefined);
-    return copy && !isStandby(copy) ? options.reverse() : options;
+    return copy && !isStandbyOf(copy, lost.node) ? options.reverse() : options;
   }
 
   startEmpty(service: Service): RecoveryOption {
@@ -82,7 +79,7 @@ export class RecoveryOptions {
       ...this.#onto(
         target,
         'continue from the copy',
-        shoal('volume promote', ...flags, ...this.#volumeArguments(name)),
+        shoal('volume promote', ...flags, ...this.#volumeArguments(name, !isStandbyOf(copy, lost.node))),
       ),
       copy,
     };
@@ -133,8 +130,8 @@ export class RecoveryOptions {
     ];
   }
 
-  #volumeArguments(name: string): string[] {
-    return [...this.view.volumesNamed(name)].length > 1
+  #volumeArguments(name: string, needsSource = false): string[] {
+    return needsSource || [...this.view.volumesNamed(name)].length > 1
       ? ['--from', nodeReference(this.view, this.lost.node), name]
       : [name];
   }
@@ -153,7 +150,8 @@ export class RecoveryOptions {
 }
 
 /** Also one that has become `outdated` by the loss of its source. */
-const isStandby = ({ SourceNodeID, HeirNodeID }: VolumeCopy) => SourceNodeID !== '' && HeirNodeID === '';
+const isStandbyOf = ({ SourceNodeID, HeirNodeID }: VolumeCopy, { ID }: Node) =>
+  SourceNodeID === ID && HeirNodeID === '';
 
 function constraintFlags({ Spec }: Service, target: Node | undefined): string[] {
   return (Spec?.TaskTemplate?.Placement?.Constraints ?? [])

@@ -32,6 +32,8 @@ export function protectedVolumes(view: View): ReadonlyMap<string, ProtectedVolum
     if (copy.IsDiscarded || copy.Purpose === 'incoming' || copy.Purpose === 'staged') continue;
     const names = volumeNamesOf(copy);
     protect(copy.NodeID, [...partsOf(copy.ID, names), ...(copy.IsInPlace ? names : [])]);
+    // Its machine may have joined again before its former node counts as down.
+    for (const { NodeID } of view.volumesNamed(copyVolumeName(copy.ID))) protect(NodeID, partsOf(copy.ID, names));
   }
   for (const change of [...view.list('VolumeChange')].filter(isUnderWay)) {
     const names = volumeNamesOf(change);
@@ -90,6 +92,8 @@ function volumesNeededBy(
   return users.flatMap((user) =>
     namedMountsOf(user.Spec).flatMap((mount) => {
       const own = located.get(volumeLocationID(mount.Source, replicaOf(user)));
+      // Restored managers do not know yet under which node its machine is back.
+      if (own && view.get('Node', own.NodeID)?.VolumeCheck) return [...view.volumesNamed(nameOfVolume(own))];
       if (own !== undefined) return own;
       const found = copiesFor(view, mount.Source, replicaOf(user), user.Spec);
       // The owner is asked to remove a volume with other options, and all but one of several unused ones.

@@ -1,5 +1,6 @@
 import { type FeatureStatus, newProblem } from '../../../manager/status/judgement.js';
 import { waitsOnLoss } from '../../../manager/volumes/lost-data.js';
+import { nodeOrRemoved } from '../../../manager/volumes/removed-nodes.js';
 import { uncheckedNodes } from '../../../manager/volumes/volume-checks.js';
 import { levelOf, supportedLevelOf, versionOfLevel } from '../../../model/feature-level.js';
 import { nodeDisplayName, nodeNameByID } from '../../../model/node/node-names.js';
@@ -8,12 +9,13 @@ import { joinedNames } from '../../../model/text.js';
 import type { Node, VolumeCopy } from '../../../model/types.js';
 import { copyVolumeName, volumeNamesOf } from '../../../model/volume/copies.js';
 import type { View } from '../../../store/view.js';
+import { promotionObstacle } from '../changes/plan-replacement.js';
 
 export const protectionStatus: FeatureStatus = {
-  problems: (view) => [
+  problems: (view, now_ms) => [
     ...[...view.list('Node')].flatMap((node) => unprotectedProblem(view, node) ?? []),
     ...uncheckedNodes(view).flatMap((node) => uncheckedProblem(view, node) ?? []),
-    ...[...view.list('VolumeCopy')].flatMap((copy) => foundCopyProblem(view, copy) ?? []),
+    ...[...view.list('VolumeCopy')].flatMap((copy) => foundCopyProblem(view, copy, now_ms) ?? []),
   ],
 };
 
@@ -51,19 +53,20 @@ function uncheckedProblem(view: View, node: Node): Problem | undefined {
   });
 }
 
-function foundCopyProblem(view: View, copy: VolumeCopy): Problem | undefined {
+function foundCopyProblem(view: View, copy: VolumeCopy, now_ms: number): Problem | undefined {
   if (!copy.MayBeNewer || copy.IsDiscarded || copy.IsInPlace) return undefined;
   const [names, node] = [volumeNamesOf(copy), nodeNameByID(view, copy.NodeID)];
   return newProblem('volume-copy-found', copy.ID, {
     Severity: 'warning',
     Message: `${node} has a copy of ${joinedNames(names, 'and')} that the managers had no record of`,
     Details: `It may have writes that the data in use lacks, and is kept until you discard it. Its files are in the engine's volume ${copyVolumeName(copy.ID, names[0])} there.`,
-    ...nextStepFor(view, copy, names[0]!),
+    ...nextStepFor(view, copy, names[0]!, now_ms),
     Facts: { node, nodeID: copy.NodeID, volumes: names.join(','), copy: copy.ID },
   });
 }
 
-function nextStepFor(view: View, { ID, NodeID }: VolumeCopy, name: string): Pick<Problem, 'Remedy' | 'Command'> {
+function nextStepFor(view: View, copy: VolumeCopy, name: string, now_ms: number): Pick<Problem, 'Remedy' | 'Command'> {
+  const { ID, NodeID } = copy;
   const step = (text: string, Command: string) => ({
     Remedy: `Compare the two. To continue from the copy, ${text}:`,
     Command,
@@ -73,6 +76,8 @@ function nextStepFor(view: View, { ID, NodeID }: VolumeCopy, name: string): Pick
     return step('first activate its node', `shoal node update --availability active ${NodeID}`);
   if (others.length > 0)
     return step('first find the replica that it belongs to', `shoal volume ls --filter name=${name}`);
+  const obstacle = promotionObstacle(view, { copy, from: nodeOrRemoved(view, current?.NodeID ?? '') }, now_ms);
+  if (obstacle) return { Remedy: `Compare the two. The copy cannot be promoted now: ${obstacle}.`, Command: '' };
   const from = current ? ` --from ${current.NodeID}` : '';
   return step(
     'run this, and then again without --dry-run',

@@ -1,5 +1,8 @@
 import assert from 'node:assert/strict';
 import { MountController } from '../../../../src/features/volume-data/mounts/controller.js';
+import { completeChange } from '../../../../src/features/volume-data/changes/endings.js';
+import { tendCopy } from '../../../../src/features/volume-data/changes/old-copies.js';
+import { protectedVolumes } from '../../../../src/features/volume-data/protection/protected-volumes.js';
 import { protectionStatus } from '../../../../src/features/volume-data/protection/status.js';
 import { volumeDataStatus } from '../../../../src/features/volume-data/status.js';
 import { requestVolumeChecks } from '../../../../src/manager/volumes/volume-checks.js';
@@ -47,6 +50,12 @@ class RestoredCluster extends VolumeHarness {
   addCopy(nodeID: string, id: string): void {
     for (const name of [undefined, ...names])
       this.createVolume(nodeID, copyVolumeName(id, name), { Labels: { [copyLabel]: id } });
+  }
+
+  recordCopy(NodeID: string, fields = {}): void {
+    const VolumeCopy = { ID: 'c', Purpose: 'outdated', NodeID, Volumes: names.map((Name) => ({ Name })), ...fields };
+    this.commit([{ Action: 'create', VolumeCopy }]);
+    this.addCopy(NodeID, 'c');
   }
 
   restore(task: 'runs' | 'has ended', absent = ['node1', 'node2', 'node3']): void {
@@ -121,6 +130,78 @@ describe('managers that are restored to an earlier time', () => {
         );
       }
     }
+  });
+
+  it('keep the later generation that a machine brings when it joins as another node', () => {
+    const cluster = new RestoredCluster();
+    cluster.giveData('node1');
+    cluster.restore('has ended', ['node1']);
+    cluster.rejoin('node1', 'again');
+    cluster.settle();
+    assert.deepEqual([cluster.nodesOf('db'), cluster.copies], [['again'], []]);
+  });
+
+  it('protect what a machine brings before its former node counts as down', () => {
+    const cluster = new RestoredCluster();
+    cluster.recordCopy('node1');
+    cluster.unresponsiveNodes.add('node1');
+    cluster.restore('runs', []);
+    cluster.rejoin('node1', 'again');
+    cluster.settle();
+    assert.deepEqual(protectedVolumes(cluster.store).get('again')?.Names, [...cluster.engine('again').keys()].sort());
+  });
+
+  it('start empty on a reinstalled machine when told to, although other nodes have not reported', () => {
+    const cluster = new RestoredCluster();
+    cluster.restore('has ended');
+    cluster.engine('node1').clear();
+    cluster.rejoin('node1', 'again');
+    cluster.settle();
+    const { index } = cluster.store;
+    cluster.startEmpty('db');
+    cluster.settle();
+    assert.deepEqual(cluster.nodesOf('db'), ['again']);
+    assert.ok(cluster.store.volumeOn('again', 'data')!.Generation! > index, 'a second restore would undo that');
+  });
+
+  it('list the copy of a machine that joins later, and do not start empty beside it', () => {
+    const cluster = new RestoredCluster();
+    cluster.restore('has ended', ['node1']);
+    cluster.addNode('node4');
+    cluster.addCopy('node4', 'c');
+    cluster.settle();
+    cluster.removeNode('node1');
+    cluster.settle();
+    assert.deepEqual([cluster.nodesOf('db'), cluster.copies], [[], ['maybe newer on node4']]);
+    assert.match(cluster.commands.join(), /promote/);
+    cluster.setNodeState('node4', 'down');
+    assert.doesNotMatch(cluster.commands.join(), /promote/);
+  });
+
+  it('look for a copy on a machine that has joined again only if it still has it', () => {
+    for (const isReinstalled of [false, true]) {
+      const cluster = new RestoredCluster();
+      cluster.recordCopy('node2');
+      cluster.restore('runs', ['node2']);
+      if (isReinstalled) cluster.engine('node2').clear();
+      cluster.rejoin('node2', 'again');
+      cluster.settle();
+      const steps = tendCopy(cluster.store, cluster.store.get('VolumeCopy', 'c')!, () => false);
+      assert.deepEqual(
+        steps.map(({ VolumeCopy }) => VolumeCopy?.NodeID),
+        isReinstalled ? [] : ['again'],
+      );
+    }
+  });
+
+  it('keep a standby through a restore, since it may be newer than they know', () => {
+    const cluster = new RestoredCluster();
+    cluster.recordCopy('node2', { Purpose: 'standby', SourceNodeID: 'node1', StateAt: HistoryStartedAt });
+    cluster.restore('has ended', ['node1']);
+    const fields = { ID: 'r', Kind: 'restore', FromNodeID: 'node1', ToNodeID: 'node3', Volumes: [{ Name: 'data' }] };
+    const change = complete('VolumeChange', { ...fields, StateAt: '2021-01-01T00:00:00.000Z' });
+    const write = completeChange(cluster.store, change, cluster.now).find(({ VolumeCopy }) => VolumeCopy?.ID === 'c');
+    assert.equal(write?.VolumeCopy?.Purpose, 'outdated');
   });
 
   it('continue the backup history of the data that they find', () => {
