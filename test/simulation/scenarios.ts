@@ -6,6 +6,7 @@ import { simulateIdle } from './cluster/idle.js';
 import { simulateLeases } from './cluster/leases/scenario.js';
 import { simulateMoves } from './cluster/moves.js';
 import { simulateOutages } from './cluster/outages/scenario.js';
+import { simulateOwner } from './cluster/owner/scenario.js';
 import { simulateProxies } from './cluster/proxies/scenario.js';
 import { simulateRestarts } from './cluster/restarts/scenario.js';
 import { simulate as simulateCluster } from './cluster/scenario.js';
@@ -41,6 +42,7 @@ export const scenarios = {
   'volume-copies': simulateVolumeCopies,
   'volume-failover': simulateVolumeFailover,
   'volume-backups': simulateVolumeBackups,
+  owner: simulateOwner,
   idle: simulateIdle,
   far: simulateFarApart,
   proxies: simulateProxies,

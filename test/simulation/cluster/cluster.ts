@@ -23,7 +23,7 @@ import { SimulatedTraffic } from './workload/traffic.js';
 /** Said at level error of what the simulation does to a daemon, not of what the daemon does. */
 const expectedErrors = ['routes could not be applied', 'the disk is full', 'cannot take a snapshot'];
 
-/** Three managers, which are workers too, and some workers more: everything on one clock, in one process. */
+/** Managers, which are workers too, and some workers more: everything on one clock, in one process. */
 export class Cluster {
   readonly trace: Trace;
   readonly links: Links;
@@ -32,9 +32,9 @@ export class Cluster {
   readonly traffic: SimulatedTraffic;
   readonly web = new SimulatedWeb((error) => this.failed(error));
   readonly hosts: Host[] = [];
-  readonly managers: readonly Host[];
+  managers: readonly Host[];
   readonly checks: ClusterInvariants;
-  readonly invariants = new Invariants();
+  private invariants = new Invariants();
   failure: unknown;
   /** Told of each entry once, by the manager that applies it first. What it throws ends the simulation. */
   onCommit: (commit: Commit, view: View) => void = () => {};
@@ -47,6 +47,7 @@ export class Cluster {
     /** Of the builds that the cluster begins with. */
     readonly level = newestLevel,
     private readonly rebalances = false,
+    managers = 3,
   ) {
     this.trace = new Trace(() => world.now_ms);
     this.links = new Links(world);
@@ -54,9 +55,12 @@ export class Cluster {
     this.raft = new Network(world);
     this.traffic = new SimulatedTraffic(world, this.hosts);
     this.checks = new ClusterInvariants(world, this.links, this.hosts);
-    const names = ['m1', 'm2', 'm3', ...Array.from({ length: workers }, (_, at) => `w${at + 1}`)];
+    const names = [
+      ...['m1', 'm2', 'm3'].slice(0, managers),
+      ...Array.from({ length: workers }, (_, at) => `w${at + 1}`),
+    ];
     const founders: Member[] = names
-      .slice(0, 3)
+      .slice(0, managers)
       .map((name, at) => ({ id: at + 1, nodeID: nodeIDOf(name), address: `${name}:2377` }));
     this.ground = {
       world,
@@ -75,8 +79,8 @@ export class Cluster {
         manager.watch((commit) => this.guarded(() => this.committed(commit, manager.view))),
       log: (host: Host, alive: () => boolean) => this.log(host, alive),
     };
-    for (const [at, name] of names.entries()) this.addHost(name, at < 3 ? at + 1 : 0);
-    this.managers = this.hosts.slice(0, 3);
+    for (const [at, name] of names.entries()) this.addHost(name, at < managers ? at + 1 : 0);
+    this.managers = this.hosts.slice(0, managers);
     world.check = () => this.check();
   }
 
@@ -87,6 +91,13 @@ export class Cluster {
     host.installed = this.level;
     this.hosts.push(host);
     return host;
+  }
+
+  /** A new Raft group begins, with this host as its only member. */
+  replaceManagers(manager: Host): void {
+    this.managers = [manager];
+    this.invariants = new Invariants();
+    for (const host of this.hosts) host.followManager(manager);
   }
 
   /** The manager that leads, of several that think so the one of the latest term. */
@@ -168,8 +179,8 @@ export class Cluster {
     return log as unknown as Logger;
   }
 
-  /** Starts everything and waits until the nodes are part of it. */
-  async found(): Promise<void> {
+  /** Starts everything and waits until the nodes are part of it. `hasNewDefaults`: otherwise its settings are those of an upgraded cluster. */
+  async found({ hasNewDefaults = false } = {}): Promise<void> {
     for (const host of this.hosts) host.start();
     await this.world.run(20_000, () => this.leader !== undefined);
     const { leader } = this;
@@ -190,7 +201,13 @@ export class Cluster {
         Operations: [
           {
             Action: 'create',
-            Cluster: { ID: 'cluster', FeatureLevel, Spec: { Name: 'default', Labels, Raft }, NextRaftID: 4 },
+            Cluster: {
+              ID: 'cluster',
+              FeatureLevel,
+              ...(hasNewDefaults && { InitialFeatureLevel: FeatureLevel }),
+              Spec: { Name: 'default', Labels, Raft },
+              NextRaftID: 4,
+            },
           },
           ...nodes.map((Node) => ({ Action: 'create', Node })),
         ],

@@ -8,7 +8,7 @@ import { processClock, type World } from '../world.js';
 import { Cluster } from './cluster.js';
 import type { Host } from './hosts/host.js';
 
-/** A scenario that takes one step after the other on three managers and a worker. */
+/** A scenario that takes one step after the other, by default on three managers and a worker. */
 export abstract class ScriptedScenario {
   protected readonly cluster: Cluster;
   protected readonly now: () => number;
@@ -16,9 +16,9 @@ export abstract class ScriptedScenario {
 
   constructor(
     protected readonly world: World,
-    { rebalances = false, level = newestLevel } = {},
+    { rebalances = false, level = newestLevel, managers = 3, workers = 1 } = {},
   ) {
-    this.cluster = new Cluster(world, 1, level, rebalances);
+    this.cluster = new Cluster(world, workers, level, rebalances, managers);
     this.now = processClock(world, 1, () => true).now;
   }
 

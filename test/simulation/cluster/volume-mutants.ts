@@ -10,7 +10,7 @@ export const volumeMutants: Mutant[] = [
   {
     name: 'a volume that is taken for removed when it has disappeared',
     file: 'manager/volumes/reported-volumes.js',
-    find: 'if (removedNames.has(name))',
+    find: 'if (removedNames.has(name) && !mayHaveMoved)',
     replace: 'if (true)',
   },
   {

@@ -66,7 +66,11 @@ class VolumesScenario extends ScriptedScenario {
 
   private checkReports(): void {
     for (const { nodeID, engine } of this.cluster.hosts) {
-      const stored = [...this.cluster.leader!.view!.volumesOfNode(nodeID)].map(nameOfVolume);
+      const volumes = [...this.cluster.leader!.view!.volumesOfNode(nodeID)];
+      // An alias is a second name, and must lead to a volume of the engine.
+      for (const { Alias, Name } of volumes.map(({ Description }) => Description!))
+        assert.ok(!Alias || engine.volumes.all.has(Alias.Volume), `${Name} on ${nodeID} is an alias of nothing`);
+      const stored = volumes.filter(({ Description }) => !Description?.Alias).map(nameOfVolume);
       assert.deepEqual(stored.sort(), [...engine.volumes.all.keys()].sort(), `the volumes of ${nodeID}`);
     }
   }

@@ -73,7 +73,8 @@ export class SimulatedCommand {
     try {
       return withRoundedIntegers(await this.inSimulatedTime(call)) as T;
     } catch (thrown) {
-      throw thrown instanceof ShoalError ? new DaemonError(thrown.status, thrown.message, thrown.message) : thrown;
+      if (!(thrown instanceof ShoalError)) throw thrown;
+      throw Object.assign(new DaemonError(thrown.status, thrown.message, thrown.message), { code: thrown.code });
     }
   }
 

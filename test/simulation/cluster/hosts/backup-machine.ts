@@ -23,7 +23,14 @@ export class SimulatedBackupMachine implements BackupMachine {
     return this.inRepository(use, ({ snapshots }) => snapshots.map(({ description }) => description), mayCreate);
   }
 
-  async save(use: RepositoryUse, request: SaveRequest): Promise<BackupSnapshot> {
+  save(use: RepositoryUse, request: SaveRequest): Promise<BackupSnapshot> {
+    const { mountedCopies } = this.steps.host.volumes;
+    const copyID = 'copyID' in request.source ? request.source.copyID : use.workID;
+    mountedCopies.add(copyID);
+    return this.saveMounted(use, request).finally(() => mountedCopies.delete(copyID));
+  }
+
+  private async saveMounted(use: RepositoryUse, request: SaveRequest): Promise<BackupSnapshot> {
     const { series: Series, stack: Stack, volumes, source } = request;
     const disk = this.steps.host.volumes;
     const Time = new Date(request.time_ms).toISOString();
@@ -31,17 +38,24 @@ export class SimulatedBackupMachine implements BackupMachine {
       disk.onMoment('saving');
       return this.read(request);
     });
-    const Size = volume_bytes * volumes.length;
+    const Sizes = Object.fromEntries(
+      volumes.map((name) => [name, volume_bytes / (contents.get(name)?.isShrunk ? 10 : 1)]),
+    );
+    const Size = Object.values(Sizes).reduce((sum, size) => sum + size, 0);
     use.onProgress({ done_bytes: Size / 2, total_bytes: Size });
     await this.steps.take(() => {}, this.steps.ground.world.between(100, 1_500));
     return this.inRepository(use, (repository) => {
       // Reading goes on until the end, and the program would save a folder that has been emptied meanwhile.
       if ('copyID' in source && disk.copies.get(source.copyID)?.contents !== contents) contents.clear();
       const ID = createHash('sha256').update(String(repository.made.length)).digest('hex');
-      const fields = { ID, Time, Series, Stack, Size, Volumes: [...volumes], IsDump: 'taskID' in source };
+      const fields = { ID, Time, Series, Stack, Size, Sizes, Volumes: [...volumes], IsDump: !('copyID' in source) };
       const unjudged = complete('BackupSnapshot', { ...fields, Histories: { ...request.histories } });
       const Suspicion = request.baseline ? findSuspicion(unjudged, request.baseline) : '';
-      const snapshot = { description: { ...unjudged, Suspicion }, contents };
+      const snapshot = {
+        description: { ...unjudged, Suspicion },
+        contents,
+        ...('data' in source && { data: source.data }),
+      };
       repository.snapshots.push(snapshot);
       repository.made.push(snapshot);
       repository.onSave(snapshot, this.steps.host);
@@ -60,8 +74,10 @@ export class SimulatedBackupMachine implements BackupMachine {
     return this.inRepository(use, ({ snapshots }) => snapshots.map(({ description }) => description));
   }
 
-  readDump(): Promise<Buffer> {
-    return Promise.reject(new ShoalError('not-supported', 'simulated managers do not save their state'));
+  readDump(use: RepositoryUse, snapshotID: string): Promise<Buffer> {
+    return this.inRepository(use, ({ snapshots }) =>
+      Buffer.from(snapshots.find(({ description }) => description.ID === snapshotID)?.data ?? []),
+    );
   }
 
   async restore(use: RepositoryUse, { snapshotID, copyID, volumes }: SnapshotRestore): Promise<void> {

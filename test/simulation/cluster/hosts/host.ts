@@ -11,9 +11,11 @@ import type { Route, TransactionInit } from '../../../../src/model/types.js';
 import type { RaftCore } from '../../../../src/raft/core/core.js';
 import type { Member, RaftNode, StateMachine } from '../../../../src/raft/node.js';
 import { startRaft } from '../../../../src/raft/start-raft.js';
+import { Store } from '../../../../src/store/store.js';
 import { decodeTransaction, encodeTransaction } from '../../../../src/store/transaction-codec.js';
 import type { View } from '../../../../src/store/view.js';
 import { NodeWorker } from '../../../../src/worker/node-worker.js';
+import type { NodeHost } from '../../../../src/worker/tasks/node-feature.js';
 import { SimulatedDisk } from '../../../helpers/raft/simulated-disk.js';
 import type { Network } from '../../raft/network.js';
 import { processClock, type World } from '../../world.js';
@@ -85,7 +87,7 @@ function asBuildOf(level: number, store: LeveledStateMachine): LeveledStateMachi
 
 /** One machine: its engine and its disk, which outlive the daemon, and the daemon while it runs. */
 export class Host {
-  readonly disk = new SimulatedDisk();
+  disk = new SimulatedDisk();
   readonly engine: WatchedEngine;
   readonly volumes: VolumeDisk;
   readonly watchdog: SimulatedWatchdog;
@@ -106,9 +108,9 @@ export class Host {
 
   constructor(
     readonly name: string,
-    readonly nodeID: string,
+    public nodeID: string,
     /** 0 of one that is no manager. */
-    readonly raftID: number,
+    public raftID: number,
     private readonly ground: Ground,
     witness: (host: Host) => EngineWitness,
   ) {
@@ -126,7 +128,7 @@ export class Host {
 
   /** What it says of where its tasks answer: m1 is 10.1.0.1, w1 10.2.0.1. Nobody connects there. */
   private get ip(): string {
-    return `10.${this.raftID > 0 ? 1 : 2}.0.${this.name.slice(1)}`;
+    return `10.${this.name.startsWith('m') ? 1 : 2}.0.${this.name.slice(1)}`;
   }
 
   get manager(): ManagerRuntime | undefined {
@@ -222,7 +224,7 @@ export class Host {
 
   private openRaft(stateMachine: StateMachine, clock: Clock, log: Logger): Promise<RaftNode> {
     const { ground, raftID } = this;
-    const self = ground.founders.find(({ id }) => id === raftID) as Member;
+    const self = { id: raftID, nodeID: this.nodeID, address: this.address };
     const bootstrap = this.isFirstStart ? { bootstrap: ground.founders } : {};
     this.isFirstStart = false;
     return startRaft({
@@ -260,12 +262,15 @@ export class Host {
       tmpfsDirectory: undefined,
       features: {
         startLeaseKeeper: (node) => new LeaseKeeper(node, this.watchdog),
-        startVolumeWorker: (node) =>
-          new VolumeWorker(
-            node,
-            new SimulatedVolumeMachine(ground, this, alive),
-            new VolumeProtection(node, simulatedProtection(this.volumes)),
-          ),
+        startVolumeWorker: (node) => {
+          const protection = new VolumeProtection(node, simulatedProtection(this.volumes));
+          this.volumes.onCreate = (name) => void (alive() && protection.recordCreation(name));
+          // Not encrypted: deriving a key takes real time.
+          const backUpState: NodeHost['backUpState'] = () =>
+            own.manager?.read().then((view) => Store.copyOf(view).snapshot());
+          const machine = new SimulatedVolumeMachine(ground, this, alive);
+          return new VolumeWorker({ ...node, host: { backUpState } as NodeHost }, machine, protection);
+        },
       },
       onTLSChange: () => () => {},
       tlsInfo: () => ({ TrustRoot: '', CertIssuerSubject: '', CertIssuerPublicKey: '' }),
@@ -286,6 +291,22 @@ export class Host {
 
   private draw() {
     return seededRandom(this.ground.world.random.below(2 ** 31));
+  }
+
+  /** `swarm leave --force`: its containers and its state go, and its volumes stay. It starts next as this node. */
+  becomeNode(nodeID: string, raftID = 0): void {
+    this.kill();
+    for (const id of [...this.engine.containers.keys()]) this.engine.removeExternally(id);
+    this.volumes.protectedNames = [];
+    this.disk = new SimulatedDisk();
+    this.nodeID = nodeID;
+    this.raftID = raftID;
+  }
+
+  /** The manager announces itself. */
+  followManager({ nodeID, address }: Host): void {
+    this.known = [{ NodeID: nodeID, Addr: address }];
+    this.process?.worker?.managerAnnounced(nodeID, address);
   }
 
   /** kill -9 of the daemon: its containers and its engine live on. */

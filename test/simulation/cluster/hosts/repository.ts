@@ -5,6 +5,8 @@ import type { StoredCopy } from './volume-disk.js';
 export interface StoredSnapshot {
   description: BackupSnapshot;
   contents: StoredCopy['contents'];
+  /** Of a backup of the cluster's state. */
+  data?: Uint8Array;
 }
 
 /** A repository of backups outside the cluster. */

@@ -11,6 +11,8 @@ export interface Content {
   readonly writes: number;
   /** It was read while it was written to: the database never was in this state. */
   readonly isTorn?: true;
+  /** Most of its data was deleted. */
+  readonly isShrunk?: boolean;
 }
 
 /** Where work on a node's volumes has got to. */
@@ -20,6 +22,7 @@ export type Moment = 'opened' | 'reading' | 'frozen' | 'thawed' | 'committed' | 
 export interface OpenTransfer {
   copyID: string;
   volumes: readonly string[];
+  isOpen(): boolean;
   end(): void;
 }
 
@@ -41,6 +44,8 @@ export class VolumeDisk {
   readonly copies: ReadonlyMap<string, StoredCopy> = this.stored;
   /** The volumes that a prune spares, besides those of running containers. */
   protectedNames: readonly string[] = [];
+  /** The copies that restic's containers mount. */
+  readonly mountedCopies = new Set<string>();
   /** No copy finds room. */
   isFull = false;
   /** Of the daemon that runs. Each start of one has an object of its own. */
@@ -54,6 +59,8 @@ export class VolumeDisk {
   repository: Repository | undefined;
   /** A write to the volume would be most awkward now: a pass has just read it, or a freeze begins or has ended. */
   onChance: (name: string) => void = () => {};
+  /** The daemon has created a volume. */
+  onCreate: (name: string) => void = () => {};
   onMoment: (moment: Moment) => void = () => {};
   /** A copy on this host has become complete, or has another state. */
   onCommit: (copyID: string, copy: StoredCopy) => void = () => {};
@@ -90,13 +97,39 @@ export class VolumeDisk {
   keep(copyID: string, copy: StoredCopy, names: readonly string[] = [...copy.contents.keys()]): void {
     this.stored.set(copyID, copy);
     for (const name of [undefined, ...names])
-      this.engine.volumes.create({ Name: copyVolumeName(copyID, name), Labels: { [copyLabel]: copyID } });
+      this.create({ Name: copyVolumeName(copyID, name), Labels: { [copyLabel]: copyID } });
   }
 
   remove(copyID: string): void {
     this.stored.delete(copyID);
-    const { volumes } = this.engine;
-    for (const { Name, Labels } of volumes.all.values()) if (Labels[copyLabel] === copyID) volumes.remove(Name);
+    for (const { Name, Labels } of this.engine.volumes.all.values())
+      if (Labels[copyLabel] === copyID) this.removeVolume(Name);
+  }
+
+  create(volume: Partial<VolumeDescription> & { Name: string }): void {
+    if (this.has(volume.Name)) return;
+    this.engine.volumes.create(volume);
+    this.onCreate(volume.Name);
+  }
+
+  /** With the containers that mount it. A copy is lost with any of its volumes. */
+  removeVolume(name: string): void {
+    for (const { id } of this.usersOf([name])) this.engine.removeExternally(id);
+    this.protectedNames = this.protectedNames.filter((one) => one !== name);
+    this.stored.delete(this.engine.volumes.all.get(name)?.Labels[copyLabel] ?? '');
+    this.engine.volumes.remove(name);
+  }
+
+  /** `docker system prune --all --volumes`, by an engine that takes named volumes too. Copiers end with their daemon. */
+  prune(): void {
+    this.engine.prune();
+    const open = (transfers: Set<OpenTransfer>) => [...transfers].filter((one) => one.isOpen());
+    const names = [...this.protectedNames, ...open(this.outgoing).flatMap(({ volumes }) => volumes)];
+    const copyIDs = [...this.mountedCopies, ...open(this.incoming).map(({ copyID }) => copyID)];
+    for (const { Name, Labels } of this.engine.volumes.all.values()) {
+      const isMounted = names.includes(Name) || copyIDs.includes(Labels[copyLabel] ?? '');
+      if (!isMounted && this.usersOf([Name]).length === 0) this.removeVolume(Name);
+    }
   }
 
   commit(copyID: string, contents: StoredCopy['contents']): void {

@@ -41,7 +41,7 @@ export class SimulatedVolumeMachine implements VolumeMachine {
     return this.steps.inEngine(() => {
       const used = volumes.find(({ Name }) => disk.read(Name) !== undefined);
       if (used !== undefined) throw new ShoalError('name-conflict', `the volume ${used.Name} has data`);
-      for (const volume of volumes) disk.engine.volumes.create(volume);
+      for (const volume of volumes) disk.create(volume);
     });
   }
 
@@ -78,7 +78,7 @@ export class SimulatedVolumeMachine implements VolumeMachine {
       const installed = { ...answerOf(former), formerCopyID };
       if (installed.hadData) disk.keep(formerCopyID, former);
       for (const volume of volumes) {
-        disk.engine.volumes.create(volume);
+        disk.create(volume);
         disk.write(volume.Name, copy.contents.get(volume.Name));
       }
       disk.keep(copyID, { contents: new Map(), isComplete: false, installed });
@@ -95,8 +95,7 @@ export class SimulatedVolumeMachine implements VolumeMachine {
       disk.endTransfers(copyID, volumes);
       const copy = this.copyOf(volumes);
       disk.keep(copyID, copy);
-      for (const { id } of disk.usersOf(volumes)) disk.engine.removeExternally(id);
-      for (const name of volumes) disk.engine.volumes.remove(name);
+      for (const name of volumes) disk.removeVolume(name);
       return answerOf(copy);
     });
   }

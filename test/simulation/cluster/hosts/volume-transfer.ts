@@ -33,7 +33,8 @@ export class SimulatedTransfer implements Transfer {
     this.disk = steps.host.volumes;
     this.peer = steps.ground.hosts.find(({ nodeID }) => nodeID === request.peer.nodeID);
     this.receiver = this.peer?.volumes.receiver;
-    this.entry = { ...request, end: () => (this.isEnded = true) };
+    const isOpen = () => !this.isEnded && steps.alive() && this.receiver?.alive() === true;
+    this.entry = { ...request, isOpen, end: () => (this.isEnded = true) };
   }
 
   async open(): Promise<this> {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
-import { MountController } from '../../../../src/features/volume-data/mounts/controller.js';
 import { completeChange } from '../../../../src/features/volume-data/changes/endings.js';
 import { tendCopy } from '../../../../src/features/volume-data/changes/old-copies.js';
+import { MountController } from '../../../../src/features/volume-data/mounts/controller.js';
 import { protectedVolumes } from '../../../../src/features/volume-data/protection/protected-volumes.js';
 import { protectionStatus } from '../../../../src/features/volume-data/protection/status.js';
 import { volumeDataStatus } from '../../../../src/features/volume-data/status.js';

@@ -1,0 +1,117 @@
+import assert from 'node:assert/strict';
+import { splitWords } from '../../../../src/model/shell-words.js';
+import type { VolumeChange, VolumeCopy } from '../../../../src/model/types.js';
+import type { Commit } from '../../../../src/store/view.js';
+import { type CommandResult, SimulatedCommand } from '../features/command-line.js';
+import { Repository } from '../hosts/repository.js';
+import { contains, Database, volume } from './database.js';
+import { MachinesScenario } from './machines.js';
+import { describeState, RecoverableData, type StoredState } from './recoverable-data.js';
+
+/** Runs the owner's commands, and tells the invariants what each of them agrees to. */
+export abstract class Owner extends MachinesScenario {
+  protected readonly repository = new Repository('s3:https://store.example/backups', 'secret');
+  protected readonly data = new RecoverableData(this.cluster, this.repository, this.now);
+  protected readonly database: Database = new Database(this.cluster, () => this.backupsAndCopies().length > 0);
+  protected readonly counts = { advice: 0, promotions: 0, restores: 0 };
+  protected readonly diary: string[] = [];
+  /** Of the copies that exist only for a backup, a move or a restore. */
+  private readonly temporaryIDs = new Set<string | undefined>();
+
+  protected override tell(what: string): void {
+    this.diary.push(`${(this.world.now_ms / 1000).toFixed(1)} s: ${what}`);
+    super.tell(what);
+  }
+
+  protected watch(): void {
+    for (const host of this.cluster.hosts) host.volumes.repository = this.repository;
+    this.data.discard(({ copyID }) => this.temporaryIDs.has(copyID));
+    this.cluster.onCommit = (commit) => this.committed(commit);
+  }
+
+  private committed({ changes }: Commit): void {
+    for (const { kind, id, before, after } of changes) {
+      if (before !== undefined) continue;
+      if (kind === 'VolumeCopy' && ['staged', 'incoming'].includes((after as VolumeCopy).Purpose))
+        this.temporaryIDs.add(id);
+      if (kind === 'VolumeChange') this.expectData(after as VolumeChange);
+    }
+    this.data.check();
+  }
+
+  private expectData({ Kind, CopyID, Restore }: VolumeChange): void {
+    if (Kind === 'move') return;
+    this.counts[Restore ? 'restores' : 'promotions']++;
+    const source = this.data
+      .all()
+      .find(({ copyID, snapshot }) => (Restore ? snapshot?.description.ID === Restore.SnapshotID : copyID === CopyID));
+    // Managers cannot tell whether a copy that they have found is complete. Its node refuses it.
+    const { MayBeNewer, NodeID = '' } = this.cluster.checks.latest()!.get('VolumeCopy', CopyID) ?? {};
+    if (MayBeNewer && this.hostOf(NodeID).volumes.copies.get(CopyID)?.isComplete === false) return;
+    assert.ok(source, `a ${Kind} begins from something that has no data`);
+    this.tell(`a ${Kind} of ${describeState(source)}`);
+    this.database.allowStart((found) => contains(found, source.state));
+  }
+
+  /** Those of the current database, in the repository and on the cluster's nodes. */
+  protected backupsAndCopies(): StoredState[] {
+    const isCopy = ({ host, copyID }: StoredState) =>
+      copyID && !this.temporaryIDs.has(copyID) && this.view.get('Node', host!.nodeID);
+    return this.data
+      .all()
+      .filter((one) => one.state.database === this.database.newest?.database && (one.snapshot || isCopy(one)));
+  }
+
+  /** Runs a command that may be refused. */
+  protected async attempt(line: string): Promise<CommandResult> {
+    const { world, cluster } = this;
+    const words = splitWords(line).slice(1);
+    this.tell(`$ ${line}`);
+    this.agreeTo(words);
+    const cancel = world.after(180_000, () => cluster.failed(new Error(`"${line}" does not end`)));
+    const result = await new SimulatedCommand(world, cluster.leader!, this.repository.password).run(words);
+    cancel();
+    if (result.code !== 0 && words[0] !== 'status') this.tell(result.output.trim().split('\n').at(-1)!);
+    return result;
+  }
+
+  protected async type(commands: string): Promise<void> {
+    for (const line of commands.split(' && ')) {
+      const { code, output } = await this.attempt(line);
+      assert.ok(code === 0, `"${line}" fails: ${output.trim().split('\n').at(-1)}`);
+    }
+  }
+
+  private agreeTo(words: readonly string[]): void {
+    const { data, database } = this;
+    const newest = database.newest!;
+    if (words.includes('--accept')) data.accept(newest);
+    if (words.includes('--start-empty')) {
+      this.cluster.checks.volumes.giveUp(volume);
+      database.allowStart(() => true); // a task gets a volume that was left on its node
+      data.discard(({ state, copyID }) => copyID === undefined && state.writes <= newest.writes);
+    }
+    // The owner only follows advice, which must never cost the last copy of the current data.
+    if (words[1] === 'discard')
+      data.discard(({ state, copyID }) => copyID === words.at(-1) && !contains(newest, state));
+  }
+
+  /** The commands that `shoal status` prints, in its order, without those that only read. */
+  protected async readAdvice(): Promise<{ commands: string[]; output: string }> {
+    await this.awaitManagers();
+    await this.until('no backup runs', () => [...this.view.list('VolumeBackup')].every(({ Run }) => Run === null));
+    const { output } = await this.attempt('shoal status');
+    const commands = [...output.matchAll(/^ +\$ (shoal .*)$|"(shoal volume promote [^"]*)"/gm)].map(
+      (found) => found[1] ?? found[2]!,
+    );
+    // A rollback waits until the task runs, and so for the other advice.
+    const skipped = ['logs', 'ps', 'ls', 'inspect', ...(this.database.isServing ? [] : ['rollback'])];
+    return { commands: commands.filter((one) => !skipped.includes(one.split(' ')[2]!)), output };
+  }
+
+  protected async follow(command: string): Promise<void> {
+    this.counts.advice++;
+    await this.type(command);
+    if (command.includes(' --dry-run')) await this.type(command.replace(' --dry-run', ''));
+  }
+}

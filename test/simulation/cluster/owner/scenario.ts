@@ -1,0 +1,246 @@
+import assert from 'node:assert/strict';
+import { seededRandom } from '../../../../src/model/random.js';
+import { Store } from '../../../../src/store/store.js';
+import type { View } from '../../../../src/store/view.js';
+import { World } from '../../world.js';
+import { composeFile } from '../features/command-line.js';
+import type { Host } from '../hosts/host.js';
+import { runSeed } from '../turns.js';
+import { service } from '../volume-moves/setups.js';
+import { contains, volume } from './database.js';
+import { describeRecords } from './describe-records.js';
+import { Owner } from './owner.js';
+import { describeState } from './recoverable-data.js';
+
+const steps = 20;
+
+/** The owner of one database does ordinary things in random order, and in the end gets it back by following `shoal status`. */
+class OwnerScenario extends Owner {
+  /** The command that gives the service its labels. */
+  private protection = '';
+  private stateBackup: View | undefined;
+
+  /** Each with its weight. */
+  private readonly actions: readonly [number, () => unknown][] = [
+    [3, () => this.followAnyAdvice()],
+    [3, () => this.prune()],
+    [3, () => this.switchOff()],
+    [2, () => this.switchOneOn()],
+    [2, () => this.reinstall()],
+    [2, () => this.removeNode()],
+    [2, () => this.makeMistake()],
+    [3, () => this.loseManagers()],
+    [1, () => this.removeVolume()],
+    [1, () => this.backUpState()],
+    [1, () => this.reboot()],
+    [1, () => this.pass(70_000)],
+    [1, () => this.attempt(`shoal volume backup ${volume}`)],
+    [1, () => this.change(`shoal volume restore --detach --force ${volume}`)],
+    [1, () => this.change(`shoal volume move --detach ${volume}`)],
+    [1, () => this.attempt('shoal service rollback --detach db')],
+    [1, () => this.type(this.protection)],
+  ];
+
+  async run() {
+    const { world } = this;
+    try {
+      await this.setUp();
+      const actions = this.actions.flatMap(([weight, action]) => Array<typeof action>(weight).fill(action));
+      for (let step = 0; step < steps; step++) {
+        this.database.write();
+        if (!this.database.isServing && world.oneIn(3)) await this.followAnyAdvice();
+        else await this.oneOf(actions)();
+        await this.pass(world.between(1_000, world.oneIn(4) ? 30_000 : 4_000));
+      }
+      await this.recover();
+    } catch (error) {
+      if (error instanceof Error)
+        error.message += `\n${[...this.diary, ...describeRecords(this.cluster.checks.latest())].join('\n')}`;
+      throw error;
+    }
+    return { trace: this.cluster.trace.digest(), ...this.counts, snapshots: this.repository.made.length };
+  }
+
+  private async setUp(): Promise<void> {
+    const { world } = this;
+    this.watch();
+    await this.cluster.found({ hasNewDefaults: true });
+    await this.type(`shoal secret create restic ${composeFile}`);
+    if (!world.oneIn(4)) {
+      this.data.keepWithin_ms = 40_000;
+      await this.labelCluster({ 'shoal.volume.backup.keep-within': '40s' });
+    }
+    const first = this.oneOf(this.cluster.hosts);
+    const others = this.cluster.hosts.filter((host) => host !== first);
+    const Constraints = world.oneIn(5) ? [`node.hostname==${first.name}`] : [];
+    this.tell(`db is created on ${first.name} ${Constraints}`);
+    await this.setAvailability(others, 'pause');
+    await this.call(
+      'POST',
+      '/services/create',
+      service('db', [volume], { TaskTemplate: { Placement: { Constraints } } }),
+    );
+    await this.until('the database serves', () => this.database.isServing);
+    await this.activate();
+    await this.pass(1_000);
+    const keep = this.oneOf(['last=1', 'daily=7,weekly=4']);
+    const backups = (label: string) => ({
+      [label]: '@every 30s',
+      [`${label}.keep`]: keep,
+      [`${label}.repository`]: this.repository.location,
+      [`${label}.password`]: 'restic',
+      [`${label}.credentials`]: 'restic',
+    });
+    const scope = this.oneOf(['cluster', 'cluster', 'service', 'service', 'only copies']);
+    if (scope === 'cluster') await this.labelCluster(backups('shoal.backup'));
+    const copies = scope !== 'only copies' && world.oneIn(3) ? '' : '--volume-copies 1 --volume-interval 15s';
+    const labels = Object.entries(scope === 'service' ? backups('shoal.volume.backup') : {}).map(
+      ([name, value]) => `--label-add "${name}=${value}"`,
+    );
+    this.protection = `shoal service update --detach --force ${copies} ${labels.join(' ')} db`;
+    await this.type(this.protection);
+    if (scope === 'only copies') await this.pass(10_000);
+    else await this.until('there is a backup', () => Boolean(this.view.get('VolumeBackup', 'db.1')?.LastGood));
+    this.backUpState();
+  }
+
+  /** Mostly the one with the database. */
+  private pickWorker(fits = (_host: Host) => true): Host | undefined {
+    const workers = this.cluster.hosts.filter((host) => host.raftID === 0 && fits(host));
+    const home = this.database.home!;
+    return workers.includes(home) && !this.world.oneIn(4) ? home : this.world.pick(workers);
+  }
+
+  private prune(): void {
+    this.tell('all machines that are on are pruned');
+    this.data.check();
+    for (const host of this.cluster.hosts) if (this.isOn(host)) host.volumes.prune();
+    this.data.check(({ host }) => host === undefined || this.isOn(host));
+  }
+
+  private switchOff(): void {
+    const host = this.pickWorker((one) => this.isOn(one));
+    if (host === undefined) return;
+    this.tell(`${host.name} is switched off`);
+    host.powerOff();
+  }
+
+  private async switchOneOn(host = this.pickWorker((one) => !this.isOn(one))): Promise<void> {
+    if (host === undefined) return;
+    this.tell(`${host.name} is switched on`);
+    await this.switchOn(host);
+  }
+
+  /** For maintenance, during which the nightly prune runs. */
+  private async reboot(): Promise<void> {
+    const host = this.pickWorker((one) => this.isOn(one));
+    if (host === undefined) return;
+    await this.type(`shoal node drain --keep-data ${host.nodeID}`);
+    host.powerOff();
+    await this.switchOneOn(host);
+    this.prune();
+    await this.type(`shoal node update --availability active ${host.nodeID}`);
+  }
+
+  private wipe(host: Host): void {
+    this.tell(`${host.name} is reinstalled`);
+    host.powerOff();
+    this.data.destroy(() => {
+      for (const name of host.engine.volumes.all.keys()) host.volumes.removeVolume(name);
+    });
+    this.leave(host);
+  }
+
+  private async reinstall(): Promise<void> {
+    const host = this.pickWorker()!;
+    this.wipe(host);
+    await this.awaitManagers();
+    await this.switchOn(host);
+  }
+
+  private async removeNode(): Promise<void> {
+    await this.awaitManagers();
+    const node = this.world.pick([...this.view.list('Node')].filter(({ Status }) => Status?.State === 'down'));
+    if (node === undefined) return;
+    // The cluster no longer looks after what is on that machine, unless the database still needs it.
+    const there = this.data.all().filter(({ host }) => host?.nodeID === node.ID);
+    this.data.discard(
+      ({ host, state }) =>
+        there.some((one) => one.host === host && one.state === state) && !contains(this.database.newest, state),
+    );
+    await this.type(`shoal node rm --force ${node.ID}`);
+  }
+
+  private removeVolume(): void {
+    const home = this.database.home!;
+    if (!this.isOn(home)) return;
+    this.tell(`the volume on ${home.name} is removed, with its containers`);
+    this.data.destroy(() => home.volumes.removeVolume(volume));
+  }
+
+  /** A copy is no backup: only snapshots must keep what the owner has deleted. */
+  private async makeMistake(): Promise<void> {
+    const { data, database, world } = this;
+    if (!database.isServing) return;
+    const before = database.newest!;
+    const isShrunk = before.isShrunk || world.oneIn(2);
+    this.tell(`${isShrunk ? 'most' : 'some'} data is deleted by mistake`);
+    data.discard(({ state }) => contains(before, state));
+    database.write({ parent: undefined, isShrunk });
+    if (world.oneIn(2)) await this.attempt(`shoal volume backup ${volume}`);
+  }
+
+  private async change(command: string): Promise<void> {
+    await this.awaitManagers();
+    await this.attempt(command);
+    await this.awaitManagers();
+  }
+
+  private backUpState(): void {
+    this.tell('the state of the managers is backed up');
+    this.stateBackup = Store.copyOf(this.view);
+  }
+
+  private async loseManagers(): Promise<void> {
+    const { cluster, world, database } = this;
+    const wiped = this.oneOf([[], [], cluster.managers, cluster.managers, cluster.hosts]);
+    for (const host of wiped) this.wipe(host);
+    this.tell('the managers are restored');
+    // Nobody can know of data that is gone, or wait for a machine that the backup does not have as a running worker.
+    const [home, newest] = [database.home!, database.newest];
+    const node = this.stateBackup!.get('Node', home.nodeID);
+    const isAwaited = home === cluster.hosts[0] || (node?.Spec?.Role === 'worker' && node.Status?.State === 'ready');
+    const isWrittenOff = () => this.view.get('Node', home.nodeID)?.Spec?.Availability !== 'active';
+    database.allowStart(
+      (found) => found !== undefined && (!isAwaited || isWrittenOff() || home.volumes.read(volume) !== newest),
+    );
+    await this.restoreManagers(this.stateBackup!);
+    for (const host of wiped) if (!this.isOn(host) && world.oneIn(2)) await this.switchOneOn(host);
+  }
+
+  private async followAnyAdvice(): Promise<void> {
+    const command = this.world.pick((await this.readAdvice()).commands);
+    if (command !== undefined) await this.follow(command);
+  }
+
+  /** With whatever machines are on, the first advice leads to a running database, and that is not an empty one. */
+  private async recover(): Promise<void> {
+    const { database } = this;
+    for (let round = 0; ; round++) {
+      await this.pass(30_000, () => database.isServing);
+      if (database.isServing) return this.data.check();
+      const { commands, output } = await this.readAdvice();
+      const left = this.backupsAndCopies().filter(({ host }) => host === undefined || this.isOn(host));
+      const [command] = commands.filter((one) => left.length === 0 || !one.includes('--start-empty'));
+      assert.ok(command && round < 6, `the status shows no way to ${left.map(describeState).at(-1)}\n${output}`);
+      await this.follow(command);
+    }
+  }
+}
+
+export function simulateOwner(seed: number) {
+  const size = { managers: seed % 8 === 0 ? 3 : 1, workers: 2 };
+  return runSeed('owner', seed, (turns) =>
+    new OwnerScenario(new World(seededRandom(seed), () => turns.settled()), size).run(),
+  );
+}
