@@ -108,7 +108,7 @@ describe('anonymous volumes and host directories, with real engines and restic',
     assert.equal(await read(), 'new new new new');
     await onHost(2, `umount ${uploads}/.disk`);
 
-    const [undo] = /volume promote .*/.exec(await run(`volume restore --force ${uploads}`))!;
+    const [undo] = /volume promote .*/.exec(await run('volume restore --force app'))!;
     assert.equal(await read(), 'old old old old');
     await run(undo);
     assert.equal(await read(), 'new new new new');

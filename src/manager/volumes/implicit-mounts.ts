@@ -3,7 +3,7 @@ import { complete } from '../../model/encoding/codec.js';
 import { isEnabled, levelOf, supportedLevelOf } from '../../model/feature-level.js';
 import { volumePlacementOf } from '../../model/service/local-volumes.js';
 import { isGlobal } from '../../model/service/service-mode.js';
-import { stackOf } from '../../model/service/stack-label.js';
+import { stackLabel, stackOf } from '../../model/service/stack-label.js';
 import type { Mount, Node, Service, Task, TaskSpec, Volume } from '../../model/types.js';
 import {
   anonymousVolumeName,
@@ -53,8 +53,9 @@ export function implicitMounts(view: View): ReadonlyMap<string, readonly Mount[]
     for (const path of managedDirectoriesOf(Spec?.Labels)) add(Spec!.Name, directoryVolumeName(path));
   const located = new Set<Volume | undefined>();
   for (const { Volume: source, Slot, NodeID, IsKept } of view.list('VolumeLocation')) {
-    if (IsKept) addAnonymous(source);
-    located.add(view.volumeOn(NodeID, source.replace(slotTemplate, String(Slot))));
+    const volume = view.volumeOn(NodeID, source.replace(slotTemplate, String(Slot)));
+    if (IsKept) addAnonymous(source, volume?.Owner?.Stack);
+    located.add(volume);
   }
   // What is restored before its service has run has no location yet.
   for (const volume of view.list('Volume'))
@@ -68,10 +69,15 @@ export function implicitMounts(view: View): ReadonlyMap<string, readonly Mount[]
 /** For `Task.KeptVolumes`. `implicit`: the implicit mounts of its service. */
 export function keptVolumesOf(view: View, task: Task, implicit: readonly Mount[]): Mount[] {
   if (!supportsAliases(view.get('Node', task.NodeID))) return [];
+  const stack = view.get('Service', task.ServiceID)?.Spec?.Labels[stackLabel] ?? '';
+  const VolumeOptions = stack === '' ? null : { Labels: { [stackLabel]: stack } };
   return implicit
     .filter(({ Target }) => Target !== '' && !hasOtherMountAt(task.Spec, Target))
-    .map((mount) => {
+    .flatMap((mount) => {
       const name = anonymousVolumeName(task.ServiceName, task.Slot, mount.Target);
-      return { ...mount, Source: view.volumeOn(task.NodeID, name)?.Description?.Alias?.Volume || name };
+      const volume = view.volumeOn(task.NodeID, name);
+      // A service of this name in another stack may have left it.
+      if (volume && !volume.IsUnwritten && volume.Owner?.Stack !== stack) return [];
+      return complete('Mount', { ...mount, VolumeOptions, Source: volume?.Description?.Alias?.Volume || name });
     });
 }

@@ -30,8 +30,12 @@ export function bindString(mount: Mount, engineMajor: number, selinux?: 'z' | 'Z
 /** A kept volume becomes the source of the anonymous mount at its target, or takes the place of the image's VOLUME. */
 export function withKeptVolumes({ KeptVolumes }: Task, mounts: readonly Mount[]): Mount[] {
   const all = new Map(mounts.map((mount) => [cleanPath(mount.Target), mount]));
-  for (const kept of KeptVolumes?.Mounts ?? [])
-    all.set(kept.Target, { ...(all.get(kept.Target) ?? kept), Source: kept.Source });
+  for (const kept of KeptVolumes?.Mounts ?? []) {
+    const own = all.get(kept.Target) ?? kept;
+    const Labels = { ...own.VolumeOptions?.Labels, ...kept.VolumeOptions?.Labels };
+    const VolumeOptions = own.VolumeOptions ? { ...own.VolumeOptions, Labels } : kept.VolumeOptions;
+    all.set(kept.Target, { ...own, Source: kept.Source, VolumeOptions });
+  }
   return KeptVolumes ? [...all.values()] : [...mounts];
 }
 

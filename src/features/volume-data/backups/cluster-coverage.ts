@@ -34,7 +34,7 @@ export function coverageProblems(view: View): Problem[] {
     const problem = (Details: string, Remedy: string, Command = '') =>
       serviceProblem('volume-backup-missing', service, {
         Severity: 'warning',
-        Message: `${Name} is ${covered.has(Name) ? 'only partly' : 'not'} backed up`,
+        Message: `${Name} is ${isSet && covered.has(Name) ? 'only partly' : 'not'} backed up`,
         Details,
         Remedy,
         Command,

@@ -113,7 +113,10 @@ export class Subjects {
   /** The repository of a stack gets no volume of another one. */
   #volumesWith(nodeID: string, name: string, stack: string): string[] {
     const isOwn = (one: string) => stack === '' || (this.view.volumeOn(nodeID, one)?.Owner?.Stack ?? stack) === stack;
-    return this.groupWith(nodeID, name).names.filter(isOwn);
+    // Named volumes come first: a dump is saved under the first name.
+    return this.groupWith(nodeID, name)
+      .names.filter(isOwn)
+      .sort((a, b) => Number(isImplicitName(a)) - Number(isImplicitName(b)));
   }
 
   /** By slot. */

@@ -18,6 +18,7 @@ import type {
 import { volumeNamesOf } from '../../../model/volume/copies.js';
 import type { View } from '../../../store/view.js';
 import { directoryObstacle, withDirectory } from '../mounts/aliased-volumes.js';
+import { isDisposable } from '../mounts/writable-mounts.js';
 import { groupOfVolumes } from './group.js';
 import { nodeObstacle, placementObstacle, replacementObstacle, rivalObstacle } from './obstacles.js';
 import { candidateNodes, firstFit } from './targets.js';
@@ -107,16 +108,19 @@ function replacementOf(
   const unlabelled = names.map((name) => directoryObstacle(view, name, fields.Stack)).find(Boolean);
   if (unlabelled !== undefined) return unlabelled;
   const group = groupOfVolumes(view, from?.ID ?? '', names);
-  const EmptyVolumes = group.names.filter(
-    (name) => !names.includes(name) && mayStartEmpty(view, from, name, fields.Stack),
-  );
+  const emptyOn = (node: Node) =>
+    group.names
+      .filter((name) => !names.includes(name))
+      .filter(
+        (name) => mayStartEmpty(view, from, name, fields.Stack) || (node.ID !== from?.ID && isDisposable(view, name)),
+      );
   const to = firstFit(
     candidates,
     group,
     (node) =>
       nodeObstacle(node) ??
       rivalObstacle(view, from, node, group) ??
-      replacementObstacle(view, from, node, [...names, ...EmptyVolumes], group) ??
+      replacementObstacle(view, from, node, [...names, ...emptyOn(node)], group) ??
       (node.ID === from?.ID ? undefined : placementObstacle(view, node, group, now_ms, random)),
   );
   if (typeof to === 'string') return to;
@@ -125,7 +129,7 @@ function replacementOf(
     ID: newID(random),
     Volumes: fields.Volumes.map((volume) => withDirectory(view, volume)),
     Uses: group.uses,
-    EmptyVolumes,
+    EmptyVolumes: emptyOn(to),
     FromNodeID: from?.ID ?? '',
     ToNodeID: to.ID,
     Phase: 'waiting',

@@ -39,7 +39,7 @@ export class HostDirectories {
 
   /** Creates the directory if it is missing. Throws if it cannot take other contents, or those of the copy. */
   async requireReplaceable({ name, path }: HostDirectory, copyID?: string): Promise<DirectoryState> {
-    await this.requireRealPath({ name, path });
+    if (copyID === undefined) await this.requireRealPath({ name, path }); // with a copy, this is a second look
     const sources = [path, ...(copyID === undefined ? [] : [copyVolumeName(copyID, name)])];
     const { channel, stop } = await this.#start(`inspect-${name}`, 'volume-swap', ['inspect'], sources);
     const state = (await json(channel).finally(stop)) as DirectoryState;

@@ -34,9 +34,16 @@ function obstacleOf(path: string, replacement: string | undefined): string | und
   const inner = mountPoints.find((point) => point?.startsWith(`${path}/`));
   if (inner !== undefined) return `another file system is mounted at ${inner.slice(path.length + 1)} inside it`;
   try {
-    fs.accessSync(path, fs.constants.W_OK);
+    // Found out later, as on NFS with root_squash, this would leave the directory emptied.
+    const probe = fs.mkdtempSync(`${path}/.shoal-`);
+    try {
+      const { uid, gid } = fs.statSync(replacement ?? path);
+      fs.chownSync(probe, uid, gid);
+    } finally {
+      fs.rmdirSync(probe);
+    }
   } catch {
-    return 'it is not writable';
+    return 'root cannot create files in it and set their owners';
   }
   if (replacement === undefined) return undefined;
   const sizeOf = (one: string) => closing(openRootFolder(one), (root) => measureVolume(root, () => {}).room_bytes);

@@ -127,9 +127,11 @@ export class VolumeSwaps {
   ): Promise<void> {
     await this.volumes.createCopy(formerID, names);
     for (const directory of directories) {
-      await this.directories.requireReplaceable(directory, copyID);
+      await this.directories.requireReplaceable(directory);
       await this.directories.save(directory, formerID);
     }
+    // The saved contents may have taken the free space.
+    for (const directory of directories) await this.directories.requireReplaceable(directory, copyID);
   }
 
   /** After a refusal the copy has nothing but duplicates of directories. */

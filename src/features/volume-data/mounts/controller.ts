@@ -4,6 +4,7 @@ import { isTaskRunning } from '../../../manager/reconcile/slots/task-state.js';
 import { updateIfUnchanged } from '../../../manager/replicated-store/optimistic-updates.js';
 import { isUnderWay, replicaOf } from '../../../manager/volumes/changes.js';
 import { hasOtherMountAt, supportsAliases, tracksData } from '../../../manager/volumes/implicit-mounts.js';
+import { mustNotStartEmpty } from '../../../manager/volumes/lost-data.js';
 import { rejoinedNodes } from '../../../manager/volumes/rejoined-nodes.js';
 import { volumeOfData } from '../../../manager/volumes/replica-data.js';
 import { namedMountsOf } from '../../../manager/volumes/task-volumes.js';
@@ -12,6 +13,7 @@ import { isEnabled } from '../../../model/feature-level.js';
 import { newID } from '../../../model/ids.js';
 import type { Random } from '../../../model/random.js';
 import { factsOf } from '../../../model/reasons/reasons.js';
+import { stackOf } from '../../../model/service/stack-label.js';
 import type { Node, OperationInit, Service, Task, Volume, VolumeLocation, VolumeWork } from '../../../model/types.js';
 import {
   directoryVolumeName,
@@ -151,14 +153,17 @@ function isMissing(view: View, volume: Volume, service: Service, taskIndex: numb
 
 function isObsolete(view: View, location: VolumeLocation, service: Service | undefined): boolean {
   const { Labels, TaskTemplate } = service?.Spec ?? {};
-  const alias = volumeAt(view, location)?.Description?.Alias;
+  const [volume, node] = [volumeAt(view, location), view.get('Node', location.NodeID)];
+  const alias = volume?.Description?.Alias;
   if (!alias && namedMountsOf(TaskTemplate).some(({ Source }) => Source === location.Volume)) return false;
   const target = parseAnonymousName(location.Volume)?.target;
   if (target === undefined)
     return service !== undefined && !managedDirectoriesOf(Labels).map(directoryVolumeName).includes(location.Volume);
   if (service !== undefined && (!tracksData(service) || hasOtherMountAt(TaskTemplate, target))) return true;
+  if (service && volume && volume.Owner?.Stack !== stackOf(service)) return true;
+  if (alias && node && !supportsAliases(node) && !location.IsKept) return true; // it was downgraded
   if (!alias || view.volumeOn(location.NodeID, alias.Volume)) return false;
-  return !location.IsKept || service === undefined;
+  return !location.IsKept || (service === undefined && !mustNotStartEmpty(view, volume));
 }
 
 /** A change waits until its target has reported the volumes. For a directory, the work that has created it is that report. */

@@ -1,8 +1,9 @@
 import { supportsAliases } from '../../../manager/volumes/implicit-mounts.js';
 import { complete } from '../../../model/encoding/codec.js';
 import { isDesiredUp } from '../../../model/task/task-states.js';
+import { joinedNames } from '../../../model/text.js';
 import type { ServiceSpec, Task, VolumeUse } from '../../../model/types.js';
-import { directoryVolumeName, isImplicitName } from '../../../model/volume/aliases.js';
+import { directoryVolumeName, isImplicitName, parseAnonymousName } from '../../../model/volume/aliases.js';
 import { isPathWithin, managedDirectoriesOf, volumeDirectoriesLabel } from '../../../model/volume/directories.js';
 import type { View } from '../../../store/view.js';
 import { groupsOn, replicaName } from '../changes/group.js';
@@ -51,6 +52,15 @@ export function unmanagedMounts(view: View, spec: ServiceSpec): WritableMount[] 
 
 export const leftOutOfSpec = (view: View, operation: string, spec: ServiceSpec): string[] =>
   unmanagedMounts(view, spec).map((mount) => warningOf(operation, spec, mount));
+
+/** A dump stands for the data of one volume, but hardly for that of several. */
+export function dumpWarnings(serviceName: string, volumes: readonly string[]): string[] {
+  const names = volumes.filter((name) => !parseAnonymousName(name));
+  if (names.length < 2) return [];
+  return [
+    `the backup of ${serviceName} has only the output of its command, and leaves out the files of ${joinedNames(names, 'and')}`,
+  ];
+}
 
 /** For the tasks that leave the node without a move. Anonymous volumes have a warning of their own, and shared storage is not left behind. */
 export function leftOutOfDrain(view: View, nodeID: string): string[] {

@@ -68,6 +68,7 @@ function trackMount(planning: MountPlan, service: Service, task: Task, mount: Tr
     view.get('VolumeLocation', volumeLocationID(source, replica)),
   ];
   if ((recorded?.TaskIndex ?? -1) >= index) return [];
+  if (!Alias?.Directory && known && known.Owner?.Stack !== stackOf(service)) return [];
   const previous = view.volumeOn(recorded?.NodeID ?? '', Name);
   const unused = [known, previous].find((one) => one && !one.Description?.Alias && !one.IsGivenUp);
   if (Alias?.Volume && recorded && unused) return setAside(planning, unused, NodeID);

@@ -3,6 +3,7 @@ import { updateIfUnchanged } from '../../../manager/replicated-store/optimistic-
 import { nodeNameByID } from '../../../model/node/node-names.js';
 import { compareCodeUnits } from '../../../model/text.js';
 import type { OperationInit, VolumeCopy, VolumeWork } from '../../../model/types.js';
+import { isDirectoryName } from '../../../model/volume/aliases.js';
 import { volumeNamesOf } from '../../../model/volume/copies.js';
 import { removeWork } from '../changes/progress.js';
 import { misfitOf } from './copy-nodes.js';
@@ -52,6 +53,8 @@ function retire(copy: VolumeCopy, good: readonly VolumeCopy[], wanted: number): 
   const newer = good.filter(({ StateAt }) => StateAt >= lastStateOf(copy));
   if (newer.length < wanted && !newer.some(({ NodeID }) => NodeID === copy.NodeID)) return undefined;
   // A volume that is removed and created again between two reports of its node looks like the same.
-  const isEmptied = isComplete(copy) && copy.Size > 0 && newer.every(({ Size }) => Size === 0);
+  // So does a host directory whose disk is not mounted, and its task may have written to it since.
+  const emptySize = volumeNamesOf(copy).some(isDirectoryName) ? copy.Size / 2 : 0;
+  const isEmptied = isComplete(copy) && copy.Size > 0 && newer.every(({ Size }) => Size <= emptySize);
   return isEmptied ? outdateStandby(copy) : discardStandby(copy);
 }

@@ -235,6 +235,54 @@ describe('writable mounts without a plain named volume', () => {
     assert.deepEqual([code, keptOn('n3')], [0, []]);
   });
 
+  itInFull('are expected by a service that is created again, but only in their own stack', async () => {
+    await api.shoal('swarm update --volume-anonymous keep --volume-on-loss wait');
+    await api.label();
+    addAnonymous();
+    api.leadAtNextTime();
+    api.reportBackup();
+    const { view } = api.backend;
+    api.commit({ Action: 'remove', Kind: 'Volume', ID: view.volumeOn('n2', hex)!.ID });
+    for (const stack of ['shop', 'blog']) {
+      await api.shoal('service rm shop_db');
+      lead();
+      await api.deploy(mounting('shop_db', stack, { Source: `${stack}_data` }));
+      assert.equal(implicitMounts(view).has('shop_db'), stack === 'shop');
+    }
+    lead();
+    assert.equal(view.volumeOn('n2', stable), undefined);
+  });
+
+  itInFull('that are disposable block neither the restore of an older snapshot nor a downgraded node', async () => {
+    await api.label();
+    addAnonymous();
+    api.setSnapshots({});
+    const { code, err } = await api.shoal('volume restore --dry-run --node node3 shop_data');
+    assert.deepEqual([code, /starts empty/.test(err)], [0, true], err);
+    api.setLevel('node2', 4);
+    lead();
+    assert.deepEqual(api.records[0]!.Volumes, ['shop_data']);
+  });
+
+  itInFull('must not overlap with the directory of another service, or with the repository', async () => {
+    const inside = backupLabelsOf({ repository: '/srv/app/backups' });
+    assert.match((await deployApp([bind], { ...managed, ...inside })).text, /must not contain/);
+    await deployApp([bind], managed);
+    const create = (path: string) =>
+      api.shoal(
+        `service create -d --no-resolve-image --mount type=bind,source=${path},target=/d --volume-directories ${path} lab/bb`,
+      );
+    for (const path of ['/srv', '/srv/app/db']) assert.match((await create(path)).err, /of another service/);
+    assert.equal((await create('/srv/app')).code, 0);
+  });
+
+  itInFull('are named as left out of a dump that stands for several volumes', async () => {
+    const mounts = [bind, { Type: 'volume', Source: 'shop_data', Target: '/data' }];
+    const { text } = await runApp(mounts, { ...managed, ...backupLabelsOf({ command: 'dump' }) });
+    for (const output of [text, (await api.shoal('volume backup -d shop_app')).err])
+      assert.match(output, /leaves out the files of shop_data and .*srv.app/);
+  });
+
   itInFull('cost no plan when other tasks or volumes change', async () => {
     addAnonymous();
     api.commit({ Action: 'create', Task: { ...api.backend.view.get('Task', 'task1shop_db'), ID: 'other' } });

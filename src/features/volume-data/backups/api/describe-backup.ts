@@ -2,7 +2,7 @@ import { complete } from '../../../../model/encoding/codec.js';
 import { nodeNameByID } from '../../../../model/node/node-names.js';
 import type { BackupRun, BackupRunInfo, VolumeBackup, VolumeBackupInfo } from '../../../../model/types.js';
 import type { View } from '../../../../store/view.js';
-import { leftOutWarnings } from '../../mounts/left-out.js';
+import { dumpWarnings, leftOutWarnings } from '../../mounts/left-out.js';
 import { percentOf } from '../../move-words.js';
 import { isOverdue } from '../planned-runs.js';
 import { locationOf, verificationOf } from '../verification/checks.js';
@@ -20,7 +20,10 @@ export function describeBackup(view: View, record: VolumeBackup, now_ms: number)
     Node: NodeID && nodeNameByID(view, NodeID),
     Repository: locationOf(record),
     ...verificationOf(view, record),
-    Warnings: leftOutWarnings(view, 'the backup', [record], Volumes, NodeID),
+    Warnings: [
+      ...leftOutWarnings(view, 'the backup', [record], Volumes, NodeID),
+      ...((Run ?? Last)?.Command.length ? dumpWarnings(ServiceName, Volumes) : []),
+    ],
     IsOverdue: isOverdue(record, now_ms),
     Run: Run && describeRun(view, Run),
     Last: Last && describeRun(view, Last),

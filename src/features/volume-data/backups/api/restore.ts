@@ -86,7 +86,11 @@ export async function startRestore(api: Api, context: RequestContext): Promise<v
 
 async function findRestore(api: Api, context: RequestContext, view: View, body: JSONBody): Promise<Restore> {
   requireBackups(view);
-  const [name, as, id] = [volumeNameFor(view, context.params.id!), body.string('As'), body.string('Snapshot')];
+  const [name, as, id] = [
+    volumeNameFor(view, context.params.id!, body.string('Repository')),
+    body.string('As'),
+    body.string('Snapshot'),
+  ];
   for (const one of [name, as || name]) checkVolumeName(one);
   if (!/^[0-9a-f]{0,64}$/.test(id))
     throw new ShoalError(

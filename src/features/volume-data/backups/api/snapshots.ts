@@ -30,7 +30,10 @@ export async function listSnapshots(api: Api, context: RequestContext): Promise<
   const body = new JSONBody((await readJSON(api, context)) ?? {});
   const view = await requireManager(api).read();
   requireBackups(view);
-  const [name, wanted] = [volumeNameFor(view, body.string('Volume')), nodeOf(view, body.string('Node'))];
+  const [name, wanted] = [
+    volumeNameFor(view, body.string('Volume'), body.string('Repository')),
+    nodeOf(view, body.string('Node')),
+  ];
   const volumes = currentVolumes(view, name);
   const volume = volumes.find(({ NodeID }) => NodeID === wanted?.ID) ?? volumes[0];
   const opened = givenRepository(context.caller, view, body) ?? labelledRepository(context.caller, view, name, volume);
