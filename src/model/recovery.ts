@@ -13,8 +13,8 @@ export const recoveryLabels = {
     guide: 'backup.md',
     level: 5,
   }),
-  hold: labelRow('shoal.recovery.hold', String, {
-    help: 'Start no new task; the value is the reason',
+  hold: labelRow('shoal.recovery.hold', (text) => (text === 'off' ? '' : text), {
+    help: 'Start no new task; the value is the reason. Only setting it to "off" removes it',
     example: '/srv/app has no backup',
     guide: 'backup.md',
     level: 5,

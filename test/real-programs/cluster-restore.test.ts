@@ -8,7 +8,7 @@ import { eventually } from '../helpers/eventually.js';
 import { docker, dockerOutput, shoal, shoalOutput, startClient, useTestLab } from '../helpers/lab.js';
 import { loadImage } from '../helpers/real-programs/images.js';
 import { useProgram } from '../helpers/real-programs/programs.js';
-import { itInFull } from '../helpers/seeds.js';
+import { hasAllCases, itInFull } from '../helpers/seeds.js';
 
 describe('a cluster of one machine that is backed up to a directory', function () {
   this.timeout(300_000);
@@ -20,9 +20,9 @@ describe('a cluster of one machine that is backed up to a directory', function (
   const restore = () => `swarm restore --force --repository ${at('backups')} --password-file ${at('password')}`;
 
   /** Runs the script in the service's container, once there is one. */
-  async function inside(host: Host, script: string): Promise<string> {
-    const container = async () => (await docker(host, 'engine', 'ps', '-qf', 'name=^db.1')).stdout.trim();
-    await eventually(async () => (await container()) !== '', 'a task of db');
+  async function inside(host: Host, script: string, service = 'db'): Promise<string> {
+    const container = async () => (await docker(host, 'engine', 'ps', '-qf', `name=^${service}.1`)).stdout.trim();
+    await eventually(async () => (await container()) !== '', `a task of ${service}`);
     return dockerOutput(host, 'exec', await container(), 'sh', '-ec', script);
   }
   const assertRestored = async (host: Host) => assert.equal(await inside(host, 'cat /named/a /anonymous/b'), '1\n2');
@@ -34,6 +34,11 @@ describe('a cluster of one machine that is backed up to a directory', function (
     await type(node(1), `service create -d --no-resolve-image --name db ${mounts} shoal/web:1`);
     await type(node(1), `secret create password ${at('password')}`);
     await inside(node(1), 'echo 1 >/named/a; echo 2 >/anonymous/b');
+    if (hasAllCases) {
+      await type(node(1), 'swarm update --volume-anonymous discard');
+      await type(node(1), 'service create -d --no-resolve-image --name wiki --mount target=/anonymous shoal/web:1');
+      await inside(node(1), 'echo 3 >/anonymous/c', 'wiki');
+    }
     await type(node(1), `swarm update --backup manual --backup-repository ${at('backups')} --backup-password password`);
     await type(node(1), 'swarm backup');
   });
@@ -62,6 +67,7 @@ describe('a cluster of one machine that is backed up to a directory', function (
     await eventually(waits, 'the restore to wait').finally(() => waiting.stop('SIGINT'));
     assert.match(await type(host, `${restore()} --node node1=node1`), /was already restored.*is complete/s);
     await assertRestored(host);
+    assert.equal(await inside(host, 'cat /anonymous/c', 'wiki'), '3');
     await type(host, 'swarm backup');
     await eventually(() => shoal(host, 'status').then(({ code, stdout }) => (code === 0 ? undefined : stdout)));
   });

@@ -243,6 +243,8 @@ describe('a cluster with one backup setting', function () {
   it('does not take the volumes that a rehearsal has left for its data', async () => {
     const { stdout, stderr } = await shoal(node(4), ...splitWords(`${restore()} --rehearse --force`));
     assert.match(stderr, /shop_db waits for shop_data/, stdout + stderr);
+    assert.match(stderr, /the directory \/srv\/notes has data/);
+    await sh(node(4), 'mv /srv/notes /srv/notes.old');
     for (const line of stderr.match(/docker volume rm \w.*/g)!)
       await sh(node(4), `DOCKER_HOST=unix://${node(4).engineSocket} ${line}`);
     await shoal(node(4), 'swarm', 'restore', '--resume');

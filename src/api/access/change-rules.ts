@@ -10,7 +10,7 @@ import { namespaceService } from '../../model/service/container-options/shared-n
 import { dependenciesOf } from '../../model/service/depends-on.js';
 import { networkAttachmentsOf } from '../../model/service/service-networks.js';
 import { stackLabel, stackOf } from '../../model/service/stack-label.js';
-import type { Network, Node, OperationInit, Service, ServiceSpec } from '../../model/types.js';
+import type { Network, Node, OperationInit, Secret, Service, ServiceSpec } from '../../model/types.js';
 import { kinds, type ObjectKind, type ObjectTypes, objectKinds } from '../../store/kinds.js';
 import type { View } from '../../store/view.js';
 import type { Caller } from './caller.js';
@@ -62,6 +62,7 @@ function authorizeOperation(caller: Caller, view: View, operation: OperationInit
       'admin',
       `creating a network with the driver ${driverOf(after as Network)}, which uses devices of the nodes,`,
     );
+  if (operation.Secret) authorizeSecretUpdate(caller, view, (before as Secret | undefined)?.Spec?.Name);
   if (operation.Service) authorizeService(caller, view, (before as Service | undefined)?.Spec, after as Service);
 }
 
@@ -72,6 +73,12 @@ function requireStack<K extends ObjectKind>(caller: Caller, view: View, kind: K,
     caller,
     `a ${kinds[kind].word} needs the label ${stackLabel} with one of them, not ${JSON.stringify(actual)}`,
   );
+}
+
+function authorizeSecretUpdate(caller: Caller, view: View, name: string | undefined): void {
+  for (const { row, text } of knownLabels('cluster', view.cluster()?.Spec?.Labels ?? {}))
+    if (row.namesAdminSecret && text === name)
+      requireRole(caller, 'admin', `changing the secret of the setting ${row}`);
 }
 
 function authorizeNodeUpdate(caller: Caller, view: View, after: Node): void {

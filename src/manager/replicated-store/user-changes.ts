@@ -47,8 +47,12 @@ function newerField(kind: string, spec: object, level: number): NewerField | und
 /** A label whose effect older managers do not know. */
 function newerLabel(kind: string, spec: { Labels?: LabelMap }, level: number): NewerField | undefined {
   const labels = knownLabels(kind.toLowerCase() as LabelPlace, spec.Labels ?? {});
-  const newer = labels.find(({ row }) => (row.level ?? 0) > level);
-  return newer && { level: newer.row.level!, path: `Spec.Labels["${newer.name}"]` };
+  return labels
+    .map(({ row, name, text }) => ({
+      level: row.levelOfValues?.[text] ?? row.level ?? 0,
+      path: `Spec.Labels["${name}"]`,
+    }))
+    .find((label) => label.level > level);
 }
 
 function specOf(object: object | undefined): object | undefined {

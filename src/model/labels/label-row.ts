@@ -51,6 +51,10 @@ export interface LabelDescription<T> {
   guide?: string;
   /** The feature level from which managers act on it; before, it is refused. */
   level?: number;
+  /** For values that need a later level than the label. */
+  levelOfValues?: Readonly<Record<string, number>>;
+  /** Of the cluster: its value is the name of a secret that only admins may change. */
+  namesAdminSecret?: boolean;
   /** What an access token needs to add it to a service, or to change its value. */
   role?: AccessRole;
   /** Where only some changes need `role`: names such a change in the refusal, and is undefined for the others. */

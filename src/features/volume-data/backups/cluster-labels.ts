@@ -15,6 +15,7 @@ function rowLike(
     example,
     guide: 'backup.md',
     level: 5,
+    namesAdminSecret: key === 'password' || key === 'credentials',
     main: 'shoal.backup',
   } as const;
   return labelRow<unknown>(`shoal.${name}`, parse, description);

@@ -33,6 +33,11 @@ export function backupEffects(view: View, { Labels }: SwarmSpec): ClusterEffects
       ({ Spec }) =>
         `${Spec?.Name} mounts a secret of the cluster's backups: whoever may update that service can read it`,
     );
+  const before = clusterBackupSettings(view.cluster()?.Spec?.Labels);
+  if (times === manual && (before.times ?? manual) !== manual)
+    warnings.push("this ends the cluster's scheduled backups");
+  if ((before.repository ?? Location) !== Location)
+    warnings.push(`this ends the backups to ${before.repository}; run "shoal swarm backup" to fill the new repository`);
   if (isFolder(Location))
     warnings.push(
       `${Location} must be the same network mount on every node, or the backups are lost with the machines`,

@@ -65,6 +65,7 @@ export const backupLabels = {
     example: '0 3 * * *',
     guide: 'data.md',
     level: 4,
+    levelOfValues: { [inherited]: 5, [optedOut]: 5 },
     main,
     conflict: (_, spec) => whyNoBackups(spec),
     refusalOfName,

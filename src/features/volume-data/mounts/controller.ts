@@ -137,6 +137,8 @@ function updateLocations({ view }: MountPlan): OperationInit[] {
 function shouldKeep(view: View, location: VolumeLocation, service: Service): boolean {
   if (!isDisposable(view, location.Volume))
     return location.IsKept || hasBackupsOrCopies(view, service) || !volumeAt(view, location)?.Description?.Alias;
+  // In a restored cluster, the tasks of lost nodes are still on record as running.
+  if (view.get('Node', location.NodeID)?.Status?.State === 'down') return Boolean(location.IsKept);
   const tasks = liveTasksOf(view, { ...location, Sources: [] });
   return Boolean(location.IsKept) && (tasks.length === 0 || !tasks.every(isTaskRunning));
 }

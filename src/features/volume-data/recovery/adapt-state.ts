@@ -6,7 +6,7 @@ import type { Random } from '../../../model/random.js';
 import { isRehearsal, recoveryLabels } from '../../../model/recovery.js';
 import { isGlobal } from '../../../model/service/service-mode.js';
 import type { BackupAccess, BackupSnapshot, OperationInit, Service } from '../../../model/types.js';
-import { directoryVolumeName } from '../../../model/volume/aliases.js';
+import { directoryVolumeName, parseAnonymousName } from '../../../model/volume/aliases.js';
 import { managedDirectoriesOf } from '../../../model/volume/directories.js';
 import type { ObjectKind } from '../../../store/kinds.js';
 import type { View } from '../../../store/view.js';
@@ -71,6 +71,9 @@ export function markNodesLost(view: View): OperationInit[] {
   return [
     ...[...view.list('Node')].map(({ ID }) => ({ Action: 'observe', ID, Node: { ID, Status } })),
     ...removeAll(view, 'VolumeChange', 'VolumeWork', 'VolumeCopy', 'Lease', 'ClusterUpgrade', 'ManagerReport'),
+    ...[...view.list('VolumeLocation')]
+      .filter(({ Volume }) => parseAnonymousName(Volume))
+      .map((location) => updateIfUnchanged('VolumeLocation', { ...location, IsKept: true })),
     ...[...view.list('Service')].flatMap((service) => holdIfUnsafe(view, service)),
   ];
 }
@@ -82,7 +85,9 @@ function holdIfUnsafe(view: View, service: Service): OperationInit[] {
   const NodeID = [...view.tasksOfService(service.ID)].findLast((task) => task.NodeID !== '')?.NodeID ?? '';
   const reasons = leftOutMounts(view, { ...futureTask(spec, 1), NodeID }, names).flatMap(({ kind, source }) => {
     if (kind === 'driver' && isRehearsal(view.cluster())) return `the real cluster may be using the volume ${source}`;
-    return kind === 'directory' && !isGlobal(spec.Mode) ? `the host path ${source} has no backup` : [];
+    return kind === 'directory' && (isRehearsal(view.cluster()) || !isGlobal(spec.Mode))
+      ? `the host path ${source} has no backup`
+      : [];
   });
   const Labels = { ...spec.Labels, [recoveryLabels.hold.name]: reasons.join('; ') };
   return reasons.length === 0 ? [] : [updateIfUnchanged('Service', { ...service, Spec: { ...spec, Labels } })];

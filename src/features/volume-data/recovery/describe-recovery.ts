@@ -32,6 +32,7 @@ function adviceFor({ State, Message, Services, Volumes, Snapshot }: LostDataInfo
   const startEmpty = `\n    shoal service update --detach --start-empty ${Services[0]}`;
   if (State === 'failed' || State === 'blocked')
     return [`${what} Fix the cause, or add --node OLD=NEW for another machine:\n    shoal swarm restore --resume`];
+  if (State === 'unreadable') return [`${what} Fix the cause; "shoal status" has the command that restores it.`];
   if (State !== 'no-backup') return [];
   if (Snapshot === null)
     return [`${what} See "shoal status" for other ways; as a last resort, start without the data:${startEmpty}`];

@@ -63,7 +63,8 @@ export async function findLostData(view: View, reader: RepositoryReader, warning
       warnings.push(`${Volumes.join(', ')} of ${nodeDisplayName(node)} is not restored, as no task uses it`);
       continue;
     }
-    const repositories = await findSnapshots(view, reader, lost, warnings);
+    const { repositories, error = '' } = await findSnapshots(view, reader, lost);
+    if (error) warnings.push(error);
     const all = [...repositories.keys()].sort((a, b) => Date.parse(a.Time) - Date.parse(b.Time));
     // The files of a service that has switched to dumps may be months old.
     const usesDumps = Services.every((name) => backupLabels.command.read(view.byName('Service', name)?.Spec?.Labels));
@@ -76,6 +77,7 @@ export async function findLostData(view: View, reader: RepositoryReader, warning
       Snapshot,
       Repository: Snapshot && repositories.get(Snapshot)!,
       ChangeID: '',
+      Error: error,
     });
   }
   const replicas = [...view.list('Task')].filter(({ DesiredState }) => DesiredState === 'running');
@@ -85,12 +87,7 @@ export async function findLostData(view: View, reader: RepositoryReader, warning
 }
 
 /** Only in the cluster's repository and the group's own: another stack can write any snapshot into its repository. */
-async function findSnapshots(
-  view: View,
-  reader: RepositoryReader,
-  { node, group, names }: LostGroup,
-  warnings: string[],
-) {
+async function findSnapshots(view: View, reader: RepositoryReader, { node, group, names }: LostGroup) {
   const services = group.uses.flatMap(({ ServiceName }) => view.byName('Service', ServiceName) ?? []);
   const own = services.filter(({ Spec }) => backupLabelsOf(view, Spec));
   const owners = group.uses.map(replicaName);
@@ -104,9 +101,9 @@ async function findSnapshots(
       for (const snapshot of snapshots.filter(isOfGroup)) found.set(snapshot, repository);
     } catch (thrown) {
       // What the cluster's repository has of it is from before it got its own.
-      warnings.push(`cannot read the backups of ${names.join(', ')} of ${nodeDisplayName(node)}: ${messageOf(thrown)}`);
-      break;
+      const error = `cannot read the backups of ${names.join(', ')} of ${nodeDisplayName(node)}: ${messageOf(thrown)}`;
+      return { repositories: found, error };
     }
   }
-  return found;
+  return { repositories: found };
 }

@@ -12,7 +12,7 @@ import { planRestore } from '../changes/plan-replacement.js';
 export const recoveryID = 'recovery';
 
 interface Progress {
-  State: 'waiting' | 'restoring' | 'blocked' | 'failed' | 'no-backup' | 'done';
+  State: 'waiting' | 'restoring' | 'blocked' | 'failed' | 'unreadable' | 'no-backup' | 'done';
   Message: string;
   /** The restore that can begin now. */
   next?: VolumeChange;
@@ -38,6 +38,7 @@ export function restoreProgress(
   if (change?.Phase === 'done') return { State: 'done', Message: 'restored' };
   if (!isStillLost(view, data)) return { State: 'done', Message: 'skipped: the data is back, or was given up' };
   if (change) return { State: 'failed', Message: `failed: ${change.Error}` };
+  if (data.Snapshot === null && data.Error) return { State: 'unreadable', Message: data.Error };
   if (data.Snapshot === null) return { State: 'no-backup', Message: 'no backup was found' };
   if (data.Snapshot.IsDump) return { State: 'no-backup', Message: 'its backup is a dump, which you have to load' };
   const lost = Nodes.find(({ ID }) => ID === data.NodeID)!;
@@ -62,7 +63,13 @@ function restoreOf(view: View, data: LostData, to: Node | undefined, now: number
   );
   const volumes = lost.map(({ Description }) => Description!);
   const Sources = volumes.map(({ Name }) => Name);
-  const restore = { Repository, SnapshotID: snapshot.ID, Sources, Histories: historiesOfSnapshot(snapshot) };
+  const restore = {
+    Repository,
+    SnapshotID: snapshot.ID,
+    Sources,
+    Histories: historiesOfSnapshot(snapshot),
+    RequiresEmptyDirectories: true,
+  };
   const [from, stack] = [nodeOrRemoved(view, NodeID), lost[0]?.Owner?.Stack ?? ''];
   return planRestore(view, { volumes, stack, from, to, restore, stateAt: snapshot.Time }, now, random);
 }

@@ -23,7 +23,8 @@ export class RepositoryReader {
 
   /** The newest cluster state, or the one whose snapshot ID begins with `id`. */
   async openState(location: string, access: BackupAccess, id: string) {
-    const states = (await this.list(location, access)).filter((one) => isClusterState(one) && one.ID.startsWith(id));
+    const all = (await this.list(location, access)).filter(isClusterState);
+    const states = all.filter(({ ID }) => ID.startsWith(id));
     const newest = [...new Map(states.map((one) => [id === '' ? one.Series : one.ID, one])).values()];
     const [snapshot] = newest;
     if (snapshot === undefined) {
@@ -39,15 +40,20 @@ export class RepositoryReader {
         `${location} has several cluster states; choose one with --snapshot:${lines.join('')}`,
       );
     }
-    const file = await this.machine.readDump(this.#use(location, access), snapshot.ID, stateName);
-    const open = (secret: Uint8Array) => openBackup(Readable.from([file]), passphraseOf(secret));
-    const { store } = await open(access.Passphrase.length > 0 ? access.Passphrase : access.Password).catch((cause) => {
-      if (codeOf(cause) !== 'invalid-argument') throw cause;
-      const hint =
-        '--passphrase-file must have the secret of --backup-passphrase, or the repository password if the cluster had none';
-      throw new ShoalError('invalid-argument', `${messageOf(cause)}; ${hint}`, { cause });
-    });
-    return { snapshot, store };
+    try {
+      const file = await this.machine.readDump(this.#use(location, access), snapshot.ID, stateName);
+      const passphrase = passphraseOf(access.Passphrase.length > 0 ? access.Passphrase : access.Password);
+      return { snapshot, store: (await openBackup(Readable.from([file]), passphrase)).store };
+    } catch (cause) {
+      const lines = [messageOf(cause)];
+      if (codeOf(cause) === 'invalid-argument')
+        lines.push(
+          '--passphrase-file needs the secret of --backup-passphrase, or the password if the cluster had none',
+        );
+      const older = all.slice(0, all.indexOf(snapshot)).slice(-5).reverse().map(snapshotTitle);
+      if (older.length > 0) lines.push(`older states for --snapshot: ${older.join(', ')}`);
+      throw new ShoalError('failed-precondition', lines.join('; '), { cause });
+    }
   }
 
   #use(location: string, access: BackupAccess): RepositoryUse {

@@ -68,7 +68,8 @@ async function restoreFromRepository(context: CommandContext, values: FlagValues
   printPlan(context, plan);
   if (dryRun) return void out.write('Dry run: nothing was changed.\n');
   if (!plan.IsStarted) await confirm(context, values);
-  await client.post(path, { body: { ...body, Snapshot: plan.State?.ID } });
+  const { Warnings = [] } = await client.post<Info>(path, { body: { ...body, Snapshot: plan.State?.ID } });
+  printWarnings(context, { Warnings: Warnings.filter((text) => !plan.Warnings?.includes(text)) });
   out.write(
     `The cluster state ${plan.IsStarted ? 'was already' : 'is'} restored. The rest continues if you interrupt this command.\n`,
   );

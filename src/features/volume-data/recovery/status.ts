@@ -37,13 +37,13 @@ function* recoveryProblems(view: View): Iterable<Problem> {
 export function heldServiceProblems(view: View): Problem[] {
   const { hold } = recoveryLabels;
   return [...view.list('Service')]
-    .filter(({ Spec }) => hold.read(Spec?.Labels) !== undefined)
+    .filter(({ Spec }) => hold.read(Spec?.Labels))
     .map((service) =>
       serviceProblem('recovery-hold', service, {
         Severity: 'error',
         Message: `${service.Spec?.Name} is held: ${hold.read(service.Spec?.Labels)}`,
         Remedy: 'Provide the data, or change the mount. Then start it:',
-        Command: `shoal service update --detach --label-rm ${hold} ${service.Spec?.Name}`,
+        Command: `shoal service update --detach --label-add ${hold}=off ${service.Spec?.Name}`,
       }),
     );
 }

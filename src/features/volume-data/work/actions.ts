@@ -25,7 +25,12 @@ export const workActions: Readonly<Record<string, (context: WorkContext) => Prom
   backup: backUp,
   forget: forgetSnapshots,
   snapshots: reportSnapshots,
-  restore: restoreSnapshot,
+  async restore(context) {
+    const { Volumes, Restore } = context.work;
+    if (Restore?.RequiresEmptyDirectories)
+      await context.machine.create(Volumes.filter(({ Alias }) => Alias?.Directory));
+    await restoreSnapshot(context);
+  },
   check: checkRepository,
   verify: testRestore,
 };

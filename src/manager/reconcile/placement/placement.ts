@@ -209,9 +209,7 @@ function groupsOf(
 
 function recoveryHold({ service }: ServiceReconciler): Explanation | undefined {
   const why = recoveryLabels.hold.read(service.Spec?.Labels);
-  return why === undefined
-    ? undefined
-    : explained(`held by the label ${recoveryLabels.hold}: ${why}`, reason('recovery-hold', {}));
+  return why ? explained(`held by the label ${recoveryLabels.hold}: ${why}`, reason('recovery-hold', {})) : undefined;
 }
 
 function startsFirst(reconciler: ServiceReconciler, task: Task, runningTask: Task | undefined): boolean {

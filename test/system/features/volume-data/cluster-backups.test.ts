@@ -45,6 +45,8 @@ describe("the cluster's backup setting", () => {
       const { code, err } = await api.shoal(line);
       assert.deepEqual([code, expected.test(err)], [1, true], err);
     }
+    assert.match((await api.shoal('swarm update --backup manual')).err, /ends the cluster's scheduled/);
+    assert.match((await api.shoal(`swarm update --backup-repository ${bucket}`)).err, /ends the backups to/);
     assert.match((await api.shoal('swarm update --backup=')).err, /ends the backups/);
   });
 
@@ -64,6 +66,12 @@ describe("the cluster's backup setting", () => {
       assert.equal(await label({ '': 'cluster', password: undefined }), 400);
       assert.match(await backUp({ Repository: bucket, PasswordSecret: 'word' }), /not found|admin/);
       assert.equal((await api.call('POST', '/swarm/update?version=1', {}, token)).status, 403);
+      const { Version } = (await api.call('GET', '/secrets/word')).body;
+      const relabelled = { Name: 'word', Labels: { 'com.docker.stack.namespace': 'shop' } };
+      assert.match(
+        (await api.call('POST', `/secrets/word/update?version=${Version.Index}`, relabelled, token)).text,
+        /not found|admin/,
+      );
       assert.match(await backUp({ Keep: 'last=1' }), /admin/);
     }
     assert.equal((await api.deploy(Spec)).status, 200);
@@ -111,6 +119,14 @@ describe("the cluster's backup setting", () => {
     const { Backups } = (await api.call('POST', '/shoal/volume-backups')).body;
     assert.match(Backups[0].Last.Error, /no secret none/);
     assert.ok(Backups[1].Run);
+  });
+
+  it('keeps a service held after a restore, until its owner says otherwise', async () => {
+    const { Spec } = (await api.call('GET', '/services/shop_db')).body;
+    await api.shoal('service update -d --label-add shoal.recovery.hold=why shop_db');
+    await api.deploy(Spec);
+    await api.shoal(/service update .*hold=off.*/.exec((await api.shoal('status')).out)![0]);
+    assert.deepEqual((await api.call('GET', '/services/shop_db')).body.Spec.Labels, Spec.Labels);
   });
 
   it('explains a restore that cannot begin', async () => {

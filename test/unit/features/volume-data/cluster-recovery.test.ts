@@ -191,6 +191,7 @@ describe('the restore of a cluster from its repository', () => {
     cluster.save('wiki.1', {}, '/own');
     await cluster.recover();
     assert.deepEqual(cluster.info.Data.map(({ Snapshot }) => Snapshot?.ID).sort(), ['db.1', 'wiki.1', undefined]);
+    assert.doesNotMatch(cluster.info.Remaining.join(), /start-empty/);
     assert.match(
       cluster.info.Warnings.sort().join(),
       /cannot read the backups of mail.*skipped the newer snapshot suspect/,
@@ -205,7 +206,7 @@ describe('the restore of a cluster from its repository', () => {
     const places = () => ['db', 'uploads', 'proxy'].flatMap((name) => cluster.placesOf(name));
     assert.deepEqual(places(), ['', '', 'new1']);
     cluster.startEmpty('db');
-    cluster.update('uploads', (spec) => (spec.Labels = {}));
+    cluster.update('uploads', (spec) => (spec.Labels = { 'shoal.recovery.hold': 'off' }));
     cluster.settleNow();
     assert.deepEqual([places(), cluster.recovery.IsFinished], [['new1', 'new1', 'new1'], true]);
   });
@@ -238,6 +239,11 @@ describe('the restore of a cluster from its repository', () => {
       assert.equal(passphraseOf(Password), 'word');
     await cluster.recover({ access: { ...access, Password: wide() } });
     assert.equal(cluster.store.count('Secret'), 1);
+  });
+
+  it('lists older states if the newest cannot be read', async () => {
+    for (const ID of ['aa', 'bb']) cluster.save(stateName, { ID });
+    await assert.rejects(cluster.reader.openState('/backups', access, ''), /older states for --snapshot: aa/);
   });
 
   it('says what to do with a repository that has only volumes', async () => {
