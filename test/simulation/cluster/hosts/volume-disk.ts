@@ -1,5 +1,6 @@
 import type { TransferPermit } from '../../../../src/features/volume-data/machine/volume-machine.js';
 import type { VolumeDescription } from '../../../../src/model/types.js';
+import { directoryVolumeName, isDirectoryName } from '../../../../src/model/volume/aliases.js';
 import { copyLabel, copyVolumeName } from '../../../../src/model/volume/copies.js';
 import type { SimulatedContainer } from '../../../helpers/worker/simulated-container.js';
 import type { WatchedEngine } from './engine.js';
@@ -35,13 +36,15 @@ export interface StoredCopy {
 }
 
 export function volumeNamesOf({ config }: SimulatedContainer): string[] {
-  return (config.HostConfig.Mounts ?? []).flatMap(({ Type, Source }) => (Type === 'volume' && Source) || []);
+  return (config.HostConfig.Mounts ?? []).flatMap(({ Type, Source }) => Source && Type === 'bind' ? directoryVolumeName(Source) : (Type === 'volume' && Source) || []);
 }
 
 /** The data in the volumes and copies of one host. It outlives the daemon and a power cut. */
 export class VolumeDisk {
   private readonly stored = new Map<string, StoredCopy>();
   readonly copies: ReadonlyMap<string, StoredCopy> = this.stored;
+  /** Directories of the host, by their volume names. All exist, and the engine knows nothing of them. */
+  readonly directories = new Map<string, Content | undefined>();
   /** The volumes that a prune spares, besides those of running containers. */
   protectedNames: readonly string[] = [];
   /** The copies that restic's containers mount. */
@@ -70,17 +73,18 @@ export class VolumeDisk {
   constructor(readonly engine: WatchedEngine) {}
 
   has(name: string): boolean {
-    return this.engine.volumes.all.has(name);
+    return isDirectoryName(name) || this.engine.volumes.all.has(name);
   }
 
   read(name: string): Content | undefined {
     const volume = this.engine.volumes.all.get(name);
-    return volume && this.contents.get(volume);
+    return volume ? this.contents.get(volume) : this.directories.get(name);
   }
 
   write(name: string, content: Content | undefined): void {
     const volume = this.engine.volumes.all.get(name)!;
-    if (content === undefined) this.contents.delete(volume);
+    if (isDirectoryName(name)) this.directories.set(name, content);
+    else if (content === undefined) this.contents.delete(volume);
     else this.contents.set(volume, content);
   }
 

@@ -8,6 +8,7 @@ import type {
 } from '../../../../src/features/volume-data/machine/volume-machine.js';
 import { ShoalError } from '../../../../src/model/errors.js';
 import type { VolumeDescription } from '../../../../src/model/types.js';
+import { isDirectoryName } from '../../../../src/model/volume/aliases.js';
 import { SimulatedBackupMachine } from './backup-machine.js';
 import { taskOf } from './engine.js';
 import type { Ground, Host } from './host.js';
@@ -95,7 +96,7 @@ export class SimulatedVolumeMachine implements VolumeMachine {
       disk.endTransfers(copyID, volumes);
       const copy = this.copyOf(volumes);
       disk.keep(copyID, copy);
-      for (const name of volumes) disk.removeVolume(name);
+      for (const name of volumes) if (!isDirectoryName(name)) disk.removeVolume(name);
       return answerOf(copy);
     });
   }

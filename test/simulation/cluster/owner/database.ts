@@ -3,8 +3,6 @@ import type { Cluster } from '../cluster.js';
 import type { Host } from '../hosts/host.js';
 import type { Content } from '../hosts/volume-disk.js';
 
-export const volume = 'data';
-
 /** A state of the database. `writes` numbers all states; `database` changes with each empty start. */
 export interface State extends Content {
   /** The state that it has all data of. None after an empty start or a mistake. */
@@ -29,6 +27,7 @@ export class Database {
 
   constructor(
     private readonly cluster: Cluster,
+    private readonly volume: string,
     private readonly isRecoverable: () => boolean,
   ) {
     for (const host of cluster.hosts) {
@@ -44,7 +43,7 @@ export class Database {
   }
 
   get isServing(): boolean {
-    return (this.home?.volumes.writersOf(volume).length ?? 0) > 0;
+    return (this.home?.volumes.writersOf(this.volume).length ?? 0) > 0;
   }
 
   allowStart(isAllowed: (found: State | undefined) => boolean): void {
@@ -56,7 +55,7 @@ export class Database {
   }
 
   private start(host: Host): void {
-    const found = host.volumes.read(volume) as State | undefined;
+    const found = host.volumes.read(this.volume) as State | undefined;
     const isExpected = found === this.newest || (found === undefined && !this.isRecoverable());
     assert.ok(
       isExpected || this.alternatives.some((isAllowed) => isAllowed(found)),
@@ -70,6 +69,6 @@ export class Database {
 
   private store(state: Omit<State, 'writes'>): void {
     this.newest = { ...state, writes: ++this.writes };
-    this.home!.volumes.write(volume, this.newest);
+    this.home!.volumes.write(this.volume, this.newest);
   }
 }

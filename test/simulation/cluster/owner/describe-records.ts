@@ -1,11 +1,10 @@
 import { isDesiredUp } from '../../../../src/model/task/task-states.js';
 import type { View } from '../../../../src/store/view.js';
-import { volume } from './database.js';
 
 const omitted = ['Version', 'CreatedAt', 'UpdatedAt', 'Description', 'Volumes', 'Histories', 'Origin'];
 
 /** What the managers believe, for the message of a seed that fails. */
-export function describeRecords(view: View | undefined): string[] {
+export function describeRecords(view: View | undefined, volume: string): string[] {
   if (view === undefined) return [];
   const records = [
     [...view.list('Node')].map(({ ID, Status, VolumeCheck = '' }) => `${ID} ${Status?.State} ${VolumeCheck}`),

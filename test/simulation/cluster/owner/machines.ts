@@ -5,14 +5,18 @@ import { isUnderWay } from '../../../../src/manager/volumes/changes.js';
 import { initialiseFromState } from '../../../../src/raft/start-raft.js';
 import { Store } from '../../../../src/store/store.js';
 import type { View } from '../../../../src/store/view.js';
-import { processClock } from '../../world.js';
+import { processClock, type World } from '../../world.js';
 import type { Host } from '../hosts/host.js';
 import { DataScenario } from '../volume-moves/data-scenario.js';
-import { volume } from './database.js';
 
 /** How machines leave a cluster and come back, and how its managers are restored. */
 export abstract class MachinesScenario extends DataScenario {
   private joins = 0;
+
+  /** `volume`: the name under which the cluster knows the owner's data. */
+  constructor(world: World, managers: number, protected readonly volume: string) {
+ super(world, { managers, workers: 2 });
+}
 
   protected isOn({ name }: Host): boolean {
     return this.cluster.links.isOn(name);
@@ -57,7 +61,7 @@ export abstract class MachinesScenario extends DataScenario {
 
   protected leave(host: Host, raftID = 0): void {
     host.becomeNode(`${host.name}x${++this.joins}x`.padEnd(25, '0'), raftID);
-    this.cluster.checks.volumes.giveUp(volume); // it knows nodes; the database knows machines
+    this.cluster.checks.volumes.giveUp(this.volume); // it knows nodes; the database knows machines
   }
 
   /** As `swarm restore` on the first manager's machine. The other managers join as workers. */

@@ -4,15 +4,15 @@ import type { VolumeChange, VolumeCopy } from '../../../../src/model/types.js';
 import type { Commit } from '../../../../src/store/view.js';
 import { type CommandResult, SimulatedCommand } from '../features/command-line.js';
 import { Repository } from '../hosts/repository.js';
-import { contains, Database, volume } from './database.js';
+import { contains, Database } from './database.js';
 import { MachinesScenario } from './machines.js';
 import { describeState, RecoverableData, type StoredState } from './recoverable-data.js';
 
 /** Runs the owner's commands, and tells the invariants what each of them agrees to. */
 export abstract class Owner extends MachinesScenario {
   protected readonly repository = new Repository('s3:https://store.example/backups', 'secret');
-  protected readonly data = new RecoverableData(this.cluster, this.repository, this.now);
-  protected readonly database: Database = new Database(this.cluster, () => this.backupsAndCopies().length > 0);
+  protected readonly data = new RecoverableData(this.cluster, this.volume, this.repository, this.now);
+  protected readonly database: Database = new Database(this.cluster, this.volume, () => this.backupsAndCopies().length > 0);
   protected readonly counts = { advice: 0, promotions: 0, restores: 0 };
   protected readonly diary: string[] = [];
   /** Of the copies that exist only for a backup, a move or a restore. */
@@ -87,7 +87,7 @@ export abstract class Owner extends MachinesScenario {
     const newest = database.newest!;
     if (words.includes('--accept')) data.accept(newest);
     if (words.includes('--start-empty')) {
-      this.cluster.checks.volumes.giveUp(volume);
+      this.cluster.checks.volumes.giveUp(this.volume);
       database.allowStart(() => true); // a task gets a volume that was left on its node
       data.discard(({ state, copyID }) => copyID === undefined && state.writes <= newest.writes);
     }

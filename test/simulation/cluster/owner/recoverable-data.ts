@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import type { Cluster } from '../cluster.js';
 import type { Host } from '../hosts/host.js';
 import type { Repository, StoredSnapshot } from '../hosts/repository.js';
-import { contains, nameOf, type State, volume } from './database.js';
+import { contains, nameOf, type State } from './database.js';
 
 /** A state of the database, and where it is: in a host's volume, in a copy there, or in a snapshot. */
 export interface StoredState {
@@ -12,10 +12,8 @@ export interface StoredState {
   snapshot?: StoredSnapshot;
 }
 
-const stateIn = ({ contents }: Pick<StoredSnapshot, 'contents'>) => contents.get(volume) as State | undefined;
-
 export const describeState = ({ state, host, copyID, snapshot }: StoredState) =>
-  `${nameOf(state)} in ${snapshot ? `snapshot ${snapshot.description.ID.slice(0, 8)}` : `${copyID ?? volume} on ${host!.name}`}`;
+  `${nameOf(state)} in ${snapshot ? `snapshot ${snapshot.description.ID.slice(0, 8)}` : `${copyID ?? 'use'} on ${host!.name}`}`;
 
 /** No state goes unless another one has all its data, or the owner has discarded it. It goes by disks and repository, not by what managers believe. */
 export class RecoverableData {
@@ -26,16 +24,17 @@ export class RecoverableData {
 
   constructor(
     private readonly cluster: Cluster,
+    private readonly volume: string,
     private readonly repository: Repository,
     private readonly now: () => number,
   ) {}
 
   all(): StoredState[] {
     const onHosts = this.cluster.hosts.flatMap((host) => [
-      { host, state: host.volumes.read(volume) as State | undefined },
-      ...[...host.volumes.copies].map(([copyID, copy]) => ({ host, copyID, state: stateIn(copy) })),
+      { host, state: host.volumes.read(this.volume) as State | undefined },
+      ...[...host.volumes.copies].map(([copyID, copy]) => ({ host, copyID, state: this.stateIn(copy) })),
     ]);
-    const saved = this.repository.snapshots.map((snapshot) => ({ snapshot, state: stateIn(snapshot) }));
+    const saved = this.repository.snapshots.map((snapshot) => ({ snapshot, state: this.stateIn(snapshot) }));
     return [...onHosts, ...saved].flatMap(({ state, ...place }) => (state ? { state, ...place } : []));
   }
 
@@ -68,12 +67,16 @@ export class RecoverableData {
     this.before = all;
   }
 
+  private stateIn({ contents }: Pick<StoredSnapshot, 'contents'>): State | undefined {
+ return contents.get(this.volume) as State | undefined;
+}
+
   /** A later snapshot of its database that does not look wrong is older than the period in which all stay. */
   private hasExpired({ state, snapshot }: StoredState): boolean {
     const { made } = this.repository;
     const mayShrink = state.isShrunk || this.accepted.some((one) => one.isShrunk && one.database === state.database);
     return made.slice(made.indexOf(snapshot!) + 1).some((later) => {
-      const { database, isShrunk } = stateIn(later) ?? {};
+      const { database, isShrunk } = this.stateIn(later) ?? {};
       const isOld = Date.parse(later.description.Time) <= this.now() - this.keepWithin_ms;
       return isOld && database === state.database && (!isShrunk || mayShrink);
     });

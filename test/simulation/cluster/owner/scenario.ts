@@ -1,18 +1,19 @@
 import assert from 'node:assert/strict';
 import { seededRandom } from '../../../../src/model/random.js';
+import { directoryVolumeName, isDirectoryName } from '../../../../src/model/volume/aliases.js';
 import { Store } from '../../../../src/store/store.js';
 import type { View } from '../../../../src/store/view.js';
 import { World } from '../../world.js';
 import { composeFile } from '../features/command-line.js';
 import type { Host } from '../hosts/host.js';
 import { runSeed } from '../turns.js';
-import { service } from '../volume-moves/setups.js';
-import { contains, volume } from './database.js';
+import { contains } from './database.js';
 import { describeRecords } from './describe-records.js';
 import { Owner } from './owner.js';
 import { describeState } from './recoverable-data.js';
 
 const steps = 20;
+const directory = '/srv/db';
 
 /** The owner of one database does ordinary things in random order, and in the end gets it back by following `shoal status`. */
 class OwnerScenario extends Owner {
@@ -34,9 +35,9 @@ class OwnerScenario extends Owner {
     [1, () => this.backUpState()],
     [1, () => this.reboot()],
     [1, () => this.pass(70_000)],
-    [1, () => this.attempt(`shoal volume backup ${volume}`)],
-    [1, () => this.change(`shoal volume restore --detach --force ${volume}`)],
-    [1, () => this.change(`shoal volume move --detach ${volume}`)],
+    [1, () => this.attempt(`shoal volume backup ${this.volume}`)],
+    [1, () => this.change(`shoal volume restore --detach --force ${this.volume}`)],
+    [1, () => this.change(`shoal volume move --detach ${this.volume}`)],
     [1, () => this.attempt('shoal service rollback --detach db')],
     [1, () => this.type(this.protection)],
   ];
@@ -55,7 +56,7 @@ class OwnerScenario extends Owner {
       await this.recover();
     } catch (error) {
       if (error instanceof Error)
-        error.message += `\n${[...this.diary, ...describeRecords(this.cluster.checks.latest())].join('\n')}`;
+        error.message += `\n${[...this.diary, ...describeRecords(this.cluster.checks.latest(), this.volume)].join('\n')}`;
       throw error;
     }
     return { trace: this.cluster.trace.digest(), ...this.counts, snapshots: this.repository.made.length };
@@ -75,11 +76,13 @@ class OwnerScenario extends Owner {
     const Constraints = world.oneIn(5) ? [`node.hostname==${first.name}`] : [];
     this.tell(`db is created on ${first.name} ${Constraints}`);
     await this.setAvailability(others, 'pause');
-    await this.call(
-      'POST',
-      '/services/create',
-      service('db', [volume], { TaskTemplate: { Placement: { Constraints } } }),
-    );
+    const isBound = isDirectoryName(this.volume);
+    const Mounts = [{ Type: isBound ? 'bind' : 'volume', Source: isBound ? directory : this.volume, Target: '/data' }];
+    await this.call('POST', '/services/create', {
+      Name: 'db',
+      Labels: isBound ? { 'shoal.volume.directories': directory } : {},
+      TaskTemplate: { ContainerSpec: { Image: 'db', Mounts }, Placement: { Constraints } },
+    });
     await this.until('the database serves', () => this.database.isServing);
     await this.activate();
     await this.pass(1_000);
@@ -147,6 +150,7 @@ class OwnerScenario extends Owner {
     host.powerOff();
     this.data.destroy(() => {
       for (const name of host.engine.volumes.all.keys()) host.volumes.removeVolume(name);
+      host.volumes.directories.clear();
     });
     this.leave(host);
   }
@@ -173,9 +177,9 @@ class OwnerScenario extends Owner {
 
   private removeVolume(): void {
     const home = this.database.home!;
-    if (!this.isOn(home)) return;
+    if (!this.isOn(home) || isDirectoryName(this.volume)) return;
     this.tell(`the volume on ${home.name} is removed, with its containers`);
-    this.data.destroy(() => home.volumes.removeVolume(volume));
+    this.data.destroy(() => home.volumes.removeVolume(this.volume));
   }
 
   /** A copy is no backup: only snapshots must keep what the owner has deleted. */
@@ -187,7 +191,7 @@ class OwnerScenario extends Owner {
     this.tell(`${isShrunk ? 'most' : 'some'} data is deleted by mistake`);
     data.discard(({ state }) => contains(before, state));
     database.write({ parent: undefined, isShrunk });
-    if (world.oneIn(2)) await this.attempt(`shoal volume backup ${volume}`);
+    if (world.oneIn(2)) await this.attempt(`shoal volume backup ${this.volume}`);
   }
 
   private async change(command: string): Promise<void> {
@@ -212,7 +216,7 @@ class OwnerScenario extends Owner {
     const isAwaited = home === cluster.hosts[0] || (node?.Spec?.Role === 'worker' && node.Status?.State === 'ready');
     const isWrittenOff = () => this.view.get('Node', home.nodeID)?.Spec?.Availability !== 'active';
     database.allowStart(
-      (found) => found !== undefined && (!isAwaited || isWrittenOff() || home.volumes.read(volume) !== newest),
+      (found) => found !== undefined && (!isAwaited || isWrittenOff() || home.volumes.read(this.volume) !== newest),
     );
     await this.restoreManagers(this.stateBackup!);
     for (const host of wiped) if (!this.isOn(host) && world.oneIn(2)) await this.switchOneOn(host);
@@ -239,8 +243,9 @@ class OwnerScenario extends Owner {
 }
 
 export function simulateOwner(seed: number) {
-  const size = { managers: seed % 8 === 0 ? 3 : 1, workers: 2 };
+  const managers = seed % 8 === 0 ? 3 : 1;
+  const volume = seed % 3 === 0 ? directoryVolumeName(directory) : 'data';
   return runSeed('owner', seed, (turns) =>
-    new OwnerScenario(new World(seededRandom(seed), () => turns.settled()), size).run(),
+    new OwnerScenario(new World(seededRandom(seed), () => turns.settled()), managers, volume).run(),
   );
 }
