@@ -36,7 +36,7 @@ export async function openBackup(stream: AsyncIterable<Uint8Array>, passphrase: 
  * above whatever was applied since the backup, also by a cluster that was restored from it before. No cluster applies a thousand entries a second for long.
  */
 function indexAfterRestore(index: number, now_ms: number): number {
-  return Math.max(now_ms, index + skippedEntries_min);
+  return now_ms > index ? now_ms : index + skippedEntries_min;
 }
 
 /** For a clock that is a little behind. */

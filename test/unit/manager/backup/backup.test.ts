@@ -93,7 +93,10 @@ describe('a backup', () => {
     await clock.advance(60_000);
     const seen = first.index + 50_000;
     assert.ok(restore(local.store, 'm2').index > seen, 'from the same backup');
-    assert.ok(restore(first.store, 'm3').index > seen, 'from one of the restored cluster');
+    const third = restore(first.store, 'm3');
+    assert.ok(third.index > seen, 'from one of the restored cluster');
+    await clock.advance(60_000);
+    assert.ok(restore(first.store, 'm4').index > third.index + 50_000, 'from that one again');
   });
 
   it('is restored without its moves of volumes, so that no volume is set aside that has current data again', () => {
