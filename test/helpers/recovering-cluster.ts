@@ -17,7 +17,7 @@ import type {
   VolumeWorkStatusInit,
 } from '../../src/model/types.js';
 import { isDirectoryName } from '../../src/model/volume/aliases.js';
-import { volumeNamesOf } from '../../src/model/volume/copies.js';
+import { copyVolumeName, volumeNamesOf } from '../../src/model/volume/copies.js';
 import { ApiFixture } from './api-fixture.js';
 import { cli } from './cli.js';
 import { VolumeHarness } from './manager/volume-harness.js';
@@ -139,6 +139,7 @@ export class RecoveringCluster extends ApiFixture {
     const fields = { Volumes: [{ Name: 'data', Driver: 'local' }], StateAt: new Date(this.nodes.now).toISOString() };
     const VolumeCopy = { ID: 'standby', Purpose: 'standby', NodeID, SourceNodeID: 'node1', ...fields };
     this.nodes.commit([{ Action: 'create', VolumeCopy }]);
+    this.nodes.createVolume(NodeID, copyVolumeName('standby', 'data'));
     this.settle();
   }
 

@@ -138,7 +138,7 @@ function recordCopies(view: View, NodeID: string, { Volumes: all, IsIncomplete }
   if (IsIncomplete || all.length === 0) return []; // its disk may not be mounted
   const parts = groupBy(all, ({ Labels }) => Labels[copyLabel] ?? '');
   const operations: OperationInit[] = [...view.list('VolumeCopy')]
-    .filter((copy) => copy.NodeID === NodeID && isPromotable(copy) && !parts.has(copy.ID))
+    .filter((copy) => copy.NodeID === NodeID && (isPromotable(copy) || copy.MissingStateAt) && !parts.has(copy.ID))
     .map((copy) => updateIfUnchanged('VolumeCopy', { ...copy, IsDiscarded: true }));
   for (const [ID, volumes] of parts) {
     const prefix = copyVolumeName(ID, '');

@@ -75,8 +75,8 @@ export function followRejoinedNodes(view: View): OperationInit[] {
       const found = view.volumeOn(NodeID, nameOfVolume(former));
       if (!isBroughtAlong(view, found, formerID) || taken.has(found.ID)) continue;
       taken.add(found.ID);
-      // Restored managers have the former record from before a later move, promotion or restore.
-      if ((found.Generation ?? 0) > (former.Generation ?? 0)) {
+      // The former record is from before an empty start; or, with restored managers, a move, promotion or restore.
+      if ((found.Generation ?? 0) > (former.Generation ?? 0) || (former.IsGivenUp && found.Description?.Alias)) {
         operations.push(removeVolume(former));
         continue;
       }

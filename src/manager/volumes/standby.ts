@@ -1,6 +1,6 @@
 import { compareCodeUnits } from '../../model/text.js';
 import type { VolumeCopy } from '../../model/types.js';
-import { volumeNamesOf } from '../../model/volume/copies.js';
+import { copyVolumeName, volumeNamesOf } from '../../model/volume/copies.js';
 import type { View } from '../../store/view.js';
 
 /** The complete standby copies of a node's volume, the newest first. */
@@ -12,6 +12,11 @@ export function standbysOf(view: View, sourceNodeID: string, volumeName: string)
 }
 
 const promotablePurposes: readonly string[] = ['moved', 'replaced', 'outdated', 'standby'];
+
+/** A copy stays on record when its volumes are gone: a disk that is missing may come back. */
+export function isCopyReported(view: View, { ID, Volumes }: VolumeCopy, nodeID: string): boolean {
+  return (view.all ?? view).volumeOn(nodeID, copyVolumeName(ID, Volumes[0]?.Name)) !== undefined;
+}
 
 /** Whether it is complete, and set aside. */
 export function isPromotable({ Purpose, StateAt, IsInPlace, IsDiscarded }: VolumeCopy): boolean {

@@ -1,9 +1,9 @@
 import { updateIfUnchanged } from '../../../manager/replicated-store/optimistic-updates.js';
 import { isUnderWay } from '../../../manager/volumes/changes.js';
 import { rejoinedNodes } from '../../../manager/volumes/rejoined-nodes.js';
-import { isPromotable } from '../../../manager/volumes/standby.js';
+import { isCopyReported, isPromotable } from '../../../manager/volumes/standby.js';
 import type { OperationInit, Volume, VolumeCopy } from '../../../model/types.js';
-import { copyVolumeName, volumeNamesOf } from '../../../model/volume/copies.js';
+import { volumeNamesOf } from '../../../model/volume/copies.js';
 import type { View } from '../../../store/view.js';
 import { removeWork, workIDOf } from './progress.js';
 
@@ -22,10 +22,7 @@ export function tendCopy(view: View, copy: VolumeCopy, isDue: (at_ms: number) =>
   if (view.get('Node', NodeID) === undefined) return forget;
   const rejoined = view.get('Node', NodeID)?.Status?.State === 'down' ? rejoinedNodes(view).get(NodeID) : undefined;
   // A machine that was reinstalled has not brought it along.
-  if (
-    rejoined !== undefined &&
-    (!isPromotable(copy) || view.volumeOn(rejoined.ID, copyVolumeName(ID, Volumes[0]?.Name)))
-  )
+  if (rejoined !== undefined && (!isPromotable(copy) || isCopyReported(view, copy, rejoined.ID)))
     return [update({ NodeID: rejoined.ID }), ...(work ? [removeWork(work)] : [])];
   if (!IsInPlace && !IsDiscarded) {
     const hasExpired = ExpiresAt !== '' && isDue(Date.parse(ExpiresAt));

@@ -1,5 +1,5 @@
 import { nodeOrRemoved } from '../../../manager/volumes/removed-nodes.js';
-import { isPromotable } from '../../../manager/volumes/standby.js';
+import { isCopyReported, isPromotable } from '../../../manager/volumes/standby.js';
 import { complete } from '../../../model/encoding/codec.js';
 import { ShoalError } from '../../../model/errors.js';
 import { isEnabled } from '../../../model/feature-level.js';
@@ -50,6 +50,7 @@ export function planPromotion(view: View, request: PromotionRequest, now_ms: num
 
 /** Why the promotion would be refused now, for advice. A token of a stack learns the reason only from the command: it may name objects of others. */
 export function promotionObstacle(view: View, request: PromotionRequest, now_ms: number): string | undefined {
+  if (!isCopyReported(view, request.copy, request.copy.NodeID)) return 'its node does not have its volumes';
   const change = promotionOf(view.all ?? view, request, now_ms, seededRandom(2 ** 31)); // its ID is never stored
   if (typeof change !== 'string') return undefined;
   return view.stackLimit ? 'its node cannot take the tasks' : change;

@@ -1,4 +1,5 @@
 import type { FeaturePlanning } from '../../../manager/reconcile/feature-planning.js';
+import { waitsOnLoss } from '../../../manager/volumes/lost-data.js';
 import { volumeNamesByNode } from '../../../manager/volumes/task-volumes.js';
 import { nodeNameByID } from '../../../model/node/node-names.js';
 import { stackOf } from '../../../model/service/stack-label.js';
@@ -8,7 +9,7 @@ import { failsOver } from '../../../model/volume/failover.js';
 import { shortTime } from '../../../model/wording.js';
 import type { View } from '../../../store/view.js';
 import { type LostGroup, lostGroups } from './lost-groups.js';
-import { RecoveryOptions } from './recovery-options.js';
+import { constraintAdvice, RecoveryOptions } from './recovery-options.js';
 
 /** Gives waiting tasks the commands of `shoal status`. Tokens of a service's stack read them too. */
 export const lostVolumesPlanning: FeaturePlanning = {
@@ -18,7 +19,9 @@ export const lostVolumesPlanning: FeaturePlanning = {
       const name = volumeNamesByNode(view, source, replica)(nodeID);
       const lost = groups.find(({ node, names }) => node.ID === nodeID && names.includes(name));
       const service = view.byName('Service', replica.serviceName);
-      if (lost === undefined || service === undefined) return undefined;
+      if (service === undefined) return undefined;
+      if (lost === undefined)
+        return waitsOnLoss(view) ? constraintAdvice(service, view.get('Node', nodeID)) : undefined;
       const options = new RecoveryOptions(view, lost, (stack) => ['', stack].includes(stackOf(service)));
       const withData = options.withData();
       if (withData.length === 0 && lost.cause === 'missing') return undefined;

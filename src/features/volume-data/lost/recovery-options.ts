@@ -1,5 +1,5 @@
 import { backupsOfVolume, copiesOfVolume } from '../../../manager/volumes/lost-data.js';
-import { copiesToContinueFrom } from '../../../manager/volumes/standby.js';
+import { copiesToContinueFrom, isCopyReported } from '../../../manager/volumes/standby.js';
 import { isSchedulable } from '../../../model/node/availability.js';
 import { parseConstraints, satisfies } from '../../../model/node/constraints.js';
 import { nodeDisplayName, nodeReference } from '../../../model/node/node-names.js';
@@ -44,7 +44,9 @@ export class RecoveryOptions {
       Number(nodeDisplayName(one) !== nodeDisplayName(node));
     const others = [...view.list('Node')].filter((one) => isSchedulable(one) && isFree(one));
     this.#targets = [...(cause === 'missing' ? [node] : []), ...others.sort((a, b) => rank(a) - rank(b))];
-    const copies = names.flatMap((name) => copiesOfVolume(view, node.ID, name));
+    const copies = names
+      .flatMap((name) => copiesOfVolume(view, node.ID, name))
+      .filter((copy) => copy.Purpose === 'standby' || isCopyReported(view, copy, copy.NodeID));
     this.copy = [...copies.filter((copy) => isStandbyOf(copy, node)), ...copies].find(
       ({ NodeID, Stack }) => isVisible(Stack) && this.#targets.some(({ ID }) => ID === NodeID),
     );
@@ -152,6 +154,14 @@ export class RecoveryOptions {
 /** Also one that has become `outdated` by the loss of its source. */
 const isStandbyOf = ({ SourceNodeID, HeirNodeID }: VolumeCopy, { ID }: Node) =>
   SourceNodeID === ID && HeirNodeID === '';
+
+/** A rollback or a deployment may bring back a constraint that a recovery has removed. */
+export function constraintAdvice(service: Service, holder: Node | undefined): string | undefined {
+  const flags = constraintFlags(service, holder);
+  if (flags.length === 0) return undefined;
+  const update = (...words: string[]) => shoal('service update', ...words, service.Spec!.Name);
+  return `to run where the data is: ${update('--detach', ...flags)}; to start with an empty volume elsewhere: ${update('--start-empty')}`;
+}
 
 function constraintFlags({ Spec }: Service, target: Node | undefined): string[] {
   return (Spec?.TaskTemplate?.Placement?.Constraints ?? [])

@@ -78,7 +78,9 @@ function trackMount(planning: MountPlan, service: Service, task: Task, mount: Tr
   const Owner = known?.Owner?.ServiceName ? known.Owner : { Stack, ServiceName, Slot };
   const Labels: Record<string, string> = Owner.Stack === '' ? {} : { [stackLabel]: Owner.Stack };
   const Description = Alias ? { Name, Driver: 'local', Scope: 'local', Labels, Alias } : known?.Description;
-  if (known === undefined) return [location, { Action: 'create', Volume: { ID: newID(), NodeID, Description, Owner } }];
+  const generation = Alias?.Directory && recorded?.NodeID === '' && { Generation: view.index }; // after an empty start
+  if (known === undefined)
+    return [location, { Action: 'create', Volume: { ID: newID(), NodeID, Description, Owner, ...generation } }];
   const isOtherVolume = (Alias?.Volume ?? '') !== (known.Description?.Alias?.Volume ?? '');
   return [
     location,
@@ -86,6 +88,7 @@ function trackMount(planning: MountPlan, service: Service, task: Task, mount: Tr
       ...known,
       Description,
       Owner,
+      ...generation,
       IsUnwritten: false,
       IsGivenUp: false,
       IsMissing: Alias ? false : known.IsMissing,

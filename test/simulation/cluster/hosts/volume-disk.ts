@@ -36,7 +36,9 @@ export interface StoredCopy {
 }
 
 export function volumeNamesOf({ config }: SimulatedContainer): string[] {
-  return (config.HostConfig.Mounts ?? []).flatMap(({ Type, Source }) => Source && Type === 'bind' ? directoryVolumeName(Source) : (Type === 'volume' && Source) || []);
+  return (config.HostConfig.Mounts ?? []).flatMap(({ Type, Source }) =>
+    Source && Type === 'bind' ? directoryVolumeName(Source) : (Type === 'volume' && Source) || [],
+  );
 }
 
 /** The data in the volumes and copies of one host. It outlives the daemon and a power cut. */

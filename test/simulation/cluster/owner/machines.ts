@@ -14,9 +14,13 @@ export abstract class MachinesScenario extends DataScenario {
   private joins = 0;
 
   /** `volume`: the name under which the cluster knows the owner's data. */
-  constructor(world: World, managers: number, protected readonly volume: string) {
- super(world, { managers, workers: 2 });
-}
+  constructor(
+    world: World,
+    managers: number,
+    protected readonly volume: string,
+  ) {
+    super(world, { managers, workers: 2 });
+  }
 
   protected isOn({ name }: Host): boolean {
     return this.cluster.links.isOn(name);

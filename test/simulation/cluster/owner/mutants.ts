@@ -6,6 +6,7 @@ const fileOf = (name: string) => `features/volume-data/${name}.js`;
 export const ownerMutants: readonly Mutant[] = [
   {
     name: 'retention that ignores the history of a volume',
+    seed: 13,
     file: fileOf('backups/suspect-snapshots'),
     find: 'if (history === undefined)',
     replace: 'if (true)',
@@ -30,6 +31,7 @@ export const ownerMutants: readonly Mutant[] = [
   },
   {
     name: 'restored managers that ignore generations',
+    seed: 13,
     file: 'manager/volumes/follow-generations.js',
     find: 'adoptions.length > 0',
     replace: 'false',

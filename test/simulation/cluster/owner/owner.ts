@@ -12,7 +12,11 @@ import { describeState, RecoverableData, type StoredState } from './recoverable-
 export abstract class Owner extends MachinesScenario {
   protected readonly repository = new Repository('s3:https://store.example/backups', 'secret');
   protected readonly data = new RecoverableData(this.cluster, this.volume, this.repository, this.now);
-  protected readonly database: Database = new Database(this.cluster, this.volume, () => this.backupsAndCopies().length > 0);
+  protected readonly database: Database = new Database(
+    this.cluster,
+    this.volume,
+    () => this.backupsAndCopies().length > 0,
+  );
   protected readonly counts = { advice: 0, promotions: 0, restores: 0 };
   protected readonly diary: string[] = [];
   /** Of the copies that exist only for a backup, a move or a restore. */
@@ -45,12 +49,19 @@ export abstract class Owner extends MachinesScenario {
     const source = this.data
       .all()
       .find(({ copyID, snapshot }) => (Restore ? snapshot?.description.ID === Restore.SnapshotID : copyID === CopyID));
-    // Managers cannot tell whether a copy that they have found is complete. Its node refuses it.
-    const { MayBeNewer, NodeID = '' } = this.cluster.checks.latest()!.get('VolumeCopy', CopyID) ?? {};
-    if (MayBeNewer && this.hostOf(NodeID).volumes.copies.get(CopyID)?.isComplete === false) return;
+    if (this.incompleteFinds().includes(CopyID)) return;
     assert.ok(source, `a ${Kind} begins from something that has no data`);
     this.tell(`a ${Kind} of ${describeState(source)}`);
     this.database.allowStart((found) => contains(found, source.state));
+  }
+
+  /** Managers cannot tell whether a copy that they have found is complete. Its node refuses the promotion. */
+  private incompleteFinds(): string[] {
+    return [...this.cluster.checks.latest()!.list('VolumeCopy')]
+      .filter(
+        ({ ID, NodeID, MayBeNewer }) => MayBeNewer && this.hostOf(NodeID)?.volumes.copies.get(ID)?.isComplete === false,
+      )
+      .map(({ ID }) => ID);
   }
 
   /** Those of the current database, in the repository and on the cluster's nodes. */
@@ -78,6 +89,8 @@ export abstract class Owner extends MachinesScenario {
   protected async type(commands: string): Promise<void> {
     for (const line of commands.split(' && ')) {
       const { code, output } = await this.attempt(line);
+      const incomplete = this.incompleteFinds().find((id) => line.includes(id));
+      if (code !== 0 && incomplete) return this.type(`shoal volume discard --force ${incomplete}`);
       assert.ok(code === 0, `"${line}" fails: ${output.trim().split('\n').at(-1)}`);
     }
   }
@@ -101,7 +114,10 @@ export abstract class Owner extends MachinesScenario {
     await this.awaitManagers();
     await this.until('no backup runs', () => [...this.view.list('VolumeBackup')].every(({ Run }) => Run === null));
     const { output } = await this.attempt('shoal status');
-    const commands = [...output.matchAll(/^ +\$ (shoal .*)$|"(shoal volume promote [^"]*)"/gm)].map(
+    // Other commands would wait for the task until this one is run.
+    const [, unblocking] = /to run where the data is: ([^;]*)/.exec(output) ?? [];
+    if (unblocking) return { commands: [unblocking], output };
+    const commands = [...output.matchAll(/^ +\$ (shoal .*)$|"(shoal (?:volume promote|service update) [^"]*)"/gm)].map(
       (found) => found[1] ?? found[2]!,
     );
     // A rollback waits until the task runs, and so for the other advice.

@@ -68,8 +68,8 @@ export class RecoverableData {
   }
 
   private stateIn({ contents }: Pick<StoredSnapshot, 'contents'>): State | undefined {
- return contents.get(this.volume) as State | undefined;
-}
+    return contents.get(this.volume) as State | undefined;
+  }
 
   /** A later snapshot of its database that does not look wrong is older than the period in which all stay. */
   private hasExpired({ state, snapshot }: StoredState): boolean {

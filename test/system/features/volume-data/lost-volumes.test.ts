@@ -51,12 +51,35 @@ describe('a lost volume', () => {
     }
   }
 
+  itInFull('is not given up when a rollback brings back the constraint to its former node', async () => {
+    await deployWithBackup(`${backups()} --constraint node.hostname==node1`);
+    await cluster.crash();
+    await followAdvice();
+    await cluster.run('shoal service rollback -d db');
+    for (const task of cluster.nodes.running('db')) cluster.nodes.report(task, 'failed');
+    cluster.settle();
+    assert.deepEqual(cluster.served(), []);
+    await cluster.run((await cluster.try('shoal status')).out.match(/shoal service update [^;\n]*/)![0]);
+    assert.deepEqual(cluster.served(), ['backup 1']);
+  });
+
   async function deployWithDirectory(): Promise<void> {
     const mount = '--mount type=bind,source=/srv/app,target=/data --volume-directories /srv/app';
     await cluster.run(`shoal service create -d --no-resolve-image --name db ${mount} ${backups()} db:1`);
     await cluster.run('shoal volume backup db');
     cluster.nodes.addNode('node2');
   }
+
+  itInFull('that is a host directory is backed up again after an empty start on its reinstalled machine', async () => {
+    await deployWithDirectory();
+    await cluster.reinstall();
+    await cluster.run('shoal service update -d --constraint-add node.hostname==node1 --start-empty db');
+    await cluster.run('shoal volume backup db');
+    assert.deepEqual(
+      [...cluster.nodes.store.list('Volume')].map(({ IsGivenUp, Generation }) => [IsGivenUp, Generation! > 0]),
+      [[false, true]],
+    );
+  });
 
   for (const [event, lose] of Object.entries(losses).slice(0, 3)) {
     itInFull(`that is a host directory is waited for and restored if its node ${event} it`, async () => {

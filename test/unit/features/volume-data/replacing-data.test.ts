@@ -128,6 +128,7 @@ describe('a promotion', () => {
     cluster.scale('db', 0);
     cluster.settleNow();
     cluster.engine('node1').clear();
+    cluster.createVolume('node2', 'shoal-copy-node2-data');
     cluster.commit([{ Action: 'update', VolumeCopy: { ...copy, Purpose: 'outdated' } }]);
     cluster.scale('db', 1);
     cluster.settleNow();

@@ -194,6 +194,16 @@ describe('managers that are restored to an earlier time', () => {
     }
   });
 
+  it('do not offer a copy that its node has removed since', () => {
+    const cluster = new RestoredCluster();
+    cluster.recordCopy('node2', { MayBeNewer: true });
+    cluster.restore('runs', []);
+    assert.match(cluster.commands.join(), /promote/);
+    cluster.engine('node2').clear();
+    cluster.settle();
+    assert.doesNotMatch(cluster.commands.join(), /promote/);
+  });
+
   it('keep a standby through a restore, since it may be newer than they know', () => {
     const cluster = new RestoredCluster();
     cluster.recordCopy('node2', { Purpose: 'standby', SourceNodeID: 'node1', StateAt: HistoryStartedAt });
