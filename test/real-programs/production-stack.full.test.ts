@@ -162,8 +162,8 @@ describe('the production stack on three hosts, behind the real Traefik with its 
       const nodeID = await nodeIDOf(host(3));
       await dockerOutput(host(1), 'node', 'update', '--availability', 'drain', nodeID);
       await sitesSettled(host(1), ({ NodeID }) => NodeID !== nodeID);
-      const tasks = ['--filter', 'label=com.docker.swarm.task', '--format', '{{.Names}}'];
-      await eventually(async () => (await dockerOutput(host(3), 'ps', ...tasks)) || undefined);
+      const containers = () => dockerOutput(host(3), 'ps', '--format', '{{.Names}}');
+      await eventually(async () => (await containers()).replace(/^shoal-copier-protection-\w+$/m, '') || undefined);
       await dockerOutput(host(1), 'node', 'update', '--availability', 'active', nodeID);
       await isWhole(host(1), 3);
     }));

@@ -16,12 +16,12 @@ describe('a manager that is restored from before a change of volumes', function 
   const restore = (name: string) =>
     run(`swarm restore --advertise-addr ${host(1).address} --passphrase-file ${file('passphrase')} ${file(name)}`);
 
+  const awaitSetAside = () =>
+    eventually(async () => !(await onEngine(host(3), 'volume', 'ls', '-q')).includes('data'), 'data is set aside');
   const awaitOldCopy = () =>
     eventually(async () => {
       const listed = await run('volume ls --no-size --format={{.Name}},{{.Node}},{{.State}}');
-      return /^data,node3,(old-copy|outdated)/m.test(listed)
-        ? undefined
-        : listed + (await run('service ps --no-trunc db'));
+      return /-old-data,node3,Old copy/.test(listed) ? undefined : listed + (await run('service ps --no-trunc db'));
     }, 60_000);
 
   before(async () => {
@@ -41,8 +41,10 @@ describe('a manager that is restored from before a change of volumes', function 
 
   it('finds a named volume, an anonymous one and a directory that were moved to a worker', async () => {
     await eventually(async () => (await run('volume ls --no-size')).includes('db.1.anon.tables'), 'all are known');
+    await inDatabase(host(3), 'echo old | tee /data/file /tables/file /files/file');
     await backUp('first');
     await run(`volume move data ${host(2).name}`);
+    await awaitSetAside();
     await inDatabase(host(2), 'echo moved | tee /data/file /tables/file /files/file');
     await run('swarm leave --force');
     await restore('first');
@@ -50,7 +52,8 @@ describe('a manager that is restored from before a change of volumes', function 
     await eventually(async () => /node2 +Running +Running/.test(await run('service ps db')), 'a task follows the data');
     assert.equal(await inDatabase(host(2), 'cat /data/file /tables/file /files/file'), 'moved\nmoved\nmoved');
     await run('service rm db');
-    await run('volume discard --force data');
+    const copies = new Set((await run('volume ls --no-size --format={{.Copy}}')).match(/\S+/g));
+    await run(`volume discard ${[...copies].join(' ')}`);
     await eventually(() =>
       onEngine(host(2), 'volume', 'rm', '--force', 'data', 'db.1.anon.tables').then(() => undefined),
     );
@@ -58,8 +61,10 @@ describe('a manager that is restored from before a change of volumes', function 
 
   it('finds the data that was moved to its own machine', async () => {
     await createDatabase(host(1), host(3));
+    await inDatabase(host(3), 'echo old >/data/file');
     await backUp('before-move');
     await run(`volume move data ${host(1).name}`);
+    await awaitSetAside();
     await inDatabase(host(1), 'echo moved >/data/file');
     await run('swarm leave --force');
     await restore('before-move');
