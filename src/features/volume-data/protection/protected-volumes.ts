@@ -92,8 +92,10 @@ function volumesNeededBy(
   return users.flatMap((user) =>
     namedMountsOf(user.Spec).flatMap((mount) => {
       const own = located.get(volumeLocationID(mount.Source, replicaOf(user)));
-      // Restored managers do not know yet under which node its machine is back.
-      if (own && view.get('Node', own.NodeID)?.VolumeCheck) return [...view.volumesNamed(nameOfVolume(own))];
+      // Restored managers do not know yet under which node its machine is back. One that a recovery replaces does not come back.
+      const isReplaced = [...view.list('Recovery')].some(({ Nodes }) => Nodes.some(({ ID }) => ID === own?.NodeID));
+      if (own && !isReplaced && view.get('Node', own.NodeID)?.VolumeCheck)
+        return [...view.volumesNamed(nameOfVolume(own))];
       if (own !== undefined) return own;
       const found = copiesFor(view, mount.Source, replicaOf(user), user.Spec);
       // The owner is asked to remove a volume with other options, and all but one of several unused ones.
