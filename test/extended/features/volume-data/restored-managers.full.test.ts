@@ -62,6 +62,7 @@ describe('a manager that is restored from before a change of volumes', function 
   it('finds the data that was moved to its own machine', async () => {
     await createDatabase(host(1), host(3));
     await inDatabase(host(3), 'echo old >/data/file');
+    await eventually(async () => /node1 +Down/.test(await run('node ls')), 'the former manager is down');
     await backUp('before-move');
     await run(`volume move data ${host(1).name}`);
     await awaitSetAside();
