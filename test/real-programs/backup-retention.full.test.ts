@@ -30,7 +30,7 @@ describe('retention with last=1 and no recent period, with the real restic,', fu
     await Promise.all([formCluster(lab(), 1), loadImage(lab().hosts, image)]);
     writeFileSync(servers.at('password'), 'password');
     await run('secret create password', servers.at('password'));
-    await run('swarm update --volume-backup-keep-within 0s');
+    await run('swarm update --volume-backup-keep-within 0s --volume-on-loss start-empty');
     await Promise.all([createService('db', 'data'), createService('slow', 'other')]);
     good = await run(`${backUp} -q`);
   });
