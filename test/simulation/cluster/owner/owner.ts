@@ -91,6 +91,12 @@ export abstract class Owner extends MachinesScenario {
       const { code, output } = await this.attempt(line);
       const incomplete = this.incompleteFinds().find((id) => line.includes(id));
       if (code !== 0 && incomplete) return this.type(`shoal volume discard --force ${incomplete}`);
+      // It is advised for the cluster's state, and fails too if only the volume has no good backup.
+      const isGood = (id: string) => {
+        const { Last, LastGood } = this.view.get('VolumeBackup', id) ?? {};
+        return LastGood && Last?.ID === LastGood.ID;
+      };
+      if (line === 'shoal swarm backup' && isGood('_cluster-state') && !isGood('db.1')) continue;
       assert.ok(code === 0, `"${line}" fails: ${output.trim().split('\n').at(-1)}`);
     }
   }

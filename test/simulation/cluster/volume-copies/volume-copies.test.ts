@@ -12,4 +12,7 @@ describe('copies and backups of volumes in a simulated cluster', function () {
 
   it('are made once for each planned time, and restored exactly or not at all', () =>
     simulateSeeds('volume-backups', 0.6, ['snapshots', 'restores']));
+
+  it('keep the newest good data recoverable while their owner does ordinary things in random order', () =>
+    simulateSeeds('owner', 1, ['snapshots', 'advice']));
 });
