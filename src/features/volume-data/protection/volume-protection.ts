@@ -8,6 +8,8 @@ import type { NodeContext } from '../../../worker/tasks/node-feature.js';
 
 /** Somebody may have stopped or removed the container. That leaves them the time to remove a volume on purpose. */
 const check_ms = 10_000;
+/** Enough for a task to start. Until then a prune can remove a new marker, without which restored managers miss the current data. */
+const newMarkerCheck_ms = 2_000;
 
 /** What the protection needs of an engine. */
 export interface ProtectionEngine {
@@ -81,7 +83,7 @@ export class VolumeProtection {
     this.#lastFailure = failure;
     if (this.#list !== undefined) this.node.send({ ProtectionReport: { Error: reported } });
     if (reported !== '' || this.#list?.Names.length || this.#list?.Generations.length)
-      this.#cancelCheck = this.node.clock.after(check_ms, () => {
+      this.#cancelCheck = this.node.clock.after(this.#newMarkers.size > 0 ? newMarkerCheck_ms : check_ms, () => {
         this.#newMarkers.clear();
         void this.#refresh();
       });

@@ -128,6 +128,8 @@ export abstract class Owner extends MachinesScenario {
     );
     // A rollback waits until the task runs, and so for the other advice.
     const skipped = ['logs', 'ps', 'ls', 'inspect', ...(this.database.isServing ? [] : ['rollback'])];
+    // A move is to be repeated only once its target's directory is empty, and this owner deletes none.
+    if (/the volume dir\.\S+ has data/.test(output)) skipped.push('move');
     return { commands: commands.filter((one) => !skipped.includes(one.split(' ')[2]!)), output };
   }
 
