@@ -6,7 +6,6 @@ import { generationLabel } from './copies.js';
 // The labels of a volume cannot change, so a node stores its generation in the label of an empty volume beside it: a *marker*. That is on the data's
 // disk, and outlasts `swarm leave` and the loss of the daemon's state.
 
-
 /** No stack can create a volume with such a name: it has no underscore. */
 const markerName = /^shoal-generation-\d+-[a-z\d]+$/;
 
