@@ -198,13 +198,29 @@ describe('verification of backups', () => {
     assert.equal(report(restored).Action, 'verify');
   });
 
-  it('stops retention after a failed test restore, and advises no test that lacks its command', async () => {
+  it('stops retention after a failed test restore, and repeats its command until that or a corrected one passes', async () => {
     await api.shoalWithSteps('volume verify --command check-it shop_data', [
       () => report({ ...restored, State: 'failed', Err: 'bad' }),
     ]);
     await api.shoal('volume backup -d --keep last=1 shop_data');
     lead();
-    assert.deepEqual([{ ...api.works[0]!.Backup!.Keep }, await advice()], [{}, '']);
+    assert.deepEqual({ ...api.works[0]!.Backup!.Keep }, {});
+    const commands: unknown[] = [];
+    const end = (status: VolumeWorkStatusInit) =>
+      commands.push(report(status).TestRestore?.Command?.Container?.Command[0]);
+    const verify = (line: string, status: VolumeWorkStatusInit = restored) =>
+      api.shoalWithSteps(line, [() => end(status)]);
+    await verify('volume verify --snapshot 22 --command trial shop_data');
+    await api.shoalWithSteps('volume verify --command cancelled shop_data', [() => lead(), (interrupt) => interrupt()]);
+    await api.shoal('swarm update --backup-check off --backup-verify @weekly');
+    lead();
+    lead(week_ms);
+    end({ State: 'failed', Err: 'no connection' });
+    await verify(await advice(), { ...restored, State: 'failed', Err: 'bad' });
+    await verify('volume verify --command corrected shop_data');
+    assert.deepEqual(await codes(), []);
+    await verify('volume verify shop_data');
+    assert.deepEqual(commands, ['trial', 'check-it', 'check-it', 'corrected', undefined]);
   });
 
   it('discards the scratch copy after Ctrl-C, and reports nothing', async () => {

@@ -151,7 +151,10 @@ function watchRun({ view, Time, isDue, Operations }: Planning, check: BackupChec
 }
 
 function endRun(check: BackupCheck, run: BackupCheckRun, EndedAt: string): BackupCheck {
-  const ended = { ...check, Run: null, Last: { ...run, WorkID: '', EndedAt } };
+  // The command that has failed stays on record for the next run, until one has a verdict of its own.
+  const hasVerdict = run.Command.length > 0 ? !run.IsTrial && !run.IsCancelled : run.Error === '';
+  const { Command } = check.Failure && !hasVerdict ? check.Last! : run;
+  const ended = { ...check, Run: null, Last: { ...run, Command, WorkID: '', EndedAt } };
   if (run.IsTrial || run.IsCancelled) return ended;
   return { ...ended, Failure: run.Error, ...(run.Error === '' && { PassedAt: EndedAt, Passes: check.Passes + 1 }) };
 }

@@ -32,7 +32,11 @@ export function orderOf(view: View, check: BackupCheck, run: BackupCheckRun): Vo
   if (!SnapshotID)
     throw new ShoalError('failed-precondition', 'there is no good backup yet; name a snapshot with --snapshot');
   const service = view.byName('Service', record.ServiceName);
-  const words = run.Command.length > 0 ? run.Command : verificationLabels.command.read(service?.Spec?.Labels);
+  // A test without the command that has failed would pass.
+  const failed = service && check.Failure ? check.Last?.Command : [];
+  const words = [run.Command, verificationLabels.command.read(service?.Spec?.Labels), failed].find(
+    (one) => one?.length,
+  );
   if (words && (!service || stackOf(service) !== record.Stack))
     throw new ShoalError('failed-precondition', 'no service has these volumes, so there is no image for the command');
   const Command = words ? commandOf(view, service!, record, words) : null;

@@ -8,7 +8,6 @@ import type { BackupCheck } from '../../../../model/types.js';
 import type { View } from '../../../../store/view.js';
 import { isFolder } from '../labels.js';
 import { verificationOf } from './checks.js';
-import { verificationLabels } from './labels.js';
 
 export const backupChecksStatus: FeatureStatus = {
   problems: (view) => [...view.list('BackupCheck')].flatMap((check) => problemOf(view, check) ?? []),
@@ -52,17 +51,14 @@ export function problemOf(view: View, check: BackupCheck): Problem | undefined {
   if ((Damage === '' && Failure === '') || isRehearsal(view.cluster())) return undefined;
   const [subject, repository] = [checkSubjectOf(view, check), quoteShellWord(check.Repository!.Location)];
   const service = view.get('VolumeBackup', BackupID)?.ServiceName ?? '';
-  // A test without that command would pass. It is not shown, as it may have a password.
-  const hadGivenCommand =
-    check.Last?.Command.length && !verificationLabels.command.read(view.byName('Service', service)?.Spec?.Labels);
   if (BackupID !== '')
     return newProblem('volume-verify-failed', ID, {
       Severity: 'error',
       Message: `The test restore of ${subject} has failed, so retention is stopped`,
       Details: Failure,
       Remedy:
-        'Its backup may not be restorable. If restic could not read it, run "shoal volume check --read-all". Otherwise fix the cause, and repeat the test with the same command.',
-      Command: hadGivenCommand ? '' : `shoal volume verify ${BackupID}`,
+        'Its backup may not be restorable. If restic could not read it, run "shoal volume check --read-all". Otherwise fix the cause, and repeat the test, which runs its command again.',
+      Command: `shoal volume verify ${BackupID}`,
       Facts: { service },
     });
   if (Damage === '')
