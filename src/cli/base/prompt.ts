@@ -36,11 +36,16 @@ export async function readSecrets(input: Readable, out: OutputStream, questions:
   }
 }
 
-/** False if the input ends without an answer. */
-export async function askYesOrNo(input: Readable, out: OutputStream, question: string): Promise<boolean> {
+/** Undefined if the input ends, or `signal` is aborted, without an answer. */
+export async function askYesOrNo(
+  input: Readable,
+  out: OutputStream,
+  question: string,
+  { signal, yes = /^y(?:es)?$/i }: { signal?: AbortSignal; yes?: RegExp } = {},
+): Promise<boolean | undefined> {
   out.write(`${question} [y/N] `);
-  const lines = createInterface({ input });
-  const { value = '' } = input.readableEnded ? {} : await lines[Symbol.asyncIterator]().next();
+  const lines = createInterface({ input, signal });
+  const { value } = input.readableEnded ? {} : await lines[Symbol.asyncIterator]().next();
   lines.close();
-  return /^y(?:es)?$/i.test(value.trim());
+  return value === undefined ? undefined : yes.test(value.trim());
 }

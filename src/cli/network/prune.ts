@@ -1,8 +1,8 @@
-import { createInterface } from 'node:readline/promises';
 import { encodeFilters, filterFlag } from '../base/client/filter.js';
 import type { CommandSpec } from '../base/command-line/command.js';
 import { booleanFlag } from '../base/command-line/flag.js';
 import type { CommandContext } from '../base/context.js';
+import { askYesOrNo } from '../base/prompt.js';
 
 const force = booleanFlag('force', 'Do not prompt for confirmation', { short: 'f' });
 
@@ -19,9 +19,7 @@ export const networkPrune: CommandSpec = {
   },
 };
 
-async function isConfirmed(context: CommandContext): Promise<boolean> {
+function isConfirmed(context: CommandContext) {
   context.out.write('WARNING! This will remove all custom networks not used by at least one container.\n');
-  context.out.write('Are you sure you want to continue? [y/N] ');
-  for await (const line of createInterface({ input: context.input })) return line.trim().toLowerCase() === 'y';
-  return false;
+  return askYesOrNo(context.input, context.out, 'Are you sure you want to continue?', { yes: /^y$/i }); // as Docker
 }

@@ -1,10 +1,9 @@
-import { createInterface } from 'node:readline';
 import type { CommandContext } from '../../../cli/base/context.js';
 import { CliError } from '../../../cli/base/errors.js';
 import { interruptible } from '../../../cli/base/interrupt.js';
 import { parseTemplate } from '../../../cli/base/output/list-format.js';
 import { alignTable, oneLine } from '../../../cli/base/output/table.js';
-import { isTerminal } from '../../../cli/base/prompt.js';
+import { askYesOrNo, isTerminal } from '../../../cli/base/prompt.js';
 import { countOf } from '../../../model/wording.js';
 import { UpgradeDriver, type UpgradeOutcome, type UpgradeUser } from '../run/driver.js';
 import type { InstallSettings, UpgradeMeans } from '../run/means.js';
@@ -88,15 +87,9 @@ function upgradePlanText({ Nodes }: UpgradePlan, { Version, Build }: UpgradeTarg
 async function askForLastManager({ input, err }: Terminal, { Name }: PlannedNode, signal: AbortSignal) {
   if (!isTerminal(input)) return false;
   err.write(`${oneLine(Name)} is the last manager. After it new features work, and no manager can go back.\n`);
-  err.write('Upgrade it? [y/N] ');
-  const lines = createInterface({ input, signal });
-  try {
-    for await (const line of lines) return /^y(?:es)?$/i.test(line.trim());
-    err.write('\n');
-    return false;
-  } finally {
-    lines.close();
-  }
+  const isConfirmed = await askYesOrNo(input, err, 'Upgrade it?', { signal });
+  if (isConfirmed === undefined) err.write('\n');
+  return isConfirmed ?? false;
 }
 
 /** Why not all nodes run the version, and what to do; undefined if they do. */

@@ -1,4 +1,3 @@
-import { createInterface } from 'node:readline/promises';
 import { objectPath } from '../../../../cli/base/client/client.js';
 import type { CommandSpec } from '../../../../cli/base/command-line/command.js';
 import { booleanFlag, textFlag } from '../../../../cli/base/command-line/flag.js';
@@ -8,6 +7,7 @@ import { dryRunFlag, dryRunQuery } from '../../../../cli/base/output/dry-run.js'
 import { createProgressLines, silentLines } from '../../../../cli/base/output/progress-lines.js';
 import { formatBytes } from '../../../../cli/base/output/units.js';
 import { printWarnings } from '../../../../cli/base/output/warnings.js';
+import { askYesOrNo } from '../../../../cli/base/prompt.js';
 import type { ApiType } from '../../../../model/encoding/api-type.js';
 import { joinedNames } from '../../../../model/text.js';
 import type { VolumeRestore } from '../../../../model/types.js';
@@ -93,10 +93,9 @@ function planText({ clock }: CommandContext, { Move = {}, Snapshot = {} }: Resto
 
 async function confirm(context: CommandContext, plan: Restore): Promise<void> {
   const names = joinedNames(plan.Replaces ?? [], 'and');
-  context.err.write(`${planText(context, plan, false)}\nReplace the data of ${names}? [y/N] `);
-  for await (const line of createInterface({ input: context.input })) {
-    if (/^y(?:es)?$/i.test(line.trim())) return;
-    throw new CliError('Nothing was restored.');
-  }
+  context.err.write(`${planText(context, plan, false)}\n`);
+  const isConfirmed = await askYesOrNo(context.input, context.err, `Replace the data of ${names}?`);
+  if (isConfirmed) return;
+  if (isConfirmed === false) throw new CliError('Nothing was restored.');
   throw new CliError(`\nNothing was restored: add --force to replace the data, or --as NAME to keep it in use.`);
 }
