@@ -5,7 +5,7 @@ import { managedDirectoriesOf, volumeDirectoriesLabel } from '../../../model/vol
 import type { View } from '../../../store/view.js';
 
 /** The path that an admin's label gives a directory's name. A stack has only the directories of its own services. */
-function labelledDirectory(view: View, name: string, stack = ''): string | undefined {
+export function labelledDirectory(view: View, name: string, stack = ''): string | undefined {
   return [...view.list('Service')]
     .filter((service) => stack === '' || stackOf(service) === stack)
     .flatMap(({ Spec }) => managedDirectoriesOf(Spec?.Labels))

@@ -3,6 +3,7 @@ import type { Random } from '../../../model/random.js';
 import type { LostDataInfo, Recovery, RecoveryInfo } from '../../../model/types.js';
 import type { View } from '../../../store/view.js';
 import { shortSnapshotID } from '../backups/labels.js';
+import { labelledDirectory } from '../mounts/aliased-volumes.js';
 import { nextStep } from './controller.js';
 import { restoreProgress } from './progress.js';
 import { heldServiceProblems } from './status.js';
@@ -13,12 +14,11 @@ export function describeRecovery(view: View, recovery: Recovery, now: number, ra
   for (const data of recovery.Data) {
     const { Name: From, Replacement } = Nodes.find(({ ID }) => ID === data.NodeID)!;
     const change = view.get('VolumeChange', data.ChangeID);
+    const Volumes = data.Volumes.map((name) => labelledDirectory(view, name) ?? name);
     // Replicas whose volumes have one name cannot share a machine.
-    const isTaken = Data.some(
-      ({ To, Volumes }) => To === Replacement && Volumes.some((name) => data.Volumes.includes(name)),
-    );
+    const isTaken = Data.some((one) => one.To === Replacement && one.Volumes.some((name) => Volumes.includes(name)));
     const To = change ? nodeNameByID(view, change.ToNodeID) : isTaken ? 'another machine' : Replacement;
-    Data.push({ ...data, ...restoreProgress(view, recovery, data, now, random), From, To });
+    Data.push({ ...data, ...restoreProgress(view, recovery, data, now, random), Volumes, From, To });
   }
   const isBusy =
     Data.some((one) => one.State === 'waiting' || one.State === 'restoring') || Nodes.some((one) => !one.IsReplaced);

@@ -1,5 +1,6 @@
 // What a restore needs of this machine's engine before there is a cluster.
 
+import { readdir } from 'node:fs/promises';
 import type { Api } from '../../../api/http/request-context.js';
 import { registryDigest } from '../../../api/services/image-lookup.js';
 import { repositoryOf } from '../../../model/service/image-name.js';
@@ -49,8 +50,16 @@ export async function findMissingImages(api: Api, view: View): Promise<string[]>
 export async function findExistingVolumes({ backend }: Api, { Data }: RecoveryInfo): Promise<string[]> {
   const { engine, hostname } = backend.machine!;
   const names = Data.flatMap(({ To, Volumes }) => (To === hostname ? Volumes : []));
-  return (await new CopyVolumes(new EngineCalls(engine)).findAll(names)).map(
-    ({ Name }) =>
-      `this machine has a volume ${Name} already, which is not overwritten. If nothing needs it: docker volume rm ${Name}`,
-  );
+  const volumes = new CopyVolumes(new EngineCalls(engine));
+  const warnings = names.map(async (name) => {
+    if (!name.startsWith('/'))
+      return (await volumes.find(name))
+        ? `this machine has a volume ${name} already, which is not overwritten. If nothing needs it: docker volume rm ${name}`
+        : [];
+    // Not through the engine, which would create it. A daemon that cannot see it leaves this to the restore.
+    return (await readdir(name).catch(() => [])).some((entry) => entry !== 'lost+found')
+      ? `this machine has data in ${name} already, which is not overwritten. To restore a backup there, move that data away`
+      : [];
+  });
+  return (await Promise.all(warnings)).flat();
 }

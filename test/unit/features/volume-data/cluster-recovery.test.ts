@@ -1,10 +1,16 @@
 import assert from 'node:assert/strict';
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import type { Api } from '../../../../src/api/http/request-context.js';
 import { accessTo } from '../../../../src/features/volume-data/backups/access.js';
 import { clusterRepository } from '../../../../src/features/volume-data/backups/settings.js';
 import { passphraseOf, stateName } from '../../../../src/features/volume-data/backups/state-snapshots.js';
 import { createVolumeDataController } from '../../../../src/features/volume-data/controller.js';
+import { MountController } from '../../../../src/features/volume-data/mounts/controller.js';
 import { recoveryController } from '../../../../src/features/volume-data/recovery/controller.js';
 import { describeRecovery } from '../../../../src/features/volume-data/recovery/describe-recovery.js';
+import { findExistingVolumes } from '../../../../src/features/volume-data/recovery/local-engine.js';
 import { resumedRecovery } from '../../../../src/features/volume-data/recovery/plan-recovery.js';
 import {
   prepareRecovery,
@@ -209,6 +215,24 @@ describe('the restore of a cluster from its repository', () => {
     cluster.update('uploads', (spec) => (spec.Labels = { 'shoal.recovery.hold': 'off' }));
     cluster.settleNow();
     assert.deepEqual([places(), cluster.recovery.IsFinished], [['new1', 'new1', 'new1'], true]);
+  });
+
+  it('shows a host directory by its path, and announces data that this machine has there', async () => {
+    const path = mkdtempSync(join(tmpdir(), 'shoal-notes-'));
+    try {
+      const mount = { Type: 'bind', Source: path, Target: '/data' };
+      cluster.deploy('notes', { mount, Labels: { 'shoal.volume.directories': path } });
+      cluster.apply(new MountController().plan(cluster.store, cluster.now, cluster.random).transactions[0]!);
+      await cluster.recover();
+      assert.deepEqual(cluster.info.Data[0]?.Volumes, [path]);
+      const warnings = () => findExistingVolumes({ backend: { machine: { hostname: 'new1' } } } as Api, cluster.info);
+      mkdirSync(join(path, 'lost+found'));
+      assert.deepEqual(await warnings(), []);
+      writeFileSync(join(path, 'notes.db'), '');
+      assert.match((await warnings()).join(), /has data in \S+shoal-notes-\w+ already/);
+    } finally {
+      rmSync(path, { recursive: true });
+    }
   });
 
   it('names the volumes of global services, which have no backups', async () => {
