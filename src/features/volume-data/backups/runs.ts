@@ -1,9 +1,9 @@
 import { closedVolumes, holdsTasks, isUnderWay } from '../../../manager/volumes/changes.js';
+import { waitsOnLoss } from '../../../manager/volumes/lost-data.js';
 import { hasRun } from '../../../manager/volumes/replica-data.js';
 import { namedVolumesOf } from '../../../manager/volumes/task-volumes.js';
 import { unconfirmedExclusion } from '../../../manager/volumes/volume-checks.js';
 import { complete } from '../../../model/encoding/codec.js';
-import { isEnabled } from '../../../model/feature-level.js';
 import { clusterSetting } from '../../../model/labels/cluster-setting.js';
 import { nodeNameByID } from '../../../model/node/node-names.js';
 import { isRehearsal } from '../../../model/recovery.js';
@@ -102,8 +102,8 @@ export function startRun(
   if (onNode.some(({ Backup }) => !hasLimit || Backup?.Series === Series) || !isDue(nextTurn_ms(onNode, now)))
     return awaiting(`another backup on ${nodeNameByID(view, NodeID)}`);
   const hasHadOne = hasHadBackups(record, Repository?.Location ?? '');
-  const isJudged = !tooOld && isEnabled('volume-recovery', view.cluster());
-  const hasMovedAway = isJudged && hasHadOne && isFolder(record.Location) && record.LastGood!.NodeID !== NodeID;
+  const mayFollow = !tooOld && waitsOnLoss(view); // otherwise a missing repository fails the backup, as in 0.3.0
+  const hasMovedAway = mayFollow && hasHadOne && isFolder(record.Location) && record.LastGood!.NodeID !== NodeID;
   const ExpectsRepository = hasHadOne && !hasMovedAway;
   // Two that create one repository at once would damage it: restic has no lock for that.
   const mayCreateIt = (work: VolumeWork) =>

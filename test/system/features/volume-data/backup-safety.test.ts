@@ -3,6 +3,7 @@ import { spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync, mkdtempSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
+import { backupsBeforeChange } from '../../../../src/features/volume-data/backups/before-change.js';
 import { verificationLabels } from '../../../../src/features/volume-data/backups/verification/labels.js';
 import { trimCaches } from '../../../../src/features/volume-data/restic/program/cache.js';
 import { updateIfUnchanged } from '../../../../src/manager/replicated-store/optimistic-updates.js';
@@ -144,6 +145,7 @@ describe('backup runs', () => {
   });
 
   it('continue their history after a move, which warns of a repository in a directory', async () => {
+    await api.shoal('swarm update --volume-on-loss wait');
     await begin({ repository: '/srv/backups' });
     const history = api.works[0]!.Backup!.Histories.shop_data;
     api.reportBackup();
@@ -155,6 +157,36 @@ describe('backup runs', () => {
     const { ExpectsRepository, FormerNode } = api.works[0]!.Backup!;
     const { HistoryStartedAt } = api.backend.view.volumeOn('n3', 'shop_data')!;
     assert.deepEqual([HistoryStartedAt, ExpectsRepository, FormerNode], [history, false, 'node2']);
+  });
+
+  it('create no repository after a move in an upgraded cluster', async () => {
+    await begin({ repository: '/srv/backups' });
+    api.reportBackup();
+    assert.match((await api.shoal('volume move -d shop_data node3')).err, /the next backup fails/);
+    api.fill();
+    api.complete();
+    api.leadAtNextTime();
+    assert.equal(api.works[0]!.Backup!.ExpectsRepository, true);
+  });
+
+  it('whose dump looks wrong hold up an image update only in a new cluster', async () => {
+    await begin({ command: 'dump' });
+    api.reportBackup({ Snapshots: [{ ID: 'b2', Suspicion: 'it had errors' }] });
+    const [{ view }, times] = [api.backend, { from_ms: api.now, now_ms: api.now, retry_ms: 1 }];
+    const awaited = () => backupsBeforeChange(view, view.byName('Service', 'shop_db')!, times);
+    assert.equal(awaited(), undefined);
+    api.commit(updateIfUnchanged('Cluster', { ...view.cluster(), InitialFeatureLevel: 5 }));
+    assert.equal(awaited()?.failure, 'it had errors');
+  });
+
+  it('on a schedule have their removals named by the list of snapshots', async () => {
+    await begin();
+    api.reportBackup({ Expired: [{ ID: 'c3', Time: '2030-01-01T03:00:00Z', IsRemoved: true }, { ID: 'd4' }] });
+    const { out, err } = await api.shoal('volume backups -q shop_data');
+    assert.deepEqual(
+      [out, err],
+      ['', 'retention removed snapshot c3 (2030-01-01T03:00:00Z) after the last good backup of shop_db.1\n'],
+    );
   });
 
   it('have a time limit and spare recent snapshots only in a new cluster', async () => {

@@ -14,6 +14,7 @@ import { nodeObstacle } from '../../changes/obstacles.js';
 import { volumeNameFor } from '../../mounts/resolve-names.js';
 import { hasWorkEnded } from '../../work/states.js';
 import { listing_ms_max } from '../controller.js';
+import { snapshotTitle } from '../suspect-snapshots.js';
 import {
   currentVolumes,
   givenRepository,
@@ -38,11 +39,13 @@ export async function listSnapshots(api: Api, context: RequestContext): Promise<
   const volume = volumes.find(({ NodeID }) => NodeID === wanted?.ID) ?? volumes[0];
   const opened = givenRepository(context.caller, view, body) ?? labelledRepository(context.caller, view, name, volume);
   const node = wanted ?? readerOf(api, view, opened.repository, volume);
-  sendJSON(
-    context,
-    200,
-    toJSON('BackupSnapshotList', await readSnapshots(api, context, opened, node, { name, id: '' })),
-  );
+  const list = await readSnapshots(api, context, opened, node, { name, id: '' });
+  for (const { ID, Volumes, LastGood: run } of view.list('VolumeBackup')) {
+    if (run?.Repository?.Location !== opened.repository.Location || (name && !Volumes.includes(name))) continue;
+    for (const one of run.Expired.filter(({ IsRemoved }) => IsRemoved))
+      list.Warnings.push(`retention removed snapshot ${snapshotTitle(one)} after the last good backup of ${ID}`);
+  }
+  sendJSON(context, 200, toJSON('BackupSnapshotList', list));
 }
 
 /** A node that is up: that of the volume, or one that has written to the repository, as a folder is on one node only; else this one, else any. */
