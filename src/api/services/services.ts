@@ -33,7 +33,7 @@ import {
   requireManager,
   versionParameter,
 } from '../http/request-context.js';
-import { sendEmpty, sendJSON, sendJSONList } from '../http/response.js';
+import { sendJSON, sendJSONList, sendWarnings } from '../http/response.js';
 import type { Route } from '../http/router.js';
 import { isDryRun, sendDryRun, specChanges } from '../objects/dry-run.js';
 import { outOfSequenceError, propose } from '../objects/propose.js';
@@ -196,7 +196,8 @@ function shownService(api: Api, view: View, stored: Service): Service {
 
 async function remove(api: Api, context: RequestContext): Promise<void> {
   const manager = requireManager(api);
-  const service = resolveReference(await manager.read(), 'Service', context.params.id!);
+  const view = await manager.read();
+  const service = resolveReference(view, 'Service', context.params.id!);
   const version = context.query.has('version') ? versionParameter(context, 'service') : undefined;
   if (version !== undefined && service.Version?.Index !== version) throw outOfSequenceError();
   const operation: OperationInit = {
@@ -205,9 +206,10 @@ async function remove(api: Api, context: RequestContext): Promise<void> {
     ID: service.ID,
     ...(version !== undefined && { ExpectedVersion: version }),
   };
-  if (isDryRun(context)) return sendDryRun(api, context, manager, [operation]);
+  const warnings = serviceRules.flatMap((one) => one.removalWarnings?.(service, view) ?? []);
+  if (isDryRun(context)) return sendDryRun(api, context, manager, [operation], [], warnings);
   await propose(api, manager, [operation]);
-  sendEmpty(context, 200);
+  sendWarnings(context, warnings);
 }
 
 /** Compares with defaults filled in on both sides, so that an explicit default is not shown as a change. */

@@ -3,6 +3,7 @@ import { objectPath } from '../base/client/client.js';
 import type { CommandSpec } from '../base/command-line/command.js';
 import { forEachReference } from '../base/errors.js';
 import { dryRunFlag, dryRunQuery, printPreview } from '../base/output/dry-run.js';
+import { printWarnings } from '../base/output/warnings.js';
 
 export const serviceRm: CommandSpec = {
   usage: 'SERVICE [SERVICE...]',
@@ -14,7 +15,7 @@ export const serviceRm: CommandSpec = {
         const preview = await context.client.delete<Preview>(objectPath('services', reference), { query: dryRunQuery });
         return printPreview(context, preview, dryRun);
       }
-      await context.client.delete(objectPath('services', reference));
+      printWarnings(context, await context.client.delete(objectPath('services', reference)));
       context.out.write(`${reference}\n`);
     });
   },

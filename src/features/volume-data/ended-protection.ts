@@ -1,6 +1,8 @@
 import { isDeepStrictEqual } from 'node:util';
+import { hasOtherMountAt } from '../../manager/volumes/implicit-mounts.js';
 import { localVolumesOf } from '../../model/service/local-volumes.js';
 import type { Service } from '../../model/types.js';
+import { parseAnonymousName } from '../../model/volume/aliases.js';
 import { managedDirectoriesOf, volumeDirectoriesLabel } from '../../model/volume/directories.js';
 import type { View } from '../../store/view.js';
 import { backupLabels, manual } from './backups/labels.js';
@@ -21,6 +23,15 @@ export function endedProtectionWarnings(after: Service, before: Service, view: V
   ];
 }
 
+export function removalWarnings(service: Service, view: View): string[] {
+  const name = service.Spec?.Name;
+  const backup = [...view.list('VolumeBackup')].find(({ ServiceName, Location }) => ServiceName === name && Location);
+  return [
+    ...(backup ? [`this change ends the backups of ${name} to ${backup.Location}; its snapshots stay`] : []),
+    ...(copiesAskedBy(service) > 0 ? [`this change ends the standby copies of ${name}`] : []),
+  ];
+}
+
 function endedProtection(view: View, before: Service, after: Service): string[] {
   const { times, repository, command } = backupLabels;
   const [had, has] = [before, after].map(({ Spec }) => backupLabelsOf(view, Spec));
@@ -36,11 +47,15 @@ function endedProtection(view: View, before: Service, after: Service): string[] 
   if (copiesAskedBy(before) > 0 && copiesAskedBy(after) === 0)
     ended.push(`the standby copies of ${name} (label ${volumeDataLabels.copies})`);
   if (!had && copiesAskedBy(before) === 0) return ended;
-  const dropped = dataOf(before).filter((one) => !dataOf(after).includes(one));
+  const dropped = dataOf(view, before).filter((one) => !dataOf(view, after).includes(one));
   return [...ended, ...dropped.map((one) => `all backups and copies of ${one} for ${name}`)];
 }
 
-function dataOf({ Spec }: Service): string[] {
+function dataOf(view: View, { Spec }: Service): string[] {
   const directories = managedDirectoriesOf(Spec?.Labels).map((path) => `${path} (label ${volumeDirectoriesLabel})`);
-  return [...localVolumesOf(Spec?.TaskTemplate ?? null), ...directories];
+  const anonymous = [...view.list('VolumeLocation')]
+    .flatMap(({ Volume, ServiceName }) => (ServiceName === Spec?.Name && parseAnonymousName(Volume)?.target) || [])
+    .filter((target) => !hasOtherMountAt(Spec?.TaskTemplate, target))
+    .map((target) => `the anonymous volume at ${target}`);
+  return [...localVolumesOf(Spec?.TaskTemplate ?? null), ...directories, ...new Set(anonymous)];
 }

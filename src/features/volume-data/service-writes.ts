@@ -2,16 +2,14 @@ import type { ServiceRules } from '../../manager/services/service-rules.js';
 import { isUnderWay } from '../../manager/volumes/changes.js';
 import { nodeNameByID } from '../../model/node/node-names.js';
 import { reason } from '../../model/reasons/reasons.js';
-import { localVolumesOf } from '../../model/service/local-volumes.js';
 import { isFinal } from '../../model/task/task-states.js';
 import { volumeNamesOf } from '../../model/volume/copies.js';
-import { managedDirectoriesOf } from '../../model/volume/directories.js';
 import { messageOfChange } from './api/describe-move.js';
 import { backupLabels } from './backups/labels.js';
 import { backupLabelsOf } from './backups/settings.js';
 import { shellWarnings } from './backups/shell-syntax.js';
 import { replicaName } from './changes/group.js';
-import { endedProtectionWarnings } from './ended-protection.js';
+import { endedProtectionWarnings, removalWarnings } from './ended-protection.js';
 import { dumpWarnings, leftOutOfSpec } from './mounts/left-out.js';
 import { requireSeparateDirectories } from './mounts/separate-directories.js';
 import { wordsOf } from './move-words.js';
@@ -22,10 +20,14 @@ export const volumeDataRules: ServiceRules = {
   specWarnings(spec, view) {
     if (backupLabelsOf(view, spec) === undefined) return [];
     const command = spec.Labels[backupLabels.command.name];
-    const dumped = command ? [...localVolumesOf(spec.TaskTemplate), ...managedDirectoriesOf(spec.Labels)] : [];
-    return [...leftOutOfSpec(view, 'the backup', spec), ...dumpWarnings(spec.Name, dumped), ...shellWarnings(command)];
+    return [
+      ...leftOutOfSpec(view, 'the backup', spec),
+      ...(command ? dumpWarnings(view, spec) : []),
+      ...shellWarnings(command),
+    ];
   },
   lossWarnings: endedProtectionWarnings,
+  removalWarnings,
   shownTask(task, view) {
     if (task.Status === null || isFinal(task.Status.State)) return task;
     for (const change of view.list('VolumeChange')) {

@@ -26,6 +26,8 @@ export interface ServiceRules {
   warnings?(after: Service, before: Service, given: ServiceSpec): string[];
   /** What the service loses by an update or rollback, for the response. */
   lossWarnings?(after: Service, before: Service, view: View): string[];
+  /** What ends with the service, for the response to its removal. */
+  removalWarnings?(service: Service, view: View): string[];
   /** Docker refuses to change the mode of a service. */
   allowsOtherMode?(before: ServiceSpec | null, after: ServiceSpec): boolean;
   /** The service as clients get it. */

@@ -4,6 +4,7 @@ import type { CommandSpec } from '../../../cli/base/command-line/command.js';
 import { booleanFlag } from '../../../cli/base/command-line/flag.js';
 import type { CommandContext } from '../../../cli/base/context.js';
 import { CliError } from '../../../cli/base/errors.js';
+import { printWarnings } from '../../../cli/base/output/warnings.js';
 import { checkStackName, stackFilter } from '../../../compose/names.js';
 import type { Config, Secret, Service, Task } from '../../../model/api-types.js';
 import { getStackConfigs, getStackNetworks, getStackSecrets, getStackServices } from './apply/stack-objects.js';
@@ -59,7 +60,7 @@ async function removeAll(
   for (const [id, name] of [...things].sort(([, a], [, b]) => (a < b ? -1 : 1))) {
     context.out.write(`Removing ${kind} ${name}\n`);
     try {
-      await context.client.delete(objectPath(`${kind}s`, id));
+      printWarnings(context, await context.client.delete(objectPath(`${kind}s`, id)));
     } catch (thrown) {
       if (!(thrown instanceof CliError)) throw thrown;
       context.err.write(`Failed to remove ${kind} ${id}: ${thrown.message}\n`);

@@ -41,8 +41,9 @@ export function withFileIDs(view: View, service: StackService): WantedService {
 }
 
 export async function removalStep(rehearsal: Rehearsal, { ID, Spec, Version }: Service): Promise<DeployStep> {
-  await answerInner(rehearsal, 'DELETE', `/services/${ID}`, { query: { version: String(Version?.Index) } });
-  return complete('DeployStep', { Kind: 'service', Name: Spec?.Name, Action: 'remove', ID });
+  const query = { version: String(Version?.Index) };
+  const Warnings = await answerInner(rehearsal, 'DELETE', `/services/${ID}`, { query });
+  return complete('DeployStep', { Kind: 'service', Name: Spec?.Name, Action: 'remove', ID, Warnings });
 }
 
 export async function serviceStep(

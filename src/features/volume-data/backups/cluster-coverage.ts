@@ -1,31 +1,31 @@
-// What the cluster's backup setting leaves out.
+// What the cluster's backup setting and dump commands leave out.
 
 import { serviceProblem } from '../../../manager/status/judgement.js';
 import { tracksData } from '../../../manager/volumes/implicit-mounts.js';
-import { volumePlacementOf } from '../../../model/service/local-volumes.js';
+import { waitsOnLoss } from '../../../manager/volumes/lost-data.js';
 import { isGlobal } from '../../../model/service/service-mode.js';
 import { quoteShellWord } from '../../../model/shell-words.js';
 import type { Problem } from '../../../model/status/report.js';
 import type { Service, ServiceSpec } from '../../../model/types.js';
 import { isDataPath, managedDirectoriesOf } from '../../../model/volume/directories.js';
 import type { View } from '../../../store/view.js';
-import { leftOutOfSpec, leftOutWarnings, unmanagedMounts } from '../mounts/left-out.js';
+import { dumpWarnings, leftOutOfSpec, leftOutWarnings, unmanagedMounts } from '../mounts/left-out.js';
 import { clusterBackupLabels } from './cluster-labels.js';
 import { backupLabels, inherited, optedOut } from './labels.js';
-import { isCoveredImplicitly } from './settings.js';
+import { backupLabelsOf, isCoveredImplicitly } from './settings.js';
 
 /** The writable mounts that no backup has, of services that have not opted out. */
 export const leftOutOfClusterBackups = (view: View): string[] =>
   [...view.list('Service')].flatMap((service) => leftOutOfService(view, service));
 
-function leftOutOfService(view: View, { Spec }: Service): string[] {
+function leftOutOfService(view: View, service: Service): string[] {
+  const { Spec } = service;
   if (!Spec || backupLabels.times.read(Spec.Labels) === optedOut) return [];
-  if (!isGlobal(Spec.Mode) && volumePlacementOf(Spec.Labels) !== 'ignore')
-    return leftOutOfSpec(view, 'the backup', Spec);
+  if (tracksData(service)) return leftOutOfSpec(view, 'the backup', Spec);
   return leftOutWarnings(view, 'the backup', [{ ServiceName: Spec.Name, Slot: isGlobal(Spec.Mode) ? 0 : 1 }], []);
 }
 
-/** For services that rely on the setting, and have data that it leaves out. */
+/** For services that rely on the setting or on a dump, and have data that it leaves out. */
 export function coverageProblems(view: View): Problem[] {
   const isSet = clusterBackupLabels.times.read(view.cluster()?.Spec?.Labels) !== undefined;
   const covered = new Set([...view.list('VolumeBackup')].map(({ Location, ServiceName }) => Location && ServiceName));
@@ -34,7 +34,7 @@ export function coverageProblems(view: View): Problem[] {
     const problem = (Details: string, Remedy: string, Command = '') =>
       serviceProblem('volume-backup-missing', service, {
         Severity: 'warning',
-        Message: `${Name} is ${isSet && covered.has(Name) ? 'only partly' : 'not'} backed up`,
+        Message: `${Name} is ${covered.has(Name) && backupLabelsOf(view, service.Spec) ? 'only partly' : 'not'} backed up`,
         Details,
         Remedy,
         Command,
@@ -44,12 +44,21 @@ export function coverageProblems(view: View): Problem[] {
         `It has the label ${backupLabels.times}=${inherited}, but the cluster has no backup setting`,
         'Set one: see --backup in "shoal swarm update --help".',
       );
+    const hasDumps = covered.has(Name) && backupLabels.command.read(Labels) && (isSet || waitsOnLoss(view));
+    const [notDumped] = hasDumps ? dumpWarnings(view, service.Spec!) : [];
+    if (notDumped)
+      return problem(
+        notDumped,
+        `Include them in the command's output, or back up files instead. List the mount paths that the output covers, or that need no backup, in the label ${backupLabels.covers}.`,
+      );
     const leftOut =
       isSet && (!covered.has(Name) || isCoveredImplicitly(service.Spec)) ? leftOutOfService(view, service) : [];
     if (leftOut.length === 0) return [];
     const label = `${backupLabels.times}=${covered.has(Name) ? inherited : optedOut}`;
-    const Remedy = `If that needs no backup, give the service the label ${label}. Directories can be included, single files cannot.`;
-    return problem(leftOut.join('; '), Remedy, tracksData(service) ? includeCommand(view, service.Spec!) : '');
+    const [how, command] = tracksData(service)
+      ? ['Directories can be included, single files cannot.', includeCommand(view, service.Spec!)]
+      : ['Backups need a replicated service without --volume-placement ignore.', ''];
+    return problem(leftOut.join('; '), `If that needs no backup, give the service the label ${label}. ${how}`, command);
   });
 }
 

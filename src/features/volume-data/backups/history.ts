@@ -5,7 +5,7 @@ import type { BackupSnapshot, OperationInit, Volume, VolumeChange } from '../../
 import type { View } from '../../../store/view.js';
 import { isDisposable } from '../mounts/writable-mounts.js';
 
-export const historyOf = ({ HistoryStartedAt, CreatedAt }: Volume): string => HistoryStartedAt || CreatedAt;
+const historyOf = ({ HistoryStartedAt, CreatedAt }: Volume): string => HistoryStartedAt || CreatedAt;
 
 /** By name. Anonymous volumes have none where each new task gets new ones. */
 export function historiesOf(view: View, nodeID: string, names: readonly string[]): Record<string, string> {

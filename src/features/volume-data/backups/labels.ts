@@ -101,6 +101,12 @@ export const backupLabels = {
     example: 'pg_dump -U postgres -Fc app',
     main,
   }),
+  covers: labelRow(`${main}.covers`, matching(/^\/[^,]*(?:,\/[^,]*)*$/, 'absolute paths, separated by commas'), {
+    help: "Mount paths whose data is in the backup command's output, or needs no backup, separated by commas",
+    example: '/data,/wal',
+    guide: 'data.md',
+    level: 5,
+  }),
   timezone: labelRow(`${main}.timezone`, parseTimezone, {
     flag: 'volume-backup-timezone',
     help: 'Time zone of the times of backups, such as "Europe/Berlin"',

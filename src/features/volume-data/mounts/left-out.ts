@@ -1,11 +1,19 @@
 import { supportsAliases } from '../../../manager/volumes/implicit-mounts.js';
 import { complete } from '../../../model/encoding/codec.js';
+import { volumePlacementLabel, volumePlacementOf } from '../../../model/service/local-volumes.js';
+import { isGlobal } from '../../../model/service/service-mode.js';
 import { isDesiredUp } from '../../../model/task/task-states.js';
 import { joinedNames } from '../../../model/text.js';
 import type { ServiceSpec, Task, VolumeUse } from '../../../model/types.js';
-import { directoryVolumeName, isImplicitName, parseAnonymousName } from '../../../model/volume/aliases.js';
-import { isPathWithin, managedDirectoriesOf, volumeDirectoriesLabel } from '../../../model/volume/directories.js';
+import { directoryVolumeName, isImplicitName } from '../../../model/volume/aliases.js';
+import {
+  cleanPath,
+  isPathWithin,
+  managedDirectoriesOf,
+  volumeDirectoriesLabel,
+} from '../../../model/volume/directories.js';
 import type { View } from '../../../store/view.js';
+import { backupLabels } from '../backups/labels.js';
 import { groupsOn, replicaName } from '../changes/group.js';
 import { latestTasksOf, stableNameOf, type WritableMount, writableMountsOf } from './writable-mounts.js';
 
@@ -53,12 +61,19 @@ export function unmanagedMounts(view: View, spec: ServiceSpec): WritableMount[] 
 export const leftOutOfSpec = (view: View, operation: string, spec: ServiceSpec): string[] =>
   unmanagedMounts(view, spec).map((mount) => warningOf(operation, spec, mount));
 
-/** A dump stands for the data of one volume, but hardly for that of several. */
-export function dumpWarnings(serviceName: string, volumes: readonly string[]): string[] {
-  const names = volumes.filter((name) => !parseAnonymousName(name));
-  if (names.length < 2) return [];
+/** A dump stands for the data of one mount, but hardly for that of several. Only a `task` that has run has anonymous volumes. */
+export function dumpWarnings(view: View, spec: ServiceSpec, task = futureTask(spec, 1)): string[] {
+  const mounts = writableMountsOf(view, task).filter(
+    (one, _, all) =>
+      one.kind !== 'anonymous' || !all.some((other) => other !== one && isPathWithin(one.target, other.target)),
+  );
+  const covered = backupLabels.covers.read(spec.Labels)?.split(',').map(cleanPath);
+  const names = mounts
+    .filter(({ target }) => !covered?.includes(target))
+    .map(({ kind, source, target }) => `${kind === 'anonymous' ? 'an anonymous volume' : source} at ${target}`);
+  if (mounts.length < 2 || names.length === 0) return [];
   return [
-    `the backup of ${serviceName} has only the output of its command, and leaves out the files of ${joinedNames(names, 'and')}`,
+    `the backup of ${spec.Name} has only the output of its command, and leaves out the files of ${joinedNames(names, 'and')}`,
   ];
 }
 
@@ -80,16 +95,21 @@ export function futureTask({ Name, Labels, TaskTemplate }: ServiceSpec, Slot: nu
 
 function warningOf(
   operation: string,
-  { Name, Labels }: Pick<ServiceSpec, 'Name' | 'Labels'>,
+  { Name, Labels, Mode }: Pick<ServiceSpec, 'Name' | 'Labels'> & Partial<ServiceSpec>,
   { kind, source, target }: WritableMount,
 ): string {
   const isManaged = managedDirectoriesOf(Labels).some((path) => isPathWithin(source, path));
-  const advice = isManaged ? '' : `; an admin can include a directory with the label ${volumeDirectoriesLabel}`;
+  const why = isGlobal(Mode)
+    ? ' (a global service)'
+    : volumePlacementOf(Labels) === 'ignore'
+      ? ` (${volumePlacementLabel}=ignore)`
+      : '';
+  const advice = isManaged || why ? '' : `; an admin can include a directory with the label ${volumeDirectoriesLabel}`;
   const what = {
     named: `the volume ${source}`,
     anonymous: 'an anonymous volume',
     directory: `the host path ${source}${advice}`,
     driver: `the volume ${source}, which has a driver or options`,
   };
-  return `${operation} leaves out ${target} of ${Name}: ${what[kind]}`;
+  return `${operation} leaves out ${target} of ${Name}: ${what[kind]}${why}`;
 }

@@ -114,6 +114,27 @@ describe("the cluster's backup setting", () => {
     assert.match(await status(), /shop_db is not backed up.*no backup setting/s);
   });
 
+  it('names the volumes whose place Shoal does not track, with the reason, until their services opt out', async () => {
+    await api.addService('agent', '', 'spool', [], { Mode: { Global: {} } });
+    await api.addService('cache', '', 'pages', [], { Labels: { 'shoal.volume.placement': 'ignore' } });
+    const outputs = async (keep: string) => [
+      (await api.shoal(`swarm update --backup-keep ${keep}`)).err,
+      (await api.call('POST', '/shoal/volume-backups')).text,
+      (await api.shoal('status')).out,
+    ];
+    for (const output of await outputs('last=1'))
+      for (const named of [/agent: the volume spool \(a global service/, /cache: the volume pages \(\S+=ignore/])
+        assert.match(output, named);
+    for (const name of ['agent', 'cache']) await api.label({ 'shoal.volume.backup': 'off' }, name);
+    assert.doesNotMatch((await outputs('last=2')).join(), /leaves out/);
+  });
+
+  it('is mentioned by the removal of a service only if that has data', async () => {
+    await api.shoal('service create -d --no-resolve-image --name web web');
+    api.lead();
+    assert.match((await api.shoal('service rm web shop_db')).err, /^this change ends the backups of shop_db .*\n$/);
+  });
+
   it('backs up the state although the labels of one service cannot be used', async () => {
     await api.label(backupLabelsOf({ password: 'none' }));
     const { Backups } = (await api.call('POST', '/shoal/volume-backups')).body;

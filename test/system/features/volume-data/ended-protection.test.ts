@@ -1,7 +1,9 @@
 import assert from 'node:assert/strict';
+import { dryRunQuery } from '../../../../src/cli/base/output/dry-run.js';
 import { endedBackupsStatus } from '../../../../src/features/volume-data/backups/ended-backups.js';
 import { backupsStatus } from '../../../../src/features/volume-data/backups/status.js';
 import { BackupCluster, backupLabelsOf } from '../../../helpers/backup-cluster.js';
+import { mounting } from '../../../helpers/reported-volumes.js';
 
 describe('a change that ends backups or copies', () => {
   let api: BackupCluster;
@@ -38,6 +40,28 @@ describe('a change that ends backups or copies', () => {
     await warningsOf('update --mount-add src=more,dst=/more');
     assert.match(await warningsOf('update --mount-rm /more'), /ends all backups and copies of more/);
     assert.match((await api.label({})).body.Warnings.join(), /ends the backups of shop_db/);
+  });
+
+  for (const [line, expected] of [
+    ['service rm shop_db', 'shop_db\n'],
+    ['stack rm shop', 'Removing service shop_db\nRemoving secret shop_key\n'],
+  ] as const)
+    it(`says so on standard error in ${line}`, async () => {
+      await warningsOf('update --volume-copies 1');
+      const { code, out, err } = await api.shoal(line);
+      assert.deepEqual([code, out], [0, expected], err);
+      assert.match(err, /ends the backups of shop_db.*\n.*ends the standby copies of shop_db/);
+    });
+
+  it('says so in a deployment that prunes the service, and in dry runs of removals', async () => {
+    const { out, err } = await api.shoal('service rm --dry-run shop_db');
+    assert.match(out + err, /ends the backups of shop_db/);
+    const request = { Prune: true, Services: [{ Spec: mounting('shop_web', 'shop', { Source: 'shop_pages' }) }] };
+    for (const query of [`?${new URLSearchParams(dryRunQuery as never)}`, ''])
+      assert.match(
+        (await api.call('POST', `/shoal/stacks/shop/deploy${query}`, request)).text,
+        /ends the backups of shop_db/,
+      );
   });
 
   it('is announced by an update that may be rolled back automatically', async () => {

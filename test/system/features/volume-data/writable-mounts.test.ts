@@ -280,7 +280,38 @@ describe('writable mounts without a plain named volume', () => {
     const mounts = [bind, { Type: 'volume', Source: 'shop_data', Target: '/data' }];
     const { text } = await runApp(mounts, { ...managed, ...backupLabelsOf({ command: 'dump' }) });
     for (const output of [text, (await api.shoal('volume backup -d shop_app')).err])
-      assert.match(output, /leaves out the files of shop_data and .*srv.app/);
+      assert.match(output, /leaves out the files of \/srv\/app at \/files and shop_data at \/data/);
+    const status = async () => (await api.shoal('status')).out;
+    assert.doesNotMatch(await status(), /leaves out/, 'in an upgraded cluster');
+    await api.shoal('swarm update --volume-on-loss wait');
+    assert.match(await status(), /shop_app is only partly backed up.*\/files.*\/data/s);
+    await api.shoal('service update -d --label-add shoal.volume.backup.covers=/data/ shop_app');
+    assert.match(await status(), /the files of \/srv\/app at \/files$/m);
+    await api.shoal('service update -d --label-add shoal.volume.backup.covers=/data,/files shop_app');
+    assert.doesNotMatch(await status(), /leaves out/);
+  });
+
+  itInFull('are not named for the dump of one volume, unless they are outside it', async () => {
+    await api.shoal('swarm update --volume-on-loss wait');
+    await api.label(backupLabelsOf({ command: 'dump' }));
+    addAnonymous();
+    assert.equal((await api.shoal('volume backup -d shop_db')).err, '');
+    api.addVolume('node2', 'b'.repeat(64), { Anonymous: { TaskID: 'task1shop_db', Target: '/uploads' } });
+    assert.match((await api.shoal('volume backup -d shop_db')).err, /and an anonymous volume at \/uploads/);
+    assert.doesNotMatch((await api.shoal('status')).out, /leaves out/);
+  });
+
+  itInFull('are named by an update that ends their backups by mounting something else there', async () => {
+    await api.label();
+    addAnonymous();
+    const { err } = await api.shoal('service update -d --mount-add src=more,dst=/data/tables shop_db');
+    assert.match(err, /ends all backups and copies of the anonymous volume at \/data\/tables/);
+  });
+
+  itInFull('are shown by their host path when they are backed up', async () => {
+    await runApp([bind], managed);
+    const { out } = await api.shoalWithSteps('volume backup shop_app', [lead, () => api.reportBackup()]);
+    assert.match(out, /^Backed up \/srv\/app: /m);
   });
 
   itInFull('cost no plan when other tasks or volumes change', async () => {

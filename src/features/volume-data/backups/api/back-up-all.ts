@@ -29,6 +29,7 @@ export async function backUpAll(api: Api, context: RequestContext): Promise<void
       );
     await propose(api, manager, records.flatMap(writeRecord));
     const Backups = records.map((record) => describeBackup(view, record, now));
-    sendJSON(context, 200, toJSON('VolumeBackupList', { Backups, Warnings: leftOutOfClusterBackups(view) }));
+    const Warnings = [...new Set([...leftOutOfClusterBackups(view), ...Backups.flatMap((one) => one.Warnings)])];
+    sendJSON(context, 200, toJSON('VolumeBackupList', { Backups, Warnings }));
   });
 }

@@ -3,6 +3,7 @@ import { nodeNameByID } from '../../../../model/node/node-names.js';
 import type { BackupRun, BackupRunInfo, VolumeBackup, VolumeBackupInfo } from '../../../../model/types.js';
 import type { View } from '../../../../store/view.js';
 import { dumpWarnings, leftOutWarnings } from '../../mounts/left-out.js';
+import { latestTasksOf } from '../../mounts/writable-mounts.js';
 import { percentOf } from '../../move-words.js';
 import { isOverdue } from '../planned-runs.js';
 import { locationOf, verificationOf } from '../verification/checks.js';
@@ -14,15 +15,18 @@ export function describeBackups(view: View, now_ms: number): VolumeBackupInfo[] 
 /** Without its command, whose arguments may have a password. */
 export function describeBackup(view: View, record: VolumeBackup, now_ms: number): VolumeBackupInfo {
   const { ID, Volumes, Stack, NodeID, ServiceName, Schedule, NextAt, Run, Last, LastGood } = record;
+  const service = view.byName('Service', ServiceName);
   return {
     ...{ ID, Volumes, Stack, NodeID, Schedule, NextAt },
-    Services: view.byName('Service', ServiceName) ? [ServiceName] : [],
+    Services: service ? [ServiceName] : [],
     Node: NodeID && nodeNameByID(view, NodeID),
     Repository: locationOf(record),
     ...verificationOf(view, record),
     Warnings: [
       ...leftOutWarnings(view, 'the backup', [record], Volumes, NodeID),
-      ...((Run ?? Last)?.Command.length ? dumpWarnings(ServiceName, Volumes) : []),
+      ...(service && (Run ?? Last)?.Command.length
+        ? dumpWarnings(view, service.Spec!, latestTasksOf(view, service).get(record.Slot))
+        : []),
     ],
     IsOverdue: isOverdue(record, now_ms),
     Run: Run && describeRun(view, Run),

@@ -9,10 +9,13 @@ import { oneLine } from '../../../../cli/base/output/table.js';
 import { formatBytes } from '../../../../cli/base/output/units.js';
 import { printWarnings } from '../../../../cli/base/output/warnings.js';
 import { getNode } from '../../../../cli/node/common.js';
+import type { Service } from '../../../../model/api-types.js';
 import type { ApiType } from '../../../../model/encoding/api-type.js';
 import { quoteShellWord } from '../../../../model/shell-words.js';
 import { joinedNames } from '../../../../model/text.js';
 import type { VolumeBackupInfo } from '../../../../model/types.js';
+import { directoryVolumeName, isDirectoryName } from '../../../../model/volume/aliases.js';
+import { managedDirectoriesOf } from '../../../../model/volume/directories.js';
 import { explainOldDaemon, patiently } from '../../cli/move-client.js';
 import { formatSeconds } from '../../move-words.js';
 import { shortSnapshotID } from '../labels.js';
@@ -97,18 +100,26 @@ export async function follow(
   signal?: AbortSignal,
 ): Promise<Backup> {
   const runID = given.Run?.ID;
+  const id = volumesOf({ ...given, Volumes: await withHostPaths(context, given) });
   let backup = given;
   while (backup.Run && backup.Run.ID === runID) {
-    lines.show({ id: volumesOf(given), text: backup.Run.Message ?? '' });
+    lines.show({ id, text: backup.Run.Message ?? '' });
     if (signal?.aborted) return backup;
     await context.sleep(poll_ms, signal);
     backup = (await patiently(context, () => context.client.get<Backup>(pathOf(given)), signal)) ?? backup;
   }
   // A later run may have ended meanwhile, which tells as much.
   const Last = backup.LastGood?.ID === runID ? backup.LastGood : backup.Last;
-  lines.show({ id: volumesOf(given), text: Last?.Message ?? '' });
+  lines.show({ id, text: Last?.Message ?? '' });
   const { Run: _, ...ended } = backup;
-  return { ...ended, ...(Last && { Last }) };
+  return { ...ended, Volumes: await withHostPaths(context, ended), ...(Last && { Last }) };
+}
+
+async function withHostPaths({ client }: CommandContext, { Volumes = [], Services: [name] = [] }: Backup) {
+  if (!name || !Volumes.some(isDirectoryName)) return Volumes;
+  const service = await client.get<Service>(objectPath('services', name)).catch(() => undefined);
+  const paths = managedDirectoriesOf(service?.Spec?.Labels);
+  return Volumes.map((one) => paths.find((path) => directoryVolumeName(path) === one) ?? one);
 }
 
 async function cancel(context: CommandContext, backup: Backup, lines: ProgressLines): Promise<Backup> {
