@@ -7,11 +7,14 @@ import { followOrigin } from '../../src/features/volume-data/standby/origins.js'
 import { type ClusterEvent, eventsOfCommit } from '../../src/manager/event-store/cluster-events.js';
 import { nodeRemoval } from '../../src/manager/membership/removal.js';
 import { newestLevel } from '../../src/model/feature-level.js';
+import { reason } from '../../src/model/reasons/reasons.js';
 import { splitWords } from '../../src/model/shell-words.js';
 import type { Problem } from '../../src/model/status/report.js';
 import type {
   BackupSnapshotInit,
   Node,
+  Task,
+  TaskStatusInit,
   VolumeDescription,
   VolumeWork,
   VolumeWorkStatusInit,
@@ -32,6 +35,16 @@ class WorkingNodes extends VolumeHarness {
   readonly contents = new WeakMap<VolumeDescription, string>();
   readonly #snapshots: BackupSnapshotInit[] = [];
   readonly #copies = new Map<string, string>();
+
+  /** The volumes and directories in which nodes find no files. */
+  readonly emptied = new Set<string>();
+
+  override report(task: Task, state: string, more: TaskStatusInit = {}): void {
+    const volumes = task.VolumesWithData?.Volumes.find(({ Name }) => this.emptied.has(Name))?.Name;
+    if (state !== 'running' || volumes === undefined) super.report(task, state, more);
+    else if (task.Status?.State !== 'starting')
+      super.report(task, 'starting', { Err: 'no data', Reasons: [reason('volume-empty', { volumes })] });
+  }
 
   override plan(): boolean {
     const { store } = this;
@@ -69,6 +82,7 @@ class WorkingNodes extends VolumeHarness {
     }
     if (Action === 'restore') this.#copies.set(CopyID, `backup ${Restore!.SnapshotID[0]}`);
     if (Action !== 'install' && Action !== 'set-aside') return {};
+    for (const name of Volumes) this.emptied.delete(name);
     const HadData = Volumes.filter((name) => this.engine(NodeID).delete(name)).length > 0;
     for (const name of Action === 'install' ? Volumes.filter((one) => !isDirectoryName(one)) : []) {
       this.createVolume(NodeID, name);
@@ -137,7 +151,7 @@ export class RecoveringCluster extends ApiFixture {
 
   addStandby(NodeID: string): void {
     const fields = { Volumes: [{ Name: 'data', Driver: 'local' }], StateAt: new Date(this.nodes.now).toISOString() };
-    const VolumeCopy = { ID: 'standby', Purpose: 'standby', NodeID, SourceNodeID: 'node1', ...fields };
+    const VolumeCopy = { ID: 'standby', Purpose: 'standby', NodeID, SourceNodeID: 'node1', Size: 1000, ...fields };
     this.nodes.commit([{ Action: 'create', VolumeCopy }]);
     this.nodes.createVolume(NodeID, copyVolumeName('standby', 'data'));
     this.settle();

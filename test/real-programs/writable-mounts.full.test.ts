@@ -114,6 +114,36 @@ describe('anonymous volumes and host directories, with real engines and restic',
     assert.equal(await read(), 'new new new new');
   });
 
+  it('a task waits while its directory is empty, until the data is back, restored or given up', async () => {
+    const [disk, path] = [own('disk'), own('mount-point')];
+    const mount = () => onHost(2, `mount --bind ${disk} ${path}`);
+    await onHost(2, `mkdir ${disk} ${path}; echo saved >${disk}/file`);
+    await mount();
+    await createOnNode2(
+      'disk',
+      `--mount type=bind,source=${path},target=/files --volume-directories ${path} ${backups()} shoal/web:1`,
+    );
+    await run('volume backup disk');
+    async function adviceAfter(script: string): Promise<string[]> {
+      await onHost(2, script);
+      await run('service update -d --force disk');
+      let stdout = '';
+      await eventually(async () => {
+        ({ stdout } = await shoal(node(1), 'status'));
+        return stdout.includes(`error: node2 has no data in ${path}`) ? undefined : stdout;
+      });
+      return stdout.match(/(?<=\$ shoal )(volume restore|service update).*/g)!;
+    }
+    await adviceAfter(`umount ${path}`);
+    await mount();
+    assert.equal(await inTask('disk', 2, 'cat /files/file'), 'saved');
+    await run((await adviceAfter(`umount ${path}`))[0]!);
+    assert.equal(await inTask('disk', 2, 'cat /files/file'), 'saved');
+    await run((await adviceAfter(`rm ${path}/file`))[1]!);
+    assert.equal(await inTask('disk', 2, 'ls /files'), '');
+    await run('service rm disk');
+  });
+
   it('a directory is neither read nor replaced through a symbolic link', async () => {
     const [path, other] = [own('parent/data'), own('other/data')];
     await onHost(2, `mkdir -p ${path} ${other}; echo own >${path}/file; echo other >${other}/file`);

@@ -3,6 +3,7 @@ import { runtimeOf } from '../../model/runtime.js';
 import type { ToNode, VolumeWork, VolumeWorkReport } from '../../model/types.js';
 import { volumeNamesOf } from '../../model/volume/copies.js';
 import type { NodeContext, NodeFeature, StartNodeFeature } from '../../worker/tasks/node-feature.js';
+import { EmptyStartGuard } from './lost/empty-start-guard.js';
 import { EngineCalls } from './machine/engine-calls.js';
 import { NodeVolumeMachine } from './machine/node-volume-machine.js';
 import type { VolumeMachine } from './machine/volume-machine.js';
@@ -40,12 +41,16 @@ export class VolumeWorker implements NodeFeature {
   /** Also what was withdrawn, and has not ended yet. */
   readonly #running = new Set<RunningWork>();
   #isStopped = false;
+  readonly admits: EmptyStartGuard['admits'];
 
   constructor(
     private readonly node: NodeContext,
     private readonly machine: VolumeMachine,
     private readonly protection?: VolumeProtection,
-  ) {}
+  ) {
+    const guard = new EmptyStartGuard(node, machine);
+    this.admits = (...args) => guard.admits(...args);
+  }
 
   /** Scripts remove a volume as soon as the tasks or containers of its service are gone, so it must be released by then. */
   beforeRemoval(): Promise<void> | undefined {

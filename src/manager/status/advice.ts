@@ -30,6 +30,7 @@ export const adviceByCode: Readonly<Partial<Record<ReasonCode, string>>> = {
   'volume-node': 'The task runs only where its data is. Let that node take it again.',
   'volumes-apart': 'Its volumes are on different nodes. Copy the data to one, or remove a mount.',
   'volume-missing': "The node's engine no longer has the volume. Check that its disk is mounted.",
+  'volume-empty': 'Check that the disk with its data is mounted.',
   'volume-unconfirmed': 'Start the nodes that may have newer data. The task then gets the newest.',
   'volume-external': volumeAdvice,
   'volume-unshared': volumeAdvice,

@@ -8,6 +8,7 @@ import type { View } from '../../store/view.js';
 import { updateIfUnchanged } from '../replicated-store/optimistic-updates.js';
 import { withReasons } from '../status/unstored-reasons.js';
 import { mountsOfCompanions } from './companions.js';
+import { acceptEmptiedVolumes } from './emptied-volumes.js';
 import { currentData, type ReplicaData, volumeLocationID, volumeOfData, writeLocation } from './replica-data.js';
 import { namedMountsOf } from './task-volumes.js';
 import { copiesFor, volumesFor } from './unused-copies.js';
@@ -51,7 +52,8 @@ export function giveUpVolumes(view: View, service: Service, now_ms: number): Ope
     const volume = givenUp.has(data) ? undefined : volumeOfData(view, data);
     if (volume !== undefined) copies.delete(volume); // it is the data of another replica
   }
-  if (givenUp.size + copies.size === 0 || !isEnabled('volume-locations', view.cluster())) {
+  const accepted = acceptEmptiedVolumes(view, service, now_ms);
+  if (givenUp.size + copies.size + accepted.length === 0 || !isEnabled('volume-locations', view.cluster())) {
     const reason = waiting
       .map((task) => withReasons(view, task, now_ms))
       .find(({ Status }) => Status?.Err && !waitsForData(Status))?.Status?.Err;
@@ -61,6 +63,7 @@ export function giveUpVolumes(view: View, service: Service, now_ms: number): Ope
     throw new ShoalError('failed-precondition', text);
   }
   return [
+    ...accepted,
     ...[...givenUp].map((data) => writeLocation(view, { ...data, nodeID: '' })),
     ...[...copies].map((one) =>
       one.IsMissing ? removeVolume(one) : updateIfUnchanged('Volume', { ...one, IsGivenUp: true }),

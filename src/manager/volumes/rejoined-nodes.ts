@@ -83,7 +83,14 @@ export function followRejoinedNodes(view: View): OperationInit[] {
       const { Description } = found;
       operations.push(
         removeVolume(found),
-        updateIfUnchanged('Volume', { ...former, NodeID, Description, IsMissing: false, RemovedNodeName: undefined }),
+        updateIfUnchanged('Volume', {
+          ...former,
+          NodeID,
+          Description,
+          IsMissing: false,
+          RemovedNodeName: undefined,
+          HasReappeared: true,
+        }),
       );
     }
   }

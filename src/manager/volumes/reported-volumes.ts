@@ -60,6 +60,8 @@ function recordVolumes(view: View, NodeID: string, report: VolumeReport, newID: 
     }
     const [IsGivenUp, IsUnwritten] = [known.IsGivenUp && !user?.isRunning, known.IsUnwritten && !user?.hasRun];
     const volume = { ...known, Description, Owner, IsMissing: false, IsGivenUp, IsUnwritten, ...generation };
+    if (known.IsMissing) volume.HasReappeared = true;
+    else if (known.HasReappeared && user?.isRunning) volume.HasReappeared = false;
     if (!isDeepStrictEqual(volume, known)) operations.push(updateIfUnchanged('Volume', volume));
   }
   return operations;

@@ -86,6 +86,8 @@ export interface ReasonFacts {
   'image-unavailable': 'image';
   /** The task starts once this container has stopped. */
   'volume-in-use': 'volume' | 'container';
+  /** These volumes are empty, although a backup or copy has data. The task waits on their node. */
+  'volume-empty': 'volumes';
   /** Something else on the node has the port. */
   'port-in-use': 'port';
   /** The node has no ports for it, or cannot lead them to it. */

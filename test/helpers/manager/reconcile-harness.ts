@@ -203,8 +203,9 @@ export class ReconcileHarness {
       if (task.NodeID === '' || this.unresponsiveNodes.has(task.NodeID)) continue;
       const next = this.#nextState(task);
       if (next === undefined) continue;
+      const before = this.store.index;
       this.report(task, next);
-      moved = true;
+      moved ||= this.store.index > before;
     }
     return moved;
   }

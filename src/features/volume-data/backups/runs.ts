@@ -47,9 +47,9 @@ export interface RunStep {
 export function watchRun(view: View, record: VolumeBackup, run: BackupRun, now: number, isDue: IsDue): VolumeBackup {
   const work = view.get('VolumeWork', run.WorkID);
   const { State, Err = '', Warning = '', Snapshots: [snapshot] = [], PauseMilliseconds = 0 } = work?.Status ?? {};
-  const { ID: SnapshotID = '', Size = 0, Suspicion = '' } = snapshot ?? {};
+  const { ID: SnapshotID = '', Size = 0, Sizes = {}, Suspicion = '' } = snapshot ?? {};
   const { Expired = [], Damage = '' } = work?.Status ?? {};
-  const saved = { SnapshotID, Size, Suspicion, PauseMilliseconds, Expired, Damage };
+  const saved = { SnapshotID, Size, Sizes, Suspicion, PauseMilliseconds, Expired, Damage };
   // A snapshot that is saved is good, whatever happens afterwards.
   const fail = (why: string) =>
     endRun(record, run, now, { ...saved, Error: snapshot ? `older backups were not removed: ${why}` : why });

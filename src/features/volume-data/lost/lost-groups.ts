@@ -1,4 +1,5 @@
 import { isUnderWay } from '../../../manager/volumes/changes.js';
+import { isEmptied } from '../../../manager/volumes/emptied-volumes.js';
 import { rejoinedNodes } from '../../../manager/volumes/rejoined-nodes.js';
 import { nodeOrRemoved } from '../../../manager/volumes/removed-nodes.js';
 import { groupBy } from '../../../model/collections.js';
@@ -19,8 +20,10 @@ export interface LostGroup {
 
 /** Without those that are being promoted or restored. Looks at all tasks once for each node that has lost something. */
 export function lostGroups(view: View): LostGroup[] {
-  const isLost = ({ NodeID, IsMissing, IsGivenUp, Description }: Volume) =>
-    !IsGivenUp && !Description?.Anonymous && (IsMissing || view.get('Node', NodeID)?.Status?.State === 'down');
+  const isLost = (one: Volume) =>
+    !one.IsGivenUp &&
+    !one.Description?.Anonymous &&
+    (one.IsMissing || view.get('Node', one.NodeID)?.Status?.State === 'down' || isEmptied(view, one));
   const changes = [...view.list('VolumeChange')].filter(isUnderWay);
   return [...groupBy([...view.list('Volume')].filter(isLost), ({ NodeID }) => NodeID)].flatMap(([id, volumes]) => {
     const node = nodeOrRemoved(view, id);

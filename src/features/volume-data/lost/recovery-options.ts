@@ -1,3 +1,4 @@
+import { rejoinedNodes } from '../../../manager/volumes/rejoined-nodes.js';
 import { backupsOfVolume, copiesOfVolume } from '../../../manager/volumes/lost-data.js';
 import { copiesToContinueFrom, isCopyReported } from '../../../manager/volumes/standby.js';
 import { isSchedulable } from '../../../model/node/availability.js';
@@ -25,6 +26,8 @@ export interface RecoveryOption {
 export class RecoveryOptions {
   /** The newest that is on a node which takes tasks. */
   readonly copy: VolumeCopy | undefined;
+  /** The node is up and has the volumes, without their data. */
+  readonly isEmptied: boolean;
   readonly #services: Service[];
   /** The nodes that could take the volumes, the best first. */
   readonly #targets: Node[];
@@ -36,6 +39,7 @@ export class RecoveryOptions {
     private readonly isVisible = (_stack: string) => true,
   ) {
     const { node, group, names, cause } = lost;
+    this.isEmptied = cause === 'missing' && names.every((name) => view.volumeOn(node.ID, name)?.IsMissing === false);
     this.#services = [...new Set(group.uses.flatMap((use) => view.byName('Service', use.ServiceName) ?? []))];
     const isFree = ({ ID }: Node) =>
       ID === node.ID || group.names.every((name) => view.volumeOn(ID, name)?.IsGivenUp !== false);
@@ -46,6 +50,7 @@ export class RecoveryOptions {
     this.#targets = [...(cause === 'missing' ? [node] : []), ...others.sort((a, b) => rank(a) - rank(b))];
     const copies = names
       .flatMap((name) => copiesOfVolume(view, node.ID, name))
+      .filter(({ Size }) => Size > 0 || !this.isEmptied)
       .filter((copy) => copy.Purpose === 'standby' || isCopyReported(view, copy, copy.NodeID));
     this.copy = [...copies.filter((copy) => isStandbyOf(copy, node)), ...copies].find(
       ({ NodeID, Stack }) => isVisible(Stack) && this.#targets.some(({ ID }) => ID === NodeID),
@@ -60,7 +65,8 @@ export class RecoveryOptions {
       .filter(({ Stack }) => this.isVisible(Stack));
     const record = records.find(({ LastGood }) => LastGood?.Command.length === 0) ?? records[0];
     const options = [copy && this.#promote(copy), record && this.#restore(record)].filter((one) => one !== undefined);
-    return copy && !isStandbyOf(copy, lost.node) ? options.reverse() : options;
+    const isOfFormerNode = copy?.HeirNodeID === '' && rejoinedNodes(view).get(copy.SourceNodeID) === lost.node;
+    return copy && !isStandbyOf(copy, lost.node) && !isOfFormerNode ? options.reverse() : options;
   }
 
   startEmpty(service: Service): RecoveryOption {
@@ -76,7 +82,8 @@ export class RecoveryOptions {
       view.get('Node', copy.NodeID)!,
     ];
     // Without --copy the command refuses once the volume is back.
-    const flags = copiesToContinueFrom(view, lost.node.ID, name)[0]?.ID === copy.ID ? [] : ['--copy', copy.ID];
+    const flags =
+      !this.isEmptied && copiesToContinueFrom(view, lost.node.ID, name)[0]?.ID === copy.ID ? [] : ['--copy', copy.ID];
     return {
       ...this.#onto(
         target,

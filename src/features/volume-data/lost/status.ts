@@ -3,6 +3,7 @@ import { waitsOnLoss } from '../../../manager/volumes/lost-data.js';
 import { rejoinedNodes } from '../../../manager/volumes/rejoined-nodes.js';
 import { nodeDisplayName, nodeNameByID } from '../../../model/node/node-names.js';
 import { seededRandom } from '../../../model/random.js';
+import { hasReason } from '../../../model/reasons/reasons.js';
 import type { Problem } from '../../../model/status/report.js';
 import { isDesiredUp } from '../../../model/task/task-states.js';
 import { joinedNames } from '../../../model/text.js';
@@ -28,10 +29,11 @@ export const lostVolumesStatus: FeatureStatus = {
 };
 
 /** By cause: what has happened to the volumes, and how to get them back without a loss. */
-const wording: Readonly<Record<LostGroup['cause'], readonly [string, string]>> = {
+const wording: Readonly<Record<LostGroup['cause'] | 'emptied', readonly [string, string]>> = {
   down: ['is down with', 'If the node can come back, wait for it'],
   reinstalled: ['has joined again without', 'If its former disk still exists, mount it and wait'],
   removed: ['was removed with', 'If the machine still has the data, join it again under that name and wait'],
+  emptied: ['has no data in', 'If a disk is not mounted, mount it and wait'],
   missing: ['no longer has', 'If a disk is not mounted, mount it, restart the engine and wait'],
 };
 
@@ -48,7 +50,11 @@ function lostProblem(
     cause === 'down' ? group.uses.some((use) => view.byName('Service', use.ServiceName)) : tasks.length > 0;
   if (!isUsed) return undefined;
   const options = new RecoveryOptions(view, lost);
-  const [node, { copy }, [event, wait]] = [nodeDisplayName(lost.node), options, wording[cause]];
+  const [node, { copy }, [event, wait]] = [
+    nodeDisplayName(lost.node),
+    options,
+    wording[options.isEmptied ? 'emptied' : cause],
+  ];
   const age =
     copy?.StateAt &&
     `; ${nodeNameByID(view, copy.NodeID)} has a copy that is ${formatSpan(now_ms - Date.parse(copy.StateAt))} old`;
@@ -69,7 +75,10 @@ function lostProblem(
     .withData()
     .map(({ action, command }) => ({ Remedy: `Or ${action}; later writes are lost:`, Command: command }));
   // Services that share the volumes follow the first.
-  const waiting = view.get('Service', tasks.find(({ NodeID }) => NodeID === '')?.ServiceID ?? '');
+  const waiting = view.get(
+    'Service',
+    tasks.find(({ NodeID, Status }) => NodeID === '' || hasReason(Status, 'volume-empty'))?.ServiceID ?? '',
+  );
   if (waiting !== undefined) {
     const Remedy = `As a last resort, give up the data, and start all waiting tasks of ${waiting.Spec?.Name} empty:`;
     others.push({ Remedy, Command: options.startEmpty(waiting).command });

@@ -76,6 +76,10 @@ export class EngineVolumeMachine implements VolumeMachine {
     return this.#swaps.create(volumes);
   }
 
+  findEmpty(volumes: readonly VolumeDescription[], taskID: string): Promise<VolumeDescription[]> {
+    return this.#directories.findEmpty(volumes, taskID);
+  }
+
   async users(volumes: readonly string[]): Promise<VolumeUser[]> {
     return (await this.#volumes.users(volumes)).map(({ name, isTask, isRunning }) => ({ name, isTask, isRunning }));
   }

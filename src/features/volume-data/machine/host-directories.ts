@@ -1,6 +1,7 @@
 import { json } from 'node:stream/consumers';
 import type { Clock } from '../../../model/async/clock.js';
 import { ShoalError } from '../../../model/errors.js';
+import type { VolumeDescription } from '../../../model/types.js';
 import { copyVolumeName } from '../../../model/volume/copies.js';
 import { volumeDirectoriesLabel } from '../../../model/volume/directories.js';
 import { reserveVariable } from '../copier/reserve-variable.js';
@@ -47,6 +48,13 @@ export class HostDirectories {
     throw new ShoalError('failed-precondition', `the contents of ${path} cannot be replaced: ${state.obstacle}`);
   }
 
+  async findEmpty(volumes: readonly VolumeDescription[], taskID: string): Promise<VolumeDescription[]> {
+    const sources = volumes.map(({ Name, Alias }) => Alias?.Directory || Alias?.Volume || Name);
+    const { channel, stop } = await this.#start(`empty-${taskID}`, 'volume-swap', ['empty'], sources);
+    const areEmpty = (await json(channel).finally(stop)) as boolean[];
+    return volumes.filter((_, at) => areEmpty[at]);
+  }
+
   save(directory: HostDirectory, copyID: string): Promise<void> {
     return this.#copy(directory, directory.path, copyVolumeName(copyID, directory.name));
   }
@@ -86,7 +94,7 @@ export class HostDirectories {
         config,
         hostConfig: {
           Binds: sources.map(
-            (source, at) => `${source}:/data/${at}${args[0] === 'check' || args[0] === 'send' ? ':ro' : ''}`,
+            (source, at) => `${source}:/data/${at}${['check', 'empty', 'send'].includes(args[0]!) ? ':ro' : ''}`,
           ),
         },
       },

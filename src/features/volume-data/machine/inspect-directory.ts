@@ -18,6 +18,10 @@ export function findNonDirectory(path: string, top: string): string | null {
   return null;
 }
 
+/** Empty directories do not count: the engine creates them for nested mounts, and mkfs creates lost+found. */
+export const hasFiles = (path: string): boolean =>
+  fs.readdirSync(path, { withFileTypes: true }).some((one) => !one.isDirectory() || hasFiles(`${path}/${one.name}`));
+
 /** `replacement`: the directory that has its next contents. */
 export function inspectDirectory(path: string, replacement: string | undefined): DirectoryState {
   const isEmpty = fs

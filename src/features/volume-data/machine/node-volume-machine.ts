@@ -53,6 +53,10 @@ export class NodeVolumeMachine implements VolumeMachine {
     return (await this.#load()).create(volumes);
   }
 
+  async findEmpty(volumes: readonly VolumeDescription[], taskID: string) {
+    return (await this.#load()).findEmpty(volumes, taskID);
+  }
+
   async users(volumes: readonly string[]) {
     return (await this.#load()).users(volumes);
   }

@@ -1,9 +1,10 @@
 // volume-swap FOLDER: answers each SwapRequest, a line of JSON, with one. It runs in a container that has the engine's folder of volumes.
 // volume-swap inspect DIRECTORY [REPLACEMENT]: prints a DirectoryState.
 // volume-swap check PATH TOP: prints the result of findNonDirectory.
+// volume-swap empty DIRECTORY...: prints for each whether it has no files.
 import { createInterface } from 'node:readline';
 import { messageOf } from '../../../model/errors.js';
-import { findNonDirectory, inspectDirectory } from './inspect-directory.js';
+import { findNonDirectory, hasFiles, inspectDirectory } from './inspect-directory.js';
 import { swapFolders } from './swap-folders.js';
 
 function respond(compute: () => unknown): void {
@@ -17,5 +18,6 @@ function respond(compute: () => unknown): void {
 const [first = '', directory = '', other] = process.argv.slice(2);
 if (first === 'inspect') respond(() => inspectDirectory(directory, other));
 else if (first === 'check') respond(() => findNonDirectory(directory, other!));
+else if (first === 'empty') respond(() => process.argv.slice(3).map((path) => !hasFiles(path)));
 else
   createInterface({ input: process.stdin }).on('line', (line) => respond(() => swapFolders(first, JSON.parse(line))));

@@ -18,6 +18,9 @@ export interface VolumeMachine {
   /** Creates empty volumes with these names, options and labels. Throws if one exists and has data. */
   create(volumes: readonly VolumeDescription[]): Promise<void>;
 
+  /** Those that have no files, before this task starts. */
+  findEmpty(volumes: readonly VolumeDescription[], taskID: string): Promise<VolumeDescription[]>;
+
   /** The containers that mount one of the volumes, stopped ones too, but for the machine's own. */
   users(volumes: readonly string[]): Promise<VolumeUser[]>;
 

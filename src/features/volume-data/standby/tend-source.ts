@@ -1,4 +1,5 @@
 import { holdsTasks } from '../../../manager/volumes/changes.js';
+import { isEmptied } from '../../../manager/volumes/emptied-volumes.js';
 import { unconfirmedExclusion } from '../../../manager/volumes/volume-checks.js';
 import type { OperationInit, VolumeWork } from '../../../model/types.js';
 import { volumeNamesOf } from '../../../model/volume/copies.js';
@@ -45,7 +46,13 @@ export function tendSource(planning: Planning, nodeID: string, groups: readonly 
   if (source === undefined || source.Status?.State === 'down') return keeps.map(removeWork);
   const isAtHand = (name: string) => {
     const volume = view.volumeOn(nodeID, name);
-    return volume !== undefined && !volume.IsMissing && !volume.IsGivenUp && !unconfirmedExclusion(view, volume);
+    return (
+      volume !== undefined &&
+      !volume.IsMissing &&
+      !volume.IsGivenUp &&
+      !isEmptied(view, volume) &&
+      !unconfirmedExclusion(view, volume)
+    );
   };
   const kept = groups.filter(({ names }) => !isHeld(names) && names.every(isAtHand));
   const groupOf = (work: VolumeWork) => kept.find(({ names }) => hasOneOf(names, work));

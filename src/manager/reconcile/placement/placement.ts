@@ -87,6 +87,7 @@ export function placeTasks(context: ReconcileContext, reconcilers: readonly Serv
     const ExpectedVolumes = volumes.expectedVolumes(unplacedTask.reconciler, unplacedTask.task, place.nodeID);
     const isRecoverable = (name: string) => mustNotStartEmpty(context.view, context.view.volumeOn(place.nodeID, name));
     const kept = volumes.keptVolumes(unplacedTask.task, place.nodeID);
+    const withData = volumes.volumesWithData(task, place.nodeID, ExpectedVolumes);
     // Such a move is given up: see moveTask.
     const movesNowhere = runningTask?.NodeID === place.nodeID && isBeingMoved(runningTask);
     const placement = {
@@ -95,6 +96,7 @@ export function placeTasks(context: ReconcileContext, reconcilers: readonly Serv
       NetworksAttachments: attachments,
       ...(ExpectedVolumes.length > 0 && { ExpectedVolumes }),
       ...(ExpectedVolumes.some(isRecoverable) && { MustNotStartEmpty: true }),
+      ...(withData.length > 0 && { VolumesWithData: { Volumes: withData } }),
       ...(kept.length > 0 && { KeptVolumes: { Mounts: kept } }),
       ...(movesNowhere && { DesiredState: 'ready' }),
       ...(stopFirstReason !== '' && { StopFirstReason: stopFirstReason, DesiredState: 'ready' }),

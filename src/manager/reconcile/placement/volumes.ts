@@ -2,13 +2,14 @@ import * as features from '../../../features/planning.js';
 import { groupBy } from '../../../model/collections.js';
 import { isEnabled } from '../../../model/feature-level.js';
 import { volumePlacementOf } from '../../../model/service/local-volumes.js';
-import type { Mount, Task, TaskSpec, Volume } from '../../../model/types.js';
+import type { Mount, Task, TaskSpec, Volume, VolumeDescription } from '../../../model/types.js';
 import { isSameDriver } from '../../../model/volume/requests.js';
 import { isGeneratedName, requestedDriverOf, requestedStorageOf } from '../../../model/volume/storage.js';
 import { Candidate } from '../../../scheduler/nodes.js';
 import type { NodeExclusion, PlacementGroup, PlacementRequest } from '../../../scheduler/placement.js';
 import { VolumeLocations, type VolumeRequirements } from '../../../scheduler/volume-locations.js';
 import { mountsOfCompanions } from '../../volumes/companions.js';
+import { mustHaveData } from '../../volumes/emptied-volumes.js';
 import { implicitMounts, keptVolumesOf } from '../../volumes/implicit-mounts.js';
 import { nodeOfData, rejoinedNodes } from '../../volumes/rejoined-nodes.js';
 import { removedNodes } from '../../volumes/removed-nodes.js';
@@ -100,6 +101,14 @@ export class VolumePlacement {
       })
       .map(({ mount }) => mount.Source)
       .concat(kept);
+  }
+
+  /** Those of the expected volumes and managed directories that must not be empty when the task starts. */
+  volumesWithData({ ServiceName }: Task, nodeID: string, expected: readonly string[]): VolumeDescription[] {
+    const { view } = this.context;
+    return [...expected, ...(this.implicitMounts.get(ServiceName) ?? []).map(({ Source }) => Source)]
+      .map((name) => view.volumeOn(nodeID, name))
+      .flatMap((volume) => (mustHaveData(view, volume) ? volume.Description! : []));
   }
 
   /** Where the data of all local volumes lies. */

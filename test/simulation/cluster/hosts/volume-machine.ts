@@ -46,6 +46,10 @@ export class SimulatedVolumeMachine implements VolumeMachine {
     });
   }
 
+  findEmpty(volumes: readonly VolumeDescription[]): Promise<VolumeDescription[]> {
+    return this.steps.inEngine(() => volumes.filter(({ Name }) => this.host.volumes.read(Name) === undefined));
+  }
+
   users(volumes: readonly string[]): Promise<VolumeUser[]> {
     return this.steps.inEngine(() =>
       this.host.volumes

@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { directoryVolumeName } from '../../../../src/model/volume/aliases.js';
 import { bucket } from '../../../helpers/backup-cluster.js';
 import { RecoveringCluster } from '../../../helpers/recovering-cluster.js';
 import { hasAllCases, itInFull } from '../../../helpers/seeds.js';
@@ -129,6 +130,46 @@ describe('a lost volume', () => {
     await cluster.run((await cluster.problems('volume-copy-outdated'))[0]!.Remedy.split('"')[1]!);
     assert.deepEqual(cluster.served(), ['standby']);
   });
+
+  for (const [nodeID, lose] of [
+    ['node1', () => cluster.prune()],
+    ['new', () => cluster.reinstall()],
+  ] as const) {
+    for (const [at, content] of ['standby', 'backup 1', 'empty'].entries()) {
+      itInFull(
+        `is not replaced by an empty one of its name on ${nodeID}, and command ${at + 1} starts with: ${content}`,
+        async () => {
+          await deployWithBackup();
+          cluster.addStandby('node2');
+          await lose();
+          cluster.nodes.emptied.add('data');
+          cluster.nodes.createVolume(nodeID, 'data');
+          cluster.settle();
+          assert.deepEqual(cluster.served(), []);
+          assert.match((await cluster.problems('volume-lost'))[0]!.Message, /^node1 has no data in data/);
+          await followAdvice(at);
+          assert.deepEqual([cluster.served(), await cluster.problems('volume-lost')], [[content], []]);
+          cluster.nodes.emptied.add('data'); // its own task may empty it
+          await cluster.run('shoal service update -d --force db');
+          assert.equal(cluster.served().length, 1);
+        },
+      );
+    }
+  }
+
+  for (const [at, way] of ['a restore', 'an empty start'].entries()) {
+    it(`that is an emptied host directory is waited for until ${way}`, async () => {
+      await deployWithDirectory();
+      cluster.nodes.emptied.add(directoryVolumeName('/srv/app'));
+      await cluster.run('shoal service update -d --force --restart-condition none db');
+      assert.deepEqual(cluster.nodes.nodesOf('db'), []);
+      assert.equal((await cluster.problems('volume-lost'))[0]!.Message, 'node1 has no data in /srv/app');
+      await followAdvice(at);
+      assert.deepEqual([cluster.nodes.nodesOf('db'), await cluster.problems('volume-lost')], [['node1'], []]);
+      await cluster.run('shoal service update -d --force db');
+      assert.deepEqual(cluster.nodes.nodesOf('db'), ['node1']);
+    });
+  }
 
   itInFull('is waited for however long ago its only manual backup was made', async () => {
     await cluster.deploy('');
