@@ -22,6 +22,7 @@ const readersOfOthers: Readonly<Record<string, string>> = {
   'features/migration/import/read-swarm.ts': "Docker's Swarm mode",
   'features/migration/takeover/run-steps.ts': "Docker's Swarm mode",
   'features/notifications/formats/send.ts': 'OpenSSL',
+  'features/volume-data/restic/program/check-job.ts': 'restic',
   'features/volume-data/restic/restic-machine.ts': 'the engine',
   'manager/event-store/redis-event-store.ts': 'Redis',
   'worker/disk-watch.ts': 'the engine',
