@@ -1,6 +1,6 @@
 import { factsOf } from '../../model/reasons/reasons.js';
 import { isDesiredUp } from '../../model/task/task-states.js';
-import type { BackupRun, OperationInit, Service, Task, Volume, VolumeCopy } from '../../model/types.js';
+import type { OperationInit, Service, Task, Volume } from '../../model/types.js';
 import { nameOfVolume } from '../../model/volume/storage.js';
 import type { View } from '../../store/view.js';
 import { updateIfUnchanged } from '../replicated-store/optimistic-updates.js';
@@ -30,7 +30,8 @@ function dataSeenAt_ms(view: View, volume: Volume): number {
 
 /** The volumes for whose data the task waits on its node. */
 function emptiedVolumesOf(view: View, task: Task): Volume[] {
-  const names = isDesiredUp(task) ? factsOf(task.Status, 'volume-empty')?.volumes.split(',') : undefined;
+  const names =
+    task.VolumesWithData && isDesiredUp(task) ? factsOf(task.Status, 'volume-empty')?.volumes.split(',') : undefined;
   return names?.flatMap((name) => view.volumeOn(task.NodeID, name) ?? []) ?? [];
 }
 
@@ -39,7 +40,7 @@ export function isEmptied(view: View, volume: Volume): boolean {
   return [...view.tasksOfNode(volume.NodeID)].some((task) => emptiedVolumesOf(view, task).includes(volume));
 }
 
-/** For `--start-empty`: the emptied volumes of the service begin a new history, and all tasks that wait for them are replaced. */
+/** For `--start-empty`: the emptied volumes of the service begin a new history, and all tasks that wait for them start. */
 export function acceptEmptiedVolumes(view: View, service: Service, now_ms: number): OperationInit[] {
   const volumes = new Set([...view.tasksOfService(service.ID)].flatMap((task) => emptiedVolumesOf(view, task)));
   const waiting = [...view.list('Task')].filter((task) => emptiedVolumesOf(view, task).some((one) => volumes.has(one)));
@@ -48,7 +49,8 @@ export function acceptEmptiedVolumes(view: View, service: Service, now_ms: numbe
     const HistoryStartedAt = new Date(Math.max(now_ms, dataSeenAt_ms(view, volume) + 1)).toISOString();
     return updateIfUnchanged('Volume', { ...volume, HistoryStartedAt, Generation: view.index });
   };
-  return [...[...volumes].map(accept),
-    ...waiting.map((task) => updateIfUnchanged('Task', { ...task, DesiredState: 'shutdown' })),
+  return [
+    ...[...volumes].map(accept),
+    ...waiting.map((task) => updateIfUnchanged('Task', { ...task, VolumesWithData: undefined })),
   ];
 }

@@ -52,7 +52,7 @@ export class TaskController {
 
   /** `known`: undefined if the task cannot have a container yet. `paused`: the engine is unavailable. */
   constructor(
-    private readonly task: Task,
+    private task: Task,
     private readonly context: TaskContext,
     start: { known: KnownContainer; paused: boolean },
   ) {
@@ -87,6 +87,7 @@ export class TaskController {
       this.context.files.removeFiles(task.ID);
     }
     if (this.taskContainer.setHttpPorts(task)) this.mustReviewPorts = true;
+    if (this.task.VolumesWithData && !task.VolumesWithData) this.task = task; // it may start empty
     this.setGoal(goalOf(task));
   }
 

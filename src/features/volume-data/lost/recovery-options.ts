@@ -1,5 +1,5 @@
-import { rejoinedNodes } from '../../../manager/volumes/rejoined-nodes.js';
 import { backupsOfVolume, copiesOfVolume } from '../../../manager/volumes/lost-data.js';
+import { rejoinedNodes } from '../../../manager/volumes/rejoined-nodes.js';
 import { copiesToContinueFrom, isCopyReported } from '../../../manager/volumes/standby.js';
 import { isSchedulable } from '../../../model/node/availability.js';
 import { parseConstraints, satisfies } from '../../../model/node/constraints.js';
