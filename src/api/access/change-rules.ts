@@ -45,6 +45,11 @@ function authorizeOperation(caller: Caller, view: View, operation: OperationInit
     authorizeVolumeChange(caller, view, operation);
     return;
   }
+  const waiting = view.get('Task', operation.Task?.ID ?? '');
+  if (waiting?.VolumesWithData && isDeepStrictEqual(operation.Task, { ...waiting, VolumesWithData: undefined })) {
+    requireStack(caller, view, 'Task', waiting); // it may start empty
+    return;
+  }
   const kind = objectKinds.find((one) => operation[one] || operation.Kind === one);
   // Operators wait for lists of snapshots themselves. All other work is ordered by the leader.
   const work = kind === 'VolumeWork' ? (operation.VolumeWork ?? view.get(kind, operation.ID ?? '')) : undefined;

@@ -46,6 +46,8 @@ function endedProtection(view: View, before: Service, after: Service): string[] 
   if (has && command.read(had) && !command.read(has)) ended.push(`the dumps of ${name} (label ${command})`);
   if (copiesAskedBy(before) > 0 && copiesAskedBy(after) === 0)
     ended.push(`the standby copies of ${name} (label ${volumeDataLabels.copies})`);
+  if (volumeDirectoriesLabel.read(before.Spec?.Labels) && !volumeDirectoriesLabel.read(after.Spec?.Labels))
+    ended.push(`the placement of ${name} by its host directories: it may start on a node that lacks their data`);
   if (!had && copiesAskedBy(before) === 0) return ended;
   const dropped = dataOf(view, before).filter((one) => !dataOf(view, after).includes(one));
   return [...ended, ...dropped.map((one) => `all backups and copies of ${one} for ${name}`)];

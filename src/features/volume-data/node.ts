@@ -1,9 +1,10 @@
 import { serviceDefinition } from '../../model/encoding/rpc.js';
+import type { Explanation } from '../../model/reasons/reasons.js';
 import { runtimeOf } from '../../model/runtime.js';
-import type { ToNode, VolumeWork, VolumeWorkReport } from '../../model/types.js';
+import type { Task, ToNode, VolumeWork, VolumeWorkReport } from '../../model/types.js';
 import { volumeNamesOf } from '../../model/volume/copies.js';
 import type { NodeContext, NodeFeature, StartNodeFeature } from '../../worker/tasks/node-feature.js';
-import { EmptyStartGuard } from './lost/empty-start-guard.js';
+import { hasItsData } from './lost/empty-start-guard.js';
 import { EngineCalls } from './machine/engine-calls.js';
 import { NodeVolumeMachine } from './machine/node-volume-machine.js';
 import type { VolumeMachine } from './machine/volume-machine.js';
@@ -41,15 +42,15 @@ export class VolumeWorker implements NodeFeature {
   /** Also what was withdrawn, and has not ended yet. */
   readonly #running = new Set<RunningWork>();
   #isStopped = false;
-  readonly admits: EmptyStartGuard['admits'];
 
   constructor(
     private readonly node: NodeContext,
     private readonly machine: VolumeMachine,
     private readonly protection?: VolumeProtection,
-  ) {
-    const guard = new EmptyStartGuard(node, machine);
-    this.admits = (...args) => guard.admits(...args);
+  ) {}
+
+  admitsCreation(task: Task, signal: AbortSignal, onWait: (why: Explanation) => void): Promise<boolean> {
+    return hasItsData(this.node, this.machine, task, signal, onWait);
   }
 
   /** Scripts remove a volume as soon as the tasks or containers of its service are gone, so it must be released by then. */

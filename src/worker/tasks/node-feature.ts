@@ -42,6 +42,8 @@ export interface NodeFeature {
   recordInspected?(taskID: string): void;
   /** Whether the task's container may start now. If not, `onWait` is told why, and it resolves once it is worth asking again. */
   admits?(task: Task, signal: AbortSignal, onWait: (why: Explanation) => void): Promise<boolean>;
+  /** The same for the creation of the container. */
+  admitsCreation?: NodeFeature['admits'];
   /** Further mounts of the container that is about to be created. Throws to reject the task. */
   mountsOf?(task: Task): MountConfig[];
   /** Sees the container before each step. Returns why the task cannot go on, if so. */

@@ -243,6 +243,7 @@ export class TaskController {
       case 'inspect':
         return this.inspect();
       case 'create':
+        if (!(await this.isAdmitted('admitsCreation', this.startAborted.signal))) return;
         this.known = await this.taskContainer.create(this.startAborted.signal, (why) => this.reportProgress(why));
         return this.outside.recordCreation();
       case 'start':
@@ -275,16 +276,16 @@ export class TaskController {
   /** After a feature has made the task wait, nothing is started: the next step looks at the container again. */
   private async start(container: Container): Promise<void> {
     const { signal } = this.startAborted;
-    if (await this.isAdmitted(signal)) {
+    if (await this.isAdmitted('admits', signal)) {
       this.outside.recordStart();
       await this.taskContainer.start(container, signal);
     }
     this.known = 'unknown';
   }
 
-  private async isAdmitted(signal: AbortSignal): Promise<boolean> {
+  private async isAdmitted(check: 'admits' | 'admitsCreation', signal: AbortSignal): Promise<boolean> {
     for (const feature of this.context.features) {
-      if ((await feature.admits?.(this.task, signal, (why) => this.reportProgress(why))) === false) return false;
+      if ((await feature[check]?.(this.task, signal, (why) => this.reportProgress(why))) === false) return false;
     }
     return true;
   }

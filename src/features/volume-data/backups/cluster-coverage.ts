@@ -9,7 +9,7 @@ import type { Problem } from '../../../model/status/report.js';
 import type { Service, ServiceSpec } from '../../../model/types.js';
 import { isDataPath, managedDirectoriesOf } from '../../../model/volume/directories.js';
 import type { View } from '../../../store/view.js';
-import { dumpWarnings, leftOutOfSpec, leftOutWarnings, unmanagedMounts } from '../mounts/left-out.js';
+import { dumpWarnings, leftOutOfSpec, leftOutOfTasks, leftOutWarnings, unmanagedMounts } from '../mounts/left-out.js';
 import { clusterBackupLabels } from './cluster-labels.js';
 import { backupLabels, inherited, optedOut } from './labels.js';
 import { backupLabelsOf, isCoveredImplicitly } from './settings.js';
@@ -21,7 +21,7 @@ export const leftOutOfClusterBackups = (view: View): string[] =>
 function leftOutOfService(view: View, service: Service): string[] {
   const { Spec } = service;
   if (!Spec || backupLabels.times.read(Spec.Labels) === optedOut) return [];
-  if (tracksData(service)) return leftOutOfSpec(view, 'the backup', Spec);
+  if (tracksData(service)) return [...leftOutOfSpec(view, 'the backup', Spec), ...leftOutOfTasks(view, service)];
   return leftOutWarnings(view, 'the backup', [{ ServiceName: Spec.Name, Slot: isGlobal(Spec.Mode) ? 0 : 1 }], []);
 }
 
@@ -56,7 +56,10 @@ export function coverageProblems(view: View): Problem[] {
     if (leftOut.length === 0) return [];
     const label = `${backupLabels.times}=${covered.has(Name) ? inherited : optedOut}`;
     const [how, command] = tracksData(service)
-      ? ['Directories can be included, single files cannot.', includeCommand(view, service.Spec!)]
+      ? [
+          'Directories can be included, single files cannot. For a stack, put the label into its file too.',
+          includeCommand(view, service.Spec!),
+        ]
       : ['Backups need a replicated service without --volume-placement ignore.', ''];
     return problem(leftOut.join('; '), `If that needs no backup, give the service the label ${label}. ${how}`, command);
   });

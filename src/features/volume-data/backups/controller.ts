@@ -11,13 +11,14 @@ import { isRehearsal } from '../../../model/recovery.js';
 import { compareCodeUnits } from '../../../model/text.js';
 import type { BackupRun, Node, OperationInit, Service, Task, VolumeBackup, VolumeWork } from '../../../model/types.js';
 import type { Change, View } from '../../../store/view.js';
+import { replicaName } from '../changes/group.js';
 import { removeWork } from '../changes/progress.js';
 import { hasWorkEnded } from '../work/states.js';
 import { isStateBehind, stateService, stateSubject } from './cluster-state.js';
 import { planDeferredRetention } from './deferred-retention.js';
 import { nextAfter, retryTime, withLabels } from './planned-runs.js';
 import { endRun, type RunStep, startRun, timeLimit_ms, watchRun } from './runs.js';
-import { backupLabelsOf, settingsOf } from './settings.js';
+import { backupLabelsOf, isCoveredImplicitly, settingsOf } from './settings.js';
 import { type BackupSubject, Subjects } from './subjects.js';
 
 /** For which a manager waits for a list of snapshots; the node may have to pull the image. */
@@ -41,8 +42,12 @@ function concerns({ kind, before, after }: Change, view: View): boolean {
     return Boolean(Repository ?? Restore) && (!before || !after || isFurther);
   }
   if (view.count('VolumeBackup') === 0) return false;
-  if (kind === 'Task')
-    return backupLabelsOf(view, view.get('Service', ((after ?? before) as Task).ServiceID)?.Spec) !== undefined;
+  if (kind === 'Task') {
+    const task = (after ?? before) as Task;
+    const spec = view.get('Service', task.ServiceID)?.Spec;
+    const isStateless = !task.Spec?.ContainerSpec?.Mounts.length && !view.get('VolumeBackup', replicaName(task));
+    return backupLabelsOf(view, spec) !== undefined && !(isStateless && isCoveredImplicitly(spec));
+  }
   if (kind === 'Node')
     return (before as Node | undefined)?.Status?.State !== (after as Node | undefined)?.Status?.State;
   return ['Volume', 'VolumeLocation', 'VolumeChange', 'VolumeCopy'].includes(kind);

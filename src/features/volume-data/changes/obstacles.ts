@@ -4,6 +4,7 @@ import { currentData } from '../../../manager/volumes/replica-data.js';
 import { reportsVolumes, volumeNamesByNode } from '../../../manager/volumes/task-volumes.js';
 import { unplaceableOn } from '../../../manager/volumes/trial-placement.js';
 import { levelOf, supportedLevelOf, versionOfLevel } from '../../../model/feature-level.js';
+import { clusterSetting } from '../../../model/labels/cluster-setting.js';
 import { isActive } from '../../../model/node/availability.js';
 import { nodeDisplayName, nodeNameByID } from '../../../model/node/node-names.js';
 import type { Random } from '../../../model/random.js';
@@ -12,6 +13,7 @@ import type { Node, VolumeDescription } from '../../../model/types.js';
 import { isDirectoryName, parseAnonymousName } from '../../../model/volume/aliases.js';
 import { volumeNamesOf } from '../../../model/volume/copies.js';
 import type { View } from '../../../store/view.js';
+import { volumeDataLabels } from '../labels.js';
 import { directoryObstacle } from '../mounts/aliased-volumes.js';
 import { writableMountsOf } from '../mounts/writable-mounts.js';
 import { groupsOn, type MovingGroup, replicaName, tasksOfGroup } from './group.js';
@@ -36,7 +38,7 @@ export function labelObstacle(view: View, { uses }: MovingGroup): string | undef
 /** An older source would delete the anonymous volumes of the tasks that leave it, and an older target would not mount them. */
 export function anonymousObstacle(view: View, from: Node, to: Node, group: MovingGroup): string | undefined {
   const older = [from, to].find((node) => !supportsAliases(node));
-  if (older === undefined) return undefined;
+  if (older === undefined || clusterSetting(volumeDataLabels.anonymous, view.cluster()) === 'discard') return undefined;
   const [mounted] = tasksOfGroup(view, from.ID, group)
     .filter(({ JobIteration }) => JobIteration === null)
     .flatMap((task) => writableMountsOf(view, task).filter(({ kind }) => kind === 'anonymous'));

@@ -25,6 +25,7 @@ import { volumeNamesOf } from '../../../model/volume/copies.js';
 import { managedDirectoriesOf } from '../../../model/volume/directories.js';
 import { nameOfVolume } from '../../../model/volume/storage.js';
 import type { Change, View } from '../../../store/view.js';
+import { backupLabels, optedOut } from '../backups/labels.js';
 import { liveTasksOf, replicaName } from '../changes/group.js';
 import { workOf } from '../changes/progress.js';
 import { hasBackupsOrCopies, type MountPlan, trackMounts } from './track-mounts.js';
@@ -135,8 +136,9 @@ function updateLocations({ view }: MountPlan): OperationInit[] {
 
 /** A disposable volume is kept only until a task runs with it again. */
 function shouldKeep(view: View, location: VolumeLocation, service: Service): boolean {
-  if (!isDisposable(view, location.Volume))
-    return location.IsKept || hasBackupsOrCopies(view, service) || !volumeAt(view, location)?.Description?.Alias;
+  const isWanted = hasBackupsOrCopies(view, service) || !volumeAt(view, location)?.Description?.Alias;
+  const hasOptedOut = !isWanted && backupLabels.times.read(service.Spec?.Labels) === optedOut;
+  if (!isDisposable(view, location.Volume) && !hasOptedOut) return location.IsKept || isWanted;
   // In a restored cluster, the tasks of lost nodes are still on record as running.
   if (view.get('Node', location.NodeID)?.Status?.State === 'down') return Boolean(location.IsKept);
   const tasks = liveTasksOf(view, { ...location, Sources: [] });
@@ -161,7 +163,9 @@ function isObsolete(view: View, location: VolumeLocation, service: Service | und
   const target = parseAnonymousName(location.Volume)?.target;
   if (target === undefined)
     return service !== undefined && !managedDirectoriesOf(Labels).map(directoryVolumeName).includes(location.Volume);
-  if (service !== undefined && (!tracksData(service) || hasOtherMountAt(TaskTemplate, target))) return true;
+  const previous = service?.PreviousSpec;
+  const isForRollback = location.IsKept && previous && !hasOtherMountAt(previous.TaskTemplate, target);
+  if (service && (!tracksData(service) || (hasOtherMountAt(TaskTemplate, target) && !isForRollback))) return true;
   if (service && volume && volume.Owner?.Stack !== stackOf(service)) return true;
   if (alias && node && !supportsAliases(node) && !location.IsKept) return true; // it was downgraded
   if (!alias || view.volumeOn(location.NodeID, alias.Volume)) return false;

@@ -1,10 +1,12 @@
 import { supportsAliases } from '../../../manager/volumes/implicit-mounts.js';
+import { backupsOfVolume } from '../../../manager/volumes/lost-data.js';
 import { complete } from '../../../model/encoding/codec.js';
 import { volumePlacementLabel, volumePlacementOf } from '../../../model/service/local-volumes.js';
 import { isGlobal } from '../../../model/service/service-mode.js';
+import { stackOf } from '../../../model/service/stack-label.js';
 import { isDesiredUp } from '../../../model/task/task-states.js';
 import { joinedNames } from '../../../model/text.js';
-import type { ServiceSpec, Task, VolumeUse } from '../../../model/types.js';
+import type { Service, ServiceSpec, Task, VolumeUse } from '../../../model/types.js';
 import { directoryVolumeName, isImplicitName } from '../../../model/volume/aliases.js';
 import {
   cleanPath,
@@ -60,6 +62,26 @@ export function unmanagedMounts(view: View, spec: ServiceSpec): WritableMount[] 
 
 export const leftOutOfSpec = (view: View, operation: string, spec: ServiceSpec): string[] =>
   unmanagedMounts(view, spec).map((mount) => warningOf(operation, spec, mount));
+
+/** What the spec does not show: backups lack the volumes of other stacks, and on older nodes all but named volumes. */
+export function leftOutOfTasks(view: View, service: Service): string[] {
+  const [spec, stack] = [service.Spec!, stackOf(service)];
+  const whyLeftOut = ({ NodeID }: Task, { kind, source }: WritableMount) => {
+    if (kind === 'anonymous' || managedDirectoriesOf(spec.Labels).includes(source))
+      return !supportsAliases(view.get('Node', NodeID)) && 'its node needs an upgrade';
+    if (kind !== 'named' || stack === '' || (view.volumeOn(NodeID, source)?.Owner?.Stack ?? stack) === stack)
+      return false;
+    const isBackedUp = backupsOfVolume(view, NodeID, source).some(({ Location }) => Location);
+    return !isBackedUp && 'it does not belong to this stack';
+  };
+  const warnings = [...latestTasksOf(view, service).values()].filter(isDesiredUp).flatMap((task) =>
+    writableMountsOf(view, task).flatMap((mount) => {
+      const why = whyLeftOut(task, mount);
+      return why ? `${warningOf('the backup', spec, mount)} (${why})` : [];
+    }),
+  );
+  return [...new Set(warnings)];
+}
 
 /** A dump stands for the data of one mount, but hardly for that of several. Only a `task` that has run has anonymous volumes. */
 export function dumpWarnings(view: View, spec: ServiceSpec, task = futureTask(spec, 1)): string[] {

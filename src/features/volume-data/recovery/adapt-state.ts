@@ -81,7 +81,9 @@ export function markNodesLost(view: View): OperationInit[] {
 /** Nothing else keeps a task from starting on an empty host directory; or, in a rehearsal, on the real cluster's network storage. */
 function holdIfUnsafe(view: View, service: Service): OperationInit[] {
   const spec = service.Spec!;
-  const names = managedDirectoriesOf(spec.Labels).map(directoryVolumeName);
+  const names = managedDirectoriesOf(spec.Labels)
+    .map(directoryVolumeName)
+    .filter((name) => [...view.volumesNamed(name)].length > 0);
   const NodeID = [...view.tasksOfService(service.ID)].findLast((task) => task.NodeID !== '')?.NodeID ?? '';
   const reasons = leftOutMounts(view, { ...futureTask(spec, 1), NodeID }, names).flatMap(({ kind, source }) => {
     if (kind === 'driver' && isRehearsal(view.cluster())) return `the real cluster may be using the volume ${source}`;

@@ -5,6 +5,7 @@ import { updateIfUnchanged } from '../../../../src/manager/replicated-store/opti
 import { implicitMounts, keptVolumesOf } from '../../../../src/manager/volumes/implicit-mounts.js';
 import { followRejoinedNodes } from '../../../../src/manager/volumes/rejoined-nodes.js';
 import { seededRandom } from '../../../../src/model/random.js';
+import { reason } from '../../../../src/model/reasons/reasons.js';
 import { anonymousVolumeName, directoryVolumeName, parseAnonymousName } from '../../../../src/model/volume/aliases.js';
 import { BackupCluster, backupLabelsOf, bucket } from '../../../helpers/backup-cluster.js';
 import { mounting } from '../../../helpers/reported-volumes.js';
@@ -97,6 +98,7 @@ describe('writable mounts without a plain named volume', () => {
   });
 
   it('do not move from or to an older node, whose backups name them as left out', async () => {
+    await api.shoal('swarm update --volume-anonymous keep');
     api.setLevel('node2', 4);
     api.setLevel('node3', 4);
     addAnonymous();
@@ -106,6 +108,52 @@ describe('writable mounts without a plain named volume', () => {
     api.setLevel('node2', 5);
     lead();
     assert.match((await api.shoal('volume move shop_data node3')).err, /for which node3 needs shoal/);
+  });
+
+  for (const older of ['node2', 'node3']) {
+    itInFull(`that are disposable are left out of a move if ${older} is older, with a warning`, async () => {
+      api.setLevel(older, 4);
+      addAnonymous();
+      const { code, err } = await api.shoal('volume move -d shop_data node3');
+      assert.match(err, /leaves out \/data\/tables/);
+      assert.equal(code, 0);
+    });
+  }
+
+  async function backUpCluster(): Promise<string> {
+    await Promise.all([api.addSecret('word'), api.addSecret('keys')]);
+    const { err } = await api.shoal(
+      `swarm update --backup @daily --backup-repository ${bucket} --backup-password word --backup-credentials keys`,
+    );
+    lead();
+    return err;
+  }
+
+  itInFull("are kept by the cluster's backups, also for a rollback, until the service opts out", async () => {
+    await api.shoal('swarm update --volume-anonymous keep');
+    addAnonymous();
+    assert.match(await backUpCluster(), /shop_db will keep its anonymous volumes/);
+    for (const [command, kept] of [
+      ['update --mount-add source=other,target=/data/tables', []],
+      ['rollback', [hex]],
+      ['update --volume-backup off', []],
+    ] as const) {
+      await api.shoal(`service ${command} -d shop_db`);
+      lead();
+      assert.deepEqual([keptOn('n2'), api.backend.view.volumeOn('n2', stable) !== undefined], [kept, true], command);
+    }
+  });
+
+  itInFull('are in the status if their node is too old to back them up, like a volume of another stack', async () => {
+    api.setLevel('node2', 4);
+    api.addVolume('node2', 'old_data', {}, { Owner: { Stack: 'old', ServiceName: 'old_db', Slot: 1 } });
+    await deployApp([bind, { Type: 'volume', Source: 'old_data', Target: '/data' }], managed);
+    api.addTask('shop_app', 'node2');
+    await backUpCluster();
+    assert.match(
+      (await api.shoal('status')).out,
+      /shop_app is not backed up.*needs an upgrade.*old_data \(it does not belong/s,
+    );
   });
 
   it('are named by each operation that leaves them out, unlike sockets and read-only mounts', async () => {
@@ -186,10 +234,7 @@ describe('writable mounts without a plain named volume', () => {
   });
 
   itInFull("are in the status while the cluster's backups leave them out", async () => {
-    await Promise.all([api.addSecret('word'), api.addSecret('keys')]);
-    await api.shoal(
-      `swarm update --backup @daily --backup-repository ${bucket} --backup-password word --backup-credentials keys`,
-    );
+    await backUpCluster();
     await deployApp([bind, { ...bind, Source: '/etc/app.conf', Target: '/conf' }], {});
     api.addTask('shop_app', 'node2');
     lead();
@@ -312,6 +357,19 @@ describe('writable mounts without a plain named volume', () => {
     await runApp([bind], managed);
     const { out } = await api.shoalWithSteps('volume backup shop_app', [lead, () => api.reportBackup()]);
     assert.match(out, /^Backed up \/srv\/app: /m);
+  });
+
+  itInFull('that are emptied are given up by a token of their own stack only', async () => {
+    await runApp([bind], managed);
+    const task = (id = 'next') => api.backend.view.get('Task', id)!;
+    const Status = { State: 'preparing', Reasons: [reason('volume-empty', { volumes: directory })] };
+    const VolumesWithData = { Volumes: [{ Name: directory }] };
+    api.commit({ Action: 'create', Task: { ...task('task1shop_app'), ID: 'next', Status, VolumesWithData } });
+    for (const stack of ['blog', 'shop']) {
+      const { Spec } = (await api.call('GET', '/services/shop_app')).body;
+      const { text } = await api.deploy(Spec, await api.tokenOf(stack, 'operate', stack), '&startEmpty=1');
+      assert.equal(!task().VolumesWithData, stack === 'shop', text);
+    }
   });
 
   itInFull('cost no plan when other tasks or volumes change', async () => {
