@@ -70,7 +70,11 @@ function recordVolumes(view: View, NodeID: string, report: VolumeReport, newID: 
 /** A volume that somebody removed frees its replicas to start anywhere, unless it can be recovered. One with data that has disappeared otherwise is kept, as missing. */
 function operationsOnAbsent(view: View, nodeID: string, report: VolumeReport): OperationInit[] {
   const present = new Set(report.Volumes.map(({ Name }) => Name));
-  const removedNames = new Set(report.Removed.filter((name) => !mustNotStartEmpty(view, view.volumeOn(nodeID, name))));
+  // A former node of the data has copies on record too.
+  const isAwaited = (volume: Volume | undefined) =>
+    mustNotStartEmpty(view, volume) &&
+    [...currentData(view).values()].some((data) => volumeOfData(view, data) === volume);
+  const removedNames = new Set(report.Removed.filter((name) => !isAwaited(view.volumeOn(nodeID, name))));
   const removed = new Set<Volume | undefined>();
   const operations: OperationInit[] = [];
   for (const volume of view.volumesOfNode(nodeID)) {

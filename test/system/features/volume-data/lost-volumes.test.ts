@@ -171,6 +171,20 @@ describe('a lost volume', () => {
     });
   }
 
+  it('is not one that a failed move has created on a former node, and removed again', async () => {
+    await cluster.deploy('');
+    cluster.addStandby('node2');
+    await cluster.run('shoal volume promote --copy standby data');
+    const [copy] = cluster.nodes.store.list('VolumeCopy');
+    const earlier = { ...copy, ID: 'earlier', NodeID: 'node3', HeirNodeID: 'node1' };
+    cluster.nodes.commit([{ Action: 'create', VolumeCopy: earlier }]);
+    cluster.nodes.createVolume('node1', 'data');
+    cluster.settle();
+    cluster.nodes.removeVolume('node1', 'data');
+    cluster.settle();
+    assert.equal(cluster.nodes.store.volumeOn('node1', 'data')?.IsMissing, undefined);
+  });
+
   itInFull('is waited for however long ago its only manual backup was made', async () => {
     await cluster.deploy('');
     await cluster.run(`shoal volume backup --repository ${bucket} --password-secret key data`);
