@@ -183,7 +183,7 @@ describe('a cluster with one backup setting', function () {
     const plan = (line: string) => shoal(node(4), ...splitWords(line));
     for (const [line, expected] of [
       [restore().replace(at('password'), at('db')), /the password is wrong/],
-      [restore().replace(/ --passphrase-file.*/, ''), /the passphrase is wrong.*--passphrase-file/],
+      [restore().replace(/ --passphrase-file.*/, ''), /no passphrase was given.*--passphrase-file/],
       [restore().replace(s3.location, `${s3.location}-typo`), /there is no repository at/],
       [restore().replace(/--credentials-file \S+/, ''), /needs --credentials-file/],
     ] as const)

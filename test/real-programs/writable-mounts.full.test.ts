@@ -137,7 +137,9 @@ describe('anonymous volumes and host directories, with real engines and restic',
     await adviceAfter(`umount ${path}`);
     await mount();
     assert.equal(await inTask('disk', 2, 'cat /files/file'), 'saved');
-    await run((await adviceAfter(`umount ${path}; mv ${path} ${path}.old`))[0]!);
+    const [restore] = await adviceAfter(`umount ${path}; mv ${path} ${path}.old`);
+    await onHost(2, `test ! -e ${path}`);
+    await run(restore!);
     assert.equal(await inTask('disk', 2, 'cat /files/file'), 'saved');
     await run((await adviceAfter(`rm ${path}/file`))[1]!);
     assert.equal(await inTask('disk', 2, 'ls /files'), '');

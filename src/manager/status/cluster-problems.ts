@@ -29,7 +29,7 @@ export function findClusterProblems(view: View, facts: ManagerFacts, now_ms: num
   return [
     managerProblem(view, facts),
     ownDiskProblem(facts),
-    ...nodes.map((node) => downProblem(node) ?? certificateProblem(node, now_ms)),
+    ...nodes.map((node) => downProblem(view, node) ?? certificateProblem(node, now_ms)),
     ...nodes.map(diskProblem),
     rootProblem(facts, now_ms),
     ...backupProblems(facts, now_ms),
@@ -94,9 +94,12 @@ function ownDiskProblem({ diskProblem }: ManagerFacts): Problem | undefined {
 
 const factsOfNode = (node: Node) => ({ node: nodeDisplayName(node), nodeID: node.ID });
 
-function downProblem(node: Node): Problem | undefined {
+function downProblem(view: View, node: Node): Problem | undefined {
   const { State, Message = '' } = node.Status ?? {};
   if (State !== 'down' && State !== 'disconnected') return undefined;
+  // The restore of the cluster reports these, and removes them.
+  if ([...view.list('Recovery')].some(({ IsFinished, Nodes }) => !IsFinished && Nodes.some(({ ID }) => ID === node.ID)))
+    return undefined;
   // Where no reasons are stored, silence is known, and the only other cause is the engine.
   const isEngine =
     hasReason(node.Status, 'engine-failed') || (Message !== '' && reasonCodeOf(node.Status) === undefined);

@@ -45,7 +45,7 @@ export function satisfies(node: Node, constraints: readonly Constraint[]): boole
 
 export const constraintText = ({ key, operator, value }: Constraint): string => key + operator + value;
 
-function matchesForLostNode({ Spec }: Node, constraint: Constraint): boolean {
+export function matchesForLostNode({ Spec }: Node, constraint: Constraint): boolean {
   return recoveryLabels.matches.read(Spec?.Labels)?.includes(constraintText(constraint)) ?? false;
 }
 

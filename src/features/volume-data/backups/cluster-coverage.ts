@@ -57,7 +57,7 @@ export function coverageProblems(view: View): Problem[] {
     const label = `${backupLabels.times}=${covered.has(Name) ? inherited : optedOut}`;
     const [how, command] = tracksData(service)
       ? [
-          'Directories can be included, single files cannot. For a stack, put the label into its file too.',
+          'Directories can be included, single files cannot. For a stack, put the label into its file too. Then run "shoal swarm backup".',
           includeCommand(view, service.Spec!),
         ]
       : ['Backups need a replicated service without --volume-placement ignore.', ''];

@@ -1,5 +1,4 @@
 import { objectPath } from '../../../cli/base/client/client.js';
-import type { CommandSpec } from '../../../cli/base/command-line/command.js';
 import { booleanFlag, textFlag } from '../../../cli/base/command-line/flag.js';
 import { CliError, forEachReference } from '../../../cli/base/errors.js';
 import { printWarnings } from '../../../cli/base/output/warnings.js';
@@ -8,6 +7,7 @@ import type { ApiType } from '../../../model/encoding/api-type.js';
 import type { VolumeCopyDetails, VolumeCopyList } from '../../../model/types.js';
 import { shortTime } from '../../../model/wording.js';
 import { explainOldDaemon } from './move-client.js';
+import { withPathOperands } from './path-operands.js';
 
 const nodeFlag = textFlag('node', 'Only the copy on this node', { values: 'node' });
 const forceFlag = booleanFlag('force', 'Also if it may be all that is left of a volume that is lost', { short: 'f' });
@@ -17,7 +17,7 @@ type Copy = ApiType<VolumeCopyDetails>;
 const nouns: Readonly<Record<string, string>> = { standby: 'standby copy', outdated: 'outdated copy' };
 
 /** Removes no current data: an operand is the name of a volume that a copy has, or the ID of a copy. */
-export const volumeDiscard: CommandSpec = {
+export const volumeDiscard = withPathOperands({
   usage: '[OPTIONS] VOLUME [VOLUME...]',
   flags: [forceFlag, nodeFlag],
   async run(context, values, references) {
@@ -35,7 +35,7 @@ export const volumeDiscard: CommandSpec = {
       context.out.write(`${Node} is to remove the ${nouns[Purpose] ?? 'old copy'} of ${Volumes.join(', ')}\n`);
     });
   },
-};
+});
 
 /** A standby is meant only if its node is named and has no other copy: a command that is run twice must not take it. */
 function copyOfVolume(copies: readonly Copy[], name: string, node: string | undefined): Copy {

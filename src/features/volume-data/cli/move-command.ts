@@ -1,5 +1,4 @@
 import { objectPath } from '../../../cli/base/client/client.js';
-import type { CommandSpec } from '../../../cli/base/command-line/command.js';
 import { booleanFlag, textFlag } from '../../../cli/base/command-line/flag.js';
 import { CliError, DaemonError } from '../../../cli/base/errors.js';
 import { dryRunFlag, dryRunQuery } from '../../../cli/base/output/dry-run.js';
@@ -7,6 +6,7 @@ import { createProgressLines, silentLines } from '../../../cli/base/output/progr
 import { printWarnings } from '../../../cli/base/output/warnings.js';
 import { cancelChange, followToEnd, printPlan } from './follow-moves.js';
 import { explainOldDaemon, type Move, patiently, rateFlag } from './move-client.js';
+import { withPathOperands } from './path-operands.js';
 
 const cancelFlag = booleanFlag('cancel', 'Cancel the move that is under way');
 const fromFlag = textFlag('from', 'The node that has the volume, if several have one of its name', { values: 'node' });
@@ -14,7 +14,7 @@ const detachFlag = booleanFlag('detach', 'Exit immediately instead of waiting fo
 const quietFlag = booleanFlag('quiet', 'Suppress progress output', { short: 'q' });
 const moveDryRunFlag = { ...dryRunFlag, usage: 'Show what would move, and its size (--dry-run=json for JSON)' };
 
-export const volumeMove: CommandSpec = {
+export const volumeMove = withPathOperands({
   usage: '[OPTIONS] VOLUME [NODE]',
   flags: [cancelFlag, detachFlag, moveDryRunFlag, fromFlag, quietFlag, rateFlag],
   async run(context, values, [volume = '', Node]) {
@@ -43,4 +43,4 @@ export const volumeMove: CommandSpec = {
     if (values.get(detachFlag)) return void context.out.write(`${(await begin()).ID}\n`);
     await followToEnd(context, begin, lines);
   },
-};
+});

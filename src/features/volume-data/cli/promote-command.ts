@@ -1,5 +1,4 @@
 import { objectPath } from '../../../cli/base/client/client.js';
-import type { CommandSpec } from '../../../cli/base/command-line/command.js';
 import { booleanFlag, textFlag } from '../../../cli/base/command-line/flag.js';
 import { CliError, DaemonError } from '../../../cli/base/errors.js';
 import { dryRunFlag, dryRunQuery } from '../../../cli/base/output/dry-run.js';
@@ -8,6 +7,7 @@ import { printWarnings } from '../../../cli/base/output/warnings.js';
 import { cancelChange, followToEnd, printPlan } from './follow-moves.js';
 import { explainOldDaemon, type Move, patiently } from './move-client.js';
 import { replacementText } from './move-texts.js';
+import { withPathOperands } from './path-operands.js';
 
 const cancelFlag = booleanFlag('cancel', 'Cancel the promotion that is under way');
 const copyFlag = textFlag('copy', "The ID of any complete copy, to go back to it also while the volume's node is up");
@@ -16,7 +16,7 @@ const detachFlag = booleanFlag('detach', 'Exit immediately instead of waiting fo
 const quietFlag = booleanFlag('quiet', 'Suppress progress output', { short: 'q' });
 const planFlag = { ...dryRunFlag, usage: 'Show the copy, and what would be lost (--dry-run=json for JSON)' };
 
-export const volumePromote: CommandSpec = {
+export const volumePromote = withPathOperands({
   usage: '[OPTIONS] VOLUME',
   flags: [cancelFlag, copyFlag, detachFlag, planFlag, fromFlag, quietFlag],
   async run(context, values, [volume = '']) {
@@ -49,4 +49,4 @@ export const volumePromote: CommandSpec = {
     };
     await followToEnd(context, announce, lines);
   },
-};
+});

@@ -1,10 +1,12 @@
 import type { FeaturePlanning } from '../../../manager/reconcile/feature-planning.js';
+import { isUnderWay } from '../../../manager/volumes/changes.js';
 import { waitsOnLoss } from '../../../manager/volumes/lost-data.js';
 import { volumeNamesByNode } from '../../../manager/volumes/task-volumes.js';
 import { nodeNameByID } from '../../../model/node/node-names.js';
 import { stackOf } from '../../../model/service/stack-label.js';
 import type { Service, VolumeCopy } from '../../../model/types.js';
 import { formatSpan } from '../../../model/units.js';
+import { volumeNamesOf } from '../../../model/volume/copies.js';
 import { failsOver } from '../../../model/volume/failover.js';
 import { shortTime } from '../../../model/wording.js';
 import type { View } from '../../../store/view.js';
@@ -15,11 +17,14 @@ import { constraintAdvice, RecoveryOptions } from './recovery-options.js';
 export const lostVolumesPlanning: FeaturePlanning = {
   recoveryAdviser(view) {
     const groups = lostGroups(view);
+    const changes = [...view.list('VolumeChange')].filter(isUnderWay);
     return (replica, source, nodeID) => {
       const name = volumeNamesByNode(view, source, replica)(nodeID);
       const lost = groups.find(({ node, names }) => node.ID === nodeID && names.includes(name));
       const service = view.byName('Service', replica.serviceName);
       if (service === undefined) return undefined;
+      if (changes.some((change) => change.FromNodeID === nodeID && volumeNamesOf(change).includes(name)))
+        return 'it starts once its data has arrived';
       if (lost === undefined)
         return waitsOnLoss(view) ? constraintAdvice(service, view.get('Node', nodeID)) : undefined;
       const options = new RecoveryOptions(view, lost, (stack) => ['', stack].includes(stackOf(service)));

@@ -33,7 +33,7 @@ const wording: Readonly<Record<LostGroup['cause'] | 'emptied', readonly [string,
   down: ['is down with', 'If the node can come back, wait for it'],
   reinstalled: ['has joined again without', 'If its former disk still exists, mount it and wait'],
   removed: ['was removed with', 'If the machine still has the data, join it again under that name and wait'],
-  emptied: ['has no data in', 'If a disk is not mounted, mount it and wait'],
+  emptied: ['has no data in', 'If it was moved, or its disk is not mounted, put it back and wait'],
   missing: ['no longer has', 'If a disk is not mounted, mount it, restart the engine and wait'],
 };
 

@@ -10,6 +10,8 @@ import { type CopierContainer, type CopierContainers, receiverCapabilities } fro
 import type { HostDirectory } from './copy-volumes.js';
 import type { DirectoryState } from './inspect-directory.js';
 
+const topOf = (path: string) => `/${path.split('/')[1]}`;
+
 /** Copies between host directories and the volumes of copies. No rename would do: a directory may be a mount point, or on another file system. */
 export class HostDirectories {
   constructor(
@@ -28,7 +30,7 @@ export class HostDirectories {
 
   /** The engine follows symbolic links, and a task that mounts a parent directory could plant one. Top-level links are the system's own. */
   async requireRealPath({ name, path }: HostDirectory, copyID = ''): Promise<void> {
-    const top = `/${path.split('/')[1]}`;
+    const top = topOf(path);
     const { channel, stop } = await this.#start(`check-${copyID}${name}`, 'volume-swap', ['check', path], [top]);
     const found = await json(channel).finally(stop);
     if (found === null) return;
@@ -49,8 +51,17 @@ export class HostDirectories {
   }
 
   async findEmpty(volumes: readonly VolumeDescription[], taskID: string): Promise<VolumeDescription[]> {
-    const sources = volumes.map(({ Name, Alias }) => Alias?.Directory || Alias?.Volume || Name);
-    const { channel, stop } = await this.#start(`empty-${taskID}`, 'volume-swap', ['empty'], sources);
+    const paths = volumes.map(({ Alias }) => Alias?.Directory ?? '');
+    // A mount of a missing directory would create it, and `mv` would then put the real one inside it.
+    const sources = volumes.map(({ Name, Alias }) =>
+      Alias?.Directory ? topOf(Alias.Directory) : Alias?.Volume || Name,
+    );
+    const { channel, stop } = await this.#start(
+      `empty-${taskID}`,
+      'volume-swap',
+      ['empty', JSON.stringify(paths)],
+      sources,
+    );
     const areEmpty = (await json(channel).finally(stop)) as boolean[];
     return volumes.filter((_, at) => areEmpty[at]);
   }

@@ -19,8 +19,14 @@ export function findNonDirectory(path: string, top: string): string | null {
 }
 
 /** Empty directories do not count: the engine creates them for nested mounts, and mkfs creates lost+found. */
-export const hasFiles = (path: string): boolean =>
+const hasFiles = (path: string): boolean =>
   fs.readdirSync(path, { withFileTypes: true }).some((one) => !one.isDirectory() || hasFiles(`${path}/${one.name}`));
+
+/** Takes the arguments of `findNonDirectory`; for a volume, `path` is ''. What lies behind a symbolic link is not known. */
+export function lacksFiles(path: string, top: string): boolean {
+  const mounted = [top, ...path.split('/').slice(2)].join('/');
+  return findNonDirectory(path, top) === null && !(fs.existsSync(mounted) && hasFiles(mounted));
+}
 
 /** `replacement`: the directory that has its next contents. */
 export function inspectDirectory(path: string, replacement: string | undefined): DirectoryState {

@@ -1,10 +1,10 @@
 // volume-swap FOLDER: answers each SwapRequest, a line of JSON, with one. It runs in a container that has the engine's folder of volumes.
 // volume-swap inspect DIRECTORY [REPLACEMENT]: prints a DirectoryState.
 // volume-swap check PATH TOP: prints the result of findNonDirectory.
-// volume-swap empty DIRECTORY...: prints for each whether it has no files.
+// volume-swap empty PATHS_AS_JSON TOP...: prints the results of lacksFiles.
 import { createInterface } from 'node:readline';
 import { messageOf } from '../../../model/errors.js';
-import { findNonDirectory, hasFiles, inspectDirectory } from './inspect-directory.js';
+import { findNonDirectory, inspectDirectory, lacksFiles } from './inspect-directory.js';
 import { swapFolders } from './swap-folders.js';
 
 function respond(compute: () => unknown): void {
@@ -18,6 +18,7 @@ function respond(compute: () => unknown): void {
 const [first = '', directory = '', other] = process.argv.slice(2);
 if (first === 'inspect') respond(() => inspectDirectory(directory, other));
 else if (first === 'check') respond(() => findNonDirectory(directory, other!));
-else if (first === 'empty') respond(() => process.argv.slice(3).map((path) => !hasFiles(path)));
+else if (first === 'empty')
+  respond(() => process.argv.slice(4).map((top, at) => lacksFiles(JSON.parse(directory)[at], top)));
 else
   createInterface({ input: process.stdin }).on('line', (line) => respond(() => swapFolders(first, JSON.parse(line))));

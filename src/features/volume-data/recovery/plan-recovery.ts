@@ -1,7 +1,7 @@
 import { backupsOfVolume } from '../../../manager/volumes/lost-data.js';
 import { removedNodes } from '../../../manager/volumes/removed-nodes.js';
 import { messageOf, ShoalError } from '../../../model/errors.js';
-import { constraintText, parseConstraints, satisfies } from '../../../model/node/constraints.js';
+import { constraintText, matchesForLostNode, parseConstraints, satisfies } from '../../../model/node/constraints.js';
 import { nodeDisplayName } from '../../../model/node/node-names.js';
 import type { BackupRepository, BackupSnapshot, LostData, LostNode, Recovery } from '../../../model/types.js';
 import type { View } from '../../../store/view.js';
@@ -24,7 +24,9 @@ export function listLostNodes(view: View, Replacement: string): LostNode[] {
     // No label makes a machine a manager, or gives it another platform.
     const fixed = node.Spec?.Role === 'manager' ? /^node\.(platform|role)/i : /^node\.platform/i;
     const met = ofServices.filter((all) => satisfies(node, all)).flat();
-    const Constraints = [...new Set(met.filter(({ key }) => !fixed.test(key)).map(constraintText))];
+    const Constraints = [
+      ...new Set(met.filter((one) => !fixed.test(one.key) || matchesForLostNode(node, one)).map(constraintText)),
+    ];
     return { ID: node.ID, Name: nodeDisplayName(node), Replacement, Constraints, IsReplaced: false };
   });
 }

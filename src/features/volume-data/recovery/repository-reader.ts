@@ -45,7 +45,12 @@ export class RepositoryReader {
       const passphrase = passphraseOf(access.Passphrase.length > 0 ? access.Passphrase : access.Password);
       return { snapshot, store: (await openBackup(Readable.from([file]), passphrase)).store };
     } catch (cause) {
-      const lines = [messageOf(cause)];
+      const lacksPassphrase = codeOf(cause) === 'invalid-argument' && access.Passphrase.length === 0;
+      const lines = [
+        lacksPassphrase
+          ? 'no passphrase was given, and the password does not open the cluster state'
+          : messageOf(cause),
+      ];
       if (codeOf(cause) === 'invalid-argument')
         lines.push(
           '--passphrase-file needs the secret of --backup-passphrase, or the password if the cluster had none',

@@ -34,7 +34,11 @@ const requestFlags = {
   Network: textFlag('volume-backup-network', 'The network of the restic container: bridge or host'),
 };
 const flags = {
-  password: textFlag('password-file', 'File with the repository password (default: a prompt)', file),
+  password: textFlag(
+    'password-file',
+    'File with the repository password (default: prompts for it and the passphrase; with this flag, neither is asked for)',
+    file,
+  ),
   credentials: textFlag('credentials-file', 'File with the S3 or SFTP credentials of the repository', file),
   resume: booleanFlag('resume', 'Continue a restore from a repository, and retry what has failed'),
   force: booleanFlag('force', 'Do not ask for confirmation', { short: 'f' }),

@@ -67,7 +67,8 @@ describe('a lost volume', () => {
   async function deployWithDirectory(): Promise<void> {
     const mount = '--mount type=bind,source=/srv/app,target=/data --volume-directories /srv/app';
     await cluster.run(`shoal service create -d --no-resolve-image --name db ${mount} ${backups()} db:1`);
-    await cluster.run('shoal volume backup db');
+    await cluster.run('shoal volume backup /srv/app/');
+    assert.match(await cluster.run('shoal volume backups /srv/app'), /11111111/);
     cluster.nodes.addNode('node2');
   }
 

@@ -137,9 +137,17 @@ describe('the restore of a cluster from its repository', () => {
     for (const replica of ['db.1', 'wiki.1']) cluster.save(replica);
     await cluster.recover();
     assert.deepEqual([cluster.placesOf('db'), cluster.placesOf('wiki')], [[''], ['']]);
+    assert.doesNotMatch(cluster.reasonsOf('db').join(), /start-empty/);
     cluster.finishWork();
     assert.deepEqual([cluster.placesOf('db'), cluster.placesOf('wiki')], [['new1'], ['new1']]);
     assert.deepEqual([cluster.store.count('Node'), cluster.recovery.IsFinished, cluster.info.Remaining], [1, true, []]);
+  });
+
+  it('passes on the role of a worker that a manager has taken in an earlier restore', async () => {
+    cluster.setNode('node1', { Role: 'manager', Labels: { 'shoal.recovery.matches': 'node.role==worker' } });
+    cluster.deploy('db', { Constraints: ['node.role==worker', 'node.id==node1'] });
+    await cluster.recover();
+    assert.deepEqual(cluster.recovery.Nodes[0]!.Constraints, ['node.role==worker', 'node.id==node1']);
   });
 
   it('waits for a machine that was named', async () => {

@@ -1,5 +1,4 @@
 import { objectPath } from '../../../../cli/base/client/client.js';
-import type { CommandSpec } from '../../../../cli/base/command-line/command.js';
 import { booleanFlag, textFlag } from '../../../../cli/base/command-line/flag.js';
 import type { CommandContext } from '../../../../cli/base/context.js';
 import { CliError } from '../../../../cli/base/errors.js';
@@ -17,6 +16,7 @@ import type { VolumeBackupInfo } from '../../../../model/types.js';
 import { directoryVolumeName, isDirectoryName } from '../../../../model/volume/aliases.js';
 import { managedDirectoriesOf } from '../../../../model/volume/directories.js';
 import { explainOldDaemon, patiently } from '../../cli/move-client.js';
+import { withPathOperands } from '../../cli/path-operands.js';
 import { formatSeconds } from '../../move-words.js';
 import { shortSnapshotID } from '../labels.js';
 import { shellWarnings } from '../shell-syntax.js';
@@ -40,7 +40,7 @@ const quietFlag = booleanFlag('quiet', "Only display the snapshot's ID", { short
 const poll_ms = 200;
 const interruptedExitCode = 130;
 
-export const volumeBackup: CommandSpec = {
+export const volumeBackup = withPathOperands({
   usage: '[OPTIONS] VOLUME',
   flags: [
     acceptFlag,
@@ -87,7 +87,7 @@ export const volumeBackup: CommandSpec = {
       `Retention is stopped. If data is lost, restore it. Only if it is as it should be, accept it: ${accept}\n`,
     );
   },
-};
+});
 
 const pathOf = ({ ID = '' }: Backup, action?: string) => objectPath('shoal/volume-backups', ID, action);
 const volumesOf = ({ Volumes = [], ID = '' }: Backup) => joinedNames(Volumes, 'and') || ID;

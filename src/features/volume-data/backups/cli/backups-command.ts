@@ -1,4 +1,3 @@
-import type { CommandSpec } from '../../../../cli/base/command-line/command.js';
 import { textFlag } from '../../../../cli/base/command-line/flag.js';
 import { formatList, type ListFormat, listFormatFlag, quietFlag } from '../../../../cli/base/output/list-format.js';
 import { formatBytes } from '../../../../cli/base/output/units.js';
@@ -7,6 +6,7 @@ import type { ApiType } from '../../../../model/encoding/api-type.js';
 import type { BackupSnapshot, BackupSnapshotList } from '../../../../model/types.js';
 import { shortTime } from '../../../../model/wording.js';
 import { explainOldDaemon } from '../../cli/move-client.js';
+import { withPathOperands } from '../../cli/path-operands.js';
 import { shortSnapshotID } from '../labels.js';
 import { snapshotTitle } from '../suspect-snapshots.js';
 import { repositoryFields, repositoryFlags } from './repository-flags.js';
@@ -29,7 +29,7 @@ const listing: ListFormat<ApiType<BackupSnapshot>> = {
   ],
 };
 
-export const volumeBackups: CommandSpec = {
+export const volumeBackups = withPathOperands({
   usage: '[OPTIONS] [VOLUME]',
   flags: [listFormatFlag, nodeFlag, quietFlag, ...repositoryFlags],
   async run(context, values, [Volume]) {
@@ -42,4 +42,4 @@ export const volumeBackups: CommandSpec = {
     printWarnings(context, { Warnings: suspect.map((one) => `${snapshotTitle(one)} looks wrong: ${one.Suspicion}`) });
     context.out.write(await formatList(listing, list.Snapshots ?? [], values));
   },
-};
+});

@@ -1,5 +1,4 @@
 import { objectPath } from '../../../../cli/base/client/client.js';
-import type { CommandSpec } from '../../../../cli/base/command-line/command.js';
 import { booleanFlag, textFlag } from '../../../../cli/base/command-line/flag.js';
 import type { CommandContext } from '../../../../cli/base/context.js';
 import { CliError } from '../../../../cli/base/errors.js';
@@ -14,6 +13,7 @@ import type { VolumeRestore } from '../../../../model/types.js';
 import { cancelChange, followToEnd } from '../../cli/follow-moves.js';
 import { explainOldDaemon } from '../../cli/move-client.js';
 import { replacementText } from '../../cli/move-texts.js';
+import { withPathOperands } from '../../cli/path-operands.js';
 import { shortSnapshotID } from '../labels.js';
 import { repositoryFields, repositoryFlags } from './repository-flags.js';
 
@@ -33,7 +33,7 @@ const quietFlag = booleanFlag('quiet', 'Suppress progress output', { short: 'q' 
 const snapshotFlag = textFlag('snapshot', 'The ID of the snapshot (default: the newest good one)');
 const planFlag = { ...dryRunFlag, usage: 'Show what would be restored, and where (--dry-run=json for JSON)' };
 
-export const volumeRestore: CommandSpec = {
+export const volumeRestore = withPathOperands({
   usage: '[OPTIONS] VOLUME',
   flags: [
     asFlag,
@@ -78,7 +78,7 @@ export const volumeRestore: CommandSpec = {
     if (values.get(detachFlag)) return void context.out.write(`${(await start()).ID}\n`);
     await followToEnd(context, start, lines);
   },
-};
+});
 
 function printRestoreWarnings(context: CommandContext, { SnapshotWarnings = [], Move }: Restore): void {
   printWarnings(context, { Warnings: [...SnapshotWarnings, ...(Move?.Warnings ?? [])] });

@@ -7,6 +7,7 @@ import { interruptible } from '../../../../cli/base/interrupt.js';
 import { createProgressLines } from '../../../../cli/base/output/progress-lines.js';
 import type { BackupCheckInfo } from '../../../../model/types.js';
 import { lacksMoves, patiently } from '../../cli/move-client.js';
+import { withPathOperands } from '../../cli/path-operands.js';
 
 const poll_ms = 200;
 const Cancel = booleanFlag('cancel', 'Cancel the run that is under way');
@@ -34,12 +35,12 @@ export const volumeCheck: CommandSpec = {
     runChecks(context, '/shoal/backup-checks', { Repository, ...fieldsOf(checkFlags, values) }),
 };
 
-export const volumeVerify: CommandSpec = {
+export const volumeVerify = withPathOperands({
   usage: '[OPTIONS] VOLUME',
   flags: Object.values(verifyFlags),
   run: (context, values, [volume = '']) =>
     runChecks(context, objectPath('shoal/volumes', volume, 'verify'), fieldsOf(verifyFlags, values)),
-};
+});
 
 /** Output and file names come from containers, which must not control the terminal. */
 const printable = (text: string) => text.replace(/(?![\n\t])\p{Cc}/gu, '').trimEnd();

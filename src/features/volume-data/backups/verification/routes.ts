@@ -20,6 +20,7 @@ import { percentOf } from '../../move-words.js';
 import { fieldLike } from '../api/requests.js';
 import { authorizeRepositoryOf } from '../label-rights.js';
 import { shortSnapshotID } from '../labels.js';
+import { stateName } from '../state-snapshots.js';
 import { testRestoreID } from './checks.js';
 import { verificationLabels } from './labels.js';
 import { orderOf } from './orders.js';
@@ -117,6 +118,11 @@ function testRestores(view: View, { caller, params }: RequestContext, body: JSON
       !record.LastGood?.SnapshotID.startsWith(SnapshotID) || (Command.length > 0 && !isDeepStrictEqual(Command, usual));
     return check ? [[check, { SnapshotID, Command, IsTrial }]] : [];
   });
+  if (reference === stateName)
+    throw new ShoalError(
+      'invalid-argument',
+      'each backup of the cluster state is read back; to test more, use shoal swarm restore --rehearse',
+    );
   if (requests.length === 0) throw new ShoalError('not-found', `no volume or service ${reference} has backups`);
   return requests;
 }

@@ -57,7 +57,7 @@ export function problemOf(view: View, check: BackupCheck): Problem | undefined {
       Message: `The test restore of ${subject} has failed, so retention is stopped`,
       Details: Failure,
       Remedy:
-        'Its backup may not be restorable. If restic could not read it, run "shoal volume check --read-all". Otherwise fix the cause, and repeat the test, which runs its command again.',
+        'Its backup may not be restorable. If restic could not read it, run "shoal volume check --read-all". Otherwise fix the cause, and repeat the test, which runs its command again unless you give another --command.',
       Command: `shoal volume verify ${BackupID}`,
       Facts: { service },
     });
