@@ -125,7 +125,9 @@ describe('a manager that asks nodes for an image', () => {
 
   it('shares unsent questions between searches, but no answer from before a search began', async function () {
     this.timeout(60_000);
-    [nodeCount, held] = [70, []];
+    // One at a time: 64 handshakes in one busy process outlast the real time limit of a connection.
+    for (let at = 0; at < 70; at++) await offers.offer({ ...node, ID: `node${at}` }, { Image: 'web' });
+    [nodeCount, questions, held] = [70, 0, []];
     const first = offers.search('web');
     await eventually(() => questions === 64, 'as many questions are open as may be');
     imageID = 'new';
