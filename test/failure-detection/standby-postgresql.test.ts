@@ -166,6 +166,16 @@ describe('PostgreSQL under pgbench, with a standby copy', function () {
 
   if (!hasAllCases) return;
 
+  /** A daemon that hangs during a copy leaves the task paused beyond its lease. Only a task that writes puts the lease to the test. */
+  function awaitWriteAfter(time_ms: number, client: NumberedRows, source: Host): Promise<void> {
+    return eventually(async () => {
+      if (client.commits.get(client.confirmed.at(-1)!)!.at_ms > time_ms) return undefined;
+      const paused = (await docker(source, 'engine', 'ps', '--quiet', '--filter', 'status=paused')).stdout.trim();
+      if (paused !== '') await docker(source, 'engine', 'unpause', paused);
+      return 'the old task does not write';
+    });
+  }
+
   const faults = {
     'is cut off': [(host: Host) => host.partition(), (host: Host) => host.heal()],
     'has a daemon that hangs': [
@@ -183,6 +193,7 @@ describe('PostgreSQL under pgbench, with a standby copy', function () {
         const { server } = local.commits.get(local.confirmed.at(-1)!)!;
         await begin(source);
         const fault_ms = Date.now();
+        await awaitWriteAfter(fault_ms, local, source);
         const first_ms = await servedAnew();
         const lost = await checkPromotion(target);
         await end(source);
