@@ -32,12 +32,28 @@ describe('a generated stack that Docker’s client has deployed', () => {
     cluster.settle();
   }
 
-  for (let seed = firstSeed; seed < firstSeed + seeds; seed++) {
+  /** Docker's client looks an image up without naming the pull policy, so it gets no digest for one that a node has built. Shoal's adds that. */
+  async function pinAlwaysPulledImages(): Promise<void> {
+    const unpinned = () =>
+      [...deployer.cluster.store.list('Service')].filter(
+        ({ Spec }) =>
+          Spec!.Labels['shoal.pull-policy'] === 'always' && Spec!.TaskTemplate!.ContainerSpec!.Image === 'local:1',
+      );
+    const expected = unpinned().map(({ Spec }) => Spec!.Name);
+    if (expected.length === 0) return;
+    const { previews } = await deployer.deploy('--resolve-image=always');
+    const changed = previews.filter(({ preview, changes = preview?.Changes }) => changes?.length);
+    assert.deepEqual(changed.map(({ name }) => name).sort(), expected.sort());
+    assert.deepEqual(unpinned(), []);
+  }
+
+  for (const seed of new Set([...Array.from({ length: seeds }, (_, at) => firstSeed + at), 340_200_665])) {
     it(`is not changed by a deployment of the same file, and as announced by the next version: seed ${seed}`, async () => {
       const dealt = Object.keys(features).filter((_, at) => at % round === seed % round);
       const stack = new GeneratedStack(seededRandom(seed), features, dealt, kinds);
       const resolve = seed % 3 === 0 ? 'never' : 'always';
       await deployWithDocker(seed, stack, resolve);
+      if (resolve === 'always') await pinAlwaysPulledImages();
       for (const mode of [resolve, 'changed', 'never']) await deployer.deployUnchanged(`--resolve-image=${mode}`);
       stack.change(seed);
       deployer.write(stack.files());
