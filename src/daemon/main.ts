@@ -12,6 +12,7 @@ import { systemClock } from '../model/async/clock.js';
 import { StallTolerantClock } from '../model/async/stall-tolerant-clock.js';
 import { installedBuild } from '../model/build.js';
 import { messageOf, ShoalError } from '../model/errors.js';
+import { NodeLimitations } from '../model/node/node-limitations.js';
 import { systemRandom } from '../model/random.js';
 import { type Runtime, runtimeOf } from '../model/runtime.js';
 import { askWeb } from '../security/ask-web.js';
@@ -119,8 +120,10 @@ export async function runDaemon(given: Partial<DaemonOptions>): Promise<void> {
   const monitoringAddress = metricsAddress(options);
   const dashboard = dashboardAddress(options);
   const dashboardTLS = dashboard && tokenTLS(options, log);
-  hardenProcess(log);
-  raisePriority(log);
+  const clock = new StallTolerantClock(systemClock);
+  const limitations = new NodeLimitations(clock);
+  hardenProcess(log, limitations);
+  raisePriority(log, limitations);
   const lock = await lockStateDirectory(resolve(options.stateDirectory));
   const stopping = stopSignal();
   handleUncaughtErrors(log, () => {
@@ -129,9 +132,8 @@ export async function runDaemon(given: Partial<DaemonOptions>): Promise<void> {
     setTimeout(() => process.exit(1), 1_000);
   });
 
-  const clock = new StallTolerantClock(systemClock);
   const metrics = new MetricsRegistry();
-  const runtime: Runtime = { clock, random: systemRandom, log, metrics };
+  const runtime: Runtime = { clock, random: systemRandom, log, metrics, limitations };
   const kernel = await acquireKernelTools();
   const kernelTools = 'missing' in kernel ? undefined : kernel;
   const kernelPlane = await selectKernelPlane(options, kernel, log);
@@ -186,6 +188,7 @@ export async function runDaemon(given: Partial<DaemonOptions>): Promise<void> {
         unreachablePeers,
         encryption,
         ...runtime,
+        limitations: limitations.forWorker(),
       }),
     removeNodeResources: (nodeID) => removeNodeResources(nodeID, { engine, kernelTools, clock, log }),
   };

@@ -74,6 +74,8 @@ const features = {
   'cluster-upgrades': 4,
   /** Backups cover the whole cluster and are verified, and tasks wait for data that can be recovered. */
   'volume-recovery': 5,
+  /** The store has what each node cannot do. */
+  'node-limitations': 5,
 } as const;
 
 /** The level of the cluster's state. A new cluster starts with the newest one. */

@@ -2,6 +2,7 @@ import type { Logger } from 'winston';
 import type { Clock } from '../model/async/clock.js';
 import { messageOf } from '../model/errors.js';
 import type { LatencySummary } from '../model/network/network-check.js';
+import type { NodeLimitations } from '../model/node/node-limitations.js';
 import type { Route, Routes } from '../model/types.js';
 import type { DataPlane, ShadowedPorts } from './data-plane.js';
 import type { HttpEntrance } from './http-entrance.js';
@@ -30,6 +31,7 @@ export interface DataPlaneSyncOptions {
   peers?: PeerWatch | undefined;
   clock: Clock;
   log: Logger;
+  limitations?: NodeLimitations | undefined;
   /**
    * The data plane has the manager's routes of `revision` or later; `drainingTaskIDs` have left rotation but still have connections.
    * Called after every change, and whenever a task has no connections left.
@@ -173,11 +175,13 @@ export class DataPlaneSync {
         });
       }
       this.appliedRevision = revision;
+      this.options.limitations?.set('routes-outdated', undefined);
       this.latency.record(this.options.clock.monotonic() - receivedAt_ms);
       this.reportApplied();
       return true;
     } catch (error) {
       this.options.log.error('routes could not be applied', { revision, reason: messageOf(error) });
+      this.options.limitations?.set('routes-outdated', messageOf(error));
       this.hasPendingChanges = true;
       this.stopWaiting();
       if (!this.isClosed) this.cancelWait = this.options.clock.after(retry_ms, () => this.startApplying());

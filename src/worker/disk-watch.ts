@@ -1,7 +1,9 @@
 import type { Logger } from 'winston';
 import type { Clock } from '../model/async/clock.js';
 import { waitAtMost } from '../model/async/pause.js';
+import { messageOf } from '../model/errors.js';
 import { type DiskReserve, type DiskUsage, diskSpaceOf } from '../model/node/disks.js';
+import type { NodeLimitations } from '../model/node/node-limitations.js';
 import { hasReason, reasonCodeOf } from '../model/reasons/reasons.js';
 import type { DiskShortage, TaskStatus } from '../model/types.js';
 
@@ -19,6 +21,7 @@ export interface DiskWatchOptions extends NodeDisks {
   onChange(): void;
   clock: Clock;
   log: Logger;
+  limitations?: NodeLimitations | undefined;
 }
 
 const interval_ms = 5_000;
@@ -108,8 +111,10 @@ export class DiskWatch {
   /** A directory that cannot be seen, as from a container, has no shortage. */
   async #measure(Use: string, Directory: string, isSuspected: boolean): Promise<DiskShortage[]> {
     const { statfs, isReadOnly, reserve } = this.options;
-    const usage = Directory === '' ? undefined : await statfs(Directory).catch(() => undefined);
-    if (usage === undefined || reserve.bytes === 0 || reserve.share === 0) return [];
+    const usage = Directory === '' ? undefined : await statfs(Directory).catch(messageOf);
+    if (Use === 'engine')
+      this.options.limitations?.set('disk-not-monitored', typeof usage === 'string' ? usage : undefined);
+    if (typeof usage !== 'object' || reserve.bytes === 0 || reserve.share === 0) return [];
     const lacked = (Lacks: string) => this.#shortages.some((one) => one.Use === Use && one.Lacks === Lacks);
     if (await isReadOnly?.(Directory, isSuspected || lacked('read-only')).catch(() => false))
       return [{ Use, Directory, Lacks: 'read-only' }];

@@ -23,5 +23,6 @@ export function nodeDescription(hostname: string, info: EngineInfo | undefined):
     HostNetwork: null,
     Tunnel: null,
     Http: null,
+    Limitations: [],
   };
 }

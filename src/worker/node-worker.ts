@@ -48,7 +48,7 @@ export class NodeWorker {
   /** Connects to the known managers and carries out what they assign. */
   constructor(options: NodeWorkerOptions) {
     this.#options = options;
-    const { node, events, clock, log } = options;
+    const { node, events } = options;
     this.#managers = options.managers.map(({ Addr }) => Addr);
     this.#networks = new NodeNetworks({
       nodeID: node.id,
@@ -97,8 +97,7 @@ export class NodeWorker {
       taskPorts: this.#agent.ports,
       networks: this.#networks,
       peers: options.peers,
-      clock,
-      log: log.child({ part: 'plane' }),
+      ...runtimeOf(options, 'plane'),
       applied: (revision, busy) => this.#session.routesApplied(revision, busy),
     });
     this.#session = new ManagerSession({
@@ -230,6 +229,7 @@ export class NodeWorker {
       HostNetwork: (await this.#options.hostNetwork?.describe()) ?? null,
       Tunnel: this.#options.kernel?.tunnel.current ?? { Subnets: [], InUse: [], Absent: true },
       Http: http && { ...http, ...(!this.#options.acceptsTunnelTraffic && { LacksTunnel: true }) },
+      Limitations: this.#options.limitations?.report(() => this.#reportNode()) ?? [],
     };
   }
 
@@ -298,6 +298,7 @@ export class NodeWorker {
     }
     if (how.isRestart) await Promise.all(this.#agent.features.map((feature) => feature.prepareRestart?.()));
     this.#stopWatching();
+    this.#options.limitations?.close();
     this.#volumes.stop();
     this.#disks?.stop();
     this.#options.hostNetwork?.close();

@@ -13,6 +13,7 @@ import { composePage } from './compose-page.js';
 import { containerOptionsPage } from './container-options-page.js';
 import { enginesPage } from './engine-results.js';
 import { labelsPage } from './labels-page.js';
+import { limitationsPage } from './limitations-page.js';
 import { metricsPage } from './metrics-page.js';
 import { reasonsPage } from './reasons-page.js';
 
@@ -142,6 +143,7 @@ export async function generatedPages(): Promise<Record<string, string>> {
     'docs/reference/daemon.md': daemonPage(),
     'docs/reference/engines.md': enginesPage(),
     'docs/reference/labels.md': labelsPage(),
+    'docs/reference/limitations.md': limitationsPage(),
     'docs/reference/metrics.md': metricsPage(),
     'docs/reference/reasons.md': reasonsPage(),
   };

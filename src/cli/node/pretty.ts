@@ -1,4 +1,5 @@
 import type { Node } from '../../model/api-types.js';
+import { limitationRow } from '../../model/node/limitations.js';
 import { capital } from '../../model/text.js';
 import { sortedLabels } from '../base/output/labels.js';
 import { formatBytes, formatCpus, formatTime } from '../base/output/units.js';
@@ -17,6 +18,7 @@ export function describeNode(node: Node): string {
     ...(node.Status?.Message ? [` Message:\t\t${node.Status.Message}`] : []),
     ` Availability:         \t${capital(node.Spec?.Availability)}`,
     ...(node.Status?.Addr ? [` Address:\t\t${node.Status.Addr}`] : []),
+    ...limitationLines(node),
   ];
   if (manager) {
     lines.push(
@@ -60,4 +62,12 @@ function pluginLines(node: Node): string[] {
   }
   const types = [...byType].sort(([a], [b]) => (a < b ? -1 : 1));
   return types.length === 0 ? [] : ['Plugins:', ...types.map(([type, names]) => ` ${type}:\t\t${names.join(', ')}`)];
+}
+
+function limitationLines(node: Node): string[] {
+  const lines = (node.Description?.Limitations ?? []).flatMap(({ Code = '', Reason = '' }) => {
+    const { effect, fix } = limitationRow(Code);
+    return [` - ${Code}: the node ${effect}`, `   Cause: ${Reason}`, `   Fix: ${fix}`];
+  });
+  return lines.length === 0 ? [] : ['Limitations:', ...lines];
 }

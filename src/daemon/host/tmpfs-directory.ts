@@ -2,6 +2,7 @@ import { existsSync, lstatSync, mkdirSync, rmdirSync, rmSync, statfsSync } from 
 import { dirname, join } from 'node:path';
 import type { Logger } from 'winston';
 import { messageOf } from '../../model/errors.js';
+import type { NodeLimitations } from '../../model/node/node-limitations.js';
 
 // linux/magic.h TMPFS_MAGIC
 const tmpfs = 0x01021994;
@@ -10,7 +11,12 @@ const tmpfs = 0x01021994;
  * Creates the directory for secrets and configs of the node's tasks, in the first of `locations` that is a tmpfs and writable for this process: they must
  * never be on a disk. Undefined, with a warning that says why, if there is none.
  */
-export function createTmpfsDirectory(nodeID: string, locations: readonly string[], log: Logger): string | undefined {
+export function createTmpfsDirectory(
+  nodeID: string,
+  locations: readonly string[],
+  log: Logger,
+  limitations?: NodeLimitations,
+): string | undefined {
   const reasons: string[] = [];
   for (const home of locations) {
     try {
@@ -26,6 +32,7 @@ export function createTmpfsDirectory(nodeID: string, locations: readonly string[
     }
   }
   log.warn('no tmpfs available: tasks with secrets or configs are rejected on this node', { reasons });
+  limitations?.set('no-tmpfs', reasons.join('; '));
   return undefined;
 }
 

@@ -73,7 +73,7 @@ export class ClusterMember {
     this.#certificate = certificate;
     this.#stateFile = new NodeStateFile(directory, state, this.#log);
     this.#addresses = new MemberAddresses(this.#stateFile, parts.configuredAddress ?? '', this.#log);
-    this.#roleController = new RoleController(clock, this.#log, () => this.#roleChanges.reconcile());
+    this.#roleController = new RoleController(clock, this.#log, () => this.#roleChanges.reconcile(), parts.limitations);
     this.#listener = new ClusterListener({ credentials, clock, log: log.child({ part: 'listener' }) });
     this.#listener.setAuthorizer(workerPeerAuthorizer(this.#stateFile));
     this.#managerLifecycle = new ManagerLifecycle({

@@ -109,7 +109,7 @@ export function startLocalWorker(
   }: WorkerMembership,
   parts: WorkerDependencies,
 ): LocalWorker {
-  const { engine, hostname, labels, genericResources, publishAddress, clock, random, log } = parts;
+  const { engine, hostname, labels, genericResources, publishAddress, clock, random, log, limitations } = parts;
   const { host, port } = splitHostPort(state.advertiseAddress, 0, '');
   const { kernelTools: tools, kernelPlane } = parts;
   const { nodeID } = state;
@@ -143,6 +143,7 @@ export function startLocalWorker(
       }),
       clock,
       log: networksLog,
+      limitations,
     });
   if (kernel !== undefined && parts.metrics !== undefined) {
     const counters = new PortCounters(tools!, parts.metrics, kernel.traffic);
@@ -166,7 +167,7 @@ export function startLocalWorker(
       ? { separateAddresses: (port) => (port === dnsPort || port === gatewayDnsPort ? machineAddresses() : undefined) }
       : { addresses: [publishAddress] }),
   });
-  const tmpfsDirectory = createTmpfsDirectory(state.nodeID, tmpfsLocations(process.env), log);
+  const tmpfsDirectory = createTmpfsDirectory(state.nodeID, tmpfsLocations(process.env), log, limitations);
   const proxy = Object.values<DaemonFeature>(features).find((one) => one.createHttpEntrance);
   const httpEntrance = proxy?.createHttpEntrance?.({
     directory: tmpfsDirectory && `${tmpfsDirectory}.http`,
@@ -193,6 +194,7 @@ export function startLocalWorker(
       changes: () => kernel.changes,
       clock,
       log: networksLog,
+      limitations,
     });
   const diskReserve = parts.disks?.reserve ?? defaultDiskReserve;
   const images =
@@ -242,6 +244,7 @@ export function startLocalWorker(
       ...(kernel && { changes: () => kernel.changes }),
       clock,
       log: networksLog,
+      limitations,
     }),
     acceptsTunnelTraffic: isInKernel,
     publishAddress,
@@ -255,6 +258,7 @@ export function startLocalWorker(
     clock,
     random,
     log,
+    limitations,
   });
 }
 

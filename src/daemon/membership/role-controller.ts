@@ -2,6 +2,7 @@ import type { Logger } from 'winston';
 import { Backoff } from '../../model/async/backoff.js';
 import type { Clock } from '../../model/async/clock.js';
 import { messageOf } from '../../model/errors.js';
+import type { NodeLimitations } from '../../model/node/node-limitations.js';
 
 const retryDelay_ms = { least: 500, most: 15_000 };
 
@@ -22,6 +23,7 @@ export class RoleController {
     private readonly clock: Clock,
     private readonly log: Logger,
     private readonly attempt: () => Promise<number>,
+    private readonly limitations?: NodeLimitations,
   ) {}
 
   get isStopped(): boolean {
@@ -53,6 +55,7 @@ export class RoleController {
         if (!this.#stopped) this.log.warn('role or certificate change failed; retrying', { reason: this.#problem });
         next_ms = this.#backoff.next_ms();
       }
+      if (!this.#stopped) this.limitations?.set('certificate-or-role-stuck', this.#problem);
     }
     this.#running = undefined;
     if (!this.#stopped) this.#cancelTimer = this.clock.after(next_ms, () => this.trigger());
@@ -61,6 +64,7 @@ export class RoleController {
   /** Starts no more attempts; resolves when the current one has ended, or after `patience_ms`. */
   async stop(timeout_ms: number): Promise<void> {
     this.#stopped = true;
+    this.limitations?.set('certificate-or-role-stuck', undefined);
     this.#cancelTimer();
     if (this.#running === undefined) return;
     await Promise.race([this.#running, new Promise<void>((resolve) => this.clock.after(timeout_ms, resolve))]);

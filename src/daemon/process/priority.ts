@@ -2,6 +2,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { setPriority } from 'node:os';
 import type { Logger } from 'winston';
 import { messageOf } from '../../model/errors.js';
+import type { NodeLimitations } from '../../model/node/node-limitations.js';
 
 const niceness = -10; // about nine times the share of an ordinary process (sched(7))
 
@@ -9,12 +10,13 @@ const niceness = -10; // about nine times the share of an ordinary process (sche
  * Containers may take all the processor time there is; heartbeats and elections should not wait for them. Only root may ask for this.
  * Without it the daemon runs all the same: it is slower under load, but takes nobody for dead because of that (StallTolerantClock).
  */
-export function raisePriority(log: Logger): void {
+export function raisePriority(log: Logger, limitations?: NodeLimitations): void {
   try {
     setPriority(niceness);
     if (isSessionLeader(readFileSync('/proc/self/stat', 'utf8'))) raiseSessionPriority(log);
   } catch (error) {
     log.info("could not raise the daemon's priority", { reason: messageOf(error) });
+    limitations?.set('normal-priority', messageOf(error));
   }
 }
 

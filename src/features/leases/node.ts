@@ -19,7 +19,7 @@ const wishesPerRequest_max = 500;
 export const startLeaseKeeper: StartNodeFeature = (node) => {
   // Beside the node's directory: containers that it could not remove when it left must still be killed.
   const directory = node.host?.tmpfsDirectory && `${node.host.tmpfsDirectory}.leases`;
-  return new LeaseKeeper(node, new ProcessWatchdog(directory, node.log));
+  return new LeaseKeeper(node, new ProcessWatchdog(directory, node.log, node.limitations));
 };
 
 /** Gets, renews and gives back the leases of this node's tasks. It has no timer while no task needs one. */

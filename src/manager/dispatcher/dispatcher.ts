@@ -124,7 +124,11 @@ export class Dispatcher {
       heartbeat_ms,
       raftSilence_ms: (nodeID) => this.raftLiveness.silence_ms(nodeID),
       checkServing: () => this.checkServing(),
-      onOpen: (session) => this.openSession(session),
+      onOpen: (session, hello) => {
+        this.openSession(session);
+        this.statusReports.remember(session, hello);
+        this.statusReports.recordCommit(); // the level may have risen during the registration
+      },
       onMessage: (session, message) => this.handleMessage(session, message),
       onClose: (session) => this.endSession(session, undefined, true),
       onAbandoned: (session) => this.failureDetector.sessionEnded(session, true),
@@ -250,6 +254,7 @@ export class Dispatcher {
     if (this.nodeSessions.get(session.nodeID)?.session !== session) return; // a newer one has replaced it
     this.nodeSessions.delete(session.nodeID);
     this.volumeReports.forget(session.nodeID);
+    this.statusReports.forget(session.nodeID);
     this.options.log.info('session ended', {
       node: session.nodeID,
       epoch: session.epoch,
@@ -289,6 +294,7 @@ export class Dispatcher {
   private handleCommit(commit: Commit): void {
     this.routes.recordCommit(commit);
     this.volumeReports.recordCommit(commit);
+    this.statusReports.recordCommit();
     let ends = false;
     for (const { kind, id, before, after } of commit.changes) {
       if (kind === 'Task') {

@@ -12,6 +12,7 @@ import { findClusterProblems, type ManagerFacts } from './cluster-problems.js';
 import { flappingProblems } from './flapping-nodes.js';
 import { featureStatuses, judgeService } from './judge-service.js';
 import { type Judgement, newProblem } from './judgement.js';
+import { limitationProblems } from './limited-nodes.js';
 
 /** Answers what is up, and what needs attention. Remembers what it has found of each service, and judges again only what `forget` was told of. */
 export class StatusBoard {
@@ -73,6 +74,7 @@ export class StatusBoard {
       Problems: [
         ...findClusterProblems(view, facts, now_ms, Boolean(ofFeatures.Upgrade)),
         ...nodes.flatMap((node) => flappingProblems(node, now_ms)),
+        ...limitationProblems(view, nodes, services),
         ...judgements.flatMap(({ problems }) => problems),
         ...waitingProblems(view, judgements),
         ...featureStatuses.flatMap(({ problems }) => problems?.(view, now_ms) ?? []),

@@ -1,5 +1,6 @@
 import * as featureLabels from '../../features/labels.js';
 import { tunnelSubnetLabel } from '../network/tunnel-subnet.js';
+import { acceptedLimitationLabel } from '../node/accepted-limitations.js';
 import { containerOptions } from '../service/container-options/container-options.js';
 import { networkOptionLabels } from '../service/container-options/network-options.js';
 import { allowPrivilegedLabel } from '../service/container-options/node-requirements.js';
@@ -30,6 +31,7 @@ export const labelTable: readonly LabelRow[] = [
   ...containerOptions,
   ...networkOptionLabels,
   allowPrivilegedLabel,
+  acceptedLimitationLabel,
   tunnelSubnetLabel,
   ownLabel('shoal.takeover', 'service', 'In a takeover that is not confirmed: what the way back needs'),
   ownLabel('shoal.spec.hash', 'container', "The specification that a task's container was created from"),

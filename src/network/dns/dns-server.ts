@@ -6,6 +6,7 @@ import type { Clock } from '../../model/async/clock.js';
 import { messageOf } from '../../model/errors.js';
 import { contains, formatIP, parseIP } from '../../model/network/ip.js';
 import { type Subnet, segmentsOf } from '../../model/network/subnets.js';
+import type { NodeLimitations } from '../../model/node/node-limitations.js';
 import type { Network } from '../../model/types.js';
 import type { NetworkTopology } from '../routes/network-table.js';
 import { replyTo } from '../udp-reply.js';
@@ -21,6 +22,7 @@ export interface DnsServerOptions {
   forwarder: Forwarder;
   clock: Clock;
   log: Logger;
+  limitations?: NodeLimitations | undefined;
   /** `gatewayDnsPort` when left out. */
   port?: number;
   /** Whether to answer over UDP only: a TCP port cannot be shared with the daemon that this server replaces. */
@@ -52,6 +54,8 @@ export class DnsServer {
   /** By network and gateway. */
   private readonly listening = new Map<string, Promise<CloseListener | undefined>>();
   private rotation = 0;
+  /** Why a port could not be opened, the last time that happened. */
+  private failure = '';
 
   constructor(private readonly options: DnsServerOptions) {}
 
@@ -76,6 +80,8 @@ export class DnsServer {
         if ((await this.listening.get(id)) === undefined) this.listening.delete(id); // tried again with the next call
       }),
     );
+    const unserved = [...desired].flatMap(([id, { networkID }]) => (this.listening.has(id) ? [] : networkID));
+    this.options.limitations?.set('dns-unavailable', unserved.length > 0 ? this.failure : undefined, unserved);
   }
 
   async close(): Promise<void> {
@@ -104,6 +110,7 @@ export class DnsServer {
     } catch (error) {
       for (const end of ends) await end();
       this.options.log.warn('DNS server could not start for network', { network: networkID, reason: messageOf(error) });
+      this.failure = messageOf(error);
       return undefined;
     }
     this.gateways.add(gateway);

@@ -1,6 +1,7 @@
 import type { Logger } from 'winston';
 import { messageOf } from '../../model/errors.js';
 import { isEncrypted } from '../../model/network/encrypted-networks.js';
+import type { NodeLimitations } from '../../model/node/node-limitations.js';
 import type { Network } from '../../model/types.js';
 import { encryptedTunnel } from '../kernel/identifiers.js';
 import type { ObservedState, ObservedTunnel } from '../kernel/observed-state.js';
@@ -20,6 +21,7 @@ export interface EncryptedOverlayOptions {
   /** Left out if this kernel does not support IPsec. */
   encryption?: Encryption | undefined;
   log: Logger;
+  limitations?: NodeLimitations | undefined;
 }
 
 /** What the tunnel's desired state is computed from. */
@@ -77,11 +79,14 @@ export class EncryptedOverlay {
       if (desired.tunnel === undefined) await encryption?.apply(inputs.topology, isResync);
       if (this.failure !== '') log.info('encrypted networks are applied to the kernel again');
       this.failure = '';
+      this.options.limitations?.set('encryption-failed', undefined);
       return result;
     } catch (error) {
       const reason = messageOf(error);
       if (reason !== this.failure) log.error('encrypted networks not applied to the kernel', { reason });
       this.failure = reason;
+      const networkIDs = inputs.localNetworks.filter(isEncrypted).map(({ ID }) => ID);
+      this.options.limitations?.set('encryption-failed', reason, networkIDs);
       return observed.encrypted;
     }
   }

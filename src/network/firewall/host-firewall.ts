@@ -10,6 +10,7 @@ import {
   overlap,
   parseBlocks,
 } from '../../model/network/ip.js';
+import type { NodeLimitations } from '../../model/node/node-limitations.js';
 import { gatewayDnsPort } from '../dns/resolv-conf.js';
 import {
   acceptMark,
@@ -49,6 +50,7 @@ export interface HostFirewallOptions {
   changes?: () => number | undefined;
   clock: Clock;
   log: Logger;
+  limitations?: NodeLimitations | undefined;
 }
 
 /** Listing starts a process for each table. */

@@ -2,6 +2,7 @@ import type { Logger } from 'winston';
 import type { Clock } from '../../model/async/clock.js';
 import { ShoalError } from '../../model/errors.js';
 import { hasIPv6 } from '../../model/network/subnets.js';
+import type { NodeLimitations } from '../../model/node/node-limitations.js';
 import type { Network, Route } from '../../model/types.js';
 import type { ShadowedPorts } from '../data-plane.js';
 import type { Diversion } from '../dns/local-clients.js';
@@ -39,6 +40,7 @@ export interface KernelNetworksOptions {
   directRouting?: DirectRouting;
   clock: Clock;
   log: Logger;
+  limitations?: NodeLimitations | undefined;
 }
 
 export interface IngressSettings {

@@ -30,8 +30,13 @@ export function parseEngineInfo(answer: unknown): EngineInfo {
     SecurityOptions: string[];
     DockerRootDir: string;
     FirewallBackend: { Driver?: string };
+    MemoryLimit: boolean;
+    CpuCfsQuota: boolean;
+    PidsLimit: boolean;
   }>;
   const security = new Set((info.SecurityOptions ?? []).map((option) => option.split(',')[0]));
+  const limits = Object.entries({ memory: info.MemoryLimit, cpu: info.CpuCfsQuota, pids: info.PidsLimit });
+  const unsupportedLimits = limits.flatMap(([resource, isSupported]) => (isSupported === false ? resource : []));
   return {
     version: info.ServerVersion ?? '',
     os: info.OSType ?? '',
@@ -45,6 +50,7 @@ export function parseEngineInfo(answer: unknown): EngineInfo {
     labelsFiles: security.has('name=selinux'),
     ...(info.DockerRootDir && { dataDirectory: info.DockerRootDir }),
     ...(info.FirewallBackend?.Driver?.startsWith('nftables') && { filtersByNftables: true }),
+    ...(unsupportedLimits.length > 0 && { unsupportedLimits }),
   };
 }
 

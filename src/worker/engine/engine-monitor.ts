@@ -88,7 +88,14 @@ export class EngineMonitor {
   private async connect(): Promise<EventStream> {
     const { engine, labels } = this.options;
     await engine.ping();
-    this.options.onInfo(await engine.info());
+    const info = await engine.info();
+    const missing = info.unsupportedLimits;
+    this.options.limitations?.set(
+      'limits-not-enforced',
+      missing && `the engine finds no cgroup controller for ${missing.join(', ')}`,
+      missing,
+    );
+    this.options.onInfo(info);
     const stream = await engine.events(labels, (event) => {
       this.hadEventSinceList = true;
       this.options.onEvent(event);

@@ -114,6 +114,8 @@ export interface EngineInfo {
   dataDirectory?: string;
   /** With --firewall-backend=nftables, whose rules Shoal's cannot overrule. */
   filtersByNftables?: boolean;
+  /** Of memory, cpu and pids: those for which the kernel has no cgroup controller. */
+  unsupportedLimits?: readonly string[];
 }
 
 export interface HookOptions {

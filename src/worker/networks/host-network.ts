@@ -4,6 +4,7 @@ import type { Clock } from '../../model/async/clock.js';
 import { messageOf, ShoalError } from '../../model/errors.js';
 import { formatBlock, formatIP } from '../../model/network/ip.js';
 import { subnetsOf } from '../../model/network/subnets.js';
+import type { NodeLimitations } from '../../model/node/node-limitations.js';
 import type { Network, NodeHostNetwork } from '../../model/types.js';
 import { readResolvConf } from '../../network/dns/resolv-conf.js';
 import {
@@ -33,6 +34,7 @@ export interface HostNetworkOptions {
   changes?: () => number | undefined;
   clock: Clock;
   log: Logger;
+  limitations?: NodeLimitations | undefined;
 }
 
 /** Routes may change at any time, for instance when a VPN connects. */
@@ -111,6 +113,7 @@ export class HostNetwork {
       if (reason !== this.failure) log.warn("could not list the host's routes", { reason });
       this.failure = reason;
     }
+    this.options.limitations?.set('host-routes-unknown', this.failure);
     this.scheduleRead(Math.max(interval_ms_min, (clock.monotonic() - start_ms) * intervalPerDuration));
   }
 
@@ -139,6 +142,8 @@ export class HostNetwork {
       if (!this.warned.has(key)) this.options.log.warn('a network overlaps subnets of this host', { reason });
     }
     this.warned = new Set(overlaps.keys());
+    const networkIDs = Array.from(overlaps.keys(), (key) => key.split(' ')[0]!);
+    this.options.limitations?.set('subnet-overlap', [...overlaps.values()].join('; '), networkIDs);
     for (const cidr of (await this.options.filteredSubnets?.()) ?? []) {
       const route = parseHostRoute(cidr);
       if (route !== undefined) subnets.add(route);

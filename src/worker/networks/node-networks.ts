@@ -94,7 +94,7 @@ export class NodeNetworks {
   constructor(private readonly options: NodeNetworksOptions) {
     const { clock, random, log } = options;
     const forwarder = new Forwarder({ nameservers: systemNameservers, clock, random });
-    this.resolver = new DnsServer({ forwarder, clock, log });
+    this.resolver = new DnsServer({ forwarder, clock, log, limitations: options.limitations });
     this.kernel = options.kernel;
     this.usage = new BridgeUsage({ ...options, topology: () => this.topology, onBridges: () => this.onBridges() });
     this.containerResolvers = new ContainerResolvers({

@@ -178,6 +178,7 @@ class NodeAgent implements Agent {
       clock,
       random,
       log,
+      limitations: options.limitations,
       onInfo: (info) => this.updateEngineInfo(info),
       onEvent: (event) => this.handleEvent(event),
       onContainers: (containers) => this.handleContainers(containers),

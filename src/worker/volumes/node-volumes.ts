@@ -65,6 +65,7 @@ export class NodeVolumes {
         await this.#follow(this.#stream, () => backoff.reset());
       } catch (error) {
         log.debug('cannot list the volumes', { reason: messageOf(error) });
+        this.options.limitations?.set('volumes-unlisted', messageOf(error));
       }
       this.#stream?.close();
       await this.#pause(backoff.next_ms(), () => false);
@@ -86,6 +87,7 @@ export class NodeVolumes {
       const volumes = await this.#list();
       if (hasEnded || this.#isStopped) return;
       onListed();
+      this.options.limitations?.set('volumes-unlisted', undefined);
       const names = new Set(volumes.map(({ Name }) => Name));
       for (const name of before) if (!names.has(name)) this.#recordRemoval(name); // engines drop events for slow listeners
       for (const name of names) this.#removed.delete(name);
@@ -121,6 +123,10 @@ export class NodeVolumes {
     if (report.IsIncomplete && !this.report?.IsIncomplete)
       this.options.log.warn('too many volumes to report', { volumes: volumes.length, reported: Volumes.length });
     this.report = report;
+    this.options.limitations?.set(
+      'too-many-volumes',
+      report.IsIncomplete ? `a report holds only ${Volumes.length} of them` : undefined,
+    );
     this.options.onChange();
   }
 

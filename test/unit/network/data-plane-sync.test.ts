@@ -2,10 +2,12 @@ import assert from 'node:assert/strict';
 import winston from 'winston';
 import { complete } from '../../../src/model/encoding/codec.js';
 import { ShoalError } from '../../../src/model/errors.js';
+import { NodeLimitations } from '../../../src/model/node/node-limitations.js';
 import type { Route, Routes } from '../../../src/model/types.js';
 import type { DataPlane } from '../../../src/network/data-plane.js';
 import { DataPlaneSync } from '../../../src/network/data-plane-sync.js';
 import type { NetworkTopology } from '../../../src/network/routes/network-table.js';
+import { limitationLines } from '../../helpers/limitations.js';
 import { ManualClock, settled } from '../../helpers/manual-clock.js';
 import { route } from '../../helpers/network/data-plane-contract.js';
 
@@ -57,13 +59,16 @@ describe('synchronisation of the data plane', () => {
   let plane: SlowPlane;
   let clock: ManualClock;
   let told: [number, readonly string[]][];
+  let limitations: NodeLimitations;
   let driver: DataPlaneSync;
 
   beforeEach(() => {
     plane = new SlowPlane();
     clock = new ManualClock();
     told = [];
+    limitations = new NodeLimitations(clock);
     driver = new DataPlaneSync({
+      limitations,
       plane,
       clock,
       log: winston.createLogger({ silent: true }),
@@ -72,6 +77,15 @@ describe('synchronisation of the data plane', () => {
   });
   afterEach(() => {
     void driver.close();
+  });
+
+  it('is a limitation of the node while it keeps failing', async () => {
+    driver.receive(message(1, { Full: true, Routes: [to(80, 'a')] }));
+    await plane.done(new Error('no memory'));
+    await clock.advance(20_000);
+    assert.deepEqual(limitationLines(limitations), ['routes-outdated: no memory']);
+    await plane.done();
+    assert.deepEqual(limitations.list(), []);
   });
 
   it('applies one change at a time, and combines those that arrive meanwhile', async () => {

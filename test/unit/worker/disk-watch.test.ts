@@ -8,8 +8,10 @@ import {
   defaultDiskReserve,
   parseDiskReserve,
 } from '../../../src/model/node/disks.js';
+import { NodeLimitations } from '../../../src/model/node/node-limitations.js';
 import { reason } from '../../../src/model/reasons/reasons.js';
 import { DiskWatch } from '../../../src/worker/disk-watch.js';
+import { limitationLines } from '../../helpers/limitations.js';
 import { ManualClock } from '../../helpers/manual-clock.js';
 
 const disk = (size_MiB: number, free_MiB: number, files = 1e6, ffree = files): DiskUsage => ({
@@ -30,7 +32,9 @@ async function watching(engine: DiskUsage | undefined, reserve: DiskReserve = de
   /** Those that are `hidden` show only at a closer look. */
   const readOnly = new Map<string, 'plain' | 'hidden'>();
   const found = () => watch.shortages.map(({ Use, Lacks }) => `${Use} ${Lacks}`).join();
+  const limitations = new NodeLimitations(clock);
   const watch = new DiskWatch({
+    limitations,
     reserve,
     stateDirectory: '/state',
     engineDirectory: () => '/engine',
@@ -44,7 +48,7 @@ async function watching(engine: DiskUsage | undefined, reserve: DiskReserve = de
   await watch.refresh();
   const fail = (code: 'create-failed' | 'image-unavailable', Err = '') =>
     watch.recordStatus(complete('TaskStatus', { Err, Reasons: [reason(code, { image: '' }), reason('no-space', {})] }));
-  return { clock, disks, readOnly, reported, found, fail, watch };
+  return { clock, disks, readOnly, reported, found, fail, watch, limitations };
 }
 
 describe('the disks of a node', () => {
@@ -64,6 +68,14 @@ describe('the disks of a node', () => {
       assert.equal((await watching(usage, limit && parseDiskReserve(limit))).found(), expected);
     });
   }
+
+  it("are a limitation of the node while the engine's cannot be seen", async () => {
+    const { clock, disks, limitations } = await watching(undefined);
+    assert.deepEqual(limitationLines(limitations), ['disk-not-monitored: ENOENT']);
+    disks.set('/engine', disk(200, 100));
+    await clock.advance(5_000);
+    assert.deepEqual(limitations.list(), []);
+  });
 
   it('have no limit that is neither a size nor a percentage', () => {
     for (const text of ['100%', '-1%', '%', 'much', '']) assert.throws(() => parseDiskReserve(text), /size|percentage/);

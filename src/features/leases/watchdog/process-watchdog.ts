@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Logger } from 'winston';
 import { messageOf, ShoalError } from '../../../model/errors.js';
+import type { NodeLimitations } from '../../../model/node/node-limitations.js';
 import { packageRoot } from '../../../model/package-root.js';
 import type { Container } from '../../../worker/engine/container.js';
 import { escapesKill, killContainers, killingProblem } from './container-processes.js';
@@ -22,6 +23,7 @@ export class ProcessWatchdog implements Watchdog {
   constructor(
     directory: string | undefined,
     private readonly log: Logger,
+    private readonly limitations?: NodeLimitations,
   ) {
     this.#files = directory === undefined ? undefined : new GuardFiles(directory);
     this.keepRunning(); // it may have been killed together with the daemon before
@@ -50,11 +52,13 @@ export class ProcessWatchdog implements Watchdog {
       if (bootTime_ms() > end_ms) throw new ShoalError('failed-precondition', 'its watchdog does not start');
       await sleep(poll_ms);
     }
+    this.limitations?.set('lease-watchdog-down', undefined);
   }
 
   keepRunning(): void {
     const files = this.#files;
     if (files !== undefined && existsSync(files.directory) && files.tasks().length > 0) this.#spawnIfMissing(files);
+    else this.limitations?.set('lease-watchdog-down', undefined);
   }
 
   guard(taskID: string, guard: Guard): void {
@@ -71,11 +75,14 @@ export class ProcessWatchdog implements Watchdog {
     this.#files?.removePermit(taskID);
     if (killContainers([containerID])) return false;
     this.#files?.remove(taskID);
+    if (this.#starting !== undefined) this.keepRunning();
     return true;
   }
 
   #spawnIfMissing(files: GuardFiles): void {
-    if (files.watcher !== undefined) {
+    const isRunning = files.watcher !== undefined;
+    this.limitations?.set('lease-watchdog-down', isRunning ? undefined : 'the watchdog process does not start');
+    if (isRunning) {
       this.#starting = undefined;
       return;
     }

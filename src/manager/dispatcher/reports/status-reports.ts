@@ -1,6 +1,7 @@
 import type { Logger } from 'winston';
 import type { Clock } from '../../../model/async/clock.js';
 import { messageOf } from '../../../model/errors.js';
+import { isEnabled } from '../../../model/feature-level.js';
 import type { Node, NodeDescription, NodeReport, TaskReport } from '../../../model/types.js';
 import type { Proposer, View } from '../../../store/view.js';
 import { validateDescription, validateStatus } from '../sessions/node-input.js';
@@ -20,6 +21,8 @@ export class StatusReports {
   private readonly reports: ReportCommitter;
   /** Epochs in which nodes were marked down, so that it is logged once however long the commit takes. */
   private readonly markedDownInEpoch = new Map<string, number>();
+  /** The latest reports with limitations, while the feature level is too low to store those. */
+  private readonly unstored = new Map<string, [Session, NodeReport]>();
 
   constructor(private readonly options: StatusReportsOptions) {
     this.reports = new ReportCommitter(options.proposer, options.clock, options.log);
@@ -35,7 +38,30 @@ export class StatusReports {
     else log.warn('ignored an invalid report', { node: nodeID, task: TaskID, state: Status?.State.slice(0, 30) });
   }
 
-  addNodeReport({ nodeID, epoch }: Session, report: NodeReport): void {
+  /** Keeps a report until its limitations can be stored: the node would not send it again. */
+  remember(session: Session, report: NodeReport): void {
+    const stored = this.options.store.get('Node', session.nodeID)?.Description?.Limitations;
+    if (report.Description?.Limitations.length && !stored?.length) this.unstored.set(session.nodeID, [session, report]);
+    else this.forget(session.nodeID);
+  }
+
+  forget(nodeID: string): void {
+    this.unstored.delete(nodeID);
+  }
+
+  recordCommit(): void {
+    if (this.unstored.size === 0 || !this.storesLimitations) return;
+    for (const [session, report] of this.unstored.values()) this.addNodeReport(session, report);
+  }
+
+  private get storesLimitations(): boolean {
+    return isEnabled('node-limitations', this.options.store.cluster());
+  }
+
+  addNodeReport(session: Session, report: NodeReport): void {
+    const { nodeID, epoch } = session;
+    if (this.storesLimitations) this.forget(nodeID);
+    else this.remember(session, report);
     const { Description: reported, EngineError, Disks } = report;
     const node = this.options.store.get('Node', nodeID);
     const known = node?.Status ?? null;

@@ -36,6 +36,10 @@ export function validateDescription(received: NodeDescription, field: string): N
     ...replaceControlCharacters(received, controls),
     TLSInfo: replaceControlCharacters(received.TLSInfo, controlsInText),
     Http: received.Http ? validateEntrance(received.Http) : null,
+    // A code becomes part of a command that `shoal status` suggests.
+    Limitations: replaceControlCharacters(received.Limitations, controls).filter(({ Code }) =>
+      /^[a-z\d-]{1,64}$/.test(Code),
+    ),
   };
 }
 

@@ -27,7 +27,7 @@ export interface SessionRegistrationOptions {
   /** See RaftLiveness. */
   raftSilence_ms(nodeID: string): number | undefined;
   /** Throws when the session is not accepted. */
-  onOpen(session: Session): void;
+  onOpen(session: Session, hello: Hello): void;
   onMessage(session: Session, message: FromNode): void;
   /** The stream has ended. Called only after `onOpen`. */
   onClose(session: Session): void;
@@ -64,7 +64,7 @@ export class SessionRegistration {
     const registerSession = async (hello: Hello) => {
       const registered = await this.register(nodeID, hello, call);
       if (isClosed) return onAbandoned(registered);
-      onOpen(registered);
+      onOpen(registered, hello);
       session = registered;
     };
     call.sendMetadata(new grpc.Metadata()); // the node learns that the manager answers, before its registration has gone through Raft

@@ -1,7 +1,10 @@
 import assert from 'node:assert/strict';
 import type winston from 'winston';
+import { NodeLimitations } from '../../../../src/model/node/node-limitations.js';
 import { seededRandom } from '../../../../src/model/random.js';
+import { parseEngineInfo } from '../../../../src/worker/engine/docker-responses.js';
 import { EngineMonitor } from '../../../../src/worker/engine/engine-monitor.js';
+import { limitationLines } from '../../../helpers/limitations.js';
 import { ManualClock } from '../../../helpers/manual-clock.js';
 import { SimulatedEngine } from '../../../helpers/worker/simulated-engine.js';
 
@@ -23,6 +26,18 @@ function optionsFor(engine: SimulatedEngine, clock: ManualClock, say: unknown = 
 }
 
 describe('the engine monitor', () => {
+  it('reports the resource limits that the kernel cannot enforce', async () => {
+    const clock = new ManualClock();
+    const [engine, limitations] = [new SimulatedEngine(clock), new NodeLimitations(clock)];
+    engine.info = async () => parseEngineInfo({ MemoryLimit: false, CpuCfsQuota: true });
+    const monitor = new EngineMonitor({ ...optionsFor(engine, clock), limitations });
+    await monitor.firstAttempt;
+    assert.deepEqual(limitationLines(limitations), [
+      'limits-not-enforced memory: the engine finds no cgroup controller for memory',
+    ]);
+    await monitor.stop();
+  });
+
   it('logs once when the engine becomes unavailable and once when it is back', async () => {
     const clock = new ManualClock();
     const engine = new SimulatedEngine(clock);

@@ -1,7 +1,9 @@
 import assert from 'node:assert/strict';
+import { NodeLimitations } from '../../../../src/model/node/node-limitations.js';
 import { seededRandom } from '../../../../src/model/random.js';
 import { labelNames } from '../../../../src/worker/container/labels.js';
 import { NodeVolumes } from '../../../../src/worker/volumes/node-volumes.js';
+import { limitationLines } from '../../../helpers/limitations.js';
 import { ManualClock } from '../../../helpers/manual-clock.js';
 import { SimulatedEngine } from '../../../helpers/worker/simulated-engine.js';
 import { silentLog } from '../../../helpers/worker/worker-node.js';
@@ -10,18 +12,30 @@ describe("the report of a node's volumes", () => {
   let clock: ManualClock;
   let engine: SimulatedEngine;
   let volumes: NodeVolumes;
+  let limitations: NodeLimitations;
   let changes: number;
   beforeEach(async () => {
     clock = new ManualClock();
     engine = new SimulatedEngine(clock);
     engine.volumes.create({ Name: 'data' });
     changes = 0;
-    const runtime = { clock, random: seededRandom(1), log: silentLog };
+    limitations = new NodeLimitations(clock);
+    const runtime = { limitations, clock, random: seededRandom(1), log: silentLog };
     volumes = new NodeVolumes({ nodeID: 'node', engine: engine.volumes, onChange: () => changes++, ...runtime });
     await clock.advance(1_000);
   });
   afterEach(() => volumes.stop());
   const names = () => volumes.report?.Volumes.map(({ Name }) => Name);
+
+  it('is a limitation of the node while the engine cannot list them', async () => {
+    const { list } = engine.volumes;
+    engine.volumes.list = () => Promise.reject(new Error('a plugin hangs'));
+    await clock.advance(400_000);
+    assert.deepEqual(limitationLines(limitations), ['volumes-unlisted: a plugin hangs']);
+    engine.volumes.list = list;
+    await clock.advance(10_000);
+    assert.deepEqual(limitations.list(), []);
+  });
 
   it('has the anonymous volumes of tasks, and not those of other containers', async () => {
     engine.volumes.ofImages.set('web', ['/cache']);

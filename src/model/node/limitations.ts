@@ -1,0 +1,145 @@
+import { ingressPortKeys } from '../service/published-ports.js';
+import type { Service } from '../types.js';
+
+/** Something that a node may be unable to do. `node inspect`, `shoal status` and docs/reference/limitations.md follow from these rows. */
+export interface LimitationRow {
+  /** What does not work. It follows the node's name, and has no full stop. */
+  effect: string;
+  /** Whole sentences. */
+  fix: string;
+  /** Whether the service relies on it; left out: it is always a problem. `subjects`: what the node has named with its reason, such as ports or IDs of networks. */
+  affects?(service: Service, subjects: readonly string[]): boolean;
+  /** It concerns only services with a task on that node. */
+  isLocal?: true;
+  /** The node tries again by itself, and reports only a failure that lasts. */
+  isRetried?: true;
+}
+
+const never = () => false;
+const publishesPorts = (service: Service) => ingressPortKeys(service).length > 0;
+const networksOf = ({ Spec }: Service) => (Spec?.TaskTemplate?.Networks ?? []).map(({ Target }) => Target);
+const usesNamedNetwork = (service: Service, ids: readonly string[]) =>
+  networksOf(service).some((id) => ids.includes(id));
+const mountsVolumes = ({ Spec }: Service) =>
+  Spec?.TaskTemplate?.ContainerSpec?.Mounts.some(({ Type }) => Type === 'volume') ?? false;
+const hasLease = ({ Spec }: Service) => Spec?.TaskTemplate?.LeaseMilliseconds !== undefined;
+
+function usesFiles({ Spec }: Service): boolean {
+  const { Secrets = [], Configs = [] } = Spec?.TaskTemplate?.ContainerSpec ?? {};
+  return Secrets.length + Configs.length > 0;
+}
+
+function setsNamedLimit({ Spec }: Service, resources: readonly string[]): boolean {
+  const { MemoryBytes: memory, NanoCPUs: cpu, Pids: pids } = Spec?.TaskTemplate?.Resources?.Limits ?? {};
+  return Object.entries({ memory, cpu, pids }).some(
+    ([resource, limit = 0]) => limit > 0 && resources.includes(resource),
+  );
+}
+
+const rows = {
+  // Kernel capabilities
+
+  // Load balancing
+  'routes-outdated': {
+    effect: 'cannot update its load balancer, and may send traffic to tasks that have stopped',
+    fix: 'Run "shoal network verify" on the node to see what differs. The node keeps trying.',
+    affects: publishesPorts,
+    isRetried: true,
+  },
+
+  // Firewalls
+
+  // Overlay networks
+  'dns-unavailable': {
+    effect: 'cannot resolve service names on an overlay network',
+    fix: 'Stop the program that uses port 297 on the node: "ss -tulpn" shows it.',
+    affects: usesNamedNetwork,
+    isLocal: true,
+    isRetried: true,
+  },
+  'subnet-overlap': {
+    effect: 'has a route that overlaps an overlay network, so some addresses are unreachable',
+    fix: 'Remove the route, or move the services to a network with another --subnet.',
+    affects: usesNamedNetwork,
+    isLocal: true,
+  },
+  'host-routes-unknown': {
+    effect: 'cannot list its routes, so overlay networks may overlap them',
+    fix: 'Check that "ip route show table all" works on the node.',
+    affects: (service) => networksOf(service).some((id) => id !== 'host'),
+    isLocal: true,
+    isRetried: true,
+  },
+  'encryption-failed': {
+    effect: 'cannot configure IPsec, so encrypted networks may not reach other nodes',
+    fix: 'Run "shoal network verify" on the node to see what differs. The node keeps trying.',
+    affects: usesNamedNetwork,
+    isLocal: true,
+    isRetried: true,
+  },
+
+  // Tasks and volumes
+  'limits-not-enforced': {
+    effect: 'does not enforce some resource limits',
+    fix: 'Enable the cgroup controller and reboot. For memory, add cgroup_enable=memory to the kernel command line.',
+    affects: setsNamedLimit,
+    isLocal: true,
+  },
+  'no-tmpfs': {
+    effect: 'rejects tasks with secrets, configs or shoal.at-most-one',
+    fix: 'Mount a tmpfs at /run, and restart the daemon.',
+    affects: (service) => usesFiles(service) || hasLease(service),
+  },
+  'lease-watchdog-down': {
+    effect: 'would not stop tasks with shoal.at-most-one if its daemon hung',
+    fix: 'Check that the node has free memory, and that /run is not full. The node keeps trying.',
+    affects: hasLease,
+    isLocal: true,
+    isRetried: true,
+  },
+  'volumes-unlisted': {
+    effect: 'cannot list its volumes, so managers do not notice new or lost ones',
+    fix: 'Check that "docker volume ls" works on the node. A volume plugin that hangs can block it.',
+    affects: mountsVolumes,
+    isLocal: true,
+    isRetried: true,
+  },
+  'too-many-volumes': {
+    effect: 'reports only some of its volumes',
+    fix: 'Remove the volumes on the node that you no longer need.',
+    affects: mountsVolumes,
+    isLocal: true,
+  },
+
+  // The daemon
+  'certificate-or-role-stuck': {
+    effect: 'cannot renew its certificate, or cannot change its role',
+    fix: 'Check that the node and all managers reach each other at the cluster port, and that any external CA works.',
+    isRetried: true,
+  },
+  'disk-not-monitored': {
+    effect: 'notices a full engine disk only when a task fails',
+    fix: "If the daemon runs in a container, mount the engine's data directory into it at the same path.",
+    affects: never,
+  },
+  'normal-priority': {
+    effect: 'runs its daemon at normal CPU priority, so busy containers can delay it',
+    fix: 'Run the daemon with the capability CAP_SYS_NICE.',
+    affects: never,
+  },
+  'secrets-in-core-dumps': {
+    effect: 'would write keys and secrets into a core dump of its daemon',
+    fix: 'Let the daemon write to /proc/self/coredump_filter, and restart it.',
+    affects: usesFiles,
+    isLocal: true,
+  },
+} satisfies Record<string, LimitationRow>;
+
+export type LimitationCode = keyof typeof rows;
+export const limitationTable: ReadonlyMap<string, LimitationRow> = new Map(Object.entries(rows));
+
+/** A node with a newer version may report a code that this one does not know. */
+export function limitationRow(code: string): LimitationRow {
+  const fix = 'Upgrade Shoal to the version of the node to see the fix.';
+  return limitationTable.get(code) ?? { effect: `has the limitation ${code}`, fix };
+}

@@ -1,0 +1,25 @@
+import { limitationTable } from '../../src/model/node/limitations.js';
+
+export function limitationsPage(): string {
+  const inCell = (text: string) => text.replace(/[|<]/g, '\\$&');
+  const rows = Array.from(
+    limitationTable,
+    ([code, { effect, fix }]) => `| \`${code}\` | ${inCell(effect)} | ${inCell(fix)} |`,
+  );
+  return `# Limitations of nodes
+
+Generated from the code by \`npm run docs\`.
+
+A node reports what it cannot do, and why. \`shoal node inspect --pretty NODE\` lists that under "Limitations"; in JSON it is \`Description.Limitations\`.
+\`shoal status\` raises the problem \`node-limited\` while a service relies on what is missing. A failure that the node retries is reported after 15 seconds.
+The node and all managers need Shoal 0.4.0.
+
+To accept a limitation, label the node. It then appears only in \`shoal node inspect\`:
+
+    shoal node update --label-add shoal.accept.limits-not-enforced=true node2
+
+| code | the node | fix |
+|---|---|---|
+${rows.sort().join('\n')}
+`;
+}
