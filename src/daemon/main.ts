@@ -26,7 +26,7 @@ import type { DaemonDependencies } from './dependencies.js';
 import { eventStoreFactory } from './event-store.js';
 import { connectBufferedEngineSocket } from './host/buffered-engine-socket.js';
 import { connectEngineSocket } from './host/engine-socket.js';
-import { acquireKernelTools, detectEncryptionSupport, selectKernelPlane } from './host/kernel-features.js';
+import { acquireKernelTools, detectEncryptionSupport, selectKernelFeatures } from './host/kernel-features.js';
 import { isReadOnlyDisk } from './host/read-only-disk.js';
 import { dashboardAddress, metricsAddress } from './listen-addresses.js';
 import { readElectionTimeout_ms } from './membership/election-timeout.js';
@@ -136,9 +136,9 @@ export async function runDaemon(given: Partial<DaemonOptions>): Promise<void> {
   const runtime: Runtime = { clock, random: systemRandom, log, metrics, limitations };
   const kernel = await acquireKernelTools();
   const kernelTools = 'missing' in kernel ? undefined : kernel;
-  const kernelPlane = await selectKernelPlane(options, kernel, log);
+  const { kernelPlane, requestCounting } = await selectKernelFeatures(options, kernel, runtime);
   const unreachablePeers = new Set<string>();
-  const encryption = await detectEncryptionSupport(kernel, systemRandom, log);
+  const encryption = await detectEncryptionSupport(kernel, runtime);
   const apiSockets = hosts.flatMap((host) => ('path' in host ? host.path : []));
   const [socket] = apiSockets;
   const engineSocket = () => engineSocketPath(options.engineSocket.replace(/^unix:\/\//, ''), apiSockets);
@@ -185,6 +185,7 @@ export async function runDaemon(given: Partial<DaemonOptions>): Promise<void> {
         sockets: { api: socket, engine: engineSocket, lostBy: lostSockets.tasks },
         kernelTools,
         kernelPlane,
+        requestCounting,
         unreachablePeers,
         encryption,
         ...runtime,

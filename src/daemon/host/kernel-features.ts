@@ -1,12 +1,12 @@
 import { isIPv4 } from 'node:net';
-import type { Logger } from 'winston';
-import { ShoalError } from '../../model/errors.js';
-import type { Random } from '../../model/random.js';
+import { messageOf, ShoalError } from '../../model/errors.js';
+import type { Runtime } from '../../model/runtime.js';
 import { currentEpoch, ipsecUnsupportedReason } from '../../network/encryption/ipsec-capability.js';
-import { canCloseKeepAlive, ingressUnsupportedReason } from '../../network/kernel/kernel-capabilities.js';
 import type { IngressSettings } from '../../network/kernel/kernel-state.js';
-import { type KernelTools, systemTools } from '../../network/tools/kernel-tools.js';
+import { type KernelTools, repeatUnfinished, systemTools } from '../../network/tools/kernel-tools.js';
+import type { RequestCounting } from '../../network/traffic/request-rules.js';
 import type { DaemonOptions } from '../options.js';
+import { CapabilityProbes } from './capability-probes.js';
 import { lockKernelNetworking } from './kernel-lock.js';
 
 const lockedByOtherDaemon =
@@ -24,36 +24,56 @@ export type EncryptionSupport = { tools: KernelTools; epoch: number } | { unsupp
 /** Whether the kernel can encrypt what goes to other nodes. */
 export async function detectEncryptionSupport(
   tools: KernelTools | { missing: string },
-  random: Random,
-  log: Logger,
+  { random, log, limitations }: Runtime,
 ): Promise<EncryptionSupport> {
-  const obstacle = 'missing' in tools ? tools.missing : await ipsecUnsupportedReason(tools);
-  if (obstacle === undefined && !('missing' in tools)) return { tools, epoch: await currentEpoch(tools, random) };
+  const obstacle =
+    'missing' in tools ? tools.missing : await repeatUnfinished(() => ipsecUnsupportedReason(tools)).catch(messageOf);
+  if (obstacle === undefined && !('missing' in tools))
+    return { tools, epoch: await repeatUnfinished(() => currentEpoch(tools, random)) };
   log.info('encrypted overlay networks are not supported on this node', { reason: obstacle });
+  limitations?.set('no-ipsec', obstacle);
   return { unsupportedReason: obstacle ?? '' };
 }
 
-/** How the kernel balances published ports; undefined: they are balanced in user space. Throws when it shall be the kernel and cannot. */
-export async function selectKernelPlane(
-  { dataPlane, publishAddress }: DaemonOptions,
+export interface KernelFeatures {
+  /** How the kernel balances published ports; undefined: they are balanced in user space. */
+  kernelPlane: IngressSettings | undefined;
+  requestCounting: RequestCounting;
+}
+
+/** Probes the kernel, and reports what it lacks as limitations. Throws when it must balance published ports and cannot. */
+export async function selectKernelFeatures(
+  { dataPlane, publishAddress }: Pick<DaemonOptions, 'dataPlane' | 'publishAddress'>,
   tools: KernelTools | { missing: string },
-  log: Logger,
-): Promise<IngressSettings | undefined> {
-  if (dataPlane === 'user-space') return undefined;
-  const obstacle =
-    'missing' in tools
-      ? tools.missing
-      : publishAddress !== '' && (!isIPv4(publishAddress) || publishAddress.startsWith('127.'))
+  runtime: Runtime,
+): Promise<KernelFeatures> {
+  const { log, limitations } = runtime;
+  const probes = new CapabilityProbes(tools, runtime);
+  let kernelPlane: IngressSettings | undefined;
+  if (dataPlane !== 'user-space') {
+    const obstacle =
+      publishAddress !== '' && (!isIPv4(publishAddress) || publishAddress.startsWith('127.'))
         ? `--publish-addr ${publishAddress} is not an IPv4 address that can be reached from outside`
-        : await ingressUnsupportedReason(tools);
-  if (obstacle === undefined) {
-    const endsConnections = !('missing' in tools) && (await canCloseKeepAlive(tools));
-    log.info('published ports are balanced in the kernel', { endsConnections });
-    return { publishAddress, closesKeepAlive: endsConnections };
+        : await probes.unsupportedReason('user-space-balancing');
+    if (obstacle === undefined) {
+      const closesKeepAlive = await probes.check('keep-alive-draining');
+      kernelPlane = {
+        publishAddress,
+        closesKeepAlive,
+        hasLongOffsets: closesKeepAlive && (await probes.hasLongOffsets()),
+      };
+      log.info('published ports are balanced in the kernel', { endsConnections: closesKeepAlive });
+    } else if (dataPlane === 'kernel') {
+      throw new ShoalError('failed-precondition', `--data-plane kernel: ${obstacle}. Use "auto" or "user-space"`);
+    } else {
+      log.warn('published ports are balanced in user space', { reason: obstacle });
+      limitations?.set('user-space-balancing', obstacle);
+    }
   }
-  if (dataPlane === 'kernel') {
-    throw new ShoalError('failed-precondition', `--data-plane kernel: ${obstacle}. Use "auto" or "user-space"`);
-  }
-  log.info('published ports are balanced in user space', { reason: obstacle });
-  return undefined;
+  // Without tools no traffic passes any rule. With them, that of virtual IPs always does.
+  if ('missing' in tools) return { kernelPlane, requestCounting: { readsPayload: false, measuresPorts: false } };
+  const readsPayload = await probes.check('request-counting');
+  const measuresPorts = kernelPlane !== undefined && (await probes.check('request-metrics'));
+  await probes.check('half-closed-timeouts');
+  return { kernelPlane, requestCounting: { readsPayload, measuresPorts } };
 }

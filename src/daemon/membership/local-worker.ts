@@ -19,6 +19,7 @@ import { sendTcpProbe } from '../../network/reachability/probe.js';
 import { type KernelTools, systemTools } from '../../network/tools/kernel-tools.js';
 import { NodeTraffic } from '../../network/traffic/node-traffic.js';
 import { PortCounters } from '../../network/traffic/port-counters.js';
+import type { RequestCounting } from '../../network/traffic/request-rules.js';
 import type { Credentials } from '../../security/credentials.js';
 import type { ServiceHost } from '../../security/identity.js';
 import { publicPortRange } from '../../worker/container/ports.js';
@@ -90,6 +91,7 @@ export interface WorkerDependencies
   kernelTools: KernelTools | undefined;
   /** How the kernel balances published ports; undefined: it does not. */
   kernelPlane: IngressSettings | undefined;
+  requestCounting?: RequestCounting;
   encryption: EncryptionSupport;
   /** The same set for every worker of the process; see PeerWatchOptions. */
   unreachablePeers?: Set<string>;
@@ -134,6 +136,7 @@ export function startLocalWorker(
       nodeID,
       tools,
       ingress: kernelPlane,
+      requestCounting: parts.requestCounting,
       ...('epoch' in encryption && { encryption }),
       directRouting: new DirectRouting({
         probePath: (from, to) => probePath(from, to, clock),

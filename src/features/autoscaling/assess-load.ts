@@ -51,7 +51,8 @@ export function assessLoad({ policy, replicas, running, load }: ObservedService,
   const isKnown = silentNodes.length === 0 && !(targets.has('connections') && load.openConnections === undefined);
   // Tasks that are missing or overloaded show less than what clients ask for.
   const isServed = running.length > 0 && needed <= running.length && !load.isAwaited;
-  if (!isKnown || !isServed) return { replicas, reason, silentNodes };
+  const isUndercounted = targets.has('requests') && load.connectionsOnlyNodes.length > 0;
+  if (!isKnown || isUndercounted || !isServed) return { replicas, reason, silentNodes };
   // The client for which a task was started may not have repeated its SYN yet.
   const hasClients = load.requestsPerSecond > 0 || load.openConnections !== 0 || warm.length === 0;
   if (policy.min === 0 && !hasClients && needed <= 1) return { replicas: 0, reason: 'no clients', silentNodes };

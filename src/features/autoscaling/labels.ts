@@ -49,7 +49,7 @@ export const scaleLabels = labelGroup('max', {
     example: '512M',
     conflict: memoryTarget.conflict,
   }),
-  requests: labelRow('shoal.scale.requests', requestRate, {
+  requests: labelRow(scaleLabelNames.requests, requestRate, {
     flag: 'scale-requests',
     help: 'Target of requests a second for each replica',
     example: '100',

@@ -47,7 +47,7 @@ export function scaleService(
   );
   const assessment = assessLoad({ policy, replicas: From, running, load }, now);
   const To = withinRange(policy, nextReplicas(autoscaled, running, assessment.replicas, now));
-  const state = stateOf(view, policy, assessment, To);
+  const state = stateOf(view, policy, load, assessment, To);
   const isStateDue =
     history.hasLasted(state.State, now) && (state.State !== before?.State || state.Message !== before.Message);
   if (To === From && !isStateDue) return undefined;
@@ -84,7 +84,8 @@ function nextReplicas(
 
 function stateOf(
   view: View,
-  { max }: ScalePolicy,
+  { max, targets }: ScalePolicy,
+  load: ServiceLoad,
   assessment: Assessment,
   replicas: number,
 ): Omit<ScaleStatus, 'Changes'> {
@@ -95,15 +96,20 @@ function stateOf(
       `the load needs more replicas than ${scaleLabels.max} allows`,
       reason('at-maximum', { max: String(max) }),
     );
-  const nodes = assessment.silentNodes.flatMap((id) => view.get('Node', id) ?? []);
-  if (nodes.length > 0) {
-    const silent = nodes.map(nodeDisplayName).sort();
-    const names = `${silent.slice(0, namedNodes_max).join(', ')}${silent.length > namedNodes_max ? ' and others' : ''}`;
-    return state(
-      'unmeasured',
-      `no figures from ${names}; no replicas are removed meanwhile`,
-      reason('unmeasured', {}, nodes),
-    );
+  const gaps = [
+    ['unmeasured', 'no figures from', assessment.silentNodes],
+    [
+      'requests-uncounted',
+      'HTTP requests are not counted on',
+      targets.has('requests') ? load.connectionsOnlyNodes : [],
+    ],
+  ] as const;
+  for (const [code, what, nodeIDs] of gaps) {
+    const nodes = nodeIDs.flatMap((id) => view.get('Node', id) ?? []);
+    if (nodes.length === 0) continue;
+    const all = nodes.map(nodeDisplayName).sort();
+    const names = `${all.slice(0, namedNodes_max).join(', ')}${all.length > namedNodes_max ? ' and others' : ''}`;
+    return state('unmeasured', `${what} ${names}; no replicas are removed meanwhile`, reason(code, {}, nodes));
   }
   return replicas === 0 ? state('idle', 'the next connection starts it', reason('idle', {})) : state('active', '');
 }

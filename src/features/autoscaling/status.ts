@@ -1,12 +1,26 @@
 import { atRest, type FeatureStatus, serviceProblem } from '../../manager/status/judgement.js';
+import { missingLoadRemedy } from '../../manager/status/missing-load.js';
 import { scaleLabels } from './labels.js';
 import { scalePolicyOf } from './scale-policy.js';
 
 export const autoscalingStatus: FeatureStatus = {
-  judge(found, { service }) {
+  judge(judged, { service, view }) {
     const policy = scalePolicyOf(service.Spec);
-    if (policy?.min === 0 && found.health.Desired === 0) return atRest(found, 'idle', 'the next connection starts it');
-    if (policy === undefined || service.ScaleStatus?.State !== 'at-maximum') return found;
+    if (policy === undefined) return judged;
+    const isIdle = policy.min === 0 && judged.health.Desired === 0;
+    const found = isIdle ? atRest(judged, 'idle', 'the next connection starts it') : judged;
+    const { State, Message, Reasons = [] } = service.ScaleStatus ?? {};
+    const Remedy = missingLoadRemedy(Reasons, view);
+    if (Remedy !== undefined) {
+      const problem = serviceProblem('load-unmeasured', service, {
+        Severity: 'warning',
+        Message: `Autoscaling cannot measure the load of ${found.health.Name}`,
+        Details: `It may have too few or too many replicas: ${Message}.`,
+        Remedy,
+      });
+      return { ...found, problems: [...found.problems, problem] };
+    }
+    if (isIdle || State !== 'at-maximum') return found;
     const problem = serviceProblem('at-maximum', service, {
       Severity: 'warning',
       Message: `${found.health.Name} needs more replicas than its maximum of ${policy.max}`,

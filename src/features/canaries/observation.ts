@@ -1,63 +1,96 @@
 import { isInTheFuture } from '../../manager/reconcile/time.js';
-import type { RequestCounts, ServiceLoad } from '../../manager/usage/service-load.js';
-import { explained, reason } from '../../model/reasons/reasons.js';
+import type { ServiceLoad } from '../../manager/usage/service-load.js';
+import { explained, hasReason, reason } from '../../model/reasons/reasons.js';
 import type { CanaryPolicy } from '../../model/service/canary-policy.js';
 import { describeCanaryRequests, failedCanaries, promoted } from '../../model/service/canary-status.js';
 import type { CanaryStatus } from '../../model/types.js';
-import { type CanaryCounts, failMoreOften } from './failure-rates.js';
+import { failMoreOften } from './failure-rates.js';
+import { RequestTally } from './request-tally.js';
 
 /** A leader promotes nothing before it has counted for this long: the one before it may not have saved what it saw last. */
 const counted_ms_min = 5_000;
+/** A longer gap in the reports is more than the start of a measurement, or the time until a lost node is down. */
+const gap_ms_max = 20_000;
+/** This many counted requests stand for any number of connections whose requests could not be counted. */
+const sampleRequests_min = 20;
 
 /** What this leader has counted of the requests to one set of canaries, on top of what was saved when it began. */
 export class CanaryObservation {
-  readonly #counts: CanaryCounts;
   readonly since: string;
-  #seen: ReadonlyMap<string, RequestCounts> | undefined;
+  readonly #requests: RequestTally;
+  /** Through nodes that cannot read HTTP. These can fail canaries, but never speak for them. */
+  readonly #connectionsOnly = new RequestTally();
+  readonly #connectionsOnlyNodes = new Set<string>();
   #measuredSince: number | undefined;
+  #lastMeasuredAt: number | undefined;
+  #hadGap: boolean;
+  #silentNodes: readonly string[] = [];
+  /** The former leader lacked a sample. */
+  readonly #wasUncounted: boolean;
 
-  constructor({ Requests, FailedRequests, OtherRequests, OtherFailedRequests, ObservedSince }: CanaryStatus) {
-    this.#counts = { Requests, FailedRequests, OtherRequests, OtherFailedRequests };
-    this.since = ObservedSince;
+  constructor(stored: CanaryStatus) {
+    this.since = stored.ObservedSince;
+    this.#requests = new RequestTally(stored);
+    this.#hadGap = hasReason(stored, 'unmeasured');
+    const uncounted = stored.Reasons.find(({ Code }) => Code === 'requests-uncounted');
+    this.#wasUncounted = uncounted !== undefined;
+    for (const id of uncounted?.NodeIDs ?? []) this.#connectionsOnlyNodes.add(id);
   }
 
   /** Adds what has happened since the last call. `nodes`: how many are not down. */
-  count({ tasks, silentNodes }: ServiceLoad, canaryIDs: readonly string[], nodes: number, now: number): void {
-    const seen = this.#seen ?? tasks;
-    for (const [id, { requests, failed }] of tasks) {
-      const [all, bad] = canaryIDs.includes(id)
-        ? (['Requests', 'FailedRequests'] as const)
-        : (['OtherRequests', 'OtherFailedRequests'] as const);
-      this.#counts[all] += Math.max(0, requests - (seen.get(id)?.requests ?? 0));
-      this.#counts[bad] += Math.max(0, failed - (seen.get(id)?.failed ?? 0));
-    }
-    this.#seen = structuredClone(tasks);
+  count(load: ServiceLoad, canaryIDs: readonly string[], nodes: number, now: number): void {
+    const { silentNodes } = load;
+    this.#requests.add(load.tasks, canaryIDs);
+    this.#connectionsOnly.add(load.connectionsOnly, canaryIDs);
+    for (const id of load.connectionsOnlyNodes) this.#connectionsOnlyNodes.add(id);
+    this.#silentNodes = silentNodes;
     // All nodes balance alike, so any of them gives a fair sample. Without requests, those that are silent may have had them.
-    const hasSample = silentNodes.length === 0 || (silentNodes.length < nodes && this.#counts.Requests > 0);
+    const hasSample = silentNodes.length === 0 || (silentNodes.length < nodes && this.#requests.counts.Requests > 0);
     this.#measuredSince = hasSample ? (this.#measuredSince ?? now) : undefined;
+    this.#lastMeasuredAt = hasSample ? now : (this.#lastMeasuredAt ?? now);
+    this.#hadGap ||= now - this.#lastMeasuredAt > gap_ms_max;
   }
 
   /** The status with the counts so far, and what follows from them. */
   judge(stored: CanaryStatus, policy: CanaryPolicy, now: number): CanaryStatus {
-    const status = { ...stored, ...this.#counts, Message: '', Reasons: [] };
+    const status = { ...stored, ...this.#requests.counts, Message: '', Reasons: [] };
     const since = Date.parse(status.ObservedSince);
-    if (isInTheFuture(since, now)) return { ...status, ObservedSince: new Date(now).toISOString() };
+    // The requests of a gap may be lost, so having counted none does not show that there were none.
+    const wasMissed =
+      this.#hadGap && this.#measuredSince !== undefined && status.State === 'observing' && status.Requests === 0;
+    const uncounted = this.#wasUncounted ? sampleRequests_min : this.#connectionsOnly.counts.Requests;
+    const lacksSample = status.Requests < Math.min(uncounted, sampleRequests_min);
+    if (isInTheFuture(since, now) || (wasMissed && !lacksSample))
+      return { ...status, ObservedSince: new Date(now).toISOString() };
     const isOver = now - since >= policy.duration_ms;
     const isMeasured = now - (this.#measuredSince ?? now) >= counted_ms_min;
-    const isDue = status.State === 'observing' && isOver && isMeasured && status.Requests >= policy.minRequests;
-    // The only other task may have moved between two counts. Its successor has requests in the next one.
-    const mayLackOthers = status.OtherRequests === 0 && !isMeasured;
-    if (!mayLackOthers && failMoreOften(status, policy.tolerance, isDue ? 'final' : 'early'))
-      return failedCanaries(status, explained(describeCanaryRequests(status), reason('canary-requests-failed', {})));
+    const isDue =
+      status.State === 'observing' && isOver && isMeasured && !lacksSample && status.Requests >= policy.minRequests;
+    for (const counted of [status, { ...status, ...this.#connectionsOnly.counts }]) {
+      // The only other task may have moved between two counts. Its successor has requests in the next one.
+      const mayLackOthers = counted.OtherRequests === 0 && !isMeasured;
+      if (!mayLackOthers && failMoreOften(counted, policy.tolerance, isDue ? 'final' : 'early'))
+        return failedCanaries(
+          counted,
+          explained(describeCanaryRequests(counted), reason('canary-requests-failed', {})),
+        );
+    }
     if (isDue || status.State === 'passed') return passedCanaries(status, policy);
-    if (!isOver) return status;
-    if (this.#measuredSince === undefined)
-      return { ...status, Message: 'waiting for nodes to report their requests', Reasons: [reason('unmeasured', {})] };
-    if (status.Requests >= policy.minRequests) return status;
+    if (lacksSample) {
+      const Reasons = [reason('requests-uncounted', {}, asNodes(this.#connectionsOnlyNodes))];
+      return { ...status, Message: 'their traffic passes nodes that cannot count HTTP requests', Reasons };
+    }
+    if (this.#measuredSince === undefined && (isOver || this.#hadGap)) {
+      const Reasons = [reason('unmeasured', {}, asNodes(this.#silentNodes))];
+      return { ...status, Message: 'waiting for nodes to report their requests', Reasons };
+    }
+    if (!isOver || status.Requests >= policy.minRequests) return status;
     const Reasons = [reason('canary-requests-awaited', { requests: String(policy.minRequests) })];
     return { ...status, Message: `waiting until they have had ${policy.minRequests} requests`, Reasons };
   }
 }
+
+const asNodes = (ids: Iterable<string>) => [...ids].map((ID) => ({ ID }));
 
 export function passedCanaries(status: CanaryStatus, { isManual }: CanaryPolicy): CanaryStatus {
   return isManual

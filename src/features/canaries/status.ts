@@ -1,8 +1,9 @@
 import { type FeatureStatus, serviceProblem } from '../../manager/status/judgement.js';
+import { missingLoadRemedy } from '../../manager/status/missing-load.js';
 import { canaryProgress, describeCanaryRequests, openCanariesOf } from '../../model/service/canary-status.js';
 
 export const canariesStatus: FeatureStatus = {
-  judge(found, { service }) {
+  judge(found, { service, view }) {
     const canaries = openCanariesOf(service);
     const { Name, Update } = found.health;
     if (canaries === undefined || Update?.Progress === undefined) return found;
@@ -21,7 +22,18 @@ export const canariesStatus: FeatureStatus = {
     const step = canaries.State === 'passed' ? 'have passed, and wait to be promoted' : 'are being observed';
     const Message = `The canaries ${step}. They get ${canaries.Share}% of new connections; ${result}.`;
     const health = { ...found.health, Update: { ...Update, Progress: { ...Update.Progress, Message } } };
-    if (canaries.State === 'observing') return { ...found, health };
+    if (canaries.State === 'observing') {
+      const remedy = missingLoadRemedy(canaries.Reasons, view);
+      if (remedy === undefined) return { ...found, health };
+      const problem = serviceProblem('canaries-unmeasured', service, {
+        Severity: 'warning',
+        Message: `The canaries of ${Name} cannot be judged`,
+        Details: `The update does not continue: ${result}.`,
+        Remedy: `${remedy} Or check the canaries yourself, and then promote them:`,
+        Command: `shoal service promote ${Name}`,
+      });
+      return { ...found, health, problems: [...found.problems, problem] };
+    }
     const problem = serviceProblem('promotion-awaited', service, {
       Severity: 'warning',
       Message: `The update of ${Name} waits for you`,

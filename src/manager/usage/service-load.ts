@@ -14,6 +14,10 @@ export const rateWindow_ms = 10_000;
 export interface ServiceLoad {
   /** By task, since the measurement began. They never go back, and stay while the task is in the store. */
   tasks: ReadonlyMap<string, RequestCounts>;
+  /** The same for traffic of which nodes could count only connections and refusals. It is not in `tasks`. */
+  connectionsOnly: ReadonlyMap<string, RequestCounts>;
+  /** Ids of nodes with such traffic at present: `requestsPerSecond` may be too low. */
+  connectionsOnlyNodes: readonly string[];
   /** By task, of those with current figures. */
   usage: ReadonlyMap<string, ResourceUse>;
   requestsPerSecond: number;
@@ -39,6 +43,8 @@ export interface ResourceUse {
 
 export const noLoad: ServiceLoad = {
   tasks: new Map(),
+  connectionsOnly: new Map(),
+  connectionsOnlyNodes: [],
   usage: new Map(),
   requestsPerSecond: 0,
   openConnections: undefined,

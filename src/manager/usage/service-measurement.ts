@@ -16,7 +16,7 @@ export interface LoadSample {
 }
 
 /** With the requests of all tasks since the node's first sample. */
-type CountedSample = LoadSample & { requests: number };
+type CountedSample = LoadSample & { requests: number; hasUncountedRequests?: boolean };
 
 /** A rate over less time is mostly noise. */
 const span_s_min = 3;
@@ -24,6 +24,7 @@ const span_s_min = 3;
 /** Turns the counters that nodes report of one service into totals and rates. */
 export class ServiceMeasurement {
   private readonly totals = new Map<string, RequestCounts>();
+  private readonly connectionsOnly = new Map<string, RequestCounts>();
   /** By node, the oldest first: those of the last `rateWindow_ms`, and at least two. */
   private readonly samples = new Map<string, CountedSample[]>();
 
@@ -36,23 +37,28 @@ export class ServiceMeasurement {
       return;
     }
     let { requests } = last;
-    for (const [taskID, { Requests, Failed }] of sample.traffic) {
+    let hasUncountedRequests = false;
+    for (const [taskID, { Requests, Failed, OpenConnections, IsConnectionsOnly }] of sample.traffic) {
+      const totals = IsConnectionsOnly ? this.connectionsOnly : this.totals;
       const before = last.traffic.get(taskID);
-      const total = this.totals.get(taskID) ?? { requests: 0, failed: 0 };
+      const total = totals.get(taskID) ?? { requests: 0, failed: 0 };
       const more = counterIncrease(before?.Requests, Requests);
       requests += more;
-      this.totals.set(taskID, {
+      if (IsConnectionsOnly && more + OpenConnections > 0) hasUncountedRequests = true;
+      totals.set(taskID, {
         requests: total.requests + more,
         failed: total.failed + counterIncrease(before?.Failed, Failed),
       });
     }
     const kept = earlier.filter((one) => one === last || (sample.time_s - one.time_s) * 1000 <= rateWindow_ms);
-    this.samples.set(nodeID, [...kept, { ...sample, requests }]);
+    this.samples.set(nodeID, [...kept, { ...sample, requests, hasUncountedRequests }]);
   }
 
   /** Forgets tasks and nodes that no longer exist. */
   prune(exists: (kind: 'Task' | 'Node', id: string) => boolean): void {
-    for (const id of this.totals.keys()) if (!exists('Task', id)) this.totals.delete(id);
+    for (const totals of [this.totals, this.connectionsOnly]) {
+      for (const id of totals.keys()) if (!exists('Task', id)) totals.delete(id);
+    }
     for (const id of this.samples.keys()) if (!exists('Node', id)) this.samples.delete(id);
   }
 
@@ -60,12 +66,22 @@ export class ServiceMeasurement {
   load(nodeIDs: Iterable<string>, since_ms: number): ServiceLoad {
     const usage = new Map<string, ResourceUse>();
     const silentNodes: string[] = [];
-    const load: ServiceLoad = { ...noLoad, tasks: new Map(this.totals), usage, silentNodes, openConnections: 0 };
+    const connectionsOnlyNodes: string[] = [];
+    const load: ServiceLoad = {
+      ...noLoad,
+      tasks: new Map(this.totals),
+      connectionsOnly: new Map(this.connectionsOnly),
+      connectionsOnlyNodes,
+      usage,
+      silentNodes,
+      openConnections: 0,
+    };
     for (const nodeID of nodeIDs) {
       const samples = this.samples.get(nodeID) ?? [];
       const [first, last] = [samples[0], samples.at(-1)];
       const isCurrent = first !== undefined && last !== undefined && last.receivedAt_ms >= since_ms;
       if (isCurrent && last.isAwaited) load.isAwaited = true;
+      if (isCurrent && samples.some((one) => one.hasUncountedRequests)) connectionsOnlyNodes.push(nodeID);
       if (!isCurrent || last.time_s - first.time_s < span_s_min) {
         silentNodes.push(nodeID);
         continue;

@@ -1,3 +1,5 @@
+import { isAutoscaled, scaleLabelNames } from '../service/autoscaling.js';
+import { canaryPolicyOf } from '../service/canary-policy.js';
 import { ingressPortKeys } from '../service/published-ports.js';
 import type { Service } from '../types.js';
 
@@ -36,8 +38,60 @@ function setsNamedLimit({ Spec }: Service, resources: readonly string[]): boolea
   );
 }
 
+const isBalanced = (service: Service) => publishesPorts(service) || (service.Endpoint?.VirtualIPs.length ?? 0) > 0;
+const hasCanaries = ({ Spec }: Service) => canaryPolicyOf(Spec) !== undefined;
+const upgradeKernel = 'Upgrade to Linux 6.1 and nft 1.0.6 or newer, and restart the daemon.';
+
 const rows = {
   // Kernel capabilities
+  'user-space-balancing': {
+    effect: 'balances published ports in user space, which is slower, hides client addresses and stops with the daemon',
+    fix: 'Run the daemon as root with conntrack, iproute2 and nft 1.0.6 or newer, and restart it. To accept user space, start it with --data-plane user-space.',
+    affects: publishesPorts,
+  },
+  'keep-alive-draining': {
+    effect: 'cannot close keep-alive connections to tasks that stop, so updates may lose requests',
+    fix: upgradeKernel,
+    affects: isBalanced,
+  },
+  'request-counting': {
+    effect: 'cannot count HTTP requests in the kernel, which canaries and autoscaling by requests need',
+    fix: upgradeKernel,
+    affects: (service) =>
+      isBalanced(service) && (hasCanaries(service) || scaleLabelNames.requests in (service.Spec?.Labels ?? {})),
+  },
+  'request-metrics': {
+    effect: 'has no request and latency metrics for published ports',
+    fix: upgradeKernel,
+    affects: publishesPorts,
+  },
+  'half-closed-timeouts': {
+    effect: 'drops half-closed TCP connections after a minute or two of silence',
+    fix: 'Use a kernel with CONFIG_NF_CONNTRACK_TIMEOUT and nft 1.0.6 or newer, and restart the daemon.',
+    affects: isBalanced,
+  },
+  'no-ipsec': {
+    effect: 'gets no tasks on encrypted networks',
+    fix: 'Run the daemon as root on a kernel with IPsec ESP and AES-GCM, and restart it.',
+    affects: never, // a task that finds no node says so itself
+  },
+  'kernel-unverified': {
+    effect: 'relies on kernel capabilities that it could not verify when it started',
+    fix: 'A probe that timed out is repeated. If the reason is another error, restart the daemon.',
+    affects: isBalanced,
+  },
+  'request-rules-failed': {
+    effect: 'cannot load the rules that count traffic for canaries, autoscaling and metrics',
+    fix: 'Check that "nft list ruleset" works on the node. The node keeps trying.',
+    affects: (service) => hasCanaries(service) || isAutoscaled(service.Spec?.Labels ?? {}),
+    isRetried: true,
+  },
+  'connections-unlisted': {
+    effect: 'could not list its connections, so it may stop tasks that still have clients',
+    fix: 'Check that "conntrack -L" works on the node. The node tries again whenever a task stops.',
+    affects: isBalanced,
+    isRetried: true,
+  },
 
   // Load balancing
   'routes-outdated': {

@@ -135,6 +135,8 @@ export interface ReasonFacts {
   'promotion-awaited': never;
   /** Nodes do not report their figures. Also of autoscaling. */
   unmeasured: never;
+  /** The traffic passes nodes that count only connections, not HTTP requests. Also of autoscaling. */
+  'requests-uncounted': never;
 
   // Nodes that are down
 

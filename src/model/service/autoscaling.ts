@@ -1,6 +1,10 @@
 import type { LabelMap } from '../labels/label-row.js';
 
-export const scaleLabelNames = { min: 'shoal.scale.min', max: 'shoal.scale.max' } as const;
+export const scaleLabelNames = {
+  min: 'shoal.scale.min',
+  max: 'shoal.scale.max',
+  requests: 'shoal.scale.requests',
+} as const;
 
 export const isAutoscaled = (labels: LabelMap): boolean => labels[scaleLabelNames.max] !== undefined;
 

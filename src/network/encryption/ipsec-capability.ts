@@ -1,6 +1,6 @@
-import { messageOf } from '../../model/errors.js';
+import { codeOf, messageOf } from '../../model/errors.js';
 import type { Random } from '../../model/random.js';
-import type { KernelTools } from '../tools/kernel-tools.js';
+import { type KernelTools, UnfinishedCommand } from '../tools/kernel-tools.js';
 import { observeXfrmConfig } from './observed-xfrm.js';
 import { emptyXfrmConfig, epochs_max, ourIDs, type XfrmState, xfrmCommands } from './xfrm-config.js';
 
@@ -15,7 +15,7 @@ const probe: XfrmState = {
 
 /**
  * Why this kernel cannot encrypt packets to other nodes, with its error message; undefined if it can. To find out, a state is added and removed
- * again.
+ * again. Throws `UnfinishedCommand`.
  */
 export async function ipsecUnsupportedReason(tools: KernelTools): Promise<string | undefined> {
   const withProbe = { states: [probe], policies: [] };
@@ -28,6 +28,8 @@ export async function ipsecUnsupportedReason(tools: KernelTools): Promise<string
     if (states.some(({ key }) => key === probe.key)) return undefined;
     return 'the kernel hides keys of IPsec (lockdown=confidentiality), so its IPsec state cannot be verified';
   } catch (error) {
+    if (error instanceof UnfinishedCommand) throw error;
+    if (codeOf(error) === 'not-found') return messageOf(error);
     return `the kernel has no IPsec ESP with AES-GCM (CONFIG_XFRM_USER, CONFIG_INET_ESP, CONFIG_CRYPTO_GCM): ${wordsOf(error)}`;
   } finally {
     await remove();

@@ -59,6 +59,8 @@ export interface IngressConfig {
   starting: ReadonlySet<string>;
   /** Destinations that recently left rotation, from `KeepAliveClose`. */
   ending: ReadonlySet<string>;
+  /** See IngressSettings. */
+  hasLongOffsets?: boolean | undefined;
   /** The engine's bridges that tasks here are on. Their clients go through user space: the kernel might redirect a client to itself. */
   engineBridges: readonly string[];
   /** All of the engine's bridges: the engine replaces their clients' addresses by the node's. */
@@ -81,7 +83,10 @@ export function targetBridges(
 
 /** Sets, maps and chains that depend on which ports are published. */
 export function ingressElements(ingress: IngressConfig, nodes: PeerView) {
-  const [starting, ending] = [startupGraceElements(ingress.starting), keepAliveCloseElements(ingress.ending)];
+  const [starting, ending] = [
+    startupGraceElements(ingress.starting),
+    keepAliveCloseElements(ingress.ending, 4, ingress.hasLongOffsets),
+  ];
   const balanced = balancingElements(ingress.routes, { ...nodes, peers: ingress.reachablePeers ?? nodes.peers });
   const { ports, portsAt, counters, refused, plain } = balanced;
   const chains = new Map<string, RuleChain>([...starting.chains, ...ending.chains, ...balanced.chains]);

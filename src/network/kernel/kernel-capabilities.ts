@@ -1,11 +1,16 @@
 import { messageOf } from '../../model/errors.js';
+import type { LimitationCode } from '../../model/node/limitations.js';
 import type { Route } from '../../model/types.js';
-import type { KernelTools } from '../tools/kernel-tools.js';
+import { type KernelTools, UnfinishedCommand } from '../tools/kernel-tools.js';
 import { renderRuleset } from '../tools/nft-ruleset.js';
+import { requestRuleset } from '../traffic/request-rules.js';
+import { renderHalfClosedTimeout } from './half-closed-connections.js';
+import { payloadAt } from './nft-expressions.js';
 import { ipv4Ruleset } from './nft-rules.js';
 
 /** Exists only during the check; no other device of Shoal has this name. */
 const probeDevice = 'shvprobe';
+const probeTable = 'shoal_probe';
 
 const peer = (at: number) => ({
   ID: `${at}`,
@@ -57,30 +62,60 @@ const rulesWith = (changing: { starting: ReadonlySet<string>; ending: ReadonlySe
     ...changing,
   });
 
-/**
- * Why published ports cannot be balanced by this kernel with these tools; undefined when they can. Nothing is left behind: rules are only checked,
- * and the test device is removed.
- */
-export async function ingressUnsupportedReason(tools: KernelTools): Promise<string | undefined> {
+/** Why the kernel or its tools lack a capability; undefined if they have it. Leaves nothing behind. Throws `UnfinishedCommand`. */
+export type KernelProbe = (tools: KernelTools) => Promise<string | undefined>;
+
+async function refusalOf(commands: () => Promise<unknown>): Promise<string | undefined> {
   try {
-    await tools.run('nft', ['-c', '-f', '-'], renderRuleset(rulesWith({ starting: destinations, ending: new Set() })));
-    await tools.run('conntrack', ['-C']);
-    await removeDevice(tools); // left by a daemon that was killed during its check
-    await tools.run('ip', ['link', 'add', probeDevice, 'type', 'vxlan', 'id', '4095', 'dstport', '4789']);
+    await commands();
     return undefined;
   } catch (error) {
-    return messageOf(error);
-  } finally {
-    await removeDevice(tools);
+    if (error instanceof UnfinishedCommand) throw error;
+    return messageOf(error).split('\n')[0]; // nft goes on to quote every rule that it refused
   }
 }
 
-/** Whether nftables can make clients close kept connections. That changes the payload of packets, which needs kernel 5.16. */
-export async function canCloseKeepAlive(tools: KernelTools): Promise<boolean> {
-  const rules = renderRuleset(rulesWith({ starting: destinations, ending: destinations }));
-  return (await tools.run('nft', ['-c', '-f', '-'], rules).catch(() => undefined)) !== undefined;
+const checkRules = (tools: KernelTools, rules: string) => tools.run('nft', ['-c', '-f', '-'], rules);
+
+/** Whether published ports can be balanced in the kernel. */
+export const ingressUnsupportedReason: KernelProbe = (tools) =>
+  refusalOf(async () => {
+    await checkRules(tools, renderRuleset(rulesWith({ starting: destinations, ending: new Set() })));
+    await tools.run('conntrack', ['-C']);
+    const removeDevice = () => refusalOf(() => tools.run('ip', ['link', 'del', probeDevice]));
+    await removeDevice(); // left by a probe that did not finish
+    await tools.run('ip', ['link', 'add', probeDevice, 'type', 'vxlan', 'id', '4095', 'dstport', '4789']);
+    await removeDevice();
+  });
+
+const probeRules =
+  (render: () => string): KernelProbe =>
+  (tools) =>
+    refusalOf(() => checkRules(tools, render()));
+
+function renderRequestRules(measuresPorts: boolean): string {
+  const counted = new Map([...destinations].map((one) => [one, { taskID: 'probe', keepsHttpUntouched: false }]));
+  const rules = requestRuleset({ destinations: counted, countsPorts: true, readsPayload: true, measuresPorts }, 4);
+  return renderRuleset(rules!, probeTable);
 }
 
-async function removeDevice(tools: KernelTools): Promise<void> {
-  await tools.run('ip', ['link', 'del', probeDevice]).catch(() => {}); // usually there is none
-}
+/** By the limitation of a node that fails it. */
+export const kernelProbes = {
+  'user-space-balancing': ingressUnsupportedReason,
+  'keep-alive-draining': probeRules(() => renderRuleset(rulesWith({ starting: new Set(), ending: destinations }))),
+  'request-counting': probeRules(() => renderRequestRules(false)),
+  'request-metrics': probeRules(() => renderRequestRules(true)),
+  'half-closed-timeouts': probeRules(() => renderHalfClosedTimeout('ip')),
+} satisfies Partial<Record<LimitationCode, KernelProbe>>;
+
+/** Whether rules can read and write payload beyond byte 255. Some kernels accept such an offset and truncate it, which only a listing shows. */
+export const longOffsetsUnsupportedReason: KernelProbe = (tools) =>
+  refusalOf(async () => {
+    const [read, written] = [payloadAt(400, 2), payloadAt(410, 2)];
+    const chains = new Map([['offsets', { hook: '', rules: [`${read} == 1`, `${written} set 1`] }]]);
+    await tools.run('nft', ['-f', '-'], renderRuleset({ family: 'ip', sets: new Map(), chains }, probeTable));
+    const listing = await tools
+      .run('nft', ['list', 'table', 'ip', probeTable])
+      .finally(() => tools.run('nft', ['delete', 'table', 'ip', probeTable]));
+    if (!listing.includes(read) || !listing.includes(written)) throw new Error('the kernel truncates payload offsets');
+  });

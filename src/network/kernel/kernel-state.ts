@@ -22,6 +22,7 @@ import type { NetworkTopology } from '../routes/network-table.js';
 import { type KernelTools, unlessMissing } from '../tools/kernel-tools.js';
 import type { Rulesets } from '../tools/nft-tables.js';
 import { KernelTraffic } from '../traffic/kernel-traffic.js';
+import type { RequestCounting } from '../traffic/request-rules.js';
 import { computeDesiredState, emptyState } from './desired-state.js';
 import { type ForwardPolicy, forwardPolicies } from './forward-policies.js';
 import { encryptedTunnel, plainTunnel, tunnelOfNetwork } from './identifiers.js';
@@ -34,6 +35,8 @@ export interface KernelNetworksOptions {
   tools: KernelTools;
   /** How the kernel balances published ports; undefined if it does not, and needs no rules for them. */
   ingress: IngressSettings | undefined;
+  /** Left out: the kernel supports all of it. */
+  requestCounting?: RequestCounting | undefined;
   /** Left out where the kernel does not support IPsec. */
   encryption?: Encryption | undefined;
   /** Finds out which nodes can be reached outside the tunnel; left out: none. */
@@ -48,6 +51,8 @@ export interface IngressSettings {
   publishAddress: string;
   /** Whether the kernel can have clients close kept HTTP connections to stopping tasks. */
   closesKeepAlive: boolean;
+  /** Whether its rules reach payload beyond byte 255. */
+  hasLongOffsets?: boolean;
 }
 
 type PlannedState = Awaited<ReturnType<KernelState['plan']>>;
@@ -88,7 +93,7 @@ export class KernelState {
       ...options,
       closesKeepAlive: options.ingress?.closesKeepAlive ?? false,
     });
-    this.traffic = new KernelTraffic(options, options.ingress?.closesKeepAlive ?? false);
+    this.traffic = new KernelTraffic(options, options.requestCounting);
   }
 
   /** Whether ports are published, or have connections left: these would break without the rules. */
@@ -173,6 +178,7 @@ export class KernelState {
       ...this.localDnatMaps,
       shadowed: this.shadowed,
       direct: directRouting?.current,
+      hasLongOffsets: ingress.hasLongOffsets,
       ...this.transitions.current,
     };
     const desired = computeDesiredState(

@@ -92,7 +92,10 @@ export function ipv6Ruleset(
     ...parts.chains,
   ]);
   if (ingress !== undefined) {
-    const [starting, ending] = [startupGraceElements(ingress.starting, 6), keepAliveCloseElements(ingress.ending, 6)];
+    const [starting, ending] = [
+      startupGraceElements(ingress.starting, 6),
+      keepAliveCloseElements(ingress.ending, 6, ingress.hasLongOffsets),
+    ];
     for (const [name, chain] of [...starting.chains, ...ending.chains]) chains.set(name, chain);
     sets.set('starting_addresses', { kind: 'set', type: `type ${type}`, elements: starting.addresses });
     sets.set('ending_addresses', { kind: 'set', type: `type ${type}`, elements: ending.addresses });

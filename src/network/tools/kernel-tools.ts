@@ -58,7 +58,30 @@ export async function unlessMissing<T>(result: Promise<T>): Promise<T | undefine
   }
 }
 
+/** A command timed out or was killed. That says nothing about what the kernel has or supports. */
+export class UnfinishedCommand extends ShoalError {
+  constructor(message: string) {
+    super('unavailable', message);
+  }
+}
+
+/** Three timeouts fit into the 90 s that systemd gives a daemon to start. */
+const attempts_max = 3;
+
+/** Calls `attempt` again if it throws `UnfinishedCommand`, and throws the third. */
+export async function repeatUnfinished<T>(attempt: () => Promise<T>): Promise<T> {
+  for (let attempts = 1; ; attempts++) {
+    try {
+      return await attempt();
+    } catch (error) {
+      if (!(error instanceof UnfinishedCommand) || attempts === attempts_max) throw error;
+    }
+  }
+}
+
 const timeout_ms = 20_000;
+/** How a shell reports SIGKILL, such as that of the OOM killer. */
+const killedExitCode = 137;
 const output_bytes_max = 256 * 1024 * 1024;
 
 /** Collects the whole output. */
@@ -161,7 +184,9 @@ export function createTools(env: NodeJS.ProcessEnv): KernelTools {
       const { code, stderr } = await limiter.run(inShell);
       if (code === 0) return out.text();
       const reason = stderr.trim() || `exit code ${code}`;
-      throw new ShoalError('unavailable', `${command} ${args.join(' ')}: ${reason.slice(0, 1000)}`);
+      const message = `${command} ${args.join(' ')}: ${reason.slice(0, 1000)}`;
+      if (code === undefined || code === killedExitCode) throw new UnfinishedCommand(message);
+      throw new ShoalError('unavailable', message);
     },
 
     start: (command, args, events) => {

@@ -1,4 +1,4 @@
-import type { Logger } from 'winston';
+import type { Runtime } from '../../model/runtime.js';
 import type { Network, NetworkService, TaskTraffic } from '../../model/types.js';
 import type { Destinations } from '../ingress/dnat-targets.js';
 import type { NetworkTopology } from '../routes/network-table.js';
@@ -7,7 +7,7 @@ import type { KernelTools } from '../tools/kernel-tools.js';
 import { NftCounters } from '../tools/nft-counters.js';
 import type { Rulesets } from '../tools/nft-tables.js';
 import type { RecentTraffic, TrafficSource } from './node-traffic.js';
-import { type CountedTraffic, requestRuleset, taskCounters } from './request-rules.js';
+import { type CountedTraffic, type RequestCounting, requestRuleset, taskCounters } from './request-rules.js';
 import { RequestTable } from './request-table.js';
 import { waitingCounter, withWaitingRules } from './waiting-rules.js';
 
@@ -22,11 +22,13 @@ export class KernelTraffic implements TrafficSource {
   private readonly waiting: Record<4 | 6, NftCounters>;
 
   constructor(
-    private readonly options: { tools: KernelTools; log: Logger },
-    readsPayload: boolean,
+    private readonly options: { tools: KernelTools } & Pick<Runtime, 'log' | 'limitations'>,
+    supported: RequestCounting = { readsPayload: true, measuresPorts: true },
   ) {
-    this.counted = { destinations: new Map(), countsPorts: false, readsPayload };
-    this.requests = { 4: new RequestTable('ip', options), 6: new RequestTable('ip6', options) };
+    this.counted = { destinations: new Map(), countsPorts: false, ...supported };
+    const report = () =>
+      options.limitations?.set('request-rules-failed', this.requests[4].failure ?? this.requests[6].failure);
+    this.requests = { 4: new RequestTable('ip', options, report), 6: new RequestTable('ip6', options, report) };
     this.waiting = { 4: new NftCounters(options.tools, 'ip'), 6: new NftCounters(options.tools, 'ip6') };
   }
 
@@ -62,7 +64,10 @@ export class KernelTraffic implements TrafficSource {
   async takeTraffic(openConnectionsOf: ReadonlySet<string>): Promise<RecentTraffic> {
     const awaited = await this.takeAwaited();
     if (this.counted.destinations.size === 0) return { tasks: [], awaited };
-    const open = await this.openConnections(openConnectionsOf);
+    const { readsPayload, destinations } = this.counted;
+    // Where requests are not recognised, any open connection may carry some.
+    const allServices = () => new Set([...destinations.values()].map(({ countedFor = '' }) => countedFor));
+    const open = await this.openConnections(readsPayload ? openConnectionsOf : allServices());
     const ipv6 = await this.requests[6].takeTaskCounts();
     const ipv4 = await this.requests[4].takeTaskCounts();
     const count = (name: string) => (ipv4.get(name) ?? 0) + (ipv6.get(name) ?? 0);
@@ -74,6 +79,7 @@ export class KernelTraffic implements TrafficSource {
         Requests: count(taskCounters.requests(taskID)),
         Failed: count(taskCounters.failed(taskID)),
         OpenConnections: open.get(taskID) ?? 0,
+        ...(!readsPayload && { IsConnectionsOnly: true }),
       });
     }
     return { tasks: [...tasks.values()], awaited };

@@ -49,13 +49,16 @@ export class NodeTraffic {
     const { totals, awaitedAt_ms } = this;
     const now_ms = this.clock.monotonic();
     const inRotation = new Set<string>();
+    const connectionsOnly = new Set<string>();
     for (const source of this.sources) {
       const { tasks, awaited } = await source.takeTraffic(openConnectionsOf);
       for (const id of awaited) awaitedAt_ms.set(id, now_ms);
-      for (const recent of tasks) {
+      for (const { IsConnectionsOnly, ...recent } of tasks) {
+        if (IsConnectionsOnly && recent.Requests + recent.OpenConnections > 0) connectionsOnly.add(recent.TaskID);
         const { Requests = 0, Failed = 0, OpenConnections = 0 } = totals.get(recent.TaskID) ?? {};
         totals.set(recent.TaskID, {
           ...recent,
+          ...(connectionsOnly.has(recent.TaskID) && { IsConnectionsOnly: true }),
           Requests: Requests + recent.Requests,
           Failed: Failed + recent.Failed,
           OpenConnections: (inRotation.has(recent.TaskID) ? OpenConnections : 0) + recent.OpenConnections,

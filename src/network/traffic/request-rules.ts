@@ -9,12 +9,18 @@ import { requestBeginnings } from './request-meter.js';
 // The table `shoal_requests` follows the requests of each connection by flags of its mark, as request-meter.ts does in user space, which says what a
 // request is. What it sees is counted by task, for services that ask for that, and by published port (port-rules.ts), once metrics are read.
 
-export interface CountedTraffic {
+/** What the kernel supports. */
+export interface RequestCounting {
+  /** Whether rules can match the payload of packets. Without that only connections are seen. */
+  readsPayload: boolean;
+  /** Whether it has the dynamic sets of port-rules.ts. */
+  measuresPorts: boolean;
+}
+
+export interface CountedTraffic extends RequestCounting {
   /** Those of the tasks that are counted. */
   destinations: Destinations;
   countsPorts: boolean;
-  /** Whether rules can match the payload of packets. Without that only connections are seen. */
-  readsPayload: boolean;
 }
 
 /** Names of counters. */
@@ -36,7 +42,7 @@ const interim = 'HTTP/1.1 100 Continue\r\n\r\n';
 /** Undefined where nothing is counted. */
 export function requestRuleset(counted: CountedTraffic, family: AddressFamily): Ruleset | undefined {
   const destinations = new Map([...counted.destinations].filter(([to]) => looksLikeIPv6(to) === (family === 6)));
-  const countsPorts = counted.countsPorts && counted.readsPayload && family === 4;
+  const countsPorts = counted.countsPorts && counted.measuresPorts && family === 4;
   if (destinations.size === 0 && !countsPorts) return undefined;
   const ports = portRules(countsPorts);
   const chains = {
@@ -59,7 +65,7 @@ export function requestRuleset(counted: CountedTraffic, family: AddressFamily): 
   return {
     family: nftFamily[family].ip,
     counters: new Set(taskIDs.flatMap((id) => [taskCounters.requests(id), taskCounters.failed(id)])),
-    sets: counted.readsPayload ? ports.sets : new Map(),
+    sets: counted.measuresPorts ? ports.sets : new Map(),
     chains: new Map<string, RuleChain>([
       ['leaving', hooked('postrouting', balancedHere)],
       ['arriving', hooked('input', `iifname != "lo" ${balancedHere}`)],

@@ -3,7 +3,7 @@ import { SerialQueue } from '../../model/async/serial-queue.js';
 import { messageOf } from '../../model/errors.js';
 import { counterIncreases } from '../../model/metrics/counter-increase.js';
 import { requestTableName } from '../kernel/identifiers.js';
-import type { KernelTools } from '../tools/kernel-tools.js';
+import { type KernelTools, UnfinishedCommand } from '../tools/kernel-tools.js';
 import { findDifference, type NftListing, parseNftListing } from '../tools/nft-listing.js';
 import { type Ruleset, renderChange, renderRuleset } from '../tools/nft-ruleset.js';
 
@@ -14,11 +14,13 @@ export class RequestTable {
   private readonly commands = new SerialQueue();
   /** There may be a table of a former daemon. */
   private isUnknown = true;
-  private hasWarned = false;
+  /** Why the rules could not be loaded. The next `apply` or reading tries again. */
+  failure: string | undefined;
 
   constructor(
     private readonly family: Ruleset['family'],
     private readonly options: { tools: KernelTools; log: Logger },
+    private readonly onReplaced: () => void,
   ) {}
 
   /** Keeps what was counted; undefined removes the table. Never rejects. */
@@ -27,7 +29,7 @@ export class RequestTable {
     this.rules = rules;
     if (before === rules && !this.isUnknown) return;
     this.isUnknown = false;
-    const change = before && rules && renderChange(before, rules, requestTableName);
+    const change = this.failure === undefined && before && rules && renderChange(before, rules, requestTableName);
     if (change === '') return;
     await this.commands.run(() => (change ? this.send(change).catch(() => this.replace(rules)) : this.replace(rules)));
   }
@@ -56,8 +58,12 @@ export class RequestTable {
     return this.commands.run(async () => {
       if (rules === undefined) return new Map<string, number>();
       const list = [...(kind === 'tasks' ? ['--terse'] : []), 'list', 'table', this.family, requestTableName];
-      const listing = parseNftListing(await this.options.tools.run('nft', list).catch(() => ''));
-      const difference = findDifference(listing, { ...rules, sets: new Map() });
+      const text = await this.options.tools.run('nft', list).catch((error) => {
+        if (error instanceof UnfinishedCommand) throw error; // replacing the table would lose its counts
+        return '';
+      });
+      const listing = parseNftListing(text);
+      const difference = this.failure ?? findDifference(listing, { ...rules, sets: new Map() });
       if (difference !== undefined) {
         await this.replace(rules);
         throw new Error(`requests were not counted: ${difference}`);
@@ -73,11 +79,13 @@ export class RequestTable {
     try {
       await this.send(rules ? renderRuleset(rules, requestTableName) : `${table}\ndelete ${table}\n`);
       for (const counts of Object.values(this.last)) counts.clear();
+      this.failure = undefined;
     } catch (error) {
-      if (rules === undefined) return; // a machine without nft, or without IPv6, has no such table
-      if (!this.hasWarned) this.options.log.warn('the kernel cannot count requests', { reason: messageOf(error) });
-      this.hasWarned = true;
+      const reason = rules && messageOf(error); // a machine without nft, or without IPv6, has no table to remove
+      if (reason && !this.failure) this.options.log.warn('the kernel cannot count requests', { reason });
+      this.failure = reason;
     }
+    this.onReplaced();
   }
 
   private async send(text: string): Promise<void> {

@@ -62,6 +62,7 @@ export function nodeUsageHandlers({ traffic, usageFromEngine = async () => undef
     ReadLoad: unaryHandler<LoadRequest, LoadReport>(async (request) => ({
       Containers: await read(request.Containers),
       Time: clock.monotonic() / 1000,
+      MarksConnectionsOnly: true,
       ...(await traffic.read(request)),
     })),
   };

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { CanaryObservation } from '../../../src/features/canaries/observation.js';
-import type { ServiceLoad } from '../../../src/manager/usage/service-load.js';
+import { noLoad } from '../../../src/manager/usage/service-load.js';
 import { complete } from '../../../src/model/encoding/codec.js';
 import type { CanaryPolicy } from '../../../src/model/service/canary-policy.js';
 
@@ -12,7 +12,7 @@ describe('canaries that fail requests while no other task has had any', () => {
     const observation = new CanaryObservation(status);
     const states = [0, 2, 4, 6].map((seconds) => {
       const tasks = new Map([['canary', { requests: seconds * 100, failed: seconds * 20 }]]);
-      observation.count({ tasks, silentNodes: [] } as unknown as ServiceLoad, ['canary'], 1, seconds * 1000);
+      observation.count({ ...noLoad, tasks }, ['canary'], 1, seconds * 1000);
       return observation.judge(status, policy, seconds * 1000).State;
     });
     assert.deepEqual(states, ['observing', 'observing', 'observing', 'failed']);

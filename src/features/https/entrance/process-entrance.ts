@@ -109,7 +109,7 @@ export class ProcessEntrance implements HostEntrance {
 
   takeTraffic(): Promise<RecentTraffic> {
     return this.#readings.run(async () => {
-      await this.#askForTraffic();
+      if (!(await this.#askForTraffic())) throw new Error('the HTTP proxy did not report its requests');
       return this.#traffic.take();
     });
   }
@@ -172,12 +172,16 @@ export class ProcessEntrance implements HostEntrance {
     this.#hostMetrics.add(hosts, (this.#desired?.http ?? turnedOff).routes);
   }
 
-  async #askForTraffic(): Promise<void> {
+  /** Resolves with whether all proxies that still run have responded. */
+  async #askForTraffic(): Promise<boolean> {
     const proxies = [...this.#processes.all].filter(({ status }) => status.identity?.role === 'proxy');
     const counted = (this.#desired?.backends ?? []).filter(({ CountsTraffic }) => CountsTraffic);
     const taskIDs = new Set(counted.flatMap(({ Endpoints }) => Endpoints.map(({ TaskID }) => TaskID)));
     this.#traffic.beginReading((id) => taskIDs.has(id));
-    await Promise.allSettled(proxies.map((one) => one.request({ kind: 'traffic' })));
+    const results = await Promise.allSettled(proxies.map((one) => one.request({ kind: 'traffic' })));
+    return results.every(
+      ({ status }, at) => status === 'fulfilled' || ![...this.#processes.all].includes(proxies[at]!),
+    );
   }
 
   #receive({ status, traffic, log }: ControlReport): void {

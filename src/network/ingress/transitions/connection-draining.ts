@@ -1,8 +1,7 @@
-import type { Logger } from 'winston';
-import type { Clock } from '../../../model/async/clock.js';
 import { messageOf } from '../../../model/errors.js';
 import { looksLikeIPv6 } from '../../../model/network/ip.js';
 import { formerTasks } from '../../../model/node/restart-window.js';
+import type { Runtime } from '../../../model/runtime.js';
 import { drainTime_ms_max } from '../../../model/task/stop-grace-period.js';
 import { halfClosedTimeout_s } from '../../kernel/half-closed-connections.js';
 import {
@@ -61,7 +60,7 @@ export class ConnectionDraining {
   private isClosed = false;
   private isFailing = false;
 
-  constructor(private readonly options: { tools: KernelTools; clock: Clock; log: Logger }) {}
+  constructor(private readonly options: { tools: KernelTools } & Pick<Runtime, 'clock' | 'log' | 'limitations'>) {}
 
   /** The rules' destinations have changed. Resolves once it is known which tasks still have connections. */
   async destinationsChanged(before: Destinations, after: Destinations): Promise<void> {
@@ -136,7 +135,7 @@ export class ConnectionDraining {
   }
 
   private async scanNow(): Promise<void> {
-    const { tools, clock, log } = this.options;
+    const { tools, clock, log, limitations } = this.options;
     try {
       const now = clock.monotonic();
       const busy = new Set<string>();
@@ -159,9 +158,11 @@ export class ConnectionDraining {
       this.removeExpired(busy, now);
       this.setBusy(this.watchedOf(busy));
       this.isFailing = false;
+      limitations?.set('connections-unlisted', undefined);
     } catch (error) {
       if (!this.isFailing) log.warn('could not list the connections of stopping tasks', { reason: messageOf(error) });
       this.isFailing = true;
+      limitations?.set('connections-unlisted', messageOf(error));
       this.removeUnobserved();
     }
     if (this.destinations.size > 0 && !this.isClosed) {
@@ -195,7 +196,8 @@ export class ConnectionDraining {
     for (const [destination, { since_ms }] of this.destinations) {
       if (now - since_ms >= unobserved_ms_max) this.destinations.delete(destination);
     }
-    this.setBusy(this.watchedOf(this.busy));
+    // Any of the others may have connections.
+    this.setBusy(new Set([...this.destinations.values()].map(({ taskID }) => taskID)));
   }
 
   /** No later scan would release the others. */

@@ -1,5 +1,4 @@
-import type { Logger } from 'winston';
-import type { Clock } from '../../../model/async/clock.js';
+import type { Runtime } from '../../../model/runtime.js';
 import type { KernelTools } from '../../tools/kernel-tools.js';
 import type { Destinations } from '../dnat-targets.js';
 import type { IngressConfig } from '../ingress-rules.js';
@@ -7,12 +6,10 @@ import { ConnectionDraining } from './connection-draining.js';
 import { KeepAliveClose } from './http-keepalive-close.js';
 import { StartupGrace } from './startup-grace.js';
 
-export interface EndpointTransitionsOptions {
+export interface EndpointTransitionsOptions extends Pick<Runtime, 'clock' | 'log' | 'limitations'> {
   tools: KernelTools;
   /** Whether nftables can make clients close kept connections to tasks that leave rotation. */
   closesKeepAlive: boolean;
-  clock: Clock;
-  log: Logger;
 }
 
 /**

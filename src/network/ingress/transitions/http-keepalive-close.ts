@@ -1,15 +1,18 @@
 import type { Clock } from '../../../model/async/clock.js';
 import type { AddressFamily } from '../../../model/network/ip.js';
-import { acceptMark, markMask } from '../../kernel/identifiers.js';
-import { hexOf, payloadAt, payloadHas } from '../../kernel/nft-expressions.js';
-import { formatMark, type RuleChain } from '../../tools/nft-ruleset.js';
+import { hexOf, ourConnections, payloadAt, payloadHas } from '../../kernel/nft-expressions.js';
+import type { RuleChain } from '../../tools/nft-ruleset.js';
+import { requestBeginnings } from '../../traffic/request-meter.js';
 import type { Destinations } from '../dnat-targets.js';
 import { dnatSets } from './dnat-sets.js';
 
 /** How long clients are asked to close after a task left rotation. Connections in use have ended by then, or will not end this way. */
 const duration_ms = 60_000;
-/** Positions in a response at which headers are matched. Each takes two rules, which only responses of stopping tasks pass. */
+/** Positions at which headers are matched. Each takes three rules, which only the HTTP messages of stopping tasks pass. */
 const places = { first: 'HTTP/1.1 200'.length, count: 384 };
+/** Before Linux 6.18 no payload expression may begin beyond this byte: kernels refuse it, or drop the offset's high bits. */
+const shortOffset_max = 255;
+const compared_bytes_max = 16;
 
 /** Destinations that recently left rotation, whose clients should close their kept connections. */
 export class KeepAliveClose {
@@ -35,36 +38,37 @@ export class KeepAliveClose {
 /**
  * Has clients close kept HTTP/1 connections to tasks that left rotation, after a response, so that their next request goes to another
  * task. The user-space data plane asks the server to (http-connection-close.ts); nftables cannot insert a
- * header, only overwrite bytes. In a response, `Connection: keep-alive` becomes `Connection: close`. In one without that header but with
- * `Content-Length`, HTTP/1.1 becomes HTTP/1.0, which means the same (RFC 9112, 9.3). All other responses stay as they are: HTTP/1.0 has no
- * chunks. These rules exist only while some task has recently left rotation.
+ * header, only overwrite bytes. `Connection: keep-alive` becomes `Connection: close`: in a response, and in a request, so that the server says it
+ * where its own header is out of reach. In a response without that header but with `Content-Length`, HTTP/1.1 becomes HTTP/1.0, which means the same
+ * (RFC 9112, 9.3). All other responses stay as they are: HTTP/1.0 has no chunks. These rules exist only while some task has recently left rotation.
  */
-export function keepAliveCloseElements(ending: ReadonlySet<string>, family: AddressFamily = 4) {
+export function keepAliveCloseElements(ending: ReadonlySet<string>, family: AddressFamily = 4, hasLongOffsets = false) {
   const { ports, addresses } = dnatSets(ending, family);
   const chains = new Map<string, RuleChain>();
   if (ports.size + addresses.size > 0) {
-    const answer = `ct mark & ${formatMark(markMask)} == ${formatMark(acceptMark)} meta l4proto tcp ct direction reply`;
-    const begins = `${payloadHas(0, 'HTTP/1.1 ')} goto last_answer`;
-    chains.set('last_answer', { hook: '', rules: lastAnswerRules });
-    chains.set('ending', {
-      hook: 'type filter hook prerouting priority -144; policy accept',
-      rules:
-        family === 6
-          ? [`${answer} ct reply ip6 saddr @ending_addresses ${begins}`]
-          : [
-              `${answer} ct reply ip saddr . ct reply proto-src @ending_ports ${begins}`,
-              `${answer} ct reply ip saddr @ending_addresses ${begins}`,
-            ],
+    const tasks =
+      family === 6
+        ? ['ct reply ip6 saddr @ending_addresses']
+        : ['ct reply ip saddr . ct reply proto-src @ending_ports', 'ct reply ip saddr @ending_addresses'];
+    const hooked = (hook: string, direction: string, action: string) => ({
+      hook: `type filter hook ${hook} priority -144; policy accept`,
+      rules: tasks.map(
+        (task) => `${ourConnections(0, 0)} meta l4proto tcp ct direction ${direction} ${task} ${action}`,
+      ),
     });
+    for (const [name, rules] of Object.entries(hasLongOffsets ? longChains : shortChains))
+      chains.set(name, { hook: '', rules });
+    chains.set('ending', hooked('prerouting', 'reply', `${payloadHas(0, 'HTTP/1.1 ')} goto last_answer`));
+    chains.set('ending_requests', hooked('postrouting', 'original', 'goto last_request'));
   }
   return { chains, ports, addresses };
 }
 
-/** A header in letters of either case. At most 16 bytes are compared at once. */
+/** A header in letters of either case. */
 function matchText(from_bytes: number, text: string): string {
   const parts: string[] = [];
-  for (let done = 0; done < text.length; done += 16) {
-    const part = text.slice(done, done + 16);
+  for (let done = 0; done < text.length; done += compared_bytes_max) {
+    const part = text.slice(done, done + compared_bytes_max);
     const capital = (letter: string) => String.fromCharCode(letter.charCodeAt(0) & 0xdf);
     const mask = part.replace(/[^a-z]/gi, '\xff').replace(/[a-z]/gi, '\xdf');
     const value = part.replace(/[a-z]/gi, capital);
@@ -79,14 +83,27 @@ function setText(from_bytes: number, text: string, before: string): string {
   return `${payloadAt(from_bytes + text.length - all.length, all.length)} set ${hexOf(all)} accept`;
 }
 
-const everywhere = (rule: (place: number) => string) =>
-  Array.from({ length: places.count }, (_, at) => rule(places.first + at));
+/** Matches three bytes of CR LF CR LF, so every second position is enough. Both characters lie between 0x08 and 0x0f. */
+const stopAtBody = (place: number) => `${payloadAt(place, 3)} & 0xf8f8f8 == 0x080808 return`;
+
 const [header, kept, length] = ['\r\nconnection: ', 'keep-alive', '\r\ncontent-length'];
 
-const lastAnswerRules: readonly string[] = [
-  ...everywhere(
-    (place) =>
-      `${matchText(place, `${header}${kept}\r\n`)} ${setText(place + header.length, 'close'.padEnd(kept.length), ' ')}`,
-  ),
-  ...everywhere((place) => `${matchText(place, length)} ${setText('HTTP/1.'.length, '0', '.')}`),
-];
+function rewritingChains(lastPlace: number): Record<string, readonly string[]> {
+  const all = Array.from({ length: lastPlace - places.first + 1 }, (_, at) => places.first + at);
+  const inHeaders = (rule: (place: number) => string) =>
+    all.flatMap((place) => (place % 2 === 0 ? [stopAtBody(place), rule(place)] : [rule(place)]));
+  return {
+    close_header: inHeaders(
+      (place) =>
+        `${matchText(place, `${header}${kept}\r\n`)} ${setText(place + header.length, 'close'.padEnd(kept.length), ' ')}`,
+    ),
+    last_request: requestBeginnings.map((text) => `${payloadHas(0, text)} goto close_header`),
+    last_answer: [
+      'jump close_header',
+      ...inHeaders((place) => `${matchText(place, length)} ${setText('HTTP/1.'.length, '0', '.')}`),
+    ],
+  };
+}
+
+const shortChains = rewritingChains(shortOffset_max - compared_bytes_max);
+const longChains = rewritingChains(places.first + places.count - 1);

@@ -77,7 +77,7 @@ export const canaryMutants: readonly Mutant[] = [
   },
   {
     name: 'failed requests that count for the other tasks',
-    file: 'features/canaries/observation.js',
+    file: 'features/canaries/request-tally.js',
     find: 'canaryIDs.includes(id)',
     replace: '!canaryIDs.includes(id)',
   },

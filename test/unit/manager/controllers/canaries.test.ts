@@ -94,7 +94,7 @@ describe('canaries', () => {
     assert.equal(images(), 'web:2 web:2');
   });
 
-  it('are not promoted before nodes have reported for five seconds', () => {
+  it('are observed anew if no node has reported meanwhile', () => {
     start(2);
     let silentNodes = ['node1', 'node2'];
     controller = new CanaryController({ of: () => ({ ...noLoad, silentNodes }) });
@@ -102,11 +102,38 @@ describe('canaries', () => {
     pass(90);
     assert.deepEqual([status().State, status().Message], ['observing', 'waiting for nodes to report their requests']);
     silentNodes = [];
-    pass(5);
+    pass(60);
     assert.equal(status().State, 'observing');
     pass(1);
     assert.equal(status().State, 'promoted');
   });
+
+  it('are not promoted by traffic whose requests were not counted, not by the next leader either', () => {
+    start(2);
+    controller = new CanaryController({
+      of: () => ({ ...noLoad, connectionsOnly: tasks, connectionsOnlyNodes: ['node2'] }),
+    });
+    deploy();
+    pass(70, 5);
+    newLeader();
+    pass(70);
+    const [{ Code, NodeIDs } = assert.fail()] = status().Reasons;
+    assert.deepEqual([status().State, Code, NodeIDs], ['observing', 'requests-uncounted', ['node2']]);
+    pass(4, 5);
+    assert.equal(status().State, 'promoted');
+  });
+
+  for (const failing of ['tasks', 'connectionsOnly']) {
+    it(`fail by ${failing === 'tasks' ? 'a few counted requests among many uncounted ones' : 'refusals on a node that counts only connections'}`, () => {
+      start(2);
+      let failed = 0;
+      const bad = () => new Map([[status().TaskIDs[0]!, { requests: ++failed, failed }]]);
+      controller = new CanaryController({ of: () => ({ ...noLoad, connectionsOnly: tasks, [failing]: bad() }) });
+      deploy();
+      pass(10, 1_000);
+      assert.equal(status().State, 'failed');
+    });
+  }
 
   it('are not promoted while a user has paused the update', () => {
     start(2);

@@ -258,7 +258,14 @@ describe('the status of a cluster', () => {
     };
     const canaries = (State: string) => ({ State, StableSpec: world.service('web').Spec!.TaskTemplate });
     assert.deepEqual(codesWith({ UpdateStatus: { State: 'updating' }, CanaryStatus: canaries('observing') }), []);
-    assert.deepEqual(codesWith({ CanaryStatus: canaries('passed') }), ['promotion-awaited']);
+    for (const Reasons of [[{ Code: 'unmeasured' }], [{ Code: 'requests-uncounted' }]]) {
+      const fields = {
+        CanaryStatus: { ...canaries('observing'), Reasons },
+        ScaleStatus: { State: 'unmeasured', Reasons },
+      };
+      assert.deepEqual(codesWith(fields).sort(), ['canaries-unmeasured', 'load-unmeasured']);
+    }
+    assert.deepEqual(codesWith({ ScaleStatus: null, CanaryStatus: canaries('passed') }), ['promotion-awaited']);
     assert.deepEqual(codesWith({ UpdateStatus: { State: 'paused' }, CanaryStatus: canaries('failed') }), [
       'canaries-failed',
     ]);

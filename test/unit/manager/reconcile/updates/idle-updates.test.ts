@@ -33,7 +33,14 @@ describe('an update of a service that is scaled to zero', () => {
   };
   /** Longer than the delay, with a client that waits, or without clients. */
   const pass = (isAwaited: boolean) => {
-    const load = { isAwaited, requestsPerSecond: 0, openConnections: 0, silentNodes: [], usage: new Map() };
+    const load = {
+      isAwaited,
+      requestsPerSecond: 0,
+      openConnections: 0,
+      silentNodes: [],
+      connectionsOnlyNodes: [],
+      usage: new Map(),
+    };
     const history = new ScaleHistory();
     for (let second = 0; second < 400; second++) {
       const service = cluster.service('web');

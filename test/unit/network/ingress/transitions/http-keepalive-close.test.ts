@@ -10,8 +10,8 @@ import { ManualClock } from '../../../../helpers/manual-clock.js';
 const to = (taskID: string, keepsHttpUntouched = false) => ({ taskID, keepsHttpUntouched });
 
 /** What the rules make of a packet's payload, as the kernel reads them. */
-function afterRules(payload: string): string {
-  const { chains } = keepAliveCloseElements(new Set(['tcp 172.17.0.2 80']));
+function afterRules(payload: string, entry = 'ending'): string {
+  const { chains } = keepAliveCloseElements(new Set(['tcp 172.17.0.2 80']), 4, true);
   const bytes = Buffer.from(payload, 'latin1');
   const read = (from: string, size: string) => bytes.subarray(Number(from) / 8, (Number(from) + Number(size)) / 8);
   const masked = (is: Buffer, mask: string) =>
@@ -21,8 +21,17 @@ function afterRules(payload: string): string {
       ([, from = '', size = '', mask = 'f'.repeat(256), value]) =>
         Buffer.from(masked(read(from, size), mask)).toString('hex') === value,
     );
-  if (!chains.get('ending')!.rules.some(has)) return payload;
-  const rule = chains.get('last_answer')!.rules.find(has);
+  const finalRule = (chain: string): string | undefined => {
+    for (const rule of chains.get(chain)!.rules) {
+      if (!has(rule)) continue;
+      const [, verdict, target] = / ?(goto|jump) (\w+)$/.exec(rule) ?? [];
+      if (target === undefined) return rule.endsWith('return') ? undefined : rule;
+      const found = finalRule(target);
+      if (found !== undefined || verdict === 'goto') return found;
+    }
+    return undefined;
+  };
+  const rule = finalRule(entry);
   const [, from = '', size = '', hex = ''] = /@ih,(\d+),(\d+) set 0x([0-9a-f]+) accept$/.exec(rule ?? '') ?? [];
   if (rule !== undefined) read(from, size).set(Buffer.from(hex, 'hex'));
   return bytes.toString('latin1');
@@ -58,6 +67,7 @@ describe('the last response on a kept HTTP connection through the kernel', () =>
       answer('Transfer-Encoding: chunked'),
       answer('Upgrade: websocket', 'Connection: Upgrade'),
       answer(`X: ${'x'.repeat(400)}`, 'Content-Length: 4'),
+      ...['', 'x'].map((odd) => `${answer(`X: ${odd}`)}\r\nConnection: keep-alive\r\nContent-Length: 4\r\n`),
       'HTTP/1.0 200 OK\r\nContent-Length: 4\r\n\r\nbody',
       'body that says\r\nConnection: keep-alive\r\nContent-Length: 4\r\n',
       '\x16\x03\x01\x02\x00\x01\x00\x01\xfc\x03\x03',
@@ -65,11 +75,17 @@ describe('the last response on a kept HTTP connection through the kernel', () =>
     for (const text of texts) assert.equal(afterRules(text), text);
   });
 
-  it('changes bytes from even places on, as checksums need it', () => {
-    const { chains } = keepAliveCloseElements(new Set(['10.0.1.2']));
-    const changes = chains.get('last_answer')!.rules.map((rule) => /@ih,(\d+),\d+ set/.exec(rule)?.[1]);
-    assert.equal(changes.length, 2 * 384);
-    for (const change of changes) assert.equal(Number(change) % 16, 0);
+  it('is asked for in the request, but not in an upgrade', () => {
+    const request = (value: string) => `POST / HTTP/1.1\r\nConnection: ${value}\r\nContent-Length: 0\r\n\r\n`;
+    assert.equal(afterRules(request('keep-alive'), 'ending_requests'), request('close     '));
+    assert.equal(afterRules(request('keep-alive, Upgrade'), 'ending_requests'), request('keep-alive, Upgrade'));
+  });
+
+  it('changes bytes from even places on, as checksums need it, and by default has no offset beyond 255', () => {
+    const rules = [...keepAliveCloseElements(new Set(['10.0.1.2'])).chains.values()].flatMap((chain) => chain.rules);
+    const offsets = (pattern: RegExp) => [...rules.join().matchAll(pattern)].map(([, bits]) => Number(bits) / 8);
+    assert.deepEqual(new Set(offsets(/@ih,(\d+),\d+ set/g).map((offset) => offset % 2)), new Set([0]));
+    assert.equal(Math.max(...offsets(/@ih,(\d+)/g)), 255);
   });
 
   it('is made so where the rules led lately: for a minute, not of UDP, not of opaque services, not where they lead again', async () => {
@@ -110,6 +126,6 @@ describe('the last response on a kept HTTP connection through the kernel', () =>
       .split('\n')
       .filter((line) => line.includes('chain'))
       .map((line) => line.split(' ')[0]);
-    assert.deepEqual(actions, ['flush', 'flush', 'delete', 'delete']);
+    assert.deepEqual(actions, [...Array(5).fill('flush'), ...Array(5).fill('delete')]);
   });
 });
