@@ -7,6 +7,7 @@ import type { Logger } from 'winston';
 import type { EventStore } from '../manager/event-store/event-store.js';
 import { type Clock, systemClock } from '../model/async/clock.js';
 import { codeOf, messageOf, ShoalError } from '../model/errors.js';
+import { withRawUpgrades } from '../model/network/raw-upgrades.js';
 import { type Random, systemRandom } from '../model/random.js';
 import { AccessControl } from './access/access-control.js';
 import { type AddressAccess, connectedCaller, describeCaller } from './access/caller.js';
@@ -178,7 +179,7 @@ function newServer(limits: ApiLimits, tls: ApiTLS | undefined, listener: http.Re
           listener,
         );
   server.maxConnections = limits.connections;
-  return server;
+  return withRawUpgrades(server);
 }
 
 function tooManyRequests(): ShoalError {

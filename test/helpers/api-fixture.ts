@@ -8,6 +8,7 @@ import winston from 'winston';
 import type { ApiLimits } from '../../src/api/http/request-limits.js';
 import { type ApiServer, createApiServer } from '../../src/api/server.js';
 import { type Clock, systemClock } from '../../src/model/async/clock.js';
+import { withRawUpgrades } from '../../src/model/network/raw-upgrades.js';
 import { type Random, systemRandom } from '../../src/model/random.js';
 import { MemoryBackend } from './memory-backend.js';
 
@@ -52,6 +53,7 @@ export class FakeEngine {
       request.socket.once('close', () => this.closedPings++);
       if (this.answersPings) response.end('OK');
     });
+    withRawUpgrades(this.server);
     this.server.on('connection', track);
   }
 

@@ -11,6 +11,8 @@ export interface Shard {
   env?: Readonly<Record<string, string>>;
   /** On the Node.js that the packages ship. Otherwise on the machine's. */
   usesShippedNode?: boolean;
+  /** On the newest Node.js that package.json admits. */
+  usesNewestNode?: boolean;
 }
 
 export const testFiles = (): string[] =>
@@ -74,12 +76,15 @@ function engineShards(): Shard[] {
 
 const test = [shortShard('unit', 'system', 'simulation'), shortShard('integration')];
 const features = [shortShard('extended', 'real-programs', 'package'), shortShard('failure-detection', 'heavy-load')];
+const newestNodeShards = [shortShard('unit', 'system'), shortShard('integration')].map(
+  ({ files }, index): Shard => ({ name: `newest-node-${index + 1}`, files, usesNewestNode: true }),
+);
 
 export const suites = {
   check: [shortShard('unit', 'system')],
   test,
   gate: [...test, ...features].map((shard) => ({ ...shard, usesShippedNode: true })),
-  full: [...(Object.keys(directories) as Directory[]).flatMap(fullShards), ...engineShards()],
+  full: [...(Object.keys(directories) as Directory[]).flatMap(fullShards), ...engineShards(), ...newestNodeShards],
 } satisfies Record<string, Shard[]>;
 
 /** The shards of `test:full` with these names; `extended` stands for `extended-1`, `extended-2` and so on. */

@@ -5,6 +5,7 @@ import type { AddressInfo } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { isFromOwnPage } from '../../model/access/own-page.js';
 import { messageOf } from '../../model/errors.js';
+import { withRawUpgrades } from '../../model/network/raw-upgrades.js';
 import type { ManagerConnections } from './connection.js';
 import { messagePage } from './message-page.js';
 
@@ -122,7 +123,7 @@ export async function startLocalServer(connections: ManagerConnections, port: nu
     forward(request, response).catch((failure) => sendMessage(response, unreachable(failure)));
   });
 
-  server.on('upgrade', (request: http.IncomingMessage, socket: Duplex, head: Buffer) => {
+  withRawUpgrades(server).on('upgrade', (request: http.IncomingMessage, socket: Duplex, head: Buffer) => {
     streams.add(socket);
     socket.once('close', () => streams.delete(socket)).on('error', () => socket.destroy());
     const error = refusal(request);

@@ -1,6 +1,7 @@
 import http from 'node:http';
 import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
+import { withRawUpgrades } from '../../../src/model/network/raw-upgrades.js';
 
 /** An engine that sends data on every kind of connection until it is closed. Its connections can be closed abruptly. */
 export class StreamingEngine {
@@ -12,7 +13,7 @@ export class StreamingEngine {
       this.sockets.add(socket);
       socket.on('error', () => {}).once('close', () => this.sockets.delete(socket));
     });
-    this.server.on('upgrade', (_request, socket: Socket, head: Buffer) => this.hijack(socket, head));
+    withRawUpgrades(this.server).on('upgrade', (_request, socket: Socket, head: Buffer) => this.hijack(socket, head));
   }
 
   async start(): Promise<this> {
